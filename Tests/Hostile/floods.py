@@ -124,6 +124,11 @@ async def subscriptions(customers):
     for lane in range(1, 6):
         client.use_lane(lane, POOR)
     assert "at most 4 lanes" in await client.goodbye
+    client = await customers.connect(Native, POOR)
+    for lane in range(1, 1000):
+        client.use_lane(lane, POOR)
+        client.send(0x27, b"")
+    assert "lanes may be closed" in await client.goodbye
     await customers.work()
 
 

@@ -9,6 +9,9 @@ import Wire
 
 /// A client's connection, which the sessions of its lanes share. Lane 0 is the session of the handshake.
 final class ClientLink {
+  /// In a second, with a key that is no admin's.
+  static let laneClosingsMax = 64
+
   let connection: Connection
   let name: String
   /// The weight of the final updates that wait for room on it.
@@ -19,10 +22,18 @@ final class ClientLink {
   /// Whose requests arrive; nil if that lane was refused or closed.
   fileprivate var reading: ClientSession?
   private var writing: UInt64 = 0
+  private var closings = (until: NIODeadline.distantPast, count: 0)
   private let outbox: Outbox
 
   fileprivate init(_ connection: Connection, name: String, _ outbox: Outbox) {
     (self.connection, self.name, self.outbox) = (connection, name, outbox)
+  }
+
+  /// - Returns: false beyond `laneClosingsMax`.
+  func takeLaneClosing() -> Bool {
+    if closings.until < .now() { closings = (.now() + .seconds(1), 0) }
+    closings.count += 1
+    return closings.count <= Self.laneClosingsMax
   }
 
   /// - Returns: how many bytes it has written.

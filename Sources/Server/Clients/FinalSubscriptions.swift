@@ -38,10 +38,6 @@ final class FinalSubscriptions {
 
   func count(of session: ClientSession) -> Int { followers[session.id]?.subscriptions.count ?? 0 }
 
-  func count(confinedTo account: AccountID) -> Int {
-    [ofAccount[account] ?? [], ofMarket].joined().count { $0.call.session.confinement == account }
-  }
-
   /// Confirms the subscription, and sends the state that its changes start from.
   /// - Parameter after: see `Request.followAccount`.
   /// - Precondition: `content` is one of `accountOrders`, `tape`, `funds` and `catalog`.
@@ -82,15 +78,14 @@ final class FinalSubscriptions {
   /// - Parameter number: nil for all subscriptions of the session.
   func remove(_ session: ClientSession, _ number: UInt64? = nil) {
     guard let follower = followers[session.id] else { return }
-    for ended in follower.subscriptions where number == nil || ended.call.number == number {
-      follower.subscriptions.removeAll { $0 === ended }
-      stale[ObjectIdentifier(ended)] = nil
-      if ended.isOfAccount {
-        ofAccount[session.account]?.removeAll { $0 === ended }
-      } else {
-        ofMarket.removeAll { $0 === ended }
-      }
+    func ends(_ subscription: Subscription) -> Bool {
+      subscription.call.session === session && (number == nil || subscription.call.number == number)
     }
+    let ended = follower.subscriptions.filter(ends)
+    follower.subscriptions.removeAll(where: ends)
+    for subscription in ended { stale[ObjectIdentifier(subscription)] = nil }
+    ofAccount[session.account]?.removeAll(where: ends)
+    if !ended.allSatisfy(\.isOfAccount) { ofMarket.removeAll(where: ends) }
     if ofAccount[session.account]?.isEmpty == true {
       ofAccount[session.account] = nil
       present.unfollow(session.account)

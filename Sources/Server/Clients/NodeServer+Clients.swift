@@ -34,8 +34,11 @@ extension NodeServer {
     guard access.permits(request, session) else { return }
     guard request.takesSlice(isConfined: session.confinement != nil) else { return serve(request, session) }
     if inSlice(of: session, { [self] in serve(request, session) }) { return }
-    if case .unsubscribe = request { return serve(request, session) }
-    session.refuse(request.numbers.first, .crowded("for their turn"))
+    switch request {
+    // These have no answer that could refuse them.
+    case .unsubscribe, .ping: session.drop(RequestRefusal.noTurn.text)
+    default: session.refuse(request.numbers.first, .noTurn)
+    }
   }
 
   private func serve(_ request: Request, _ session: ClientSession) {
@@ -43,6 +46,11 @@ extension NodeServer {
     case .features, .lane: break
     case .closeLane:
       guard session.lane != 0 else { return session.drop("the client has closed its first lane") }
+      // This passes over all reads and subscriptions, so a customer's key may not repeat it without end.
+      if session.confinement != nil, !session.link.takeLaneClosing() {
+        session.link.lanes[0]?.drop("at most \(ClientLink.laneClosingsMax) lanes may be closed in a second")
+        return
+      }
       close(session)
       reads.removeClosed()
     case .followAccount(let number, let after):
@@ -143,7 +151,7 @@ extension NodeServer {
       return call.refuse(.tooMany, "at most \(ClientSession.subscriptionsMax) subscriptions per connection")
     }
     if let account = session.confinement,
-      market.count(confinedTo: account) + followers.count(confinedTo: account) >= ClientSession.accountSubscriptionsMax
+      subscriptions(confinedTo: account) >= ClientSession.accountSubscriptionsMax
     {
       return call.refuse(.tooMany, "at most \(ClientSession.accountSubscriptionsMax) subscriptions per account")
     }
@@ -157,6 +165,11 @@ extension NodeServer {
     let subscription = market.add(call, request)
     call.answer(.subscribed)
     publish(MarketRound(replica.listings), to: subscription)
+  }
+
+  private func subscriptions(confinedTo account: AccountID) -> Int {
+    let own = sessions.all.filter { $0.confinement == account }.flatMap(\.link.lanes.values)
+    return own.reduce(market.count(confinedTo: account)) { $0 + followers.count(of: $1) }
   }
 
   /// Sends every subscriber the changes since the last round, including those that the time alone has caused.

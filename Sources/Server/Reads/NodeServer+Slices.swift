@@ -4,7 +4,7 @@ import RialtoClient
 extension NodeServer {
   /// Runs a read now, or after the account's earlier ones. Refuses the call if too many of those wait.
   func inSlice(_ call: ClientCall, _ read: @escaping () -> Void) {
-    if !inSlice(of: call.session, read) { call.refuse(.crowded("for their turn")) }
+    if !inSlice(of: call.session, read) { call.refuse(.noTurn) }
   }
 
   /// - Returns: false if too many reads of the account wait.
@@ -19,6 +19,8 @@ extension NodeServer {
 }
 
 extension RequestRefusal {
+  static let noTurn = crowded("for their turn")
+
   /// A queue of reads has no place for the account.
   static func crowded(_ purpose: String) -> RequestRefusal {
     RequestRefusal(.busy, "too many reads are already waiting \(purpose); wait for answers, or try another node")
@@ -33,9 +35,9 @@ extension Request {
     case .query(_, .book), .query(_, .order), .query(_, .openOrders), .query(_, .trades), .query(_, .history),
       .query(_, .money):
       true
-    case .query, .followAccount, .unsubscribe: isConfined
+    case .query, .followAccount, .unsubscribe, .ping: isConfined
     case .subscribe(let request): isConfined && request.content != .ownRejections
-    case .submit, .features, .ping, .ownUpdates, .lane, .closeLane: false
+    case .submit, .features, .ownUpdates, .lane, .closeLane: false
     }
   }
 }

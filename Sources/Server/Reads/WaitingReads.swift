@@ -35,7 +35,7 @@ final class WaitingReads {
   /// - Returns: false if too many wait.
   func wait(_ read: Read, for stamp: Stamp, until deadline: NIODeadline) -> Bool {
     guard waitingPlaces.take(for: read.holder) else { return false }
-    let place = waiting.firstIndex { $0.stamp > stamp } ?? waiting.count
+    let place = (waiting.lastIndex { $0.stamp <= stamp } ?? -1) + 1
     waiting.insert((read, stamp, deadline), at: place)
     return true
   }
