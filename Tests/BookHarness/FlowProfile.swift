@@ -45,6 +45,9 @@ struct FlowProfile: Sendable, CustomTestStringConvertible {
   /// Commands that set how many client order ids are remembered.
   var idLimits: UInt64 = 0
 
+  /// Rules 4 are adopted in most seeds, as they are in flows with money.
+  var withShares = false
+
   var testDescription: String { name }
 
   /// Everything.
@@ -81,6 +84,10 @@ struct FlowProfile: Sendable, CustomTestStringConvertible {
   static let idLimits = FlowProfile(
     name: "id limits", withAges: true, orders: 60, cancels: 22, amends: 8, cancelAlls: 6, resubmitted: 300, idLimits: 25
   )
+  /// The same, while accounts keep shares of their own.
+  static let ownLists = FlowProfile(
+    name: "own lists", withAges: true, orders: 50, cancels: 36, amends: 4, cancelAlls: 6, resubmitted: 300,
+    idLimits: 15, withShares: true)
   /// A few prices with long queues.
   static let deep = FlowProfile(
     name: "deep", prices: 2, lots: 5, orders: 76, cancels: 8, amends: 10, cancelAlls: 0, markets: 1, stops: 8,

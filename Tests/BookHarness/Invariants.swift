@@ -45,7 +45,8 @@ extension MatchingEngine {
     try ensure(index.entries == found, "the index of dots names orders that are not open")
     try ensure(seen.expiring == expiries.count, "the queue of expiries names orders that are not open")
     try expiries.check(orders)
-    try tombstones.check()
+    for list in NameList.allCases { try lists.check(list) }
+    try ids.checkOwners()
     if undoLog.start == undoLog.end {
       try ensure(orders.count == found, "slots of removed orders are kept after settling")
       try ensure(orders.terms.count == seen.terms, "terms of removed orders are kept after settling")
@@ -172,6 +173,15 @@ extension ClientIDIndex {
     }
   }
 
+  /// Each account's count is that of its records that have room.
+  func checkOwners() throws(BrokenInvariant) {
+    try ensure(counted == max(first, limit.oldest(of: total)), "other names are counted than have room")
+    var counts: [UInt64: Int] = [:]
+    for ordinal in counted..<total { counts[self[record(at: ordinal)].account, default: 0] += 1 }
+    try ensure(counts.count == owners.count, "an account without names has a row")
+    for (account, names) in counts { try ensure(count(of: account) == names, "an account's names are miscounted") }
+  }
+
   /// The names that hang on this one are the same order's, newest first.
   private func check(namesOf head: UInt32) throws(BrokenInvariant) {
     if self[head].head != noSlot { return }
@@ -189,25 +199,31 @@ extension ClientIDIndex {
   }
 }
 
-extension Tombstones {
-  /// List, chains and count agree.
-  /// - Complexity: O(tombstones).
-  func check() throws(BrokenInvariant) {
-    var found = 0
-    var previous = noSlot
-    var stone = oldest
-    var second: UInt64 = 0
-    while stone != noSlot {
-      let value = self[stone]
-      try ensure(value.previous == previous && value.second >= second, "tombstones are out of order")
-      let same = value.id.isNone ? find(value.dot, account: value.account) : find(value.account, value.id)
-      try ensure(same == stone, "a tombstone is not found by its name")
-      second = value.second
-      previous = stone
-      stone = value.next
-      found += 1
+extension NameLists {
+  /// List, chains, shares and counts agree.
+  /// - Complexity: O(records).
+  func check(_ list: NameList) throws(BrokenInvariant) {
+    var (found, previous, slot) = (0, noSlot, self[list].oldest)
+    var shares: [UInt64: [UInt32]] = [:]
+    while slot != noSlot {
+      let value = self[slot]
+      try ensure(value.isListed && value.list == list && isSound(slot), "a listed record is unsound")
+      try ensure(value.previous == previous && value.second >= self[previous].second, "a list is out of order")
+      try ensure(value.older == shares[value.account]?.last ?? noSlot, "a share is out of order")
+      if list.holdsTombstones {
+        let same = value.id.isNone ? tombstone(value.dot, account: value.account) : tombstone(value.account, value.id)
+        try ensure(same == slot, "a tombstone is not found by its name")
+      }
+      if list == .ownNames { try ensure(name(value.account, value.id) != noSlot, "an own name is not found") }
+      shares[value.account, default: []].append(slot)
+      (found, previous, slot) = (found + 1, slot, value.next)
     }
-    try ensure(found == count && previous == newest, "tombstones are lost")
+    try ensure(found == self[list].count && previous == self[list].newest, "listed records are lost")
+    for (account, slots) in shares {
+      let row = share(of: account, in: list)
+      try ensure(Int(row.count) == slots.count, "a share is miscounted")
+      try ensure(row.oldest == slots.first && row.newest == slots.last, "a share has other ends")
+    }
   }
 }
 

@@ -33,7 +33,7 @@ struct RandomFlow {
     generator = SeededGenerator(seed: seed)
     self.profile = profile
     money = profile.money.map { MoneyFlow(seed: seed, $0, markets: 2, entryMilliseconds: 200) }
-    if profile.money != nil { shares = SharesFlow(seed: seed) }
+    if profile.money != nil || profile.withShares { shares = SharesFlow(seed: seed) }
   }
 
   mutating func entries(_ count: Int) -> [Entry] { (0..<count).map { _ in next() } }

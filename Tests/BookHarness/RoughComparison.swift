@@ -45,7 +45,7 @@ struct RoughComparison: ~Copyable {
 
   /// A replica applies runs of packed entries, and looks ahead in them.
   private func differenceInOneBatch(_ entries: [Entry]) -> String? {
-    var other = MatchingEngine(clientOrderIDsMax: idsMax)
+    var other = Self.emptyEngine(idsMax, oracle.ownLimits)
     var batch = EntryBatch(capacity: entries.count)
     var tape = EventTape()
     for entry in entries { batch.append(entry.command, at: entry.dot, stamp: entry.stamp) }
@@ -56,10 +56,19 @@ struct RoughComparison: ~Copyable {
   private init(seed: UInt64) {
     let idsMax = seed % 5 == 0 ? 6 : Limits.clientOrderIDsMax
     self.idsMax = idsMax
-    engine = MatchingEngine(clientOrderIDsMax: idsMax)
-    straight = MatchingEngine(clientOrderIDsMax: idsMax)
-    oracle = Oracle(idsMax: idsMax)
+    var oracle = Oracle(idsMax: idsMax)
+    if seed % 4 != 0 { oracle.ownLimits.perAccount = Int(seed % 4) }
+    if seed % 7 < 2 { oracle.ownLimits.inAll = 2 + 3 * Int(seed % 7) }
+    engine = Self.emptyEngine(idsMax, oracle.ownLimits)
+    straight = Self.emptyEngine(idsMax, oracle.ownLimits)
+    self.oracle = oracle
     generator = SeededGenerator(seed: seed)
+  }
+
+  private static func emptyEngine(_ idsMax: Int, _ limits: OwnListLimits) -> MatchingEngine {
+    var engine = MatchingEngine(clientOrderIDsMax: idsMax)
+    engine.ownLimits = limits
+    return engine
   }
 
   private mutating func apply(_ entry: Entry, _ tally: inout Tally) -> String? {
@@ -102,7 +111,7 @@ struct RoughComparison: ~Copyable {
     if bytes != Self.bytes(straight) { return "the bytes differ from those of an engine without rollbacks" }
     engine.settle(through: engine.undoMark)
     if let text = differenceInState() { return "before it, \(text)" }
-    engine = MatchingEngine(clientOrderIDsMax: idsMax)
+    engine = Self.emptyEngine(idsMax, oracle.ownLimits)
     cursor = ScrubCursor()
     do {
       try bytes.withUnsafeBytes { raw in

@@ -10,7 +10,7 @@ extension Oracle {
     root.writer.writeFixed(UInt32(books.count))
     for book in books { root.writer.write(node(book)) }
     root.writer.write(idsNode)
-    root.writer.write(stonesNode)
+    root.writer.write(hasShares ? listsNode : stonesNode)
     if let ledger = ledgerHashes() {
       for hash in [ledger.balances, ledger.transfers, ledger.deadlines] { root.writer.write(hash) }
     }
@@ -163,7 +163,11 @@ extension Oracle {
       fields.append(order.expiry.value)
     }
     if order.quoteValue != 0 { fields.append(UInt64(bitPattern: order.quoteValue)) }
-    return fields.reduce(0) { mix($0 &* 0x9E37_79B9_7F4A_7C15 &+ $1 &+ 1) }
+    return mix(fields)
+  }
+
+  private static func mix(_ fields: [UInt64]) -> UInt64 {
+    fields.reduce(0) { mix($0 &* 0x9E37_79B9_7F4A_7C15 &+ $1 &+ 1) }
   }
 
   /// The finaliser of SplitMix64.
@@ -209,6 +213,47 @@ extension Oracle {
       node.writer.writeFixed(idsSet.second)
     }
     return node.hash
+  }
+
+  private var listsNode: Hash256 {
+    let lost: [[UInt64]] = losses.map { [$0.second, $0.account.value, $0.stoneSecond, 0, 0, 0, 0] }
+    let names = ownNames.map { Self.words(of: taken[$0]) }
+    var node = Node(18)
+    for list in [stones.map(Self.words(ofStone:)), ownStones.map(Self.words(ofStone:)), names, lost] {
+      let mixes: [UInt64] = list.map { Self.mix($0) }
+      var sum: UInt64 = 0
+      for (first, second) in zip([0] + mixes, mixes + [0]) {
+        sum &+= Self.mix(first &* 0x9E37_79B9_7F4A_7C15 &+ second)
+      }
+      node.writer.writeFixed(UInt64(list.count))
+      node.writer.writeFixed(sum)
+    }
+    node.writer.writeFixed(lostBeforeSecond)
+    return node.hash
+  }
+
+  private static func words(ofStone stone: Stone) -> [UInt64] {
+    switch stone.target {
+    case .dot(let dot): [stone.second, stone.account.value, 0, dot.sequence, UInt64(dot.origin.value), 0, 0]
+    case .client(let id): [stone.second, stone.account.value, 0, 0, 0] + words(ofID: id)
+    }
+  }
+
+  private static func words(of name: Taken) -> [UInt64] {
+    let value = name.cancelAll?.firstStamp.value ?? fingerprint(name.content)
+    let head = [name.second, name.content.account.value, value, name.dot.sequence, UInt64(name.dot.origin.value)]
+    if let dot = name.cancelAll?.instrument { return head + [4, dot.sequence, UInt64(dot.origin.value)] }
+    switch name.name {
+    case .dot(let dot): return head + [3, dot.sequence, UInt64(dot.origin.value)]
+    case .client(let id): return head + words(ofID: id)
+    }
+  }
+
+  private static func words(ofID id: ClientOrderID) -> [UInt64] {
+    if id.kind == .integer { return [1, id.integer ?? 0] }
+    var words: [UInt64] = [2, 0, 0, 0, 0, 0, UInt64(id.utf8.count)]
+    for (place, byte) in id.utf8.enumerated() { words[1 + place / 8] |= UInt64(byte) << (place % 8 * 8) }
+    return words
   }
 
   private var stonesNode: Hash256 {

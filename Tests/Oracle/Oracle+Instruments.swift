@@ -46,9 +46,11 @@ extension Oracle {
 
   mutating func rememberIDs(atMost count: UInt64, _ dot: Dot) {
     if count < 1 || count > 10_000_000 { return reject(dot, .invalidQuantity) }
-    idsSet = (second, max(idsSet?.forgotten ?? 0, taken.count - idsMax))
+    let dropped = droppedNames
+    idsSet = (second, dropped)
     idsMax = Int(count)
-    stones = stones.suffix(idsMax)
+    keepNames(droppedFrom: dropped)
+    while stones.count > stonesMax { dropOldestStone() }
     events.append(.done(entry: dot))
   }
 

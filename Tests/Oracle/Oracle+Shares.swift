@@ -6,6 +6,7 @@ extension Oracle {
   package var hasShares: Bool { adoption != nil }
 
   mutating func adoptRules(_ dot: Dot, _ stamp: Stamp) {
+    if !hasShares { beginOwnLists() }
     adoption = adoption ?? (stamp, transfers.count)
     events.append(.done(entry: dot))
   }

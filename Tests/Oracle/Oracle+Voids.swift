@@ -22,7 +22,7 @@ extension Oracle {
       return false
     }
     take(.dot(order.firstDot), dot, Self.content(order))
-    stones.removeAll { $0.account == order.account && $0.target == .dot(order.firstDot) }
+    removeStones { $0.account == order.account && $0.target == .dot(order.firstDot) }
     return true
   }
 
@@ -31,23 +31,30 @@ extension Oracle {
     let since = max(0, min(first, order.clientOrderID.isNone ? first : Int128(order.clientTimeMilliseconds)) - 500)
     if order.voidAge == 1 << 40 - 1 || since + 600_000 < stamp.milliseconds { return true }
     if let idsSet, idsSet.second >= since / 1000 { return true }
-    if taken.count >= idsMax, let oldest = taken.suffix(idsMax).first, oldest.second >= since / 1000 { return true }
-    return 2 * stones.count >= idsMax && stones.first.map { $0.second >= since / 1000 } ?? false
+    let from = UInt64(since / 1000)
+    let hasDropped = taken.count >= idsMax && taken.suffix(idsMax).allSatisfy { $0.second >= from }
+    guard hasShares else {
+      return hasDropped || 2 * stones.count >= idsMax && stones.first.map { $0.second >= from } ?? false
+    }
+    let names = taken.count { $0.content.account == order.account && $0.second >= from }
+    return hasDropped && names >= ownLimits.perAccount || from < lostBeforeSecond
+      || losses.contains { $0.account == order.account && $0.stoneSecond >= from }
   }
 
   /// Those that are remembered.
   func cancelAlls(of account: AccountID) -> [CancelAll] {
-    taken.indices.filter(isRecent).compactMap { taken[$0].cancelAll }.filter { $0.account == account }
+    (ownNames + taken.indices.filter(isRecent)).compactMap { taken[$0].cancelAll }.filter { $0.account == account }
   }
 
   mutating func remember(_ all: CancelAll, _ dot: Dot) {
+    forgetOld()
     var kept = all
     if kept.instrument.isNone { kept.instrument = .none }
     for earlier in cancelAlls(of: all.account) where earlier.instrument == kept.instrument {
       kept.firstStamp = max(kept.firstStamp, earlier.firstStamp)
     }
     let owner = Order(instrument: .none, account: all.account, side: .buy, priceTicks: 0, quantityLots: 0)
-    taken.append(Taken(dot: dot, name: .dot(.none), content: owner, second: second, cancelAll: kept))
+    append(Taken(dot: dot, name: .dot(.none), content: owner, second: second, cancelAll: kept))
   }
 
   func precedesCancelAll(_ order: Order, _ stamp: Stamp) -> Bool {

@@ -55,6 +55,12 @@ package struct Oracle: Sendable {
   /// Where in `taken` a name was taken last.
   var lastTaken: [Name: Int] = [:]
   package internal(set) var stones: [Stone] = []
+  package var ownLimits = OwnListLimits()
+  /// Places in `taken`. These lists have the oldest first.
+  var ownNames: [Int] = []
+  var ownStones: [Stone] = []
+  var losses: [Loss] = []
+  var lostBeforeSecond: UInt64 = 0
   /// In the order in which they were first named.
   var vaults: [Vault] = []
   /// The first transfer of every id, in the order of entries.
@@ -87,9 +93,8 @@ package struct Oracle: Sendable {
     fireDeadlines(at: stamp)
     applied[dot.origin] = dot.sequence
     if command != nil { second = stamp.second }
-    stones.removeAll { $0.second + 600 < second }
-    let entombers = stones.filter { $0.target == .dot(dot) }.map(\.account)
-    stones.removeAll { $0.target == .dot(dot) }
+    forgetOld()
+    let entombers = removeStones { $0.target == .dot(dot) }.map(\.account)
     let key = OrderKey(stamp: stamp, origin: dot.origin)
     switch command {
     case nil, .tick: break
@@ -122,7 +127,7 @@ package struct Oracle: Sendable {
   /// The order that has a name, its own dot apart, if that is remembered.
   package func taken(_ account: AccountID, _ name: OrderReference) -> Taken? {
     guard let index = lastTaken[Name(account: account, name: name)] else { return nil }
-    return isRecent(index) || isOpen(taken[index].dot) ? taken[index] : nil
+    return isRecent(index) || ownNames.contains(index) || isOpen(taken[index].dot) ? taken[index] : nil
   }
 
   func isRecent(_ index: Int) -> Bool {
@@ -178,7 +183,7 @@ package struct Oracle: Sendable {
   mutating func take(_ name: OrderReference, _ dot: Dot, _ content: Order) {
     if names(of: dot).count >= 16 && isOpen(dot) { return }
     lastTaken[Name(account: content.account, name: name)] = taken.count
-    taken.append(Taken(dot: dot, name: name, content: content, second: second))
+    append(Taken(dot: dot, name: name, content: content, second: second))
   }
 
   /// Every name that an order has taken, oldest first.
@@ -189,14 +194,12 @@ package struct Oracle: Sendable {
   /// - Returns: true if a cancel waited for a name that the order brings, its own dot apart; it waits no longer.
   mutating func liftStones(of order: Order) -> Bool {
     let names = Self.names(order)
-    let count = stones.count
-    stones.removeAll { $0.account == order.account && names.contains($0.target) }
-    return stones.count < count
+    return !removeStones { $0.account == order.account && names.contains($0.target) }.isEmpty
   }
 
   mutating func layStone(_ cancel: Cancel) {
-    if stones.contains(where: { $0.account == cancel.account && $0.target == cancel.target }) { return }
-    if stones.count == idsMax { stones.removeFirst() }
+    if (ownStones + stones).contains(where: { $0.account == cancel.account && $0.target == cancel.target }) { return }
+    while stones.count >= stonesMax { dropOldestStone() }
     stones.append(Stone(account: cancel.account, target: cancel.target, second: second))
   }
 

@@ -130,6 +130,58 @@ import Testing
     #expect(books.engine.restingOrders == 1)
   }
 
+  // MARK: An account's own share
+
+  /// Room for four names and four tombstones, and three of each for every account.
+  private static func crowded(inAll: Int = 100) -> Books {
+    var books = Books(idsMax: 4)
+    (books.oracle.ownLimits.perAccount, books.oracle.ownLimits.inAll) = (3, inAll)
+    books.engine.ownLimits = books.oracle.ownLimits
+    books.apply(.adoptRules)
+    return books
+  }
+
+  @Test(arguments: ["open", "tombstone", "cancelAll"]) func anotherAccountsFloodDecidesNothing(end: String) {
+    var books = Self.crowded()
+    if end == "tombstone" { books.apply(Self.cancel(Self.void)) }
+    if end == "cancelAll" { books.cancelAll() }
+    for number in UInt64(1)...12 {
+      books.cancelAll(account: 2)
+      books.apply(.cancel(Cancel(account: AccountID(2), target: .client(ClientOrderID(number)))))
+    }
+    #expect(books.copy() == end)
+  }
+
+  @Test func aLostTombstoneSealsEvenAfterTheListsHaveEmptied() {
+    var books = Self.crowded()
+    books.apply(Self.cancel(Self.void))
+    for _ in 1...7 { books.apply(Self.cancel(Dot(origin: OriginIndex(0), sequence: books.last.sequence + 8))) }
+    for _ in 1...7 { books.apply(.tick) }
+    #expect(books.engine.lists.awaitedDots == 0)
+    #expect(books.copy() == "sealed")
+  }
+
+  @Test(arguments: [(2, "cancelAll"), (3, "sealed")]) func aFullShareOfNamesSeals(names: Int, end: String) {
+    var books = Self.crowded()
+    books.cancelAll()
+    for _ in 1..<names { books.cancelAll(in: Self.eth) }
+    for _ in 1...4 { books.cancelAll(account: 2) }
+    #expect(books.copy() == end)
+  }
+
+  @Test func aCancelAllThatVeryManyAccountsPushOutSeals() {
+    var books = Self.crowded(inAll: 5)
+    for account in UInt64(1)...10 { books.cancelAll(account: account) }
+    #expect(books.copy() == "sealed")
+  }
+
+  @Test func aLossBeforeRules4StillSeals() {
+    var books = Books(idsMax: 4)
+    for account in UInt64(1)...5 { books.cancelAll(account: account) }
+    books.apply(.adoptRules)
+    #expect(books.copy() == "sealed")
+  }
+
   @Test func agreesWithTheOracleWhenLittleIsRemembered() {
     let failure = explore(.voids, seeds: 60_001...60_040, entries: 400) { entries, seed in
       OracleComparison.difference(entries, idsMax: 2 + Int(seed % 20), settling: seed % 2 == 0)

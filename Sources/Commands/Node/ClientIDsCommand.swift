@@ -1,4 +1,5 @@
 import ArgumentParser
+import Membership
 import OrderBook
 import Primitives
 import RialtoClient
@@ -10,9 +11,10 @@ struct ClientIDsCommand: AsyncParsableCommand, ReviewsOptions {
   static let configuration = CommandConfiguration(
     commandName: "client-ids", abstract: "Show how long client order ids are remembered, or set how many are.",
     discussion: """
-      A cluster remembers an id for ten minutes, unless newer ids need its room; an open order keeps its id anyway. An \
-      order that is sent again after its id was forgotten is a second order. Ten minutes need 600 times the orders of \
-      a second. A million ids take 120 MB of memory on every node, and 25 to 70 MB of every snapshot.
+      A cluster remembers an id for ten minutes, unless newer ids need its room. An open order keeps its id anyway, \
+      and under rules 4 each account keeps its newest \(OwnListLimits().perAccount). An order that is sent again after \
+      its id was forgotten is a second order. Ten minutes need 600 times the orders of a second. A million ids take \
+      125 MB of memory on every node, and 25 to 70 MB of every snapshot.
 
       --max applies to the whole cluster, and the command waits until it is final. A lower number forgets the oldest \
       ids at once; a higher one brings none back.
@@ -74,6 +76,7 @@ struct ClientIDMemory {
   let count: UInt64
   let countMax: UInt64
   let seconds: UInt64
+  private let hasShares: Bool
 
   /// Nil for an earlier version, and for a node without a sound book.
   init?(_ status: NodeStatus) {
@@ -81,6 +84,7 @@ struct ClientIDMemory {
       let seconds = status.clientOrderIDSeconds
     else { return nil }
     (self.count, self.countMax, self.seconds) = (count, countMax, seconds)
+    hasShares = status.rules ?? 1 >= Rules.shares.rawValue
   }
 
   var isShort: Bool { seconds * 1_000 < Limits.clientOrderIDWindowMilliseconds }
@@ -88,6 +92,7 @@ struct ClientIDMemory {
   var line: String {
     let time = isShort ? "only \(seconds) s, not ten minutes" : "ten minutes"
     return "client order ids last \(time) (\(count.grouped) of at most \(countMax.grouped))"
+      + (isShort && hasShares ? ", except for each account's newest \(OwnListLimits().perAccount)" : "")
   }
 
   var json: JSONLine {

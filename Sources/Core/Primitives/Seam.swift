@@ -20,6 +20,8 @@
     case commitGate, finalAtStart, loweredFinal, secondRead, voidTail, firstDot
     // Void orders
     case forgottenCancel, laterCancelAll, voidOutcome
+    // Shares
+    case ownName, ownLosses
     // Money
     case funds, fee, feeRate, transferID, triggeredLock, deadline
     // Health

@@ -255,7 +255,7 @@ extension DivergenceSearch {
         "the last trade price of instrument \(one.instrument): \(one.lastTradeTicks) and \(other.lastTradeTicks) ticks"
     }
     if pair.left.ids != pair.right.ids { return "the remembered client order ids" }
-    if pair.left.stones != pair.right.stones { return "the cancels that wait for their orders" }
+    if pair.left.stones != pair.right.stones { return "the cancels that wait for their orders, or older ids" }
     return "the terms of accounts or the cached hashes; the orders and balances themselves are the same"
   }
 }

@@ -18,9 +18,9 @@
 /// dot of either. No call is sent after its request timeout; a command that no node has taken by then is refused.
 /// Calls that mean one particular node, such as `leaveCluster`, are refused as `unsupported`.
 ///
-/// The book remembers the id of an ended order for 10 minutes, but only the newest 1,000,000 ids of all accounts: at
-/// 100,000 orders with ids a second, that is 10 seconds. A later copy is a new order, so keep the request timeout below
-/// that span.
+/// The book remembers the id of an ended order for 10 minutes, if it is among the newest 1,000,000 ids of all accounts
+/// or, under rules 4, among the newest 100 of its own account. A later copy is a new order. At 100,000 orders with ids
+/// a second, a million last 10 seconds: keep the request timeout below that span if your account is busy.
 public struct ReconnectPolicy: Sendable {
   public enum Event: Equatable, Sendable {
     /// The connection has ended, or the client has left it. No further updates of its entries come.

@@ -18,6 +18,7 @@ extension MatchingEngine {
     guard !hasShares else { return }
     adoption = Adoption(stamp: lastKey.stamp, transfers: transfers.count)
     undoLog.push(UndoRecord(.adopted, slot: 0))
+    beginOwnLists()
   }
 
   /// Only a cluster under rules 4 logs this entry, so it adopts them too. A lower cap ends no order.

@@ -22,6 +22,7 @@ enum HashTag {
   static let deadlines: UInt8 = 15
   static let accountTerms: UInt8 = 16
   static let terms: UInt8 = 17
+  static let lists: UInt8 = 18
 
   static let blockMax = 64
   static let hasName: UInt32 = 2048
@@ -55,15 +56,21 @@ extension MatchingEngine {
     hasher.generation += 1
     let idsHash = hasher.idsHash(ids, second: second)
     ids.unchangedBelow = ids.total
-    if tombstones.isDirty {
-      hasher.stonesHash = hasher.hash(tombstones)
-      hasher.stonesGeneration += 1
-      tombstones.isDirty = false
-    }
+    let stonesHash = listsHash()
     let hashes = (0..<books.count).map { books[$0].hash }
     let ledgerHashes = ledgerHashes()
     let terms = hasher.termsHash(adoption)
-    return hasher.rootHash(hashes, ids: idsHash, stones: hasher.stonesHash, ledger: ledgerHashes, terms: terms)
+    return hasher.rootHash(hashes, ids: idsHash, stones: stonesHash, ledger: ledgerHashes, terms: terms)
+  }
+
+  mutating func listsHash() -> Hash256 {
+    if hasShares { return hasher.hash(lists, lostBeforeSecond: lostBeforeSecond, isRaw: false) }
+    if lists.isDirty {
+      hasher.stonesHash = hasher.hash(tombstonesOf: lists)
+      hasher.stonesGeneration += 1
+      lists.isDirty = false
+    }
+    return hasher.stonesHash
   }
 
   /// `bookHash` from the raw fields of every order, with nothing cached: the same value, unless memory was damaged.
@@ -83,7 +90,8 @@ extension MatchingEngine {
       hashes.append(hasher.hash(book, tops))
     }
     let idsHash = hasher.idsHash(ids, second: second)
-    let stonesHash = hasher.hash(tombstones)
+    let stonesHash =
+      hasShares ? hasher.hash(lists, lostBeforeSecond: lostBeforeSecond, isRaw: true) : hasher.hash(tombstonesOf: lists)
     for account in accountTable.changed { hasher.set(accountTable[account], of: account) }
     let terms = hasher.termsHash(adoption)
     return hasher.rootHash(hashes, ids: idsHash, stones: stonesHash, ledger: recomputedLedgerHashes(), terms: terms)

@@ -116,8 +116,22 @@ struct BookHasher: ~Copyable {
     return input.hash(with: sha)
   }
 
+  /// The lists under rules 4. One account can keep a million tombstones changing, so only checksums are hashed.
+  /// - Parameter isRaw: computes the checksums again.
+  mutating func hash(_ lists: borrowing NameLists, lostBeforeSecond: UInt64, isRaw: Bool) -> Hash256 {
+    input.put(HashTag.lists)
+    for list in NameList.allCases {
+      input.put(UInt64(lists[list].count))
+      input.put(isRaw ? lists.recomputedChecksum(of: list) : lists[list].checksum)
+    }
+    input.put(lostBeforeSecond)
+    return input.hash(with: sha)
+  }
+
+  /// Before rules 4.
   /// - Complexity: O(tombstones).
-  mutating func hash(_ tombstones: borrowing Tombstones) -> Hash256 {
+  mutating func hash(tombstonesOf lists: borrowing NameLists) -> Hash256 {
+    let tombstones = lists[.tombstones]
     input.put(HashTag.stones)
     input.put(UInt64(tombstones.count))
     input.put(UInt32((tombstones.count + HashTag.blockMax - 1) / HashTag.blockMax))
@@ -128,8 +142,8 @@ struct BookHasher: ~Copyable {
       block.put(HashTag.stoneBlock)
       block.put(UInt32(inBlock))
       for _ in 0..<inBlock {
-        put(tombstones[stone])
-        stone = tombstones[stone].next
+        put(lists[stone])
+        stone = lists[stone].next
       }
       input.put(block.hash(with: sha))
       left -= inBlock
@@ -137,7 +151,7 @@ struct BookHasher: ~Copyable {
     return input.hash(with: sha)
   }
 
-  mutating func put(_ stone: Tombstone) {
+  mutating func put(_ stone: ListRecord) {
     block.put(stone.second)
     block.put(stone.account)
     block.put(stone.dot)

@@ -21,7 +21,7 @@ public struct BookDamage: Hashable, Sendable {
     case book = 8
     /// Client order ids are not those whose hash is kept.
     case names = 9
-    /// Tombstones are not those whose hash is kept.
+    /// Tombstones, or an account's own names, are not those whose hash is kept.
     case tombstones = 10
     /// A balance is not the one whose hash is kept.
     case balances = 11
@@ -53,7 +53,7 @@ public struct BookDamage: Hashable, Sendable {
 /// The position and progress of a scrub.
 public struct ScrubCursor: Hashable, Sendable {
   enum Phase: UInt8, Hashable, Sendable {
-    case levels, stops, nodes, books, names, balances, transfers, tombstones
+    case levels, stops, nodes, books, names, balances, transfers, tombstones, lists
   }
   var phase = Phase.levels
   /// Level, node or book; of names the ordinal of a record, of tombstones the one that comes next.

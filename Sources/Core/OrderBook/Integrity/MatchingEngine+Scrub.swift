@@ -17,7 +17,7 @@ extension MatchingEngine {
   public var scrubUnits: Int {
     let ordersAndLevels = 2 * (restingOrders + waitingStops)
     let pages = Int(ladder.pages.end + stops.pages.end) - 2
-    return ordersAndLevels + pages + Int(hasher.trie.end - 1) + Int(ids.total - ids.first) + tombstones.count
+    return ordersAndLevels + pages + Int(hasher.trie.end - 1) + Int(ids.total - ids.first) + Int(lists.end - 1)
       + Int(books.count) + Int(ledger.end - 1) + transfers.count
   }
 
@@ -42,6 +42,7 @@ extension MatchingEngine {
       case .balances: scrubBalances(&cursor, &left, &damages)
       case .transfers: scrubTransfers(&cursor, &left, &damages)
       case .tombstones: scrubTombstones(&cursor, &left, &damages)
+      case .lists: scrubLists(&cursor, &left, &damages)
       }
       cursor.units += before - left
     }
@@ -385,6 +386,7 @@ extension MatchingEngine {
   private mutating func scrubTombstones(
     _ cursor: inout ScrubCursor, _ left: inout Int, _ damages: inout [BookDamage]
   ) {
+    if hasShares { return cursor.enter(.lists) }
     if cursor.inner == 0 {
       cursor.generation = hasher.stonesGeneration
       cursor.place = Int(tombstones.oldest)
@@ -393,7 +395,7 @@ extension MatchingEngine {
       hasher.stones.put(UInt64(tombstones.count))
       hasher.stones.put(UInt32((tombstones.count + HashTag.blockMax - 1) / HashTag.blockMax))
     }
-    let isSame = !tombstones.isDirty && cursor.generation == hasher.stonesGeneration
+    let isSame = !lists.isDirty && cursor.generation == hasher.stonesGeneration
     var isSound = true
     while isSame, isSound, cursor.inner < tombstones.count {
       guard left > 0 else { return }
@@ -407,6 +409,18 @@ extension MatchingEngine {
     cursor.passes += 1
   }
 
+  /// Under rules 4: slot by slot, up to those that were used when it began.
+  private func scrubLists(_ cursor: inout ScrubCursor, _ left: inout Int, _ damages: inout [BookDamage]) {
+    if cursor.inner == 0 { (cursor.place, cursor.inner) = (1, Int(lists.end)) }
+    while cursor.place < min(cursor.inner, Int(lists.end)) {
+      guard left > 0, damages.count < Self.damagesMax else { return }
+      if !lists.isSound(UInt32(cursor.place)) { damages.append(BookDamage(.tombstones)) }
+      cursor.place += 1
+      left -= 1
+    }
+    cursor.skip()
+  }
+
   /// One block; false if a link leads nowhere.
   private mutating func putStones(_ cursor: inout ScrubCursor, _ left: inout Int) -> Bool {
     let inBlock = min(tombstones.count - cursor.inner, HashTag.blockMax)
@@ -414,12 +428,12 @@ extension MatchingEngine {
     hasher.block.put(HashTag.stoneBlock)
     hasher.block.put(UInt32(inBlock))
     for _ in 0..<inBlock {
-      guard stone != noSlot, stone < tombstones.end else {
+      guard stone != noSlot, stone < lists.end else {
         _ = hasher.block.hash(with: hasher.sha)
         return false
       }
-      hasher.put(tombstones[stone])
-      stone = tombstones[stone].next
+      hasher.put(lists[stone])
+      stone = lists[stone].next
     }
     hasher.stones.put(hasher.block.hash(with: hasher.sha))
     cursor.place = Int(stone)

@@ -19,7 +19,7 @@ extension MatchingEngine {
       return resolveOther(dot, account)
     case .client(let id):
       guard !id.isNone, let record = remembered(account, id) else { return .unknown(noDot) }
-      let dot = ids[record].dot
+      let dot = record.dot
       let slot = index.slot(of: dot)
       return slot != noSlot ? .resting(slot) : .refused(.notOpen, dot)
     }
@@ -27,7 +27,7 @@ extension MatchingEngine {
 
   @inline(never) private mutating func resolveOther(_ dot: Dot, _ account: UInt64) -> Target {
     if let record = remembered(account, dot) {
-      let order = ids[record].dot
+      let order = record.dot
       let slot = index.slot(of: order)
       return slot != noSlot ? .resting(slot) : .refused(.notOpen, order)
     }
@@ -81,18 +81,18 @@ extension MatchingEngine {
 
   /// Remembers a cancel that came before its order. A second one changes nothing.
   private mutating func layTombstone(_ cancel: Cancel) {
-    var stone = Tombstone(account: cancel.account.value, second: second)
+    var stone = ListRecord(account: cancel.account.value, second: second)
     switch cancel.target {
     case .dot(let dot):
-      if tombstones.find(dot, account: stone.account) != noSlot { return }
+      if lists.tombstone(dot, account: stone.account) != noSlot { return }
       stone.sequence = dot.sequence
       stone.origin = dot.origin.value
     case .client(let id):
-      if tombstones.find(stone.account, id) != noSlot { return }
+      if lists.tombstone(stone.account, id) != noSlot { return }
       stone.id = id
     }
-    if tombstones.count >= Int(ids.limit.recordsMax) { lift(tombstones.oldest) }
-    undoLog.push(UndoRecord(.tombstoneLaid, slot: tombstones.lay(stone)))
+    dropTombstones(leaving: tombstonesMax - 1)
+    lay(stone)
   }
 
   /// The entry `dot` is being applied: no cancel waits for it any more.
@@ -100,10 +100,10 @@ extension MatchingEngine {
   @inline(never) mutating func liftTombstones(of dot: Dot, _ command: EngineCommand?) -> Bool {
     var isEntombed = false
     if case .order(let order) = command {
-      isEntombed = tombstones.find(dot, account: order.account.value) != noSlot
+      isEntombed = lists.tombstone(dot, account: order.account.value) != noSlot
     }
     while true {
-      let stone = tombstones.find(dot, account: nil)
+      let stone = lists.tombstone(dot, account: nil)
       if stone == noSlot { return isEntombed }
       lift(stone)
     }

@@ -168,9 +168,11 @@ extension MatchingEngine {
     orders.releaseTerms(of: slot)
   }
 
-  mutating func lift(_ stone: UInt32) {
-    tombstones.lift(stone)
-    undoLog.push(UndoRecord(.tombstoneLifted, slot: stone))
+  mutating func lay(_ record: ListRecord) { undoLog.push(UndoRecord(.laid, slot: lists.lay(record))) }
+
+  mutating func lift(_ record: UInt32) {
+    lists.lift(record)
+    undoLog.push(UndoRecord(.lifted, slot: record))
   }
 
   // MARK: The same, backwards

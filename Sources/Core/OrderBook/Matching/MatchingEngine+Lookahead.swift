@@ -46,7 +46,7 @@ extension MatchingEngine {
   @inline(__always) private mutating func prepareNames(_ entries: UnsafePointer<PackedEntry>, _ count: Int) {
     var targets = 0
     for place in 0..<count where !entries[place].name.isNone {
-      let hash = ClientIDIndex.hash(entries[place].account, entries[place].name)
+      let hash = ids.hash(entries[place].account, entries[place].name)
       ids.table.prefetch(hash)
       awaited[targets] = Int(hash)
       targets &+= entries[place].isOrder ? 0 : 1

@@ -16,7 +16,7 @@ extension MatchingEngine {
     } else if order.isOver(at: stamp) {
       return tape.refuse(dot, .invalidExpiry)
     }
-    let isCancelled = tombstones.count != 0 && liftTombstones(of: order) || isEntombed
+    let isCancelled = lists.count != 0 && liftTombstones(of: order) || isEntombed
     if isCancelled || wasVoid && precedesCancelAll(order, stamp) {
       tape.append(.accepted(order: dot))
       tape.append(.cancelled(order: dot, reason: isCancelled ? .tombstone : .cancelAll, openLots: order.quantityLots))

@@ -45,13 +45,13 @@ extension MatchingEngine {
       switch record.kind {
       case .identified: settledRecords += 1
       case .clock: settledSecond = record.old
-      case .tombstoneLifted: tombstones.release(record.slot)
+      case .lifted: lists.release(record.slot)
       case .relisted: formerListings.remove(record.slot)
       case .disarmed: deadlines.release(record.slot)
       case .limited: formerLimits.removeFirst()
       case .termsChanged: formerTerms.remove(record.slot)
-      case .removed, .cancelled, .replaced, .applied, .placed, .inserted, .filled, .reduced, .lastTrade, .tombstoneLaid,
-        .defined, .shown, .requeued, .freeLow, .freeHigh, .transferred, .assetAdded, .armed, .adopted:
+      case .removed, .cancelled, .replaced, .applied, .placed, .inserted, .filled, .reduced, .lastTrade, .laid,
+        .defined, .shown, .requeued, .freeLow, .freeHigh, .transferred, .assetAdded, .armed, .adopted, .lost:
         break
       }
     }
@@ -84,8 +84,8 @@ extension MatchingEngine {
       books[record.slot].isDirty = true
     case .clock: setClock(record.old)
     case .identified: undoName(record.slot, hiding: UInt32(record.old))
-    case .tombstoneLaid: tombstones.unlay(record.slot)
-    case .tombstoneLifted: tombstones.restore(record.slot)
+    case .laid: lists.unlay(record.slot)
+    case .lifted: lists.restore(record.slot)
     case .defined: undoDefinition(record.slot)
     case .freeLow: undoCredit(record.slot, word: record.old, isHigh: false)
     case .freeHigh: undoCredit(record.slot, word: record.old, isHigh: true)
@@ -98,7 +98,10 @@ extension MatchingEngine {
       deadlines.leave(record.slot)
       deadlines.release(record.slot)
     case .disarmed: deadlines.enter(record.slot)
-    case .limited: ids.limit = formerLimits.removeLast()
+    case .limited:
+      ids.limit = formerLimits.removeLast()
+      ids.recount()
+    case .lost: lostBeforeSecond = record.old
     case .adopted: adoption = nil
     case .termsChanged:
       set(formerTerms[record.slot], of: AccountID(record.old))

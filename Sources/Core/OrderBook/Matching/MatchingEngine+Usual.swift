@@ -76,7 +76,7 @@ extension MatchingEngine {
     let account = entry.pointee.account
     let place = ids.find(account, entry.pointee.name)
     guard place.record == noSlot, untimely(entry.pointee.time, entry.pointee.entryStamp) == nil,
-      tombstones.count == 0 || tombstones.find(account, entry.pointee.name) == noSlot
+      lists.tombstone(account, entry.pointee.name) == noSlot, lists.name(account, entry.pointee.name) == noSlot
     else { return noSlot }
     let fingerprint = Fingerprint(
       entry.pointee.namedDot, account, entry.pointee.flags, entry.pointee.priceTicks, entry.pointee.lots)
@@ -84,6 +84,7 @@ extension MatchingEngine {
       entry.pointee.name, at: place, entry.pointee.dot, account: account, fingerprint: fingerprint.bits, second: second,
       head: noSlot)
     undoLog.put(UndoRecord(.identified, slot: record))
+    keepDroppedNames()
     return record
   }
 
@@ -142,7 +143,7 @@ extension MatchingEngine {
   @inline(never) private mutating func refuse(
     _ entry: UnsafePointer<PackedEntry>, _ target: Dot, _ tape: inout EventTape
   ) -> EntryOutcome {
-    guard target.sequence <= index.applied(target.origin), ids.dotNames == 0 || !entry.pointee.name.isNone,
+    guard target.sequence <= index.applied(target.origin), !hasDotNames || !entry.pointee.name.isNone,
       let row = index.rowInPlace(for: entry.pointee.dot)
     else { return applyUnusual(entry, &tape) }
     row.pointee.applied = entry.pointee.sequence
@@ -197,7 +198,7 @@ extension MatchingEngine {
   /// The dot that a cancel or amend names; nil for a client order id that is not remembered.
   @inline(__always) private func target(of entry: UnsafePointer<PackedEntry>) -> Dot? {
     if entry.pointee.name.isNone { return entry.pointee.namedDot }
-    return remembered(entry.pointee.account, entry.pointee.name).map { ids[$0].dot }
+    return remembered(entry.pointee.account, entry.pointee.name)?.dot
   }
 
   /// Is there nothing to do for an entry but what it says, and room to write it down?
@@ -205,6 +206,7 @@ extension MatchingEngine {
     _ entry: UnsafePointer<PackedEntry>, _ tape: borrowing EventTape
   ) -> Bool {
     entry.pointee.key > lastKey && entry.pointee.stamp < quietEnd && undoLog.hasRoom && tape.hasRoom
+      && (lists.awaitedDots == 0 || lists.tombstone(entry.pointee.dot, account: nil) == noSlot)
   }
 
   /// May an order have this price and quantity, whatever they are multiplied?

@@ -25,7 +25,10 @@ public struct MatchingEngine: ~Copyable {
   var index: DotIndex
   var accounts = AccountIndex()
   var ids: ClientIDIndex
-  var tombstones = Tombstones()
+  var lists = NameLists()
+  var ownLimits = OwnListLimits()
+  /// Any account may have lost names and tombstones of earlier seconds than this, whatever its share.
+  var lostBeforeSecond: UInt64 = 0
   var expiries = ExpiryQueue()
   var undoLog = UndoLog()
   var hasher = BookHasher()
@@ -50,7 +53,7 @@ public struct MatchingEngine: ~Copyable {
   /// otherwise copy 1.2 kB for a method that only reads, and spend half of its time on checking those methods.
   private let passedByAddress: (any Sendable)? = nil
   let bounds = Bounds()
-  /// Entries stamped before this find no order to expire, no deadline, no clock to advance and no tombstone of a dot.
+  /// Entries stamped before this find no order to expire, no deadline and no clock to advance.
   var quietEnd: UInt64 = 0
   /// Levels of instruments whose definition was rolled back, for `takeChangedLevels`.
   var vanishedLevels: ContiguousArray<LevelChange> = []
@@ -171,7 +174,7 @@ public struct MatchingEngine: ~Copyable {
     begin(dot, stamp, &tape)
     if command != nil { keepTime(stamp) }
     var isEntombed = false
-    if tombstones.ofDots != 0 { isEntombed = liftTombstones(of: dot, command) }
+    if lists.awaitedDots != 0 { isEntombed = liftTombstones(of: dot, command) }
     switch command {
     case nil, .tick: break
     case .order(let order): place(order, dot, stamp, isEntombed, &tape)
@@ -223,7 +226,7 @@ public struct MatchingEngine: ~Copyable {
   /// After every entry, and after a rollback.
   @inline(__always) mutating func finish() {
     let (secondEnd, isLast) = secondStart.addingReportingOverflow(Self.stampsPerSecond)
-    quietEnd = tombstones.ofDots != 0 || isLast ? 0 : min(expiries.next, deadlines.next, secondEnd)
+    quietEnd = isLast ? 0 : min(expiries.next, deadlines.next, secondEnd)
   }
 
   /// The orders whose time is up leave, in the order of (expiry, dot).
@@ -244,11 +247,7 @@ public struct MatchingEngine: ~Copyable {
     if second == self.second { return }
     undoLog.push(UndoRecord(.clock, slot: 0, old: self.second))
     setClock(second)
-    while tombstones.oldest != noSlot,
-      tombstones[tombstones.oldest].second + ClientIDIndex.windowSeconds < second
-    {
-      lift(tombstones.oldest)
-    }
+    if lists.count != 0 { expireLists() }
   }
 
   mutating func setClock(_ second: UInt64) {

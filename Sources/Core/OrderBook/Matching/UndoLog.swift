@@ -12,8 +12,8 @@ enum UndoKind: UInt8 {
   case clock = 3
   /// A name was taken by the newest record. slot: the record; old: the record that it hides, or none.
   case identified = 4
-  /// A tombstone was consumed or evicted. slot: the tombstone, whose links still name its neighbours.
-  case tombstoneLifted = 5
+  /// A record left one of the `NameLists`. slot: the record, whose links still name its neighbours.
+  case lifted = 5
   /// One entry was applied. payload: origin of the key before; old: stamp of the key before.
   case applied = 6
   /// One entry was applied, and all it did was to put an order at the tail of a level. slot: the order; payload and
@@ -27,8 +27,8 @@ enum UndoKind: UInt8 {
   case reduced = 10
   /// slot: the book; old: last trade price before.
   case lastTrade = 11
-  /// A tombstone was laid. slot: the tombstone.
-  case tombstoneLaid = 12
+  /// A record entered one of the `NameLists`. slot: the record.
+  case laid = 12
   /// The newest book was defined. slot: the book.
   case defined = 13
   /// An iceberg's visible quantity changed. slot: the order; old: visible lots before.
@@ -53,6 +53,8 @@ enum UndoKind: UInt8 {
   case adopted = 24
   /// An account's terms changed. slot: those before, among the former ones; old: the account.
   case termsChanged = 25
+  /// `lostBeforeSecond` rose. old: its value before.
+  case lost = 26
 }
 
 /// Sixteen bytes that take one change back.
@@ -82,16 +84,16 @@ struct UndoRecord {
   @inline(__always) private static func marks(_ kind: UndoKind) -> UInt32 {
     switch kind {
     case .removed, .cancelled, .replaced: 1 << releasesBit
-    case .clock, .identified, .tombstoneLifted, .relisted, .disarmed, .limited, .termsChanged: other
-    case .applied, .placed, .inserted, .filled, .reduced, .lastTrade, .tombstoneLaid, .defined, .shown, .requeued,
-      .freeLow, .freeHigh, .transferred, .assetAdded, .armed, .adopted:
+    case .clock, .identified, .lifted, .relisted, .disarmed, .limited, .termsChanged: other
+    case .applied, .placed, .inserted, .filled, .reduced, .lastTrade, .laid, .defined, .shown, .requeued,
+      .freeLow, .freeHigh, .transferred, .assetAdded, .armed, .adopted, .lost:
       0
     }
   }
 
   @inline(__always) var kind: UndoKind {
     // `init(rawValue:)` is a call with so many kinds. The cast is safe: they are declared in order, without gaps.
-    precondition(tag & 31 <= UndoKind.termsChanged.rawValue, "the undo log is damaged")
+    precondition(tag & 31 <= UndoKind.lost.rawValue, "the undo log is damaged")
     return unsafeBitCast(UInt8(truncatingIfNeeded: tag & 31), to: UndoKind.self)
   }
   @inline(__always) var payload: UInt32 { tag &>> 8 }

@@ -29,7 +29,7 @@ struct ClientIDRecord {
 
 /// The names of orders by (account, name), and in order of acceptance.
 ///
-/// Most orders have one name here or none; further ones hang on the first. A name is remembered if and only if its
+/// Most orders have one name here or none; further ones hang on the first. A name counts here if and only if its
 /// order rests, or its record is in the window: its second is at most 600 before the clock's, and `limit` has room for
 /// it. The window is computed, never carried out: what has left it is deleted only when that can no longer be undone.
 struct ClientIDIndex: ~Copyable {
@@ -60,6 +60,12 @@ struct ClientIDIndex: ~Copyable {
   /// Records with an ordinal below this are as they were at the last `bookHash`.
   var unchangedBelow: UInt64 = 0
   var limit: ClientIDLimit
+  private let mixer = NameMixer()
+  /// How many of the records `counted..<total` each account has: of those that `limit` has room for.
+  private(set) var owners = RecordOwners()
+  private(set) var counted: UInt64 = 0
+  /// Beside `ring`, the row in `owners` of each counted record.
+  private var ownerRing = Slab<UInt32>(capacity: 64)
 
   init(recordsMax: Int = Limits.clientOrderIDsMax) {
     precondition(Self.windowSeconds * 1_000 == Limits.clientOrderIDWindowMilliseconds, "there is one window")
@@ -104,15 +110,15 @@ struct ClientIDIndex: ~Copyable {
     return (oldest..<total).firstInOrder { records[record(at: $0)].second + Self.windowSeconds >= second }
   }
 
-  @inline(__always) static func hash(_ account: UInt64, _ id: ClientOrderID) -> UInt32 {
-    UInt32(truncatingIfNeeded: id.mixed(with: account) &>> 32)
+  @inline(__always) func hash(_ account: UInt64, _ id: ClientOrderID) -> UInt32 {
+    UInt32(truncatingIfNeeded: mixer.mix(account, id) &>> 32)
   }
 
   @inline(__always) func prefetch(_ record: UInt32) { records.prefetch(record) }
 
   /// - Complexity: O(1) expected.
   @inline(__always) func find(_ account: UInt64, _ id: ClientOrderID) -> Place {
-    let hash = Self.hash(account, id)
+    let hash = self.hash(account, id)
     let cell = table.place(of: hash) { records[$0].id.isSame(as: id) && records[$0].account == account }
     return Place(hash: hash, cell: cell, record: table[cell].record)
   }
@@ -130,8 +136,30 @@ struct ClientIDIndex: ~Copyable {
     if head != noSlot { hang(record, on: head, after: head) }
     if total &- first == UInt64(truncatingIfNeeded: ring.capacity) { widenRing() }
     ring[ringPlace(total)] = record
+    ownerRing[ringPlace(total)] = owners.add(account)
     total &+= 1
     return record
+  }
+
+  /// The account's records in the ring. Unless the window is full, that may include some that are too old.
+  func count(of account: UInt64) -> Int { Int(owners[owners.find(account)].count) }
+
+  /// Whether a counted record has lost its room.
+  @inline(__always) var hasDropped: Bool { total &- counted > limit.recordsMax }
+
+  /// Stops counting the oldest counted record.
+  /// - Returns: how many newer ones its account has.
+  @inline(__always) @discardableResult mutating func passDropped() -> Int {
+    counted &+= 1
+    return owners.remove(from: ownerRing[ringPlace(counted &- 1)])
+  }
+
+  /// Counts the records again to which a rollback has returned their room.
+  mutating func recount() {
+    while counted > max(first, limit.oldest(of: total)) {
+      counted -= 1
+      ownerRing[ringPlace(counted)] = owners.add(records[record(at: counted)].account)
+    }
   }
 
   /// Takes a name of an order that rests, whose record has left the window.
@@ -164,6 +192,7 @@ struct ClientIDIndex: ~Copyable {
   mutating func begin(at ordinal: UInt64) {
     precondition(total == 0, "names were taken")
     first = ordinal
+    counted = ordinal
     total = ordinal
     limit.floor = ordinal
   }
@@ -189,7 +218,10 @@ struct ClientIDIndex: ~Copyable {
     precondition(records[newest].references == 0, "the record is in use")
     let head = records[newest].head
     if head != noSlot { records[head].nextName = records[newest].nextName }
+    if counted < total { owners.remove(from: ownerRing[ringPlace(total - 1)]) }
     total -= 1
+    counted = min(counted, total)
+    recount()
     unchangedBelow = min(unchangedBelow, total)
     delete(newest)
     guard hidden != noSlot, !records[hidden].id.isNone else { return }
@@ -233,7 +265,7 @@ struct ClientIDIndex: ~Copyable {
   private mutating func delete(_ record: UInt32) {
     let value = records.address(record)
     if value.pointee.id.namesDot { dotNames -= 1 }
-    let place = table.place(of: Self.hash(value.pointee.account, value.pointee.id)) { $0 == record }
+    let place = table.place(of: hash(value.pointee.account, value.pointee.id)) { $0 == record }
     if table[place].record != noSlot { table.remove(at: place) }
     value.pointee.id = .none
     records.remove(record)
@@ -250,7 +282,8 @@ struct ClientIDIndex: ~Copyable {
       let oldest = record(passing: first)
       if first >= kept && records[oldest].second + Self.windowSeconds >= second { return }
       let soon = ring[ringPlace(first &+ Self.lookahead / 2)]
-      table.prefetch(Self.hash(records[soon].account, records[soon].id))
+      table.prefetch(hash(records[soon].account, records[soon].id))
+      if first == counted { passDropped() }
       first += 1
       // The first name of a name that is not the first is older: it has gone, or its order keeps both.
       if records[oldest].references == 0 && records[oldest].head == noSlot {
@@ -264,8 +297,13 @@ struct ClientIDIndex: ~Copyable {
   @inline(never) private mutating func widenRing() {
     let capacity = ring.capacity * 2
     var wider = Slab<UInt32>(capacity: capacity)
-    for ordinal in first..<total { wider[Int(ordinal & UInt64(capacity - 1))] = record(at: ordinal) }
+    var widerOwners = Slab<UInt32>(capacity: capacity)
+    for ordinal in first..<total {
+      let place = Int(ordinal & UInt64(capacity - 1))
+      (wider[place], widerOwners[place]) = (record(at: ordinal), ownerRing[ringPlace(ordinal)])
+    }
     ring = wider
+    ownerRing = widerOwners
   }
 }
 
@@ -274,19 +312,6 @@ extension ClientOrderID {
   @inline(__always) func isSame(as other: ClientOrderID) -> Bool {
     let words = (word0 ^ other.word0) | (word1 ^ other.word1) | (word2 ^ other.word2) | (word3 ^ other.word3)
     return words | UInt64(tail ^ other.tail) | UInt64(length ^ other.length) == 0 && kind == other.kind
-  }
-
-  /// A mix of the id and `value`; equal ids give equal mixes. Never leaves the process.
-  @inline(__always) func mixed(with value: UInt64) -> UInt64 {
-    let golden: UInt64 = 0x9E37_79B9_7F4A_7C15
-    var bits = (value ^ word0) &* golden
-    if kind == .text {
-      bits = (bits ^ bits &>> 32 ^ word1) &* golden
-      bits = (bits ^ bits &>> 32 ^ word2) &* golden
-      bits = (bits ^ bits &>> 32 ^ word3 ^ UInt64(tail)) &* golden
-      bits ^= UInt64(length)
-    }
-    return OrderBook.mixed(bits &+ word0)
   }
 }
 
@@ -308,6 +333,8 @@ extension Order {
 /// An order's fingerprint in the making.
 struct Fingerprint {
   private(set) var bits: UInt64 = 0
+
+  init() {}
 
   /// Takes the fields that every order has.
   @inline(__always) init(_ instrument: Dot, _ account: UInt64, _ flags: OrderFlags, _ ticks: Int64, _ lots: Int64) {

@@ -25,14 +25,15 @@ package struct RememberedIDs: Hashable, Sendable {
 
 /// Setting the limit.
 extension MatchingEngine {
-  /// A lower limit forgets the oldest ids and tombstones at once.
-  /// - Complexity: O(tombstones that it forgets).
+  /// A lower limit drops the oldest ids and tombstones at once.
+  /// - Complexity: O(records that it drops).
   mutating func applyLimit(_ count: UInt64, _ dot: Dot, _ tape: inout EventTape) {
     guard RememberedIDs.limits.contains(count) else { return tape.refuse(dot, .invalidQuantity) }
     formerLimits.append(ids.limit)
     undoLog.push(UndoRecord(.limited, slot: 0))
     ids.limit = ClientIDLimit(recordsMax: count, floor: ids.limit.oldest(of: ids.total), setSecond: second)
-    while tombstones.count > count { lift(tombstones.oldest) }
+    keepDroppedNames()
+    dropTombstones(leaving: tombstonesMax)
     tape.append(.done(entry: dot))
   }
 

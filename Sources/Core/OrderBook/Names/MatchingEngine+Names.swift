@@ -1,5 +1,11 @@
 import Primitives
 
+/// What a remembered name stands for.
+struct NamedOrder {
+  let dot: Dot
+  let fingerprint: UInt64
+}
+
 /// An order's names: its client order id, the first dot that it ever had, and its own dot.
 ///
 /// A name refers to the order that has it. If a new order brings a name that another order of its account has, it is
@@ -17,10 +23,10 @@ extension MatchingEngine {
     let account = order.account.value
     let hasID = !order.clientOrderID.isNone
     if hasID, let first = remembered(account, order.clientOrderID) {
-      if ids[first].fingerprint == fingerprint {
+      if first.fingerprint == fingerprint {
         repeats(first, order, dot, isEntombed, &tape)
       } else {
-        tape.append(.rejected(entry: dot, reason: .duplicateID, order: ids[first].dot))
+        tape.append(.rejected(entry: dot, reason: .duplicateID, order: first.dot))
       }
       return noSlot
     }
@@ -58,19 +64,28 @@ extension MatchingEngine {
     let place = ids.find(account, name)
     let record = ids.add(name, at: place, dot, account: account, fingerprint: fingerprint, second: second, head: head)
     undoLog.push(UndoRecord(.identified, slot: record, old: UInt64(place.record)))
+    keepDroppedNames()
     return record
   }
 
-  @inline(__always) func remembered(_ account: UInt64, _ name: ClientOrderID) -> UInt32? {
+  @inline(__always) func remembered(_ account: UInt64, _ name: ClientOrderID) -> NamedOrder? {
     let record = ids.find(account, name).record
-    if record == noSlot { return nil }
-    if ids.isInWindow(record, at: second) || index.slot(of: ids[record].dot) != noSlot { return record }
-    return nil
+    if record != noSlot, ids.isInWindow(record, at: second) || index.slot(of: ids[record].dot) != noSlot {
+      return NamedOrder(dot: ids[record].dot, fingerprint: ids[record].fingerprint)
+    }
+    return ownName(account, name)
   }
 
-  /// The record of an order that had another dot before, or that was sent again as `dot`.
-  @inline(__always) func remembered(_ account: UInt64, _ dot: Dot) -> UInt32? {
-    ids.dotNames == 0 ? nil : remembered(account, ClientOrderID(naming: dot))
+  @inline(never) private func ownName(_ account: UInt64, _ name: ClientOrderID) -> NamedOrder? {
+    let slot = lists.name(account, name)
+    return slot == noSlot ? nil : NamedOrder(dot: lists[slot].dot, fingerprint: lists[slot].value)
+  }
+
+  @inline(__always) var hasDotNames: Bool { ids.dotNames | lists.dotNames != 0 }
+
+  /// The order that had another dot before, or that was sent again as `dot`.
+  @inline(__always) func remembered(_ account: UInt64, _ dot: Dot) -> NamedOrder? {
+    hasDotNames ? remembered(account, ClientOrderID(naming: dot)) : nil
   }
 
   // MARK: Repeats
@@ -94,16 +109,16 @@ extension MatchingEngine {
 
   /// The order is the one of a record, sent again: it has no effect but that of a cancel that waited for it.
   private mutating func repeats(
-    _ first: UInt32, _ order: Order, _ dot: Dot, _ isEntombed: Bool, _ tape: inout EventTape
+    _ first: NamedOrder, _ order: Order, _ dot: Dot, _ isEntombed: Bool, _ tape: inout EventTape
   ) {
-    let original = ids[first].dot
+    let original = first.dot
     let account = order.account.value
     tape.append(.rejected(entry: dot, reason: .repeated, order: original))
     // The first dot of an order that is here is no name of another one, whatever its node says.
     if order.firstWord != 0, order.firstDot.sequence > index.applied(order.firstDot.origin) {
-      alias(order.firstDot, first)
+      alias(order.firstDot, first, account)
     }
-    alias(dot, first)
+    alias(dot, first, account)
     let isCancelled = liftTombstones(of: order) || isEntombed
     if isCancelled { cancelEntombed(original, account, &tape) }
   }
@@ -111,15 +126,14 @@ extension MatchingEngine {
   /// A dot is one more name of a record's order, unless it is somebody's name already.
   ///
   /// No record may hide one that is remembered: an open order would lose its name.
-  private mutating func alias(_ dot: Dot, _ record: UInt32) {
-    let value = ids[record]
-    if remembered(value.account, dot) != nil { return }
-    let slot = index.slot(of: value.dot)
+  private mutating func alias(_ dot: Dot, _ order: NamedOrder, _ account: UInt64) {
+    if remembered(account, dot) != nil { return }
+    let slot = index.slot(of: order.dot)
     // An open order keeps its names. Those of one that has ended are forgotten one by one.
     let head = slot == noSlot ? noSlot : orders[slot].clientRecord
     if head != noSlot, ids.names(of: head) >= Limits.namesPerOrderMax { return }
-    _ = addName(ClientOrderID(naming: dot), value.dot, value.account, value.fingerprint, of: head)
-    touch(value.dot)
+    _ = addName(ClientOrderID(naming: dot), order.dot, account, order.fingerprint, of: head)
+    touch(order.dot)
   }
 
   /// Records that a hashed field of an open order has changed, though none of its quantities has.
@@ -144,17 +158,17 @@ extension MatchingEngine {
   /// A cancel that waited for one of the order's names, its own dot apart, has found it.
   /// - Returns: true if there was one.
   @inline(never) mutating func liftTombstones(of order: Order) -> Bool {
-    guard tombstones.count != 0 else { return false }
+    guard lists.count != 0 else { return false }
     var found = false
     if !order.clientOrderID.isNone {
-      let stone = tombstones.find(order.account.value, order.clientOrderID)
+      let stone = lists.tombstone(order.account.value, order.clientOrderID)
       if stone != noSlot {
         lift(stone)
         found = true
       }
     }
     if order.firstWord != 0 {
-      let stone = tombstones.find(order.firstDot, account: order.account.value)
+      let stone = lists.tombstone(order.firstDot, account: order.account.value)
       if seam(.tombstone, stone != noSlot) {
         lift(stone)
         found = true
@@ -178,7 +192,7 @@ extension MatchingEngine {
   /// not remembered.
   /// - Complexity: O(1).
   public func order(account: AccountID, named dot: Dot) -> Dot? {
-    dot.isNone ? nil : remembered(account.value, dot).map { ids[$0].dot }
+    dot.isNone ? nil : remembered(account.value, dot)?.dot
   }
 }
 

@@ -16,7 +16,7 @@ extension MatchingEngine {
     let (account, fingerprint) = (order.account.value, order.fingerprint)
     // Its client has sent it to another node meanwhile.
     if !order.clientOrderID.isNone, let twin = remembered(account, order.clientOrderID),
-      ids[twin].fingerprint == fingerprint
+      twin.fingerprint == fingerprint
     {
       return false
     }
@@ -30,7 +30,7 @@ extension MatchingEngine {
     }
     _ = addName(ClientOrderID(naming: order.firstDot), dot, account, fingerprint, of: noSlot)
     // A cancel of its client order id still waits, for the order that the client may place again.
-    let stone = tombstones.find(order.firstDot, account: account)
+    let stone = lists.tombstone(order.firstDot, account: account)
     if stone != noSlot { lift(stone) }
     return true
   }
@@ -38,21 +38,13 @@ extension MatchingEngine {
   /// Whether a name or a tombstone from the order's lifetime may be gone, for its age or for lack of room.
   private func mayHaveForgottenCancel(of order: Order, _ stamp: Stamp) -> Bool {
     guard let since = order.cancellableSince(at: stamp) else { return true }
-    // The counts below say nothing of what another limit had no room for.
-    if let set = ids.limit.setSecond, set >= since.second { return true }
-    let start = ids.windowStart(at: second)
-    if ids.total > start, ids.total - start == ids.limit.recordsMax, ids[ids.record(at: start)].second >= since.second {
-      return true
-    }
-    // The oldest tombstone gives way first. Their number falls again as orders arrive, so half full counts as full.
-    return tombstones.count != 0 && 2 * UInt64(tombstones.count) >= ids.limit.recordsMax
-      && tombstones[tombstones.oldest].second >= since.second
+    return mayHaveLostRecord(of: order.account.value, since: since.second)
   }
 
   /// Remembers the newest first stamp of the account's cancel-alls in this instrument, or in all.
   mutating func remember(_ all: CancelAll, _ dot: Dot) {
     let (account, name) = (all.account.value, ClientOrderID(cancelAllIn: all.instrument))
-    let before = remembered(account, name).map { ids[$0].fingerprint } ?? 0
+    let before = remembered(account, name)?.fingerprint ?? 0
     _ = addName(name, dot, account, max(before, all.firstStamp.value), of: noSlot)
   }
 
@@ -61,7 +53,7 @@ extension MatchingEngine {
     let first = order.firstStamp(at: stamp).value
     func covers(_ instrument: Dot) -> Bool {
       guard let record = remembered(order.account.value, ClientOrderID(cancelAllIn: instrument)) else { return false }
-      return ids[record].fingerprint >= first
+      return record.fingerprint >= first
     }
     return seam(.laterCancelAll, covers(.none) || covers(order.instrument))
   }

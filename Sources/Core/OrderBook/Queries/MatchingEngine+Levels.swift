@@ -109,7 +109,7 @@ public struct BookImage: Sendable {
     self.orders = orders
     hasAllOrders = levels == nil
     ids = engine.hasher.idsHash(engine.ids, second: engine.second)
-    stones = engine.hasher.stonesHash
+    stones = engine.listsHash()
     ledgerHashes = engine.ledgerHashes()
     let isLedgerWhole = isRaw || levels == nil
     self.isLedgerWhole = isLedgerWhole

@@ -140,7 +140,7 @@ extension MatchingEngine {
   /// The order that a client order id stands for, resting or not; nil if the id is not remembered.
   public func order(account: AccountID, clientOrderID: ClientOrderID) -> Dot? {
     if clientOrderID.isNone { return nil }
-    return remembered(account.value, clientOrderID).map { ids[$0].dot }
+    return remembered(account.value, clientOrderID)?.dot
   }
 
   /// The orders of one level in the order in which they trade, at most `limit`.

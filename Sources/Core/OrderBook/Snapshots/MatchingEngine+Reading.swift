@@ -44,20 +44,21 @@ extension MatchingEngine {
     }
     if withShares { try readTerms(&reader) }
     try readNames(&reader)
-    try readTombstones(&reader)
+    try readLists(&reader)
     if withMoney { try readLedger(&reader) }
     guard adoption?.transfers ?? 0 <= transfers.count else { throw .invalid(field: "earlier transfers") }
     let books = try reader.readVarint("books", max: UInt64(Limits.instrumentsMax))
     for _ in 0..<books { try readBook(&reader, withMoney: withMoney) }
     guard hasMoney == withMoney else { throw .invalid(field: "book version") }
     try checkNames()
+    try checkOwnNames()
     settledSecond = second
     settledRecords = ids.total
     finish()
     if brokenRule != nil { throw .invalid(field: "book") }
   }
 
-  private func readAppliedDot(_ reader: inout ByteReader) throws(CodecError) -> Dot {
+  func readAppliedDot(_ reader: inout ByteReader) throws(CodecError) -> Dot {
     let dot = try reader.readPlacedDot("sequence")
     guard isApplied(dot) else { throw .invalid(field: "dot") }
     return dot
@@ -89,35 +90,6 @@ extension MatchingEngine {
       if record.references == 0, record.head == noSlot, index.slot(of: record.dot) != noSlot {
         throw .invalid(field: "name")
       }
-    }
-  }
-
-  private mutating func readTombstones(_ reader: inout ByteReader) throws(CodecError) {
-    let count = try reader.readVarint("tombstones", max: ids.limit.recordsMax)
-    var at: UInt64 = 0
-    for place in 0..<count {
-      let step = try reader.readVarint("second of a tombstone", max: second - at)
-      guard place > 0 || step + ClientIDIndex.windowSeconds >= second else {
-        throw .invalid(field: "second of a tombstone")
-      }
-      at += step
-      var stone = Tombstone(account: try reader.readVarint("account"), second: at)
-      stone.origin = UInt32(try reader.readVarint("origin", max: UInt64(UInt32.max)))
-      stone.sequence = try reader.readVarint("sequence")
-      stone.id = try reader.readClientOrderID(try reader.readByte("client order id kind"))
-      // It waits for an order by one name, and nothing else waits for that.
-      let isKnown: Bool
-      if stone.id.isNone {
-        guard !stone.dot.isNone, stone.sequence > index.applied(stone.dot.origin) else {
-          throw .invalid(field: "tombstone")
-        }
-        isKnown = tombstones.find(stone.dot, account: stone.account) != noSlot
-      } else {
-        guard stone.origin == 0, stone.sequence == 0 else { throw .invalid(field: "tombstone") }
-        isKnown = tombstones.find(stone.account, stone.id) != noSlot
-      }
-      if isKnown { throw .invalid(field: "tombstone") }
-      _ = tombstones.lay(stone)
     }
   }
 
@@ -299,7 +271,7 @@ extension ByteReader {
   }
 
   /// A client order id with its kind, or a dot.
-  fileprivate mutating func readName() throws(CodecError) -> ClientOrderID {
+  mutating func readName() throws(CodecError) -> ClientOrderID {
     let kind = try readByte("name kind")
     if kind == HashTag.cancelAllName {
       let instrument = try readDot("instrument")
@@ -314,7 +286,7 @@ extension ByteReader {
     return ClientOrderID(naming: dot)
   }
 
-  fileprivate mutating func readClientOrderID(_ kind: UInt8) throws(CodecError) -> ClientOrderID {
+  mutating func readClientOrderID(_ kind: UInt8) throws(CodecError) -> ClientOrderID {
     guard let kind = ClientOrderID.Kind(rawValue: kind) else { throw .invalid(field: "client order id kind") }
     switch kind {
     case .none: return .none

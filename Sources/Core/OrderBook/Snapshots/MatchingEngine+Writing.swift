@@ -45,7 +45,7 @@ extension MatchingEngine {
     writeTerms(to: &out)
     let windowStart = ids.windowStart(at: second)
     writeNames(from: windowStart, &out)
-    writeTombstones(&out)
+    writeLists(&out)
     if hasMoney { writeLedger(to: &out) }
     out.open.writeVarint(UInt64(books.count))
     for book in 0..<books.count {
@@ -78,22 +78,6 @@ extension MatchingEngine {
       }
       second = record.second
       out.cut()
-    }
-  }
-
-  private func writeTombstones(_ out: inout PieceWriter) {
-    out.open.writeVarint(UInt64(tombstones.count))
-    var second: UInt64 = 0
-    var stone = tombstones.oldest
-    while stone != noSlot {
-      let value = tombstones[stone]
-      out.open.writeVarint(value.second - second)
-      second = value.second
-      out.open.writeVarint(value.account)
-      out.open.write(value.dot)
-      out.open.write(name: value.id)
-      out.cut()
-      stone = value.next
     }
   }
 
@@ -170,7 +154,7 @@ extension MatchingEngine {
 }
 
 extension ByteWriter {
-  fileprivate mutating func write(name: ClientOrderID) {
+  mutating func write(name: ClientOrderID) {
     write(atMost: EngineFormat.recordBytesMax) { $0.write(name: name) }
   }
 }

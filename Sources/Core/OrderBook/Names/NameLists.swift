@@ -1,0 +1,276 @@
+import Primitives
+
+/// The lists of `NameLists`, in the order of the book hash and of a snapshot.
+enum NameList: UInt8, CaseIterable {
+  /// Cancels that came before their orders. All accounts share its room.
+  case tombstones
+  /// Tombstones that the shared list has dropped early.
+  case ownTombstones
+  /// Names that the ring of `ClientIDIndex` has dropped early.
+  case ownNames
+  /// One record for each account that has lost a tombstone.
+  case losses
+
+  var holdsTombstones: Bool { self == .tombstones || self == .ownTombstones }
+}
+
+/// A record of one of the lists.
+struct ListRecord {
+  /// None for a tombstone of a dot, and for a loss.
+  var id = ClientOrderID.none
+  var list = NameList.tombstones
+  var isListed = false
+  var account: UInt64 = 0
+  var second: UInt64 = 0
+  /// Of a name, its fingerprint. Of a loss, the second of the newest tombstone that is lost.
+  var value: UInt64 = 0
+  /// The order's dot, if it is known.
+  var sequence: UInt64 = 0
+  var origin: UInt32 = 0
+  var chain = noSlot
+  /// Neighbours in the list, and among the account's records there; kept after lifting until that is settled.
+  var previous = noSlot
+  var next = noSlot
+  var older = noSlot
+  var newer = noSlot
+  /// `contentMix` when it was laid.
+  var mix: UInt64 = 0
+
+  var dot: Dot { Dot(origin: OriginIndex(origin), sequence: sequence) }
+  var awaitsDot: Bool { id.isNone && sequence != 0 }
+
+  /// Part of the book hash.
+  var contentMix: UInt64 {
+    var print = Fingerprint()
+    print.take(second)
+    print.take(account)
+    print.take(value)
+    print.take(sequence)
+    print.take(UInt64(origin))
+    print.take(id)
+    return print.bits
+  }
+}
+
+/// The tombstones, and what accounts keep for themselves: lists by age, none older than 600 s.
+///
+/// Unlike the ring of ids, a list removes a record as soon as it no longer counts. The undo log records each removal,
+/// so a rollback restores exactly the records that were there at that entry.
+struct NameLists: ~Copyable {
+  struct Ends {
+    var oldest = noSlot
+    var newest = noSlot
+    var count = 0
+    /// The sum of `pairMix` over all neighbours. It covers content and order, and follows a change in O(1).
+    var checksum: UInt64 = 0
+  }
+
+  /// Only tests change them from outside.
+  var records = Pool<ListRecord>(capacity: 16)
+  private var chains = Slab<UInt32>(capacity: 16)
+  private var mask = 15
+  private let mixer = NameMixer()
+  private var ends = InlineArray<4, Ends>(repeating: Ends())
+  private var owners = RecordOwners()
+  /// Records in all lists.
+  private(set) var count = 0
+  /// Tombstones that wait for a dot: any entry may be the one.
+  private(set) var awaitedDots = 0
+  /// Names that are dots.
+  private(set) var dotNames = 0
+  /// Changed since the last `bookHash`.
+  var isDirty = true
+
+  @inline(__always) subscript(slot: UInt32) -> ListRecord {
+    unsafeAddress { UnsafePointer(records.address(slot)) }
+  }
+
+  @inline(__always) subscript(list: NameList) -> Ends { ends[Int(list.rawValue)] }
+
+  /// Slots from here on have never been used.
+  var end: UInt32 { records.end }
+
+  // MARK: Finding
+
+  /// An account's part of a list.
+  @inline(__always) func share(of account: UInt64, in list: NameList) -> RecordOwners.Row {
+    owners[owners.find(account, list: list.rawValue)]
+  }
+
+  /// The tombstone of a dot laid by `account`, or by anybody if nil; none if there is none.
+  @inline(__always) func tombstone(_ dot: Dot, account: UInt64?) -> UInt32 {
+    var slot = chains[chain(mixer.mix(dot))]
+    while slot != noSlot {
+      if records[slot].dot == dot, records[slot].awaitsDot, account == nil || records[slot].account == account { break }
+      slot = records[slot].chain
+    }
+    return slot
+  }
+
+  @inline(__always) func tombstone(_ account: UInt64, _ id: ClientOrderID) -> UInt32 {
+    self[.tombstones].count | self[.ownTombstones].count == 0 ? noSlot : find(account, id, isName: false)
+  }
+
+  @inline(__always) func name(_ account: UInt64, _ id: ClientOrderID) -> UInt32 {
+    // A busy account has none, and its row is in the caches while the chains are not.
+    self[.ownNames].count == 0 || share(of: account, in: .ownNames).count == 0
+      ? noSlot : find(account, id, isName: true)
+  }
+
+  /// Only cancel-alls can share a name. The one with the latest first stamp counts.
+  @inline(__always) private func find(_ account: UInt64, _ id: ClientOrderID, isName: Bool) -> UInt32 {
+    var (slot, found) = (chains[chain(mixer.mix(account, id))], noSlot)
+    while slot != noSlot {
+      if records[slot].id.isSame(as: id), records[slot].account == account, (records[slot].list == .ownNames) == isName,
+        records[slot].value >= records[found].value
+      {
+        found = slot
+      }
+      slot = records[slot].chain
+    }
+    return found
+  }
+
+  @inline(__always) private func chain(_ hash: UInt64) -> Int { Int(truncatingIfNeeded: hash) & mask }
+
+  /// Tombstones of one dot share a chain. Each account has at most one of them.
+  @inline(__always) private func chain(of record: ListRecord) -> Int {
+    chain(record.awaitsDot ? mixer.mix(record.dot) : mixer.mix(record.account, record.id))
+  }
+
+  // MARK: Changing
+
+  /// Appends a record to its list.
+  mutating func lay(_ record: ListRecord) -> UInt32 {
+    var record = record
+    (record.previous, record.next) = (self[record.list].newest, noSlot)
+    (record.older, record.newer) = (share(of: record.account, in: record.list).newest, noSlot)
+    (record.mix, record.isListed) = (record.contentMix, false)
+    let slot = records.insert(record)
+    restore(slot)
+    return slot
+  }
+
+  /// Rolls back the newest `lay`.
+  mutating func unlay(_ slot: UInt32) {
+    precondition(records[slot].next == noSlot, "records are rolled back in reverse order")
+    lift(slot)
+    release(slot)
+  }
+
+  /// Takes a record out; it keeps its slot and links until `release` or `restore`.
+  mutating func lift(_ slot: UInt32) {
+    let record = records[slot]
+    let row = owners.find(record.account, list: record.list.rawValue)
+    join(record.previous, record.next, in: record.list)
+    join(record.older, record.newer, of: row)
+    owners.remove(from: row)
+    let chain = chain(of: record)
+    if chains[chain] == slot {
+      chains[chain] = record.chain
+    } else {
+      var before = chains[chain]
+      while records[before].chain != slot { before = records[before].chain }
+      records[before].chain = record.chain
+    }
+    records[slot].isListed = false
+    tally(record, -1)
+  }
+
+  /// Puts a lifted record back where it was.
+  mutating func restore(_ slot: UInt32) {
+    let record = records[slot]
+    let row = owners.add(record.account, list: record.list.rawValue)
+    join(record.previous, slot, in: record.list)
+    join(slot, record.next, in: record.list)
+    join(record.older, slot, of: row)
+    join(slot, record.newer, of: row)
+    if count > mask { widen() }
+    enterChain(slot)
+    records[slot].isListed = true
+    tally(record, 1)
+  }
+
+  /// The lifting of this record cannot be undone any more.
+  mutating func release(_ slot: UInt32) { records.remove(slot) }
+
+  private mutating func join(_ first: UInt32, _ second: UInt32, in list: NameList) {
+    if first == noSlot { ends[Int(list.rawValue)].oldest = second } else { records[first].next = second }
+    if second == noSlot { ends[Int(list.rawValue)].newest = first } else { records[second].previous = first }
+  }
+
+  private mutating func join(_ first: UInt32, _ second: UInt32, of row: UInt32) {
+    if first == noSlot { owners[row].oldest = second } else { records[first].newer = second }
+    if second == noSlot { owners[row].newest = first } else { records[second].older = first }
+  }
+
+  /// - Parameter step: 1 for a record that has come between its neighbours, -1 for one that has left.
+  private mutating func tally(_ record: ListRecord, _ step: Int) {
+    let (before, after) = (records[record.previous].mix, records[record.next].mix)
+    let change = Self.pairMix(before, record.mix) &+ Self.pairMix(record.mix, after) &- Self.pairMix(before, after)
+    ends[Int(record.list.rawValue)].checksum &+= change &* UInt64(truncatingIfNeeded: step)
+    ends[Int(record.list.rawValue)].count += step
+    count += step
+    if record.awaitsDot { awaitedDots += step }
+    if record.id.namesDot { dotNames += step }
+    isDirty = true
+  }
+
+  private mutating func enterChain(_ slot: UInt32) {
+    let chain = chain(of: records[slot])
+    records[slot].chain = chains[chain]
+    chains[chain] = slot
+  }
+
+  @inline(never) private mutating func widen() {
+    mask = 2 * mask + 1
+    chains = Slab(capacity: mask + 1)
+    for slot in 1..<records.end where records[slot].isListed { enterChain(slot) }
+  }
+
+  // MARK: Checking
+
+  /// Each end of a list counts as a neighbour whose mix is 0.
+  private static func pairMix(_ first: UInt64, _ second: UInt64) -> UInt64 {
+    mixed(first &* 0x9E37_79B9_7F4A_7C15 &+ second)
+  }
+
+  /// A list's checksum from the raw fields.
+  /// - Complexity: O(its records).
+  func recomputedChecksum(of list: NameList) -> UInt64 {
+    var (slot, before, sum) = (self[list].oldest, UInt64(0), UInt64(0))
+    for _ in 0..<self[list].count {
+      let mix = records[slot].contentMix
+      (slot, before, sum) = (records[slot].next, mix, sum &+ Self.pairMix(before, mix))
+    }
+    return sum &+ Self.pairMix(before, 0)
+  }
+
+  /// Whether a slot is unused, or its record is as it was laid and its successors link back to it.
+  func isSound(_ slot: UInt32) -> Bool {
+    let record = records[slot]
+    guard record.isListed else { return true }
+    return record.mix == record.contentMix && max(record.next, record.newer, record.chain) < end
+      && (record.next == noSlot || records[record.next].previous == slot)
+      && (record.newer == noSlot || records[record.newer].older == slot)
+  }
+}
+
+extension Fingerprint {
+  /// Takes a name's kind as the book hash numbers it, and then its words.
+  fileprivate mutating func take(_ id: ClientOrderID) {
+    if id.holdsDot {
+      take(UInt64(id.namesDot ? HashTag.dotName : HashTag.cancelAllName))
+      take(id.word0)
+      return take(UInt64(id.tail))
+    }
+    take(UInt64(id.kind.rawValue))
+    take(id.word0)
+    guard id.kind == .text else { return }
+    take(id.word1)
+    take(id.word2)
+    take(id.word3)
+    take(UInt64(id.tail))
+    take(UInt64(id.length))
+  }
+}

@@ -1,0 +1,26 @@
+import Primitives
+
+/// Hashes names for the tables that find them.
+///
+/// Clients choose ids and the dots that they cancel, so with a known hash one of them could crowd a table's cells and
+/// slow down everybody. The keys differ from process to process. Only time depends on them.
+struct NameMixer {
+  private let left = UInt64(truncatingIfNeeded: 1.hashValue)
+  private let right = UInt64(truncatingIfNeeded: 2.hashValue)
+
+  @inline(__always) func mix(_ account: UInt64, _ id: ClientOrderID) -> UInt64 {
+    var bits = fold(id.word0, account)
+    if id.kind == .text {
+      bits = fold(id.word1, id.word2 ^ bits)
+      bits = fold(id.word3, (UInt64(id.tail) | UInt64(id.length) &<< 32) ^ bits)
+    }
+    return mixed(bits)
+  }
+
+  @inline(__always) func mix(_ dot: Dot) -> UInt64 { mixed(fold(dot.sequence, UInt64(dot.origin.value))) }
+
+  @inline(__always) private func fold(_ first: UInt64, _ second: UInt64) -> UInt64 {
+    let product = (first ^ left).multipliedFullWidth(by: second ^ right)
+    return product.high ^ product.low
+  }
+}

@@ -1,0 +1,87 @@
+import Primitives
+
+/// The tombstones in a snapshot, and under rules 4 the accounts' own lists.
+extension MatchingEngine {
+  private var savedLists: [NameList] { hasShares ? NameList.allCases : [.tombstones] }
+
+  func writeLists(_ out: inout PieceWriter) {
+    for list in savedLists {
+      out.open.writeVarint(UInt64(lists[list].count))
+      var (slot, second) = (lists[list].oldest, UInt64(0))
+      while slot != noSlot {
+        let record = lists[slot]
+        out.open.writeVarint(record.second - second)
+        out.open.writeVarint(record.account)
+        if !list.holdsTombstones { out.open.writeFixed(record.value) }
+        if list != .losses {
+          out.open.write(record.dot)
+          out.open.write(name: record.id)
+        }
+        out.cut()
+        (slot, second) = (record.next, record.second)
+      }
+    }
+    if hasShares { out.open.writeVarint(lostBeforeSecond) }
+  }
+
+  mutating func readLists(_ reader: inout ByteReader) throws(CodecError) {
+    for list in savedLists {
+      let count = try reader.readVarint(
+        "tombstones", max: list == .tombstones ? ids.limit.recordsMax : UInt64(ownLimits.inAll))
+      var at: UInt64 = 0
+      let latest = latestSecond(in: list)
+      for _ in 0..<count {
+        at += try reader.readVarint("second of a tombstone", max: latest - at)
+        guard at + ClientIDIndex.windowSeconds >= second else { throw .invalid(field: "second of a tombstone") }
+        var record = ListRecord(list: list, account: try reader.readVarint("account"), second: at)
+        let held = lists.share(of: record.account, in: list).count
+        guard list == .tombstones || held < (list == .losses ? 1 : ownLimits.perAccount) else {
+          throw .invalid(field: "share of an account")
+        }
+        switch list {
+        case .tombstones, .ownTombstones: try readTarget(of: &record, &reader)
+        case .ownNames: try readName(of: &record, &reader)
+        case .losses: record.value = try reader.readFixed("second of a loss")
+        }
+        _ = lists.lay(record)
+      }
+    }
+    if hasShares { lostBeforeSecond = try reader.readVarint("second of a loss", max: second + 1) }
+  }
+
+  /// An own list is no newer than the records that may still move to it.
+  private func latestSecond(in list: NameList) -> UInt64 {
+    if list == .ownTombstones, tombstones.count != 0 { return lists[tombstones.oldest].second }
+    return list == .ownNames && ids.first < ids.total ? ids[ids.record(at: ids.first)].second : second
+  }
+
+  /// A tombstone waits for an order by one name, and no other of its account waits for that.
+  private func readTarget(of stone: inout ListRecord, _ reader: inout ByteReader) throws(CodecError) {
+    stone.origin = UInt32(try reader.readVarint("origin", max: UInt64(UInt32.max)))
+    stone.sequence = try reader.readVarint("sequence")
+    stone.id = try reader.readClientOrderID(try reader.readByte("client order id kind"))
+    let isValid =
+      stone.id.isNone
+      ? stone.sequence > index.applied(stone.dot.origin) && lists.tombstone(stone.dot, account: stone.account) == noSlot
+      : stone.origin == 0 && stone.sequence == 0 && lists.tombstone(stone.account, stone.id) == noSlot
+    guard isValid else { throw .invalid(field: "tombstone") }
+  }
+
+  private func readName(of record: inout ListRecord, _ reader: inout ByteReader) throws(CodecError) {
+    record.value = try reader.readFixed("fingerprint")
+    let dot = try readAppliedDot(&reader)
+    (record.sequence, record.origin, record.id) = (dot.sequence, dot.origin.value, try reader.readName())
+    let isCancelAll = record.id.holdsDot && !record.id.namesDot
+    guard !record.id.isNone, isCancelAll || lists.name(record.account, record.id) == noSlot else {
+      throw .invalid(field: "name")
+    }
+  }
+
+  /// Checks that an own name of an open order is one that the order itself lists.
+  func checkOwnNames() throws(CodecError) {
+    for slot in 1..<lists.end where lists[slot].list == .ownNames && index.slot(of: lists[slot].dot) != noSlot {
+      let record = ids.find(lists[slot].account, lists[slot].id).record
+      guard ids[record].dot == lists[slot].dot else { throw .invalid(field: "name") }
+    }
+  }
+}

@@ -1,0 +1,70 @@
+import OrderBook
+import Primitives
+
+/// Each account's own share of names and tombstones, for those that the shared room has dropped early.
+extension Oracle {
+  /// An account has lost a tombstone.
+  struct Loss {
+    var account: AccountID
+    var stoneSecond: UInt64
+    var second: UInt64
+  }
+
+  /// How many of `taken` the shared room has dropped.
+  var droppedNames: Int { max(idsSet?.forgotten ?? 0, taken.count - idsMax) }
+  var stonesMax: Int { hasShares ? min(idsMax, ownLimits.inAll) : idsMax }
+
+  mutating func append(_ name: Taken) {
+    let before = droppedNames
+    taken.append(name)
+    keepNames(droppedFrom: before)
+  }
+
+  mutating func keepNames(droppedFrom start: Int) {
+    for index in start..<droppedNames where hasShares && taken[index].second + 600 >= second {
+      let account = taken[index].content.account
+      if taken[(index + 1)...].count(where: { $0.content.account == account }) >= ownLimits.perAccount { continue }
+      let mine = ownNames.indices.filter { taken[ownNames[$0]].content.account == account }
+      if mine.count == ownLimits.perAccount { ownNames.remove(at: mine[0]) }
+      if ownNames.count == ownLimits.inAll { lose(through: taken[ownNames.removeFirst()].second) }
+      ownNames.append(index)
+    }
+  }
+
+  mutating func dropOldestStone() {
+    let stone = stones.removeFirst()
+    guard hasShares else { return }
+    let mine = ownStones.indices.filter { ownStones[$0].account == stone.account }
+    if mine.count == ownLimits.perAccount {
+      let lost = ownStones.remove(at: mine[0])
+      losses.removeAll { $0.account == stone.account }
+      if losses.count == ownLimits.inAll { lose(through: losses.removeFirst().second) }
+      losses.append(Loss(account: stone.account, stoneSecond: lost.second, second: second))
+    }
+    if ownStones.count == ownLimits.inAll { lose(through: ownStones.removeFirst().second) }
+    ownStones.append(stone)
+  }
+
+  /// - Returns: the tombstones that it has removed.
+  @discardableResult mutating func removeStones(where isMeant: (Stone) -> Bool) -> [Stone] {
+    let found = ownStones.filter(isMeant) + stones.filter(isMeant)
+    ownStones.removeAll(where: isMeant)
+    stones.removeAll(where: isMeant)
+    return found
+  }
+
+  mutating func forgetOld() {
+    let now = second
+    removeStones { $0.second + 600 < now }
+    losses.removeAll { $0.second + 600 < now }
+    ownNames = ownNames.filter { taken[$0].second + 600 >= now }
+  }
+
+  /// The lists have nothing that was dropped before they began.
+  mutating func beginOwnLists() {
+    if taken.count >= idsMax, isRecent(taken.count - idsMax) { lose(through: taken[taken.count - idsMax].second) }
+    if 2 * stones.count >= idsMax, let oldest = stones.first { lose(through: oldest.second) }
+  }
+
+  private mutating func lose(through second: UInt64) { lostBeforeSecond = max(lostBeforeSecond, second + 1) }
+}
