@@ -44,7 +44,7 @@ import Wire
         #expect(reason.contains("protocol error") && reason.contains(text), "\(what): \(reason)")
         try await source.ping()
       }
-      #expect(try await source.status().entries == 0)
+      #expect(try await source.status().orders == 0)
     }
   }
 

@@ -168,6 +168,28 @@ def read_newer_entries(cluster, new, old):
         assert done.returncode == 0, done
 
 
+def inspect_newer_rules(cluster, new, old):
+    """Released commands read a cluster whose log has entries and reasons of rules 4."""
+    nodes = [cluster.addresses[name] for name in NODES]
+    order = ("order", "place", "buy", 1, "--account", 1, "--wait-final", "60s", "--json")
+    placed = json.loads(cluster.rialto(new, *order, "--price", 1, at="n1"))
+    cluster.rialto(old, "explain", placed["id"], at="n1")
+    cluster.rialto(old, "hash", "--cluster", at="n1")
+    cluster.rialto(old, "diff", *nodes[:2])
+    if "0.1.0" in cluster.rialto(old, "--version"):
+        return
+    cluster.rialto(old, "instrument", "define", "ETH-EUR", "--funded", at="n1")
+    cluster.rialto(new, "account", "set", "--account", 1, "--max-unbacked-orders", 0, at="n1")
+    stop = json.loads(cluster.run(old, *order, "ETH-EUR", "--market", "--stop", 9, at="n1").stdout)
+    assert stop["reason"] == "insufficientFunds", stop
+    assert "insufficientFunds" in cluster.rialto(old, "order", "show", stop["id"], "--account", 1, at="n1")
+    cluster.rialto(old, "explain", stop["id"], at="n1")
+    cluster.rialto(old, "funds", "audit", at="n1")
+    assert stop["id"] in cluster.rialto(old, "export", "orders", at="n1")
+    cluster.rialto(old, "backup", "backup", at="n1")
+    cluster.rialto(new, "verify", "backup")
+
+
 def place_orders(cluster, http, account, placed, is_over):
     """Repeats each order under its client order id until the gateway says that it is final."""
     while not is_over.is_set():
@@ -200,6 +222,7 @@ def upgrade(cluster, new, old):
                 cluster.stop(name)
                 cluster.start_node(new, name)
                 cluster.wait_until_ready(new)
+            wait_for("rules 4", lambda: all(status["rules"] == 4 for status in cluster.statuses(new)))
             deposit = ("funds", "deposit", 1, "USD", "--account", 1, "--id", "first")
             wait_for("the cluster takes money", lambda: cluster.run(new, *deposit, at="n1").returncode == 0)
             wait_for_orders()
@@ -227,6 +250,7 @@ def main(new, *released):
             trade_by_commands(cluster, old)
             trade_by_gateway(cluster, old)
             print("  its commands and its gateway trade at new nodes")
+            inspect_newer_rules(cluster, new, old)
             read_newer_entries(cluster, new, old)
         with cluster_of(old, is_secure) as cluster:
             trade_by_commands(cluster, new)
