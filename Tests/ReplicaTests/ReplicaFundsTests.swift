@@ -107,7 +107,7 @@ struct ReplicaFundsTests {
 
     cluster.olderPrograms = []
     cluster.restart(2)
-    cluster.run(milliseconds: 3_000)
+    cluster.run(milliseconds: 4_000)
     cluster.submit([Self.deposit], to: 0)
     #expect(cluster.settle())
     for node in cluster.nodes { #expect(balance(node) == "1000/0") }

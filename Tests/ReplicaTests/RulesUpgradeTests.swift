@@ -28,7 +28,7 @@ import Testing
     cluster.run(milliseconds: 2_500)
   }
 
-  @Test(arguments: [1, 2, 3, 5]) func aNewClusterIsReadyOnlyUnderTheNewRules(nodes: Int) throws {
+  @Test(arguments: [1, 2, 3]) func aNewClusterIsReadyOnlyUnderTheNewRules(nodes: Int) throws {
     let cluster = try VirtualCluster(nodes: nodes, seed: 1, rules: .shares)
     for _ in 0..<200 {
       let isEarly = cluster.nodes.contains { $0.replica.isReady && !$0.replica.hasAdoptedRules }

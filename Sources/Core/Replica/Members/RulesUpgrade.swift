@@ -90,7 +90,7 @@ extension Replica {
     // A restored log may have the entry already. No older program can read that log, so none is waited for.
     if seam(.rise, hasRestoredShares, with: configuration.rulesMax) { return configuration.rulesMax }
     guard let (rules, since) = upgrade.common, let doubt = upgrade.doubtMicroseconds else { return nil }
-    let start = isNewCluster ? since : max(since, doubt + Self.redialMicroseconds)
+    let start = isNewCluster && orderedLog.tentative == 0 ? since : max(since, doubt + Self.redialMicroseconds)
     return micros - min(micros, wait) >= start ? rules : nil
   }
 
