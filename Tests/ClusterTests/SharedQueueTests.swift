@@ -8,7 +8,8 @@ import Testing
 
 /// The account that fills a queue is the one that feels it. `Scripts/hostile` shows the same on real nodes.
 @Suite(.endsIfItHangs) struct SharedQueueTests {
-  private let (hostile, honest) = (AccountID(66), AccountID(7))
+  private let hostile = AccountID(66)
+  private let honest = AccountID(7)
 
   @Test func aFullTableKeepsABoundedReserveForSmallHolders() {
     var places = SharedLimit<Int>(10, share: 2, reserve: 3)
