@@ -75,6 +75,23 @@ import Testing
     }
   }
 
+  @Test func theVoidPaymentOfARemovedKeyIsNotSentAgain() async throws {
+    try await withGatewayOfThird { cluster, gateway, http, _ in
+      let key = AccountKey(key: "demo-7", secret: Array("demo-7".utf8), account: AccountID(7), scopes: [.read, .trade])
+      await gateway.setKeys([key])
+      #expect(try await http.place("BUY", 1, at: 5, as: Self.account)["status"] == "NEW")
+      try await cutThird(true, cluster)
+      let terms = "type=PAYMENT&id=p&asset=USD&amount=5&toAccount=9"
+      async let payment = http.ask("POST", "/rialto/v1/transfers", terms, as: Self.account)
+      let third = try await cluster.connect("n3")
+      try await eventually("n3 has taken the payment") { try await third.status().transfers == 1 }
+      await gateway.setKeys([])
+      try await cutThird(false, cluster)
+      #expect(try await payment.status >= 503)
+      #expect(try await cluster.connect("n1").status().transfers == 0)
+    }
+  }
+
   @Test func aVoidOrderIsPlacedOnceAndNoEntryIsMissed() async throws {
     try await withGatewayOfThird { cluster, gateway, http, instrument in
       #expect(try await http.place("BUY", 1, at: 5, as: Self.account)["status"] == "NEW")

@@ -85,6 +85,8 @@ actor KnownNodes {
 extension NodeStatus {
   /// Whether it is a sound member that takes no orders now: it has just started, was dropped, or its disk hangs.
   fileprivate var needsWriter: Bool {
-    self.origin != nil && serves && self.health != Self.diskFull && (!self.ready || !writes || isSyncStalled)
+    // Its peers may have continued from older copies.
+    guard self.lostDisks?.isEmpty != false else { return false }
+    return self.origin != nil && serves && self.health != Self.diskFull && (!self.ready || !writes || isSyncStalled)
   }
 }

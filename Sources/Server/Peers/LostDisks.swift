@@ -81,7 +81,8 @@ extension NodeServer {
         link.flush()
       }
     }
-    let setBack = replica.hearsMajority ? [] : parted.setBack
+    // They count as heard for a moment after their first frames.
+    let setBack = !replica.hearsMajority || roster.isMajority(parted.setBack) ? parted.setBack : []
     if lostDisks.review(view, linked: connectedKeys, setBack: setBack, at: now), let text = lastingObstacle {
       logger.critical("\(text)")
     }

@@ -148,6 +148,7 @@ extension NodeServer: ConnectionOwner {
       let advice = "it listens on \(listening); use --listen 0.0.0.0:PORT"
       dials.warn("peers cannot dial this node", advice, about: "this node")
     }
+    if parted.contains(link) { sendExtent(to: peer) }
     access.sendExpelled(over: link)
     link.flush()
     endTransitionIfDone()

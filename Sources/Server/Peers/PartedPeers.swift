@@ -33,9 +33,9 @@ final class PartedPeers {
 extension NodeServer {
   /// MUST directly follow the peer's version, so that it precedes the answers to the peer's other messages.
   func sendExtent(to peer: PeerIndex) {
-    // Earlier versions end a link at a frame that they do not know.
-    guard replica.rules(of: peer) ?? .first > .idLimit, let link = links[peer], let extent = replica.finalExtent
-    else { return }
+    guard let link = links[peer], let extent = replica.finalExtent else { return }
+    // Earlier versions end a link at a frame that they do not know. A peer's extent may precede its version.
+    guard replica.rules(of: peer) ?? .first >= .shares || parted.contains(link) else { return }
     link.write(ByteBuffer(bytes: [UInt8].frame(type: PartedPeers.frameType, body: extent.bytes)))
     link.flush()
   }
@@ -64,5 +64,6 @@ extension NodeServer {
         """)
     }
     sendExtent(to: peer)
+    watchForLostDisks(at: .now())
   }
 }
