@@ -70,7 +70,7 @@ final class HealthMonitor {
   ///
   /// An idle cluster would not show that finality has stopped. So while too few members are heard, the node waits for
   /// its current time as a reader would. If other nodes relay for the silent members, that time becomes final.
-  func tick(_ replica: inout Replica, now: LogicalTime, awaitedByReads: Stamp?) {
+  func tick(_ replica: inout Replica, now: LogicalTime, awaitedByReads: Stamp?, refusesOrders: Bool) {
     let time = replica.time(now).wallMilliseconds
     if replica.hearsMajority {
       (probe, isRelayed) = (nil, false)
@@ -85,7 +85,8 @@ final class HealthMonitor {
     let isStopped = probe.map { time > $0.milliseconds + Self.stoppedMilliseconds } ?? false
     if isStopped, !isFinalityStopped {
       let missing = replica.awaitedNodes(now).map { ": waiting for \($0)" } ?? ""
-      let orders = replica.status.isReady ? "orders are accepted but stay tentative" : "orders are refused"
+      let orders =
+        replica.status.isReady && !refusesOrders ? "orders are accepted but stay tentative" : "orders are refused"
       logger.warning("finality has stopped\(missing); \(orders)")
     } else if !isStopped, isFinalityStopped {
       logger.notice("finality has resumed")

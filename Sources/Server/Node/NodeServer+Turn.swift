@@ -115,7 +115,9 @@ extension NodeServer {
     }
     // The store records page damage seen by any reader.
     if let damage = disk.pageDamage, salvages(after: damage) { return }
-    health.tick(&replica, now: now(), awaitedByReads: stampAwaited(byReads: reads.nextStamp))
+    health.tick(
+      &replica, now: now(), awaitedByReads: stampAwaited(byReads: reads.nextStamp),
+      refusesOrders: !lostDisks.names.isEmpty)
     checkMemory()
     runtime.input(.tick)
     turn()
