@@ -9,6 +9,7 @@ import Testing
 final class ListDisk: Disk {
   /// In the order in which they were written.
   var log: [Batch] = []
+  private var void: [Batch] = []
   var stored: [(key: String, value: [UInt8])] = []
   var kept: [Snapshot] = []
   /// By origin, entries that are no longer kept as entries.
@@ -53,7 +54,10 @@ final class ListDisk: Disk {
     return RecoveryReport()
   }
 
-  func voidBatches(of origin: OriginIndex, from: UInt64, through: UInt64, chainStart: Hash256) -> [Batch] { [] }
+  func voidBatches(of origin: OriginIndex, from: UInt64, through: UInt64, chainStart: Hash256) -> [Batch] {
+    void.filter { $0.origin == origin && (from...through).contains($0.firstSequence) }
+  }
+
   func lostEnds(besides holes: [LogHole]) -> [LogHole] { [] }
   func restoreCheckpoints(_ list: CheckpointList) {}
 
@@ -61,7 +65,11 @@ final class ListDisk: Disk {
 
   func write(_ write: DiskWrite) -> DiskProgress {
     log += write.batches
-    for end in write.ends { log.removeAll { $0.origin == end.origin && $0.lastSequence > end.sequence } }
+    for end in write.ends {
+      func isCut(_ batch: Batch) -> Bool { batch.origin == end.origin && batch.lastSequence > end.sequence }
+      void += log.filter(isCut)
+      log.removeAll(where: isCut)
+    }
     stored += write.records
     return .durable
   }

@@ -8,11 +8,12 @@ import Testing
     \(settings)
     at 0 ms    n1 defines BTC-USD
     at 100 ms  n2 sell 10 @ 100
+    at 100 ms  n2 deposit 1 USD id first
     at 200 ms  partition n3 | n1 n2
     at 300 ms  n1 \(command) id once account 7
     at 4 s     n3 repeats once
     at 4.1 s   heal
-    at 8 s     expect agreement
+    at 6 s     expect agreement
     """
   }
 
@@ -23,7 +24,7 @@ import Testing
   func itIsToldAsARepeat(command: String, settings: String) throws {
     let result = try ScenarioRun.run(script(command, settings: settings))
     #expect(result.failure == nil)
-    #expect(result.transcript.contains { $0.hasSuffix("(once): rejected (repeated), final") }, "\(result.transcript)")
+    #expect(result.transcript.contains { $0.hasSuffix("(repeated, 0-2 (once)), final") })
   }
 
   @Test(arguments: ["buy 1 market", "deposit 5 USD"]) func aNodeThatDecidesAloneIsNoticed(command: String) throws {
