@@ -73,10 +73,10 @@ import Testing
   @Test func newAssetsAndInstrumentsAreNamed() async throws {
     try await BackgroundCluster.with(nodes: 1) { cluster in
       func flow(_ row: String) async throws -> String {
-        let path = cluster.path + "/flow.csv"
+        let path = cluster.path + "/../flow.csv"
         try "op,id,side,price,qty,account,asset,amount\n\(row)\n".write(
           toFile: path, atomically: false, encoding: .utf8)
-        return try await cluster.command("flow \(path) --to \(cluster.address("n1"))").errors
+        return try await cluster.command("flow '\(path)' --to \(cluster.address("n1"))").errors
       }
       #expect(try await flow("D,a,,,,7,USD,1").contains("the asset USD"))
       #expect(try await cluster.command("instrument list").output == "")

@@ -212,7 +212,8 @@ struct FlowDecimalTests {
       let bytes = Array(text.utf8)
       let thorough = try bytes.withUnsafeBufferPointer { try FlowNumber($0, habit: .point).count(of: increment) }
       let quick = bytes.withUnsafeBufferPointer {
-        FlowNumbers(separator: FlowRows.comma).decimal($0, bytes.indices, of: increment)
+        var plain = FlowNumbers(separator: FlowRows.comma)
+        return plain.decimal($0, bytes.indices, of: increment)
       }
       #expect(quick == nil || quick == thorough, "\(text) of \(increment)")
     }

@@ -89,9 +89,11 @@ struct NodeCommand: AsyncParsableCommand, ReviewsOptions {
       """)
   var gatherMilliseconds: UInt64 = 6
   @Option(
-    name: .customLong("snapshot"), help: "Snapshot interval; must be the same on all nodes.", transform: TimeSpan.parse)
+    name: .customLong("snapshot"), help: "Snapshot interval; must be the same on all nodes. (default: 60s)",
+    transform: TimeSpan.parse)
   var snapshotEvery = TimeSpan(milliseconds: 60_000)
-  @Option(help: "Time for one full check of the book in memory against its hashes.", transform: TimeSpan.parse)
+  @Option(
+    help: "Time for one full check of the book in memory against its hashes. (default: 10s)", transform: TimeSpan.parse)
   var scrubInterval = TimeSpan(milliseconds: 10_000)
   @Option(help: "Entries per origin to keep from before the older of two snapshots. (default: all)") var retain: UInt64?
   @Option(
@@ -251,7 +253,8 @@ struct NodeCommand: AsyncParsableCommand, ReviewsOptions {
 struct SelfTradingOptions: ParsableArguments, ReviewsOptions {
   @Option(help: "Place orders automatically and print each order and fill; 'random' is the only flow.") var flow:
     String?
-  @Option(help: "With --flow: time between two orders, such as 5s or 200ms.", transform: TimeSpan.parse) var every =
+  @Option(help: "With --flow: time between two orders, such as 5s or 200ms. (default: 5s)", transform: TimeSpan.parse)
+  var every =
     TimeSpan(milliseconds: 5_000)
   @Option(help: "With --flow: the instrument to trade; defined if the cluster has none of that name.")
   var symbol = "BTC-USD"

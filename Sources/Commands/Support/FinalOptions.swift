@@ -5,7 +5,7 @@ import Workloads
 /// Options of the commands that answer only when their outcome is final.
 struct FinalOptions<Scope: AccountScope>: ParsableArguments {
   @Option(
-    help: ArgumentHelp("How long to wait for the outcome to become final.", valueName: "time"),
+    help: ArgumentHelp("How long to wait for the outcome to become final. (default: 10s)", valueName: "time"),
     transform: TimeSpan.wait)
   var timeout = TimeSpan(milliseconds: 10_000)
   @OptionGroup var nodes: NodeOptions<Scope>

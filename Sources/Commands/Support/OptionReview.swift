@@ -40,7 +40,7 @@ package struct OptionReview {
     guard let text = given.last(where: { $0.name == name })?.value, text.hasSuffix("m"),
       let time = TimeSpan(argument: text)
     else { return }
-    warn("--\(name) \(text) means \(time.words); for months, give days: 30d")
+    warn("--\(name) \(text) means \(time.words); for as many months, give \(time.milliseconds / 60_000 * 30)d")
   }
 
   private mutating func findRepeats(in command: any ParsableCommand.Type) {
