@@ -74,8 +74,9 @@ struct FinalAccounts {
     defer { touched.removeAll(keepingCapacity: true) }
     guard let index = touched.first(where: { holdings[$0].owned < holdings[$0].needed }) else { return nil }
     let holding = holdings[index]
+    let hint = holding.key.account == .fees ? "; the fees that it got may differ from their rates" : ""
     return "account \(holding.key.account) owns \(Self.text(holding.owned)) \(holding.key.asset), and its open orders "
-      + "need \(Self.text(holding.needed))"
+      + "need \(Self.text(holding.needed))" + hint
   }
 
   private mutating func carryOut(_ item: FinalEntry) {
