@@ -218,7 +218,7 @@ import Testing
     #expect(try tables.read(table, after: "\(next)").last == .diverged(stamp))
     #expect(try tables.read(table, after: "9999").last == .diverged(stamp))
     #expect(try tables.read(table, after: "9999@9f3c01ab").last == .beyond(rows: UInt64(all.count)))
-    #expect(try tables.read(table, after: "\(next)@00000000").last == .diverged(nil))
+    #expect(try tables.read(table, after: "\(next)@11111111").last == .diverged(nil))
   }
 
   @Test(arguments: ExportTable.allCases) func rowsNameTheirClusterFromTheNewRulesOn(table: ExportTable) throws {

@@ -81,7 +81,8 @@ final class HealthMonitor {
     freshness.observe(
       final: replica.viewStamp, time: Stamp(milliseconds: time), writes: replica.isReady,
       inStepAt: replica.inStepMicroseconds(now).map { Int64($0 / 1_000) }, now: now.monotonicMilliseconds)
-    replica.awaitedStamp = [awaitedByReads, probe, freshness.probe].compactMap(\.self).min()
+    replica.awaitedStamp = [awaitedByReads, probe, replica.isOnlyMember ? nil : freshness.probe].compactMap(\.self)
+      .min()
     let isStopped = probe.map { time > $0.milliseconds + Self.stoppedMilliseconds } ?? false
     if isStopped, !isFinalityStopped {
       let missing = replica.awaitedNodes(now).map { ": waiting for \($0)" } ?? ""

@@ -120,7 +120,7 @@ struct Roster {
 }
 
 extension Replica {
-  var isOnlyMember: Bool { member != nil && status.members.count == 1 }
+  var isOnlyMember: Bool { member != nil && viewValue.members.count == 1 }
 }
 
 extension RegisteredOrigin {

@@ -12,9 +12,10 @@ extension NodeServer {
     return phase.outage == nil ? health.freshness.remaining(at: now().monotonicMilliseconds) : nil
   }
 
-  /// Nothing becomes final without the only member, whatever happens to its disk.
+  /// Nothing becomes final without the only member, whatever happens to its disk. But after a start, the end of its log
+  /// must become final again.
   private var decidesAlone: Bool {
-    replica.member != nil && replica.viewValue.members.count == 1 && health.freshness.currentAt != nil
+    replica.isOnlyMember && (health.freshness.currentAt != nil || !replica.isBusy)
   }
 
   /// Why the final state is not known to be current; nil if it is.
