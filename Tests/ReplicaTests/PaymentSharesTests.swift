@@ -42,6 +42,11 @@ struct PaymentSharesTests {
     #expect(cluster.nodes[2].replica.withFinalBook { $0.usage(of: AccountID(9)) }.payments == 1)
   }
 
+  @Test func oneBalanceCoversOnlySoManyPaymentsOfARequest() {
+    send([.account(AccountChange(account: payer, paymentsMax: 1_000)), transfer(1, .deposit)])
+    #expect(send((1...110).map { transfer($0) }).count == 7 && used == [103, 3])
+  }
+
   @Test func anotherNodeKnowsTheCountAndTakesResends() {
     send((1...3).map { transfer($0) })
     #expect(send([transfer(4)], to: 1) == [.tooManyRefusedPayments(payer)])

@@ -63,6 +63,10 @@ extension MatchingEngine {
     return slots.filter { !ledger[$0].isEmpty }.map { ledger.balance($0) }.sorted { $0.asset < $1.asset }
   }
 
+  package func free(_ asset: Asset, of account: AccountID) -> Amount {
+    ledger.place(of: asset).map { Amount(units: ledger[ledger.find(account.value, $0)].free) } ?? .zero
+  }
+
   /// All balances that are not empty, by asset and then account.
   /// - Complexity: O(n log n) for n balances.
   public var allBalances: [Balance] {

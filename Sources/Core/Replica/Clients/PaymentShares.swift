@@ -12,8 +12,8 @@ struct PaymentShares {
     var ids: Set<TransferID> = []
     /// Of those payments, the ones that the book would have refused.
     var uncovered = 0
-    /// Transfers that may bring the account money.
-    var credits = 0
+    /// Units that the covered transfers bring the account, less those that they take.
+    var gains: [Asset: Int128] = [:]
   }
 
   private var logged: Deque<(stamp: Stamp, transfer: Transfer, isCovered: Bool)> = []
@@ -29,12 +29,11 @@ struct PaymentShares {
       count(logged.removeFirst().transfer, isCovered: oldest.isCovered, -1)
     }
     guard book.hasShares, book.transfer(transfer.id, owner: transfer.idOwner) == nil else { return nil }
-    var isCovered = true
+    let isCovered = covers(transfer, book)
     if let payer = transfer.idOwner {
       let (own, used) = (pending[payer] ?? Pending(), book.usage(of: payer))
       if own.ids.contains(transfer.id) { return nil }
       guard used.payments + own.ids.count < used.terms.paymentsMax else { return .tooManyPayments(payer) }
-      isCovered = own.credits > 0 || book.refusal(of: transfer) == nil
       guard isCovered || used.refusedPayments + own.uncovered < used.terms.refusedPaymentsMax else {
         return .tooManyRefusedPayments(payer)
       }
@@ -44,12 +43,26 @@ struct PaymentShares {
     return nil
   }
 
+  /// Whether the book would move the money after the transfers that are pending.
+  private func covers(_ transfer: Transfer, _ book: borrowing MatchingEngine) -> Bool {
+    guard book.refusal(of: transfer) ?? .insufficientFunds == .insufficientFunds else { return false }
+    guard let payer = transfer.from else { return true }
+    let free = Int128(truncatingIfNeeded: book.free(transfer.asset, of: payer).units)
+    return free &+ (pending[payer]?.gains[transfer.asset] ?? 0) >= transfer.amount.units
+  }
+
   private mutating func count(_ transfer: Transfer, isCovered: Bool, _ step: Int) {
     change(transfer.idOwner) {
       if step > 0 { $0.ids.insert(transfer.id) } else { $0.ids.remove(transfer.id) }
       if !isCovered { $0.uncovered += step }
     }
-    if isCovered, transfer.to != transfer.from { change(transfer.to) { $0.credits += step } }
+    guard isCovered else { return }
+    for (account, sign) in [(transfer.to, step), (transfer.from, -step)] {
+      change(account) {
+        let gain = $0.gains[transfer.asset, default: 0] &+ Int128(sign) * Int128(transfer.amount.units)
+        $0.gains[transfer.asset] = gain == 0 ? nil : gain
+      }
+    }
   }
 
   private mutating func change(_ account: AccountID?, _ body: (inout Pending) -> Void) {
