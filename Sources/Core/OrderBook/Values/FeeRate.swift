@@ -70,7 +70,11 @@ public struct FeeRate: Hashable, Comparable, Sendable, CustomStringConvertible, 
 
   /// The fee on so many received steps, in units of 10^-18. The ledger and all its readers compute it here.
   @inline(__always) package func units(onSteps steps: UInt128, of stepUnits: UInt128) -> UInt128 {
-    isExact ? fee(on: steps &* stepUnits) : fee(on: steps) &* stepUnits
+    guard isExact else { return fee(on: steps) &* stepUnits }
+    // A usual step has at most nine decimals. Its fee is then whole, and needs no division of 128 bits.
+    let billion = UInt64(Self.billionthsMax)
+    guard let step = UInt64(exactly: stepUnits), step % billion == 0 else { return fee(on: steps &* stepUnits) }
+    return steps &* UInt128(step / billion &* UInt64(billionths))
   }
 
   /// The fee of one side of a fill, rounded up to whole steps: lots for a buyer, ticks × lots for a seller.
