@@ -20,8 +20,7 @@ extension EngineCommand {
     case .instrument, .cancel, .amend: isOfFirstRules ? [] : .money
     case .order(let order): isOfFirstRules && order.voidAge == 0 ? [] : .money
     case .cancelAll(let all): all.firstStamp == .zero ? [] : .money
-    case .transfer, .change, .cancelAfter, .tick, .rememberIDs: .money
-    case .adoptRules, .account: .shares
+    case .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account: needsShares ? .shares : .money
     }
   }
 }

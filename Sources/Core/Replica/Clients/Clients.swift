@@ -75,8 +75,12 @@ extension Replica {
     guard !clock.isTooFarAhead(latest) else { return refuse(.stampAhead) }
     clock.merge(latest)
     announceTerm()
+    // Released clients cannot check the signature of a batch that has an entry of rules 4.
+    let standsAlone = count == 1 && submission.commands[0].needsShares
+    if standsAlone { sealOpenBatch() }
     var next = 0
     while next < count { next = log(submission, from: next, as: me) }
+    if standsAlone { sealOpenBatch() }
   }
 
   /// Logs commands of a submission, up to a payment that is refused.
