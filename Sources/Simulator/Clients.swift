@@ -2,7 +2,7 @@ import OrderBook
 import Primitives
 
 /// Commands that a client sent together, and what it heard of them.
-struct ClientSubmission {
+package struct ClientSubmission {
   var client: Int
   var commands: [EngineCommand]
   var after: Stamp
@@ -101,10 +101,14 @@ struct Clients {
   mutating func add(_ commands: [EngineCommand], client: Int, node: Int, isRepeatable: Bool) -> Int {
     // Every other submission asks to be later than what its client has seen.
     let after = generator.chance(1, of: 2) ? newest[client] : .zero
-    submissions.append(
+    return add(
       ClientSubmission(client: client, commands: commands, after: after, node: node, isRepeatable: isRepeatable))
-    commandsSent += commands.count
-    for command in commands { if case .order = command { ordersSent += 1 } }
+  }
+
+  mutating func add(_ submission: ClientSubmission) -> Int {
+    submissions.append(submission)
+    commandsSent += submission.commands.count
+    for command in submission.commands { if case .order = command { ordersSent += 1 } }
     return submissions.count - 1
   }
 

@@ -141,6 +141,14 @@ package enum Defect: Sendable {
   /// Takes a void order although its account's cancel-after has fired.
   case outlivesCancelAfter
 
+  // Shares
+  /// Forgets every name that the shared room drops.
+  case keepsNoOwnNames
+  /// Seals a void order whenever the shared room has overflowed.
+  case sealsAfterAnyFlood
+  /// Refuses everybody once the tail is full.
+  case keepsNoReserve
+
   // Detection and repair of damage
   /// Never scrubs the book in memory.
   case noScrub
@@ -268,6 +276,9 @@ package enum Defect: Sendable {
     case .repeatsTransfers: return [.transferID: no]
     case .freesTriggeredStops: return [.triggeredLock: no]
     case .outlivesCancelAfter: return [.deadline: no]
+    case .keepsNoOwnNames: return [.ownName: no]
+    case .sealsAfterAnyFlood: return [.ownLosses: no]
+    case .keepsNoReserve: return [:]
 
     case .noScrub: return [.scrub: no]
     case .servesWhileRebuilding: return [.serving: yes]

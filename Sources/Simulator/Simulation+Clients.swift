@@ -16,6 +16,7 @@ extension Simulation {
       }
     } else {
       for submission in clients.burst(profile, clientTimeMilliseconds: wallMilliseconds) { post(submission) }
+      flood()
     }
     schedule(.burst, after: profile.burstMicroseconds / 2 + generator.below(profile.burstMicroseconds))
   }
@@ -56,7 +57,8 @@ extension Simulation {
     if let early = stamps.first(where: { $0 <= after }) {
       fail("stamps", "\(first) has the stamp \(early), its client had asked for one after \(after)")
     }
-    clients.wasTold(entries, client: clients.submissions[submission].client)
+    let client = clients.submissions[submission].client
+    if client != hostileClient { clients.wasTold(entries, client: client) }
     guard !clients.submissions[submission].isAnswered else { return }
     clients.submissions[submission].isAnswered = true
     if case .instrument? = commands.first, clients.instrument.isNone { clients.instrument = first }
@@ -66,6 +68,7 @@ extension Simulation {
     let submission = Int(request >> 16)
     clients.countRequest(submission, -1)
     if let recorder { return recorder.refused(request, reason, node) }
+    noteRefusal(of: clients.submissions[submission], reason, node)
     guard !clients.submissions[submission].isAnswered else { return }
     if reason == .olderProgram || reason == .olderRules {
       if let rest = clients.withoutMoney(submission), !isHealing { post(rest) }

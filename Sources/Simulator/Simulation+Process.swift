@@ -134,6 +134,8 @@ extension Simulation {
     if case .submit(let submission) = input, process.runtime.isCommitting, process.replica.isReady {
       return process.heldOrders.append(submission)
     }
+    var input = input
+    if case .submit(let submission) = input { input = .submit(admit(submission, to: process)) }
     if process.runtime.input(input) { endTurnSoon(node, process) }
   }
 
@@ -201,7 +203,9 @@ extension Simulation {
     noteView(node)
     node.timeline.note(.synced, at: now)
     process.runtime.commitEnded()
-    for submission in exchange(&process.heldOrders, with: []) { process.runtime.input(.submit(submission)) }
+    for submission in exchange(&process.heldOrders, with: []) {
+      process.runtime.input(.submit(admit(submission, to: process)))
+    }
     process.runtime.endTurn()
   }
 

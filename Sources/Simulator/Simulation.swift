@@ -34,6 +34,7 @@ package final class Simulation {
   var network: SimulatedNetwork
   var nodes: [SimulatedNode] = []
   var clients: Clients
+  var hostility: Hostility?
   var views: WorldViews
   var history: FinalHistory
   let defect: Defect?
@@ -79,6 +80,7 @@ package final class Simulation {
     network = SimulatedNetwork(count: count)
     clients = Clients(
       seed: generator.next(), accounts: profile.clients, nodes: profile.nodes, hasFunds: profile.hasFunds)
+    hostility = profile.isHostile ? Hostility(seed: seed) : nil
     acknowledged = Array(repeating: [], count: count)
     for index in 0..<count {
       let skew = Int(profile.skewMilliseconds)
@@ -327,6 +329,7 @@ package final class Simulation {
     for entry in history.entries[known...] {
       check(node) { $0.finalised(entry, node, self) }
       clients.funds?.saw(entry)
+      hostility?.saw(entry)
     }
     if violation == nil { recorder?.finalised(run, node) }
   }

@@ -171,6 +171,8 @@ package struct SimulationProfile: Hashable, Sendable {
   package var chasePerMille: UInt64 = 30
   /// Clients also move money and trade funded instruments. The faults are the same either way.
   package var hasFunds = false
+  /// A customer floods the tables that accounts share. It needs funds.
+  package var isHostile = false
 
   // Limits of the nodes, small in some runs so that they are met
   package var retainedBatches = 512
@@ -396,7 +398,7 @@ package struct SimulationProfile: Hashable, Sendable {
       nodes.counted("node") + (spares > 0 ? " and \(spares) that join" : "")
         + ", \(seconds) s, fanout \(fanout), \(clients.counted("client")), "
         + "\(burstCommands.counted("command")) every \(burstMicroseconds / 1000) ms"
-        + (hasFunds ? ", with funds" : ""),
+        + (hasFunds ? ", with funds" : "") + (isHostile ? " and a hostile customer" : ""),
       "\(transport.rawValue): latency \(latencyMin) to \(latencyMax) µs, \(tailPerMille) ‰ ten times that, loss "
         + "\(lossPerMille) ‰, duplicates \(duplicatePerMille) ‰; sync \(syncMin) to \(syncMax) µs",
       "memory: \(retainedBatches.counted("batch")) an origin, at most "

@@ -17,6 +17,8 @@ package struct SimulationRecipe: Hashable, Sendable {
   package var nodes: Int?
   package var seconds: UInt64
   package var hasFunds = false
+  /// Nil gives every third seed of `swarm` with funds a hostile customer.
+  package var isHostile: Bool?
   /// Settings with another value than the seed draws.
   package var overrides: [ProfileSetting: UInt64] = [:]
   /// Indices of the fault plan that are left out.
@@ -38,6 +40,8 @@ package struct SimulationRecipe: Hashable, Sendable {
       if let value = overrides[setting] { profile[setting] = value }
     }
     profile.hasFunds = hasFunds
+    profile.isHostile = hasFunds && isHostile ?? (name == .swarm && seed % 3 == 0)
+    if profile.isHostile { profile.tentativeEntriesMax = HostileCustomer.tentativeEntriesMax }
     profile.without = without
     profile.commandsMax = commandsMax
     return profile
@@ -66,6 +70,7 @@ package struct SimulationRecipe: Hashable, Sendable {
     if let nodes { words += ["--nodes", "\(nodes)"] }
     words += ["--seconds", "\(seconds)", "--profile", name.rawValue]
     if hasFunds { words.append("--funds") }
+    if let isHostile { words.append(isHostile ? "--hostile" : "--no-hostile") }
     let left = profile.faults.indices.filter { without.contains($0) }
     if !left.isEmpty { words += ["--without", IndexList.text(left)] }
     if let commandsMax { words += ["--commands", "\(commandsMax)"] }

@@ -184,7 +184,10 @@ package struct LotTracker: Sendable {
       try expect(by == entry.dot && order.open - lots == reduced && order.place != nil, "\(event): \(order)")
       try amend(dot, event, entry, price, lots)
     case .rejected(let by, _, let order):
-      try expect(by == entry.dot && (order.isNone || order != entry.dot), "\(event) at \(entry)")
+      // A cancel may name its own dot.
+      var isTarget = false
+      if case .cancel(let cancel) = entry.command { isTarget = cancel.target == .dot(order) }
+      try expect(by == entry.dot && (order.isNone || order != entry.dot || isTarget), "\(event) at \(entry)")
       if case .order = entry.command { try reject(by, event) }
     case .instrumentDefined(let by, _), .done(let by): try expect(by == entry.dot, "\(event) at \(entry)")
     }

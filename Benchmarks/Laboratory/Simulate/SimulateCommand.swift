@@ -77,6 +77,10 @@ struct SimulateCommand: ParsableCommand, ReviewsOptions {
   var seconds = SimulationRecipe.secondsDefault
   @Option(help: "Which faults a seed may draw.") var profile: SimulationProfile.Name = .swarm
   @Flag(help: "Let clients move money and trade funded instruments.") var funds = false
+  @Flag(
+    inversion: .prefixedNo,
+    help: "With --funds: let a customer flood all shared tables. By default, every third seed of swarm has one.")
+  var hostile: Bool?
   @Option(help: ArgumentHelp("Faults of the plan to leave out, by index.", valueName: "i,j-k,…"))
   var without: String?
   @Option(help: "Stop the clients after this many commands.") var commands: Int?
@@ -106,6 +110,7 @@ struct SimulateCommand: ParsableCommand, ReviewsOptions {
     }
     try require("--jobs", jobs, in: 1...Self.jobsMax)
     try require("--shrink-runs", shrinkRuns, in: 1...1_000_000)
+    if hostile != nil, !funds { throw ValidationError("--hostile and --no-hostile need --funds.") }
     if scenario != nil || origins != nil {
       let isChanged =
         scenario != nil && (seed != 1 || origins != nil) || seconds != SimulationRecipe.secondsDefault
@@ -147,6 +152,7 @@ struct SimulateCommand: ParsableCommand, ReviewsOptions {
   func firstRecipe() throws -> SimulationRecipe {
     var recipe = SimulationRecipe(seed: seed, name: profile, nodes: nodes, seconds: seconds)
     recipe.hasFunds = funds
+    recipe.isHostile = hostile
     recipe.commandsMax = commands
     do {
       for text in changes { recipe.overrides.merge(try ProfileSetting.parse(text)) { $1 } }

@@ -18,6 +18,7 @@ struct SimulateSummary: Sendable {
   private(set) var faults = 0
   private var faultCounts: [FaultKind: Int] = [:]
   private var funds = FundsCounts()
+  private var hostile: [HostileCount: Int] = [:]
   private(set) var orders = 0
   private(set) var acknowledged = 0
   /// The hash of all runs, in the order of their seeds.
@@ -43,6 +44,7 @@ struct SimulateSummary: Sendable {
     faults += outcome.faults
     faultCounts.merge(outcome.faultCounts, uniquingKeysWith: +)
     funds += outcome.funds
+    hostile.merge(outcome.hostile, uniquingKeysWith: +)
     orders += outcome.orders
     acknowledged += outcome.acknowledged
     hash.mix(outcome.recipe.seed)
@@ -71,6 +73,9 @@ struct SimulateSummary: Sendable {
       "funded_fills": funds.fills, "cancelled_after": funds.overdue, "ticks": funds.ticks,
     ])
     line.add("funds", counts)
+    var floods = JSONLine()
+    for count in HostileCount.allCases { floods.add(count.rawValue, hostile[count, default: 0]) }
+    if !hostile.isEmpty { line.add("hostile", floods) }
     return line
   }
 
@@ -110,6 +115,12 @@ struct SimulateSummary: Sendable {
         "final: \(funds.transfers.counted("transfer")) and \(funds.repeats.counted("repeat")), "
           + "\(funds.fills.counted("funded fill")), \(funds.uncovered.counted("command")) short of funds, "
           + "\(funds.overdue.counted("order")) cancelled by a cancel-after, \(funds.ticks.counted("tick"))")
+    }
+    if !hostile.isEmpty {
+      let counts = HostileCount.allCases.map {
+        "\($0.rawValue.replacing("_", with: " ")) \(hostile[$0, default: 0].grouped)"
+      }
+      lines.append("hostile customer: " + counts.joined(separator: ", "))
     }
     if isGood {
       let agreed = plan.seeds == 1 ? last?.agreedAfterMicroseconds : nil

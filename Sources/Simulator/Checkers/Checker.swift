@@ -20,6 +20,10 @@ package protocol Checker {
   mutating func followed(_ entries: [Acknowledged], _ node: SimulatedNode, _ world: Simulation)
   /// A node told its clients what became of their commands.
   mutating func reported(_ reports: [OrderReport], _ node: SimulatedNode, _ world: Simulation) -> String?
+  /// A node has refused an honest client's submission.
+  mutating func refused(
+    _ submission: ClientSubmission, _ reason: RefusalReason, _ node: SimulatedNode, _ world: Simulation
+  ) -> String?
   /// Whether it is told what is sent.
   var hearsMessages: Bool { get }
   /// A node sends a message.
@@ -41,6 +45,9 @@ extension Checker {
   package mutating func reported(_ reports: [OrderReport], _ node: SimulatedNode, _ world: Simulation) -> String? {
     nil
   }
+  package mutating func refused(
+    _ submission: ClientSubmission, _ reason: RefusalReason, _ node: SimulatedNode, _ world: Simulation
+  ) -> String? { nil }
   package mutating func sent(_ message: PeerMessage, _ node: SimulatedNode, _ world: Simulation) -> String? { nil }
   package mutating func started(_ node: SimulatedNode, _ world: Simulation) {}
   package mutating func faultBegan(_ fault: Fault, _ world: Simulation) {}
@@ -63,7 +70,7 @@ package enum Checkers {
       CheckpointChecker(nodes: nodes), FillsChecker(), OwnLogChecker(), HeartbeatChecker(nodes: nodes),
       ViewsChecker(nodes: nodes), WritersChecker(), MembersChecker(nodes: nodes), VersionsChecker(nodes: nodes),
       ResubmissionChecker(nodes: nodes), OutcomesChecker(), ExtentChecker(), LimitsChecker(), StructureChecker(),
-      FinalityChecker(nodes: nodes), MajorityChecker(nodes: nodes), DamageChecker(),
+      FinalityChecker(nodes: nodes), MajorityChecker(nodes: nodes), DamageChecker(), SharesChecker(),
     ]
   }
 }

@@ -36,6 +36,7 @@ struct DoubleEntryChecker: Checker {
     if order.clientOrderID.isNone || !order.firstDot.isNone && isOver { return nil }
     let name = Name(account: order.account, id: order.clientOrderID)
     if let first = effective.updateValue(item.dot, forKey: name) {
+      if world.hostility?.usage.mayHaveLost(.client(name.id), of: name.account) == true { return nil }
       return
         "client order id \(order.clientOrderID) of account \(order.account) took effect as \(first) and again as "
         + "\(item.dot)"

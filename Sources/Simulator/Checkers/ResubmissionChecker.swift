@@ -94,6 +94,8 @@ struct ResubmissionChecker: Checker {
     if !order.clientOrderID.isNone { names.append(.client(order.clientOrderID)) }
     for name in names {
       guard let second = cancelled[Name(account: order.account, reference: name)] else { continue }
+      // The book must seal a copy if it has lost a cancel of the void order.
+      if !isCopy || name == .dot(dot), world.hostility?.usage.mayHaveLost(name, of: order.account) == true { continue }
       if isCopy && name == .dot(first) || stamp.second <= second + Limits.clientOrderIDWindowMilliseconds / 1_000 {
         return "\(dot), which was \(first) first, takes effect after a cancel of \(name)"
       }

@@ -17,6 +17,9 @@ final class SimulatedProcess {
   var syncMicroseconds: UInt64 = 0
   /// Orders that wait for the end of a commit.
   var heldOrders: [Submission] = []
+  var tailReserve = TailReserve()
+  /// By client. Looked up only.
+  var commandsAtFullTail: [Int: Int] = [:]
   var isTurnScheduled = false
   private(set) var hasEnded = false
   /// By peer.

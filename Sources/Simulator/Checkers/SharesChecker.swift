@@ -1,0 +1,50 @@
+import OrderBook
+import Primitives
+import Replica
+
+/// No honest command is refused for lack of room, unless its own account has filled its share.
+///
+/// `DoubleEntryChecker` and `ResubmissionChecker` see an id or a cancel that a flood has pushed out.
+struct SharesChecker: Checker {
+  let name = "shares"
+
+  mutating func finalised(_ item: FinalEntry, _ node: SimulatedNode, _ world: Simulation) -> String? {
+    guard let usage = world.hostility?.usage, let reason = item.rejection else { return nil }
+    var isWrong = [.tooManyCancelAfters, .tooManyTransfers].contains(reason)
+    if case .order(let order)? = item.entry.command, !HostileCustomer.owns(order.account) {
+      if reason == .sealed { isWrong = !maySeal(order, at: item.entry.stamp, usage) }
+      if reason == .tooManyOrders {
+        let stops = sent(by: Int(order.account.value) - 1, world) {
+          if case .order(let order) = $0 { order.type == .stop } else { false }
+        }
+        isWrong = stops <= AccountTerms().unbackedOrdersMax
+      }
+    }
+    return isWrong ? "\(item.dot) is rejected as \(reason), although its account is within its share" : nil
+  }
+
+  private func maySeal(_ order: Order, at stamp: Stamp, _ usage: ShareUsage) -> Bool {
+    guard order.isResubmittable, let second = order.cancellableSince(at: stamp)?.second else { return true }
+    return usage.limitSet.second >= second
+      || usage.hasFilledShare(order.account, since: Stamp(milliseconds: second * 1_000))
+  }
+
+  mutating func refused(
+    _ submission: ClientSubmission, _ reason: RefusalReason, _ node: SimulatedNode, _ world: Simulation
+  ) -> String? {
+    guard world.profile.isHostile else { return nil }
+    switch reason {
+    case .tailFull:
+      if node.process?.commandsAtFullTail[submission.client] ?? 0 > TailReserve.share { return nil }
+    case .tooManyPayments, .tooManyRefusedPayments:
+      let transfers = world.history.entries.count { if case .transfer? = $0.entry.command { true } else { false } }
+      if transfers >= AccountTerms().refusedPaymentsMax { return nil }
+    default: return nil
+    }
+    return "client \(submission.client + 1) is refused with \(reason), although it is within its share"
+  }
+
+  private func sent(by client: Int, _ world: Simulation, where isMeant: (EngineCommand) -> Bool) -> Int {
+    world.clients.submissions.filter { $0.client == client }.flatMap(\.commands).count(where: isMeant)
+  }
+}

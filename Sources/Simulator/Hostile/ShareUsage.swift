@@ -1,0 +1,58 @@
+import OrderBook
+import Primitives
+
+/// An upper bound of what each account has used of its own shares, from final entries alone.
+///
+/// An account that exceeds its share may lose a name or a cancel. Checkers excuse that, and nothing else.
+struct ShareUsage {
+  private static let share = 100
+
+  private struct Name: Hashable {
+    var account: AccountID
+    var reference: OrderReference
+  }
+
+  /// For each account, the stamps of its names and of its waiting cancels. Looked up only, like the next.
+  private var names: [AccountID: [Stamp]] = [:]
+  private var cancels: [AccountID: [Stamp]] = [:]
+  private var firstUse: [Name: Stamp] = [:]
+  /// When the operator last set the limit of ids.
+  private(set) var limitSet = Stamp.zero
+
+  mutating func saw(_ item: FinalEntry) {
+    let stamp = item.entry.stamp
+    switch item.entry.command {
+    case .order(let order)?:
+      // A repeat takes its own dot in place of its id.
+      if !order.clientOrderID.isNone || item.rejection == .repeated { names[order.account, default: []].append(stamp) }
+      if !order.firstDot.isNone { names[order.account, default: []].append(stamp) }
+      use(.client(order.clientOrderID), order.account, stamp)
+    case .cancel(let cancel)?:
+      let hasCancelled = item.events.contains { if case .cancelled(_, .requested, _) = $0 { true } else { false } }
+      if !hasCancelled, item.rejection != .notOpen { cancels[cancel.account, default: []].append(stamp) }
+      use(cancel.target, cancel.account, stamp)
+    case .cancelAll(let all)?: names[all.account, default: []].append(stamp)
+    // It leaves a name if it fires.
+    case .cancelAfter(let after)?:
+      names[after.account, default: []].append(stamp)
+    case .rememberIDs?: limitSet = stamp
+    default: break
+    }
+  }
+
+  private mutating func use(_ reference: OrderReference, _ account: AccountID, _ stamp: Stamp) {
+    let name = Name(account: account, reference: reference)
+    if firstUse[name] == nil { firstUse[name] = stamp }
+  }
+
+  func hasFilledShare(_ account: AccountID, since: Stamp) -> Bool {
+    // One more name for an earlier cancel-after that has fired since.
+    names[account, default: []].count { $0 >= since } + 1 >= Self.share
+      || cancels[account, default: []].count { $0 >= since } >= Self.share
+  }
+
+  /// Whether the account's own later commands may have pushed out this name, or a cancel of it.
+  func mayHaveLost(_ reference: OrderReference, of account: AccountID) -> Bool {
+    firstUse[Name(account: account, reference: reference)].map { hasFilledShare(account, since: $0) } ?? false
+  }
+}
