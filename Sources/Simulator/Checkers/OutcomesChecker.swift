@@ -36,19 +36,19 @@ struct OutcomesChecker: Checker {
 
   private var told: [(report: OrderReport, node: Int)] = []
   /// With the final entry that had its id when it was accepted. Looked up only, like all below.
-  private var sent: [Dot: (entry: Acknowledged, first: Acknowledged?)] = [:]
-  private var ends: [Dot: Outcome] = [:]
+  private var sentByDot: [Dot: (entry: Acknowledged, first: Acknowledged?)] = [:]
+  private var endByDot: [Dot: Outcome] = [:]
   private var copies: [Dot: Dot] = [:]
   private var cancelEnds: [AccountID: Set<Outcome>] = [:]
-  private var names: [Dot: Name] = [:]
+  private var nameByDot: [Dot: Name] = [:]
   /// The first entry that has taken effect under each id.
   private var firsts: [Name: Acknowledged] = [:]
   private var hadFirstRules = false
   /// Machines whose book was damaged: they may have told anything.
-  private var damaged: Set<Int> = []
+  private var damagedMachines: Set<Int> = []
 
   mutating func faultBegan(_ fault: Fault, _ world: Simulation) {
-    if fault.kind.isDamage, fault.kind != .falseAttestation { damaged.insert(fault.node) }
+    if fault.kind.isDamage, fault.kind != .falseAttestation { damagedMachines.insert(fault.node) }
   }
 
   mutating func decided(_ value: ViewValue, after before: ViewValue, _ world: Simulation) -> String? {
@@ -57,11 +57,11 @@ struct OutcomesChecker: Checker {
   }
 
   mutating func followed(_ entries: [Acknowledged], _ node: SimulatedNode, _ world: Simulation) {
-    for entry in entries { sent[entry.dot] = (entry, Name(entry.command).flatMap { firsts[$0] }) }
+    for entry in entries { sentByDot[entry.dot] = (entry, Name(entry.command).flatMap { firsts[$0] }) }
   }
 
   mutating func reported(_ reports: [OrderReport], _ node: SimulatedNode, _ world: Simulation) -> String? {
-    guard !damaged.contains(node.index) else { return nil }
+    guard !damagedMachines.contains(node.index) else { return nil }
     for report in reports where report.isFinal && report.state.isTerminal { told.append((report, node.index)) }
     return nil
   }
@@ -69,12 +69,12 @@ struct OutcomesChecker: Checker {
   mutating func finalised(_ item: FinalEntry, _ node: SimulatedNode, _ world: Simulation) -> String? {
     for event in item.events {
       switch event {
-      case .rejected(let entry, let reason, let other): ends[entry] = .rejected(reason, other)
-      case .cancelled(let order, let reason, _): ends[order] = Outcome(state: .cancelled, reason: reason.rawValue)
-      case .expired(let order, _): ends[order] = Outcome(state: .expired)
+      case .rejected(let entry, let reason, let other): endByDot[entry] = .rejected(reason, other)
+      case .cancelled(let order, let reason, _): endByDot[order] = Outcome(state: .cancelled, reason: reason.rawValue)
+      case .expired(let order, _): endByDot[order] = Outcome(state: .expired)
       case .filled(let fill):
-        if fill.makerOpenLots == 0 { ends[fill.maker] = Outcome(state: .filled) }
-        if fill.takerOpenLots == 0 { ends[fill.taker] = Outcome(state: .filled) }
+        if fill.makerOpenLots == 0 { endByDot[fill.maker] = Outcome(state: .filled) }
+        if fill.takerOpenLots == 0 { endByDot[fill.taker] = Outcome(state: .filled) }
       default: break
       }
     }
@@ -82,12 +82,12 @@ struct OutcomesChecker: Checker {
     if case .order(let order) = command {
       if !order.firstDot.isNone, copies[order.firstDot] == nil { copies[order.firstDot] = item.dot }
     } else {
-      let end = ends[item.dot] ?? Outcome(state: .done)
-      ends[item.dot] = end
+      let end = endByDot[item.dot] ?? Outcome(state: .done)
+      endByDot[item.dot] = end
       if case .cancel(let cancel) = command { cancelEnds[cancel.account, default: []].insert(end) }
     }
     guard let name = Name(command) else { return nil }
-    names[item.dot] = name
+    nameByDot[item.dot] = name
     if item.rejection == nil, firsts[name] == nil {
       firsts[name] = Acknowledged(dot: item.dot, stamp: item.entry.stamp, command: command)
     }
@@ -105,8 +105,8 @@ struct OutcomesChecker: Checker {
   }
 
   private func contradiction(to outcome: Outcome, of dot: Dot, _ world: Simulation) -> String? {
-    if let end = ends[copies[dot] ?? dot] { return end == outcome ? nil : "the book has \(end)" }
-    guard let (entry, first) = sent[dot] else { return "no node has accepted it" }
+    if let end = endByDot[copies[dot] ?? dot] { return end == outcome ? nil : "the book has \(end)" }
+    guard let (entry, first) = sentByDot[dot] else { return "no node has accepted it" }
     // An order's date may be final before an entry takes it out of the book.
     if case .order(let order) = entry.command, order.expiry > .zero, outcome.state == .expired { return nil }
     guard world.views.isVoid(dot), copies[dot] == nil else { return "it has not ended in the book" }
@@ -121,6 +121,7 @@ struct OutcomesChecker: Checker {
       return "it repeats \(first.dot)"
     }
     let isOfID = [.rejected(.repeated, outcome.other), .rejected(.duplicateID, outcome.other)].contains(outcome)
-    return isOfID && names[outcome.other] != nil && names[outcome.other] == Name(entry.command) ? nil : "it is void"
+    return isOfID && nameByDot[outcome.other] != nil && nameByDot[outcome.other] == Name(entry.command)
+      ? nil : "it is void"
   }
 }

@@ -54,7 +54,7 @@ extension MatchingEngine {
     accountTable.add(unbackedOrders: step, to: AccountID(orders[slot].account))
   }
 
-  /// A transfer is about to be recorded (1), or has been taken back (-1).
+  /// A transfer is about to be recorded (1), or has been undone (-1).
   mutating func count(_ record: TransferRecord, _ step: Int) {
     guard let payer = record.transfer.idOwner, transfers.count >= adoption?.transfers ?? .max else { return }
     accountTable.add(payments: step, refusedPayments: record.rejectCause == nil ? 0 : step, to: payer)

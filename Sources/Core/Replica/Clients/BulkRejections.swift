@@ -16,7 +16,7 @@ struct BulkRejections: Sendable {
   /// Ascending. An origin's entries become final in this order.
   private var stretches = Deque<Stretch>()
   /// Void entries whose outcome is open. Looked up only.
-  private var voids: [Dot: SessionID] = [:]
+  private var voidSessions: [Dot: SessionID] = [:]
   /// Not taken yet, in the order in which entries became final.
   private var reports: [(session: SessionID, reports: [OrderReport])] = []
 
@@ -48,21 +48,21 @@ struct BulkRejections: Sendable {
 
   // MARK: Void entries
 
-  var followsVoids: Bool { !voids.isEmpty }
+  var followsVoids: Bool { !voidSessions.isEmpty }
 
-  func follows(void dot: Dot) -> Bool { voids[dot] != nil }
+  func follows(void dot: Dot) -> Bool { voidSessions[dot] != nil }
 
   /// An entry was cut off with the end of its log. It is followed until it is rejected or forgotten.
   mutating func noteVoid(_ dot: Dot) {
     let place = stretches.indices.firstInOrder { dot <= stretches[$0].last }
-    if place < stretches.count, stretches[place].first <= dot { voids[dot] = stretches[place].session }
+    if place < stretches.count, stretches[place].first <= dot { voidSessions[dot] = stretches[place].session }
   }
 
   mutating func reject(void dot: Dot, _ reason: RejectCause, other: Dot = .none) {
-    if let session = voids.removeValue(forKey: dot) { report(dot, reason, other, to: session) }
+    if let session = voidSessions.removeValue(forKey: dot) { report(dot, reason, other, to: session) }
   }
 
-  mutating func forget(void dot: Dot) { voids[dot] = nil }
+  mutating func forget(void dot: Dot) { voidSessions[dot] = nil }
 
   // MARK: Reports
 

@@ -18,7 +18,7 @@ struct PaymentShares {
 
   private var logged: Deque<(stamp: Stamp, transfer: Transfer, isCovered: Bool)> = []
   /// Looked up, never iterated.
-  private var pending: [AccountID: Pending] = [:]
+  private var pendingByAccount: [AccountID: Pending] = [:]
 
   /// Counts a transfer that is about to be logged. One whose id is taken always passes: it needs no further id.
   /// - Returns: why it must not be logged.
@@ -31,7 +31,7 @@ struct PaymentShares {
     guard book.hasShares, book.transfer(transfer.id, owner: transfer.idOwner) == nil else { return nil }
     let isCovered = covers(transfer, book)
     if let payer = transfer.idOwner {
-      let (own, used) = (pending[payer] ?? Pending(), book.usage(of: payer))
+      let (own, used) = (pendingByAccount[payer] ?? Pending(), book.usage(of: payer))
       if own.ids.contains(transfer.id) { return nil }
       guard used.payments + own.ids.count < used.terms.paymentsMax else { return .tooManyPayments(payer) }
       guard isCovered || used.refusedPayments + own.uncovered < used.terms.refusedPaymentsMax else {
@@ -48,7 +48,7 @@ struct PaymentShares {
     guard book.refusal(of: transfer) ?? .insufficientFunds == .insufficientFunds else { return false }
     guard let payer = transfer.from else { return true }
     let free = Int128(truncatingIfNeeded: book.free(transfer.asset, of: payer).units)
-    return free &+ (pending[payer]?.gains[transfer.asset] ?? 0) >= transfer.amount.units
+    return free &+ (pendingByAccount[payer]?.gains[transfer.asset] ?? 0) >= transfer.amount.units
   }
 
   private mutating func count(_ transfer: Transfer, isCovered: Bool, _ step: Int) {
@@ -67,8 +67,8 @@ struct PaymentShares {
 
   private mutating func change(_ account: AccountID?, _ body: (inout Pending) -> Void) {
     guard let account else { return }
-    var own = pending.removeValue(forKey: account) ?? Pending()
+    var own = pendingByAccount.removeValue(forKey: account) ?? Pending()
     body(&own)
-    if own != Pending() { pending[account] = own }
+    if own != Pending() { pendingByAccount[account] = own }
   }
 }
