@@ -13,8 +13,8 @@ struct ShareUsage {
   }
 
   /// For each account, the stamps of its names and of its waiting cancels. Looked up only, like the next.
-  private var names: [AccountID: [Stamp]] = [:]
-  private var cancels: [AccountID: [Stamp]] = [:]
+  private var nameStamps: [AccountID: [Stamp]] = [:]
+  private var cancelStamps: [AccountID: [Stamp]] = [:]
   private var firstUse: [Name: Stamp] = [:]
   /// When the operator last set the limit of ids.
   private(set) var limitSet = Stamp.zero
@@ -24,17 +24,19 @@ struct ShareUsage {
     switch item.entry.command {
     case .order(let order)?:
       // A repeat takes its own dot in place of its id.
-      if !order.clientOrderID.isNone || item.rejection == .repeated { names[order.account, default: []].append(stamp) }
-      if !order.firstDot.isNone { names[order.account, default: []].append(stamp) }
+      if !order.clientOrderID.isNone || item.rejection == .repeated {
+        nameStamps[order.account, default: []].append(stamp)
+      }
+      if !order.firstDot.isNone { nameStamps[order.account, default: []].append(stamp) }
       use(.client(order.clientOrderID), order.account, stamp)
     case .cancel(let cancel)?:
       let hasCancelled = item.events.contains { if case .cancelled(_, .requested, _) = $0 { true } else { false } }
-      if !hasCancelled, item.rejection != .notOpen { cancels[cancel.account, default: []].append(stamp) }
+      if !hasCancelled, item.rejection != .notOpen { cancelStamps[cancel.account, default: []].append(stamp) }
       use(cancel.target, cancel.account, stamp)
-    case .cancelAll(let all)?: names[all.account, default: []].append(stamp)
+    case .cancelAll(let all)?: nameStamps[all.account, default: []].append(stamp)
     // It leaves a name if it fires.
     case .cancelAfter(let after)?:
-      names[after.account, default: []].append(stamp)
+      nameStamps[after.account, default: []].append(stamp)
     case .rememberIDs?: limitSet = stamp
     default: break
     }
@@ -47,8 +49,8 @@ struct ShareUsage {
 
   func hasFilledShare(_ account: AccountID, since: Stamp) -> Bool {
     // One more name for an earlier cancel-after that has fired since.
-    names[account, default: []].count { $0 >= since } + 1 >= Self.share
-      || cancels[account, default: []].count { $0 >= since } >= Self.share
+    nameStamps[account, default: []].count { $0 >= since } + 1 >= Self.share
+      || cancelStamps[account, default: []].count { $0 >= since } >= Self.share
   }
 
   /// Whether the account's own later commands may have pushed out this name, or a cancel of it.
