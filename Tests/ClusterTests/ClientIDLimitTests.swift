@@ -1,4 +1,5 @@
 import Dispatch
+import Membership
 import OrderBook
 import RialtoClient
 import Storage
@@ -9,7 +10,7 @@ import Testing
 @Suite(.endsIfItHangs) struct ClientIDLimitTests {
   @Test func settingTheLimitDoesNotWaitForTheTables() async throws {
     try await withCluster(1) { cluster in
-      let server = try await cluster.start("n1")
+      let server = try await cluster.start("n1", configure: { $0.rulesMax = .writers })
       _ = try await cluster.defineInstrument()
       let client = try await cluster.connect("n1")
       let (began, release) = (DispatchSemaphore(value: 0), DispatchSemaphore(value: 0))
@@ -32,9 +33,10 @@ import Testing
     }
   }
 
-  @Test func theLimitOutlivesItsEntryARestartAndAJoin() async throws {
+  @Test(arguments: [Rules.writers, .shares]) func theLimitOutlivesItsEntryARestartAndAJoin(rules: Rules) async throws {
     try await withCluster(1) { cluster in
-      try await cluster.start("n1", peers: [], snapshotSeconds: 1, retainedEntries: 0)
+      try await cluster.start(
+        "n1", peers: [], snapshotSeconds: 1, retainedEntries: 0, configure: { $0.rulesMax = rules })
       var client = try await cluster.connect("n1")
       let instrument = try await client.openMarket()
       func order(_ id: UInt64) async throws -> EngineCommand {
@@ -53,14 +55,17 @@ import Testing
         return try await client.status().logBase[safely: entry.origin] >= entry.sequence
       }
       try await cluster.stop("n1")
-      try await cluster.start("n1", peers: [], snapshotSeconds: 1, retainedEntries: 0)
-      try await cluster.start("n2", peers: ["n1"], snapshotSeconds: 1, retainedEntries: 0)
+      try await cluster.start(
+        "n1", peers: [], snapshotSeconds: 1, retainedEntries: 0, configure: { $0.rulesMax = rules })
+      try await cluster.start(
+        "n2", peers: ["n1"], snapshotSeconds: 1, retainedEntries: 0, configure: { $0.rulesMax = rules })
       // Its connections end when it reloads.
       try await eventually("n2 takes orders") { (try? await cluster.connect("n2").status().ready) == true }
       try await expectWriters(cluster, ["n1", "n2"], of: ["n1", "n2"])
       #expect(cluster.log.contains("starting from snapshot"))
+      let mark: FileMark = rules == .shares ? .shares : .idLimit
       for name in ["n1", "n2"] {
-        #expect(try Store.openReadOnly(directory: cluster.directory(name)).mark() == .idLimit)
+        #expect(try Store.openReadOnly(directory: cluster.directory(name)).mark() == mark)
       }
       client = try await cluster.connect("n2")
 

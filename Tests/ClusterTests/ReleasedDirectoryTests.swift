@@ -97,6 +97,27 @@ import Wire
     #expect(try NodeFile(directory, genesis: nil).store.mark() == .shares)
   }
 
+  @Test func aFundedFlowHasExactFeesUnlessItAsksForTheOldRules() async throws {
+    let scratch = try TemporaryDirectory()
+    let (path, flow) = (
+      scratch.path + "/flow.csv",
+      """
+      op,id,side,price,qty,account,asset,amount,base,quote,taker_fee
+      T,,,1,1,,,,BTC,USD,0.002
+      D,d1,,,,7,BTC,1,,,
+      D,d2,,,,8,USD,1000,,,
+      L,1,S,600,1,7,,,,,
+      L,2,B,600,1,8,,,,,
+
+      """
+    )
+    try flow.write(toFile: path, atomically: true, encoding: .utf8)
+    #expect(try await rialto("replay", path).output.contains("0.998"))
+    let hashOfRelease = "f15d8891ac4f1ac4a949b373490fb0ddb3f30be8ffafecdb04cbfbbe562aac51"
+    #expect(try await rialto("replay", path, "--old-rules").output.contains(hashOfRelease))
+    withExtendedLifetime(scratch) {}
+  }
+
   private func killStarts(_ directory: String) async throws {
     var microseconds = 2_000
     while true {
@@ -160,7 +181,8 @@ import Wire
   private static func changes(_ now: Any, _ then: Any, _ path: String) -> [String] {
     if let now = now as? [String: Any], let then = then as? [String: Any] {
       // These are of the moment.
-      let fields = then.keys.filter { $0 != "applied" && $0 != "seconds" }.sorted()
+      let passing = ["applied", "seconds"] + (then["balances"] == nil ? [] : ["stamp"])
+      let fields = then.keys.filter { !passing.contains($0) }.sorted()
       return fields.flatMap { changes(now[$0] ?? "missing", then[$0] ?? "", "\(path)/\($0)") }
     }
     if let now = now as? [Any], let then = then as? [Any], now.count == then.count {
