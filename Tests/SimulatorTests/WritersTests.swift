@@ -31,7 +31,7 @@ import Testing
     let simulation = Simulation(seed: 1, profile: profile)
     simulation.run()
     #expect(simulation.violation == nil, "\(simulation.report)")
-    #expect(simulation.views.newest.number == 0)
+    #expect(simulation.views.newest.number == 1, "only the rules have changed")
   }
 
   @Test func consecutiveSeedsHaveEveryOrderOfStopsAndStarts() {
