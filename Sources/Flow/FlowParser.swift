@@ -260,13 +260,7 @@ extension FlowParser {
     hasLedgerRows = true
     try checkUnused(kind, fields)
     let row = ledgerRow(fields)
-    if kind == .change, let account {
-      // The venue's account may only say who acts.
-      guard account == .fees else {
-        throw conflict(.account, fields, "cannot limit op U, which holds for all accounts; leave this field empty")
-      }
-      skip(.account, of: kind.rawValue)
-    }
+    if kind == .change, account != nil { skip(.account, of: kind.rawValue) }
     if kind == .change { return FlowOperation(kind, id: 0, terms: .change(try row.change(&numbers))) }
     if kind == .quoteOrder {
       let terms = try row.quote(in: units, &numbers)

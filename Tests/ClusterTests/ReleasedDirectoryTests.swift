@@ -115,6 +115,13 @@ import Wire
     #expect(try await rialto("replay", path).output.contains("0.998"))
     let hashOfRelease = "f15d8891ac4f1ac4a949b373490fb0ddb3f30be8ffafecdb04cbfbbe562aac51"
     #expect(try await rialto("replay", path, "--old-rules").output.contains(hashOfRelease))
+    // Neither fee needs rounding.
+    for rate in ["0", "1"] {
+      try flow.replacing("0.002", with: rate).write(toFile: path, atomically: true, encoding: .utf8)
+      let old = try await rialto("replay", path, "--old-rules").output.matches(of: /[0-9a-f]{64}/).map(\.output)
+      let new = try await rialto("replay", path).output
+      #expect(!old.isEmpty && old.allSatisfy { new.contains($0) })
+    }
     withExtendedLifetime(scratch) {}
   }
 

@@ -25,6 +25,8 @@ import Testing
         #expect(try await third.staleness() == nil)
         #expect(try await third.transfer(id: unknown, owner: nil) == nil)
         #expect(try await http.get("order", "origClientOrderId=unknown", as: 7)["code"] == "-2013")
+        let deposit = "type=DEPOSIT&id=d&account=7"
+        #expect(try await http.ask("POST", "/rialto/v1/transfers", deposit + "&asset=X&amount=1", as: 0).status == 200)
         try await expectWriters(cluster, cluster.names)
 
         try await cluster.partition([["n1", "n2"], ["n3"]])
@@ -41,6 +43,8 @@ import Testing
           #expect(reply.status == 503 && reply["msg"].contains("n3: this node hears no majority"), "\(path): \(reply)")
         }
         #expect(try await http.get("depth").status == 200)
+        let found = try await rialto("funds", "history", "--id", "d", "--to", third.address.description)
+        #expect(found.code == 0 && found.errors.contains("a second transfer"), "\(found)")
         let shown = try await rialto("funds", "show", "--to", third.address.description)
         #expect(shown.code == 0 && shown.errors.contains("n3 may be out of date"), "\(shown)")
         #expect(try await http.ask("DELETE", "order", order, as: 7)["code"] == "-1007")

@@ -41,7 +41,8 @@ import Testing
     #expect(try warnings(line + " --account 1") == [])
   }
 
-  @Test func anInstrumentHasNoTermsForOneAccount() {
+  @Test func anInstrumentHasNoTermsForOneAccount() throws {
+    #expect(try warnings("instrument set A-B --status cancel-only --account 7").joined().contains("all accounts"))
     #expect(refusal("instrument set A-B --maker-fee 0 --account 8").contains("for all accounts"))
   }
 

@@ -37,7 +37,6 @@ import Testing
         "op M ignores price; first in line 3",
       ])
     #expect(try read("T|||1|0.01", units: FlowUnits(tick: .one, lot: nil)).notes.count == 1)
-    let error = #expect(throws: FlowFileError.self) { try read("U|||||8|||||5") }
-    #expect(error?.column == "account")
+    #expect(try read("U|||||8|||||5").notes.contains("op U ignores account; first in line 2"))
   }
 }

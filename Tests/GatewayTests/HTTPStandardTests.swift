@@ -105,10 +105,13 @@ struct HTTPStandardTests {
     try await withLonelyGateway {
       $0.origins = ["https://desk.example:8443"]
     } _: { gateway, address throws in
-      for host in ["other.example", "Other.Example.:80", "localhost.example", "127.0.0.1.example"] {
+      for host in ["other.example", "Other.Example.:80", "localhost.example", "127.0.0.1.example", "a.plan"] {
         #expect(try await answer(to: request + host, at: address).body.contains("Host header"), "\(host)")
       }
-      for host in ["127.0.0.1:80", "[::ffff:127.0.0.1]:80", "localhost:80", "n1.localhost", "node", "desk.example"] {
+      for host in [
+        "127.0.0.1:80", "[::ffff:127.0.0.1]:80", "localhost:80", "n1.localhost", "node", "desk.example", "a.lan",
+        "a.test:80", "a.home.arpa", "a.svc.cluster.local.",
+      ] {
         #expect(try await answer(to: request + host, at: address).body.contains("'signature'"), "\(host)")
       }
       #expect(try await answer(to: "GET /api/v3/ping HTTP/1.1\nHost: other.example", at: address).status == 200)

@@ -84,8 +84,17 @@ struct FundsCommand: AsyncParsableCommand {
       let client = try await nodes.connectToRead()
       var page = TransferPage(records: [], next: nil)
       if let id {
+        var doubt: RequestRefusal?
         for owner in [nil, client.account] {
-          if let record = try await client.transfer(id: id, owner: owner) { page.records.append(record) }
+          do {
+            if let record = try await client.transfer(id: id, owner: owner) { page.records.append(record) }
+          } catch ClientError.requestRefused(let refusal) where refusal.code == .notReady {
+            doubt = refusal
+          }
+        }
+        if let doubt {
+          if page.records.isEmpty { throw ClientError.requestRefused(doubt) }
+          Output.warning("this node cannot rule out a second transfer with the id \(id); ask another node with --to")
         }
         page.records.sort { $0.stamp > $1.stamp }
       } else {

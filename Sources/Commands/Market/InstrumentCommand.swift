@@ -96,6 +96,7 @@ struct InstrumentCommand: AsyncParsableCommand {
       guard status != nil || fees != nil || !terms.isEmpty else {
         throw ValidationError("Give a new --status, --maker-fee, --taker-fee, --fees or --min-notional.")
       }
+      guard terms.makerFee != nil || terms.takerFee != nil else { return }
       // The admin's own account, or the venue's, may only say who acts.
       if let account = final.nodes.givenAccount, ![.fees, NodeConnector.ownAccount].contains(AccountID(account)) {
         throw ValidationError(

@@ -6,6 +6,9 @@ import RialtoClient
 struct OriginPolicy {
   private static let exposedHeaders =
     "Retry-After, Date, X-MBX-USED-WEIGHT, X-MBX-USED-WEIGHT-1M, X-MBX-ORDER-COUNT-10S, X-Rialto-Warning"
+  private static let privateDomains = [
+    ".localhost", ".localdomain", ".internal", ".lan", ".test", ".home.arpa", ".cluster.local",
+  ]
 
   /// Pages of other origins that may sign requests.
   let trusted: [String]
@@ -71,12 +74,13 @@ struct OriginPolicy {
   }
 
   /// The name in `host:port`, if a stranger could own it. Nobody can register an IP address, a name without a dot, or
-  /// a name in a private top-level domain.
+  /// a name in a private domain.
   private static func site(_ host: String) -> String? {
     let name = host.utf8.prefix { $0 != UInt8(ascii: ":") }
     guard name.contains(where: { $0 > UInt8(ascii: "9") }), name.contains(UInt8(ascii: ".")) else { return nil }
     let labels = String(decoding: name, as: UTF8.self).lowercased().split(separator: ".")
-    return ["localhost", "localdomain", "internal"].contains(labels.last) ? nil : labels.joined(separator: ".")
+    let site = labels.joined(separator: ".")
+    return privateDomains.contains { ".\(site)".hasSuffix($0) } ? nil : site
   }
 
   private static func advice(for origin: String) -> String {

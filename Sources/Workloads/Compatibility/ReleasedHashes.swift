@@ -1,0 +1,27 @@
+import Flow
+import OrderBook
+import Primitives
+
+/// Serves those who keep book hashes of version 0.3.0. Adopting rules 4 changes the hash even if no result differs.
+extension Replay {
+  /// Most flows that differ do so early.
+  private static let operationsTriedFirst = 16_384
+
+  /// Whether rules 4 change a flow's trades, counts or balances. If they might, it is tried both ways.
+  package static func dependsOnRules(
+    _ operations: ContiguousArray<FlowOperation>, reusesIDs: Bool, units: FlowUnits, checkMemory: MemoryCheck?
+  ) throws -> Bool {
+    guard let funding = units.funding else { return false }
+    let hasTerms = funding != Funding(base: funding.base, quote: funding.quote)
+    guard hasTerms || operations.contains(where: { $0.kind == .change || $0.stopPriceTicks != 0 }) else { return false }
+    func results(_ part: ContiguousArray<FlowOperation>, adopts: Bool) throws -> (ReplayCounts, Hash256, [Balance]) {
+      var replay = Replay(reusesIDs: reusesIDs, units: units)
+      replay.adoptsRules = adopts
+      try replay.run(part, checkMemory: checkMemory)
+      return (replay.counts, replay.tradesHash(), replay.balances)
+    }
+    return try [ContiguousArray(operations.prefix(operationsTriedFirst)), operations].contains {
+      try results($0, adopts: true) != results($0, adopts: false)
+    }
+  }
+}
