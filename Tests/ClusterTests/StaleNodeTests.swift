@@ -25,6 +25,13 @@ import Testing
         #expect(try await third.staleness() == nil)
         #expect(try await third.transfer(id: unknown, owner: nil) == nil)
         #expect(try await http.get("order", "origClientOrderId=unknown", as: 7)["code"] == "-2013")
+        for path in ["order", "openOrders", "allOrders"] {
+          let symbol = "symbol=\(TestCluster.symbol)"
+          let terms = "&side=BUY&type=LIMIT&timeInForce=GTC&price=4&quantity=1&finalWithin=0"
+          let id = try await http.ask("POST", "order", symbol + terms, as: 7)["orderId"]
+          let reply = try await http.ask("GET", path, symbol + (path == "order" ? "&orderId=\(id)" : ""), as: 7)
+          #expect(reply.status == 200 && !"\(reply)".contains("PENDING_NEW"), "\(reply)")
+        }
         let deposit = "type=DEPOSIT&id=d&account=7"
         #expect(try await http.ask("POST", "/rialto/v1/transfers", deposit + "&asset=X&amount=1", as: 0).status == 200)
         try await expectWriters(cluster, cluster.names)

@@ -70,7 +70,8 @@ struct OrderAnswerTests {
     let taken = AccountOrder(
       tentative: order, Acceptance(dot: Dot("0-5")!, stamp: Stamp(milliseconds: 9)), Market.bitcoin.instrument.symbol)
     #expect(taken.status == "NEW")
-    #expect(taken.json(.bitcoin).text.contains(#""status":"PENDING_NEW""#))
+    #expect(taken.json(.bitcoin).text.contains(#""status":"NEW""#))
+    #expect(taken.json(.bitcoin, due: taken.detail.stamp).text.contains(#""status":"PENDING_NEW""#))
     #expect(taken.workingTime == -1)
     #expect(taken.name == "rialto-0-5")
     #expect(taken.json(.bitcoin).text.hasSuffix(#""rialto":{"id":"0-5","final":false}}"#))

@@ -63,10 +63,6 @@ extension AccountOrder {
 
   var status: String { ending.status }
 
-  /// Clients take `NEW` for an order that rests.
-  /// - Parameter isInBook: whether the final book has taken the order.
-  func status(isInBook: Bool) -> String { isInBook || status != "NEW" ? status : "PENDING_NEW" }
-
   /// `status`, and why an order expired.
   var ending: (status: String, expiryReason: String?) {
     switch detail.status {
@@ -105,10 +101,11 @@ extension AccountOrder {
   // MARK: Objects
 
   /// The answer to a query for the order.
-  func json(_ market: Market) -> JSON {
+  /// - Parameter due: an order up to this stamp is overdue unless it is final. Clients would take `NEW` for resting.
+  func json(_ market: Market, due: Stamp = .zero) -> JSON {
     JSON.object { json in
       writeNames(market, to: &json)
-      writeTerms(market, isInBook: detail.isFinal, to: &json)
+      writeTerms(market, isOverdue: !detail.isFinal && detail.stamp <= due, to: &json)
       json["stopPrice"] = market.price(detail.stopPriceTicks)
       json["icebergQty"] = market.quantity(detail.displayLots)
       json[time: "time"] = detail.stamp.milliseconds
@@ -165,18 +162,18 @@ extension AccountOrder {
   }
 
   /// Writes the members from `price` to `side`.
-  private func writeTerms(_ market: Market, isInBook: Bool = true, to json: inout JSON) {
+  private func writeTerms(_ market: Market, isOverdue: Bool = false, to json: inout JSON) {
     json["price"] = market.price(detail.priceTicks)
     json["origQty"] = market.quantity(originalLots)
     json["executedQty"] = market.quantity(detail.filledLots)
     json["origQuoteOrderQty"] = originalMoney(market)
     json["cummulativeQuoteQty"] = filledMoney(market)
-    writeKind(isInBook: isInBook, to: &json)
+    writeKind(isOverdue: isOverdue, to: &json)
   }
 
   /// Writes the members from `status` to `side`.
-  func writeKind(isInBook: Bool = true, to json: inout JSON) {
-    json["status"] = status(isInBook: isInBook)
+  func writeKind(isOverdue: Bool = false, to json: inout JSON) {
+    json["status"] = isOverdue && status == "NEW" ? "PENDING_NEW" : status
     json["timeInForce"] = APINames.word(detail.timeInForce)
     json["type"] = APINames.word(detail.type, postOnly: detail.postOnly)
     json["side"] = APINames.word(detail.side)

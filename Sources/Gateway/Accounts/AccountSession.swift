@@ -46,6 +46,8 @@ final class AccountSession: @unchecked Sendable {
   private var tentative: [Dot: Submission] = [:]
   /// The first tentative order with each client order id. Later ones repeat it.
   private var firstTentative: [ClientOrderID: Dot] = [:]
+  /// The order that a node has accepted last.
+  private(set) var newestOrder: Acceptance?
   /// The current node has not answered them yet.
   private var unanswered: [ObjectIdentifier: Submission] = [:]
   /// The commands of this turn of the event loop. They count as sent, and go to the connection in one call.
@@ -167,6 +169,7 @@ final class AccountSession: @unchecked Sendable {
     submission.acceptance = acceptance
     submission.events = []
     tentative[acceptance.dot] = submission
+    if case .order = submission.command { newestOrder = acceptance }
     if let id = submission.clientOrderID, firstTentative[id] == nil { firstTentative[id] = acceptance.dot }
     if sessions.isFinalityStopped || submission.deadlineMilliseconds <= Uptime.milliseconds {
       stopWaiting(for: acceptance.dot)

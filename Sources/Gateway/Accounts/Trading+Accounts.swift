@@ -80,6 +80,7 @@ extension Trading {
   func allOrders(_ call: Call) async throws(APIError) -> JSON {
     let market = try await marketData.market(call)
     let (account, asked) = (try call.signer(), try call.parameters.window(first: "orderId"))
+    let due = try await awaitOrders(of: account)
     let window = try await byTime(asked, of: account)
     let history = SymbolHistory(market, catalog.markets, for: call)
     let isByTime = try await client(of: account).features.contains(.ordersByTime)
@@ -94,7 +95,7 @@ extension Trading {
       try await self.orders(of: account, in: market, window, asking: isByTime ? window : asked)
     }
     if let last = page.last { accounts.all[account]?.lastListed = last.row.dot }
-    return JSON.array { json in for (market, order) in page { json.element(order.json(market)) } }
+    return JSON.array { json in for (market, order) in page { json.element(order.json(market, due: due)) } }
   }
 
   /// The final orders of a window in one listing, and then the tentative ones.

@@ -6,15 +6,16 @@ extension Trading {
 
   func openOrders(_ call: Call) async throws(APIError) -> JSON {
     let only = call.parameters["symbol"] == nil ? nil : try await marketData.market(call)
+    let due = try await awaitOrders(of: try call.signer())
     let session = try await session(try call.signer())
-    if let json = try await list(session, only: only) { return json }
+    if let json = try await list(session, only: only, due: due) { return json }
     try await marketData.synchronize(withInstruments: true)
-    guard let json = try await list(session, only: only) else { throw .symbol }
+    guard let json = try await list(session, only: only, due: due) else { throw .symbol }
     return json
   }
 
   /// - Returns: nil if the instrument of an order is not known here yet.
-  private func list(_ session: AccountSession, only: Market?) async throws(APIError) -> JSON? {
+  private func list(_ session: AccountSession, only: Market?, due: Stamp) async throws(APIError) -> JSON? {
     let result: Result<JSON?, APIError> = await withCheckedContinuation { waiter in
       // The copy is made in the first step, so lists that wait take no memory.
       var rest: ArraySlice<AccountOrder>?
@@ -28,7 +29,7 @@ extension Trading {
         let orders = rest ?? session.openOrders[...]
         for order in orders.prefix(Self.ordersPerStep) where only.map(order.isIn) ?? true {
           guard let market = catalog.markets[order.instrumentName] else { return end(.success(nil)) }
-          texts.append(order.json(market))
+          texts.append(order.json(market, due: due))
         }
         rest = orders.dropFirst(Self.ordersPerStep)
         return orders.count <= Self.ordersPerStep && end(.success(JSON.array(texts)))

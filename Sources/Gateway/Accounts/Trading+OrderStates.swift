@@ -25,7 +25,7 @@ extension Trading {
           continue
         }
         json.object(name) { json in
-          AccountOrder(detail: detail, changed: detail.stamp).writeState(market, isInBook: final != nil, to: &json)
+          AccountOrder(detail: detail, changed: detail.stamp).writeState(market, to: &json)
           json.array("fills") { for fill in detail.fills { $0.element { fill.write(market, to: &$0) } } }
           json["fillsOmitted"] = detail.fillsOmitted
         }
@@ -60,7 +60,7 @@ extension Trading {
     let event = ServerEvent(
       "order", at: catalog.milliseconds,
       JSON.object { json in
-        order.writeState(market, isInBook: order.detail.isFinal || session.book[.dot(order.dot)] != nil, to: &json)
+        order.writeState(market, to: &json)
         json["correction"] = isCorrection
       })
     for stream in session.watchers { stream.send(event) }
@@ -80,7 +80,7 @@ extension AccountOrder {
     return order
   }
 
-  fileprivate func writeState(_ market: Market, isInBook: Bool, to json: inout JSON) {
+  fileprivate func writeState(_ market: Market, to json: inout JSON) {
     json["id"] = dot.description
     json["orderId"] = dot.orderNumber
     json["clientOrderId"] = name
@@ -91,7 +91,7 @@ extension AccountOrder {
     json["origQty"] = market.quantity(originalLots)
     json["origQuoteOrderQty"] = originalMoney(market)
     json["executedQty"] = market.quantity(detail.filledLots)
-    json["status"] = status(isInBook: isInBook)
+    json["status"] = status
     json["reason"] = reason
     json["final"] = detail.isFinal
   }

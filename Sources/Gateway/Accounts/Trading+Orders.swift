@@ -192,10 +192,10 @@ extension Trading {
   func order(_ call: Call) async throws(APIError) -> JSON {
     let market = try await marketData.market(call)
     let naming = try OrderNaming(call.parameters)
-    guard let order = try await find(naming.references, of: try call.signer()) else { throw .unknownOrder }
+    guard let order = try await awaitOrder(naming.references, of: try call.signer()) else { throw .unknownOrder }
     let own = catalog.markets.namesake(of: market, with: order)
     guard naming.fits(order, own) else { throw .unknownOrder }
-    return order.json(own)
+    return order.json(own, due: order.detail.stamp)
   }
 
   // MARK: Cancelling

@@ -73,12 +73,14 @@ extension Trading {
   /// - Parameters:
   ///   - references: its possible names, the likeliest first.
   ///   - isOpen: only an open order is of use, so history that is behind or lacking does not matter.
-  /// - Returns: nil if there is none, and a majority has confirmed that the node lacks nothing final.
+  /// - Returns: nil if the node is current and has none.
   /// - Throws: -2013 with the reason, if only history that no node has could have it.
   func find(
     _ references: [OrderReference], of account: AccountID, isOpen: Bool = false
   ) async throws(APIError) -> AccountOrder? {
     let end = Uptime.milliseconds + Self.searchMilliseconds
+    // A client places an order again if its client order id is unknown. The majority answers within the search's time.
+    let needsMajority = !isOpen && references.contains { if case .client = $0 { true } else { false } }
     var isConfirmed = false
     while !references.isEmpty {
       let session = try await session(account)
@@ -92,7 +94,7 @@ extension Trading {
         lack = lack ?? found.lack
       }
       guard exchange(&isConfirmed, with: true) else {
-        try await requireMajority(for: account)
+        if needsMajority { try await requireMajority(for: account) } else { try await requireCurrent() }
         continue
       }
       guard Uptime.milliseconds < end else {

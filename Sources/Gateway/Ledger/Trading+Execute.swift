@@ -34,8 +34,11 @@ extension Trading {
 }
 
 extension APIError {
-  fileprivate init(executing error: ClientError) {
+  init(executing error: ClientError) {
     switch error {
+    // Unlike a limit of orders, a share of transfer ids does not come back with time.
+    case .requestRefused(let refusal) where refusal.code == .tooMany && refusal.isOfAccountLimit:
+      self = APIError(400, -2010, "Refused: \(refusal.text).")
     case .requestRefused(let refusal): self = .refused(refusal)
     case .void: self = .unavailable("The node was cut off before it had replicated the request.")
     case .tooManyWaiting, .connectFailed, .connectTimedOut, .refused: self = .unavailable("\(error)")

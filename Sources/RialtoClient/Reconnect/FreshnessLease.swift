@@ -1,6 +1,6 @@
 import NIOCore
 
-/// Remembers how long the node of a `SharedConnection` has vouched for its state, so that most reads need no question.
+/// Remembers how long the node of a `SharedConnection` counts as current, so that most reads need no question.
 ///
 /// The lease runs out by itself, so a node that hangs cannot pass for current.
 actor FreshnessLease {
@@ -29,10 +29,11 @@ actor FreshnessLease {
 
   private func askAndMove() async -> String? {
     defer { renewal = nil }
-    guard let first = await node, let cause = await ask(first) else { return nil }
+    guard let first = await node, await ask(first) != nil else { return nil }
     await supervisor.review()
     guard let next = await node else { return nil }
-    return next === first ? cause : await ask(next)
+    // Even the same node may have recovered meanwhile.
+    return await ask(next)
   }
 
   private func ask(_ node: RialtoClient) async -> String? {

@@ -35,7 +35,7 @@ final class MovingConnection: @unchecked Sendable {
   var ticketMin: UInt64 = 0
   /// Everything up to here was final at the node before the routers moved to it.
   var settledStamp = Stamp.zero
-  /// The node has vouched for its state until then: see `FreshnessLease`.
+  /// The node counts as current until then: see `FreshnessLease`.
   var currentUntil = NIODeadline.distantPast
   /// Lanes that are being opened.
   private(set) var openings = 0
