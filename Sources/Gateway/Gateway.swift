@@ -86,6 +86,9 @@ public actor Gateway {
     if !revoked.isEmpty { trading.assumeIsolated { $0.withdrawCommands(of: revoked) } }
   }
 
+  /// Any key may have been removed, so no command under way goes to a node again.
+  package func withdrawAllCommands() async { await trading.withdrawCommands(of: nil) }
+
   package func noteKeysArrived() { access.noteKeysArrived() }
 
   /// For connections from now on.
@@ -97,7 +100,7 @@ public actor Gateway {
   }
 
   /// - Parameter prepare: gets the next node before any command is sent there.
-  package func beforeEachMove(_ prepare: @escaping @Sendable (RialtoClient) async -> Void) async {
+  package func beforeEachMove(_ prepare: @escaping MovePreparation) async {
     await upstream.connection.beforeEachMove(prepare)
   }
 

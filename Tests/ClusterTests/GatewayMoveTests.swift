@@ -75,7 +75,8 @@ import Testing
     }
   }
 
-  @Test func theVoidPaymentOfARemovedKeyIsNotSentAgain() async throws {
+  @Test(arguments: [true, false])
+  func theVoidPaymentOfARemovedKeyIsNotSentAgain(knowsKeys: Bool) async throws {
     try await withGatewayOfThird { cluster, gateway, http, _ in
       let key = AccountKey(key: "demo-7", secret: Array("demo-7".utf8), account: AccountID(7), scopes: [.read, .trade])
       await gateway.setKeys([key])
@@ -85,7 +86,7 @@ import Testing
       async let payment = http.ask("POST", "/rialto/v1/transfers", terms, as: Self.account)
       let third = try await cluster.connect("n3")
       try await eventually("n3 has taken the payment") { try await third.status().transfers == 1 }
-      await gateway.setKeys([])
+      if knowsKeys { await gateway.setKeys([]) } else { await gateway.withdrawAllCommands() }
       try await cutThird(false, cluster)
       #expect(try await payment.status >= 503)
       #expect(try await cluster.connect("n1").status().transfers == 0)

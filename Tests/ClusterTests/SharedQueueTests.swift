@@ -21,6 +21,11 @@ import Testing
     #expect(again == [0, 1])
   }
 
+  @Test func aPingWaitsOnlyBehindASubscription() {
+    #expect(!Request.ping(nonce: 1).takesSlice(isConfined: true, awaitsSubscription: false))
+    #expect(Request.ping(nonce: 1).takesSlice(isConfined: true, awaitsSubscription: true))
+  }
+
   @Test func aFullTailTakesAShareOfEachAccountAndOfItsCancels() {
     var reserve = TailReserve()
     func fill(_ command: EngineCommand, _ account: AccountID, room: Int = 0) -> Int {

@@ -6,6 +6,8 @@ import Server
 /// Gives a gateway its keys: those that the members of a secure cluster share, and those of `--keys`.
 actor GatewayKeys {
   private static let retryMilliseconds = 100
+  /// How long a move waits for a page of keys.
+  private static let pageMilliseconds = 2_000
 
   private let gateway: Gateway
   private let logger: Logger
@@ -63,14 +65,35 @@ actor GatewayKeys {
   }
 
   /// Takes the keys of the gateway's next node. The last one may have been cut off, and have missed a removal.
-  func catchUp(with client: RialtoClient) async {
-    var (serial, hasNews): (UInt64, Bool) = (0, false)
-    while let page = try? await client.keyChanges(after: serial, waits: false) {
-      serial = page.through
-      if !shared.merge(page.records).isEmpty { hasNews = true }
-      if page.isLast { break }
+  /// - Returns: the serial number that it has reached; nil if the node has not told all.
+  func catchUp(with client: RialtoClient, after start: UInt64) async -> UInt64? {
+    var (serial, isComplete, hasNews) = (start, false, false)
+    while !isComplete {
+      let question = Task { [serial] in try await client.keyChanges(after: serial, waits: false) }
+      let timer = Task {
+        try await Task.sleep(for: .milliseconds(Self.pageMilliseconds))
+        question.cancel()
+      }
+      defer { timer.cancel() }
+      do {
+        let page = try await question.value
+        (serial, isComplete) = (page.through, page.isLast)
+        if !shared.merge(page.records).isEmpty { hasNews = true }
+      } catch ClientError.requestRefused(let refusal) where refusal.code == .unsupported {
+        isComplete = true
+      } catch {
+        break
+      }
     }
     if hasNews { await deliver() }
+    return isComplete ? serial : nil
+  }
+
+  /// Takes the changes since `catchUp`. Without them, any command under way may be that of a removed key.
+  func finishMove(to client: RialtoClient, after serial: UInt64?) async {
+    if let serial, await catchUp(with: client, after: serial) != nil { return }
+    logger.warning("\(client.welcome.nodeName) has not told its account keys, so waiting commands are not sent there")
+    await gateway.withdrawAllCommands()
   }
 
   /// A node that shares no keys will not begin to before it restarts.

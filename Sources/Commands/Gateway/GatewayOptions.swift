@@ -136,7 +136,10 @@ struct RunningGateway {
     scheme = configuration.tls == nil ? "http" : "https"
     // A gateway in a node moves only to writers that its node is linked to.
     guard followsKeys, !configuration.isInNode else { return }
-    await gateway.beforeEachMove { [weak keyring] in await keyring?.catchUp(with: $0) }
+    await gateway.beforeEachMove { [weak keyring] next in
+      let serial = await keyring?.catchUp(with: next, after: 0)
+      return { [keyring] in await keyring?.finishMove(to: next, after: serial) }
+    }
   }
 
   /// Follows the cluster's keys, if the gateway awaits them.

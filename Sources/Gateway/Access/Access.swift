@@ -55,7 +55,7 @@ final class Access: @unchecked Sendable {
 
   /// - Returns: as `KeyRing.accounts(revokedBy:)`.
   @discardableResult
-  func setKeys(_ table: GatewayKeyTable) -> Set<AccountID?> {
+  func setKeys(_ table: GatewayKeyTable) -> Set<AccountID> {
     let old = keys
     (keys, accountLimits) = (KeyRing(table: table), table.limits)
     listenKeys.keep(where: keys.isValid)

@@ -35,9 +35,9 @@ struct KeyRing {
   /// Whether a key is still what it was when somebody signed with it.
   func isValid(_ key: AccountKey) -> Bool { self[key.key]?.grantsSame(as: key) == true }
 
-  /// The accounts for which a key could trade that a newer ring lacks; nil stands for all.
-  func accounts(revokedBy newer: KeyRing) -> Set<AccountID?> {
-    Set((keys ?? [:]).values.lazy.filter { $0.scopes.contains(.trade) && !newer.isValid($0) }.map(\.onlyAccount))
+  /// The accounts for which a key could trade that a newer ring lacks. Even an admin's uses only its own lane.
+  func accounts(revokedBy newer: KeyRing) -> Set<AccountID> {
+    Set((keys ?? [:]).values.lazy.filter { $0.scopes.contains(.trade) && !newer.isValid($0) }.map(\.account))
   }
 
   /// - Throws: -2014 without a key; -2015 if it is unknown, or not good for this.

@@ -32,8 +32,8 @@ actor Trading {
 
   /// A removed key may have signed the commands under way, so none of them goes to a node again.
   /// - Parameter revoked: nil stands for all accounts.
-  func withdrawCommands(of revoked: Set<AccountID?>) {
-    for (account, session) in accounts.all where revoked.contains(nil) || revoked.contains(account) {
+  func withdrawCommands(of revoked: Set<AccountID>?) {
+    for (account, session) in accounts.all where revoked?.contains(account) ?? true {
       session.withdrawCommands()
     }
   }

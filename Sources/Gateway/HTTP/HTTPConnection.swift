@@ -262,6 +262,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
 
 extension HTTPConnection: ListenerConnection {
   var waitingBytes: Int { 0 }
+  var isIdle: Bool { state == .idle }
 
   func check(_ now: NIODeadline) {
     let seconds =

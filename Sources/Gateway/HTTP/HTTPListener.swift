@@ -9,11 +9,22 @@ import RialtoClient
 enum ConnectionHolder: Hashable, Sendable {
   case account(AccountID)
   case address(ClientAddress)
+
+  /// Time for a new connection to show its key.
+  private static let grace = TimeAmount.seconds(2)
+
+  /// The lowest rank is closed first. Behind a proxy strangers share an address, so there the oldest sockets stay.
+  func rank(age: TimeAmount, isIdle: Bool) -> (Int, Int64) {
+    guard case .address = self, age >= Self.grace else { return (2, -age.nanoseconds) }
+    return isIdle ? (0, -age.nanoseconds) : (1, age.nanoseconds)
+  }
 }
 
 /// A connection of any protocol, as the listener sees it.
 protocol ListenerConnection: AnyObject {
   var holder: ConnectionHolder { get }
+  /// Whether closing it costs the client no answer and no event.
+  var isIdle: Bool { get }
   /// Once a second: ends what has been silent for too long.
   func check(_ now: NIODeadline)
   /// Bytes queued for a slow client, in addition to those in its channel.
@@ -62,8 +73,7 @@ final class HTTPListener: @unchecked Sendable {
     }
   }
 
-  /// Closes the oldest connections of the largest holder, unless that is the newcomer. A new connection counts for its
-  /// address, and must live long enough to show its key.
+  /// Closes connections of the largest holder, unless that is the newcomer.
   /// - Returns: whether at most `count` are left.
   private func shrink(to count: Int, for newcomer: ConnectionHolder?) -> Bool {
     let needed = connections.count - count
@@ -76,7 +86,10 @@ final class HTTPListener: @unchecked Sendable {
       turnedAway[count, default: []].insert(newcomer)
       return false
     }
-    for entry in own.sorted(by: { $0.since < $1.since }).dropLast(Self.share).prefix(needed + Self.displacedAtOnce) {
+    let now = NIODeadline.now()
+    let ranked = own.map { (entry: $0, rank: holder.rank(age: now - $0.since, isIdle: $0.connection.isIdle)) }
+      .sorted { $0.rank < $1.rank }
+    for (entry, _) in ranked.dropLast(Self.share).prefix(needed + Self.displacedAtOnce) {
       connections[ObjectIdentifier(entry.channel)] = nil
       entry.channel.close(promise: nil)
     }

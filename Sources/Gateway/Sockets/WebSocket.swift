@@ -212,6 +212,7 @@ final class WebSocket: ChannelDuplexHandler, @unchecked Sendable {
 
 extension WebSocket: ListenerConnection {
   var holder: ConnectionHolder { session.holder }
+  var isIdle: Bool { false }
 
   func check(_ now: NIODeadline) {
     if now - heardAt > .seconds(isClosing ? Self.closingSeconds : Self.silenceSeconds) {

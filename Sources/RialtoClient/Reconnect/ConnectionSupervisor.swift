@@ -1,3 +1,6 @@
+/// Gets the next node while the connection leaves the last one. Returns a step to take just before calls go there.
+package typealias MovePreparation = @Sendable (RialtoClient) async -> @Sendable () async -> Void
+
 /// Watches the node of a `MovingConnection`, and moves the connection to a better one when that fails.
 actor ConnectionSupervisor {
   /// A node that is being left has this long to answer the commands that it has. It holds them for up to 3 s.
@@ -12,7 +15,7 @@ actor ConnectionSupervisor {
   /// Set for a shared connection: see `SharedConnection.init`.
   private let patienceMilliseconds: Int64?
   private let onMove: @Sendable (_ from: Address, _ to: Address, _ reason: String) -> Void
-  private var prepareMove: (@Sendable (RialtoClient) async -> Void)?
+  private var prepareMove: MovePreparation?
   private var running: Task<Bool, Never>?
   /// How often the node has refused calls although it says that it is ready.
   private var refusedRounds = 0
@@ -29,7 +32,7 @@ actor ConnectionSupervisor {
 
   private var silenceMilliseconds: Int64 { connection.policy.silenceMilliseconds }
 
-  func beforeEachMove(_ prepare: @escaping @Sendable (RialtoClient) async -> Void) { prepareMove = prepare }
+  func beforeEachMove(_ prepare: @escaping MovePreparation) { prepareMove = prepare }
 
   /// Ends with the connection.
   func run() async {
@@ -118,6 +121,8 @@ actor ConnectionSupervisor {
   }
 
   private func move(to next: RialtoClient, from condition: NodeCondition) async {
+    let prepare = connection.latestLink == nil ? nil : prepareMove
+    let preparation = Task { await prepare?(next) }
     if condition.fitness != .silent { await drain(untilFinal: condition.fitness == .ready) }
     (refusedRounds, troubleBegan) = (0, nil)
     let seen = await connection.onLoop { $0.leave(because: condition.reason) } ?? .zero
@@ -127,7 +132,7 @@ actor ConnectionSupervisor {
       reached = try? await next.finalStamp(level: .atLeast(seen, waitMilliseconds: UInt64(patienceMilliseconds)))
     }
     if let old = connection.latestLink?.address, old != next.address { onMove(old, next.address, condition.reason) }
-    if connection.latestLink != nil { await prepareMove?(next) }
+    if let finish = await preparation.value { await finish() }
     let isPolled = await nodes.settle(at: next)
     await connection.onLoop { [reached] in
       ($0.isPolled, $0.settledStamp) = (isPolled, reached ?? .zero)

@@ -67,7 +67,7 @@ package final class SharedConnection: @unchecked Sendable {
   }
 
   /// - Parameter prepare: gets the next node before any call is sent there.
-  package func beforeEachMove(_ prepare: @escaping @Sendable (RialtoClient) async -> Void) async {
+  package func beforeEachMove(_ prepare: @escaping MovePreparation) async {
     await supervisor.beforeEachMove(prepare)
   }
 

@@ -36,6 +36,8 @@ final class ClientSession {
   private(set) var isDropped = false
   private(set) var isClosed = false
   private var lastRequest: UInt64 = 0
+  /// The subscriptions that hold a place in the `TimeSlicer`, and whether the client still wants each.
+  private var waitingSubscriptions: [UInt64: Bool] = [:]
   private var arrivals = Arrivals()
   /// The copy of the node's present that the client fetches piece by piece.
   private var present: [UInt8] = []
@@ -59,6 +61,12 @@ final class ClientSession {
   func close() { (isClosed, present) = (true, []) }
   func setReports(_ isOn: Bool) { wantsReports = isOn }
   func subscribeToRejections() { wantsRejections = true }
+
+  var awaitsSubscription: Bool { !waitingSubscriptions.isEmpty }
+  func beginWait(ofSubscription number: UInt64) { waitingSubscriptions[number] = true }
+  func cancelIfWaiting(subscription number: UInt64) { waitingSubscriptions[number]? = false }
+  /// - Returns: whether the client still wants it.
+  func endWait(ofSubscription number: UInt64) -> Bool { waitingSubscriptions.removeValue(forKey: number) ?? true }
 
   /// - Returns: nil if the frame has named the features, was refused, or has ended the connection.
   func decode(_ frame: Frame) -> Request? {

@@ -32,13 +32,18 @@ extension NodeServer {
     // Orders that join others need no turn: one is set for those.
     defer { if !gathers(allOf: request, after: waitingBefore) { scheduleTurn() } }
     guard access.permits(request, session) else { return }
-    guard request.takesSlice(isConfined: session.confinement != nil) else { return serve(request, session) }
-    if inSlice(of: session, { [self] in serve(request, session) }) { return }
-    switch request {
-    // These have no answer that could refuse them.
-    case .unsubscribe, .ping: session.drop(RequestRefusal.noTurn.text)
-    default: session.refuse(request.numbers.first, .noTurn)
+    guard request.takesSlice(isConfined: session.confinement != nil, awaitsSubscription: session.awaitsSubscription)
+    else { return serve(request, session) }
+    let subscription = request.subscription
+    if let subscription { session.beginWait(ofSubscription: subscription) }
+    let isTaken = inSlice(of: session) { [self] in
+      serve(request, session)
+      if let subscription, !session.endWait(ofSubscription: subscription) { unsubscribe(subscription, session) }
     }
+    if isTaken { return }
+    if let subscription { _ = session.endWait(ofSubscription: subscription) }
+    // No answer could refuse a ping.
+    if case .ping = request { serve(request, session) } else { session.refuse(request.numbers.first, .noTurn) }
   }
 
   private func serve(_ request: Request, _ session: ClientSession) {
@@ -59,9 +64,7 @@ extension NodeServer {
     case .submit(let submit): receive(submit, session)
     case .query(let number, let query): receive(query, ClientCall(session: session, number: number))
     case .subscribe(let request): subscribe(request, ClientCall(session: session, number: request.request))
-    case .unsubscribe(let number):
-      market.remove(session, number)
-      followers.remove(session, number)
+    case .unsubscribe(let number): unsubscribe(number, session)
     case .ping(let nonce):
       // A subscriber that gets the pong has seen every earlier change of the book.
       if market.count(of: session) > 0 { publishMarket() }
@@ -165,6 +168,12 @@ extension NodeServer {
     let subscription = market.add(call, request)
     call.answer(.subscribed)
     publish(MarketRound(replica.listings), to: subscription)
+  }
+
+  private func unsubscribe(_ number: UInt64, _ session: ClientSession) {
+    session.cancelIfWaiting(subscription: number)
+    market.remove(session, number)
+    followers.remove(session, number)
   }
 
   private func subscriptions(confinedTo account: AccountID) -> Int {

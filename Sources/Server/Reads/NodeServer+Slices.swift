@@ -30,14 +30,24 @@ extension RequestRefusal {
 extension Request {
   /// Whether it is a read that waits for a slice. Of an admin's requests only those do that a gateway makes for its
   /// customers: the others test the node's health, or must precede the next command.
-  func takesSlice(isConfined: Bool) -> Bool {
+  /// Clients take a late pong for a dead node, so a ping waits only behind a subscription of its own session.
+  func takesSlice(isConfined: Bool, awaitsSubscription: Bool) -> Bool {
     switch self {
     case .query(_, .book), .query(_, .order), .query(_, .openOrders), .query(_, .trades), .query(_, .history),
       .query(_, .money):
       true
-    case .query, .followAccount, .unsubscribe, .ping: isConfined
+    case .query, .followAccount: isConfined
+    case .ping: awaitsSubscription
     case .subscribe(let request): isConfined && request.content != .ownRejections
-    case .submit, .features, .ownUpdates, .lane, .closeLane: false
+    case .submit, .features, .ownUpdates, .lane, .closeLane, .unsubscribe: false
+    }
+  }
+
+  /// The number of the subscription that it begins.
+  var subscription: UInt64? {
+    switch self {
+    case .subscribe, .followAccount: numbers.first
+    default: nil
     }
   }
 }
