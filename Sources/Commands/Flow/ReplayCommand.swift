@@ -125,7 +125,10 @@ struct ReplayCommand: ParsableCommand, ReviewsOptions {
     let memory = try ReplayMemory(operations, file: file, reusesIDs: flowFile.reuseIds)
     let files = try outputs.opened()
     var replay = Replay(reusesIDs: flowFile.reuseIds, units: content.units)
-    replay.adoptsRules = !oldRules
+    replay.adoptsRules =
+      try !oldRules
+      && Replay.dependsOnRules(
+        operations, reusesIDs: flowFile.reuseIds, units: content.units, checkMemory: memory.check)
     let start = ContinuousClock.now
     try replay.run(
       operations, checkMemory: memory.check, trades: files.trades.map { file in { try file.write($0) } },
