@@ -82,6 +82,7 @@ final class FinalSubscriptions {
       subscription.call.session === session && (number == nil || subscription.call.number == number)
     }
     let ended = follower.subscriptions.filter(ends)
+    if ended.isEmpty, number != nil { return }
     follower.subscriptions.removeAll(where: ends)
     for subscription in ended { stale[ObjectIdentifier(subscription)] = nil }
     ofAccount[session.account]?.removeAll(where: ends)

@@ -31,6 +31,8 @@ final class MarketSubscriptions {
   private static let tradesMax = 100_000
 
   private(set) var subscriptions: [MarketSubscription] = []
+  /// By session. Pings and unsubscribes take no slice, so they must not cost a pass over all subscriptions.
+  private var numbers: [ObjectIdentifier: [UInt64]] = [:]
   private var trades: [(fill: Fill, stamp: Stamp)] = []
   private var lastRound = NIODeadline.now()
   private var lastHash = NIODeadline.now()
@@ -44,24 +46,32 @@ final class MarketSubscriptions {
     return hasBegun && .now() - lastRound >= .milliseconds(interval)
   }
 
-  func count(of session: ClientSession) -> Int { subscriptions.count { $0.call.session === session } }
+  func count(of session: ClientSession) -> Int { numbers[ObjectIdentifier(session)]?.count ?? 0 }
 
   func count(confinedTo account: AccountID) -> Int { subscriptions.count { $0.call.session.confinement == account } }
 
   func add(_ call: ClientCall, _ request: SubscribeRequest) -> MarketSubscription {
     let subscription = MarketSubscription(call, request)
-    if call.isOpen { subscriptions.append(subscription) }
+    guard call.isOpen else { return subscription }
+    subscriptions.append(subscription)
+    numbers[ObjectIdentifier(call.session), default: []].append(call.number)
     return subscription
   }
 
   /// - Parameter number: nil for all subscriptions of the session.
   func remove(_ session: ClientSession, _ number: UInt64? = nil) {
+    guard let own = numbers[ObjectIdentifier(session)], number.map({ own.contains($0) }) ?? true else { return }
+    let rest = own.filter { number != nil && $0 != number }
+    numbers[ObjectIdentifier(session)] = rest.isEmpty ? nil : rest
     subscriptions.removeAll { $0.call.session === session && (number == nil || $0.call.number == number) }
   }
 
   /// - Returns: the sessions that had subscribed.
   @discardableResult
-  func removeAll() -> [ClientSession] { exchange(&subscriptions, with: []).map(\.call.session) }
+  func removeAll() -> [ClientSession] {
+    numbers = [:]
+    return exchange(&subscriptions, with: []).map(\.call.session)
+  }
 
   /// Makes the next round happen even if no level changes.
   func requestRound() { owesHash = true }
