@@ -88,7 +88,8 @@ struct FundsCommand: AsyncParsableCommand {
         for owner in [nil, client.account] {
           do {
             if let record = try await client.transfer(id: id, owner: owner) { page.records.append(record) }
-          } catch ClientError.requestRefused(let refusal) where refusal.code == .notReady {
+          } catch {
+            guard case .requestRefused(let refusal) = error, refusal.code == .notReady else { throw error }
             doubt = refusal
           }
         }
