@@ -4,7 +4,7 @@ import Primitives
 
 /// The logs that the golden files hold. Changing one changes the format's reference: say why in the commit.
 enum GoldenVectors {
-  static let logs = [kinds, extremes, long, money]
+  static let logs = [kinds, extremes, long, money, shares]
 
   private static let instrument = Dot(origin: OriginIndex(0), sequence: 1)
   private static let account = AccountID(7)
@@ -347,6 +347,19 @@ enum GoldenVectors {
         item("transfers", second: 1, transfers.map(Payload.command)),
         item("quote-values-and-deadlines", second: 2, orders.map(Payload.command)),
       ])
+  }()
+
+  /// The entries of rules 4.
+  private static let shares: GoldenLog = {
+    var exact = InstrumentChange(instrument: Dot(origin: OriginIndex(0), sequence: 1))
+    exact.makesFeesExact = true
+    let commands: [EngineCommand] = [
+      .adoptRules, .change(exact), .account(AccountChange(account: AccountID(7), paymentsMax: 0)),
+      .account(AccountChange(account: AccountID(.max), unbackedOrdersMax: 500, refusedPaymentsMax: .max)),
+    ]
+    return GoldenLog(
+      name: "shares", incarnation: 3, register: 2, firstSequence: 1,
+      items: [item("rules-4", second: 0, commands.map(Payload.command))])
   }()
 
   /// A plausible stretch of trading.
