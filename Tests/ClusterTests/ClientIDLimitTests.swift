@@ -50,7 +50,7 @@ import Testing
       for id in 1...UInt64(5) { first.append(try await client.settled(order(id)).dot) }
       let entry = try await client.done(.rememberIDs(atMost: 3)).dot
       try await eventually("the entry is in no log") {
-        try await client.accepted(.cancelAll(CancelAll(account: AccountID(1), instrument: Dot("9-9")!)))
+        try await client.accepted(.cancelAll(CancelAll(account: AccountID(2), instrument: Dot("9-9")!)))
         try await Task.sleep(for: .milliseconds(100))
         return try await client.status().logBase[safely: entry.origin] >= entry.sequence
       }
@@ -71,10 +71,11 @@ import Testing
 
       let status = try await client.status()
       #expect(status.clientOrderIDs == 3 && status.clientOrderIDsMax == 3 && status.clientOrderIDSeconds ?? 600 < 600)
-      let (kept, forgotten) = (try await client.settled(order(5)).dot, try await client.settled(order(2)).dot)
+      let (kept, older) = (try await client.settled(order(5)).dot, try await client.settled(order(2)).dot)
       // A repeat is one more name of the first order.
       #expect(try await client.order(kept, is: .cancelled).dot == first[4])
-      #expect(try await client.order(forgotten, is: .cancelled).dot == forgotten)
+      // Rules 4 keep an account's newest ids beyond the limit.
+      #expect(try await client.order(older, is: .cancelled).dot == (rules == .shares ? first[1] : older))
       _ = try await [client, try await cluster.connect("n1")].expectAgreement()
     }
   }
