@@ -120,7 +120,13 @@ import Testing
       try FileManager.default.copyItem(atPath: path(name), toPath: path(name + "-copy"))
       node.process.signal(SIGCONT)
     }
-    try await succeed("funds deposit 500 USD --account 7 --id later", to: old[0].address)
+    for id in ["later", "latest"] {
+      try await succeed("funds deposit 500 USD --account 7 --id \(id)", to: old[0].address)
+    }
+    // After a restart, a node knows as final what precedes the last entry of its tables.
+    try await eventually("the survivor's tables have both") {
+      try await run("export transfers --data @n1").output.contains("latest")
+    }
     let before = try await state(old[0].address)
     for node in old { node.process.signal(SIGKILL) }
     for node in old { _ = try await node.process.outcome() }
