@@ -191,7 +191,10 @@ def changed_instrument(screen: Screen) -> None:
     expect(screen("#instrument option")).to_have_count(1)
     screen.place("Buy", "2", "10.5", "again")
     expect(screen("#bids button span")).to_have_text(["10.5", "2"])
-    expect(screen("#trades .row, #own-trades li")).to_have_count(0)
+    # The earlier listing's trade stays, in its own tick and lot.
+    expect(screen("#trades .row")).to_have_text([re.compile(r"100\.10\s*0\.50000000")])
+    expect(screen("#own-trades li")).to_have_count(2)
+    expect_fees(screen)
     command("instrument set BTC-USD --status delisted")
     screen.load()
     expect(screen("#no-market")).to_contain_text("No instrument yet")

@@ -156,12 +156,15 @@ def majority_away(screen):
     order = screen.place("Buy", "1", "80", "waiting")
     expect(order.locator(".badge")).to_have_text("tentative")
     expect(screen("#banner")).to_contain_text("Finality has stopped")
+    expect(screen("#banner")).to_contain_text("may be out of date")
     screen.page.wait_for_timeout(1000)  # Outlasts the look that the page holds for every order.
     assert order.locator(".badge").text_content() == "tentative"
     screen.demo("Heal all")
     expect_final(order, "open")
     screen.expect_healthy()
     expect(screen("#banner")).to_be_empty()
+    # The node refused to read the account while it was stale.
+    screen.expect_no_errors(allowed="status of 503")
 
 
 @scenario
