@@ -50,7 +50,9 @@ extension Trading {
   func testOrder(_ call: Call) async throws(APIError) -> JSON {
     let market = try await marketData.market(call)
     try await checkTerms(of: try orderRequest(call, market), in: market)
-    return try call.parameters.flag("computeCommissionRates") == true ? market.commissionsOfOrder : .raw("{}")
+    guard try call.parameters.flag("computeCommissionRates") == true else { return .raw("{}") }
+    try await requireCurrent()
+    return market.commissionsOfOrder
   }
 
   /// - Throws: what the book would answer now, because of the instrument's status, lot or minimum.
