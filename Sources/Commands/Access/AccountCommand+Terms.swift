@@ -21,7 +21,7 @@ extension AccountCommand {
     @Option(help: help("Transfer ids for all its payments.", \.paymentsMax)) var maxPayments: UInt64?
     @Option(help: help("Transfer ids for payments that the book refuses.", \.refusedPaymentsMax))
     var maxRefusedPayments: UInt64?
-    @OptionGroup var final: FinalOptions<OneAccount>
+    @OptionGroup var final: FinalOptions<NamedAccount>
 
     private static func help(_ text: String, _ cap: KeyPath<AccountTerms, UInt64>) -> ArgumentHelp {
       ArgumentHelp("\(text) An account begins with \(AccountTerms()[keyPath: cap].grouped).", valueName: "count")
@@ -52,7 +52,7 @@ extension AccountCommand {
     }
   }
 
-  struct Show: AsyncParsableCommand {
+  struct Show: AsyncParsableCommand, ReviewsOptions {
     static let configuration = CommandConfiguration(
       commandName: "show", abstract: "Show an account's shares, and how much of them it has used.",
       discussion: """
@@ -64,6 +64,8 @@ extension AccountCommand {
 
     @OptionGroup var nodes: NodeOptions<OneAccount>
     @Flag(help: "Print the result as one JSON object on one line.") var json = false
+
+    func review(_ options: inout OptionReview) { options.namesAccount(of: nodes) }
 
     func run() async throws {
       try await AccountCommand.show(AccountID(nodes.account), at: nodes.connectToRead(), asJSON: json)

@@ -1,6 +1,6 @@
 import ArgumentParser
 
-/// Whom a command concerns. Every user of `NodeOptions` must say so, and only `OneAccount` offers `--account`.
+/// Whom a command concerns. Every user of `NodeOptions` must say so.
 package protocol AccountScope: Sendable {
   static var help: ArgumentHelp { get }
 }
@@ -9,6 +9,11 @@ package enum OneAccount: AccountScope {
   package static var help: ArgumentHelp {
     ArgumentHelp("Account to act for. (default: the key's with RIALTO_KEY_FILE, else 1)", valueName: "account")
   }
+}
+
+/// Such a command refuses to run without `--account`.
+package enum NamedAccount: AccountScope {
+  package static var help: ArgumentHelp { ArgumentHelp("The account. (required)", valueName: "account") }
 }
 
 /// Such a command still parses `--account`, to say that it has no effect.
