@@ -28,11 +28,13 @@ struct DoubleEntryChecker: Checker {
       }
     }
     guard hasEffect else { return nil }
-    if !order.firstDot.isNone, let first = effectiveDots.updateValue(item.dot, forKey: order.firstDot) {
-      return "\(order.firstDot) was void, and took effect as \(first) and again as \(item.dot)"
-    }
     // A void order past its date expires before it reaches the book, and leaves its id free.
     let isOver = order.timeInForce == .goodTillDate && order.expiry <= item.entry.stamp
+    if !order.firstDot.isNone, let first = effectiveDots.updateValue(item.dot, forKey: order.firstDot) {
+      let made = order.firstStamp(at: item.entry.stamp)
+      if isOver, world.hostility?.usage.hasFilledShare(order.account, since: made) == true { return nil }
+      return "\(order.firstDot) was void, and took effect as \(first) and again as \(item.dot)"
+    }
     if order.clientOrderID.isNone || !order.firstDot.isNone && isOver { return nil }
     let name = Name(account: order.account, id: order.clientOrderID)
     if let first = effective.updateValue(item.dot, forKey: name) {

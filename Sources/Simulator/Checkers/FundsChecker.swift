@@ -27,7 +27,7 @@ struct FundsChecker: Checker {
   // MARK: Final entries
 
   mutating func finalised(_ item: FinalEntry, _ node: SimulatedNode, _ world: Simulation) -> String? {
-    (follow(item) ?? repeatedTransfer(item) ?? revivedOrder(item)).map { "\(item.dot): \($0)" }
+    (follow(item) ?? repeatedTransfer(item) ?? revivedOrder(item, world)).map { "\(item.dot): \($0)" }
   }
 
   private mutating func follow(_ item: FinalEntry) -> String? {
@@ -67,11 +67,14 @@ struct FundsChecker: Checker {
     return isRepeat ? nil : "transfer \(transfer.id) was decided as \(first), and is decided again"
   }
 
-  private func revivedOrder(_ item: FinalEntry) -> String? {
+  private func revivedOrder(_ item: FinalEntry, _ world: Simulation) -> String? {
     // A copy under the first rules has no age: its node has decided, not the book.
     guard case .order(let order)? = item.entry.command, order.voidAge != 0, let fired = firedByAccount[order.account],
       item.entry.stamp.milliseconds <= fired.milliseconds + Limits.clientOrderIDWindowMilliseconds
     else { return nil }
+    // The account's own later commands may push out the record of the firing. That frees only later orders.
+    let isLater = order.firstStamp(at: item.entry.stamp) > fired
+    if isLater, world.hostility?.usage.hasFilledShare(order.account, since: fired) == true { return nil }
     let hasEffect = item.events.contains {
       switch $0 {
       case .rested(let dot, _): dot == item.dot
