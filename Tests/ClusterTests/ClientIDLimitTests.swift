@@ -49,8 +49,9 @@ import Testing
       var first: [Dot] = []
       for id in 1...UInt64(5) { first.append(try await client.settled(order(id)).dot) }
       let entry = try await client.done(.rememberIDs(atMost: 3)).dot
+      let other = try await cluster.connect("n1", account: 2)
       try await eventually("the entry is in no log") {
-        try await client.accepted(.cancelAll(CancelAll(account: AccountID(2), instrument: Dot("9-9")!)))
+        try await other.accepted(.cancelAll(CancelAll(account: AccountID(2), instrument: Dot("9-9")!)))
         try await Task.sleep(for: .milliseconds(100))
         return try await client.status().logBase[safely: entry.origin] >= entry.sequence
       }
