@@ -37,14 +37,15 @@ extension Replica {
     awaitPresent()
   }
 
-  mutating func awaitPresent() { own.presentStamp = Stamp(milliseconds: now.wallMilliseconds) }
+  /// Stamps may be ahead of the time, and so may those of the entries that a void command repeats.
+  mutating func awaitPresent() { own.presentStamp = max(clock.last, Stamp(milliseconds: now.wallMilliseconds)) }
 
   /// Answers the commands without a copy, once this node has caught up.
   mutating func settleVoids() {
     if let stamp = own.presentStamp {
       // The time may have been corrected since.
-      let present = min(stamp, Stamp(milliseconds: now.wallMilliseconds))
-      own.presentStamp = clock.median.isSet && finalThrough >= present ? nil : present
+      let present = clock.isTooFarAhead(stamp) ? Stamp(milliseconds: now.wallMilliseconds) : stamp
+      own.presentStamp = clock.median.isSet && takenThrough >= present ? nil : present
     }
     // A gateway sends a void transfer again, unless it has learnt by then that the key is gone.
     guard own.presentStamp == nil, knowsRemovedKeys, health.state.serves else { return }

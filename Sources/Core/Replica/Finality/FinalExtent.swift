@@ -41,15 +41,16 @@ extension FinalExtent {
 }
 
 extension Replica {
+  /// The final book has every entry up to here. Finality is known before its entries are taken.
+  var takenThrough: Stamp { min(finalThrough, orderedLog.oldestTentative.map { Stamp($0.value - 1) } ?? Stamp(.max)) }
+
   /// Nil while this node doubts its own history.
   package var finalExtent: FinalExtent? {
     guard orderedLog.hasRecovered, health.state == .sound, membership.holdsBase else { return nil }
     let ends = orderedLog.active.map { Dot(origin: OriginIndex(UInt32($0)), sequence: orderedLog.logs[$0].final) }
-    // Finality is known before its entries are taken.
-    let taken = orderedLog.oldestTentative.map { Stamp($0.value - 1) } ?? Stamp(.max)
     let open = audit.checkpoints.interval.number.map { [$0] } ?? []
     return FinalExtent(
-      through: min(finalThrough, taken), newest: newestFinalStamp,
+      through: takenThrough, newest: newestFinalStamp,
       logs: ActiveLogs(originCount: orderedLog.logs.count, ends: ends), seconds: checkpoints.kept.map(\.number) + open)
   }
 }
