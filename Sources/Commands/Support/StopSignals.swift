@@ -11,16 +11,21 @@ package final class StopSignals: @unchecked Sendable {
   package init(_ stop: @escaping @Sendable (Int32) -> Void) {
     let isDetached = Self.isIgnored(SIGHUP)
     let numbers = isDetached ? [SIGTERM, SIGINT] : [SIGTERM, SIGINT, SIGHUP]
+    let queue = DispatchQueue(label: "stop signals")
+    let registered = DispatchSemaphore(value: 0)
     for number in numbers {
       // Not SIG_IGN: a child would ignore it as well, and to set that again loses one that has just come.
       // A handler that is there stays: Dispatch installs its own once for all sources of a signal.
       if Self.isIgnored(number) || Self.handler(of: number) == 0 { signal(number) { _ in } }
-      let source = DispatchSource.makeSignalSource(signal: number, queue: .global())
+      let source = DispatchSource.makeSignalSource(signal: number, queue: queue)
       source.setEventHandler {
         for number in numbers { signal(number, SIG_DFL) }
         stop(number)
       }
+      // Dispatch registers it on another thread, and a signal that comes before that is lost.
+      source.setRegistrationHandler { registered.signal() }
       source.resume()
+      registered.wait()
       sources.append(source)
     }
     signal(SIGPIPE, SIG_IGN)
