@@ -97,6 +97,8 @@ import Testing
         try await client.request("GET /rialto/v1/events")
         let head = try await client.answer()
         #expect(head.headers["content-type"] == "text/event-stream" && head.headers["content-length"] == nil)
+        // The head is sent before the stream is added.
+        while await gateway.cluster.streams.count == 0 { try await Task.sleep(for: .milliseconds(10)) }
         #expect(await gateway.cluster.streams.count == 1)
       }
       while await gateway.cluster.streams.count > 0 { try await Task.sleep(for: .milliseconds(10)) }
