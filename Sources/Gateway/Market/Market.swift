@@ -74,7 +74,7 @@ struct Markets: Sendable {
   private var byName: [String: Int] = [:]
   private var byDot: [Dot: Int] = [:]
   private var bySymbol: [Symbol: Int] = [:]
-  /// Of all that have had a symbol.
+  /// Covers every listing that has had a symbol.
   private var places: [Symbol: [Int]] = [:]
 
   init() {}

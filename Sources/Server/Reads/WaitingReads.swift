@@ -8,7 +8,7 @@ final class WaitingReads {
   /// For each kind.
   static let waitingMax = 4_096
   private static let share = 64
-  /// Of one account. Each read of price levels rolls the tail back by itself, and lengthens the pause for all.
+  /// Per account. Each read of price levels rolls the tail back by itself, and lengthens the pause for all.
   private static let levelReadsPerLookMax = 16
   /// The pause after a look at the final book, as a multiple of the time that the look took.
   private static let restFactor: Int64 = 9

@@ -22,7 +22,7 @@ struct ListRecord {
   var isListed = false
   var account: UInt64 = 0
   var second: UInt64 = 0
-  /// Of a name, its fingerprint. Of a loss, the second of the newest tombstone that is lost.
+  /// A name's fingerprint. For a loss, the second of the newest tombstone that is lost.
   var value: UInt64 = 0
   /// The order's dot, if it is known.
   var sequence: UInt64 = 0

@@ -10,7 +10,7 @@ struct PaymentShares {
   /// An account's transfers that this node has logged and its book has not applied.
   private struct Pending: Equatable {
     var ids: Set<TransferID> = []
-    /// Of those payments, the ones that the book would have refused.
+    /// How many of those payments the book would have refused.
     var uncovered = 0
     /// Units that the covered transfers bring the account, less those that they take.
     var gains: [Asset: Int128] = [:]
