@@ -27,6 +27,9 @@ extension MetricsText {
       family(name, type, help, [([:], text == "true" ? "1" : text == "false" ? "0" : text)])
     }
     addCluster(status)
+    add(status.longestTurn, as: "rialto_longest_turn", "the most processor time since the start")
+    add(status.recentLongestTurn, as: "rialto_recent_longest_turn", "the most processor time in the last minutes")
+    add(status.recentSlowestTurn, as: "rialto_recent_slowest_turn", "the most wall time in the last minutes")
     family(
       "rialto_finality_lag_seconds", "gauge", "Age of the oldest entry that is not final.",
       [([:], Self.seconds(UInt64(clamping: status.lagMilliseconds) &* 1_000))])
@@ -49,6 +52,16 @@ extension MetricsText {
 
   package mutating func refusals(_ name: String, _ help: String, _ counts: [String: UInt64]) {
     family(name, "counter", help, counts.sorted { $0.key < $1.key }.map { (["reason": $0.key], "\($0.value)") })
+  }
+
+  private mutating func add(_ turn: NodeTurn?, as name: String, _ record: String) {
+    guard let turn else { return }
+    family(
+      name + "_cpu_seconds", "gauge", "Processor time of the turn with \(record).",
+      [(["work": turn.work], Self.seconds(turn.processorMicroseconds))])
+    family(
+      name + "_wall_seconds", "gauge", "Wall time of the turn with \(record).",
+      [(["work": turn.work], Self.seconds(turn.wallMicroseconds))])
   }
 
   private mutating func addCluster(_ status: NodeStatus) {

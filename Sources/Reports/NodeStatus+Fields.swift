@@ -98,7 +98,7 @@ extension NodeStatus {
       Row("former_members", (condition.formerMembers ?? []).map { JSONLine(["name": $0.name, "id": $0.id]) }),
       Row(nil, cluster.bytesSent, counter: "rialto_peer_sent_bytes_total", "Bytes sent to other members."),
       Row(nil, cluster.messagesSent, counter: "rialto_peer_sent_messages_total", "Messages sent to other members."),
-    ] + writerFields + moneyFields + historyFields + clientOrderIDFields + [Row("stale", condition.staleness)]
+    ] + writerFields + moneyFields + historyFields + clientOrderIDFields + conditionFields
   }
 
   /// An earlier version tells none of these, and follows rules 1.
@@ -160,6 +160,14 @@ extension NodeStatus {
     ]
   }
 
+  private var conditionFields: [StatusField] {
+    [
+      Row("stale", condition.staleness), Row("longest_turn", condition.longestTurn?.json),
+      Row("recent_longest_turn", condition.recentLongestTurn?.json),
+      Row("recent_slowest_turn", condition.recentSlowestTurn?.json),
+    ]
+  }
+
   private static func json(_ event: NodeEvent) -> JSONLine {
     JSONLine(["kind": event.kind.rawValue, "origin": event.origin, "view": event.view, "at_us": event.at])
   }
@@ -210,6 +218,12 @@ extension NodeFinding.Difference {
         "filled_lots": $0.filledLots,
       ])
     }
+  }
+}
+
+extension NodeTurn {
+  package var json: JSONLine {
+    JSONLine(["cpu_us": processorMicroseconds, "wall_us": wallMicroseconds, "work": work, "at_us": at])
   }
 }
 

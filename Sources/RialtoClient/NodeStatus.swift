@@ -249,6 +249,11 @@ extension NodeStatus {
     public var fsyncP99Microseconds: UInt64 = 0
     /// How long the current sync has lasted; 0 if none is running, nil from an earlier version.
     public var syncMilliseconds: UInt64?
+    /// The turn with the most processor time since the node began to serve. Nil from an earlier version.
+    package var longestTurn: NodeTurn?
+    /// The turns of the last one to two minutes with the most processor time, and with the most wall time.
+    package var recentLongestTurn: NodeTurn?
+    package var recentSlowestTurn: NodeTurn?
     public var queues = QueueStatus()
     /// Nil from a node that does not measure them.
     public var latencies: NodeLatencies?
@@ -260,6 +265,21 @@ extension NodeStatus {
     public var exposure: String?
     /// In a secure cluster, former members that are not expelled and so may rejoin. The newest 256.
     public var formerMembers: [FormerMember]?
+  }
+}
+
+/// Everything that a node's event loop did between two polls of its sockets.
+package struct NodeTurn: Codable, Equatable, Sendable {
+  package var processorMicroseconds: UInt64
+  package var wallMicroseconds: UInt64
+  /// The kind of work that took the largest part.
+  package var work: String
+  /// When it ended, by the node's clock: microseconds since 1970.
+  package var at: UInt64
+
+  package init(processorMicroseconds: UInt64, wallMicroseconds: UInt64, work: String, at: UInt64) {
+    (self.processorMicroseconds, self.wallMicroseconds) = (processorMicroseconds, wallMicroseconds)
+    (self.work, self.at) = (work, at)
   }
 }
 

@@ -146,9 +146,10 @@ final class BackupSender {
     guard case .sending = stage, !isBusy, calls[nextSlice] != nil else { return }
     isBusy = true
     onThread { reader in
-      let started = Self.threadTime()
+      // By the wall clock, a busy machine would multiply every rest.
+      let started = TimeAmount.usedByThread
       let bytes = try reader.source?.next()
-      return (bytes: bytes, isLast: reader.source?.isAtEnd ?? true, time: Self.threadTime() - started)
+      return (bytes: bytes, isLast: reader.source?.isAtEnd ?? true, time: TimeAmount.usedByThread - started)
     } then: { [self] slice in
       calls.removeValue(forKey: nextSlice)?.answer(.record(slice.bytes ?? []))
       nextSlice += 1
@@ -161,13 +162,6 @@ final class BackupSender {
         send()
       }
     }
-  }
-
-  /// The calling thread's processor time. By the wall clock, a busy machine would multiply every delay.
-  private static func threadTime() -> TimeAmount {
-    var time = timespec()
-    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time)
-    return .seconds(Int64(time.tv_sec)) + .nanoseconds(Int64(time.tv_nsec))
   }
 
   // MARK: The end

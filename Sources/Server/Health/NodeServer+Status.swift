@@ -26,6 +26,7 @@ extension NodeServer {
 
   /// The status without the hash of the trades. It reads no table.
   func briefStatus(isOnSameHost: Bool) -> NodeStatus {
+    meter.begin(.status)
     let inner = replica.status
     let now = now()
     // In the cluster's time: this node's clock may be off, and the oldest entry may come from another node.
@@ -139,6 +140,7 @@ extension NodeServer {
     }
     status.obstacle = status.obstacle ?? memory.refusal?.text
     blameDisk(&status)
+    meter.add(to: &status.condition)
     return status
   }
 

@@ -18,6 +18,7 @@ extension NodeServer {
   // MARK: Comparisons
 
   func answer(_ question: Question, _ call: ClientCall) {
+    meter.begin(.comparison)
     switch inspector.handle(question, call, &replica) {
     case .answer(let answer): call.send(answer)
     case .wait: break

@@ -25,6 +25,7 @@ extension NodeServer: Host {
   package func readSoon(_ reading: LogReading) {
     loop.scheduleTask(in: .microseconds(Self.readPauseMicroseconds)) { [self] in
       guard phase == .running else { return }
+      meter.begin(.reload)
       runtime.read(reading)
       scheduleTurn()
     }
@@ -89,6 +90,10 @@ extension NodeServer: Host {
     let peers = Dictionary(uniqueKeysWithValues: links.all.map { ($0.peer, name(of: $0.peer)) })
     let text = notice.text(NoticeNames(register: replica.viewValue.register, peers: peers))
     logger.log(level: notice.level, "\(text)")
+    if case .dropped = notice, !leaving.isHandingOver {
+      let sync = max(disk.commits.microseconds(perMille: 1_000) / 1_000, disk.syncer.busyMilliseconds)
+      meter.explainDrop(syncMilliseconds: sync)
+    }
     if case .olderProgram(let peer) = notice { disconnect(peer, reason: "its program is too old") }
   }
 

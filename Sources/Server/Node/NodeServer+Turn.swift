@@ -11,8 +11,6 @@ extension NodeServer {
   private static let slowTickMilliseconds: Int64 = 10
   /// An idle cluster should leave the machine alone.
   private static let idleTickMilliseconds: Int64 = 25
-  /// A turn that takes longer is logged, at level info.
-  private static let longTurnMilliseconds: Int64 = 50
   /// Bytes of the stored log that one tick checks against its chain. An idle node reads at most 1.3 MB a second.
   private static let scrubBytesIdle = 64 * 1024
   private static let scrubBytesBusy = 24 * 1024
@@ -31,6 +29,7 @@ extension NodeServer {
 
   func turn() {
     timer.beginTurn()
+    meter.begin(.orders)
     switch phase {
     case .running, .stopping(nil): activeTurn()
     case .readOnly, .stopping(.some):
@@ -53,13 +52,6 @@ extension NodeServer {
     serveInspections()
     let ended = NIODeadline.now()
     orders.finalize(through: replica.finalStamp, now: ended)
-    if ended - started > .milliseconds(Self.longTurnMilliseconds) {
-      logger.info(
-        "long turn",
-        metadata: [
-          "ms": "\((ended - started).nanoseconds / 1_000_000)", "commit_ms": "\(disk.commits.lastMicroseconds / 1000)",
-        ])
-    }
     outbox.flush()
     // New work should not wait for an idle tick.
     if timer.isIdle, !phase.isStopping, !isIdle { scheduleTick(milliseconds: Self.tickMilliseconds) }
@@ -106,6 +98,7 @@ extension NodeServer {
 
   private func tick() {
     guard phase.isServing else { return }
+    meter.begin(.tick)
     // Before the turn, which may take long: the loop has just read all sockets.
     closeSilentConnections()
     shareKeys()
@@ -122,18 +115,24 @@ extension NodeServer {
     runtime.input(.tick)
     turn()
     // Each step can fail, and end the active phase.
+    meter.begin(.snapshot)
     if isRunning { runtime.keepSnapshots() }
+    meter.begin(.present)
     if isRunning { tendPresent() }
+    meter.begin(.history)
     if isRunning { tendHistory() }
+    meter.begin(.tables)
     tendTables()
     if isRunning, disk.isJournalFull {
       logger.error("the journal has reached its limit")
       becomeReadOnly(.journalFull)
     }
+    meter.begin(.scrub)
     if isRunning, configuration.scrubMicroseconds > 0 {
       let bytes = tables.isNodeIdle ? Self.scrubBytesIdle : Self.scrubBytesBusy
       runtime.scrubLog(bytesMax: bytes, passMicroseconds: configuration.scrubMicroseconds)
     }
+    meter.begin(.market)
     if market.isRoundDue { publishMarket() }
     followers.sendWaiting()
     followers.namePosition(to: sessions.all, at: .now())

@@ -37,6 +37,7 @@ public final class NodeServer: @unchecked Sendable {
 
   let runtime: Runtime<NodeServer>
   let timer: TurnTimer
+  let meter: TurnMeter
   let health: HealthMonitor
   let inspector: NodeInspector
   var memory = MemoryGuard()
@@ -74,7 +75,7 @@ public final class NodeServer: @unchecked Sendable {
   var backup: BackupSender?
 
   private init(
-    configuration: NodeConfiguration, group: MultiThreadedEventLoopGroup, disk: NodeDisk,
+    configuration: NodeConfiguration, group: MultiThreadedEventLoopGroup, meter: TurnMeter, disk: NodeDisk,
     settings: ReplicaConfiguration, addresses: NodeAddresses, expelled: [PublicKey]
   ) {
     (self.configuration, self.group, self.disk, self.addresses) = (configuration, group, disk, addresses)
@@ -84,6 +85,7 @@ public final class NodeServer: @unchecked Sendable {
     runtime = Runtime(settings, signatures: configuration.key)
     runtime.retainedEntries = configuration.retainedEntries
     timer = TurnTimer(on: loop)
+    self.meter = meter
     slicer = TimeSlicer(on: loop)
     health = HealthMonitor(configuration)
     inspector = NodeInspector(name: configuration.name)
@@ -131,7 +133,8 @@ public final class NodeServer: @unchecked Sendable {
   /// - Throws: `StartError`; nothing is left running.
   public static func start(_ configuration: NodeConfiguration) async throws -> NodeServer {
     rialto_memory_keep()
-    let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+    let meter = TurnMeter(logger: configuration.logger)
+    let group = MultiThreadedEventLoopGroup(numberOfThreads: 1, metricsDelegate: meter)
     let relay = AcceptRelay()
     do {
       let listeners: Listeners
@@ -145,7 +148,8 @@ public final class NodeServer: @unchecked Sendable {
           isOfAddress: true)
       }
       let opening = group.next().submit {
-        let server = try open(configuration, group: group, addresses: NodeAddresses(listeners, configuration))
+        let server = try open(
+          configuration, group: group, meter: meter, addresses: NodeAddresses(listeners, configuration))
         relay.server = server
         return server
       }
@@ -158,13 +162,13 @@ public final class NodeServer: @unchecked Sendable {
 
   /// Runs on the event loop, because a store belongs to one thread.
   private static func open(
-    _ configuration: NodeConfiguration, group: MultiThreadedEventLoopGroup, addresses: NodeAddresses
+    _ configuration: NodeConfiguration, group: MultiThreadedEventLoopGroup, meter: TurnMeter, addresses: NodeAddresses
   ) throws -> NodeServer {
     let expelled = try ExpelledFile.load(configuration.dataDirectory)
     if configuration.isSecure { try SecureFile(in: configuration.dataDirectory).create() }
     let (disk, settings) = try DiskLoader(configuration, addresses).open(on: group.next())
     let server = NodeServer(
-      configuration: configuration, group: group, disk: disk, settings: settings, addresses: addresses,
+      configuration: configuration, group: group, meter: meter, disk: disk, settings: settings, addresses: addresses,
       expelled: expelled)
     do {
       try server.recoverAtStart(settings)
@@ -219,6 +223,7 @@ public final class NodeServer: @unchecked Sendable {
   /// Replaces the replica with one that is loaded from disk, as a restart would.
   func reloadFromDisk() {
     guard !phase.isStopping else { return }
+    meter.begin(.reload)
     sessions.dropAll("this node is reloading from disk; reconnect")
     for link in links.removeAll() { link.close(reason: "reloading") }
     runtime.dropEverything()

@@ -159,8 +159,11 @@ extension NodeServer: ConnectionOwner {
   public func connection(_ connection: Connection, received frame: Frame) {
     guard !phase.isStopping else { return }
     switch connection.established?.peer {
-    case .client: receiveRequest(frame, on: connection)
+    case .client:
+      meter.begin(.clients)
+      receiveRequest(frame, on: connection)
     case .member:
+      meter.begin(.peers)
       if SharedKeyExchange.isOwn(frame) { return receiveKeys(frame, from: connection) }
       guard let peer = links.peer(of: connection), !links.isCut(from: connection.established?.publicKey) else { return }
       guard !parted.contains(connection) else { return }

@@ -26,6 +26,7 @@ extension NodeServer {
       return
     }
     guard !questions.isEmpty || followers.awaitsLedger else { return }
+    meter.begin(.reads)
     let stamp = replica.finalThrough
     var reader = ledgerReader(at: stamp)
     // Sending can close a session, which the replica must hear of. So nothing is sent during the look.

@@ -69,6 +69,7 @@ extension NodeServer {
 
   private func answer(_ query: Query, _ call: ClientCall, isFinal: Bool) {
     if query.readsBook, !replica.healthState.serves { return call.refuse(.rebuilding) }
+    meter.begin(.reads)
     let (lookup, level) = (lookup(for: call.session.account), isFinal ? ReadLevel.final : .tentative)
     do {
       switch query {
@@ -168,6 +169,7 @@ extension NodeServer {
   ) {
     let isTaken = backgroundReader.read(for: call.session.holder, on: loop, body) { [weak self] result in
       guard let self else { return }
+      meter.begin(.reads)
       if case .failure(let error as StoreError) = result { _ = salvages(after: error) }
       guard call.isOpen else { return }
       switch result {

@@ -11,6 +11,7 @@ extension NodeServer {
   func inSlice(of session: ClientSession, _ read: @escaping () -> Void) -> Bool {
     slicer.run(for: session.holder) { [self] in
       guard !phase.isStopping, !session.isClosed, !session.isDropped else { return true }
+      meter.begin(.reads)
       read()
       scheduleTurn()
       return true
