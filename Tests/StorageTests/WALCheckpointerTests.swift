@@ -68,6 +68,54 @@ import Testing
     try check(try directory.open(), batches)
   }
 
+  @Test func overlappingReadersDoNotKeepTheLogGrowing() throws {
+    let directory = try TemporaryDirectory()
+    let store = try directory.open()
+    store.waitsForLock = false
+    store.database.limitBursts()
+    let (checkpointer, handle) = (try #require(store.checkpointer), try #require(store.database.handle))
+    var readers = try (0..<2).map { _ in try Store.openReadOnly(directory: directory.path) }
+    var (rounds, pauses): (UInt8, Int) = (0, 0)
+    func renewOlderReader() {
+      readers.reverse()
+      readers[0].endReading()
+      #expect(throws: Never.self) { try readers[0].beginReading(behind: store.progress()) }
+    }
+    func grow(to pages: Int32) throws {
+      while checkpointer.pages < pages {
+        renewOlderReader()
+        rounds += 1
+        try #require(rounds < 50)
+        try store.commit(batches: [], records: [("large", [UInt8](repeating: rounds, count: 2 * roundBytes))])
+      }
+    }
+    try grow(to: WALCheckpointer.longPages)
+    checkpointer.restartIfLong(handle) { pauses += 1 }
+    #expect(pauses > 0)
+    checkpointer.restartIfLong(handle) { Issue.record("waited again for a reader that stays") }
+    try grow(to: 2 * checkpointer.pages)
+    checkpointer.restartIfLong(handle, pause: renewOlderReader)
+    try store.commit(batches: [], records: [("small", [1])])
+    #expect(checkpointer.pages < WALCheckpointer.pagesAtOnce)
+    #expect(try directory.copyLive().open().record("large")?.last == rounds)
+  }
+
+  @Test func aLongBurstIsSyncedAndAFailedSyncFailsTheWrite() {
+    var (plain, file) = (sqlite3_io_methods(), sqlite3_file())
+    plain.xWrite = { _, _, _, _ in SQLITE_OK }
+    plain.xSync = { _, flags in flags == SQLITE_SYNC_FULL ? SQLITE_OK : SQLiteFailure.syncFailed }
+    plain.xClose = { _ in SQLITE_OK }
+    withUnsafePointer(to: plain) {
+      file.pMethods = $0
+      BurstLimit.apply(to: &file)
+    }
+    let methods = file.pMethods.pointee
+    func write() -> Int32 { methods.xWrite(&file, nil, Int32(BurstLimit.bytesMax / 2), 0) }
+    defer { _ = methods.xClose(&file) }
+    let codes = [write(), methods.xSync(&file, SQLITE_SYNC_FULL), write(), write(), write()]
+    #expect(codes == [SQLITE_OK, SQLITE_OK, SQLITE_OK, SQLITE_OK, SQLiteFailure.syncFailed])
+  }
+
   /// Else the next sync, which knows nothing of it, would let the log restart.
   @Test func aFailedSyncOfTheMainFileStopsAllWriting() throws {
     let directory = try TemporaryDirectory()

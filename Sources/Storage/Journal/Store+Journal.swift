@@ -36,6 +36,7 @@ extension Store {
       try put(JournalMark.key, mark.bytes)
       try setFormat(Self.journalFormat)
     }
+    database.limitBursts()
     journal = JournalFiler(mark: mark, files: files)
     return OpenJournal(id: mark.id, files: files, tables: progress())
   }

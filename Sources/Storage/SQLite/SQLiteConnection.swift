@@ -13,6 +13,7 @@ final class SQLiteConnection {
   /// The first damage to the file that a call has met.
   private(set) var damage: StoreError?
   private var statements: [String: SQLiteStatement] = [:]
+  private var limitsBursts = false
 
   /// Reads nothing yet: the file may turn out to be no database.
   /// - Parameters:
@@ -149,6 +150,16 @@ final class SQLiteConnection {
   }
 
   // MARK: Settings
+
+  /// Gives the main file and the write-ahead log a `BurstLimit`. Call it after a transaction, which opens both.
+  func limitBursts() {
+    guard isOpen, !exchange(&limitsBursts, with: true) else { return }
+    for request in [SQLITE_FCNTL_FILE_POINTER, SQLITE_FCNTL_JOURNAL_POINTER] {
+      var file: UnsafeMutablePointer<sqlite3_file>?
+      sqlite3_file_control(handle, "main", request, &file)
+      BurstLimit.apply(to: file)
+    }
+  }
 
   /// Sets what others rely on and reads it back: SQLite does not say when a setting does not take.
   func set(_ name: String, _ value: String, reads expected: String) throws(StoreError) {

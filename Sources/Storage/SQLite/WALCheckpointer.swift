@@ -1,14 +1,21 @@
 import CSQLite
+import Foundation
 
 /// Moves the write-ahead log into the main file when it has grown long. SQLite would do the same, but ignores errors.
 final class WALCheckpointer {
-  /// Pages that are moved at once: 2 MB. A sync of the journal that comes meanwhile waits for the disk to have them.
+  /// The log is moved when it has this many pages: 2 MB.
   static let pagesAtOnce: Int32 = 250
+  /// From this length on, 32 MB, the writer waits for readers so that the log can restart.
+  static let longPages: Int32 = 4_000
+  fileprivate static let pauseMicroseconds: UInt32 = 2_000
+  private static let pausesMax = 125
 
   private let path: String
   /// How long the log was after the last commit, and when it was moved last.
   private(set) var pages: Int32 = 0
   private var movedPages: Int32 = 0
+  /// The length at which the writer last waited for readers; 0 if the log has restarted since.
+  private var waitedPages: Int32 = 0
   /// Pages that the last move had to leave in the log, because a reader still needs the file as it was before them.
   private(set) var heldPages: Int32 = 0
   /// Why nothing is moved any more: the main file may lack what was moved before, and the log must stay as it is.
@@ -27,14 +34,31 @@ final class WALCheckpointer {
   }
 
   private func committed(_ pages: Int32, _ connection: OpaquePointer) {
-    if pages <= self.pages { (movedPages, heldPages) = (0, 0) }
+    if pages <= self.pages { (movedPages, heldPages, waitedPages) = (0, 0, 0) }
     self.pages = pages
     // A reader of an old state keeps the log from restarting. Do not retry on every commit then.
     guard failure == nil, pages >= Self.pagesAtOnce, pages - movedPages >= Self.pagesAtOnce / 8 else { return }
+    _ = move(SQLITE_CHECKPOINT_PASSIVE, connection)
+  }
+
+  /// The log restarts only if no reader uses it when a write begins, so overlapping readers would let it grow for ever.
+  /// A reader that outlasts the wait is waited for again when the log has doubled.
+  /// - Precondition: the connection is outside a transaction, and does not wait for locks.
+  func restartIfLong(_ connection: OpaquePointer, pause: () -> Void) {
+    guard failure == nil, pages >= Self.longPages, pages / 2 >= waitedPages else { return }
+    waitedPages = pages
+    for _ in 0..<Self.pausesMax {
+      guard move(SQLITE_CHECKPOINT_RESTART, connection) == SQLITE_BUSY else { return }
+      pause()
+    }
+  }
+
+  private func move(_ mode: Int32, _ connection: OpaquePointer) -> Int32 {
     movedPages = pages
     var (all, moved): (Int32, Int32) = (0, 0)
-    let code = sqlite3_wal_checkpoint_v2(connection, "main", SQLITE_CHECKPOINT_PASSIVE, &all, &moved)
+    let code = sqlite3_wal_checkpoint_v2(connection, "main", mode, &all, &moved)
     if code == SQLITE_OK { heldPages = max(0, all - moved) } else { note(SQLiteFailure(connection: connection)) }
+    return code
   }
 
   /// Pages that a reader or a full disk holds back stay safely in the log, and the move is retried. A failed write or
@@ -43,5 +67,14 @@ final class WALCheckpointer {
   func note(_ failure: SQLiteFailure) {
     let isHarmless = failure.isFull && !failure.isOfSync || [SQLITE_BUSY, SQLITE_LOCKED].contains(failure.code & 0xff)
     if !isHarmless { self.failure = self.failure ?? failure.asStoreError(path: path) }
+  }
+}
+
+extension Store {
+  /// Waits up to a quarter of a second for readers that keep a long write-ahead log from restarting.
+  /// - Precondition: `waitsForLock` is false.
+  package func restartLongWAL() {
+    guard !isStopped, let handle = database.handle else { return }
+    checkpointer?.restartIfLong(handle) { usleep(WALCheckpointer.pauseMicroseconds) }
   }
 }
