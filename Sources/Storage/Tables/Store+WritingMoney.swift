@@ -27,11 +27,7 @@ extension Store {
       try writeFees(tally, after: lastFill, &funded, &changes)
       try noteLocks(tally, &funded, &changes)
     }
-    var balances: [Balance] = []
-    for (key, change) in changes.all {
-      if let balance = try apply(change, to: key) { balances.append(balance) }
-    }
-    try put(balances)
+    try apply(changes)
   }
 
   /// - Precondition: in a transaction; the tables that a snapshot holds whole are empty.
@@ -40,7 +36,7 @@ extension Store {
     try setFormat(Self.moneyFormat)
     for listing in money.listings { try put(listing) }
     for record in money.transfers { try insert(record) }
-    try put(money.balances)
+    try put(money.balances.map { (Self.name($0.account, $0.asset.description), $0) })
     for deadline in money.deadlines {
       try insertCancelAfter(deadline.entry, .zero, deadline.account, deadline: deadline.stamp)
     }
@@ -175,7 +171,8 @@ extension Store {
     for (place, ticks, lots) in tally.former {
       try lock(tally.orders[place].state.order, ticks: ticks, lots: lots, isReleased: true)
     }
-    for (state, _) in tally.orders {
+    for place in tally.orders.indices where tally.orders[place].state.openLots != 0 {
+      let state = tally.orders[place].state
       try lock(state.order, ticks: state.order.priceTicks, lots: state.openLots, isReleased: false)
     }
   }
@@ -183,28 +180,35 @@ extension Store {
   // MARK: Balances
 
   /// Sums wrap, and a text that is no amount counts as 0: a wrong book must not stop the node that is to find it.
-  /// - Returns: the balance to write; nil if it is unchanged, or empty and deleted.
-  private func apply(_ change: BalanceChanges.Change, to key: BalanceChanges.Key) throws(StoreError) -> Balance? {
-    if change.total | change.locked == 0 { return nil }
-    let name = Self.name(key.account, key.asset)
-    let before = try database.first("SELECT total, locked FROM balances WHERE name = ?", [name]) { row in
-      BalanceChanges.Change(total: row.amount(0)?.units ?? 0, locked: row.amount(1)?.units ?? 0)
+  private func apply(_ changes: BalanceChanges) throws(StoreError) {
+    let row = try database.statement("SELECT total, locked FROM balances WHERE name = ?")
+    var balances: [(name: String, balance: Balance)] = []
+    for (name, key, change) in changes.sortedByName() {
+      var (total, locked) = (change.total, change.locked)
+      _ = name.bind(to: row.handle, at: 1)
+      if try row.step() {
+        total &+= row.amount(0)?.units ?? 0
+        locked &+= row.amount(1)?.units ?? 0
+      }
+      row.reset()
+      guard total | locked != 0 else {
+        try database.run("DELETE FROM balances WHERE name = ?", [name])
+        continue
+      }
+      let free = Amount(units: total &- locked)
+      let balance = Balance(account: key.account, asset: key.asset, free: free, locked: Amount(units: locked))
+      balances.append((name, balance))
     }
-    let (total, locked) = ((before?.total ?? 0) &+ change.total, (before?.locked ?? 0) &+ change.locked)
-    guard total | locked != 0 else {
-      try database.run("DELETE FROM balances WHERE name = ?", [name])
-      return nil
-    }
-    return Balance(
-      account: key.account, asset: key.asset, free: Amount(units: total &- locked), locked: Amount(units: locked))
+    try put(balances)
   }
 
-  private func put(_ balances: [Balance]) throws(StoreError) {
+  private func put(_ balances: [(name: String, balance: Balance)]) throws(StoreError) {
+    var texts = AssetTexts()
     try Self.newBalances.run(balances.count, in: database) { place, row in
-      let balance = balances[place]
-      row.put(value: Self.name(balance.account, balance.asset))
+      let (name, balance) = balances[place]
+      row.put(value: name)
       row.put(balance.account.stored)
-      row.put(value: balance.asset)
+      row.put(value: texts.text(of: balance.asset))
       row.put(value: balance.free)
       row.put(value: balance.locked)
       row.put(value: Amount(units: balance.free.units &+ balance.locked.units))
@@ -214,8 +218,17 @@ extension Store {
   private static let newBalances = BulkInsert(
     into: "balances", "name, account, asset, free, locked, total", onConflict: "REPLACE")
 
-  private static func name(_ account: AccountID, _ asset: Asset) -> String {
-    asset.description + ":" + String(account.value)
+  fileprivate static func name(_ account: AccountID, _ asset: String) -> String { asset + ":" + String(account.value) }
+}
+
+/// Spells each asset once.
+private struct AssetTexts {
+  private var known: [Asset: String] = [:]
+
+  mutating func text(of asset: Asset) -> String {
+    if let text = known[asset] { return text }
+    known[asset] = asset.description
+    return asset.description
   }
 }
 
@@ -231,11 +244,21 @@ private struct BalanceChanges {
     var locked: UInt128 = 0
   }
 
-  private(set) var all: [Key: Change] = [:]
+  private var all: [Key: Change] = [:]
 
   subscript(account: AccountID, asset: Asset) -> Change {
     get { all[Key(account: account, asset: asset)] ?? Change() }
     _modify { yield &all[Key(account: account, asset: asset), default: Change()] }
+  }
+
+  /// The balances that changed, in the order of the table. A large table then loads and writes each page once.
+  func sortedByName() -> [(name: String, key: Key, change: Change)] {
+    var texts = AssetTexts()
+    var changed: [(name: String, key: Key, change: Change)] = []
+    for (key, change) in all where change.total | change.locked != 0 {
+      changed.append((Store.name(key.account, texts.text(of: key.asset)), key, change))
+    }
+    return changed.indices.sorted { changed[$0].name < changed[$1].name }.map { changed[$0] }
   }
 }
 

@@ -9,7 +9,7 @@ extension Store {
   /// tables can be derived from the log again, so this transaction is not synced. A power cut may roll back the newest
   /// runs together with the position. The next synced transaction syncs them too.
   /// - Parameter run: final entries in ascending key order. Longer runs are cheaper, because an order that changes
-  ///   several times is written once. About 100,000 entries work well.
+  ///   several times is written once. About 30,000 entries work well.
   /// - Throws: `disorder`, `sequenceTooLarge` before anything is written; `io` stops all writing.
   /// - Complexity: O(events log rows).
   public func writeAudit(_ run: AppliedRun) throws(StoreError) { try writeAudit([run], atMost: .max) }
@@ -23,7 +23,7 @@ extension Store {
     var restored = 0
     try writeUnsynced {
       restored = try putBackChangedRows()
-      let tally = try AuditTally(parts, stored: progress(of:))
+      let tally = try AuditTally(parts, stored: try storedOrders())
       next.position = last
       next.counts.entries += UInt64(parts.entryCount)
       next.counts.orders += tally.placed
@@ -167,27 +167,39 @@ extension Store {
       """, [dot, instrument.symbol.description, tick.mantissa, tick.scale, lot.mantissa, lot.scale, stamp])
   }
 
-  /// An open order with the columns that events change, and those that say whose money it locks. The rest is blank.
-  /// - Returns: nil if the tables lack the order.
-  private func progress(of dot: Dot) throws(StoreError) -> OrderState? {
-    try database.first(
+  /// Reads open orders with the columns that events change, and those that say whose they are. The rest is blank.
+  private func storedOrders() throws(StoreError) -> AuditTally.StoredOrder {
+    let row = try database.statement(
       """
-      SELECT price, quantity, open, filled, reduced, prevented, triggered, account, instrument, side
+      SELECT price, quantity, open, filled, reduced, prevented, triggered, account, instrument, side, stamp,
+        client_order_id
       FROM orders WHERE dot = ?
-      """, [dot]
-    ) { row in
+      """)
+    return { (dot) throws(StoreError) in
+      defer { row.reset() }
+      _ = dot.bind(to: row.handle, at: 1)
+      guard try row.step() else { return nil }
       var state = OrderState(blank: dot, openLots: row.int(2), filledLots: row.int(3))
       (state.order.priceTicks, state.order.quantityLots) = (row.int(0), row.int(1))
       (state.reducedLots, state.preventedLots, state.triggeredStamp) = (row.int(4), row.int(5), row.stamp(6))
       (state.order.account, state.order.side) = (AccountID(row.bits(7)), row.int(9) == 0 ? .buy : .sell)
-      state.order.instrument = AuditDot.decode(row.int(8)) ?? .none
+      (state.order.instrument, state.stamp) = (AuditDot.decode(row.int(8)) ?? .none, row.stamp(10))
+      state.order.clientOrderID = ClientOrderID(bytes: row.raw(11)) ?? .none
       return state
     }
   }
 
+  /// Writes in the order of the table, so consecutive rows share their page.
   private func writeOrders(_ tally: AuditTally) throws(StoreError) {
-    var new: [(account: Int64, dot: Int64, place: Int)] = []
+    var new: [(dot: Int64, place: Int)] = []
+    var older = new
     new.reserveCapacity(Int(tally.placed))
+    for place in tally.orders.indices {
+      let key = (tally.orders[place].state.dot.stored, place)
+      if tally.orders[place].isNew { new.append(key) } else { older.append(key) }
+    }
+    new.sort { $0.dot < $1.dot }
+    older.sort { $0.dot < $1.dot }
     let update = try database.statement(
       """
       UPDATE orders SET
@@ -195,20 +207,14 @@ extension Store {
         reason = ?10, refers_to = ?11, changed_by = ?12, changed_stamp = ?13, triggered = ?14
       WHERE dot = ?1
       """)
-    for (place, (state, isNew)) in tally.orders.enumerated() {
-      if isNew {
-        new.append((state.order.account.stored, state.dot.stored, place))
-        continue
-      }
+    for (_, place) in older {
+      let state = tally.orders[place].state
       try update.run(integers: [
         state.dot.stored, state.order.priceTicks, state.order.quantityLots, state.openLots, state.filledLots,
         state.unfilledLots, state.reducedLots, state.preventedLots, state.status.rawValue.stored, state.reason.stored,
         state.refersTo.stored, state.changedBy.stored, state.changedStamp.stored, state.triggeredStamp.stored,
       ])
     }
-    // Account by account: its pages in three indexes then stay in the processor's cache. That saves more than
-    // appending to the table would.
-    new.sort { $0.account != $1.account ? $0.account < $1.account : $0.dot < $1.dot }
     try Self.newOrders.run(new.count, in: database) { $1.put(tally.orders[new[$0].place].state) }
   }
 
