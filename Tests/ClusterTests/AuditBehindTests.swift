@@ -53,6 +53,29 @@ import Testing
   }
 }
 
+@Suite struct AuditBacklogTests {
+  @Test func tinyRunsAreMergedAndAPrefixEndsAtItsKey() {
+    var (backlog, whole) = (AuditBacklog(), AppliedRun())
+    for sequence in 1...5_000 as ClosedRange<UInt64> {
+      let dot = Dot(origin: OriginIndex(0), sequence: sequence)
+      let entry = Entry(stamp: Stamp(sequence), payload: .command(.tick))
+      let events = [EngineEvent](repeating: .accepted(order: dot), count: Int(sequence % 3))
+      var run = AppliedRun()
+      run.append(dot: dot, entry: entry, events: events)
+      whole.append(dot: dot, entry: entry, events: events)
+      backlog.append(run)
+    }
+    #expect(backlog.runs.map(\.items.count) == [2_048, 2_048, 904])
+    let events = backlog.runs.flatMap { run in run.items.indices.map { run.events(at: $0) } }
+    #expect(events == whole.items.indices.map { whole.events(at: $0) })
+    func key(_ sequence: Int) -> OrderKey { whole.items[sequence - 1].key }
+    _ = backlog.forget(through: key(2_500))
+    #expect(backlog.runs.count == 2 && backlog.count(after: key(2_500)) == 2_500)
+    let part = backlog.prefix(through: key(3_000))
+    #expect([2_500, 3_000, 4_500].map { part.count(after: key($0)) } == [500, 0, 0])
+  }
+}
+
 /// Batches of a busy node are long; a run is not, for all that.
 @Suite(.endsIfItHangs) struct AuditReplayTests {
   @Test func whatABatchGivesIsWrittenInSeveralRuns() async throws {

@@ -9,15 +9,13 @@ import Testing
   /// - Parameters:
   ///   - used: thousandths of a processor that others use.
   ///   - rate: final entries a second.
-  ///   - costs: what an entry took in earlier runs, in microseconds.
   /// - Returns: thousandths of the time that the tables take, once that has settled.
   private func share(
-    besides used: UInt64, rate: UInt64 = 500_000, costs: [Int64] = [], keepingPerMille: Int64 = 700,
+    besides used: UInt64, rate: UInt64 = 500_000, needsLog: Bool = true, highRate: Int = 100_000,
     isBusy: Bool = true, isWanted: Bool = false
   ) -> UInt64 {
     var now = NIODeadline.uptimeNanoseconds(1)
-    var pace = TablePace(now: now, keepingPerMille: keepingPerMille)
-    for cost in costs { pace.noteRun(entries: 100_000, used: .milliseconds(100 * cost), took: .seconds(1)) }
+    var pace = TablePace(now: now, highRate: highRate)
     // In ticks of 10 ms.
     var (spent, reported, before, runEnd, idle): (UInt64, UInt64, UInt64, UInt64, UInt64) = (0, 0, 0, 0, 0)
     for tick in 1...10_500 as ClosedRange<UInt64> {
@@ -29,7 +27,8 @@ import Testing
       idle = max(idle, 2 * tick - min(2 * tick, tick * used / 1_000 + spent))
       let times = ProcessorTimes(Array("cpu \(2 * tick - idle) 0 0 \(idle) 0 0 0 0".utf8))
       if tick >= runEnd { reported = spent }
-      let time = pace.allowance(at: now, spent: .milliseconds(10 * Int64(reported)), processors: { times })
+      let time = pace.allowance(
+        at: now, spent: .milliseconds(10 * Int64(reported)), needsLog: needsLog, processors: { times })
       if tick >= runEnd, time > .zero { runEnd = tick + 20 }
       if tick < runEnd { spent += 1 }
       if tick == 500 { before = spent }
@@ -37,14 +36,12 @@ import Testing
     return (spent - before) / 10
   }
 
-  @Test func theyGetAllTheyNeedWhileTheyCanKeepUp() {
+  @Test func theyGetAllTheyNeedUnlessAnOverloadHasLeftThemBehind() {
+    #expect(share(besides: 2_000, needsLog: false) == 1_000)
     #expect(share(besides: 2_000, rate: 3_000) == 1_000)
-    #expect(share(besides: 2_000, rate: 130_000) == 1_000)
-    #expect(share(besides: 2_000, rate: 150_000) < 30)
-    #expect(share(besides: 2_000, rate: 150_000, costs: [3, 3]) == 1_000)
-    #expect(share(besides: 2_000, rate: 50_000, costs: [20, 20]) < 30)
-    #expect(share(besides: 2_000, rate: 50_000, costs: [5, 200]) == 1_000, "one slow run proves nothing")
-    #expect(share(besides: 2_000, rate: 60_000, keepingPerMille: 250) < 30)
+    #expect(share(besides: 2_000, rate: 90_000) == 1_000)
+    #expect(share(besides: 2_000, rate: 110_000) < 30)
+    #expect(share(besides: 2_000, rate: 60_000, highRate: 50_000) < 30)
   }
 
   @Test func beyondThatTheyGetWhatIsSpare() {
@@ -53,14 +50,6 @@ import Testing
     #expect((15...25).contains(share(besides: 1_650)), "and a little if nothing is")
     #expect((290...310).contains(share(besides: 1_650, isWanted: true)))
     #expect(share(besides: 1_000, isBusy: false) == 1_000)
-  }
-
-  @Test(
-    arguments: [(1, 2, 250), (5, 10, 500), (30, 50, 700), (150, 150, 500), (200, 400, 450)] as [(Int64, Int64, Int64)])
-  func costlyRunsComeAsLateAsASecondAllows(used: Int64, took: Int64, interval: Int64) {
-    var pace = TablePace()
-    pace.noteRun(entries: 100, used: .milliseconds(used), took: .milliseconds(took))
-    #expect(pace.interval == .milliseconds(interval))
   }
 }
 

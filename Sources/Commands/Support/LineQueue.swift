@@ -1,5 +1,6 @@
 import Foundation
 import Logging
+import Resources
 
 /// Lines on their way to stdout or stderr, for a process that must not wait for its reader.
 ///
@@ -20,9 +21,7 @@ final class LineQueue: @unchecked Sendable {
   /// - Parameter onFailure: takes the system's error when a line cannot be written.
   init(_ descriptor: Int32, onFailure: @escaping @Sendable (Int32) -> Void = { _ in }) {
     (self.descriptor, self.onFailure) = (descriptor, onFailure)
-    let thread = Thread { [self] in run() }
-    thread.name = "output"
-    thread.start()
+    Thread { [self] in run() }.start()
   }
 
   /// Lines that were lost because the reader was behind or gone.
@@ -53,6 +52,7 @@ final class LineQueue: @unchecked Sendable {
   }
 
   private func run() {
+    nameThisThread("output")
     while true {
       let lines = condition.withLock {
         while waiting.isEmpty { condition.wait() }

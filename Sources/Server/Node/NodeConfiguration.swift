@@ -57,7 +57,7 @@ public struct NodeConfiguration: Sendable {
   /// Whether the node fetches the history that it lacks. Tests turn it off to see a node that lacks some.
   package var fetchesHistory = true
   /// Final entries that may wait in memory for the audit tables; more are derived from the log later.
-  public var auditBacklogMax = ControlGroup.own.fit(200_000, unitBytes: 512, parts: 16)
+  public var auditBacklogMax = ControlGroup.own.fit(400_000, unitBytes: 512, parts: 8)
   /// How near the process is to its memory limit; nil without one.
   package var memoryUse: @Sendable () -> MemoryUse? = { nil }
   /// Takes the bytes that the node may need at any moment, which `memoryUse` then counts as used.

@@ -5,8 +5,12 @@ import Primitives
 ///
 /// They are kept in memory up to a limit. Beyond it nothing is kept, and the tables are made from the log.
 struct AuditBacklog: Sendable {
+  /// Shorter runs are merged up to this length, so the number of runs does not grow with the number of turns.
+  static let mergedItems = 2_048
+
   /// Oldest first; none is empty.
   private(set) var runs: [AppliedRun] = []
+  /// The entries of `runs` that count. In a `prefix`, more may follow them.
   private var items = 0
   /// Missing entries through this key are only in the log.
   private(set) var gap: OrderKey?
@@ -16,10 +20,22 @@ struct AuditBacklog: Sendable {
   /// Whether tables that end there need the log.
   func isBehind(_ position: OrderKey) -> Bool { !isKeeping || position < gap ?? .zero }
 
-  mutating func append(_ run: AppliedRun) {
-    guard isKeeping, !run.isEmpty else { return }
-    runs.append(run)
+  /// - Returns: whether the backlog shares the run's memory.
+  @discardableResult
+  mutating func append(_ run: AppliedRun) -> Bool {
+    guard isKeeping, !run.isEmpty else { return false }
     items += run.items.count
+    guard run.items.count < Self.mergedItems else {
+      runs.append(run)
+      return true
+    }
+    if runs.isEmpty || runs[runs.count - 1].items.count + run.items.count > Self.mergedItems {
+      runs.append(AppliedRun())
+      // At low rates the first run stays short.
+      if runs.count > 1 { runs[runs.count - 1].reserve(items: Self.mergedItems) }
+    }
+    runs[runs.count - 1].append(contentsOf: run)
+    return false
   }
 
   mutating func fallBehind() {
@@ -38,18 +54,18 @@ struct AuditBacklog: Sendable {
   /// Drops the entries that every reader now finds in the tables.
   /// - Returns: whether they need the log no longer.
   mutating func forget(through position: OrderKey) -> Bool {
-    let written = runs.prefix { $0.lastKey ?? .zero <= position }
-    items -= written.reduce(0) { $0 + $1.items.count }
-    runs.removeFirst(written.count)
+    let written = runs.prefix { $0.lastKey ?? .zero <= position }.count
+    items -= runs[..<written].reduce(0) { $0 + $1.items.count }
+    runs.removeFirst(written)
     guard gap != nil, !isBehind(position) else { return false }
     gap = nil
     return true
   }
 
-  /// The part that ends at or before a key.
+  /// The part that ends at or before a key. It is only for reading.
   func prefix(through key: OrderKey) -> AuditBacklog {
     var part = self
-    while let last = part.runs.last, last.lastKey ?? .zero > key { part.items -= part.runs.removeLast().items.count }
+    part.items -= count(after: key)
     if let gap, gap > key { (part.gap, part.isKeeping) = (key, false) }
     return part
   }
@@ -62,7 +78,7 @@ struct AuditBacklog: Sendable {
       count -= first
       if first < run.items.count { break }
     }
-    return count
+    return max(count, 0)
   }
 }
 

@@ -7,9 +7,9 @@ import Storage
 
 /// Writes the tables of orders and fills, a run at a time: from memory, or from the log.
 struct AuditWriter: ~Copyable {
-  /// The most entries in one transaction. An order that changes several times in a run is written once, and so is a
-  /// page. Each account has pages of its own in four indexes, so only long runs are cheap.
-  static let runItems = ControlGroup.own.fit(64_000, unitBytes: 512, parts: 64)
+  /// The most entries in one transaction. An order that begins and ends within a run is written once; one that
+  /// outlasts its run costs three times as much.
+  static let runItems = ControlGroup.own.fit(32_000, unitBytes: 512, parts: 64)
 
   private var replay: AuditReplay?
   /// Replayed entries that did not fit into the last run.
@@ -25,7 +25,7 @@ struct AuditWriter: ~Copyable {
     guard let gap = backlog.gap, position < gap else {
       guard backlog.isKeeping else { return false }
       self = AuditWriter()
-      try store.writeAudit(backlog.runs, atMost: count)
+      try store.writeAudit(backlog.runs, atMost: min(count, backlog.count(after: position)))
       // A short rest waits for more.
       return backlog.count(after: store.auditPosition) >= count
     }

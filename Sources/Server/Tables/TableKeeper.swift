@@ -12,7 +12,7 @@ final class TableKeeper {
   static let waitMilliseconds: Int64 = 5_000
   private static let waitersMax = 10_000
   private static let waitersShare = 64
-  /// Commits wait this long for more: a few long transactions write fewer pages than many short ones.
+  /// Commits and final entries wait this long for more, since every transaction rewrites the last page of each tree.
   private static let lingerMilliseconds: Int64 = 250
   /// After this long without a final entry, waiting for more gains nothing.
   private static let quietMilliseconds: Int64 = 20
@@ -43,8 +43,6 @@ final class TableKeeper {
   private var lastFinal = NIODeadline.distantPast
   /// When the latest run began, or when the tables last lacked nothing.
   private var lastRun = NIODeadline.now()
-  /// The thread's report from before the run that is under way.
-  private var beforeRun: TableThread.Report?
   private var nextReplay = NIODeadline.now()
   private var nextCheck = NIODeadline.now()
 
@@ -64,19 +62,18 @@ final class TableKeeper {
     return replica.finalEntries - min(replica.finalEntries, disk.tables.counts.entries)
   }
 
-  /// - Returns: whether the run is kept in memory.
+  /// - Returns: whether the backlog shares the run's memory.
   func append(_ run: AppliedRun) -> Bool {
-    backlog.append(run)
     lastFinal = .now()
-    defer { fallBehind(ifOver: 2 * backlogMax) }
-    return backlog.isKeeping
+    defer { fallBehind(ifOver: backlogMax) }
+    return backlog.append(run)
   }
 
   /// Stops keeping entries early if so many are about to become final that the tables fall behind anyway. The limit is
   /// lower for a joining node, which fetches history in pieces.
   func anticipate(_ replica: borrowing Replica) {
     guard replica.isBusy else { return }
-    let limit = replica.member == nil ? backlogMax / 5 : 2 * backlogMax
+    let limit = replica.member == nil ? backlogMax / 10 : backlogMax
     fallBehind(ifOver: limit, expecting: Int(clamping: replica.unappliedEntries))
   }
 
@@ -132,24 +129,16 @@ final class TableKeeper {
     _ replica: borrowing Replica, stored: OrderKey, isReadOnly: Bool, at now: NIODeadline,
     onProgress: @escaping @Sendable () -> Void
   ) {
-    fallBehind(ifOver: backlogMax)
     let report = disk.report
     let isBehind = backlog.isBehind(report.tables.auditPosition)
     pace.noteFinal(entries: replica.finalEntries, at: now)
-    var time = pace.allowance(at: now, spent: report.auditTime)
+    var time = pace.allowance(at: now, spent: report.auditTime, needsLog: isBehind)
     guard !report.isAwake else { return }
-    if let before = beforeRun.take() {
-      let entries = report.tables.counts.entries
-      pace.noteRun(
-        entries: entries - min(entries, before.tables.counts.entries), used: report.auditTime - before.auditTime,
-        took: now - lastRun)
-    }
-    if !isBehind, !waiters.isEmpty { time = max(time, .nanoseconds(1)) }
     let lacking = isBehind ? .max : backlog.count(after: report.tables.auditPosition)
     if lacking == 0 { lastRun = now }
-    let isRunDue =
-      lacking > 0
-      && (isUrgent || now - lastRun >= pace.interval || lacking >= min(AuditWriter.runItems, backlogMax / 3))
+    let linger = TimeAmount.milliseconds(Self.lingerMilliseconds)
+    let isRunFull = lacking >= min(AuditWriter.runItems, backlogMax / 6)
+    let isRunDue = lacking > 0 && (isUrgent || isRunFull || now - lastRun >= linger)
     // A read-only node's log may lack its latest final entries.
     if !isRunDue || isReadOnly || isBehind && now < nextReplay { time = .zero }
     guard time > .zero || !disk.isFiled || report.hasChore || report.lock != nil else {
@@ -158,12 +147,12 @@ final class TableKeeper {
     }
     let isPressing =
       time > .zero || report.hasChore || isUrgent && !disk.isFiled || report.tables.filed < disk.journal.lastCut
-    guard now - lastWaking >= .milliseconds(Self.lingerMilliseconds) || isPressing && report.lock == nil else { return }
+    guard now - lastWaking >= linger || isPressing && report.lock == nil else { return }
     lastWaking = now
     isUrgent = false
-    if time > .zero { (lastRun, beforeRun) = (now, report) }
+    if time > .zero { lastRun = now }
     if !backlog.isKeeping {
-      let keeps = lag(replica) <= backlogMax / 2
+      let keeps = lag(replica) <= backlogMax / 4
       backlog.skip(through: replica.finalKey, keeps: keeps)
     }
     let starts = isBehind ? (0..<replica.originCount).map { replica.chainStart(of: OriginIndex(UInt32($0))) } : []

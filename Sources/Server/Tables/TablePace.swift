@@ -2,19 +2,19 @@ import Glibc
 import NIOCore
 import Resources
 
-/// When the tables of orders and fills are written, and how much processor time they get.
+/// How much processor time the tables of orders and fills get.
 ///
-/// They get all that they need as long as their thread can keep up with the entries. At higher rates they fall behind
-/// anyway, so orders come first: the tables get what the machine's processors and the cgroup's quota have to spare, and
-/// a small share if that is nothing.
+/// They get all that they need, unless they have fallen back to the log and the rate is still high. Then orders come
+/// first: the tables get what the machine's processors and the cgroup's quota have to spare, and a small share if that
+/// is nothing.
 struct TablePace {
-  /// The share of a processor with which they still count as keeping up, in thousandths; at most half of a quota.
-  static let keepingPerMille = Int64(min(700, (ControlGroup.own.milliprocessors ?? .max) / 2))
+  /// Final entries a second. At lower rates the tables catch up even on a machine that is never idle.
+  static let highRate = 100 * min(1_000, ControlGroup.own.milliprocessors ?? .max)
   /// The least share of the time, in thousandths, and the share for a few seconds after a client has asked for more.
   private static let leastPerMille: Int64 = 20
   private static let wantedPerMille: Int64 = 300
   private static let wantedSeconds: Int64 = 10
-  /// The least time that is granted at once: a run is long, so the tables save up for it.
+  /// The least time that is granted at once: the tables save up for a whole run.
   private static let grant = TimeAmount.milliseconds(100)
   /// The limit of time that is saved up or owed.
   private static let savedMax = TimeAmount.milliseconds(500)
@@ -22,18 +22,9 @@ struct TablePace {
   private static let idleMilliseconds: Int64 = 1_000
   private static let lookMilliseconds: Int64 = 250
   /// The rate of entries is an average over about this time.
-  private static let rateMicroseconds: Int64 = 500_000
-  /// Only a run of so many entries shows what an entry costs at a high rate. Until there is one, this cost is assumed.
-  private static let longRunEntries = UInt64(AuditWriter.runItems / 3)
-  private static let usualEntryNanoseconds: Int64 = 5_000
-  /// The time from one run to the next is this multiple of a run's own, within the limits.
-  private static let intervalFactor: Int64 = 100
-  private static let intervalMin = TimeAmount.milliseconds(250)
-  /// The age at which an entry should be in the tables. It is below a second, because runs vary.
-  private static let ageMax = TimeAmount.milliseconds(800)
-  private static let costlyIntervalMin = TimeAmount.milliseconds(450)
+  private static let rateSeconds = 0.5
 
-  private let keepingPerMille: Int64
+  private let highRate: Int
   private var lastBusy: NIODeadline
   private var wantedUntil: NIODeadline
   private var last: NIODeadline
@@ -43,16 +34,12 @@ struct TablePace {
   private var look: (at: NIODeadline, times: ProcessorTimes?)?
   private var sharePerMille: Int64 = 0
   private var final: (at: NIODeadline, entries: UInt64)?
-  /// The final entries of the last `rateMicroseconds`.
+  /// The final entries of the last `rateSeconds`.
   private var recentEntries = 0.0
-  /// The cost of an entry in the last two long runs. One may have done rare work, such as loading a snapshot.
-  private var entryNanoseconds = (usualEntryNanoseconds, usualEntryNanoseconds)
-  /// The time from the start of one run to the next.
-  private(set) var interval = intervalMin
 
-  init(now: NIODeadline = .now(), keepingPerMille: Int64 = keepingPerMille) {
+  init(now: NIODeadline = .now(), highRate: Int = highRate) {
     (lastBusy, wantedUntil, last) = (now, now, now)
-    self.keepingPerMille = keepingPerMille
+    self.highRate = highRate
   }
 
   func isIdle(at now: NIODeadline) -> Bool { now - lastBusy >= .milliseconds(Self.idleMilliseconds) }
@@ -63,36 +50,21 @@ struct TablePace {
   mutating func noteFinal(entries: UInt64, at now: NIODeadline) {
     defer { final = (now, entries) }
     guard let final else { return }
-    let age = Double((now - final.at).nanoseconds) / Double(1_000 * Self.rateMicroseconds)
+    let age = Double((now - final.at).nanoseconds) / (1e9 * Self.rateSeconds)
     recentEntries = (recentEntries + Double(entries - min(entries, final.entries))) / (1 + age)
   }
 
-  /// Learns from what the thread has written after one waking.
-  /// - Parameters:
-  ///   - used: its processor time.
-  ///   - took: the time until it was done.
-  mutating func noteRun(entries: UInt64, used: TimeAmount, took: TimeAmount) {
-    if entries >= max(1, Self.longRunEntries) {
-      entryNanoseconds = (entryNanoseconds.1, used.nanoseconds / Int64(clamping: entries))
-    }
-    // The next run may take twice as long. Runs that come too soon cost more in all, and so gain nothing.
-    let longest = max(Self.ageMax - took * 2, Self.costlyIntervalMin)
-    interval = min(max(used * Self.intervalFactor, Self.intervalMin), longest)
-  }
-
-  private var canKeepUp: Bool {
-    recentEntries * Double(min(entryNanoseconds.0, entryNanoseconds.1))
-      <= Double(keepingPerMille * Self.rateMicroseconds)
-  }
-
   /// For how long they may be written now.
-  /// - Parameter total: all the time that the tables have taken.
+  /// - Parameters:
+  ///   - total: all the time that the tables have taken.
+  ///   - needsLog: whether they lack entries that memory no longer has.
   mutating func allowance(
-    at now: NIODeadline, spent total: TimeAmount, processors: () -> ProcessorTimes? = ProcessorTimes.now
+    at now: NIODeadline, spent total: TimeAmount, needsLog: Bool,
+    processors: () -> ProcessorTimes? = ProcessorTimes.now
   ) -> TimeAmount {
     defer { (last, spent) = (now, total) }
-    guard !canKeepUp, !isIdle(at: now) else {
-      // A higher rate starts without savings, and with the least share until the second look at the processors.
+    guard needsLog, recentEntries > Double(highRate) * Self.rateSeconds, !isIdle(at: now) else {
+      // An overload starts without savings, and with the least share until the second look at the processors.
       (saved, sharePerMille, look) = (.zero, 0, nil)
       return Self.grant
     }

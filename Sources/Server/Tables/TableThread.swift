@@ -3,6 +3,7 @@ import Foundation
 import Journal
 import NIOCore
 import Primitives
+import Resources
 import Storage
 
 /// The thread that writes a node's SQLite file: commits from the journal, snapshots, and what final entries did.
@@ -61,9 +62,7 @@ final class TableThread: @unchecked Sendable {
   init(_ store: Store) {
     self.store = store
     report = Report(tables: store.progress())
-    let thread = Thread { [self] in run() }
-    thread.name = "tables"
-    thread.start()
+    Thread { [self] in run() }.start()
   }
 
   // MARK: For the node
@@ -183,6 +182,7 @@ final class TableThread: @unchecked Sendable {
   }
 
   private func run() {
+    nameThisThread("tables")
     // On Linux this affects only the calling thread.
     _ = nice(Self.niceness)
     condition.lock()
@@ -222,6 +222,7 @@ final class TableThread: @unchecked Sendable {
     // So that the node hears of another program's lock, and can borrow the store meanwhile.
     store.waitsForLock = false
     defer { store.waitsForLock = true }
+    store.restartLongWAL()
     do {
       step.hasCommits = try !file(parts: 1)
       guard !step.hasCommits, task.time > .zero else { return step }
