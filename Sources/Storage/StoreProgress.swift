@@ -11,8 +11,8 @@ package struct StoreProgress: Sendable {
   package internal(set) var snapshots: [SnapshotInfo] = []
   package internal(set) var auditPosition = OrderKey.zero
   package internal(set) var counts = AuditCounts()
-  /// The hash of the fills through `auditPosition`; nil until `Store.tradesHash` has been called.
-  package internal(set) var tradesHash: Hash256?
+  /// Changes whenever fills or their orders are rewritten.
+  package internal(set) var tradesEdition: UInt64 = 0
   package internal(set) var pageDamage: StoreError?
   var chainStarts: [OriginIndex: Hash256] = [:]
   /// Length of the write-ahead log after the last commit, and how much of it a reader keeps there.
@@ -21,12 +21,10 @@ package struct StoreProgress: Sendable {
 }
 
 extension Store {
-  /// - Complexity: O(new fills × log orders), once `tradesHash` has been called.
   package func progress() -> StoreProgress {
-    let trades = tape.state == nil ? nil : try? tradesHash().hash
-    return StoreProgress(
+    StoreProgress(
       filed: journal?.mark.filed ?? 0, synced: journal?.synced ?? 0, heads: heads, snapshots: snapshots,
-      auditPosition: auditPosition, counts: counts(), tradesHash: trades, pageDamage: pageDamage,
+      auditPosition: auditPosition, counts: counts(), tradesEdition: tape.edition, pageDamage: pageDamage,
       chainStarts: chainStarts, walBytes: UInt64(checkpointer?.pages ?? 0) * UInt64(Self.pageBytes),
       walHeldBytes: UInt64(checkpointer?.heldPages ?? 0) * UInt64(Self.pageBytes))
   }

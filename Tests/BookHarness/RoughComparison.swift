@@ -16,6 +16,8 @@ struct RoughComparison: ~Copyable {
     var restarts = 0
     /// Entries that went the short way in a funded book.
     var short = 0
+    /// Audits in steps during which the sums have changed.
+    var audits = 0
   }
 
   private var engine: MatchingEngine
@@ -23,6 +25,7 @@ struct RoughComparison: ~Copyable {
   private var oracle: Oracle
   private var tape = EventTape()
   private var cursor = ScrubCursor()
+  private var audit: (scan: FundsScan, expected: [AssetAudit])?
   private var generator: SeededGenerator
   private let idsMax: Int
 
@@ -90,7 +93,23 @@ struct RoughComparison: ~Copyable {
     engine.scrub(&cursor, unitsMax: 8, &damages)
     if !damages.isEmpty { return "the scrub finds \(damages)" }
     if !engine.auditFunds().allSatisfy(\.isConserved) { return "the audit says \(engine.auditFunds())" }
+    if let text = continueAudit(&tally) { return text }
     return generator.chance(1, of: 40) ? differenceInState() : nil
+  }
+
+  /// An audit in steps must give the sums of its beginning.
+  private mutating func continueAudit(_ tally: inout Tally) -> String? {
+    guard let (scan, expected) = audit else {
+      let scan = FundsScan()
+      engine.beginAudit(scan)
+      audit = (scan, oracle.auditFunds())
+      return nil
+    }
+    let progress = engine.continueAudit(scan, unitsMax: tally.entries % 4 == 0 ? 64 : 2)
+    if progress != .underWay { audit = nil }
+    guard case .complete(let found) = progress else { return nil }
+    if found != engine.auditFunds() { tally.audits += 1 }
+    return found == expected ? nil : "an audit in steps says \(found), the oracle \(expected)"
   }
 
   /// Applies other commands than those that will come, and rolls them back.

@@ -17,7 +17,7 @@ import Testing
       book.apply(.transfer(transfer), at: dot, stamp: Stamp(number), into: &tape)
     }
     for attested in UInt64(0)...3 {
-      var reader = LedgerReader(stamp: Stamp(3), finalKey: book.newestKey, attestedThrough: Stamp(attested))
+      let reader = LedgerReader(stamp: Stamp(3), finalKey: book.newestKey, attestedThrough: Stamp(attested))
       var told: [UInt64] = []
       for number in UInt64(1)...3 {
         let answer = reader.answer(.transfer(TransferID(number), owner: nil), for: nil, from: book)

@@ -70,6 +70,19 @@ import Testing
     #expect(audits[0].wrongAccounts == 1 && !audits[0].isConserved)
   }
 
+  @Test func anAuditInStepsSeesDamageThatIsGoneBeforeItsStep() {
+    var venue = Self.venue()
+    let scan = FundsScan()
+    let slot = venue.engine.ledger.find(57, 0)
+    venue.engine.ledger.lock(slot, 1)
+    let damaged = venue.engine.auditFunds()
+    while !scan.prepare(for: venue.engine, unitsMax: 7) {}
+    venue.engine.beginAudit(scan)
+    venue.engine.ledger.lock(slot, 0 &- 1)
+    let steps = [10, 1_000, 10].map { venue.engine.continueAudit(scan, unitsMax: $0) }
+    #expect(steps == [.underWay, .complete(damaged), .lost])
+  }
+
   // MARK: Snapshots
 
   /// The parts of a snapshot of version 3, written by hand from `docs/internals/formats.md`.

@@ -23,7 +23,7 @@ extension FundsCommand {
 
     func run() async throws {
       let client = try await final.nodes.connectToAny()
-      let wasHeld = try await client.status().awaitsReconciliation == true
+      let wasHeld = try await client.briefStatus().awaitsReconciliation == true
       if wasHeld {
         do throws(ClientError) {
           let record = Reconciliation.record(of: client.clusterID)

@@ -96,7 +96,8 @@ struct DiffCommand: AsyncParsableCommand, ReviewsOptions {
         missing.append((peer.name, "\(error)"))
       }
     }
-    for dropped in try await node.client.status().dropped ?? [] where dropped.name != node.client.welcome.nodeName {
+    for dropped in try await node.client.briefStatus().dropped ?? [] where dropped.name != node.client.welcome.nodeName
+    {
       missing.append((dropped.name, "it is down or cut off, and the others have dropped it"))
     }
     guard !others.isEmpty || !missing.isEmpty else { throw CommandError("\(node.label) knows of no other node") }

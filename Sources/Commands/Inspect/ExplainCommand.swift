@@ -76,7 +76,7 @@ struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
     }
     guard let stored else {
       if let fork { return tellVoid(dot, fork, text) }
-      let dropped = try await client.status().history.logBase.dropFirst(now.origin.int).first ?? 0
+      let dropped = try await client.briefStatus().history.logBase.dropFirst(now.origin.int).first ?? 0
       let cause =
         now.sequence <= dropped
         ? "its log begins later, because of --keep, --retain or a start from a snapshot" : "it may be on its way"

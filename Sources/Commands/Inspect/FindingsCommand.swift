@@ -34,7 +34,7 @@ struct FindingsCommand: AsyncParsableCommand {
 
   func run() async throws {
     let answers = try await nodes.ask(isWhole: cluster) { client, _ in
-      let status = try await client.status()
+      let status = try await client.briefStatus()
       let findings = try await client.findings()
       await client.close()
       return (Row(name: status.name, health: status.health, findings: findings), status)

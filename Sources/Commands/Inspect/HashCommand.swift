@@ -70,7 +70,7 @@ struct HashCommand: AsyncParsableCommand {
     guard case .overview(let overview) = try await source.ask(.overview) else {
       throw CommandError("\(address) does not answer questions about its history", advice: "upgrade it")
     }
-    let status = try await client.status()
+    let status = try await client.briefStatus()
     return (Row(source: source, overview: overview, status: status), status)
   }
 

@@ -64,7 +64,7 @@ struct ClientIDsCommand: AsyncParsableCommand, ReviewsOptions {
   }
 
   private static func memory(at client: RialtoClient) async throws -> ClientIDMemory {
-    let status = try await client.status()
+    let status = try await client.briefStatus()
     if let ids = ClientIDMemory(status) { return ids }
     guard status.serves else { throw CommandError("\(status.name) is \(status.health); ask another node") }
     throw CommandError("\(status.name) runs an older program, which always remembers a million ids; upgrade every node")

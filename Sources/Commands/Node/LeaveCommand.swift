@@ -44,7 +44,7 @@ struct LeaveCommand: AsyncParsableCommand {
   func run() async throws {
     let client = try await connect()
     if let from { return try await from.run(at: client, report: report) }
-    let asked = try await client.status().name
+    let asked = try await client.briefStatus().name
     let name = name ?? asked
     let refusal =
       name == asked ? try await LeaveRequest.leave(client) : try await LeaveRequest.leave(for: name, at: client)

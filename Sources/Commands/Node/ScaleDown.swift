@@ -54,7 +54,7 @@ struct ScaleDown: ExpressibleByArgument {
   /// Removes one node after the other, and stops at the first that stays.
   /// - Parameter report: called for each node, with the reason if it stays.
   func run(at client: RialtoClient, report: (String, RequestRefusal?) throws -> Void) async throws {
-    let leavers = try leavers(seenBy: try await client.status())
+    let leavers = try leavers(seenBy: try await client.briefStatus())
     if leavers.isEmpty { Output.note("no member is named \(stem)\(first) or has a higher number") }
     for leaver in leavers {
       guard let address = leaver.address else {

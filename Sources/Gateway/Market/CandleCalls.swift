@@ -95,7 +95,7 @@ extension MarketData {
   /// must not change any more.
   func publishCandles() async {
     let isFollowed = followers.feeds.values.contains { $0.contains { $0.stream.content.grid != nil } }
-    guard isFollowed, let client, let status = try? await client.status() else { return }
+    guard isFollowed, let client, let status = try? await client.briefStatus() else { return }
     // After this, the trades that were final then are known here.
     guard (try? await client.ping()) != nil else { return }
     let now = catalog.milliseconds

@@ -152,13 +152,6 @@ package final class NodeDisk {
     journal.advance(to: report.tables) { syncer.thread.start($0) }
   }
 
-  /// The hash of all trades in the tables. The first request reads them here; the thread takes over at its next step.
-  func tradesHash() throws(StoreError) -> Hash256 {
-    if let hash = tables.tradesHash { return hash }
-    thread.keepTradesHash()
-    return try store.tradesHash().hash
-  }
-
   /// Has the thread do work that can wait. Snapshots and the present go first.
   /// - Returns: false if other work is waiting.
   func offerUpkeep(_ chore: @escaping TableThread.Chore) -> Bool { heldSave == nil && thread.offer(chore) }
@@ -197,7 +190,6 @@ package final class NodeDisk {
     endReading()
     defer {
       endReading()
-      reader.forgetTradesHash()
       poll()
     }
     return try thread.borrow(filing: filing, body)

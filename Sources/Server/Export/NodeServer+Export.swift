@@ -18,7 +18,7 @@ extension NodeServer {
       final: (replica.finalEntries, replica.finalKey.stamp))
     // An export promises all rows that were final at its start, so it gets no two seconds of grace without a majority.
     let stall = doubt ?? (health.reachesMajority(replica) ? "" : causeOfDoubt)
-    readInBackground(call) { store in
+    readInBackground(.bulk, call) { store in
       try store.withTables { try reader.answer(question, from: store) }
     } then: { [self] found in
       var answer = found

@@ -11,20 +11,34 @@ import Storage
 extension NodeServer {
   /// A status names at most this many dropped nodes.
   private static let droppedMax = 64
+  /// How long a status waits for the hash of the trades. While the tables lag, nobody can compare that hash.
+  private static let hashPatience = TimeAmount.seconds(8)
+  private static let laggingHashPatience = TimeAmount.milliseconds(100)
 
-  /// - Parameter isOnSameHost: whether the client is on this host, and can dial loopback addresses.
-  func status(isOnSameHost: Bool) throws -> NodeStatus {
+  func sendStatus(_ call: ClientCall) {
     tableReader.restoreChangedRows()
-    // Before the hash: the tables may advance meanwhile, and a lag of 0 must mean that the hash covers everything.
-    let auditLag = tables.lag(replica)
-    let trades = try disk.tradesHash()
+    let patience = tables.lag(replica) == 0 ? Self.hashPatience : Self.laggingHashPatience
     if !replica.isBusy { tables.hurryIfQuiet() }
-    var status = briefStatus(isOnSameHost: isOnSameHost)
-    (status.tradesHash, status.auditLag, status.queues.audit) = (trades.description, auditLag, auditLag)
-    return status
+    tradesHash.read(for: call.session.holder, patience: patience) { [self] result in
+      finishRead(call, result) { trades in
+        guard call.session.confinement != nil else { return sendStatus(call, trades) }
+        inSlice(call) { [self] in sendStatus(call, trades) }
+      }
+    }
   }
 
-  /// The status without the hash of the trades. It reads no table.
+  private func sendStatus(_ call: ClientCall, _ trades: TradesHashReader.Reading) {
+    var status = briefStatus(isOnSameHost: call.session.connection.isOnSameHost)
+    status.tradesHash = (trades.hash ?? .zero).description
+    // A lag of 0 promises that the hash covers every final fill.
+    if status.auditLag == 0, trades.fills != disk.tables.counts.fills {
+      (status.auditLag, status.queues.audit) = (1, 1)
+    }
+    call.answerIfFits(QueryAnswer.status(status))
+  }
+
+  /// The status without the hash of the trades.
+  /// - Parameter isOnSameHost: whether the client is on this host, and can dial loopback addresses.
   func briefStatus(isOnSameHost: Bool) -> NodeStatus {
     meter.begin(.status)
     let inner = replica.status

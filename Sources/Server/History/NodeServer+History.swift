@@ -26,7 +26,7 @@ extension NodeServer {
   func answer(_ question: OlderHistoryQuestion, _ call: ClientCall) {
     guard replica.healthState.serves else { return call.refuse(.rebuilding) }
     tableReader.restoreChangedRows()
-    readInBackground(call) { store -> [UInt8]? in
+    readInBackground(.bulk, call) { store -> [UInt8]? in
       try store.withTables {
         switch question {
         case .rows(let request): try store.historyPage(request)?.bytes

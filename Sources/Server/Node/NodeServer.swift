@@ -69,6 +69,8 @@ public final class NodeServer: @unchecked Sendable {
   let market = MarketSubscriptions()
   let followers: FinalSubscriptions
   let reads = WaitingReads()
+  let auditor = FundsAuditor()
+  let tradesHash: TradesHashReader
   let slicer: TimeSlicer
   let peerQueries: PeerQueries
   /// The newest backup that a client has asked for.
@@ -96,7 +98,8 @@ public final class NodeServer: @unchecked Sendable {
     dials = DialHistory(logger: logger)
     access = AccessControl(configuration, expelled: expelled, sessions: sessions)
     keyExchange = SharedKeyExchange(configuration, access: access)
-    backgroundReader = BackgroundReader(directory: configuration.dataDirectory)
+    backgroundReader = BackgroundReader(directory: configuration.dataDirectory, on: loop)
+    tradesHash = TradesHashReader(disk, backgroundReader, on: loop)
     tables = TableKeeper(disk, configuration)
     followers = FinalSubscriptions(present: present)
     peerQueries = PeerQueries(configuration, group: group)
@@ -385,6 +388,7 @@ public final class NodeServer: @unchecked Sendable {
     guard phase.endStop() else { return false }
     backup?.end(.shuttingDown, "this node is stopping")
     slicer.stop()
+    tradesHash.stop()
     backgroundReader.close()
     keyExchange?.file.close()
     disk.close()

@@ -144,14 +144,17 @@ struct HistoryReader {
     return page.compactMap { found[$0.dot] }
   }
 
+  private func withSums(_ state: OrderState) throws -> FinalOrder {
+    FinalOrder(state, summing: state.filledLots > 0 ? try store.fills(of: state.dot) : [])
+  }
+}
+
+extension FinalOrder {
   /// A row with the sums of its fills. If some of them are gone, it has no stamp, like an order from a snapshot.
-  func withSums(_ state: OrderState) throws -> FinalOrder {
-    var order = FinalOrder(state)
-    guard state.filledLots > 0 else { return order }
-    let fills = try store.fills(of: state.dot)
-    for fill in fills { order.count(fill) }
-    if fills.reduce(0, { $0 &+ $1.quantityLots }) < state.filledLots { order.state.stamp = .zero }
-    return order
+  init(_ row: OrderState, summing fills: [StoredFill]) {
+    self.init(row)
+    for fill in fills { count(fill) }
+    if fills.reduce(0, { $0 &+ $1.quantityLots }) < row.filledLots { state.stamp = .zero }
   }
 }
 

@@ -10,15 +10,13 @@ struct LedgerReader {
   private let finalKey: OrderKey
   /// A majority of the members has attested this node's book up to here.
   private let attestedThrough: Stamp
-  /// Added up once, for all who ask.
-  private var audit: [AssetAudit]?
 
   init(stamp: Stamp, finalKey: OrderKey, attestedThrough: Stamp) {
     (self.stamp, self.finalKey, self.attestedThrough) = (stamp, finalKey, attestedThrough)
   }
 
   /// - Parameter account: the only account whose transfers may be found by their id; nil for all.
-  mutating func answer(
+  func answer(
     _ question: MoneyQuestion, for account: AccountID?, from book: borrowing MatchingEngine
   ) -> Result<MoneyAnswer, RequestRefusal> {
     switch question {
@@ -40,11 +38,12 @@ struct LedgerReader {
     case .transfers(let account, let before, let count):
       return transfers(of: account, before: before, count: count, book).map(MoneyAnswer.transfers)
     case .usage(let account): return book.hasShares ? .success(.usage(book.usage(of: account))) : .failure(.hasNoTerms)
-    case .audit(let after):
-      if audit == nil { audit = book.auditFunds() }
-      let assets = Self.page(audit ?? []) { Self.follows($0.asset, after) }
-      return .success(.audit(FundsAudit(stamp: stamp, assets: assets)))
+    case .audit: preconditionFailure("FundsAuditor answers audits")
     }
+  }
+
+  static func page(of assets: [AssetAudit], after: Asset?, at stamp: Stamp) -> MoneyAnswer {
+    .audit(FundsAudit(stamp: stamp, assets: page(assets) { follows($0.asset, after) }))
   }
 
   /// The book keeps transfers in the order of their entries, so the final ones come first and have the same numbers at

@@ -1,4 +1,5 @@
 import EventLog
+import NIOCore
 import OrderBook
 import Primitives
 import Replica
@@ -6,14 +7,18 @@ import RialtoClient
 
 /// Serves balances, transfers and listings. They come from the book alone, never from the present or the tables.
 extension NodeServer {
-  /// Answers a question for which the book need not be rolled back.
+  /// An audit works for this long, and then leaves the loop to others for as long.
+  private static let auditSlice = TimeAmount.milliseconds(1)
+
+  /// Answers a question that shares no look at the final book.
   func answer(_ question: MoneyQuestion, _ call: ClientCall, isFinal: Bool) {
-    var reader = ledgerReader(at: isFinal ? replica.finalThrough : replica.clockStamp)
+    if case .audit(let after) = question { return audit(after: after, call) }
+    let reader = ledgerReader(at: isFinal ? replica.finalThrough : replica.clockStamp)
     call.send(replica.withBook { reader.answer(question, for: call.session.confinement, from: $0) })
   }
 
   func lacksTransfer(_ id: TransferID, owner: AccountID?, for call: ClientCall) -> Bool {
-    var reader = ledgerReader(at: replica.finalThrough)
+    let reader = ledgerReader(at: replica.finalThrough)
     let found = replica.withBook { reader.answer(.transfer(id, owner: owner), for: call.session.confinement, from: $0) }
     return found == .success(.transfer(nil))
   }
@@ -28,7 +33,7 @@ extension NodeServer {
     guard !questions.isEmpty || followers.awaitsLedger else { return }
     meter.begin(.reads)
     let stamp = replica.finalThrough
-    var reader = ledgerReader(at: stamp)
+    let reader = ledgerReader(at: stamp)
     // Sending can close a session, which the replica must hear of. So nothing is sent during the look.
     let answers = replica.withFinalBook { [followers] book in
       followers.look(at: book, stamp: stamp)
@@ -40,6 +45,27 @@ extension NodeServer {
     }
     followers.sendWaiting()
     for (asked, answer) in zip(questions, answers) { asked.call.send(answer) }
+  }
+
+  private func audit(after: Asset?, _ call: ClientCall) {
+    let isUnderWay = auditor.hasWork
+    guard auditor.add(call, after: after) else { return call.refuse(.crowded("for an audit")) }
+    if !isUnderWay { scheduleAudit(in: .zero) }
+  }
+
+  private func scheduleAudit(in pause: TimeAmount) {
+    loop.scheduleTask(in: pause) { [self] in
+      guard !phase.isStopping else { return }
+      meter.begin(.audit)
+      let began = NIODeadline.now()
+      repeat {
+        for (call, answer) in auditor.step(&replica) {
+          call.send(answer)
+          scheduleTurn()
+        }
+      } while auditor.hasWork && .now() < began + Self.auditSlice
+      if auditor.hasWork { scheduleAudit(in: Self.auditSlice) }
+    }
   }
 
   private func ledgerReader(at stamp: Stamp) -> LedgerReader {

@@ -79,15 +79,14 @@ extension NodeServer {
         let read = HistoryRead(call: call, missing: lookup.missingText(isFinal: isFinal)) {
           .order(try await $0.order(reference, level: level))
         }
-        serve(read) { try lookup.order(reference, isFinal: isFinal, replica) }
+        serve(read) { [self] in try $0.order(reference, isFinal: isFinal, replica) }
       case .openOrders(let after, _):
         collectFinal()
         call.answer(history: lookup.openOrders(after: after, isFinal: isFinal, &replica))
       case .trades(let symbol, let count, _):
         let read = HistoryRead(call: call) { .trades(try await $0.trades(symbol: symbol, count: count, level: level)) }
-        serve(read) { try lookup.newestTrades(symbol, count, isFinal: isFinal, replica) }
-      case .status:
-        call.answerIfFits(QueryAnswer.status(try status(isOnSameHost: call.session.connection.isOnSameHost)))
+        serve(read) { [self] in try $0.newestTrades(symbol, count, isFinal: isFinal, replica) }
+      case .status: sendStatus(call)
       case .peers: call.answerIfFits(QueryAnswer.peers(peers(isOnSameHost: call.session.connection.isOnSameHost)))
       case .instruments:
         call.answer(.instruments(replica.instruments.map { InstrumentRecord(dot: $0.dot, instrument: $0.instrument) }))
@@ -146,7 +145,7 @@ extension NodeServer {
       call.answer(.record(present.state.candlePage(of: instrument, length, before: period).bytes))
     case .piece(offset: 0):
       guard present.state.beginning == nil else { return call.refuse(.notFound, "this node's present is incomplete") }
-      readInBackground(call, { [state = present.state] _ in state.bytes }) { bytes in
+      readInBackground(.bulk, call, { [state = present.state] _ in state.bytes }) { bytes in
         call.session.hold(present: bytes)
         call.answer(.record(call.session.presentPiece(at: 0)))
       }
@@ -158,27 +157,31 @@ extension NodeServer {
     if let presentRefusal { return call.refuse(presentRefusal) }
     let read = HistoryRead(call: call) { try await question.forward(to: $0) }
     serve(read, retry: mayWait ? { [self] in answer(question, call, mayWait: false) } : nil) {
-      try lookup(for: call.session.account).answer(question, replica)
+      [self] in try $0.answer(question, replica)
     }
   }
 
   /// Reads this node's file on another thread, and refuses the call if that fails.
   /// - Parameter then: called on the loop, unless the client has gone.
   func readInBackground<Value: Sendable>(
-    _ call: ClientCall, _ body: @escaping @Sendable (Store) throws -> Value, then: @escaping (Value) -> Void
+    _ kind: BackgroundReader.Kind, _ call: ClientCall, _ body: @escaping @Sendable (Store) throws -> Value,
+    then: @escaping (Value) -> Void
   ) {
-    let isTaken = backgroundReader.read(for: call.session.holder, on: loop, body) { [weak self] result in
-      guard let self else { return }
-      meter.begin(.reads)
-      if case .failure(let error as StoreError) = result { _ = salvages(after: error) }
-      guard call.isOpen else { return }
-      switch result {
-      case .success(let value): then(value)
-      case .failure(let error): call.refuse(.storage, "cannot read the file: \(error)")
-      }
-      scheduleTurn()
+    let isTaken = backgroundReader.read(kind, for: call.session.holder, isWanted: { call.isOpen }, body) {
+      [weak self] result in self?.finishRead(call, result, then: then)
     }
     if !isTaken { call.refuse(.crowded("for the file")) }
+  }
+
+  func finishRead<Value>(_ call: ClientCall, _ result: Result<Value, any Error>, then: (Value) -> Void) {
+    meter.begin(.reads)
+    if case .failure(let error as StoreError) = result { _ = salvages(after: error) }
+    guard call.isOpen else { return }
+    switch result {
+    case .success(let value): then(value)
+    case .failure(let error): call.refuse(.storage, "cannot read the file: \(error)")
+    }
+    scheduleTurn()
   }
 }
 
@@ -200,17 +203,36 @@ extension NodeServer {
   private static let awaitedEntriesMax: UInt64 = 1_000_000
 
   /// - Parameter retry: reads again once the tables have caught up; nil if the read may not wait.
-  private func serve(_ read: HistoryRead, retry: (() -> Void)? = nil, _ plan: () throws -> ReadPlan) {
+  private func serve(
+    _ read: HistoryRead, retry: (() -> Void)? = nil, searched: SearchedRows = SearchedRows(),
+    _ plan: @escaping (OrderLookup) throws -> ReadPlan
+  ) {
+    guard replica.healthState.serves else { return read.call.refuse(.rebuilding) }
     collectFinal()
+    var lookup = lookup(for: read.call.session.account)
+    lookup.searched = searched
     do {
-      switch try plan() {
+      switch try plan(lookup) {
       case .answer(let answer): read.call.answer(history: answer)
-      case .readTables(let earliest, let body): readTables(read, earliest, mayWait: true, body)
+      case .readTables(let earliest, let body):
+        readTables(.list, read) {
+          try body(HistoryReader(store: $0, beginning: try $0.historyBeginning(asking: earliest)))
+        } then: {
+          read.call.answer(history: $0)
+        }
       case .askPeers(let fallback):
         forward(read) { _ in
           guard read.call.session.name == PeerQueries.clientName else { return read.call.answer(history: fallback) }
           read.call.refuse(.notFound, "this node lacks that history, too")
         }
+      }
+    } catch let search as TableSearch {
+      readTables(.order, read) { store in
+        var rows = searched
+        try search.run(store, &rows)
+        return rows
+      } then: { [self] rows in
+        inSlice(read.call) { [self] in serve(read, retry: retry, searched: rows, plan) }
       }
     } catch let gap as HistoryGap {
       bridge(gap, read, retry: retry)
@@ -219,24 +241,22 @@ extension NodeServer {
     }
   }
 
-  private func readTables(
-    _ read: HistoryRead, _ earliest: Stamp, mayWait: Bool,
-    _ body: @escaping @Sendable (HistoryReader) throws -> QueryAnswer
+  private func readTables<Value: Sendable>(
+    _ kind: BackgroundReader.Kind, _ read: HistoryRead, mayWait: Bool = true,
+    _ body: @escaping @Sendable (Store) throws -> Value, then: @escaping (Value) -> Void
   ) {
     tableReader.restoreChangedRows()
-    readInBackground(read.call) { store -> Result<QueryAnswer, HistoryGap> in
+    readInBackground(kind, read.call) { store -> Result<Value, HistoryGap> in
       do {
-        return try store.withTables {
-          .success(try body(HistoryReader(store: store, beginning: try store.historyBeginning(asking: earliest))))
-        }
+        return .success(try store.withTables { try body(store) })
       } catch let gap as HistoryGap {
         return .failure(gap)
       }
     } then: { [self] result in
       switch result {
-      case .success(let answer): read.call.answer(history: answer)
+      case .success(let value): then(value)
       case .failure(let gap):
-        bridge(gap, read, retry: mayWait ? { [self] in readTables(read, earliest, mayWait: false, body) } : nil)
+        bridge(gap, read, retry: mayWait ? { [self] in readTables(kind, read, mayWait: false, body, then: then) } : nil)
       }
     }
   }
@@ -336,7 +356,14 @@ extension Query {
   /// Whether it waits for a stamp to become final.
   fileprivate var waits: Bool { if case .atLeast? = level { true } else { false } }
 
-  fileprivate var money: MoneyQuestion? { if case .money(let question) = self { question } else { nil } }
+  /// Its question for the ledger, if one look can answer it.
+  fileprivate var money: MoneyQuestion? {
+    switch self {
+    case .money(.audit): nil
+    case .money(let question): question
+    default: nil
+    }
+  }
 
   /// Whether its final answer costs so much that it waits for the next look at the final book.
   fileprivate func needsLook(hasTentative: Bool) -> Bool {

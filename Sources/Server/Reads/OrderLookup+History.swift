@@ -59,9 +59,9 @@ extension OrderLookup {
     var taken = fills.filter { $0.fill.taker == state.dot && $0.fill.stamp == state.stamp }
     if let gap, gap != .beforeBeginning {
       // Its first fills are the ones that count here, and tables that lack later ones may have them.
-      let held = disk.store.auditPosition.stamp
-      guard held > state.stamp else { throw gap }
-      taken = try disk.store.ownedFills(of: state.dot).filter {
+      let stored = try storedFills(of: state.dot)
+      guard stored.stamp > state.stamp else { throw gap }
+      taken = stored.owned.filter {
         $0.fill.taker == state.dot && $0.fill.stamp == state.stamp
       }
     }
@@ -74,7 +74,9 @@ extension OrderLookup {
   private func orders(in instrument: Dot, _ window: HistoryWindow, _ replica: borrowing Replica) throws -> ReadPlan {
     let (account, symbol, stamp) = (account, symbol(of: instrument, replica), replica.viewStamp)
     let recent = RecentOrders(
-      orders: present.state.orders(of: account, changedAfter: tables.store.counts().entries) { _ in true },
+      orders: present.state.orders(of: account, changedAfter: tables.store.counts().entries) {
+        $0.order.instrument == instrument
+      },
       entriesForgotten: present.state.entriesForgotten(of: account))
     return .readTables(earliest: earliest) { reader in
       let orders = try reader.orders(of: account, in: instrument, window, recent).map { order in

@@ -26,13 +26,42 @@ enum ReadPlan {
   case readTables(earliest: Stamp, @Sendable (HistoryReader) throws -> QueryAnswer)
 }
 
+/// A lookup needs rows whose search may take long. The search runs on another thread, and then the lookup runs again.
+struct TableSearch: Error {
+  let run: @Sendable (Store, inout SearchedRows) throws -> Void
+}
+
+/// The results of one lookup's searches.
+struct SearchedRows: Sendable {
+  /// An order's fills in the tables.
+  struct Fills {
+    let all: [StoredFill]
+    /// Lacks the fills whose other order was dropped.
+    let owned: [OwnedFill]
+    /// The tables had so many fills in all, and ended at this stamp.
+    let held: UInt64
+    let stamp: Stamp
+
+    init(of order: Dot, in store: Store) throws {
+      (all, owned) = try (store.fills(of: order), store.ownedFills(of: order))
+      (held, stamp) = (store.counts().fills, store.auditPosition.stamp)
+    }
+  }
+
+  /// `Dot.none` if no final order had the id when the search began.
+  var names: [ClientOrderID: Dot] = [:]
+  var fills: [Dot: Fills] = [:]
+}
+
 /// Looks up the orders and trades of one account. Memory has every open order; the tables have older ones.
 ///
-/// Its methods throw `HistoryGap`, `RequestRefusal` and `StoreError`.
+/// On the loop it reads only single rows by their keys. Its methods throw `TableSearch` for other rows, and also
+/// `HistoryGap`, `RequestRefusal` and `StoreError`.
 struct OrderLookup {
   let account: AccountID
   let present: NodePresent
   let tables: TableReader
+  var searched = SearchedRows()
 
   var disk: NodeDisk { tables.disk }
 
@@ -116,7 +145,8 @@ struct OrderLookup {
       // It is tentative, still to come, or void.
       if !replica.isFinal(dot), replica.presentEnd(of: dot.origin).map({ dot.sequence <= $0 }) ?? true { return nil }
     }
-    let forgotten = present.state.entriesForgotten(of: account)
+    // A search for a name has checked the tables against the memory of its own time.
+    let forgotten = searched.names.values.contains(.none) ? 0 : present.state.entriesForgotten(of: account)
     // Only the tables know void entries.
     guard disk.store.counts().entries >= forgotten, disk.hasFiledCuts else {
       throw HistoryGap.behind(entries: forgotten)
@@ -155,7 +185,14 @@ struct OrderLookup {
     guard row.status.isTerminal || disk.store.counts().entries >= present.state.entries else {
       throw HistoryGap.behind(entries: present.state.entriesForgotten(of: row.order.account))
     }
-    return try HistoryReader(store: disk.store, beginning: nil).withSums(row)
+    guard row.filledLots > 0 else { return FinalOrder(row) }
+    return FinalOrder(row, summing: try storedFills(of: dot, through: row.changedStamp).all)
+  }
+
+  /// - Parameter stamp: searches again if the tables had not reached it at the last search, but have now.
+  func storedFills(of dot: Dot, through stamp: Stamp = .zero) throws -> SearchedRows.Fills {
+    if let fills = searched.fills[dot], fills.stamp >= min(stamp, disk.store.auditPosition.stamp) { return fills }
+    throw TableSearch { $1.fills[dot] = try SearchedRows.Fills(of: dot, in: $0) }
   }
 
   /// An order that was cut off with the end of its node's log, and of which this node has no copy yet.
@@ -192,10 +229,10 @@ struct OrderLookup {
     let recent = present.state.recentFills(of: terms.instrument, for: terms.account)
     let newest = recent.fills.filter { $0.fill.maker == dot || $0.fill.taker == dot }
     if newest.count >= order.fillCount { return (newest.suffix(Int(order.fillCount)), nil) }
-    let held = tables.store.counts().fills
-    let all = try disk.store.ownedFills(of: dot) + newest.filter { $0.fill.number > held }
+    let stored = try storedFills(of: dot)
+    let all = stored.owned + newest.filter { $0.fill.number > stored.held }
     if all.count >= order.fillCount { return (Array(all.prefix(Int(order.fillCount))), nil) }
-    return held >= recent.forgotten.number
+    return stored.held >= recent.forgotten.number
       ? (all, .beforeBeginning) : (Array(newest), .behind(fills: recent.forgotten.number))
   }
 
@@ -208,8 +245,22 @@ struct OrderLookup {
     case .client(let id):
       // The book remembers the order that has the id. Then comes an order that asked for it.
       try replica.withBook { $0.order(account: account, clientOrderID: id) }
-        ?? namesake(tables.store.order(account: account, clientOrderID: id)) { $0.clientOrderID == id }?.dot
+        ?? finalOrder(named: id)
         ?? disk.store.voidOrder(account: account, clientOrderID: id)
+    }
+  }
+
+  private func finalOrder(named id: ClientOrderID) throws -> Dot? {
+    if let dot = searched.names[id] { return dot.isNone ? nil : dot }
+    let (newer, forgotten) = (newerOrders { $0.clientOrderID == id }, present.state.entriesForgotten(of: account))
+    throw TableSearch { [account] store, searched in
+      let found = Self.namesake(try store.order(account: account, clientOrderID: id), newer)
+      if found == nil, store.counts().entries < forgotten,
+        try store.voidOrder(account: account, clientOrderID: id) == nil
+      {
+        throw HistoryGap.behind(entries: forgotten)
+      }
+      searched.names[id] = found?.dot ?? Dot.none
     }
   }
 
@@ -224,15 +275,19 @@ struct OrderLookup {
     }
     if let remembered { return (remembered, false) }
     guard !dot.isNone,
-      let again = namesake(try disk.store.order(account: account, firstDot: dot), { $0.firstDot == dot })
+      let again = Self.namesake(
+        try disk.store.order(account: account, firstDot: dot), newerOrders({ $0.firstDot == dot }))
     else { return (dot, false) }
     return (again.rejectCause == .repeated ? again.refersTo : again.dot, false)
   }
 
+  private func newerOrders(_ hasName: (Order) -> Bool) -> [OrderState] {
+    present.state.orders(of: account, changedAfter: disk.store.counts().entries) { hasName($0.order) }.map(\.state)
+  }
+
   /// The order that a name stands for, among the tables' best one and those that are newer than the tables.
-  private func namesake(_ stored: OrderState?, _ hasName: (Order) -> Bool) -> OrderState? {
-    let newer = present.state.orders(of: account, changedAfter: disk.store.counts().entries) { hasName($0.order) }
-    return (newer.map(\.state) + [stored].compactMap(\.self)).min {
+  private static func namesake(_ stored: OrderState?, _ newer: [OrderState]) -> OrderState? {
+    (newer + [stored].compactMap(\.self)).min {
       ($0.namesakeRank, $1.stamp, $1.dot) < ($1.namesakeRank, $0.stamp, $0.dot)
     }
   }

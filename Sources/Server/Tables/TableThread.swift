@@ -57,7 +57,6 @@ final class TableThread: @unchecked Sendable {
   private var isWorking = false
   private var loans = 0
   private var isEnding = false
-  private var keepsTradesHash = false
 
   init(_ store: Store) {
     self.store = store
@@ -80,9 +79,6 @@ final class TableThread: @unchecked Sendable {
 
   /// The file gets this mark before any more is filed.
   func require(_ mark: FileMark) { condition.withLock { self.mark = mark } }
-
-  /// From its next step on, the thread's reports have the hash of all trades.
-  func keepTradesHash() { condition.withLock { keepsTradesHash = true } }
 
   /// Has something written after the commits so far, at the next waking.
   /// - Returns: false if another one waits.
@@ -192,11 +188,10 @@ final class TableThread: @unchecked Sendable {
         condition.wait()
         continue
       }
-      let (task, hashesTrades) = (audit, keepsTradesHash)
+      let task = audit
       isWorking = true
       condition.unlock()
       let step = step(task)
-      if hashesTrades { _ = try? store.tradesHash() }
       let progress = store.progress()
       condition.lock()
       isWorking = false

@@ -2,6 +2,8 @@ import Primitives
 
 /// The running hash of all trades.
 struct TradesHasher {
+  /// Changes whenever rows that a hash may have taken are rewritten.
+  var edition = UInt64.random(in: 1 ... .max)
   /// Made at the first use.
   var state: TradesHashState?
   /// False if it lacks the trades before the start of the tables.
@@ -18,6 +20,20 @@ extension Store {
   /// The computation is remembered: a second call reads only fills that are new.
   /// - Complexity: O(new fills × log orders).
   public func tradesHash() throws(StoreError) -> (hash: Hash256, fills: UInt64) {
+    let state = try continueTradesHash(fillsMax: nil).state
+    return (state.value, state.number)
+  }
+
+  /// One step of `tradesHash`, in a store that reads beside the writing one.
+  /// - Parameter edition: from the writer's progress. The hash begins again if it has changed.
+  /// - Returns: the hash so far, and whether it has all fills.
+  package func tradesHash(edition: UInt64, fillsMax: UInt64) throws(StoreError) -> (hash: Hash256, isAtEnd: Bool) {
+    if tape.edition != edition { tape = TradesHasher(edition: edition) }
+    let (state, isAtEnd) = try continueTradesHash(fillsMax: fillsMax)
+    return (state.value, isAtEnd)
+  }
+
+  private func continueTradesHash(fillsMax: UInt64?) throws(StoreError) -> (state: TradesHashState, isAtEnd: Bool) {
     let start = try historyStart()
     var state = tape.state ?? TradesHashState()
     if let saved = start.hash {
@@ -28,8 +44,13 @@ extension Store {
     }
     // Also when a step fails: what went into the hash is counted.
     defer { tape.state = state }
-    try hashTrades(into: &state, through: .max)
-    return (state.value, state.number)
+    guard let last = fillsMax.map({ state.number + $0 }), last < counts().fills else {
+      try hashTrades(into: &state, through: .max)
+      return (state, true)
+    }
+    try hashTrades(into: &state, through: last)
+    state.number = last
+    return (state, false)
   }
 
   /// Continues a hash with the fills that follow it.
@@ -52,9 +73,6 @@ extension Store {
       state.number = row.bits(0)
     }
   }
-
-  /// Makes the next `tradesHash` read all fills again, after another connection has rewritten them.
-  package func forgetTradesHash() { tape = TradesHasher() }
 
   /// With the comma after it.
   private func appendName(_ row: SQLiteStatement, dot: CInt, clientOrderID: CInt, to line: inout [UInt8]) {

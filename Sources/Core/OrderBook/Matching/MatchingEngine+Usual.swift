@@ -59,7 +59,7 @@ extension MatchingEngine {
       packed: OrderSlot.pack(OriginIndex(entry.pointee.origin), flags), level: level, clientRecord: record,
       balance: balance)
     if record != noSlot { ids.retain(record) }
-    if balance != noSlot { ledger.lock(balance, units) }
+    if balance != noSlot { lock(order, units: units) }
     if accounts.isKept { accounts.add(slot, entry.pointee.account) }
     restingOrders &+= 1
     finishUsually(.placed, slot, entry)

@@ -43,6 +43,8 @@ struct Ledger: ~Copyable {
   var assets: ContiguousArray<AssetSlot> = []
   /// Looked up, never iterated.
   private var places: [Asset: UInt32] = [:]
+  /// The audit that is under way. It sees each balance before that changes.
+  var scan: FundsScan?
 
   @inline(__always) subscript(slot: UInt32) -> BalanceSlot {
     unsafeAddress { UnsafePointer(slots.address(slot)) }
@@ -117,6 +119,7 @@ struct Ledger: ~Copyable {
   /// Marks a balance for the next hash.
   /// - Returns: its address, which is good until the next `open`.
   @inline(__always) mutating func change(_ slot: UInt32) -> UnsafeMutablePointer<BalanceSlot> {
+    if scan != nil { showToScan(slot) }
     let balance = slots.address(slot)
     if !balance.pointee.isDirty { mark(slot) }
     return balance
@@ -126,6 +129,8 @@ struct Ledger: ~Copyable {
     slots[slot].isDirty = true
     dirty.append(slot)
   }
+
+  @inline(never) private func showToScan(_ slot: UInt32) { scan?.add(slots[slot], in: slot) }
 
   /// Moves free money to the locked part, or back if `units` is negated.
   @inline(__always) mutating func lock(_ slot: UInt32, _ units: UInt128) {

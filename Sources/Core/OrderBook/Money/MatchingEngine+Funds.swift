@@ -162,11 +162,17 @@ extension MatchingEngine {
 
   /// - Precondition: a balance backs the order, here and below.
   @inline(never) mutating func lock(_ order: UnsafeMutablePointer<OrderSlot>, lots: Int64) {
-    ledger.lock(order.pointee.balance, cost(of: order, lots: lots))
+    lock(order, units: cost(of: order, lots: lots))
   }
 
   @inline(never) mutating func unlock(_ order: UnsafeMutablePointer<OrderSlot>, lots: Int64) {
-    ledger.lock(order.pointee.balance, 0 &- cost(of: order, lots: lots))
+    lock(order, units: 0 &- cost(of: order, lots: lots))
+  }
+
+  /// Unlocks if `units` is negated.
+  @inline(__always) mutating func lock(_ order: UnsafeMutablePointer<OrderSlot>, units: UInt128) {
+    ledger.lock(order.pointee.balance, units)
+    if ledger.scan != nil { tellScan(of: order, locking: units) }
   }
 
   /// Keeps a triggered stop's money out of reach until the stop enters, or gives it back then. The stop has left the

@@ -91,32 +91,6 @@ extension MatchingEngine {
   package func transferNumbers(of account: AccountID, below end: Int, count: Int) -> [Int] {
     transfers.numbers(of: account, below: end, count: count)
   }
-
-  /// Adds up balances and open orders, for each asset, alphabetically.
-  /// - Complexity: O(balances + open orders).
-  public func auditFunds() -> [AssetAudit] {
-    func add(_ units: UInt128, to sum: inout Amount) { sum = Amount(units: sum.units &+ units) }
-    var audits = ledger.assets.map { AssetAudit(asset: $0.name) }
-    for asset in audits.indices { add(ledger.assets[asset].supply, to: &audits[asset].supply) }
-    var needs = [UInt128](repeating: 0, count: Int(ledger.end))
-    for book in 0..<books.count where books[book].money.isFunded {
-      forEachOrder(of: book) { slot in
-        let order = orders.address(slot)
-        let asset = books.tender(book, order.pointee.side).asset
-        let units = cost(of: order, lots: order.pointee.openLots)
-        add(units, to: &audits[Int(asset)].needed)
-        needs[Int(ledger.find(order.pointee.account, asset))] &+= units
-      }
-    }
-    for slot in 1..<ledger.end where ledger[slot].asset < audits.count {
-      let (balance, asset) = (ledger[slot], Int(ledger[slot].asset))
-      add(balance.free, to: &audits[asset].free)
-      add(balance.locked, to: &audits[asset].locked)
-      if !balance.isEmpty { audits[asset].accounts += 1 }
-      if balance.locked != needs[Int(slot)] || balance.free > Amount.max.units { audits[asset].wrongAccounts += 1 }
-    }
-    return audits.sorted { $0.asset < $1.asset }
-  }
 }
 
 extension Transfer {

@@ -127,6 +127,12 @@ extension Replica {
     orderedLog.withFinalBook(body)
   }
 
+  /// Continues an audit that began in `withFinalBook`. It is lost if the book has failed verification since.
+  package mutating func continueAudit(_ scan: FundsScan, unitsMax: Int) -> MatchingEngine.AuditProgress {
+    if !healthState.serves { orderedLog.engine.endAudit() }
+    return orderedLog.engine.continueAudit(scan, unitsMax: unitsMax)
+  }
+
   /// Trades that are not final, the newest first, with the stamps of the entries that caused them.
   /// - Parameter instrument: nil for all.
   /// - Complexity: O(tentative events) at worst.

@@ -1,0 +1,147 @@
+import Primitives
+
+/// An audit of the ledger as it was at one moment, made in steps while the book changes.
+///
+/// It adds up the open orders first, and then the balances. A balance that is about to change is added early. If an
+/// order changes before the scan reaches it, the change is subtracted from the sum that the scan will find.
+package final class FundsScan {
+  private enum Mark: UInt8 { case unseen, added, overdrawn }
+
+  /// An order costs as much time as so many balances.
+  private static let orderUnits = 8
+
+  /// By the asset's place in the ledger.
+  private var audits: [AssetAudit] = []
+  /// By balance: the units that its orders need, less those that it has locked.
+  private var shortfalls = Slab<UInt128>(capacity: 1)
+  private var marks = Slab<Mark>(capacity: 1)
+  private var prepared = 0
+  /// The slots that are left.
+  private var orders: Range<UInt32> = 0..<0
+  private var balances: Range<UInt32> = 0..<0
+
+  package init() {}
+
+  /// Touches the scan's memory before it begins. Otherwise the next few orders would wait for all of its pages.
+  /// - Returns: whether that is done.
+  package func prepare(for book: borrowing MatchingEngine, unitsMax: Int) -> Bool {
+    reserve(book.ledger.end)
+    let slots = (0..<Int(book.ledger.end)).dropFirst(prepared).prefix(unitsMax)
+    for slot in slots { (shortfalls[slot], marks[slot]) = (0, .unseen) }
+    prepared = slots.upperBound
+    return prepared == book.ledger.end
+  }
+
+  private func reserve(_ end: UInt32) {
+    shortfalls.reserve(Int(end))
+    marks.reserve(Int(end))
+  }
+
+  fileprivate func begin(_ book: borrowing MatchingEngine) {
+    reserve(book.ledger.end)
+    audits = book.ledger.assets.map { asset in
+      var audit = AssetAudit(asset: asset.name)
+      audit.supply = Amount(units: asset.supply)
+      return audit
+    }
+    (orders, balances) = (1..<(audits.isEmpty ? 1 : book.orders.slotsEnd), 1..<book.ledger.end)
+  }
+
+  /// - Returns: whether the scan is complete.
+  @discardableResult
+  fileprivate func advance(_ book: borrowing MatchingEngine, unitsMax: Int) -> Bool {
+    let count = max(1, unitsMax / Self.orderUnits)
+    for slot in orders.prefix(count) { add(order: slot, book) }
+    orders = orders.dropFirst(count)
+    guard orders.isEmpty else { return false }
+    for slot in balances.prefix(unitsMax) where book.ledger[slot].asset < audits.count {
+      let balance = book.ledger[slot]
+      add(balance, in: slot)
+      if shortfalls[slot] != 0 || marks[slot] == .overdrawn { audits[Int(balance.asset)].wrongAccounts += 1 }
+    }
+    balances = balances.dropFirst(unitsMax)
+    return balances.isEmpty
+  }
+
+  fileprivate var result: [AssetAudit] { audits.sorted { $0.asset < $1.asset } }
+
+  private func add(order slot: UInt32, _ book: borrowing MatchingEngine) {
+    let order = book.orders.address(slot)
+    // A free slot still holds its last order.
+    guard book.index.slot(of: order.pointee.dot) == slot else { return }
+    let row = book.book(of: slot)
+    guard book.books[row].money.isFunded else { return }
+    let asset = book.books.tender(row, order.pointee.side).asset
+    need(book.cost(of: order, lots: order.pointee.openLots), asset, book.ledger.find(order.pointee.account, asset))
+  }
+
+  private func need(_ units: UInt128, _ asset: UInt32, _ balance: UInt32) {
+    if asset < audits.count { audits[Int(asset)].needed.addWrapping(units) }
+    if balances.contains(balance) { shortfalls[balance] &+= units }
+  }
+
+  /// Adds a balance, unless it was added before or is newer than the scan.
+  func add(_ balance: BalanceSlot, in slot: UInt32) {
+    guard balances.contains(slot), marks[slot] == .unseen, balance.asset < audits.count else { return }
+    marks[slot] = balance.free > Amount.max.units ? .overdrawn : .added
+    shortfalls[slot] &-= balance.locked
+    audits[Int(balance.asset)].add(balance)
+  }
+
+  /// The order in a slot needs so many more units; fewer if they are negated.
+  fileprivate func noteChange(ofOrder slot: UInt32, by units: UInt128, asset: UInt32, balance: UInt32) {
+    if orders.contains(slot) { need(0 &- units, asset, balance) }
+  }
+}
+
+extension MatchingEngine {
+  package enum AuditProgress: Equatable {
+    case underWay
+    case complete([AssetAudit])
+    /// The scan began in another book.
+    case lost
+  }
+
+  /// Adds up balances and open orders, for each asset, alphabetically.
+  /// - Complexity: O(balances + slots of orders).
+  public func auditFunds() -> [AssetAudit] {
+    let scan = FundsScan()
+    scan.begin(self)
+    scan.advance(self, unitsMax: .max)
+    return scan.result
+  }
+
+  /// Begins a new scan, whose result is what `auditFunds` gives now.
+  /// - Precondition: the book is not rolled back beyond this point until the scan is complete.
+  package mutating func beginAudit(_ scan: FundsScan) {
+    scan.begin(self)
+    ledger.scan = scan
+  }
+
+  /// - Complexity: O(`unitsMax`).
+  package mutating func continueAudit(_ scan: FundsScan, unitsMax: Int) -> AuditProgress {
+    guard ledger.scan === scan else { return .lost }
+    guard scan.advance(self, unitsMax: unitsMax) else { return .underWay }
+    endAudit()
+    return .complete(scan.result)
+  }
+
+  package mutating func endAudit() { ledger.scan = nil }
+
+  @inline(never) func tellScan(of order: UnsafeMutablePointer<OrderSlot>, locking units: UInt128) {
+    let (slot, balance) = (UInt32(order - orders.address(noSlot)), order.pointee.balance)
+    ledger.scan?.noteChange(ofOrder: slot, by: units, asset: ledger[balance].asset, balance: balance)
+  }
+}
+
+extension AssetAudit {
+  fileprivate mutating func add(_ balance: BalanceSlot) {
+    free.addWrapping(balance.free)
+    locked.addWrapping(balance.locked)
+    if !balance.isEmpty { accounts += 1 }
+  }
+}
+
+extension Amount {
+  fileprivate mutating func addWrapping(_ more: UInt128) { self = Amount(units: units &+ more) }
+}
