@@ -16,21 +16,31 @@ package struct Workload: Hashable, Sendable {
 
   /// How far the tables of orders and fills fell behind the log.
   package struct Tables: Hashable, Sendable {
-    /// Tables are written four times a second, so a few entries always wait.
+    /// Tables are written in runs, so a few entries always wait.
     private static let entriesUsual: UInt64 = 1_000
+    package static let millisecondsMax: UInt64 = 1_000
 
     package let behindEntries: UInt64
+    /// Nil unless the tables paced the load.
+    package let behindMilliseconds: UInt64?
     /// Whether they lacked at most one second of the load.
     package let keptUp: Bool
 
     /// - Parameter behind: the most that a node reported.
     package init(behind: UInt64, operationsPerSecond: Int) {
       behindEntries = behind
+      behindMilliseconds = nil
       keptUp = behind <= max(Self.entriesUsual, UInt64(clamping: operationsPerSecond))
     }
 
+    package init(_ worst: TablesPace.Lag) {
+      (behindEntries, behindMilliseconds) = (worst.entries, worst.milliseconds)
+      keptUp = worst.milliseconds <= Self.millisecondsMax
+    }
+
     package var text: String {
-      "tables \(keptUp ? "kept up" : "did not keep up") (\(behindEntries.counted("entry")) behind)"
+      let lag = behindMilliseconds.map { "at most \($0.grouped) ms" } ?? behindEntries.counted("entry")
+      return "tables \(keptUp ? "kept up" : "did not keep up") (\(lag) behind)"
     }
   }
 
@@ -39,6 +49,8 @@ package struct Workload: Hashable, Sendable {
   /// 0 if no orders are matched.
   package var accounts: Int
   package var hasClientOrderIDs: Bool
+  /// The length of the client order ids if they are random texts; nil if they are numbers.
+  package var randomIDCharacters: Int?
   /// Shares of all operations, rounded; amends include replaces.
   package var cancelsPercent = 0
   package var amendsPercent = 0
@@ -67,8 +79,9 @@ package struct Workload: Hashable, Sendable {
   }
 
   private var parts: (orders: String, nodes: String) {
+    let ids = randomIDCharacters.map { "random client order ids of \($0) characters" } ?? "client order ids"
     let orders = [
-      accounts.counted("account"), hasClientOrderIDs ? "client order ids" : "no client order ids",
+      accounts.counted("account"), hasClientOrderIDs ? ids : "no client order ids",
       cancelsPercent == 0 ? "no cancels" : "\(cancelsPercent) % cancels",
       amendsPercent == 0 ? "no amends" : "\(amendsPercent) % amends",
     ]
@@ -91,7 +104,8 @@ package struct Workload: Hashable, Sendable {
     JSONLine([
       "accounts": accounts, "client_order_ids": hasClientOrderIDs, "cancels_percent": cancelsPercent,
       "amends_percent": amendsPercent, "http": route == .http, "gateways": gateways, "tables_kept_up": tables?.keptUp,
-      "tables_behind": tables?.behindEntries, "text": text,
+      "tables_behind": tables?.behindEntries, "tables_behind_ms": tables?.behindMilliseconds,
+      "random_id_characters": randomIDCharacters, "text": text,
     ])
   }
 }

@@ -25,7 +25,9 @@ extension ClusterCommand {
       discussion: """
         The flow is 'random' (it runs for --seconds) or a CSV file in the format of 'rialto replay' (it runs to the \
         end). Operations go to the nodes in turn. Without --rate they go as fast as the nodes answer, with up to 1,000 \
-        in flight per node. Every second, a table shows what each node holds.
+        in flight per node, and the order history falls behind. With --pace tables they go at the highest rate that \
+        the history tables of all nodes can follow, and the summary also gives the time until an operation is final. \
+        Every second, a table shows what each node holds.
 
         At the end all nodes must have the same book and the same newest checkpoint, whose hash covers all orders and \
         fills. With a file, --chaos, --dir or --tables, their order history tables are compared instead. After a busy \
@@ -33,6 +35,7 @@ extension ClusterCommand {
 
         Examples:
           rialto cluster run --nodes 3 --seconds 20
+          rialto cluster run --nodes 3 --seconds 20 --pace tables
           rialto cluster run --nodes 5 --fanout 2 --seed 7 --json
           rialto cluster run --nodes 3 --flow orders.csv --causal
           rialto cluster run --nodes 3 --mix all
@@ -50,6 +53,7 @@ extension ClusterCommand {
     @Flag(help: "Run the random flow with money: deposits first, then fees, and an audit at the end.") var funded =
       false
     @Option(help: "Operations per second, over all nodes. (default: as fast as they answer)") var rate: Int?
+    @Option(help: FlowPace.help) var pace = FlowPace.answers
     @Option(help: "Peers that a new batch is offered to.") var fanout = 3
     @Option(help: "Seed of the random flow; if omitted, one is chosen and printed.") var seed: UInt64?
     @Flag(help: "Wait for each answer and pass its stamp on, so that the flow's order is the total order.")
@@ -74,6 +78,7 @@ extension ClusterCommand {
       for (name, value) in [("seconds", seconds), ("rate", rate), ("fanout", fanout)] {
         if let value, value < 1 { throw ValidationError("--\(name) must be at least 1.") }
       }
+      try pace.check(rate: rate, isCausal: causal)
       guard chaos == nil || chaos == "kill" else { throw ValidationError("--chaos must be 'kill'.") }
       if flow == "random" { try flowFile.checkUnused() }
       if mix != .basic || funded, flow != "random" {
@@ -84,6 +89,7 @@ extension ClusterCommand {
 
     func review(_ options: inout OptionReview) {
       options.ignores("mix", "seed", if: flow != "random", "with a file")
+      options.ignores("pace", if: rate != nil, "with --rate")
       options.ignores("format", if: flow == "random", "on a random flow")
     }
 

@@ -10,7 +10,7 @@ extension ClusterDirectory {
   /// Starts one node and waits until it listens.
   /// - Parameters:
   ///   - attached: it ends with this process.
-  ///   - further: more arguments for it.
+  ///   - further: more arguments for it. Unless they name a peer, it dials all nodes that run.
   ///   - spawned: called with the process as soon as it exists.
   /// - Throws: `CommandError` with the end of its log, if it does not come up. Then nothing of it runs any more.
   package func start(
@@ -55,7 +55,7 @@ extension ClusterDirectory {
       "node", "--data", files.path, "--genesis", genesisPath, "--listen", "127.0.0.1:0", "--fanout",
       "\(settings.fanout)", "--log-level", settings.logLevel, "--name", name, "--demo",
     ]
-    for peer in peers { arguments += ["--peer", peer] }
+    for peer in peers where !further.contains("--peer") { arguments += ["--peer", peer] }
     for (option, value) in settings.nodeOptions ?? [:] { arguments += [option, value] }
     arguments += further
     let process = try StartedNode(program, arguments: arguments, logPath: files.logPath, attached: attached)

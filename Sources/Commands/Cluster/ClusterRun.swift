@@ -65,6 +65,7 @@ struct ClusterRun {
     let acknowledged = Acknowledged()
     var settings = FlowDriver.Settings(instrument: record.dot, account: Self.account)
     settings.ratePerSecond = options.rate
+    settings.isPacedByTables = options.pace == .tables
     settings.isCausal = options.causal
     settings.onNotice = { Output.note($0) }
     if options.chaos != nil { settings.onAccepted = { acknowledged.add($0, $1) } }

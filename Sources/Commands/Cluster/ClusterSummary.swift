@@ -53,6 +53,7 @@ struct ClusterSummary {
       "acknowledged_missing": missing, "acknowledged_void": void, "acknowledged_compared": lookedUp,
       "writers_dropped": statuses.compactMap(\.writersDropped).max(), "workload": report.workload.json,
       "audit": audit?.assets.map(\.json), "conserved": audit?.isConserved, "judgement": judgement,
+      "final_us_p50": total.finality.value(permille: 500), "final_us_p99": total.finality.value(permille: 990),
     ])
   }
 
@@ -74,6 +75,7 @@ struct ClusterSummary {
         + "(\(report.acceptedPerSecond.short)/s, including \(ordersPerSecond.short)/s orders); "
         + "accepted after \(latency.percentile(permille: 500).short) (p50), "
         + "\(latency.percentile(permille: 990).short) (p99)")
+    if let paced = report.pacedText { Output.result(paced) }
     if report.failures > 0 { Output.result("of these, \(report.total.rejections.text)") }
     report.workload.lines.forEach(Output.result)
     if kills > 0 {

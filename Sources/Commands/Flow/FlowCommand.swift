@@ -28,7 +28,8 @@ struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
 
       Operations go to the given nodes in turn. Without --rate, as fast as answers come, with up to 1,000 unanswered \
       at each node. An operation that a node could not take is retried; a client order id takes effect once. A failing \
-      node is reported and retried with backoff. The flow ends after ten seconds without any node.
+      node is reported and retried with backoff. The flow ends after ten seconds without any node. With --pace tables \
+      it runs at the highest rate that the history tables of the given nodes can follow.
 
       Rejections are counted by reason. A random flow has some, as any market does: a cancel arrives after the trade, \
       or a short-lived order too late. Those are not failures.
@@ -50,6 +51,7 @@ struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
   var to: AddressList?
   @OptionGroup var secret: ClusterSecretOption
   @Option(help: "Operations per second to all nodes together; without it, as fast as answers come.") var rate: Int?
+  @Option(help: FlowPace.help) var pace = FlowPace.answers
   @Option(help: "Stop after this time; random flow: 30 unless --count is given.") var seconds: Int?
   @Option(help: "Seed of the random flow; without it, a new one that is printed.") var seed: UInt64?
   @Option(help: "Stop after this many operations.") var count: Int?
@@ -90,6 +92,7 @@ struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
       if let value, value < 1 { throw ValidationError("--\(name) must be at least 1.") }
     }
     if let rate, rate > 1_000_000_000 { throw ValidationError("--rate must be at most 1,000,000,000.") }
+    try pace.check(rate: rate, isCausal: causal)
     if !configuration.isValid {
       let least = RandomFlow.Configuration.midPriceTicksMin
       throw ValidationError("--mid must be \(least) to 2^60, --first-id at most 2^61, and so --account with --mix all.")
@@ -102,7 +105,9 @@ struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
   func review(_ options: inout OptionReview) {
     options.ignores("seed", "mid", "first-id", "mix", if: !isRandom, "with a file")
     options.ignores("format", if: isRandom, "on a random flow")
-    options.ignores("rate", "seconds", "causal", "cluster-secret", if: out != nil, "with --out, which sends nothing")
+    options.ignores(
+      "rate", "pace", "seconds", "causal", "cluster-secret", if: out != nil, "with --out, which sends nothing")
+    options.ignores("pace", if: rate != nil && out == nil, "with --rate")
     guard let out else { return }
     options.ignores("symbol", if: !funded, "with --out; give it when you send the file")
     options.ignores(
@@ -209,6 +214,7 @@ struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
     if !isRandom { warnOfAccount(in: rows) }
     await Instruments.warnOfUntradedAssets(in: rows.lazy.compactMap(\.transfer), at: clients[0])
     settings.ratePerSecond = rate
+    settings.isPacedByTables = pace == .tables
     settings.isCausal = causal
     settings.onNotice = { Output.note($0) }
     let driver = FlowDriver(nodes: nodes, settings: settings)

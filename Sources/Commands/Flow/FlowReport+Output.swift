@@ -21,8 +21,17 @@ extension FlowReport {
     if !hasVerdicts, total.accepted > 0 {
       Output.note("not everything is known to be final: the book may have rejected more than is shown here")
     }
+    if let pacedText { Output.note(pacedText) }
     workload.lines.forEach(Output.note)
     Output.result(json ? line.text : sum)
+  }
+
+  /// The rate and the time until final; nil unless the tables paced the flow.
+  var pacedText: String? {
+    guard total.finality.count > 0 else { return nil }
+    let (p50, p99) = (total.finality.percentile(permille: 500), total.finality.percentile(permille: 990))
+    return "paced by the tables: \(acceptedPerSecond.grouped) operations a second, "
+      + "final after \(p50.short) (p50), \(p99.short) (p99)"
   }
 
   /// Explains on stderr the rejections that have to do with money.
@@ -72,6 +81,7 @@ extension FlowReport {
       "rejected": total.rejections.reasons.total, "rejected_by_reason": total.rejections.reasons.json,
       "repeated": total.rejections.repeated, "unsent": unsent, "final": hasVerdicts,
       "troubles": outages.map { "\($0.name): \($0.reason)" }, "workload": workload.json,
+      "final_us_p50": total.finality.value(permille: 500), "final_us_p99": total.finality.value(permille: 990),
     ])
   }
 }

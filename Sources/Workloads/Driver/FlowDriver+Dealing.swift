@@ -22,6 +22,8 @@ extension FlowDriver {
   }
 
   private static let batchMax = 1_024
+  /// A paced flow times one operation until it is final, this often at each node.
+  private static let sampleMicroseconds: Int64 = 30_000
   /// How long `stop` waits for outstanding answers: normally, and while every node fails.
   private static let stopMax = Duration.seconds(10)
   private static let stopWhileFailingMax = Duration.seconds(1)
@@ -46,10 +48,13 @@ extension FlowDriver {
         let patience = lanes.contains { $0.backoff == nil } ? Self.stopMax : Self.stopWhileFailingMax
         if Self.clock.now > since + patience { return 0 }
       }
-      let deal = deal(from: &undealt, allowance(since: start, issued: issued), start, issued)
+      let allowed = allowance(since: start, issued: issued)
+      let deal = deal(from: &undealt, allowed, start, issued)
       issued += deal.fresh
+      pacer?.sent(deal.fresh)
       for (lane, batch) in zip(lanes, deal.batches) where !batch.isEmpty { send(batch, on: lane) }
-      if deal.total > 0 { continue }
+      // At a high pace a few more are always due. Sending them at once would fill a processor with tiny frames.
+      if deal.total > 0, pacer == nil || deal.fresh < allowed { continue }
       if undealt.isExhausted, undealt.held == nil, undealt.alone == nil, isIdle { return 0 }
       if isStuck { break }
       if let alone = undealt.alone, isIdle {
@@ -66,7 +71,7 @@ extension FlowDriver {
         undealt.groups = state.groups
         continue
       }
-      if mustStop || !undealt.isExhausted && settings.ratePerSecond != nil && hasCapacity {
+      if mustStop || !undealt.isExhausted && (settings.ratePerSecond != nil || pacer != nil) && hasCapacity {
         try? await Task.sleep(for: .milliseconds(1))
       } else {
         await signal.wait()
@@ -89,7 +94,7 @@ extension FlowDriver {
   }
 
   private func allowance(since start: Int64, issued: Int) -> Int {
-    guard let rate = settings.ratePerSecond else { return .max }
+    guard let rate = settings.ratePerSecond else { return pacer?.allowance ?? .max }
     let elapsed = Self.microseconds - start
     let (due, overflow) = Int(elapsed).multipliedReportingOverflow(by: rate)
     return overflow ? .max : max(0, due / 1_000_000 + 1 - issued)
@@ -171,8 +176,10 @@ extension FlowDriver {
     let threshold = outstandingPerLaneMax * 3 / 4
     let commands = batch.indices.map { command(batch[$0], targetStamp: batch[$0].targetStamp) }
     let answers = BatchAnswers(count: batch.count)
+    let isSample = pacer != nil && lane.beginSample(everyMicroseconds: Self.sampleMicroseconds * Int64(groups.count))
     client.submit(commands) { [self] position, outcome in
       guard let outcomes = answers.add(outcome, at: position) else { return }
+      if isSample { Task { await lane.endSample(outcomes[0], since: batch[0].dueMicroseconds, at: client) } }
       if let onAccepted = settings.onAccepted {
         for case (let pending, .accepted(let entry)) in zip(batch, outcomes) { onAccepted(pending.operation, entry) }
       }

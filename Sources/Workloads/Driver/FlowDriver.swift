@@ -19,6 +19,8 @@ package final class FlowDriver: Sendable {
     package var outstandingPerNodeMax = 1_000
     /// Operations per second to all nodes together; nil sends as fast as answers come.
     package var ratePerSecond: Int?
+    /// Sends no faster than the nodes write their tables. For a flow that has no rate and is not causal.
+    package var isPacedByTables = false
     /// Waits for each answer and passes its stamp on, so that the flow's order is the total order.
     package var isCausal = false
     /// When no node has taken anything for this long, the flow ends.
@@ -50,12 +52,13 @@ package final class FlowDriver: Sendable {
   /// Clocks drift: the nodes' is asked for again after this long.
   private static let clockSecondsMax: Int64 = 60
   /// How long the end of a flow waits for accepted operations to become final.
-  private static let finalMillisecondsMax: UInt64 = 5_000
+  static let finalMillisecondsMax: UInt64 = 5_000
 
   let settings: Settings
   let lanes: [FlowLane]
   let groups: [Group]
   let outstandingPerLaneMax: Int
+  let pacer: TablesPacer?
   let signal = FlowSignal()
   let retries = Mutex<[FlowPending]>([])
   let ledgerResults = Mutex(LedgerResults())
@@ -69,6 +72,7 @@ package final class FlowDriver: Sendable {
   package init(nodes: [FlowNode], settings: Settings) {
     precondition(!nodes.isEmpty)
     self.settings = settings
+    pacer = settings.isPacedByTables ? TablesPacer() : nil
     lanes = nodes.map { FlowLane($0) }
     var groups: [Group] = []
     for (index, node) in nodes.enumerated() {
@@ -107,12 +111,17 @@ package final class FlowDriver: Sendable {
     var source = source
     source.findStrangers(besides: settings.account)
     let watcher = Task { await watch() }
+    let pacing = Task {
+      await pacer?.watch(nodes: groups[0].lanes.count) { self.lanes[self.groups[0].lanes[$0]].client }
+    }
     let (start, first) = (Self.clock.now, Self.microseconds)
     let unsent = settings.isCausal ? await runCausally(source, first) : await runPipelined(source, first)
     isFinished.store(true, ordering: .releasing)
     watcher.cancel()
+    pacing.cancel()
     var report = report(since: start)
     report.unsent = unsent
+    report.worstLag = pacer?.worst
     report.isRandom = source.isRandom
     report.accounts = groups.count
     let ledger = ledgerResults.withLock { $0 }
@@ -148,9 +157,11 @@ package final class FlowDriver: Sendable {
     var report = report
     report.hasVerdicts = isComplete
     report.total.rejections = FlowRejections()
+    report.total.finality = LatencyHistogram()
     for (place, node) in counts().enumerated() {
       report.nodes[place].counts.rejections = node.counts.rejections
       report.total.rejections.merge(node.counts.rejections)
+      report.total.finality.merge(node.counts.finality)
     }
     return report
   }

@@ -65,7 +65,13 @@ final class FlowLane: Sendable {
     var isCutOff = false
     /// They record the book's rejections, one for each connection.
     var readers: [Task<Void, Never>] = []
+    /// Operations that are being timed until they are final, and when the next may begin.
+    var samples = 0
+    var nextSampleMicroseconds: Int64 = 0
   }
+
+  /// Each sample is a waiting read at the node.
+  private static let samplesMax = 32
 
   let name: String
   let reconnect: (@Sendable () async throws -> RialtoClient)?
@@ -145,6 +151,28 @@ final class FlowLane: Sendable {
       verdict.outstanding = state.counts.outstanding
       return verdict
     }
+  }
+
+  // MARK: Time until final
+
+  /// - Returns: whether to time the next operation. If so, `endSample` must follow.
+  func beginSample(everyMicroseconds interval: Int64) -> Bool {
+    let now = FlowDriver.microseconds
+    return state.withLock { state in
+      guard now >= state.nextSampleMicroseconds, state.samples < Self.samplesMax else { return false }
+      state.nextSampleMicroseconds = now + interval
+      state.samples += 1
+      return true
+    }
+  }
+
+  /// Waits until an accepted operation is final. If the wait fails, the operation counts with the time until then.
+  func endSample(_ outcome: Outcome, since start: Int64, at client: RialtoClient) async {
+    defer { state.withLock { $0.samples -= 1 } }
+    guard case .accepted(let entry) = outcome else { return }
+    _ = try? await client.finalStamp(level: .atLeast(entry.stamp, waitMilliseconds: FlowDriver.finalMillisecondsMax))
+    let waited = UInt64(clamping: FlowDriver.microseconds - start)
+    state.withLock { $0.counts.finality.record(waited) }
   }
 
   // MARK: Rejections

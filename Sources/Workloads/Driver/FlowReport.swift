@@ -47,6 +47,8 @@ package struct FlowCounts: Sendable {
   package var outstanding = 0
   package var firstRefusal: RequestRefusal?
   package var latency = LatencyHistogram()
+  /// From sending until final, for a sample of a paced flow.
+  package var finality = LatencyHistogram()
   /// The newest acknowledged entry of each origin: a node that holds it holds every acknowledged entry before it.
   package var acknowledged: [Dot] = []
   package var lastAccepted: ContinuousClock.Instant?
@@ -82,6 +84,7 @@ package struct FlowCounts: Sendable {
     outstanding += other.outstanding
     if firstRefusal == nil { firstRefusal = other.firstRefusal }
     latency.merge(other.latency)
+    finality.merge(other.finality)
     other.acknowledged.forEach { acknowledge($0) }
     if let instant = other.lastAccepted { lastAccepted = max(lastAccepted ?? instant, instant) }
   }
@@ -109,11 +112,14 @@ package struct FlowReport: Sendable {
   package var gateways: Int?
   /// Entries that the tables lacked when the flow ended, at the node where it was most; nil if no node said.
   package var tablesBehind: UInt64?
+  /// Over the whole flow; nil unless the tables paced it.
+  package var worstLag: TablesPace.Lag?
 
   package var workload: Workload {
     var workload = Workload(
       isRandom ? "random flow" : "file", accounts: accounts, hasClientOrderIDs: true, gateways: gateways,
-      tables: tablesBehind.map { Workload.Tables(behind: $0, operationsPerSecond: acceptedPerSecond) })
+      tables: worstLag.map { Workload.Tables($0) }
+        ?? tablesBehind.map { Workload.Tables(behind: $0, operationsPerSecond: acceptedPerSecond) })
     workload.count(cancels: total.cancels, amends: total.amends, of: total.accepted)
     return workload
   }

@@ -1,0 +1,116 @@
+/// Finds the highest rate of operations that the tables of all nodes can follow. It uses no socket and no clock.
+///
+/// Each node allows the rate at which it writes its tables: more while its backlog is short, and less while it is long.
+/// The slowest node decides. A node has no say while it is silent, has nothing to write, or finds its tables locked.
+/// Times are microseconds of one monotonic clock.
+package struct TablesPace: Sendable {
+  /// One node's answer.
+  struct Reading {
+    var finalEntries: UInt64
+    var behindEntries: UInt64
+    var isLocked = false
+
+    var writtenEntries: UInt64 { finalEntries - min(finalEntries, behindEntries) }
+  }
+
+  /// The most that any node's tables were behind.
+  package struct Lag: Codable, Hashable, Sendable {
+    package var entries: UInt64 = 0
+    /// How long a final entry waited. It counts as waiting until a reading shows it in the tables.
+    package var milliseconds: UInt64 = 0
+  }
+
+  private struct Node {
+    var reading: Reading
+    var readAt: Int64
+    /// How many entries were final at which time, from the last reading whose entries are all written.
+    var marks: [(time: Int64, entries: UInt64)]
+    var writtenPerSecond: Double
+    var busySeconds = 0.0
+    var allowedPerSecond: Double?
+  }
+
+  static let firstPerSecond = 30_000.0
+  /// Tables that stall for an unknown reason slow a flow down, but never stop it.
+  static let perSecondMin = 1_000.0
+  /// The backlog to aim for, and the time in which to reach it. Tables with time to spare have a shorter one.
+  private static let backlogSeconds = 0.35
+  private static let correctionSeconds = 0.5
+  /// A node's speed is an average over an eighth of its busy time, within these bounds: quick at first, then steady.
+  private static let averageSeconds = 0.3...1.2
+  /// A backlog falls with each run of the tables. The rate follows it more slowly than runs come.
+  private static let smoothingSeconds = 0.3
+  private static let silentMicroseconds: Int64 = 1_000_000
+  /// A sender that was held up makes up for no more than this time.
+  private static let burstSecondsMax = 0.02
+  private static let marksMax = 256
+
+  private(set) var perSecond = firstPerSecond
+  /// Nil until a node has answered twice.
+  private(set) var worst: Lag?
+  private var nodes: [Int: Node] = [:]
+  /// When the next operation is due.
+  private var due = -Double.infinity
+
+  // MARK: Sending
+
+  /// How many operations are due.
+  func allowance(now: Int64) -> Int {
+    let late = Double(now) - nextDue(now)
+    return late < 0 ? 0 : Int(late * perSecond / 1e6) + 1
+  }
+
+  /// How long until an operation is due.
+  func wait(now: Int64) -> Int64 { max(0, Int64(nextDue(now).rounded(.up)) - now) }
+
+  /// - Parameter count: may exceed the allowance; the next operation is then due later.
+  mutating func sent(_ count: Int, now: Int64) { due = nextDue(now) + Double(count) * 1e6 / perSecond }
+
+  private func nextDue(_ now: Int64) -> Double { max(due, Double(now) - Self.burstSecondsMax * 1e6) }
+
+  // MARK: Reading
+
+  /// - Parameter reading: nil if the node is down.
+  mutating func take(_ reading: Reading?, from index: Int, now: Int64) {
+    if let reading, var node = nodes[index], now > node.readAt, reading.finalEntries >= node.reading.finalEntries {
+      let waited = Self.longestWait(at: &node, reading, now)
+      worst = Lag(
+        entries: max(worst?.entries ?? 0, reading.behindEntries), milliseconds: max(worst?.milliseconds ?? 0, waited))
+      node.allowedPerSecond = Self.allowedRate(at: &node, reading, now)
+      (node.reading, node.readAt) = (reading, now)
+      nodes[index] = node
+    } else {
+      nodes[index] = reading.map {
+        Node(reading: $0, readAt: now, marks: [(now, $0.finalEntries)], writtenPerSecond: perSecond)
+      }
+    }
+    let rates = nodes.values.filter { now - $0.readAt < Self.silentMicroseconds }.compactMap(\.allowedPerSecond)
+    // Without any word, a low rate would stay for ever.
+    perSecond = rates.min().map { max(Self.perSecondMin, $0) } ?? max(perSecond, Self.firstPerSecond)
+  }
+
+  private static func allowedRate(at node: inout Node, _ reading: Reading, _ now: Int64) -> Double? {
+    guard !reading.isLocked, reading.finalEntries > node.reading.writtenEntries else { return nil }
+    let seconds = Double(now - node.readAt) / 1e6
+    let written = max(0, Double(reading.writtenEntries) - Double(node.reading.writtenEntries))
+    let before = node.allowedPerSecond ?? node.writtenPerSecond
+    node.busySeconds += seconds
+    let span = max(seconds, averageSeconds.lowerBound, min(averageSeconds.upperBound, node.busySeconds / 8))
+    node.writtenPerSecond += (written - node.writtenPerSecond * seconds) / span
+    let room = node.writtenPerSecond * backlogSeconds - Double(reading.behindEntries)
+    let wanted = max(0, node.writtenPerSecond + room / correctionSeconds)
+    return before + (wanted - before) * min(1, seconds / smoothingSeconds)
+  }
+
+  /// The age, in milliseconds, of the oldest entry that the previous reading did not show in the tables.
+  private static func longestWait(at node: inout Node, _ reading: Reading, _ now: Int64) -> UInt64 {
+    if node.marks.count == marksMax { node.marks.removeLast() }
+    node.marks.append((now, reading.finalEntries))
+    let written = node.reading.writtenEntries
+    node.marks.removeFirst(node.marks.lastIndex { $0.entries <= written } ?? 0)
+    guard node.marks.count > 1 else { return 0 }
+    let (before, after) = (node.marks[0], node.marks[1])
+    let share = written > before.entries ? Double(written - before.entries) / Double(after.entries - before.entries) : 0
+    return UInt64((Double(now - before.time) - share * Double(after.time - before.time)) / 1_000)
+  }
+}

@@ -1,0 +1,44 @@
+import RialtoClient
+import Synchronization
+
+/// Asks running nodes about their tables, and tells a sender on any thread what the `TablesPace` allows.
+package final class TablesPacer: Sendable {
+  /// It does not divide a second, so that the readings do not keep step with the nodes' own timers.
+  private static let readMilliseconds = 93
+
+  private let pace = Mutex(TablesPace())
+  private let start = ContinuousClock.now
+
+  package init() {}
+
+  private var now: Int64 { start.duration(to: .now).microseconds }
+
+  package var allowance: Int { pace.withLock { $0.allowance(now: now) } }
+  package var waitMicroseconds: UInt64 { pace.withLock { UInt64($0.wait(now: now)) } }
+  package var worst: TablesPace.Lag? { pace.withLock { $0.worst } }
+
+  package func sent(_ count: Int) { pace.withLock { $0.sent(count, now: now) } }
+
+  /// Reads until the task is cancelled. A node that does not answer holds up no other.
+  /// - Parameter client: the current connection to a node.
+  package func watch(nodes: Int, client: @escaping @Sendable (Int) -> RialtoClient) async {
+    await withDiscardingTaskGroup { group in
+      for node in 0..<nodes {
+        group.addTask {
+          repeat {
+            await self.read(node, client(node))
+          } while (try? await Task.sleep(for: .milliseconds(Self.readMilliseconds))) != nil
+        }
+      }
+    }
+  }
+
+  private func read(_ node: Int, _ client: RialtoClient) async {
+    let reading = (try? await client.briefStatus()).map {
+      TablesPace.Reading(
+        finalEntries: $0.entries - min($0.entries, $0.tentative), behindEntries: $0.auditLag,
+        isLocked: $0.tablesLock != nil)
+    }
+    pace.withLock { $0.take(reading, from: node, now: now) }
+  }
+}

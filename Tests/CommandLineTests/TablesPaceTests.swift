@@ -1,0 +1,79 @@
+import Testing
+
+@testable import Workloads
+
+@Suite("A flow paced by the tables")
+struct TablesPaceTests {
+  /// Node 0 writes its tables in runs of a tenth of a second. A test scripts the answers of node 1.
+  private struct Model {
+    var pace = TablesPace()
+    var now: Int64 = 0
+    var (sent, written, writing) = (0, 0, 0)
+
+    /// - Returns: operations a second.
+    @discardableResult
+    mutating func run(seconds: Int, speed: Int, other: (UInt64) -> TablesPace.Reading? = { _ in nil }) -> Int {
+      let before = sent
+      for _ in 0..<seconds * 100 {
+        now += 10_000
+        let count = pace.allowance(now: now)
+        pace.sent(count, now: now)
+        sent += count
+        // Fills are entries too.
+        let entries = sent * 9 / 8
+        if now % 100_000 == 0 { (written, writing) = (writing, min(entries, writing + speed / 10 * 9 / 8)) }
+        guard now % 90_000 == 0 else { continue }
+        pace.take(.init(finalEntries: UInt64(entries), behindEntries: UInt64(entries - written)), from: 0, now: now)
+        if let reading = other(UInt64(entries)) { pace.take(reading, from: 1, now: now) }
+      }
+      return (sent - before) / seconds
+    }
+  }
+
+  @Test(arguments: [20_000, 150_000, 400_000]) func itFindsTheSpeedOfTheTablesAndFollowsIt(speed: Int) throws {
+    var model = Model()
+    model.run(seconds: 10, speed: speed)
+    for _ in 0..<5 { #expect(abs(model.run(seconds: 1, speed: speed) - speed) < speed / 10) }
+    #expect(try #require(model.pace.worst).milliseconds < 900)
+    model.run(seconds: 5, speed: speed * 2 / 3)
+    model.run(seconds: 5, speed: speed)
+    #expect(model.run(seconds: 1, speed: speed) > speed * 9 / 10)
+    #expect(Workload.Tables(try #require(model.pace.worst)).keptUp)
+  }
+
+  @Test func lockedTablesDoNotSlowTheFlowButCountAsBehind() throws {
+    var model = Model()
+    let rate = model.run(seconds: 30, speed: 30_000) { .init(finalEntries: $0, behindEntries: $0, isLocked: true) }
+    let worst = try #require(model.pace.worst)
+    #expect(rate > 27_000 && worst.milliseconds > 29_000 && !Workload.Tables(worst).keptUp)
+  }
+
+  @Test func aNodeThatIsCutOffHasNoSay() {
+    var model = Model()
+    #expect(model.run(seconds: 20, speed: 30_000) { _ in .init(finalEntries: 7, behindEntries: 0) } > 27_000)
+  }
+
+  @Test func stalledTablesSlowTheFlowUntilTheirNodeFallsSilent() {
+    var model = Model()
+    model.run(seconds: 3, speed: 30_000) { .init(finalEntries: $0, behindEntries: $0) }
+    #expect(model.run(seconds: 2, speed: 30_000) { .init(finalEntries: $0, behindEntries: $0) } == 1_000)
+    model.run(seconds: 10, speed: 30_000)
+    #expect(model.run(seconds: 1, speed: 30_000) > 27_000)
+  }
+
+  @Test func anEntryWaitsUntilAReadingShowsItWritten() {
+    var pace = TablesPace()
+    for (tenth, behind) in [0, 50, 150, 0, 0].enumerated() {
+      pace.take(
+        .init(finalEntries: UInt64(tenth * 100), behindEntries: UInt64(behind)), from: 0, now: Int64(tenth) * 100_000)
+    }
+    #expect(pace.worst == .init(entries: 150, milliseconds: 250))
+  }
+
+  @Test func aSenderThatWasHeldUpSendsNoFlood() {
+    var pace = TablesPace()
+    pace.sent(750, now: 0)
+    #expect(pace.allowance(now: 0) == 0 && pace.wait(now: 0) == 5_000)
+    #expect(pace.allowance(now: 9_000_000) == 601)
+  }
+}
