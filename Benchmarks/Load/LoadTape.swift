@@ -27,10 +27,10 @@ package enum LoadFlow: String, CaseIterable, Sendable {
 
 /// Frames of operations that are encoded before the load begins, and are sent round and round.
 ///
-/// A frame encodes each id and time as the difference from the one before. So only its operations up to the first order
-/// are encoded when it is sent, with the time of day and the ids of that round. A market's round ends with a cancel-all
-/// for each account. Frames overtake each other, so some orders stay that the flow believes filled, and they would
-/// add up.
+/// A frame encodes each time and integer id as the difference from the one before. So only its operations up to the
+/// first order are encoded when it is sent, with the time of day and the ids of that round. Random ids are written into
+/// blanks in the rest. A market's round ends with a cancel-all for each account. Frames overtake each other, so some
+/// orders stay that the flow believes filled, and they would add up.
 struct LoadTape {
   struct Frame {
     /// The index into `accounts`.
@@ -40,29 +40,37 @@ struct LoadTape {
     var amends: Int
     fileprivate var head: Range<Int>
     fileprivate var tail: Range<Int>
+    fileprivate var blanks = 0..<0
   }
 
   /// A round has fewer orders than a node remembers ids.
   static let operationsMax = 1 << 20
   private static let pairedOperationsMax = 1 << 16
+  private static let blankByte = UInt8(ascii: "#")
+  private static let blankID = ClientOrderID(utf8: Array(repeating: blankByte, count: LoadIDs.randomBytes)) ?? .none
 
   /// The account of each connection. Connection `n` leads to node `n % nodes`.
   let accounts: [AccountID]
   private let instrument: Dot
+  private let ids: LoadIDs
   private var frames: [Frame] = []
   private var heads: [FlowOperation] = []
   private var tails = ByteWriter()
+  /// Where each random id belongs, from the start of its frame's tail.
+  private var blanks: [(offset: UInt32, id: UInt32)] = []
   private var place = 0
-  /// The sum of this and an id of the tape is the id that is sent.
+  /// The sum of this and an id of the tape is the number of the id that is sent.
   private var idBase: UInt64
   private var idsPerRound: UInt64 = 0
 
   /// - Parameters:
   ///   - operations: how many will be sent, if that is known.
-  ///   - idBase: all ids are above it. They grow by one with each order.
+  ///   - idBase: the numbers of all ids are above it. They grow by one with each order.
   init(
-    _ flow: LoadFlow, nodes: Int, instrument: Dot, perFrame: Int, operations: Int = .max, idBase: UInt64, seed: UInt64
+    _ flow: LoadFlow, nodes: Int, instrument: Dot, perFrame: Int, operations: Int = .max, idBase: UInt64, seed: UInt64,
+    ids: LoadIDs = .random
   ) {
+    self.ids = ids
     self.instrument = instrument
     self.idBase = idBase
     if flow == .paired {
@@ -81,10 +89,17 @@ struct LoadTape {
     let frame = next
     var context = CommandContext()
     for index in frame.head {
-      let operation = heads[index].resolved(id: idBase + heads[index].id, order: nil)
-      writer.write(command: command(operation, frame.connection, nowMilliseconds), &context)
+      let id = ids.clientID(idBase + heads[index].id)
+      writer.write(command: command(heads[index], frame.connection, nowMilliseconds).naming(id), &context)
     }
+    let start = writer.count
     tails.bytes.withUnsafeBytes { writer.write(UnsafeRawBufferPointer(rebasing: $0[frame.tail])) }
+    writer.bytes.withUnsafeMutableBytes { bytes in
+      for blank in blanks[frame.blanks] {
+        let text = LoadIDs.randomText(idBase + UInt64(blank.id))
+        bytes.storeBytes(of: text, toByteOffset: start + Int(blank.offset), as: type(of: text))
+      }
+    }
     place = (place + 1) % frames.count
     if place == 0 { idBase += idsPerRound }
   }
@@ -119,19 +134,34 @@ struct LoadTape {
 
   private mutating func record(_ operations: [FlowOperation], of connection: Int) {
     let headCount = operations.firstIndex(where: \.kind.isOrder).map { $0 + 1 } ?? operations.count
-    let start = tails.count
+    let (start, firstBlank) = (tails.count, blanks.count)
     var context = CommandContext()
     for (index, operation) in operations.enumerated() {
-      tails.write(command: command(operation, connection, 0), &context)
-      // The head only sets the context here.
-      if index < headCount { tails.bytes.removeLast(tails.count - start) }
+      let (command, offset) = (command(operation, connection, 0), tails.count)
+      tails.write(command: ids == .random ? command.naming(Self.blankID) : command, &context)
+      if index < headCount {
+        // The head only sets the context here.
+        tails.bytes.removeLast(tails.count - start)
+      } else if ids == .random {
+        blanks.append((UInt32(blank(from: offset) - start), UInt32(operation.id)))
+      }
       idsPerRound = max(idsPerRound, operation.id)
     }
     frames.append(
       Frame(
         connection: connection, count: operations.count, cancels: operations.count(where: \.kind.isCancel),
         amends: operations.count(where: \.kind.isAmend), head: heads.count..<heads.count + headCount,
-        tail: start..<tails.count))
+        tail: start..<tails.count, blanks: firstBlank..<blanks.count))
     heads += operations.prefix(headCount)
+  }
+
+  /// Where the next `blankID` begins in the tails.
+  private func blank(from offset: Int) -> Int {
+    var start = offset
+    for index in offset..<tails.count {
+      if tails.bytes[index] != Self.blankByte { start = index + 1 }
+      if index + 1 - start == LoadIDs.randomBytes { return start }
+    }
+    preconditionFailure("a command holds its id as plain text")
   }
 }

@@ -10,6 +10,8 @@ import Wire
 /// A connection to a node that speaks the native protocol without the cost of the client library.
 struct NodeSocket {
   private static let readBytes = 1 << 16
+  /// A buffer of this size is on the stack. Most reads need no more.
+  private static let shortReadBytes = 1 << 10
 
   let descriptor: Int32
   private let address: Address
@@ -17,6 +19,7 @@ struct NodeSocket {
   private var tls: TLSSession?
   private var output: [UInt8] = []
   private var outputStart = 0
+  private var hadLongRead = false
   /// Frames that are still to be encrypted.
   private var plain: [UInt8] = []
 
@@ -132,13 +135,15 @@ struct NodeSocket {
   private mutating func fill() throws -> Bool {
     while true {
       var bytes = ByteBuffer()
-      let (count, error) = withUnsafeTemporaryAllocation(byteCount: Self.readBytes, alignment: 1) { chunk in
+      let size = hadLongRead ? Self.readBytes : Self.shortReadBytes
+      let (count, error) = withUnsafeTemporaryAllocation(byteCount: size, alignment: 1) { chunk in
         let result = (count: recv(descriptor, chunk.baseAddress, chunk.count, 0), error: errno)
         if result.count > 0 { bytes = ByteBuffer(bytes: UnsafeRawBufferPointer(rebasing: chunk[..<result.count])) }
         return result
       }
       errno = error
       if count > 0 {
+        hadLongRead = count >= Self.shortReadBytes
         splitter.append(try tls?.receive(bytes) ?? bytes)
         return true
       }

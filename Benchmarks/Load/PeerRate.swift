@@ -19,11 +19,14 @@ package struct PeerRate: Sendable {
   package var steady: PeerSteadyRate?
 
   /// Starts it, and sends it `rate` values a second.
+  /// - Parameter relay: stands between the members. Each of them then has a client; otherwise only the leader does.
   package static func measure(
-    _ name: String, _ system: any SteadyPeer, rate: Int, warmUpSeconds: Int, seconds: Int
+    _ name: String, _ system: any SteadyPeer, rate: Int, warmUpSeconds: Int, seconds: Int, relay: DelayRelay? = nil
   ) async throws -> PeerRate {
-    try await system.start()
+    try await system.start { try relay?.start(to: $0) ?? $0 }
+    if relay != nil { try await system.connectToAll() }
     let steady = try await PeerSteadyRate.measure(system, rate: rate, warmUpSeconds: warmUpSeconds, seconds: seconds)
+    if relay != nil { try DirectLinks.requireNone(among: system.pids) }
     return PeerRate(
       name: name, title: system.title, writesPerSecond: steady.writesPerSecond,
       cpuNanosecondsPerWrite: steady.cpuPercent * 10_000_000 / UInt64(max(1, steady.writesPerSecond)), steady: steady)

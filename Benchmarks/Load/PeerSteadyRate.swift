@@ -11,7 +11,7 @@ package struct PeerSteadyRate: Sendable {
   static let patienceMicroseconds: UInt64 = 2_000_000
   /// How much less than the rate a system may store, in per cent.
   private static let missedPercentMax = 2
-  private static let idleMicroseconds: UInt64 = 1_000
+  private static let idleMicroseconds: UInt64 = 9_000
 
   package let rate: Int
   /// Stored during the measurement.
@@ -50,10 +50,10 @@ package struct PeerSteadyRate: Sendable {
       }
     }
     try await run(until: load.window.lowerBound)
-    let before = try (servers: PeerRate.cpu(system), load: CPUTime.ofProcess())
+    let before = try (servers: PeerRate.cpu(system), load: load.cpuNanoseconds)
     try await run(until: load.window.upperBound)
     load.result.cpuPercent = try (PeerRate.cpu(system) - before.servers) / UInt64(seconds * 10_000)
-    load.result.loadCPUPercent = (CPUTime.ofProcess() - before.load) / UInt64(seconds * 10_000_000)
+    load.result.loadCPUPercent = (load.cpuNanoseconds - before.load) / UInt64(seconds * 10_000_000)
     try await run(until: load.window.upperBound + patienceMicroseconds)
     load.giveUp()
     load.result.writesPerSecond = load.stored / seconds
@@ -68,6 +68,9 @@ package struct PeerSteadyRate: Sendable {
     var unanswered: Set<Int> = []
     /// Within the window.
     var stored = 0
+    /// The connections take turns.
+    var turn = 0
+    var cpuNanoseconds: UInt64 = 0
 
     private var total: Int { schedule.count(before: window.upperBound) }
     var isDone: Bool { sent == total && unanswered.isEmpty }
@@ -79,12 +82,16 @@ package struct PeerSteadyRate: Sendable {
 
     mutating func run(_ system: any SteadyPeer, until end: UInt64) throws {
       let perFrame = min(ReplicateSchedule.perFrame(rate: result.rate), backlogMax)
+      let (poller, descriptors, cpuBefore) = (try Poller(), system.descriptors, CPUTime.now())
+      defer { cpuNanoseconds += CPUTime.now() - cpuBefore }
+      for (connection, descriptor) in descriptors.enumerated() { try poller.add(descriptor, tag: connection) }
       while case let now = Timing.microseconds(), now < end, !isDone {
         var wait = idleMicroseconds
         // A load that is late sends all that is due at once, which is the cheapest way for both sides.
         let due = min(total, schedule.count(before: now + 1), sent + backlogMax - unanswered.count)
         if due > sent, due >= min(total, sent + perFrame) {
-          try system.send(PeerServers.value, numbers: sent..<due)
+          try system.send(PeerServers.value, numbers: sent..<due, on: turn)
+          turn = (turn + 1) % descriptors.count
           unanswered.formUnion(sent..<due)
           sent = due
         }
@@ -92,8 +99,9 @@ package struct PeerSteadyRate: Sendable {
           let next = UInt64(schedule.due(min(total, sent + perFrame) - 1).rounded(.up))
           wait = min(wait, next - min(next, Timing.microseconds()))
         }
-        guard Poller.waitForInput(system.descriptor, microseconds: wait) else { continue }
-        try system.receive { take($0, isStored: $1, now: Timing.microseconds()) }
+        for connection in poller.readable(waitMicroseconds: wait) {
+          try system.receive(on: connection) { take($0, isStored: $1, now: Timing.microseconds()) }
+        }
       }
     }
 

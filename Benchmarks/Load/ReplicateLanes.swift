@@ -46,6 +46,8 @@ struct ReplicateLanes {
     }
   }
 
+  var isFlushed: Bool { unflushed.isEmpty }
+
   func node(of connection: Int) -> Int { connection % nextRequests.count }
 
   func hasReports(_ connection: Int) -> Bool { reportsOneIn.map { connection / nextRequests.count % $0 == 0 } ?? false }
@@ -98,10 +100,8 @@ struct ReplicateLanes {
   }
 
   mutating func flush() throws {
-    for connection in exchange(&unflushed, with: []) {
-      try sockets[connection].flush()
-      if sockets[connection].unsentBytes > 0 { unflushed.append(connection) }
-    }
+    for connection in unflushed { try sockets[connection].flush() }
+    unflushed.removeAll { [sockets] in sockets[$0].unsentBytes == 0 }
   }
 
   /// Hands over the messages that have come, after waiting that long for the first.

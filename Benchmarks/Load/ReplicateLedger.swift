@@ -93,6 +93,8 @@ package struct ReplicateLedger {
     /// Cancels and amends whose order had ended; and operations that the book rejected for any other reason.
     package var tooLate = 0
     package var rejected = 0
+    /// Nil unless the tables paced the load.
+    package var worstLag: TablesPace.Lag?
 
     package init() {}
   }
@@ -279,8 +281,9 @@ extension ReplicateLedger.Lane {
       }
       let frame = unanswered[place]
       let places = Int(next - frame.firstRequest)..<Int(min(end, frame.endRequest) - frame.firstRequest)
-      let rest = [frame.part(0..<places.lowerBound), frame.part(places.upperBound..<frame.count)]
-      unanswered.replaceSubrange(place...place, with: rest.filter { $0.count > 0 })
+      unanswered.remove(at: place)
+      if places.upperBound < frame.count { unanswered.insert(frame.part(places.upperBound..<frame.count), at: place) }
+      if places.lowerBound > 0 { unanswered.insert(frame.part(0..<places.lowerBound), at: place) }
       answered.append(frame.part(places))
       next = min(end, frame.endRequest)
     }

@@ -3,22 +3,25 @@ import OrderBook
 import Primitives
 import RialtoClient
 import Wire
+import Workloads
 
 /// Operations for several nodes from one thread, each followed until it is final at all of them.
 ///
 /// It shares the processors with the nodes, so it does as little as it can: frames are encoded beforehand, and what
 /// comes back is runs. With a rate an operation is due when the rate says, whatever holds it up; without one, when
-/// there is room for it among those under way.
+/// there is room for it among those under way, and a pacer allows it.
 package struct ReplicateLoad: ~Copyable {
   /// How often a node is asked how far everything is final, at most: if the answers give the latencies, and if they
   /// only give the rate.
   private static let askMicroseconds: (often: UInt64, seldom: UInt64) = (1_000, 10_000)
   /// At a steady rate, a market's accounts get reports on their operations, as bots do. Above this rate only some do.
   private static let reportedPerSecondMax = 3_000
+  /// The rate of a paced load is not known beforehand, so one of so many accounts gets reports.
+  private static let pacedReportsOneIn = 50
   /// How long a node may take to answer a question.
   private static let waitMilliseconds: UInt64 = 30_000
-  /// The longest wait for input: a full socket may have room again, and a read may be due.
-  private static let idleMicroseconds: UInt64 = 1_000
+  /// The longest wait for input: while a full socket may have room again or a read may be due, and otherwise.
+  private static let idleMicroseconds: (short: UInt64, long: UInt64) = (1_000, 9_000)
   /// Without a rate, how long a node that refuses orders gets no more.
   private static let refusedMicroseconds: UInt64 = 100_000
   /// With a rate, a node gets no more while so many are not final. They stay due.
@@ -40,6 +43,7 @@ package struct ReplicateLoad: ~Copyable {
   /// When operations are due (only with a rate), and when reads are.
   private let orders: ReplicateSchedule?
   private let reads: ReplicateSchedule?
+  private let pacer: TablesPacer?
   private var ordersSent = 0
   private var readsSent = 0
   private var lastAsks: [UInt64]
@@ -48,18 +52,22 @@ package struct ReplicateLoad: ~Copyable {
   /// - Parameters:
   ///   - rate: operations a second to all nodes together; nil keeps `window` of them outstanding at each node.
   ///   - readsPerSecond: how often the final book of `symbol` is requested meanwhile.
+  ///   - pacer: holds back a load without a rate. The caller lets it watch the nodes.
   package init(
     _ addresses: [Address], credential: Credential?, flow: LoadFlow, instrument: Dot, symbol: Symbol, rate: Int?,
-    window: Int, warmUpSeconds: Int, seconds: Int, readsPerSecond: Int, seed: UInt64
+    window: Int, warmUpSeconds: Int, seconds: Int, readsPerSecond: Int, seed: UInt64, ids: LoadIDs = .random,
+    pacer: TablesPacer? = nil
   ) throws {
     self.symbol = symbol
+    self.pacer = pacer
     outstandingMax = rate == nil ? window : Self.backlogMax
     tape = LoadTape(
       flow, nodes: addresses.count, instrument: instrument,
       perFrame: min(flow.perFrameMax, rate.map(ReplicateSchedule.perFrame) ?? .max),
       operations: rate.map { $0 * (warmUpSeconds + seconds) } ?? .max,
-      idBase: Timing.wallMicroseconds() * Self.idsPerMicrosecond, seed: seed)
-    let reportsOneIn = flow == .paired ? nil : rate.map { ($0 - 1) / Self.reportedPerSecondMax + 1 }
+      idBase: Timing.wallMicroseconds() * Self.idsPerMicrosecond, seed: seed, ids: ids)
+    let oneIn = pacer == nil ? rate.map { ($0 - 1) / Self.reportedPerSecondMax + 1 } : Self.pacedReportsOneIn
+    let reportsOneIn = flow == .paired ? nil : oneIn
     lanes = try ReplicateLanes(
       addresses, credential, accounts: tape.accounts, followsRejections: flow != .paired, reportsOneIn: reportsOneIn)
     askMicroseconds = reportsOneIn == nil ? Self.askMicroseconds.often : Self.askMicroseconds.seldom
@@ -88,12 +96,15 @@ package struct ReplicateLoad: ~Copyable {
       let nextQuestion = ask(now)
       lanes.pingSilent(now: now)
       try lanes.flush()
-      try receive(until: min(nextFrame, nextQuestion, now + Self.idleMicroseconds))
+      let idle = lanes.isFlushed && reads == nil ? Self.idleMicroseconds.long : Self.idleMicroseconds.short
+      try receive(until: min(nextFrame, nextQuestion, now + idle))
     }
     let end = Timing.microseconds() + Self.lastReportsMicroseconds
     while Timing.microseconds() < end { try receive(until: end) }
     ledger.giveUp(unsent: unsent.map { [$0] } ?? [])
-    return ledger.outcome
+    var outcome = ledger.outcome
+    outcome.worstLag = pacer?.worst
+    return outcome
   }
 
   /// Operations that were due before the end and are not sent.
@@ -121,6 +132,8 @@ package struct ReplicateLoad: ~Copyable {
       } else {
         let isResting = ledger.lanes[node].refusedAt.map { now - $0 < Self.refusedMicroseconds } ?? false
         guard now < ledger.window.upperBound, !isResting else { return .max }
+        if let wait = pacer?.waitMicroseconds, wait > 0 { return Timing.microseconds() + wait }
+        pacer?.sent(next.count)
       }
       frame.firstRequest = lanes.submitNext(of: &tape)
       frame.isReported = lanes.hasReports(next.connection)

@@ -9,8 +9,7 @@ package enum Sockets {
   {
     let address = try SocketAddress.makeAddressResolvingHost(host, port: Int(port))
     let descriptor = try open(address.protocol == .inet6 ? AF_INET6 : AF_INET)
-    set(TCP_NODELAY, level: Int32(IPPROTO_TCP), of: descriptor, to: Int32(1))
-    for option in [SO_RCVTIMEO, SO_SNDTIMEO] { set(option, of: descriptor, to: timeval(tv_sec: 10, tv_usec: 0)) }
+    configure(descriptor)
     if let receiveBytes { set(SO_RCVBUF, of: descriptor, to: receiveBytes) }
     if address.withSockAddr({ connect(descriptor, $0, socklen_t($1)) == 0 }) { return descriptor }
     defer { close(descriptor) }
@@ -18,7 +17,7 @@ package enum Sockets {
   }
 
   /// Listens on loopback, on a port that the system picks.
-  package static func listening() throws -> (descriptor: Int32, port: UInt16) {
+  package static func listening(backlog: Int32 = 1) throws -> (descriptor: Int32, port: UInt16) {
     let descriptor = try open(AF_INET)
     var address = sockaddr_in()
     address.sin_family = sa_family_t(AF_INET)
@@ -29,9 +28,37 @@ package enum Sockets {
         bind(descriptor, $0, size) == 0 && getsockname(descriptor, $0, &size) == 0
       }
     }
-    if isBound, listen(descriptor, 1) == 0 { return (descriptor, UInt16(bigEndian: address.sin_port)) }
+    if isBound, listen(descriptor, backlog) == 0 { return (descriptor, UInt16(bigEndian: address.sin_port)) }
     defer { close(descriptor) }
     throw BenchError.system("cannot listen on loopback")
+  }
+
+  /// The next connection of a listener, with the settings of `connected`.
+  package static func accepted(from listener: Int32) throws -> Int32 {
+    let descriptor = accept(listener, nil, nil)
+    guard descriptor >= 0 else { throw BenchError.system("cannot accept a connection") }
+    _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC)
+    configure(descriptor)
+    return descriptor
+  }
+
+  package static func write(_ bytes: [UInt8], to descriptor: Int32) throws {
+    var sent = 0
+    while sent < bytes.count {
+      let count = bytes.withUnsafeBytes {
+        send(descriptor, $0.baseAddress! + sent, $0.count - sent, Int32(MSG_NOSIGNAL))
+      }
+      if count < 0 {
+        if errno == EINTR { continue }
+        throw BenchError.system("the connection is lost")
+      }
+      sent += count
+    }
+  }
+
+  private static func configure(_ descriptor: Int32) {
+    set(TCP_NODELAY, level: Int32(IPPROTO_TCP), of: descriptor, to: Int32(1))
+    for option in [SO_RCVTIMEO, SO_SNDTIMEO] { set(option, of: descriptor, to: timeval(tv_sec: 10, tv_usec: 0)) }
   }
 
   package static func set(_ option: Int32, level: Int32 = SOL_SOCKET, of descriptor: Int32, to value: some Any) {

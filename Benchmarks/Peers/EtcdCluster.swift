@@ -4,13 +4,13 @@ import Measuring
 ///
 /// The client speaks gRPC over one blocking socket, as etcd's own does; the JSON gateway would cost another hop.
 public final class EtcdCluster: PeerServers, SteadyPeer, @unchecked Sendable {
-  private var connection: GRPCConnection?
+  private var connections: [GRPCConnection] = []
   private var clientPorts: [UInt16] = []
   /// The index of the member that led at the start.
   public private(set) var leader = 0
   private var puts: UInt64 = 0
-  /// The numbers of a steady load's writes, by the stream of their call.
-  private var calls: [UInt32: Range<Int>] = [:]
+  /// The numbers of a steady load's writes, by the connection and stream of their call.
+  private var calls = [[UInt32: Range<Int>]](repeating: [:], count: memberCount)
   /// As many as a transaction takes by default.
   private static let putsPerTransaction = 128
 
@@ -21,29 +21,30 @@ public final class EtcdCluster: PeerServers, SteadyPeer, @unchecked Sendable {
   public var title: String { "etcd \(version), three members" }
   public var clientTitle: String { "gRPC over one blocking socket to the leader" }
 
-  public func start() async throws {
+  public func start(through route: ([UInt16]) throws -> [UInt16]) async throws {
     let ports = try PeerPrograms.freePorts(2 * Self.memberCount)
     let names = (1...Self.memberCount).map { "n\($0)" }
     clientPorts = Array(ports.prefix(Self.memberCount))
     let clients = clientPorts.map { "http://127.0.0.1:\($0)" }
     let peers = ports.suffix(Self.memberCount).map { "http://127.0.0.1:\($0)" }
-    let initial = zip(names, peers).map { "\($0)=\($1)" }.joined(separator: ",")
+    let dialled = try route(ports.suffix(Self.memberCount)).map { "http://127.0.0.1:\($0)" }
+    let initial = zip(names, dialled).map { "\($0)=\($1)" }.joined(separator: ",")
     try launch { index, place in
       [
         program, "--name", names[index], "--data-dir", place + "/data", "--listen-client-urls", clients[index],
         "--advertise-client-urls", clients[index], "--listen-peer-urls", peers[index],
-        "--initial-advertise-peer-urls", peers[index], "--initial-cluster", initial, "--initial-cluster-state", "new",
+        "--initial-advertise-peer-urls", dialled[index], "--initial-cluster", initial, "--initial-cluster-state", "new",
         "--initial-cluster-token", "rialto-bench", "--logger", "zap", "--log-level", "warn",
       ]
     }
-    connection = try await retry("etcd has no leader") {
+    connections = try await retry("etcd has no leader") {
       for (index, port) in clientPorts.enumerated() {
         let connection = try GRPCConnection(port: port)
         let status = try connection.status()
         version = status.version
         guard status.leader != 0, status.leader == status.member else { continue }
         leader = index
-        return connection
+        return [connection]
       }
       throw BenchError("none of the members leads")
     }
@@ -51,7 +52,7 @@ public final class EtcdCluster: PeerServers, SteadyPeer, @unchecked Sendable {
   }
 
   private func connected() throws -> GRPCConnection {
-    guard let connection else { throw BenchError("etcd is not connected") }
+    guard let connection = connections.first else { throw BenchError("etcd is not connected") }
     return connection
   }
 
@@ -94,20 +95,30 @@ public final class EtcdCluster: PeerServers, SteadyPeer, @unchecked Sendable {
     }
   }
 
-  public var descriptor: Int32 { connection?.descriptor ?? -1 }
-
-  /// Values that are sent together share a transaction.
-  public func send(_ value: [UInt8], numbers: Range<Int>) throws {
-    for first in stride(from: numbers.lowerBound, to: numbers.upperBound, by: Self.putsPerTransaction) {
-      let part = first..<min(numbers.upperBound, first + Self.putsPerTransaction)
-      let (method, message) = part.count == 1 ? ("Put", request(value)) : ("Txn", transaction(value, puts: part.count))
-      calls[try connected().begin("/etcdserverpb.KV/" + method, message)] = part
+  public func connectToAll() async throws {
+    connections = try await retry("a member of etcd takes no writes") {
+      try clientPorts.map { port in
+        let connection = try GRPCConnection(port: port)
+        _ = try connection.call("/etcdserverpb.KV/Put", request(Self.value))
+        return connection
+      }
     }
   }
 
-  public func receive(_ answer: (Range<Int>, Bool) -> Void) throws {
-    for (stream, message) in try connected().takeEnded(waitMilliseconds: 0) {
-      if let numbers = calls.removeValue(forKey: stream) { answer(numbers, message != nil) }
+  public var descriptors: [Int32] { connections.map(\.descriptor) }
+
+  /// Values that are sent together share a transaction.
+  public func send(_ value: [UInt8], numbers: Range<Int>, on connection: Int) throws {
+    for first in stride(from: numbers.lowerBound, to: numbers.upperBound, by: Self.putsPerTransaction) {
+      let part = first..<min(numbers.upperBound, first + Self.putsPerTransaction)
+      let (method, message) = part.count == 1 ? ("Put", request(value)) : ("Txn", transaction(value, puts: part.count))
+      calls[connection][try connections[connection].begin("/etcdserverpb.KV/" + method, message)] = part
+    }
+  }
+
+  public func receive(on connection: Int, _ answer: (Range<Int>, Bool) -> Void) throws {
+    for (stream, message) in try connections[connection].takeEnded(waitMilliseconds: 0) {
+      if let numbers = calls[connection].removeValue(forKey: stream) { answer(numbers, message != nil) }
     }
   }
 

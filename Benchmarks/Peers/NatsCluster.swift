@@ -18,7 +18,8 @@ public final class NatsCluster: PeerServers, SteadyPeer, @unchecked Sendable {
   private static let inbox = "_INBOX.rialto"
 
   private let sync: Sync
-  private var connection: NatsConnection?
+  private var connections: [NatsConnection] = []
+  private var clientPorts: [UInt16] = []
 
   public init(programs: PeerPrograms, directory: String, sync: Sync) throws {
     self.sync = sync
@@ -30,11 +31,12 @@ public final class NatsCluster: PeerServers, SteadyPeer, @unchecked Sendable {
   }
   public var clientTitle: String { "text protocol over one blocking socket to the stream's leader" }
 
-  public func start() async throws {
+  public func start(through route: ([UInt16]) throws -> [UInt16]) async throws {
     let ports = try PeerPrograms.freePorts(2 * Self.memberCount)
-    let clientPorts = Array(ports.prefix(Self.memberCount))
+    clientPorts = Array(ports.prefix(Self.memberCount))
     let routePorts = Array(ports.suffix(Self.memberCount))
-    let routes = routePorts.map { "nats://127.0.0.1:\($0)" }.joined(separator: ", ")
+    let dialled = try route(routePorts)
+    let routes = dialled.map { "nats://127.0.0.1:\($0)" }.joined(separator: ", ")
     try launch { index, place in
       let configuration = """
         server_name: n\(index + 1)
@@ -46,6 +48,7 @@ public final class NatsCluster: PeerServers, SteadyPeer, @unchecked Sendable {
         cluster {
           name: bench
           listen: "127.0.0.1:\(routePorts[index])"
+          advertise: "127.0.0.1:\(dialled[index])"
           routes: [\(routes)]
         }
 
@@ -63,12 +66,12 @@ public final class NatsCluster: PeerServers, SteadyPeer, @unchecked Sendable {
     }
     let leading = try NatsConnection(port: clientPorts[place - 1], inbox: Self.inbox)
     version = leading.version
-    connection = leading
+    connections = [leading]
     try await retry("NATS JetStream takes no writes") { try write(Self.value) }
   }
 
   private func connected() throws -> NatsConnection {
-    guard let connection else { throw BenchError("NATS is not connected") }
+    guard let connection = connections.first else { throw BenchError("NATS is not connected") }
     return connection
   }
 
@@ -82,13 +85,27 @@ public final class NatsCluster: PeerServers, SteadyPeer, @unchecked Sendable {
     try connected().publishBatch(of: value, to: Self.subject, window: window, while: shouldContinue)
   }
 
-  public var descriptor: Int32 { connection?.descriptor ?? -1 }
-
-  public func send(_ value: [UInt8], numbers: Range<Int>) throws {
-    try connected().publish(value, to: Self.subject, numbers: numbers)
+  public func connectToAll() async throws {
+    connections = try await retry("a server of NATS JetStream takes no writes") {
+      try clientPorts.map { port in
+        // With a shared inbox, every connection would get all acknowledgements.
+        let connection = try NatsConnection(port: port, inbox: "\(Self.inbox)\(port)")
+        try connection.publish(Self.value, to: Self.subject)
+        try connection.awaitAcknowledgement()
+        return connection
+      }
+    }
   }
 
-  public func receive(_ answer: (Range<Int>, Bool) -> Void) throws { try connected().takeAcknowledgements(answer) }
+  public var descriptors: [Int32] { connections.map(\.descriptor) }
+
+  public func send(_ value: [UInt8], numbers: Range<Int>, on connection: Int) throws {
+    try connections[connection].publish(value, to: Self.subject, numbers: numbers)
+  }
+
+  public func receive(on connection: Int, _ answer: (Range<Int>, Bool) -> Void) throws {
+    try connections[connection].takeAcknowledgements(answer)
+  }
 
   public func ping() throws { try connected().ping() }
 }

@@ -14,19 +14,7 @@ final class PeerSocket {
 
   deinit { close(descriptor) }
 
-  func write(_ bytes: [UInt8]) throws {
-    var sent = 0
-    while sent < bytes.count {
-      let count = bytes.withUnsafeBytes {
-        send(descriptor, $0.baseAddress! + sent, $0.count - sent, Int32(MSG_NOSIGNAL))
-      }
-      if count < 0 {
-        if errno == EINTR { continue }
-        throw BenchError.system("the connection is lost")
-      }
-      sent += count
-    }
-  }
+  func write(_ bytes: [UInt8]) throws { try Sockets.write(bytes, to: descriptor) }
 
   private func fill() throws {
     if start == buffer.count {

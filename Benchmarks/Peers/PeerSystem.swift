@@ -31,12 +31,23 @@ public protocol PeerSystem: AnyObject, Sendable {
 
 /// A system that takes a steady load: it answers every write, and the client sends more without waiting for that.
 public protocol SteadyPeer: PeerSystem {
-  /// The socket on which answers come, while it runs.
-  var descriptor: Int32 { get }
+  /// Starts as `start()` does, but the members dial each other at other ports.
+  /// - Parameter route: gets the ports on which the members listen for each other, and returns those to dial.
+  func start(through route: ([UInt16]) throws -> [UInt16]) async throws
+
+  /// Replaces the connection to the leader with one to each member.
+  func connectToAll() async throws
+
+  /// The socket of each connection, while it runs.
+  var descriptors: [Int32] { get }
 
   /// Sends a value once for each of these numbers, at once. The numbers of a load ascend.
-  func send(_ value: [UInt8], numbers: Range<Int>) throws
+  func send(_ value: [UInt8], numbers: Range<Int>, on connection: Int) throws
 
   /// Reads the answers that have come, without waiting for more.
-  func receive(_ answer: (_ numbers: Range<Int>, _ isStored: Bool) -> Void) throws
+  func receive(on connection: Int, _ answer: (_ numbers: Range<Int>, _ isStored: Bool) -> Void) throws
+}
+
+extension SteadyPeer {
+  public func start() async throws { try await start { $0 } }
 }

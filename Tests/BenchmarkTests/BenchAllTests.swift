@@ -107,7 +107,7 @@ struct BenchAllTests {
   @Test("every step has one section on the page")
   func sections() {
     let groups = Set(BenchStep.plan(isQuick: false, seed: 1, peers: [], comparison: .whole).map(\.group))
-    let compared = ["market", "job", "steady", "signed", "tables", "long"]
+    let compared = ComparisonPlan.groups
     #expect((AllReport.sections.flatMap(\.steps) + compared).sorted() == groups.sorted())
   }
 
@@ -146,7 +146,8 @@ struct BenchAllTests {
     let replicate = #"{"runs":[{"rate":0,"orders_per_second":9,"tables_kept_up":false}],"workload":{"text":"b"}}"#
     let report = Self.report(adding: ["cluster": cluster, "replicate": replicate])
     #expect(
-      report.readme.contains("`rialto cluster run --nodes 3 --seconds 3 --seed 5 --json`<br>Workload: random flow: a."))
+      report.readme.contains(
+        "`rialto cluster run --nodes 3 --seconds 3 --pace tables --seed 5 --json`<br>Workload: random flow: a."))
     #expect(report.figuresText.contains("| 170,000 | 94,000 |"))
     #expect(report.readme.contains("<br>Workload: b.") && report.figuresText.contains("| tables kept up | no |"))
     #expect(report.files().contains { $0.name == "throughput.svg" && $0.text.contains("workload: b") })

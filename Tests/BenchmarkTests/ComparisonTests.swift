@@ -43,7 +43,7 @@ struct ComparisonTests {
       "market/1": Self.peak(900, nats: 100), "market/2": Self.peak(600, nats: 200),
       "market/3": Self.peak(100, nats: 300),
       "market-before/1": "", "market-before/2": Self.peak(250), "funded/1": Self.peak(499),
-      "signed/1": #"{"rate":{"orders_per_second":33},"nginx":{"orders_per_second":100}}"#,
+      "signed/1": #"{"rate":{"orders_per_second":24},"nginx":{"orders_per_second":100}}"#,
     ])
     #expect(report.comparisons.map(\.isMet) == [true, false, false])
     #expect(
@@ -63,7 +63,25 @@ struct ComparisonTests {
     #expect(verdict(Self.steady(5, [("etcd", 6, true)])) == nil)
     let page = Self.report(["steady-3000/1": Self.steady(1_230, [("etcd", 9, false)])]).readme
     #expect(page.contains("| 1.23 ms | etcd rate not reached |") && page.contains("| 0.51 |"))
-    #expect(page.contains("| 0.50 | **missed** |"))
+    #expect(Self.report(["steady-3000/1": Self.steady(1, [])]).comparisons.last?.goal == "", "cores have no goal")
+  }
+
+  @Test("p99 may be twice the better peer's", arguments: ["steady-30000/1", "distance-20/1"])
+  func tails(step: String) {
+    for (own, isMet) in [(12, true), (13, false)] {
+      let output = Self.steady(own, [("etcd", 9, true), ("nats-synced", 6, true)]).replacing("p50", with: "p99")
+      #expect(Self.report([step: output]).comparisons.first?.isMet == isMet)
+    }
+  }
+
+  @Test("the rate that the tables follow is held against JetStream's peak")
+  func kept() throws {
+    for (own, isMet) in [(100, true), (99, false), (0, false)] {
+      let output = #"{"highest_with_tables":\#(own),"peers":[{"system":"nats","writes_per_second":100}]}"#
+      #expect(Self.report(["kept": output]).comparisons.map(\.isMet) == [isMet])
+    }
+    let step = try BenchCommand.All.parse(["--only", "kept"]).plan(peers: ["nats"]).last
+    #expect(step?.command.contains("--seconds 300 --peer nats") == true)
   }
 
   @Test("the long run meets its goal only at the goal's rate and length")

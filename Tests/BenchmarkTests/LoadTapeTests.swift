@@ -23,10 +23,12 @@ struct LoadTapeTests {
     }
   }
 
-  @Test("round after round, a book rejects nothing, trades as much and ends empty", arguments: [1, 5, 64])
-  func rounds(perFrame: Int) throws {
+  @Test(
+    "round after round, a book rejects nothing, trades as much and ends empty", arguments: [1, 5, 64], LoadIDs.allCases)
+  func rounds(perFrame: Int, kind: LoadIDs) throws {
     var tape = LoadTape(
-      .market, nodes: 3, instrument: Self.instrument, perFrame: perFrame, operations: 6_400, idBase: 1 << 54, seed: 1)
+      .market, nodes: 3, instrument: Self.instrument, perFrame: perFrame, operations: 6_400, idBase: 1 << 54, seed: 1,
+      ids: kind)
     var engine = MatchingEngine(origins: 1)
     var events = EventTape()
     let definition = EngineCommand.instrument(Instrument(symbol: try #require(Symbol("A"))))
@@ -60,6 +62,9 @@ struct LoadTapeTests {
       }
     }
     #expect(wrong == 0)
+    let texts = ids.prefix(500).filter { $0.integer == nil }.map(\.utf8)
+    #expect(texts.map(\.count) == (kind == .random ? Array(repeating: 32, count: 500) : []))
+    for place in 0..<32 where kind == .random { #expect(Set(texts.map { $0[place] }) == Set("0123456789abcdef".utf8)) }
     #expect(fills[0] > 100 && fills == [fills[0], fills[0], fills[0], 0])
   }
 

@@ -55,6 +55,22 @@ struct PeerRateTests {
     #expect([200, 6_000, 6_001, 30_000].map(ReplicateSchedule.perFrame) == [1, 1, 2, 5])
   }
 
+  @Test("synced peers that reach the rate set the goals for latency")
+  func goals() throws {
+    var report = ReplicateReport(plan: try .parse(["--rate", "100"]), runs: [.init(rate: 100)])
+    report.runs[0].load.finals = 100
+    report.runs[0].load.finality.record(20)
+    func verdicts(_ name: String, _ latency: UInt64, stored: Int = 100) -> [Bool] {
+      var steady = PeerSteadyRate(rate: 100, writesPerSecond: stored)
+      steady.latency.record(latency)
+      report.peers = [PeerRate(name: name, title: "", steady: steady)]
+      return report.goals.map(\.isMet)
+    }
+    #expect(verdicts("etcd", 21) == [true, true] && verdicts("etcd", 20) == [false, true])
+    #expect(verdicts("nats-synced", 10) == [false, true] && verdicts("nats-synced", 9) == [false, false])
+    #expect(verdicts("nats", 9).isEmpty && verdicts("etcd", 9, stored: 50).isEmpty)
+  }
+
   @Test("another system is measured with the window that serves it best", arguments: [("nats", 2_048), ("etcd", 512)])
   func peers(_ name: String, _ window: Int) async throws {
     let system = Fake(best: window)

@@ -205,7 +205,9 @@ struct ReplicateTests {
     var plan = try Self.plan()
     plan.workload = .funded
     let report = ReplicateReport(plan: plan, runs: [run])
-    #expect(report.workload.text.hasPrefix("funded random flow: 1,000 accounts, client order ids, 44 % cancels, 2 %"))
+    #expect(
+      report.workload.text.hasPrefix(
+        "funded random flow: 1,000 accounts, random client order ids of 32 characters, 44 % cancels, 2 %"))
     #expect(report.goals.isEmpty)
   }
 

@@ -21,12 +21,15 @@ extension BenchCommand {
           market   the random market at the full rate, plain and funded
           job      `rialto cluster run`
           steady   the market at 200, 3,000 and 30,000 orders a second
+          distance the market with 1 and 20 ms between nodes
           signed   signed orders over HTTP
           tables   the highest rate at which the tables stay within a second
+          kept     the same for five minutes; needs some ten GB of disk, and
+                   runs only with --only
           long     ten minutes at one rate: the tables' lag, and the memory;
                    needs some ten GB of disk, and runs only with --long or --only
 
-        A whole run with --before takes about twenty minutes; --quick takes about five and gives rougher figures. \
+        A whole run with --before takes about half an hour; --quick takes a fifth of that and gives rougher figures. \
         Keep the machine otherwise idle. --from runs nothing and rewrites the report from the results.json of an \
         earlier run; it copies the pictures that commands drew themselves from that directory.
 
@@ -79,7 +82,7 @@ extension BenchCommand {
     }
 
     func plan(peers: Set<String>) -> [BenchStep] {
-      var comparison = ComparisonPlan(hasBefore: before != nil, longRate: long)
+      var comparison = ComparisonPlan(hasBefore: before != nil, longRate: long, hasKept: only.contains("kept"))
       comparison.rounds = rounds ?? (quick ? 1 : comparison.rounds)
       if only.contains("long") { comparison.longRate = long ?? ComparisonPlan.tablesRate }
       return BenchStep.plan(isQuick: quick, seed: seed, peers: peers, comparison: comparison)
@@ -88,7 +91,7 @@ extension BenchCommand {
     func review(_ options: inout OptionReview) {
       guard !only.isEmpty else { return }
       options.ignores("long", if: !only.contains("long"), "unless --only names long")
-      let compares = only.contains(where: ["market", "job", "steady", "signed", "tables", "long"].contains)
+      let compares = only.contains(where: ComparisonPlan.groups.contains)
       options.ignores("before", "rounds", if: !compares, "unless --only names a part of the first table")
     }
 

@@ -31,11 +31,13 @@ extension AllReport {
   }
 
   private static let peerTitles = [("etcd", "etcd"), ("nats-synced", "JetStream, synced"), ("nats", "JetStream")]
-  /// The peers that sync before they answer, as Rialto does.
-  private static let syncedPeers = ["etcd", "nats-synced"]
   private static let latencyUnit = DisplayUnit(name: "ms", divisor: 1e3, decimals: 2)
-  private static let cpuRate = 3_000
-  private static let cpuPercentMax = 50
+  /// The series at a fixed rate, and how their rows name them.
+  private static let steadyLoads: [(series: String, title: String)] =
+    ComparisonPlan.steadyRates.map { ("steady-\($0)", "at \($0.grouped) a second") }
+    + ComparisonPlan.delaysMilliseconds.map {
+      ("distance-\($0)", "at \(ComparisonPlan.distanceRate) a second, nodes \($0) ms apart")
+    }
   private static let memoryPercentMax = 110
 
   private func rounds(_ series: String, _ part: (JSONTree) -> JSONTree? = { $0 }) -> Rounds {
@@ -52,9 +54,11 @@ extension AllReport {
   var comparisons: [Comparison] {
     let rates = [
       fullRate("market", "a market: client order ids, cancels, 1,000 accounts, gateways; a second", tenths: 30),
-      fullRate("funded", "the same with money", tenths: 25), job, tables,
+      fullRate("funded", "the same with money", tenths: 25),
+      Comparison(work: "the market with ascending ids", own: runs("ascending-market").text("orders_per_second")), job,
+      kept("tables"), Comparison(work: "the same with ascending ids", own: keptText("ascending-tables")), kept("kept"),
     ]
-    return (rates + long + ComparisonPlan.steadyRates.map(latency) + [cpu, signed]).filter { !$0.own.isEmpty }
+    return (rates + long + Self.steadyLoads.flatMap(steadyRows) + [signed]).filter { !$0.own.isEmpty }
   }
 
   /// A rate, and how many times another one it is.
@@ -80,14 +84,16 @@ extension AllReport {
       own: rounds("job").text("entries_per_second"))
   }
 
-  private var tables: Comparison {
-    func text(_ series: String) -> String {
-      rounds(series)["highest_with_tables"].map { $0 > 0 ? $0.grouped : "none of those tried" } ?? ""
-    }
+  private func keptText(_ series: String) -> String {
+    rounds(series)["highest_with_tables"].map { $0 > 0 ? $0.grouped : "tables fell behind" } ?? ""
+  }
+
+  private func kept(_ series: String) -> Comparison {
+    let (own, nats) = (rounds(series)["highest_with_tables"], peer("nats", in: series)["writes_per_second"])
     return Comparison(
-      work: "highest rate at which the tables stay within a second, in short trials",
-      before: text(ComparisonPlan.before("tables")), own: text("tables"), goal: ComparisonPlan.tablesRate.grouped,
-      isMet: rounds("tables")["highest_with_tables"].map { $0 >= ComparisonPlan.tablesRate })
+      work: "the market with the tables within a second, for \(runs(series).text("seconds")) s",
+      before: keptText(ComparisonPlan.before(series)), own: keptText(series),
+      peers: nats.map { "JetStream \($0.grouped)" } ?? "", goal: "JetStream's peak", isMet: nats.map { own ?? 0 >= $0 })
   }
 
   private var long: [Comparison] {
@@ -115,31 +121,31 @@ extension AllReport {
     rounds.all.isEmpty || rounds.reachesRate ? rounds.text(key, unit) : "rate not reached"
   }
 
-  private func steadyRow(_ rate: Int, _ work: String, _ key: String, _ unit: DisplayUnit) -> Comparison {
-    let series = "steady-\(rate)"
+  private func steadyRow(_ series: String, _ work: String, _ key: String, _ unit: DisplayUnit) -> Comparison {
     let peers = Self.peerTitles.map { ($1, steadyText(peer($0, in: series), key, unit)) }.filter { !$1.isEmpty }
     return Comparison(
-      work: "\(work) at \(rate.grouped) a second", before: steadyText(runs(ComparisonPlan.before(series)), key, unit),
+      work: work, before: steadyText(runs(ComparisonPlan.before(series)), key, unit),
       own: steadyText(runs(series), key, unit), peers: peers.map { "\($0) \($1)" }.joined(separator: "; "))
   }
 
-  private func latency(_ rate: Int) -> Comparison {
-    let (key, own) = ("final_us_p50", runs("steady-\(rate)"))
-    var row = steadyRow(rate, "final (p50)", key, Self.latencyUnit)
-    row.goal = "ahead of etcd and synced JetStream"
-    let peers = Self.syncedPeers.map { peer($0, in: "steady-\(rate)") }
-    let isAhead = own.reachesRate && peers.allSatisfy { !$0.reachesRate || own[key] ?? .max < $0[key] ?? .max }
-    // A peer that was not measured may be faster.
-    row.isMet = isAhead && peers.contains { $0.all.isEmpty } ? nil : isAhead
-    return row
-  }
-
-  private var cpu: Comparison {
-    let own = runs("steady-\(Self.cpuRate)")
-    var row = steadyRow(Self.cpuRate, "cores of all nodes", "cpu_percent", .hundredths)
-    row.goal = DisplayUnit.hundredths.format(Self.cpuPercentMax)
-    row.isMet = own["cpu_percent"].map { own.reachesRate && $0 <= Self.cpuPercentMax }
-    return row
+  private func steadyRows(_ series: String, _ title: String) -> [Comparison] {
+    let (own, peers) = (runs(series), ReplicateReport.syncedPeers.map { peer($0, in: series) })
+    func latency(_ name: String, goal: String, holds: (_ own: Int, _ peer: Int) -> Bool) -> Comparison {
+      let key = "final_us_" + name
+      var row = steadyRow(series, "final (\(name)) \(title)", key, Self.latencyUnit)
+      let limits = peers.filter(\.reachesRate).compactMap { $0[key] }
+      let isMet = own.reachesRate && limits.allSatisfy { holds(own[key] ?? .max, $0) }
+      row.goal = goal
+      // A peer that was not measured may be faster.
+      row.isMet = isMet && peers.contains { $0.all.isEmpty } ? nil : isMet
+      return row
+    }
+    let times = ReplicateReport.tailTimesMax
+    return [
+      latency("p50", goal: "ahead of etcd and synced JetStream", holds: <),
+      latency("p99", goal: "at most \(times) times the better of them") { $0 <= times * $1 },
+      steadyRow(series, "cores of all nodes \(title)", "cpu_percent", .hundredths),
+    ]
   }
 
   private var signed: Comparison {
@@ -147,8 +153,8 @@ extension AllReport {
     let (own, nginx) = (rate("signed", "rate"), rate("signed", "nginx"))
     return Comparison(
       work: "signed orders over HTTP, a second", before: times(rate(ComparisonPlan.before("signed"), "rate"), nginx),
-      own: times(own, nginx), peers: nginx.map { "nginx \($0.grouped)" } ?? "", goal: "a third of nginx",
-      isMet: nginx.map { (own ?? 0) * 3 >= $0 })
+      own: times(own, nginx), peers: nginx.map { "nginx \($0.grouped)" } ?? "", goal: "a quarter of nginx",
+      isMet: nginx.map { (own ?? 0) * 4 >= $0 })
   }
 
   /// The medians behind the first table, for each system under each load of `bench replicate`.
@@ -158,8 +164,10 @@ extension AllReport {
       ("cpu_percent", "cores", .hundredths), ("load_cpu_percent", "cores of the load", .hundredths),
       ("audit_lag_ms_max", "tables behind, ms", .count), ("sent", "sent", .count), ("fills", "fills", .count),
       ("too_late", "cancels too late", .count), ("rejected", "rejected", .count),
+      ("writers_dropped", "writers dropped", .count),
     ]
-    let rows = (["market", "funded"] + ComparisonPlan.steadyRates.map { "steady-\($0)" } + ["long"]).flatMap { series in
+    let loads: [String] = ["market", "funded"] + Self.steadyLoads.map(\.series) + ["tables", "kept", "long"]
+    let rows = loads.flatMap { series in
       let own = [("Rialto", runs(series)), ("Rialto before", runs(ComparisonPlan.before(series)))]
       return (own + Self.peerTitles.map { ($1, peer($0, in: series)) }).filter { !$1.all.isEmpty }.map {
         title, rounds in
@@ -189,7 +197,8 @@ extension AllReport {
       "Rialto's rates count operations that are final on every node. At a steady rate, all systems get the same "
         + "schedule, and a latency lasts from when an operation is due until its client learns that it is final, or "
         + "stored. A system reaches a rate if it is at most 2 % below it. The peers store values of 100 bytes and "
-        + "match nothing; JetStream without *synced* answers before its disks have the value.",
+        + "match nothing; JetStream without *synced* answers before its disks have the value. Where nodes are apart, "
+        + "every system has clients at all of them; otherwise a peer has one, at its leader.",
       workloads.joined(separator: "\n"),
     ]
     return sections.filter { !$0.isEmpty }

@@ -73,6 +73,8 @@ extension AllReport {
     table.show("orders_per_second", "new orders/s among them")
     table.show("latency_us_p50", "accepted p50", .usAsMs)
     table.show("latency_us_p99", "accepted p99", .usAsMs)
+    table.show("final_us_p50", "final p50", .usAsMs)
+    table.show("final_us_p99", "final p99", .usAsMs)
     table.show("convergence_ms", "books equal after the last order", .ms)
     table.show("writers_dropped", "writers dropped")
     table.derive("tables behind, entries") { $0["workload"]["tables_behind"].number }

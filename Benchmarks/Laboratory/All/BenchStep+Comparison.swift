@@ -2,16 +2,23 @@
 struct ComparisonPlan: Hashable, Sendable {
   static let roundsMax = 99
   static let steadyRates = [200, 3_000, 30_000]
-  /// The goal for the tables: so many orders a second, for so long.
+  static let delaysMilliseconds = [1, 20]
+  static let distanceRate = 600
+  /// How long the tables must follow JetStream's peak.
+  static let keptSeconds = 300
+  /// The parts of the table, for `--only`.
+  static let groups = ["market", "job", "steady", "distance", "signed", "tables", "kept", "long"]
+  /// The goal for the long run: so many orders a second, for so long.
   static let tablesRate = 100_000
   static let longSeconds = 600
   /// Every step that a report can have.
-  static let whole = ComparisonPlan(rounds: roundsMax, hasBefore: true, longRate: tablesRate)
+  static let whole = ComparisonPlan(rounds: roundsMax, hasBefore: true, longRate: tablesRate, hasKept: true)
 
   var rounds = 3
   var hasBefore = false
   /// Nil leaves the long run out.
   var longRate: Int?
+  var hasKept = false
 
   /// The name that the steps of the earlier program have.
   static func before(_ series: String) -> String { series + "-before" }
@@ -33,6 +40,10 @@ struct ComparisonPlan: Hashable, Sendable {
       let others = beside(["nats", "nats-synced", "etcd"])
       add("steady", "steady-\(rate)", "\(replicate) \(steady) --rate \(rate)", beside: others)
     }
+    for delay in Self.delaysMilliseconds {
+      let words = "\(replicate) \(steady) --rate \(Self.distanceRate) --delay-ms \(delay)"
+      add("distance", "distance-\(delay)", words, beside: beside(["nats-synced", "etcd"]))
+    }
     pairs.append(
       ("signed", "signed", signed + (peers.contains("nginx") ? "" : " --skip nginx"), signed + " --skip nginx"))
     return (1...rounds).flatMap { round in
@@ -45,9 +56,18 @@ struct ComparisonPlan: Hashable, Sendable {
   }
 
   /// The steps that fill the disk. They run once, after all others.
-  func tablesSteps(isQuick: Bool, seed: UInt64) -> [BenchStep] {
-    let search = "bench replicate --search-tables --warm-up 1 --seconds 6 --no-drain"
-    var steps = isQuick ? [] : both("tables", "", search, search, group: "tables", seed: seed)
+  func tablesSteps(isQuick: Bool, seed: UInt64, peers: Set<String>) -> [BenchStep] {
+    let paced = "bench replicate --search-tables --warm-up \(isQuick ? 4 : 8) --no-drain --seconds"
+    let (short, nats) = ("\(paced) \(isQuick ? 3 : 20)", peers.contains("nats") ? " --peer nats" : "")
+    var steps: [BenchStep] = []
+    if !isQuick {
+      let peak = "bench replicate --warm-up 1 --no-drain --no-latency --seconds 5"
+      for (group, words) in [("market", peak), ("tables", short)] {
+        steps.append(BenchStep("ascending-" + group, words + " --ids ascending", group: group, seed: seed))
+      }
+    }
+    steps += both("tables", "", short + nats, short, group: "tables", seed: seed)
+    if hasKept { steps.append(BenchStep("kept", "\(paced) \(isQuick ? 10 : Self.keptSeconds)" + nats, seed: seed)) }
     if let longRate {
       let words = "bench replicate --rate \(longRate) --seconds \(isQuick ? 10 : Self.longSeconds) --no-drain"
       steps.append(BenchStep("long", words, seed: seed))

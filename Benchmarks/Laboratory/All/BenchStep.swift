@@ -45,8 +45,10 @@ struct BenchStep: Hashable, Sendable {
     let skipped = ["nats", "etcd"].filter { !peers.contains($0) }.map { " --skip \($0)" }.joined()
     add("latency", "latency --orders 2000" + skipped, quick: "latency --orders 200 --warm-up 100" + skipped)
     steps += comparison.repeatedSteps(isQuick: isQuick, seed: seed, peers: peers)
-    add("cluster", "run --nodes 3 --seconds 10", quick: "run --nodes 3 --seconds 3", of: "cluster")
-    add("cluster-no-http", "run --nodes 3 --seconds 10 --no-http", onlyFull: true, of: "cluster")
+    add(
+      "cluster", "run --nodes 3 --seconds 20 --pace tables", quick: "run --nodes 3 --seconds 3 --pace tables",
+      of: "cluster")
+    add("cluster-no-http", "run --nodes 3 --seconds 20 --pace tables --no-http", onlyFull: true, of: "cluster")
     let beside = ["nats", "nats-synced", "redis", "etcd"].filter(peers.contains).map { " --peer \($0)" }.joined()
     let paired = "replicate --workload paired --warm-up 1"
     add("replicate", "\(paired) --seconds 4 --no-drain" + beside, quick: "\(paired) --seconds 3 --no-drain" + beside)
@@ -86,7 +88,7 @@ struct BenchStep: Hashable, Sendable {
     add(
       "diff", "diff --entries 100000 --runs 10 --scale 10000,30000,100000,300000,1000000",
       quick: "diff --entries 20000 --runs 2 --scale 10000,30000,100000")
-    return steps + comparison.tablesSteps(isQuick: isQuick, seed: seed)
+    return steps + comparison.tablesSteps(isQuick: isQuick, seed: seed, peers: peers)
   }
 }
 

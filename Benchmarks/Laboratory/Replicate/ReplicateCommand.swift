@@ -31,8 +31,9 @@ extension BenchCommand {
         peak. The second runs at half that rate, and gives the latencies that a client sees; --no-latency leaves it \
         out. With --rate there is one run. --search looks for the highest rate at which 99 % of orders are final \
         within --limit-ms. The first run is an overload, since more orders wait than the cluster can take. Every run \
-        reports the writers that were dropped although no node was sick. --search-tables replaces these runs with a \
-        search for the highest rate at which the tables stay within a second for --seconds.
+        reports the writers that were dropped although no node was sick. --search-tables replaces these runs with \
+        one that the tables pace: it sends at the highest rate that the tables of all nodes can follow. That rate \
+        counts if no final entry waited more than a second for them.
 
         At a fixed rate, orders are due at even intervals. Up to 6,000 a second each is sent alone; above that, 6,000 \
         frames a second carry them. At the peak a frame has 64 orders of one account, or 512 paired ones.
@@ -53,12 +54,17 @@ extension BenchCommand {
         the same schedule; it is no failure if they do not reach it. The programs come from Scripts/peers, or from the \
         PATH.
 
+        With --delay-ms, a relay holds all bytes between members for that time in each direction, for every system. \
+        Clients have no delay, and NATS and etcd then have one at each member, as Rialto always has.
+
         \(ReplicateReport.fields.help)
 
         Examples:
           rialto bench replicate --nodes 3 --seconds 30
           rialto bench replicate --rate 100000 --reads 100 --json
           rialto bench replicate --rate 3000 --peer etcd --peer nats-synced
+          rialto bench replicate --rate 600 --delay-ms 20 --peer etcd
+          rialto bench replicate --search-tables --seconds 300 --peer nats
           rialto bench replicate --workload funded --program old/rialto
 
         Exit codes: 0 done; 1 nothing became final, or over 10 % less than the rate that was to be; orders or reads \
@@ -68,6 +74,9 @@ extension BenchCommand {
 
     @Option(help: "Nodes.") var nodes = 3
     @Option(help: "The orders.") var workload = LoadFlow.market
+    @Option(help: "The client order ids of a market: random ones of 32 characters, or ascending integers.")
+    var ids = LoadIDs.random
+    @Option(help: "With --rate: milliseconds from one member to another, each way.") var delayMs: Int?
     @Option(help: .program) var program: String?
     @Option(help: "How long each run is measured.") var seconds = 30
     @Option(help: "Seconds of load before that, which do not count.") var warmUp = 3
@@ -97,6 +106,8 @@ extension BenchCommand {
     /// The default for outstanding orders at all nodes together. It does not grow with the cluster: the more nodes
     /// share a machine, the later each of them is, and peers request late batches again.
     private static let underWay = 98_304
+    /// A long run with the tables is held against a peer's peak, which needs no more time than this.
+    private static let peakSecondsMax = 10
 
     var windowOfNode: Int { window ?? max(512, Self.underWay / nodes) }
 
@@ -110,8 +121,12 @@ extension BenchCommand {
       guard !search || rate == nil else {
         throw ValidationError("--search looks for a rate: leave --rate out.")
       }
-      guard !searchTables || !search && rate == nil && beside.isEmpty else {
-        throw ValidationError("--search-tables runs alone: leave --rate, --search and --peer out.")
+      guard !searchTables || !search && rate == nil else {
+        throw ValidationError("--search-tables looks for a rate: leave --rate and --search out.")
+      }
+      try require("--delay-ms", delayMs, in: 0...200)
+      guard delayMs == nil || rate != nil && nodes > 1 && !beside.contains(.redis) else {
+        throw ValidationError("--delay-ms needs --rate and at least two nodes, and does not work with --peer redis.")
       }
       try require(program: program, "--program")
       try require("--limit-ms", limitMs, in: 1...10_000)
@@ -119,7 +134,9 @@ extension BenchCommand {
 
     func review(_ options: inout OptionReview) {
       options.ignores("limit-ms", if: !search, "without --search")
-      options.ignores("window", "no-latency", if: rate != nil || searchTables, "with --rate or --search-tables")
+      options.ignores("ids", if: workload == .paired, "on paired orders, which have none")
+      options.ignores("window", if: rate != nil, "with --rate")
+      options.ignores("no-latency", if: rate != nil || searchTables, "with --rate or --search-tables")
       options.ignores("peers", if: beside.isEmpty, "without --peer")
     }
 
@@ -131,7 +148,7 @@ extension BenchCommand {
         let experiment = Experiment(
           nodes: nodes, fanout: fanout, seed: seed, directory: dir, isSecure: secure, hasGateways: workload != .paired,
           program: program)
-        var report = try await experiment.run { try await ReplicateRun(plan: self, cluster: $0).run() }
+        var report = try await measure(experiment)
         let encodedBytes = report.bytesPerCopy
         for (name, system) in systems {
           Output.note("measuring \(name)")
@@ -145,16 +162,35 @@ extension BenchCommand {
       }
     }
 
+    private func measure(_ experiment: Experiment) async throws -> ReplicateReport {
+      var experiment = experiment
+      let relay = try delayMs.map { try DelayRelay(members: nodes, delayMilliseconds: $0) }
+      defer { relay?.stop() }
+      if let relay {
+        let (names, ports) = (ClusterDirectory.names(nodes), try PeerPrograms.freePorts(nodes))
+        let dialled = try relay.start(to: ports).map { "127.0.0.1:\($0)" }
+        experiment.further = { name in
+          let index = names.firstIndex(of: name) ?? 0
+          let peers = dialled[..<index].flatMap { ["--peer", $0] }
+          return ["--listen", "127.0.0.1:\(ports[index])", "--advertise", dialled[index]] + peers
+        }
+      }
+      return try await experiment.run { try await ReplicateRun(plan: self, cluster: $0).run() }
+    }
+
     private func measure(_ name: String, _ system: any PeerSystem, _ encodedBytes: Int) async throws -> PeerRate {
       guard let rate, let steady = system as? any SteadyPeer else {
+        let seconds = searchTables ? min(seconds, Self.peakSecondsMax) : seconds
         return try await PeerRate.measure(name, system, seconds: Double(seconds), encodedBytes: encodedBytes)
       }
-      return try await PeerRate.measure(name, steady, rate: rate, warmUpSeconds: warmUp, seconds: seconds)
+      let relay = try delayMs.map { try DelayRelay(members: PeerServers.memberCount, delayMilliseconds: $0) }
+      defer { relay?.stop() }
+      return try await PeerRate.measure(name, steady, rate: rate, warmUpSeconds: warmUp, seconds: seconds, relay: relay)
     }
   }
 
   /// The process that sends orders.
-  struct ReplicateChild: ParsableCommand {
+  struct ReplicateChild: AsyncParsableCommand {
     static let configuration = CommandConfiguration(commandName: "replicate-child", shouldDisplay: false)
     @Option var to: AddressList
     @Option var workload: LoadFlow
@@ -165,15 +201,24 @@ extension BenchCommand {
     @Option var seconds: Int
     @Option var reads: Int
     @Option var seed: UInt64
+    @Option var ids = LoadIDs.random
+    @Flag var paced = false
 
-    func run() throws {
+    func run() async throws {
       guard let dot = Dot(instrument) else { throw CommandError("'\(instrument)' is no dot") }
       ConnectionLimits.raiseFilesMax()
-      var load = try ReplicateLoad(
-        to.addresses, credential: ClientKey.given()?.credential, flow: workload, instrument: dot,
-        symbol: parseSymbol(Instruments.defaultSymbol), rate: rate > 0 ? rate : nil, window: window,
-        warmUpSeconds: warmUp, seconds: seconds, readsPerSecond: reads, seed: seed)
-      try BenchChild.print(result: load.run(Output.result))
+      let pacer = paced ? TablesPacer() : nil
+      let clients = paced ? try await NodeConnector.connect(toAll: to.addresses, account: BenchCluster.account) : []
+      let pacing = Task { await pacer?.watch(nodes: clients.count) { clients[$0] } }
+      let outcome = try await onThread {
+        var load = try ReplicateLoad(
+          to.addresses, credential: ClientKey.given()?.credential, flow: workload, instrument: dot,
+          symbol: parseSymbol(Instruments.defaultSymbol), rate: rate > 0 ? rate : nil, window: window,
+          warmUpSeconds: warmUp, seconds: seconds, readsPerSecond: reads, seed: seed, ids: ids, pacer: pacer)
+        return try load.run(Output.result)
+      }
+      pacing.cancel()
+      try BenchChild.print(result: outcome)
       // Stay alive until the parent has read this process's CPU time.
       while readLine() != nil {}
     }
@@ -181,3 +226,4 @@ extension BenchCommand {
 }
 
 extension LoadFlow: ExpressibleByArgument {}
+extension LoadIDs: ExpressibleByArgument {}

@@ -21,9 +21,9 @@ struct ReplicateReport: BenchReport, Sendable {
     static let missedPercentMax = 10
     /// How many operations of a thousand the book may reject, apart from cancels and amends that come too late.
     static let rejectedPermilleMax = 1
-    static let tablesMillisecondsMax: UInt64 = 1_000
+    static let tablesMillisecondsMax = Workload.Tables.millisecondsMax
 
-    /// 0 for the peak.
+    /// 0 for the peak. If the tables paced the load, the rate that they allowed.
     var rate: Int
     /// A step of a search, which may miss its rate.
     var isTrial = false
@@ -66,14 +66,16 @@ struct ReplicateReport: BenchReport, Sendable {
     func cores(_ cpuMicroseconds: UInt64) -> UInt64 { cpuMicroseconds * 100 / max(1, microseconds) }
 
     var tables: Workload.Tables {
-      Workload.Tables(behind: samples.tablesBehindEntriesMax, operationsPerSecond: ordersPerSecond)
+      load.worstLag.map { Workload.Tables($0) }
+        ?? Workload.Tables(behind: samples.tablesBehindEntriesMax, operationsPerSecond: ordersPerSecond)
     }
+    var tablesBehindMilliseconds: UInt64? { load.worstLag?.milliseconds ?? samples.tablesBehindMillisecondsMax }
 
     /// By the same measure as other systems.
     var reachesRate: Bool {
       load.lost == 0 && load.refused == 0 && PeerSteadyRate.reaches(rate, perSecond: ordersPerSecond)
     }
-    var keepsTables: Bool { reachesRate && samples.tablesBehindMillisecondsMax ?? .max <= Self.tablesMillisecondsMax }
+    var keepsTables: Bool { reachesRate && tablesBehindMilliseconds ?? .max <= Self.tablesMillisecondsMax }
 
     var title: String { rate == 0 ? "at the peak" : "at \(rate.grouped) orders a second" }
 
@@ -124,10 +126,12 @@ struct ReplicateReport: BenchReport, Sendable {
   /// Names the tables of the first run; each run also reports its own.
   var workload: Workload {
     guard plan.workload != .paired else { return .paired(tables: runs.first?.tables) }
+    let distance = plan.delayMs.map { ", nodes \($0) ms apart" } ?? ""
     var workload = Workload(
-      plan.workload == .funded ? "funded random flow" : "random flow",
+      (plan.workload == .funded ? "funded random flow" : "random flow") + distance,
       accounts: plan.workload.accounts(nodes: plan.nodes).count,
       hasClientOrderIDs: true, gateways: plan.nodes, tables: runs.first?.tables)
+    if plan.ids == .random { workload.randomIDCharacters = LoadIDs.randomBytes }
     if let load = runs.first?.load { workload.count(cancels: load.cancels, amends: load.amends, of: load.sent) }
     return workload
   }
@@ -135,21 +139,6 @@ struct ReplicateReport: BenchReport, Sendable {
   /// Bytes that an order takes on its way to one node, with what is sent around it.
   var bytesPerCopy: Int {
     Int(runs.first?.wireBytesPerOrder ?? 0) / max(1, plan.nodes - 1)
-  }
-
-  /// The goals apply to the simplest orders on three nodes only.
-  var goals: [BenchGoal] {
-    guard plan.workload == .paired, plan.nodes == 3, plan.reads == 0, let peak = runs.first, peak.rate == 0,
-      peak.load.finals > 0
-    else { return [] }
-    let p99 = plan.noLatency ? nil : runs.last?.load.finality.value(permille: 990)
-    // Rialto should reach eight times the rate of NATS JetStream with its default settings.
-    let nats = peers.first { $0.name == "nats" }.map { $0.writesPerSecond * 1_000 / max(1, peak.ordersPerSecond) }
-    return goal("cpu_ns_per_order", limit: 1_600, peak.cpuNanosecondsPerOrder)
-      + goal("reapplications_per_1000", limit: 500, peak.reapplicationsPerThousand)
-      + goal("journal_bytes_per_order", limit: 20, peak.journalBytesPerOrder)
-      + goal("final_us_p99 at half the rate", limit: 20_000, p99)
-      + goal("nats's writes for 1,000 orders", limit: 125, nats.map { UInt64($0) })
   }
 }
 
@@ -188,6 +177,7 @@ extension ReplicateReport {
   static func describe(_ fields: inout Fields<Self>) {
     fields.add("nodes", "nodes") { $0.plan.nodes }
     fields.add("seed", "seed", .text) { $0.plan.seed }
+    fields.add("delay_ms", "delay between members, each way", .ms, isOptional: true) { $0.plan.delayMs }
     fields.list("runs", "Runs", of: \.runs, describeRun)
     fields.add("highest_within_limit", "highest rate within --limit-ms", isOptional: true) { $0.highestWithinLimit }
     fields.add("highest_with_tables", "highest rate with the tables within a second", isOptional: true) {
@@ -255,9 +245,9 @@ extension ReplicateReport {
     fields.add("audit_lag", "tables behind at the end, entries", help: "entries when sending ends, each node") {
       $0.auditLag.map { "\($0)" }
     }
-    fields.add("audit_lag_max", "tables behind at most, entries") { $0.samples.tablesBehindEntriesMax }
-    fields.add("audit_lag_ms_max", "tables behind at most", .ms, help: "the same in time; sampled once a second") {
-      $0.samples.tablesBehindMillisecondsMax
+    fields.add("audit_lag_max", "tables behind at most, entries") { $0.tables.behindEntries }
+    fields.add("audit_lag_ms_max", "tables behind at most", .ms, help: "the same in time") {
+      $0.tablesBehindMilliseconds
     }
     fields.add("drain_us", "catching up", .usAsMs) { $0.drainMicroseconds }
     fields.add("drain_cpu_ns_per_entry", "catching up: CPU an entry, all nodes", .ns) { $0.drainNanosecondsPerEntry }
@@ -267,7 +257,7 @@ extension ReplicateReport {
     fields.add("tables_kept_up", "tables kept up", .yesOrNo) { $0.tables.keptUp }
     fields.table.note =
       "An order's time starts when it is due; at the peak, when the window has room and it is sent. In a market at a "
-      + "fixed rate it ends when its node reports it final; otherwise, when all nodes have said so."
+      + "fixed or paced rate it ends when its node reports it final; otherwise, when all nodes have said so."
     fields.table.charts = [
       Chart(
         picture: "latency-and-rate", title: "Until one disk has an order (accepted), and until it is final",

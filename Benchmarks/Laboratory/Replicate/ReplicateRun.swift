@@ -11,8 +11,6 @@ import Workloads
 struct ReplicateRun: Sendable {
   static let searchSeconds = 5
   static let searchSteps = 6
-  /// The rates between which `searchTables` looks.
-  static let tablesRates = 5_000...320_000
   /// It does not divide a second, so that the samples do not keep step with the nodes' own timers.
   static let sampleMilliseconds = 930
   static let samplesPerNote = 5
@@ -26,7 +24,10 @@ struct ReplicateRun: Sendable {
     var report = ReplicateReport(plan: plan)
     let record = try await plan.workload == .funded ? fundedInstrument() : cluster.instrument()
     if plan.searchTables {
-      try await searchTables(record.dot, &report)
+      var run = try await measure(record.dot, rate: nil, plan.seconds)
+      run.rate = run.ordersPerSecond
+      report.runs.append(run)
+      report.highestWithTables = run.keepsTables ? run.rate : 0
     } else if let rate = plan.rate {
       report.runs.append(try await measure(record.dot, rate: rate, plan.seconds))
     } else {
@@ -39,6 +40,9 @@ struct ReplicateRun: Sendable {
       if !plan.noLatency, peak.load.finals > 0 {
         report.runs.append(try await measure(record.dot, rate: max(1, peak.ordersPerSecond / 2), plan.seconds))
       }
+    }
+    if plan.delayMs != nil {
+      try DirectLinks.requireNone(among: cluster.names.compactMap { cluster.nodes.process($0)?.pid })
     }
     report.failures = report.runs.flatMap(\.failures)
     report.failures += try await cluster.disagreement()
@@ -65,20 +69,6 @@ struct ReplicateRun: Sendable {
     }
     if let failure = try await cluster.disagreement().first { throw BenchFailure(failure) }
     return record
-  }
-
-  /// Halves the ratio of the rates between which the highest one lies. Each trial begins with complete tables.
-  private func searchTables(_ instrument: Dot, _ report: inout ReplicateReport) async throws {
-    var (low, high) = (Self.tablesRates.lowerBound, Self.tablesRates.upperBound)
-    report.highestWithTables = 0
-    for step in 1...Self.searchSteps {
-      let rate = Int(Double(low * high).squareRoot()) / 100 * 100
-      var run = try await measure(instrument, rate: rate, plan.seconds)
-      run.isTrial = true
-      if plan.noDrain, step < Self.searchSteps { try await drain(&run) }
-      report.runs.append(run)
-      if run.keepsTables { (low, report.highestWithTables) = (rate, rate) } else { high = rate }
-    }
   }
 
   /// Halves the interval in which the highest rate lies.
@@ -115,8 +105,8 @@ struct ReplicateRun: Sendable {
       [
         "bench", "replicate-child", "--to", addresses, "--instrument", "\(instrument)", "--rate", "\(rate ?? 0)",
         "--window", "\(plan.windowOfNode)", "--warm-up", "\(plan.warmUp)", "--seconds", "\(seconds)", "--reads",
-        "\(plan.reads)", "--seed", "\(plan.seed)", "--workload", plan.workload.rawValue,
-      ])
+        "\(plan.reads)", "--seed", "\(plan.seed)", "--workload", plan.workload.rawValue, "--ids", plan.ids.rawValue,
+      ] + (plan.searchTables ? ["--paced"] : []))
     var run = ReplicateReport.Run(rate: rate ?? 0)
     try child.expect("measuring")
     let before = try figures()
