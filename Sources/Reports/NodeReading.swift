@@ -12,8 +12,9 @@ package struct NodeReading: Sendable {
   }
 
   /// Asks a node; nil if it does not answer.
-  package init?(of client: RialtoClient) async {
-    guard let status = try? await client.status() else { return nil }
+  /// - Parameter hashesTrades: whether the status needs `tradesHash`, which can take seconds.
+  package init?(of client: RialtoClient, hashesTrades: Bool = false) async {
+    guard let status = try? await hashesTrades ? client.status() : client.briefStatus() else { return nil }
     // A node of version 0.1.0 refuses this, and so does one that rebuilds its book.
     self.init(status: status, checkpoints: try? await client.checkpoints())
     if status.findingsTotal > 0 { findings = (try? await client.findings()) ?? [] }

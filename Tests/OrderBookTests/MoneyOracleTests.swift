@@ -26,6 +26,7 @@ import Testing
         return flow.entries(400)
       })
     #expect(failure == nil, "\(failure ?? "")")
+    #expect(tally.audits * 100 > tally.entries, "\(tally)")
     #expect(tally.short * 10 > tally.entries, "\(tally)")
     print("funded market: \(tally)")
   }

@@ -384,6 +384,22 @@ import Testing
     return SHA256().hash(Array(lines.joined().utf8))
   }
 
+  @Test func aReaderHashesTradesInStepsAndAgainAfterARewrite() throws {
+    let directory = try TemporaryDirectory()
+    let store = try directory.open()
+    let reader = try Store.openReadOnly(directory: directory.path)
+    for seed: UInt64 in [17, 18] {
+      try store.eraseAudit()
+      try store.writeAudit(History.runs(seed: seed, entries: 400).0)
+      let (whole, edition) = (try store.tradesHash(), store.progress().tradesEdition)
+      let steps = try (0..<(whole.fills + 6) / 7).map { _ in
+        try reader.withTables { try reader.tradesHash(edition: edition, fillsMax: 7) }
+      }
+      #expect(steps.count > 1 && steps.firstIndex { $0.isAtEnd } == steps.count - 1)
+      #expect(steps.last?.hash == whole.hash)
+    }
+  }
+
   @Test func tradesHashIsTheSameInStepsAndFromScratch() throws {
     let (run, history) = History.runs(seed: 17, entries: 1500)
     let directory = try TemporaryDirectory()

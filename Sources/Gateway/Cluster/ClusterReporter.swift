@@ -129,7 +129,7 @@ actor ClusterReporter {
     while !streams.isEmpty, !Task.isCancelled {
       let next = ContinuousClock.now + .seconds(1)
       lastStatus = nil
-      if let client = await reportedNode(), let reading = await NodeReading(of: client) {
+      if let client = await reportedNode(), let reading = await NodeReading(of: client, hashesTrades: true) {
         let now = marketData.catalog.milliseconds
         let status = ServerEvent("status", at: now, JSON(reading.status.json(at: reportedAddress)))
         lastStatus = status

@@ -4,11 +4,12 @@ import NIOCore
 import NIOPosix
 import RialtoClient
 import Storage
+import Synchronization
 
 /// Reads this node's file on other threads, so that a long read delays no order.
 ///
-/// One thread serves the lookups of accounts, and one the bulk reads. Each has its own SQLite connection, which sees the
-/// latest commit. Accounts take turns.
+/// One thread serves the lookups of accounts, and one the bulk reads. Each has its own SQLite connection, which sees
+/// the latest commit. Accounts take turns.
 final class BackgroundReader {
   enum Kind {
     /// The rows of one order.
@@ -65,7 +66,7 @@ final class BackgroundReader {
     let line = Line(kind: kind, account: account)
     queues[line, default: Queue()].waiting.append { [self] in
       guard isWanted() else { return false }
-      (kind == .bulk ? bulk : lookups).run(on: loop, body).assumeIsolated().whenComplete { [self] result in
+      (kind == .bulk ? bulk : lookups).run(on: loop, body) { [self] result in
         end(line)
         start(line)
         then(result)
@@ -102,6 +103,7 @@ final class BackgroundReader {
 private final class ReadingThread: @unchecked Sendable {
   private let directory: String
   private let pool = NIOThreadPool(numberOfThreads: 1)
+  private let isClosed = Mutex(false)
   /// On the thread only.
   private var store: Store?
 
@@ -112,19 +114,26 @@ private final class ReadingThread: @unchecked Sendable {
     pool.submit { if case .active = $0 { _ = nice(niceness) } }
   }
 
+  /// - Parameter then: called on the loop, unless the read ends after `close`: the loop may be gone by then.
   func run<Value: Sendable>(
-    on loop: any EventLoop, _ body: @escaping @Sendable (Store) throws -> Value
-  ) -> EventLoopFuture<Value> {
-    pool.runIfActive(eventLoop: loop) { [self] in
-      let store = try store ?? Store.openReadOnly(directory: directory)
-      self.store = store
-      return try body(store)
+    on loop: any EventLoop, _ body: @escaping @Sendable (Store) throws -> Value,
+    then: @escaping (Result<Value, any Error>) -> Void
+  ) {
+    pool.submit { [self, then = NIOLoopBound(then, eventLoop: loop)] state in
+      guard case .active = state else { return }
+      let result = Result {
+        let store = try store ?? Store.openReadOnly(directory: directory)
+        self.store = store
+        return try body(store)
+      }
+      isClosed.withLock { if !$0 { loop.execute { then.value(result) } } }
     }
   }
 
   func forgetFile() { pool.submit { [self] _ in store.take()?.close() } }
 
   func close() {
+    isClosed.withLock { $0 = true }
     forgetFile()
     pool.shutdownGracefully { _ in }
   }
