@@ -136,7 +136,11 @@ extension Replica {
     apply(through: max(complete, final))
     // A node that is on its way to be a writer takes no orders yet, and has a whole history to apply: once is enough.
     let isCatchingUp = !isWriter && configuration.wantsMembership && orderedLog.unapplied > OrderedLog.unappliedEager
-    if !isCatchingUp, orderedLog.mayApplyTentative(complete: complete, nowMicroseconds: now.monotonicMicroseconds) {
+    // The other writers' batches may overtake a new own one, whose reports wait for its commit anyway.
+    let isEarly = commits.mayStart && round.awaitsWriters
+    if !isCatchingUp, !isEarly,
+      orderedLog.mayApplyTentative(complete: complete, nowMicroseconds: now.monotonicMicroseconds)
+    {
       apply(through: Stamp(UInt64.max))
     }
     finalizeApplied(through: final)

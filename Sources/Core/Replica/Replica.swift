@@ -16,8 +16,6 @@ public struct Replica: ~Copyable {
   static let applicationsPerStepMax = 20_000
   /// With more than this, batches are large, and what others wait for is worth a message of its own.
   static let tentativeEntriesEager: UInt64 = 1_024
-  /// With more than this, commits follow each other so closely that a promise before them costs more than it gains.
-  static let tentativeEntriesHurried: UInt64 = 8
 
   package let seam: Seam
   let signatures: any Signatures
@@ -133,7 +131,10 @@ public struct Replica: ~Copyable {
     case .message(let peer, let message):
       receive(message, from: peer)
       // Most of what members say of what they hold changes nothing yet: of each entry, all say something.
-      if !isTurnDue, case .heartbeat = message { isTurnDue = canFinalize() }
+      guard case .heartbeat = message, canFinalize() else { break }
+      isTurnDue = true
+      // Before the batches of this turn: the reports would wait for their commit.
+      if gossip.isPrompt, orderedLog.hasRecovered, orderedLog.tentative <= Self.tentativeEntriesEager { advance() }
     case .linkUp(let peer, let key, let address, let ends):
       linkUp(peer, key: key, address: address, ends)
     case .linkDown(let peer): linkDown(peer)

@@ -5,6 +5,8 @@ import Primitives
 /// The orders and stamps that this node's clients follow or wait for.
 struct Clients {
   var orders = FollowedOrders()
+  /// The commit for which the newest reports wait.
+  var reportsCommit: CommitNumber = 0
   var rejections = BulkRejections()
   /// Void commands that get no copy, until the book has been asked about their ids. They were tentative entries.
   var voids: [(dot: Dot, command: EngineCommand)] = []

@@ -83,13 +83,18 @@ extension Replica {
 
   mutating func report() {
     let reports = clients.orders.takeReports()
+    // A report follows the answer that accepts its entry, and all earlier reports.
+    let isSettled = reports.allSatisfy { _, report in
+      report.isFinal && report.entry.origin == me && report.entry.sequence <= orderedLog[report.entry.origin].durable
+    }
+    if !isSettled { clients.reportsCommit = commits.last }
     var start = 0
     while start < reports.count {
       var end = start + 1
       while end < reports.count, reports[end].0 == reports[start].0, end - start < Limits.requestsPerFrameMax {
         end += 1
       }
-      effects.append(.report(reports[start].0, reports[start..<end].map(\.1), after: commits.last))
+      effects.append(.report(reports[start].0, reports[start..<end].map(\.1), after: clients.reportsCommit))
       start = end
     }
     // Rejections first: a client that hears that an entry is final must know by then that it was rejected.

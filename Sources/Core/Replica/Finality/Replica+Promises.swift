@@ -85,7 +85,7 @@ extension Replica {
   /// is final when its author and the fastest of the others have it on disk.
   mutating func promiseEarly(to authors: [PeerIndex], _ actions: inout [GossipAction]) {
     guard !authors.isEmpty, gossip.isPrompt, gossip.authorReachesAll,
-      orderedLog.tentative <= Self.tentativeEntriesHurried, let beat = promise(isHurried: true)
+      orderedLog.tentative <= Self.tentativeEntriesEager, let beat = promise(isHurried: true)
     else { return }
     own.lastBeat = beat
     for peer in authors { gossip.tell(beat, to: peer, clock: clock.reading, &actions) }

@@ -1,0 +1,39 @@
+import Primitives
+
+/// How far the writers have come with the batches that are not final. A host times its next batch and commit by it.
+package struct RoundState: Equatable, Sendable {
+  /// The stamp of this node's newest entry.
+  package var newest = Stamp.zero
+  /// Everything up to here is final.
+  package var final = Stamp.zero
+  /// Some entry is on this disk, and not final.
+  package var awaitsFinality = false
+  /// A batch of another writer waits for this disk.
+  package var hasOthersBatch = false
+  /// An own batch waits for this disk, and some writer has answered it neither with a batch nor with a promise.
+  package var awaitsWriters = false
+
+  package init() {}
+}
+
+extension Replica {
+  /// - Complexity: O(writers²) in a small cluster, else O(1).
+  package var round: RoundState {
+    var round = RoundState()
+    guard let me else { return round }
+    (round.newest, round.final) = (orderedLog[me].heldStamp, gossip.frontier.final)
+    round.awaitsFinality = round.final < round.newest
+    guard gossip.isPrompt, gossip.authorReachesAll else { return round }
+    let hasOwnBatch = orderedLog[me].durable < orderedLog[me].held.sequence
+    for writer in view.writers where writer != me {
+      let durable = orderedLog[writer].durable
+      if orderedLog[writer].final < durable { round.awaitsFinality = true }
+      if durable < orderedLog[writer].held.sequence {
+        round.hasOthersBatch = true
+      } else if hasOwnBatch, gossip.frontier.promise(of: writer) < round.newest {
+        round.awaitsWriters = true
+      }
+    }
+    return round
+  }
+}
