@@ -69,10 +69,10 @@ package final class Runtime<Machine: Host> {
 
   /// Ends a turn: everything that came at once has been given.
   /// - Parameter mayWrite: false leaves the disk's work to a later turn, as if the disk were slow. The commits of both
-  ///   turns then share a sync.
-  package func endTurn(mayWrite: Bool = true) {
+  ///   turns then share a sync. It is evaluated when the replica has sealed its batch.
+  package func endTurn(mayWrite: @autoclosure () -> Bool = true) {
     if replica.isTurnDue { replica.step(.flush, now: host.now(), &effects) }
-    carryOut(mayWrite: mayWrite)
+    carryOut(mayWrite: mayWrite())
   }
 
   /// Carries out effects in order, and gives the disk its work. Effects that follow from a commit join the end of the
@@ -169,6 +169,9 @@ package final class Runtime<Machine: Host> {
 
   /// Whether the disk has everything that it was given.
   package var isDiskIdle: Bool { queue.isEmpty }
+
+  /// Whether the disk is free, and its work waits for a turn that may write.
+  package var isWriteHeld: Bool { !isCommitting && !isDiskIdle }
 
   /// Whether inputs have caused effects that wait for the end of the turn.
   package var hasEffects: Bool { next < effects.count }

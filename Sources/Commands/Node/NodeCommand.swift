@@ -84,10 +84,10 @@ struct NodeCommand: AsyncParsableCommand, ReviewsOptions {
   @OptionGroup var gossip: GossipOptions
   @Option(
     help: """
-      While orders keep coming, milliseconds to collect them for one batch. Less answers sooner and takes more \
-      processor time; 0 sends each at once.
+      While orders keep coming, the least milliseconds from one batch to the next. More saves processor time, and \
+      answers later.
       """)
-  var gatherMilliseconds: UInt64 = 6
+  var gatherMilliseconds: UInt64 = 0
   @Option(
     name: .customLong("snapshot"), help: "Snapshot interval; must be the same on all nodes. (default: 60s)",
     transform: TimeSpan.parse)

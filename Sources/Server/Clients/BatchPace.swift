@@ -1,75 +1,77 @@
-import Gossip
 import NIOCore
+import Primitives
+import Replica
 
 /// Decides when the orders that wait become a batch, and when its commit begins.
 ///
 /// A batch costs the cluster as much as a hundred orders in it: a signature, a check and a commit at each node, and
-/// their messages. So while orders keep coming, a node gathers them and writes one batch in each interval. Waiting
-/// gains nothing if orders are rare, or if clients wait for answers before they send more. Then each order leaves at
-/// once.
+/// their messages. So orders leave as soon as the batches before them are final, and batches grow with the load.
 ///
-/// Members that gather fall into rounds. The first batch makes the others send theirs, and each node commits all of
-/// them at once:
+/// Busy writers fall into rounds. The first batch makes the others send theirs, or a promise. Each node commits all of
+/// them at once, and one heartbeat from each makes them final:
 /// ```
-/// n1  gather ···· send ········· commit, ack
-/// n2  gather ········ send ····· commit, ack
-/// n3  gather ········· send ···· commit, ack
+/// n1  final, send ········· commit, ack ···· final, send
+/// n2  final ····· send ···· commit, ack ···· final ····· send
+/// n3  final ····· promise · commit, ack ···· final ····· send
 /// ```
+/// That pays only while the other writers are near: finality takes about as long as a node's own work for it. With
+/// distant or sick ones, batches overlap and no commit waits.
 struct BatchPace {
-  /// The least time between two attempts to gather, in intervals.
-  static let restIntervals: Int64 = 25
-  /// Gathering ends after so many waits in a row that gained nothing, at the latest.
-  static let creditMax = 8
-  /// A commit waits for the batches of peers for at most this part of an interval.
-  static let roundsPerInterval: Int64 = 5
+  /// Writers are near while a batch is final within so many times the turn that commits it.
+  static let nearTurns: Int64 = 6
+  /// Otherwise the next batch leaves after so many.
+  static let farTurns: Int64 = 3
+  /// The longest wait for other writers.
+  static let waitMax = TimeAmount.milliseconds(10)
 
-  private let interval: Int64
-  /// Waits that gained something, less those that did not. The node gathers while it is positive.
-  private var credit = 0
-  private var restsUntil = NIODeadline.distantPast
+  private let gathering: TimeAmount
+  /// The time of a turn with a commit, smoothed.
+  private var turnNanoseconds: Int64 = 0
   private var lastBatch = NIODeadline.distantPast
-  private var lastArrival = NIODeadline.distantPast
-  private var arrivals = 0
-  /// By peer, when its newest batch came.
-  private var peerBatches: [NIODeadline] = []
+  private var gathersUntil = NIODeadline.distantPast
+  /// The own batch whose finality is being timed.
+  private var timed: (stamp: Stamp, since: NIODeadline)?
+  private var newest = Stamp.zero
+  private var areWritersNear = false
+  /// Whether the newest own batch is part of a round.
+  private var isInRound = false
+  private var hasWaited = false
 
-  /// - Parameter interval: the longest wait of an order; zero never gathers.
-  init(interval: TimeAmount) { self.interval = interval.nanoseconds }
+  /// - Parameter gathering: the least time from a batch of several requests to the next one.
+  init(gathering: TimeAmount) { self.gathering = gathering }
 
-  mutating func noteArrival(at now: NIODeadline) {
-    lastArrival = now
-    arrivals += 1
+  private func time(ofTurns count: Int64) -> TimeAmount { min(.nanoseconds(count * turnNanoseconds), Self.waitMax) }
+  private var deadline: NIODeadline { lastBatch + time(ofTurns: areWritersNear ? Self.nearTurns : Self.farTurns) }
+
+  mutating func noteCommit(inTurnOf time: TimeAmount) {
+    turnNanoseconds += (min(time, Self.waitMax).nanoseconds - turnNanoseconds) / 8
   }
 
-  mutating func noteBatch(from peer: PeerIndex, at now: NIODeadline) {
-    while peerBatches.count <= peer.int { peerBatches.append(.distantPast) }
-    peerBatches[peer.int] = now
+  /// Call before and after each step of the replica.
+  mutating func note(_ round: RoundState, at now: NIODeadline) {
+    if let (stamp, since) = timed {
+      let isInTime = now - since <= time(ofTurns: Self.nearTurns)
+      if stamp <= round.final || !isInTime { (timed, areWritersNear) = (nil, isInTime) }
+    }
+    guard exchange(&newest, with: round.newest) != round.newest, timed == nil else { return }
+    timed = (round.newest, now)
+  }
+
+  /// Until when the orders that wait are held at most; nil if they leave now.
+  mutating func holdOrders(_ round: RoundState, at now: NIODeadline) -> NIODeadline? {
+    let isUnderWay = round.awaitsFinality && !(areWritersNear && round.hasOthersBatch && !round.awaitsWriters)
+    let end = max(gathersUntil, isUnderWay ? deadline : .distantPast)
+    if now < end || round.hasOthersBatch { hasWaited = true }
+    return now < end ? end : nil
   }
 
   /// The orders that waited have left.
-  mutating func noteOwnBatch(at now: NIODeadline) {
-    defer { (lastBatch, arrivals) = (now, 0) }
-    guard credit > 0 else {
-      if arrivals > 1, now >= restsUntil { credit = 1 }
-      return
-    }
-    // Clients that wait for answers send in a burst, and are then silent for the rest of the wait.
-    let hasGained = arrivals > 1 && (now - lastArrival).nanoseconds <= interval / 3
-    credit = hasGained ? min(credit + 1, Self.creditMax) : credit - 1
-    if credit == 0 { restsUntil = now + .nanoseconds(Self.restIntervals * interval) }
+  /// - Parameter isFull: there were so many that a round gains nothing.
+  mutating func noteBatch(requests: Int, isFull: Bool, at now: NIODeadline) {
+    isInRound = (exchange(&hasWaited, with: false) || requests > 1) && !isFull
+    (lastBatch, gathersUntil) = (now, requests > 1 ? now + gathering : now)
   }
 
-  /// When the orders that wait must leave.
-  var batchDeadline: NIODeadline {
-    let half = lastBatch + .nanoseconds(interval / 2)
-    guard credit > 0, peerBatches.allSatisfy({ $0 < half }) else { return .distantPast }
-    return lastBatch + .nanoseconds(interval)
-  }
-
-  /// When the commit of the newest own batch must begin. It waits for the peers that took part in the round before.
-  var commitDeadline: NIODeadline {
-    let before = { (time: NIODeadline) in (interval / 2..<2 * interval).contains((lastBatch - time).nanoseconds) }
-    guard credit > 0, peerBatches.contains(where: before) else { return .distantPast }
-    return lastBatch + .nanoseconds(interval / Self.roundsPerInterval)
-  }
+  /// Until when the newest own batch is expected to be final in its round; nil if it is in none, or late.
+  func roundEnd(at now: NIODeadline) -> NIODeadline? { isInRound && areWritersNear && now < deadline ? deadline : nil }
 }

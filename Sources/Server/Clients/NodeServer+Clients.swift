@@ -107,12 +107,13 @@ extension NodeServer {
     return gathersOrders()
   }
 
-  private func gathersOrders() -> Bool { waits(until: orders.gathersUntil(now: .now())) }
+  func gathersOrders() -> Bool { waits(until: orders.holdOrders(replica.round, at: .now())) }
 
   /// The submissions that a ready node takes now: none while it gathers more, or while a commit is under way. If a
   /// commit lasts, it refuses them.
   func takeOrders() -> [Submission] {
-    if gathersOrders() { return [] }
+    // A second batch could not leave before the commit that has waited for its round.
+    if gathersOrders() || runtime.isWriteHeld && !phase.isStopping { return [] }
     guard runtime.isCommitting, !phase.isStopping else { return orders.takeAll() }
     let isStalled = disk.syncer.busyMilliseconds >= OrderIntake.holdMillisecondsMax
     guard isStalled || orders.waitingCommands > Limits.tentativeEntriesMax else { return [] }

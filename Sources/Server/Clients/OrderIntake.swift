@@ -1,4 +1,3 @@
-import Gossip
 import NIOCore
 import OrderBook
 import Primitives
@@ -31,7 +30,7 @@ final class OrderIntake {
 
   /// - Parameter account: the holder of a session; nil if it is closed.
   init(gatherMicroseconds: UInt64, account: @escaping (SessionID) -> AccountID?) {
-    (pace, self.account) = (BatchPace(interval: .microseconds(Int64(gatherMicroseconds))), account)
+    (pace, self.account) = (BatchPace(gathering: .microseconds(Int64(gatherMicroseconds))), account)
   }
 
   private func holder(of submission: Submission) -> CommandHolder { submission.holder(of: account(submission.session)) }
@@ -52,7 +51,6 @@ final class OrderIntake {
     let first = submit.firstRequest + UInt64(run.lowerBound)
     session.noteArrival(of: first..<first + UInt64(run.count))
     waitingCommands += run.count
-    pace.noteArrival(at: .now())
     waiting.append(
       Submission(
         session: session.id, firstRequest: first, after: submit.after,
@@ -62,24 +60,20 @@ final class OrderIntake {
 
   var isHolding: Bool { !held.isEmpty }
 
-  /// Until when the submissions wait for more; nil if there are none, or they are due.
-  func gathersUntil(now: NIODeadline) -> NIODeadline? {
-    guard !waiting.isEmpty, !isHolding, waitingCommands < Self.gatheredCommandsMax else { return nil }
-    let deadline = pace.batchDeadline
-    return now < deadline ? deadline : nil
+  private var isBatchFull: Bool { waitingCommands >= Self.gatheredCommandsMax }
+
+  /// Until when the submissions wait for their batch at most; nil if there are none, or they are due.
+  func holdOrders(_ round: RoundState, at now: NIODeadline) -> NIODeadline? {
+    waiting.isEmpty || isHolding || isBatchFull ? nil : pace.holdOrders(round, at: now)
   }
 
-  /// Until when the commit of the last submissions waits for the batches of peers; nil if it is due.
-  func commitWaitsUntil(now: NIODeadline) -> NIODeadline? {
-    let deadline = pace.commitDeadline
-    return now < deadline ? deadline : nil
-  }
-
-  func noteBatch(from peer: PeerIndex) { pace.noteBatch(from: peer, at: .now()) }
+  func roundEnd(at now: NIODeadline) -> NIODeadline? { isBatchFull ? nil : pace.roundEnd(at: now) }
+  func note(_ round: RoundState, at now: NIODeadline) { pace.note(round, at: now) }
+  func noteCommit(inTurnOf time: TimeAmount) { pace.noteCommit(inTurnOf: time) }
 
   /// Takes every submission, and ends a hold.
   func takeAll() -> [Submission] {
-    if !waiting.isEmpty { pace.noteOwnBatch(at: .now()) }
+    if !waiting.isEmpty { pace.noteBatch(requests: waiting.count, isFull: isBatchFull, at: .now()) }
     holdDeadline = nil
     return release()
   }

@@ -40,8 +40,8 @@ public struct NodeConfiguration: Sendable {
   public var gossip = GossipConfiguration()
   /// When writers are dropped, and silent members removed.
   public var writers = WriterConfiguration()
-  /// While orders keep coming, the time from one of this node's batches to the next; 0 sends each order at once.
-  public var gatherMicroseconds: UInt64 = 6_000
+  /// While orders keep coming, the least time from one of this node's batches to the next.
+  public var gatherMicroseconds: UInt64 = 0
   /// The newest rules that this node follows. Tests lower it to stand in for an earlier version.
   package var rulesMax = Rules.newest
   /// Seconds from one snapshot to the next, the same on all nodes; 0 makes none.

@@ -55,7 +55,7 @@ extension NodeServer: Host {
   package func accepted(_ session: SessionID, firstRequest: UInt64, first: Dot, stamps: [Stamp]) {
     let client = sessions[session]
     orders.accept(stamps, firstRequest: firstRequest, from: client)
-    client?.send(.accepted([AcceptedRun(firstRequest: firstRequest, firstDot: first, stamps: stamps)]))
+    outbox.hold { client?.send(.accepted([AcceptedRun(firstRequest: firstRequest, firstDot: first, stamps: stamps)])) }
   }
 
   package func refused(_ session: SessionID, firstRequest: UInt64, count: Int, _ reason: RefusalReason) {
@@ -65,11 +65,18 @@ extension NodeServer: Host {
     client.refuse(firstRequest, count: count, refusal)
   }
 
-  package func report(_ reports: [OrderReport], to session: SessionID) { sessions[session]?.send(reports) }
+  package func report(_ reports: [OrderReport], to session: SessionID) {
+    guard let client = sessions[session] else { return }
+    if reports.contains(where: \.isFinal) { client.send(reports) } else { outbox.hold { client.send(reports) } }
+  }
 
   // MARK: The node itself
 
-  package func becameFinal() { collectFinal() }
+  package func becameFinal() {
+    outbox.flushPeers()
+    collectFinal()
+  }
+
   package func halt(_ reason: String) { stopForGood(reason, hasFailed: true) }
 
   package func willReadLog() {

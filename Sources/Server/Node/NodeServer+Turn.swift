@@ -19,7 +19,8 @@ extension NodeServer {
 
   /// Gives the replica one input. Its effects follow at the end of this turn, or at the next tick if none is urgent.
   func input(_ input: Input) {
-    if phase.isActive, runtime.input(input) { scheduleTurn() }
+    guard phase.isActive else { return }
+    if runtime.input(input) || runtime.isWriteHeld { scheduleTurn() }
   }
 
   func scheduleTurn() {
@@ -36,6 +37,7 @@ extension NodeServer {
       if resumeIfUnlocked() { return }
       serveReads()
       serveInspections()
+      outbox.release()
       outbox.flush()
     case .reloading, .halted, .stopped: break
     }
@@ -59,21 +61,27 @@ extension NodeServer {
 
   private func stepReplica(now: NIODeadline) {
     tables.anticipate(replica)
-    // A deadline that is over needs no turn any more. The others are set again below.
-    if orders.commitWaitsUntil(now: now) == nil, timer.laterDeadline != orders.gathersUntil(now: now) {
-      timer.cancelLaterTurn()
-    }
+    let before = replica.round
+    orders.note(before, at: now)
+    if before.final >= before.newest { outbox.release() }
+    let commit = disk.journal.number
     for var submission in replica.isReady ? takeOrders() : takeRefused(now: now) {
       if sessions[submission.session] == nil { submission.wantsReports = false }
       submission.usesReserve = replica.isReady && orders.grantsReserve(to: submission, room: replica.roomForCommands)
       runtime.input(.submit(submission))
     }
     runtime.endTurn(mayWrite: !awaitsBatches())
+    let (round, ended) = (replica.round, NIODeadline.now())
+    if disk.journal.number != commit { orders.noteCommit(inTurnOf: ended - now) }
+    orders.note(round, at: ended)
+    // The step may have ended the wait of orders.
+    if orders.waitingCommands > 0, runtime.isDiskIdle, !gathersOrders() { scheduleTurn() }
+    if round.final >= round.newest || !waits(until: orders.roundEnd(at: ended)) { outbox.release() }
   }
 
-  /// Whether the next commit waits for the batches of peers. Only authors that send their own are known by their link.
+  /// Whether the next commit waits for the batches of the other writers.
   private func awaitsBatches() -> Bool {
-    replica.gossip.authorReachesAll && waits(until: orders.commitWaitsUntil(now: .now()))
+    replica.round.awaitsWriters && waits(until: orders.roundEnd(at: .now()))
   }
 
   /// Sets a turn for the deadline, if there is one. A node that is about to stop waits for nothing.

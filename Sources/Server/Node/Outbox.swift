@@ -5,6 +5,9 @@ import Transport
 final class Outbox {
   private var links: [Connection] = []
   private var clients: [Connection] = []
+  /// Clients whose writes wait for `release`, or leave with a later write to them.
+  private var held: [Connection] = []
+  private var isHolding = false
 
   func write(_ buffer: ByteBuffer, toPeer link: Connection) {
     link.write(buffer)
@@ -13,15 +16,32 @@ final class Outbox {
 
   func write(_ buffer: ByteBuffer, toClient connection: Connection) {
     connection.write(buffer)
-    clients.append(connection)
+    if isHolding { held.append(connection) } else { clients.append(connection) }
   }
 
-  /// Flushes peers first, because finality depends on them.
-  func flush() {
+  /// Holds what `body` writes to clients. In a round, an order's final report follows its first answers so closely that
+  /// one packet for all of them arrives about as soon.
+  func hold(_ body: () -> Void) {
+    isHolding = true
+    defer { isHolding = false }
+    body()
+  }
+
+  func release() {
+    clients += held
+    held.removeAll(keepingCapacity: true)
+  }
+
+  func flushPeers() {
     // A flush can call back into the node, which may then write more.
     let linkCount = links.count
     for index in 0..<linkCount { links[index].flush() }
     links.removeFirst(linkCount)
+  }
+
+  /// Flushes peers first, because finality depends on them.
+  func flush() {
+    flushPeers()
     let clientCount = clients.count
     for index in 0..<clientCount { clients[index].flush() }
     clients.removeFirst(clientCount)

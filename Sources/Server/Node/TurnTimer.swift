@@ -29,8 +29,6 @@ final class TurnTimer {
     laterTurn = (deadline, task)
   }
 
-  var laterDeadline: NIODeadline? { laterTurn?.deadline }
-
   func cancelLaterTurn() { laterTurn.take()?.task.cancel() }
 
   /// Replaces the scheduled tick.

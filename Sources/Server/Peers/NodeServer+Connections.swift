@@ -181,7 +181,6 @@ extension NodeServer: ConnectionOwner {
         {
           return access.deny(connection, denial)
         }
-        if case .batch = message { orders.noteBatch(from: peer) }
         input(.message(from: peer, message))
         if case .version = message { sendExtent(to: peer) }
       } catch {
