@@ -1,5 +1,6 @@
 import Foundation
 import NIOCore
+import Resources
 
 /// The thread that does a node's writes which end in a sync, one at a time and in order.
 ///
@@ -32,7 +33,6 @@ final class SyncThread: @unchecked Sendable {
     pthread_cond_init(hasWork, nil)
     pthread_cond_init(hasResult, &attributes)
     let thread = Thread { [self] in run() }
-    thread.name = "sync"
     thread.start()
   }
 
@@ -97,6 +97,7 @@ final class SyncThread: @unchecked Sendable {
   }
 
   private func run() {
+    nameThisThread("sync")
     while let work = takeWork() { work() }
   }
 
