@@ -81,6 +81,35 @@ struct TermTests {
     #expect(isFinal(step(cluster, 0, [.committed(commit)])))
   }
 
+  @Test func aRoundAwaitsABatchOrAPromiseOfEveryWriter() throws {
+    let (cluster, order) = try cluster()
+    let batch = try #require(batches(step(cluster, 0, [submit(order), .flush])).first).message
+    var rounds = [cluster.nodes[0].replica.round]
+    for (index, own) in [(1, [submit(order)]), (2, [])] {
+      let answers = sent(step(cluster, index, [.message(from: PeerIndex(0), batch)] + own + [.flush]))
+      let heard = answers.filter { $0.to == PeerIndex(0) }.map { Input.message(from: cluster.peer(index), $0.message) }
+      _ = step(cluster, 0, heard)
+      rounds.append(cluster.nodes[0].replica.round)
+    }
+    #expect(rounds.map(\.awaitsWriters) == [true, true, false])
+    #expect(rounds.map(\.hasOthersBatch) == [false, true, true])
+  }
+
+  @Test func aFinalReportDoesNotWaitForTheCommitOfLaterOrders() throws {
+    let (cluster, order) = try cluster()
+    let said = step(cluster, 0, [submit(order), .flush])
+    let commit = try #require(commits(said).first)
+    _ = step(cluster, 0, [.committed(commit)])
+    var heard: [Input] = []
+    for index in [1, 2] {
+      var effects = step(cluster, index, [.message(from: PeerIndex(0), batches(said)[0].message), .flush])
+      effects += step(cluster, index, [.committed(try #require(commits(effects).first))])
+      heard += sent(effects).filter { $0.to == PeerIndex(0) }.map { .message(from: cluster.peer(index), $0.message) }
+    }
+    let reports = step(cluster, 0, heard + [submit(order), .flush]).filter { isFinal([$0]) }
+    #expect(reports.map(\.waitsFor) == [commit])
+  }
+
   @Test func noSecondBatchIsAheadOfTheDisk() throws {
     let (cluster, order) = try cluster()
     #expect(batches(step(cluster, 0, [submit(order), .flush])).map(\.after) == [0, 0])
