@@ -28,10 +28,19 @@ import Testing
     let entries = Array(builder.entries)
     var events = entries.map { _ in (0..<random.generator.below(4)).map { _ in Self.event(&random) } }
     var (run, copy) = (AppliedRun(), AppliedRun())
-    for place in entries.indices {
+    for first in stride(from: 0, to: entries.count, by: 3) {
+      let places = first..<min(first + 3, entries.count)
       var tape = EventTape()
-      for event in events[place] { tape.append(event) }
-      run.append(builder.entries, at: place, tape: tape.run(from: tape.start, to: tape.end))
+      var ends: [Int] = []
+      for place in places {
+        for event in events[place] { tape.append(event) }
+        ends.append(Int(tape.end - tape.start))
+      }
+      ends.withUnsafeBufferPointer {
+        run.append(builder.entries, at: places, tape: tape.run(from: tape.start, to: tape.end), ends: $0)
+      }
+    }
+    for place in entries.indices {
       let dot = Dot(origin: builder.origin, sequence: builder.firstSequence + UInt64(place))
       copy.append(dot: dot, entry: entries[place], events: events[place])
     }

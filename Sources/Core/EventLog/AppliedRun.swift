@@ -82,22 +82,22 @@ public struct AppliedRun: Sendable {
     items.append(Item(dot: dot, entry: entry, eventsEnd: words.count))
   }
 
-  /// The same for every final entry of a replica, which is copied as it lies in its batch.
-  package mutating func append(_ entries: borrowing EntryList, at place: Int, tape: EngineEvents) {
+  /// The same for a replica's final entries, which are copied as they lie in their batch.
+  /// - Parameters:
+  ///   - tape: the events of all of them.
+  ///   - ends: for each of them, the word of `tape` before which its events end.
+  package mutating func append(
+    _ entries: EntryList, at places: Range<Int>, tape: EngineEvents, ends: UnsafeBufferPointer<Int>
+  ) {
+    let start = words.count
     words.append(contentsOf: tape.words)
-    let other = entries.packed[place].otherPlace.map { Other(entries.others[$0]) }
-    items.append(Item(entries.packed[place], other, eventsEnd: words.count))
+    items.append(addingCapacity: places.count) { room in
+      for place in places {
+        let other = entries.packed[place].otherPlace.map { Other(entries.others[$0]) }
+        room.append(Item(entries.packed[place], other, eventsEnd: start &+ ends[place &- places.lowerBound]))
+      }
+    }
   }
-
-  /// Copies the entries of the run that follows.
-  package mutating func append(contentsOf run: AppliedRun) {
-    let (first, offset) = (items.count, words.count)
-    words.append(contentsOf: run.words)
-    items.append(contentsOf: run.items)
-    for index in first..<items.count { items[index].eventsEnd += offset }
-  }
-
-  package mutating func reserve(items count: Int) { items.reserveCapacity(count) }
 
   /// The events of the item at `index`, in the order in which they happened.
   package func events(at index: Int) -> ArraySlice<EngineEvent> { withEvents(of: index..<index + 1) { Array($0)[...] } }

@@ -109,6 +109,13 @@ public struct ByteCursor {
   }
 
   @inline(__always) @inlinable public mutating func writeVarint(_ value: UInt64) {
+    // Whether a price or a quantity takes one byte or two is unpredictable, so no branch asks.
+    if value < 0x4000, used &+ 2 <= room.count {
+      let more = (value &+ 0x3F80) &>> 14
+      writeFixed(UInt16(truncatingIfNeeded: value &+ (value & 0x3F80) &+ more &<< 7))
+      used &-= Int(truncatingIfNeeded: more ^ 1)
+      return
+    }
     var rest = value
     while rest >= 0x80 {
       write(UInt8(truncatingIfNeeded: rest) | 0x80)
@@ -168,6 +175,20 @@ public struct ByteReader {
     return try readLongVarint(field)
   }
 
+  /// As `readVarint`, but without a branch between one byte and two: for the numbers of every entry.
+  @inline(__always) @inlinable package mutating func readShortVarint(_ field: StaticName) throws(CodecError) -> UInt64 {
+    if position &+ 2 <= base.count {
+      let (first, second) = (UInt64(base[position]), UInt64(base[position &+ 1]))
+      let more = first &>> 7
+      // A second byte must be the last one, and not zero.
+      if (second &- 1) & (0 &- more) < 0x7F {
+        position &+= 1 &+ Int(truncatingIfNeeded: more)
+        return first & 0x7F | (second &<< 7) & (0 &- more)
+      }
+    }
+    return try readLongVarint(field)
+  }
+
   @usableFromInline mutating func readLongVarint(_ field: StaticName) throws(CodecError) -> UInt64 {
     var value: UInt64 = 0
     var shift: UInt64 = 0
@@ -188,7 +209,7 @@ public struct ByteReader {
   }
 
   @inlinable public mutating func readSigned(_ field: StaticName) throws(CodecError) -> Int64 {
-    let raw = try readVarint(field)
+    let raw = try readShortVarint(field)
     return Int64(bitPattern: raw >> 1) ^ -Int64(bitPattern: raw & 1)
   }
 

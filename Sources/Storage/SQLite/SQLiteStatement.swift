@@ -166,7 +166,7 @@ extension ClientOrderID: SQLiteValue {
   func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
     if isNone { return sqlite3_bind_null(statement, place) }
     if let fitting = integer.flatMap({ Int64(exactly: $0) }) { return fitting.bind(to: statement, at: place) }
-    return bindText(utf8, to: statement, at: place)
+    return withText { bindText($0, to: statement, at: place) }
   }
 }
 

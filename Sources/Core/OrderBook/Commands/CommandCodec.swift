@@ -123,7 +123,7 @@ extension ByteWriter {
 
   /// Symbol, tick, lot.
   package mutating func write(_ instrument: Instrument) {
-    writePrefixed(instrument.symbol.utf8)
+    instrument.symbol.write(to: &self)
     for increment in [instrument.tick, instrument.lot] {
       writeVarint(increment.mantissa)
       write(increment.scale)
@@ -213,7 +213,7 @@ extension ByteReader {
 
   @inline(__always) mutating func readAccount(same: Bool, _ context: inout CommandContext) throws(CodecError) {
     if same { return }
-    let account = AccountID(try readVarint("account"))
+    let account = AccountID(try readShortVarint("account"))
     guard account != context.account else { throw .invalid(field: "account") }
     context.account = account
   }
@@ -223,8 +223,8 @@ extension ByteReader {
   }
 
   package mutating func readSymbol() throws(CodecError) -> Symbol {
-    let utf8 = try readPrefixed("symbol", max: Limits.symbolBytesMax)
-    guard let symbol = Symbol(String(decoding: utf8, as: UTF8.self)) else { throw .invalid(field: "symbol") }
+    let count = Int(try readVarint("symbol", max: UInt64(Limits.symbolBytesMax)))
+    guard let symbol = Symbol(bytes: try readRaw(count, "symbol")) else { throw .invalid(field: "symbol") }
     return symbol
   }
 
@@ -327,7 +327,11 @@ extension ByteReader {
     case .integer:
       context.clientInteger &+= UInt64(bitPattern: try readSigned("client order id"))
       return ClientOrderID(context.clientInteger)
-    case .text: return try readTextID()
+    case .text:
+      // Bots send long ids. These go from the buffer to their place without a call.
+      guard let two = nextTwo, ClientOrderID.isLong(Int(two & 0xFF)) else { return try readTextID() }
+      let count = Int(try readByte("client order id"))
+      return ClientOrderID(text: try readRaw(count, "client order id"))
     }
   }
 

@@ -15,16 +15,23 @@ extension AccountID: ByteRecord {
 }
 
 extension Symbol: ByteCodable {
-  public func write(to writer: inout ByteWriter) { writer.writePrefixed(utf8) }
+  public func write(to writer: inout ByteWriter) { withText { writer.writePrefixed(text: $0) } }
   public init(from reader: inout ByteReader) throws(CodecError) { self = try reader.readSymbol() }
 }
 
 extension ClientOrderID: ByteCodable {
-  public func write(to writer: inout ByteWriter) { writer.writePrefixed(utf8) }
+  public func write(to writer: inout ByteWriter) { withText { writer.writePrefixed(text: $0) } }
   public init(from reader: inout ByteReader) throws(CodecError) { self = try reader.readClientOrderID() }
 }
 
 extension Instrument: ByteCodable {
   public func write(to writer: inout ByteWriter) { writer.write(self) }
   public init(from reader: inout ByteReader) throws(CodecError) { self = try reader.readInstrument() }
+}
+
+extension ByteWriter {
+  fileprivate mutating func writePrefixed(text: UnsafeRawBufferPointer) {
+    writeVarint(UInt64(text.count))
+    write(text)
+  }
 }

@@ -108,27 +108,43 @@ public struct ClientOrderID: Hashable, Sendable, CustomStringConvertible {
     } else if let integer = Self.integer(spelled: bytes) {
       self.init(integer)
     } else {
-      self.init(kind: .text)
-      length = UInt8(bytes.count)
-      (word0, word1, word2, word3) = (
-        Self.word(0, bytes), Self.word(1, bytes), Self.word(2, bytes), Self.word(3, bytes)
-      )
-      tail = UInt32(Self.word(4, bytes))
+      self.init(text: bytes)
     }
+  }
+
+  /// - Precondition: there are 1 to 36 bytes, and they spell no integer.
+  @inline(__always) init(text bytes: UnsafeRawBufferPointer) {
+    self.init(kind: .text)
+    length = UInt8(truncatingIfNeeded: bytes.count)
+    (word0, word1, word2, word3) = (Self.word(0, bytes), Self.word(1, bytes), Self.word(2, bytes), Self.word(3, bytes))
+    tail = UInt32(truncatingIfNeeded: Self.word(4, bytes))
+  }
+
+  /// The most digits that a 64-bit integer has.
+  private static var digitsMax: Int { 20 }
+
+  /// Whether any bytes of this number are an id of the kind `text`.
+  @inline(__always) static func isLong(_ count: Int) -> Bool {
+    count > digitsMax && count <= Limits.clientOrderIDBytesMax
   }
 
   /// Eight of the bytes, with zeros after the last one.
   @inline(__always) private static func word(_ number: Int, _ bytes: UnsafeRawBufferPointer) -> UInt64 {
     let start = 8 * number
     if start + 8 <= bytes.count { return bytes.loadUnaligned(fromByteOffset: start, as: UInt64.self).littleEndian }
+    if start >= bytes.count { return 0 }
+    if bytes.count >= 8 {
+      let last = bytes.loadUnaligned(fromByteOffset: bytes.count &- 8, as: UInt64.self).littleEndian
+      return last &>> UInt64(truncatingIfNeeded: 8 &* (start &+ 8 &- bytes.count))
+    }
     var word: UInt64 = 0
-    for place in start..<max(start, bytes.count) { word |= UInt64(bytes[place]) &<< UInt64(8 &* (place &- start)) }
+    for byte in bytes.reversed() { word = word &<< 8 | UInt64(byte) }
     return word
   }
 
   /// Nil unless the bytes are the shortest decimal form of a 64-bit integer.
   private static func integer(spelled bytes: UnsafeRawBufferPointer) -> UInt64? {
-    guard bytes.count == 1 || bytes[0] != UInt8(ascii: "0") else { return nil }
+    guard bytes.count <= digitsMax, bytes.count == 1 || bytes[0] != UInt8(ascii: "0") else { return nil }
     var value: UInt64 = 0
     for byte in bytes {
       let digit = UInt64(byte &- UInt8(ascii: "0"))
@@ -138,25 +154,39 @@ public struct ClientOrderID: Hashable, Sendable, CustomStringConvertible {
     return value
   }
 
-  public init?(_ text: String) { self.init(utf8: Array(text.utf8)) }
+  public init?(_ text: String) {
+    var text = text
+    guard let id = text.withUTF8({ ClientOrderID(bytes: UnsafeRawBufferPointer($0)) }) else { return nil }
+    self = id
+  }
 
   @inlinable public var isNone: Bool { kind == .none }
   @inlinable public var integer: UInt64? { kind == .integer ? word0 : nil }
 
   /// The id as its client wrote it.
-  public var utf8: [UInt8] {
-    switch kind {
-    case .none: return []
-    case .integer: return Array("\(word0)".utf8)
-    case .text:
-      var writer = ByteWriter(reserving: Limits.clientOrderIDBytesMax)
-      for word in [word0, word1, word2, word3] { writer.writeFixed(word) }
-      writer.writeFixed(tail)
-      return Array(writer.bytes.prefix(Int(length)))
+  public var utf8: [UInt8] { withText { Array($0) } }
+
+  /// As `utf8`, for use within `body`. It allocates nothing.
+  @inlinable package func withText<Value>(_ body: (UnsafeRawBufferPointer) -> Value) -> Value {
+    var words = (word0.littleEndian, word1.littleEndian, word2.littleEndian, word3.littleEndian, tail.littleEndian)
+    return withUnsafeMutableBytes(of: &words) { bytes in
+      guard kind == .integer else { return body(UnsafeRawBufferPointer(rebasing: bytes.prefix(Int(length)))) }
+      var (rest, start) = (word0, bytes.count)
+      repeat {
+        start -= 1
+        bytes[start] = UInt8(ascii: "0") &+ UInt8(truncatingIfNeeded: rest % 10)
+        rest /= 10
+      } while rest > 0
+      return body(UnsafeRawBufferPointer(rebasing: bytes[start...]))
     }
   }
 
-  public var description: String { String(decoding: utf8, as: UTF8.self) }
+  public func hash(into hasher: inout Hasher) {
+    guard kind == .text else { return hasher.combine(word0) }
+    withUnsafeBytes(of: (word0, word1, word2, word3, tail, length)) { hasher.combine(bytes: $0) }
+  }
+
+  public var description: String { withText { String(decoding: $0, as: UTF8.self) } }
 }
 
 /// An instrument's name: 1 to 16 of `A-Z 0-9 - . _ /`, kept inline.
@@ -165,7 +195,12 @@ public struct Symbol: Hashable, Sendable, CustomStringConvertible {
 
   /// - Returns: nil if `text` is empty, too long, or holds another character.
   public init?(_ text: some StringProtocol) {
-    let bytes = Array(text.utf8)
+    var text = String(text)
+    guard let symbol = text.withUTF8({ Symbol(bytes: UnsafeRawBufferPointer($0)) }) else { return nil }
+    self = symbol
+  }
+
+  init?(bytes: UnsafeRawBufferPointer) {
     guard (1...Limits.symbolBytesMax).contains(bytes.count),
       bytes.allSatisfy({ (65...90).contains($0) || (45...57).contains($0) || $0 == 95 })
     else { return nil }
@@ -173,11 +208,17 @@ public struct Symbol: Hashable, Sendable, CustomStringConvertible {
     (low, high) = (UInt64(truncatingIfNeeded: packed), UInt64(packed >> 64))
   }
 
-  public var utf8: [UInt8] {
-    withUnsafeBytes(of: (low.littleEndian, high.littleEndian)) { bytes in bytes.filter { $0 != 0 } }
+  public var utf8: [UInt8] { withText { Array($0) } }
+
+  /// As `utf8`, for use within `body`. It allocates nothing.
+  package func withText<Value>(_ body: (UnsafeRawBufferPointer) -> Value) -> Value {
+    let count = high == 0 ? 8 - low.leadingZeroBitCount / 8 : 16 - high.leadingZeroBitCount / 8
+    return withUnsafeBytes(of: (low.littleEndian, high.littleEndian)) {
+      body(UnsafeRawBufferPointer(rebasing: $0.prefix(count)))
+    }
   }
 
-  public var description: String { String(decoding: utf8, as: UTF8.self) }
+  public var description: String { withText { String(decoding: $0, as: UTF8.self) } }
 }
 
 /// The size of one tick or one lot: `mantissa × 10^-scale`, exactly.

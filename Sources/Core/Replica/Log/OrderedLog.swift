@@ -384,8 +384,11 @@ struct OrderedLog: ~Copyable {
   /// Adds the records from `index` on and their events to the final run, if one is kept.
   mutating func keepFinal(_ final: FinalEntries, at index: Int) {
     guard keepsFinalRun else { return }
-    for (offset, place) in final.places.enumerated() {
-      finalRun.append(final.batch.entries, at: place, tape: events(ofTail: index + offset))
+    let start = tail[index].tapeStart
+    let events = tape.run(from: start, to: tapeEnd(ofTail: index + final.places.count - 1))
+    withUnsafeTemporaryAllocation(of: Int.self, capacity: Self.finalEntriesMax) { ends in
+      for offset in 0..<final.places.count { ends[offset] = Int(tapeEnd(ofTail: index + offset) - start) }
+      finalRun.append(final.batch.entries, at: final.places, tape: events, ends: UnsafeBufferPointer(ends))
     }
   }
 
