@@ -24,7 +24,7 @@ import Testing
 
   /// It forgets soon.
   private func small() -> PresentState {
-    var present = PresentState()
+    let present = PresentState()
     (present.bounds.endedOrders, present.bounds.ofFollowed) = (150, 10)
     (present.bounds.fills, present.bounds.fillsOfInstrument) = (40, 8)
     return present
@@ -47,7 +47,7 @@ import Testing
     try withStore { store in
       var flow = CommandFlow(seed: seed)
       try store.writeAudit(flow.run(400))
-      var present = try PresentState(tables: store, beginning: nil)
+      let present = try PresentState(tables: store, beginning: nil)
       let (followed, began) = ([AccountID(1), AccountID(3)], present.fills)
       for account in followed { present.follow(account) }
       var events: [AccountEvent] = []
@@ -84,13 +84,13 @@ import Testing
   @Test(arguments: 1...8 as ClosedRange<UInt64>) func everySourceGivesTheSame(seed: UInt64) throws {
     try withStore { store in
       var flow = CommandFlow(seed: seed)
-      var whole = small()
+      let whole = small()
       let first = flow.run(3_000)
       _ = whole.take(first)
       try store.writeAudit(first)
       try store.savePresent(whole.bytes)
-      var saved = try PresentState(bytes: try store.savedPresent())
-      var derived = try PresentState(tables: store, beginning: nil)
+      let saved = try PresentState(bytes: try store.savedPresent())
+      let derived = try PresentState(tables: store, beginning: nil)
       let second = flow.run(1_000)
       _ = (whole.take(second), saved.take(second), derived.take(second))
       expectSame(whole, saved)
@@ -114,9 +114,46 @@ import Testing
     }
   }
 
+  @Test(arguments: 1...4 as ClosedRange<UInt64>) func anImageShowsThePresentOfItsLastStep(seed: UInt64) {
+    var flow = CommandFlow(seed: seed)
+    let present = small()
+    _ = present.take(flow.run(500))
+    #expect(present.continueImage(bytes: 5_000) == nil)
+    present.dropImage()
+    var images: [(image: PresentImage, bytes: [UInt8])] = []
+    for _ in 0..<200 {
+      _ = present.take(flow.run(10))
+      if let image = present.continueImage(bytes: 5_000) { images.append((image, present.bytes)) }
+    }
+    #expect((2...40).contains(images.count) && images.allSatisfy { $0.image.bytes == $0.bytes })
+  }
+
+  @Test func memoryKeepsWhatTheTablesLackAndLittleMore() {
+    var flow = CommandFlow(seed: 1)
+    let (present, all) = (PresentState(), PresentState())
+    present.bounds.fillsOfInstrument = 8
+    present.follow(AccountID(1))
+    func ended(_ state: PresentState, after entries: UInt64) -> [FinalOrder] {
+      Self.accounts.flatMap { state.orders(of: $0, changedAfter: entries) { $0.status.isTerminal } }
+    }
+    for _ in 0..<2 {
+      present.bounds.stored = (present.entries, present.fills)
+      let run = flow.run(2_500)
+      _ = (present.take(run), all.take(run))
+    }
+    let stored = present.bounds.stored
+    #expect(ended(present, after: 0) == ended(all, after: stored.entries))
+    #expect(Self.accounts.allSatisfy { (1...stored.entries).contains(present.entriesForgotten(of: $0)) })
+    #expect(present.recentFills(of: Self.instrument).forgotten.number == stored.fills)
+    present.bounds.stored = (present.entries, present.fills)
+    _ = present.take(flow.run(1))
+    #expect(ended(present, after: 0).count == 512)
+  }
+
   @Test(arguments: 1...4 as ClosedRange<UInt64>) func damagedBytesAreRefused(seed: UInt64) throws {
     var flow = CommandFlow(seed: seed)
-    var (present, generator) = (small(), SeededGenerator(seed: seed))
+    let present = small()
+    var generator = SeededGenerator(seed: seed)
     _ = present.take(flow.run(300))
     let bytes = present.bytes
     for _ in 0..<50 {
@@ -133,7 +170,8 @@ import Testing
   @Test(arguments: 1...6 as ClosedRange<UInt64>) func listsAreWholeOrRefused(seed: UInt64) throws {
     try withStore { store in
       var flow = CommandFlow(seed: seed)
-      var (present, generator) = (small(), SeededGenerator(seed: seed))
+      let present = small()
+      var generator = SeededGenerator(seed: seed)
       present.follow(AccountID(1))
       let reader = HistoryReader(store: store, beginning: nil)
       var (answered, refused) = (0, 0)
@@ -215,7 +253,7 @@ import Testing
   /// An entry of the account is told whether or not it had an effect.
   @Test func ownEntriesAreAlwaysTold() {
     let account = AccountID(1)
-    var present = PresentState()
+    let present = PresentState()
     present.follow(account)
     func dot(_ sequence: UInt64) -> Dot { Dot(origin: OriginIndex(0), sequence: sequence) }
     var run = AppliedRun()

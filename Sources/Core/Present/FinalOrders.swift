@@ -23,7 +23,7 @@ package struct FinalOrder: Hashable, Sendable {
 }
 
 /// Every open order, and those that ended last, by dot and by account.
-struct FinalOrders: Sendable {
+struct FinalOrders: ~Copyable {
   /// The fields that find and forget an order. They take half a cache line; the whole order takes five.
   struct Link {
     fileprivate let key: UInt64
@@ -47,30 +47,29 @@ struct FinalOrders: Sendable {
     fileprivate var newest = noSlot
   }
 
-  /// Forgetting an order asks for the memory of the one that ended this much later.
+  /// Adding or forgetting an order asks for the memory of the one that comes this much later.
   private static var lookahead: Int { 8 }
 
   /// By slot, as is `links`.
-  var records: ContiguousArray<FinalOrder> = []
-  private(set) var links: ContiguousArray<Link> = []
-  var owners: ContiguousArray<Owner> = []
+  var records = Rows<FinalOrder>()
+  private(set) var links = Rows<Link>()
+  var owners = Rows<Owner>()
   private var byDot = SlotIndex()
   private var byAccount = SlotIndex()
-  private var free: ContiguousArray<UInt32> = []
+  private var free = Rows<UInt32>()
   /// Oldest first.
   private var ended: Deque<UInt32> = []
-  /// By followed owner: ended orders that have left `ended`, oldest first.
+  /// By followed owner: ended orders that had to leave `ended` before the tables had them, oldest first.
   private var spared: [UInt32: Deque<UInt32>] = [:]
 
   // MARK: Accounts
 
-  @inline(__always) func owner(_ account: AccountID) -> Int? { byAccount[account.value] }
+  @inline(__always) func owner(_ account: AccountID) -> Int? { byAccount.slot(of: account.value) }
 
   @inline(__always) mutating func makeOwner(_ account: AccountID) -> Int {
     if let known = owner(account) { return known }
     byAccount.set(account.value, to: owners.count)
-    owners.append(Owner(account: account))
-    return owners.count - 1
+    return owners.append(Owner(account: account))
   }
 
   mutating func unfollow(_ owner: Int) {
@@ -92,15 +91,12 @@ struct FinalOrders: Sendable {
 
   // MARK: Orders
 
-  /// Clients may name any dot; no entry has one that does not fit.
-  @inline(__always) func slot(of dot: Dot) -> Int? {
-    dot.sequence >> 48 == 0 && dot.origin.value >> 16 == 0 ? byDot[dot.key] : nil
-  }
+  @inline(__always) func slot(of dot: Dot) -> Int? { byDot.slot(of: dot) }
 
   /// Asks for the place of one order in the index, and for another order, whose place was asked for before.
-  @inline(__always) mutating func prefetch(cellOf later: Dot, orderOf sooner: Dot) {
-    byDot.prefetch(later.key)
-    let slot = byDot.likelySlot(sooner.key)
+  @inline(__always) func prefetch(cellOf later: Dot, orderOf sooner: Dot) {
+    byDot.prefetch(later.slotKey)
+    let slot = byDot.likelySlot(sooner.slotKey)
     records.prefetch(slot)
     links.prefetch(slot)
   }
@@ -120,99 +116,97 @@ struct FinalOrders: Sendable {
   }
 
   @inline(__always) private mutating func makeSlot(for dot: Dot, owner: Int, changedEntry: UInt64) -> Int {
-    let slot = Int(free.popLast() ?? grow())
-    byDot.set(dot.key, to: slot)
-    withLists { links, owners in
-      links[slot] = Link(key: dot.key, changedEntry: changedEntry, owner: UInt32(truncatingIfNeeded: owner))
-      Self.link(slot, links, owners)
-    }
+    let slot = free.count > 0 ? Int(free.removeLast()) : grow()
+    let upcoming = free.count >= Self.lookahead ? Int(free[free.count &- Self.lookahead]) : records.count &+ 2
+    records.prefetch(upcoming)
+    links.prefetch(upcoming)
+    byDot.set(dot.slotKey, to: slot)
+    links[slot] = Link(key: dot.slotKey, changedEntry: changedEntry, owner: UInt32(truncatingIfNeeded: owner))
+    link(slot)
     return slot
   }
 
-  @inline(never) private mutating func grow() -> UInt32 {
-    records.append(FinalOrder(OrderState(blank: .none, openLots: 0, filledLots: 0)))
+  @inline(never) private mutating func grow() -> Int {
     links.append(Link(key: 0, changedEntry: 0, owner: 0))
-    return UInt32(records.count - 1)
+    return records.append(FinalOrder(OrderState(blank: .none, openLots: 0, filledLots: 0)))
   }
 
   /// The final entry of this number has changed the order.
   @inline(__always) mutating func touch(_ slot: Int, entry: UInt64) {
     guard links[slot].changedEntry != entry else { return }
-    withLists { links, owners in
-      links[slot].changedEntry = entry
-      if links[slot].newer == noSlot { return }
-      Self.unlink(slot, links, owners)
-      Self.link(slot, links, owners)
-    }
+    links[slot].changedEntry = entry
+    if links[slot].newer == noSlot { return }
+    unlink(slot)
+    link(slot)
   }
 
   /// The order has just ended.
   @inline(__always) mutating func retire(_ slot: Int) { ended.append(UInt32(slot)) }
 
-  /// Forgets the ended orders that are too many. Slots stay valid until this is called.
-  @inline(__always) mutating func trim(to bounds: PresentState.Bounds) {
-    while ended.count > bounds.endedOrdersNow {
-      let slot = ended.removeFirst()
-      if ended.count > Self.lookahead { prefetch(Int(ended[Self.lookahead]), Int(ended[Self.lookahead / 2])) }
-      let owner = links[Int(slot)].owner
-      if owners[Int(owner)].isFollowed {
-        spare(slot, of: owner, atMost: bounds.ofFollowedNow)
-      } else {
-        forget(Int(slot))
+  /// Forgets the ended orders that the tables have, or that are too many. Slots stay valid until this is called.
+  @inline(never) mutating func trim(to bounds: PresentState.Bounds) {
+    let (least, most, share) = (bounds.endedOrdersMin, bounds.endedOrdersNow, bounds.ofFollowedNow)
+    var (gone, count) = (0, ended.count)
+    while count > least {
+      let slot = Int(ended[gone])
+      let isStored = links[slot].changedEntry <= bounds.stored.entries
+      guard isStored || count > most else { break }
+      if count > Self.lookahead {
+        let sooner = links[Int(ended[gone + Self.lookahead / 2])]
+        links.prefetch(Int(ended[gone + Self.lookahead]))
+        links.prefetch(Int(sooner.newer))
+        byDot.prefetch(sooner.key)
       }
+      if !isStored, owners[Int(links[slot].owner)].isFollowed { spare(slot, atMost: share) } else { forget(slot) }
+      (gone, count) = (gone + 1, count - 1)
     }
+    if gone > 0 { ended.removeFirst(gone) }
   }
 
-  private mutating func spare(_ slot: UInt32, of owner: UInt32, atMost count: Int) {
-    spared[owner, default: []].append(slot)
-    guard spared[owner]?.count ?? 0 > count, let oldest = spared[owner]?.popFirst() else { return }
-    forget(Int(oldest))
-  }
-
-  /// Asks for a slot that a new order will get, and for what forgetting an earlier one will change. Mutating, so
-  /// that the arrays are not retained for the call.
-  @inline(__always) private mutating func prefetch(_ later: Int, _ sooner: Int) {
-    records.prefetch(later)
-    links.prefetch(later)
-    links.prefetch(Int(links[sooner].newer))
-    byDot.prefetch(links[sooner].key)
+  private mutating func spare(_ slot: Int, atMost count: Int) {
+    func add(to slots: inout Deque<UInt32>) -> UInt32? {
+      slots.append(UInt32(slot))
+      return slots.count > count ? slots.removeFirst() : nil
+    }
+    if let oldest = add(to: &spared[links[slot].owner, default: []]) { forget(Int(oldest)) }
   }
 
   @inline(__always) private mutating func forget(_ slot: Int) {
-    withLists { links, owners in
-      let owner = Int(links[slot].owner)
-      owners[owner].forgottenEntry = max(owners[owner].forgottenEntry, links[slot].changedEntry)
-      Self.unlink(slot, links, owners)
-    }
+    let owner = Int(links[slot].owner)
+    owners[owner].forgottenEntry = max(owners[owner].forgottenEntry, links[slot].changedEntry)
+    unlink(slot)
     byDot.remove(links[slot].key)
     free.append(UInt32(truncatingIfNeeded: slot))
   }
 
   // MARK: The owners' lists
 
-  private typealias Links = UnsafeMutableBufferPointer<Link>
-  private typealias Owners = UnsafeMutableBufferPointer<Owner>
-
-  /// For several writes: an array would ask before each whether it is shared.
-  @inline(__always) private mutating func withLists(_ body: (Links, Owners) -> Void) {
-    links.withUnsafeMutableBufferPointer { links in owners.withUnsafeMutableBufferPointer { body(links, $0) } }
-  }
-
-  @inline(__always) private static func link(_ slot: Int, _ links: Links, _ owners: Owners) {
-    let owner = Int(links[slot].owner)
-    let newest = owners[owner].newest
-    (links[slot].older, links[slot].newer) = (newest, noSlot)
+  @inline(__always) private mutating func link(_ slot: Int) {
+    let newest = exchange(&owners[Int(links[slot].owner)].newest, with: UInt32(truncatingIfNeeded: slot))
+    links[slot].older = newest
+    links[slot].newer = noSlot
     if newest != noSlot { links[Int(newest)].newer = UInt32(truncatingIfNeeded: slot) }
-    owners[owner].newest = UInt32(truncatingIfNeeded: slot)
   }
 
-  @inline(__always) private static func unlink(_ slot: Int, _ links: Links, _ owners: Owners) {
+  @inline(__always) private mutating func unlink(_ slot: Int) {
     let (older, newer) = (links[slot].older, links[slot].newer)
     if older != noSlot { links[Int(older)].newer = newer }
     if newer != noSlot { links[Int(newer)].older = older } else { owners[Int(links[slot].owner)].newest = older }
   }
-}
 
-extension Dot {
-  @inline(__always) var key: UInt64 { UInt64(origin.value) &<< 48 | sequence }
+  // MARK: Copying
+
+  /// As in `Rows`.
+  mutating func continueCopy(bytes: inout Int) -> Bool {
+    owners.continueCopy(bytes: &bytes) && links.continueCopy(bytes: &bytes) && records.continueCopy(bytes: &bytes)
+  }
+
+  /// The copy has only the owners and their lists of orders.
+  mutating func takeCopy() -> FinalOrders {
+    var copy = FinalOrders()
+    copy.owners = owners.takeCopy()
+    copy.links = links.takeCopy()
+    copy.records = records.takeCopy()
+    return copy
+  }
 }

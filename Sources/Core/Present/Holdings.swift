@@ -11,16 +11,27 @@ package struct Holding: Hashable, Sendable {
 }
 
 /// The holdings of all accounts, by the slots of account and instrument.
-struct Holdings: Sendable {
-  private var all: ContiguousArray<Holding> = []
+struct Holdings: ~Copyable {
+  private var all = Rows<Holding>()
   private var index = SlotIndex()
-  /// By account, the slots of its holdings.
-  private var byOwner: ContiguousArray<[UInt32]> = []
+  /// An account's holdings form a list. By account, its newest one; by holding, the one before.
+  private var newest = Rows<UInt32>()
+  private var older = Rows<UInt32>()
 
-  func of(_ owner: Int) -> [Holding] { owner < byOwner.count ? byOwner[owner].map { all[Int($0)] } : [] }
+  /// The oldest first.
+  func of(_ owner: Int) -> [Holding] {
+    var found: [Holding] = []
+    var slot = owner < newest.count ? newest[owner] : noSlot
+    while slot != noSlot {
+      found.append(all[Int(slot)])
+      slot = older[Int(slot)]
+    }
+    return found.reversed()
+  }
 
   @inline(__always) mutating func add(_ fill: StoredFill, _ side: Side, owner: Int, market: Int) {
-    let slot = index[Self.key(owner, market)] ?? put(Holding(instrument: fill.instrument), owner: owner, market: market)
+    let known = index.slot(of: Self.key(owner, market))
+    let slot = known ?? put(Holding(instrument: fill.instrument), owner: owner, market: market)
     switch side {
     case .buy:
       all[slot].boughtLots += UInt128(fill.quantityLots.magnitude)
@@ -33,11 +44,25 @@ struct Holdings: Sendable {
 
   /// - Precondition: the account has no holding of the instrument.
   @discardableResult mutating func put(_ holding: Holding, owner: Int, market: Int) -> Int {
-    while byOwner.count <= owner { byOwner.append([]) }
-    byOwner[owner].append(UInt32(all.count))
-    index.set(Self.key(owner, market), to: all.count)
-    all.append(holding)
-    return all.count - 1
+    while newest.count <= owner { newest.append(noSlot) }
+    let slot = all.append(holding)
+    older.append(exchange(&newest[owner], with: UInt32(slot)))
+    index.set(Self.key(owner, market), to: slot)
+    return slot
+  }
+
+  /// As in `Rows`.
+  mutating func continueCopy(bytes: inout Int) -> Bool {
+    all.continueCopy(bytes: &bytes) && newest.continueCopy(bytes: &bytes) && older.continueCopy(bytes: &bytes)
+  }
+
+  /// The copy has no index.
+  mutating func takeCopy() -> Holdings {
+    var copy = Holdings()
+    copy.all = all.takeCopy()
+    copy.newest = newest.takeCopy()
+    copy.older = older.takeCopy()
+    return copy
   }
 
   @inline(__always) private static func key(_ owner: Int, _ market: Int) -> UInt64 {

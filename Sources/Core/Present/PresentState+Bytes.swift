@@ -26,24 +26,23 @@ extension PresentState {
     out.writeVarint(entriesSeeded)
     out.writeOptional(beginning) { $0.write($1) }
     out.writeList(markets) { write($1, to: &$0) }
-    out.writeList(orders.owners.indices) { write(owner: $1, to: &$0) }
+    out.writeList(0..<orders.owners.count) { write(owner: $1, to: &$0) }
     out.write(SHA256().hash(out.bytes))
     return out.bytes
   }
 
-  package init(bytes: [UInt8]) throws(CodecError) {
-    self = try bytes.withReader { (reader) throws(CodecError) in
-      var state = PresentState()
-      try state.read(&reader)
+  package convenience init(bytes: [UInt8]) throws(CodecError) {
+    self.init()
+    try bytes.withReader { (reader) throws(CodecError) in
+      try read(&reader)
       guard try reader.readHash("hash") == SHA256().hash(Array(bytes.dropLast(Hash256.byteCount))) else {
         throw .invalid(field: "hash")
       }
       try reader.expectEnd()
-      return state
     }
   }
 
-  private mutating func read(_ reader: inout ByteReader) throws(CodecError) {
+  private func read(_ reader: inout ByteReader) throws(CodecError) {
     guard try reader.readBytes(Self.tag.count, "tag") == Self.tag else { throw .invalid(field: "tag") }
     position = OrderKey(stamp: try reader.readStamp(), origin: try reader.readOrigin("origin"))
     (entries, fills) = (
@@ -77,7 +76,7 @@ extension PresentState {
     }
   }
 
-  private mutating func readMarket(_ reader: inout ByteReader) throws(CodecError) {
+  private func readMarket(_ reader: inout ByteReader) throws(CodecError) {
     let dot = try reader.readDot("instrument")
     let (symbol, flags) = (try reader.readSymbol(), try reader.readFlags("market flags", known: 3))
     define(dot, symbol, isFunded: flags & 2 != 0)
@@ -120,7 +119,7 @@ extension PresentState {
     }
   }
 
-  private mutating func readOwner(_ reader: inout ByteReader) throws(CodecError) {
+  private func readOwner(_ reader: inout ByteReader) throws(CodecError) {
     let account = AccountID(try reader.readVarint("account"))
     let owner = orders.makeOwner(account)
     if try reader.readFlag("has placed") { orders.owners[owner].firstStamp = try reader.readStamp() }
@@ -179,7 +178,7 @@ extension ByteWriter {
     writeSigned(order.stopPriceTicks)
     writeSigned(order.displayLots)
     writeVarint(order.expiry.value)
-    writePrefixed(order.clientOrderID.utf8)
+    order.clientOrderID.write(to: &self)
     write(order.firstDot)
     write(state.dot)
     writeVarint(state.stamp.value)

@@ -9,7 +9,7 @@ extension PresentState {
   ///   - open: every order that is open there.
   ///   - beginning: nil if `replay` will be given every trade, and `note` every account. Else they get only those after
   ///     it.
-  package init(
+  package convenience init(
     position: OrderKey, entries: UInt64, fills: UInt64, instruments: [(dot: Dot, instrument: Instrument)],
     open: [OrderState], beginning: TradeMark?
   ) {
@@ -23,18 +23,19 @@ extension PresentState {
       for length in CandleLength.allCases { markets[markets.count - 1].restore(.init(isCut: true), length) }
     }
     for state in open {
-      _ = orders.add(FinalOrder(state), owner: orders.makeOwner(state.order.account), changedEntry: entries)
+      let owner = orders.makeOwner(state.order.account)
+      _ = orders.add(FinalOrder(state), owner: owner, changedEntry: entries)
     }
   }
 
   /// An account placed orders through `position`, the first one at `stamp`.
-  package mutating func note(_ account: AccountID, since stamp: Stamp) {
+  package func note(_ account: AccountID, since stamp: Stamp) {
     let owner = orders.makeOwner(account)
     orders.owners[owner].firstStamp = stamp
   }
 
   /// Counts a trade through `position`. Trades come in order, and before any `take`.
-  package mutating func replay(_ trade: OwnedFill) {
+  package func replay(_ trade: OwnedFill) {
     record(trade, maker: orders.makeOwner(trade.maker.account), taker: orders.makeOwner(trade.taker.account))
     for dot in [trade.fill.maker, trade.fill.taker] {
       if let slot = orders.slot(of: dot) { orders.records[slot].count(trade.fill) }
@@ -42,5 +43,5 @@ extension PresentState {
   }
 
   /// The entries applied so far may be wrong, so they count as missing.
-  mutating func distrust() { beginning = TradeMark(number: max(fills, 1), stamp: position.stamp) }
+  func distrust() { beginning = TradeMark(number: max(fills, 1), stamp: position.stamp) }
 }

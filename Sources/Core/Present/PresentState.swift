@@ -8,15 +8,19 @@ import Primitives
 ///
 /// A node answers from it without its tables, however far behind they are. It takes every final entry, in order.
 /// - Source: `docs/internals/storage.md`, "The present and the past".
-package struct PresentState: Sendable {
+package final class PresentState {
   /// How much of the past memory keeps.
   package struct Bounds: Sendable {
+    /// How many entries and fills the tables have. Memory keeps only the very newest of those.
+    package var stored: (entries: UInt64, fills: UInt64) = (0, 0)
     package var endedOrders = 32_768
+    var endedOrdersMin: Int { min(endedOrders, 512) }
     /// Ended orders bridge the gap to the tables. While no number of them could, few are kept: they stay in the cache.
     package var areTablesNear = true
-    var endedOrdersNow: Int { areTablesNear ? endedOrders : min(endedOrders, 512) }
+    var endedOrdersNow: Int { areTablesNear ? endedOrders : endedOrdersMin }
     var fillsNow: Int { areTablesNear ? fills : 0 }
-    /// An instrument keeps more than its last `fillsOfInstrument` trades while all together are fewer than `fills`.
+    /// An instrument keeps more than its last `fillsOfInstrument` trades while the tables lack them, and all together
+    /// are fewer than `fills`.
     package var fillsOfInstrument = 1_024
     package var fills = 32_768
     /// More ended orders, and more trades, of each followed account.
@@ -27,11 +31,12 @@ package struct PresentState: Sendable {
     var ofFollowedNow: Int { min(ofFollowed, ofAllFollowed / max(followed, 1)) }
   }
 
-  package var bounds = Bounds()
+  // Every entry accesses these properties many times, so none is checked for overlapping access at run time.
+  @exclusivity(unchecked) package var bounds = Bounds()
   /// Key of the last entry that it has taken, and how many entries and fills there were up to there.
-  package internal(set) var position = OrderKey.zero
-  package internal(set) var entries: UInt64 = 0
-  package internal(set) var fills: UInt64 = 0
+  @exclusivity(unchecked) package internal(set) var position = OrderKey.zero
+  @exclusivity(unchecked) package internal(set) var entries: UInt64 = 0
+  @exclusivity(unchecked) package internal(set) var fills: UInt64 = 0
   /// Set if it began with a book alone, at this point. Then holdings, candles and the sums of older orders lack
   /// everything before.
   package internal(set) var beginning: TradeMark?
@@ -39,14 +44,14 @@ package struct PresentState: Sendable {
   /// It has no ended order of the entries through this number: it began there.
   var entriesSeeded: UInt64 = 0
 
-  var orders = FinalOrders()
-  var holdings = Holdings()
-  var markets: ContiguousArray<MarketRecord> = []
-  private var marketIndex = SlotIndex()
+  @exclusivity(unchecked) var orders = FinalOrders()
+  @exclusivity(unchecked) var holdings = Holdings()
+  @exclusivity(unchecked) var markets: ContiguousArray<MarketRecord> = []
+  @exclusivity(unchecked) private var marketIndex = SlotIndex()
   /// Trades that all markets hold.
-  var fillsKept = 0
+  @exclusivity(unchecked) var fillsKept = 0
   /// By followed account; it has every one.
-  var followedFills: [AccountID: RecentFills] = [:]
+  @exclusivity(unchecked) var followedFills: [AccountID: RecentFills] = [:]
 
   /// Before the first entry.
   package init() {}
@@ -98,7 +103,7 @@ package struct PresentState: Sendable {
   /// - Parameter room: the news are of all accounts if they have fewer changes and steps than this.
   /// - Precondition: the run leaves no gap after `position`.
   /// - Complexity: O(events).
-  package mutating func take(_ run: AppliedRun, room: Int = 0) -> News {
+  package func take(_ run: AppliedRun, room: Int = 0) -> News {
     var news = News()
     (news.room, news.entriesBefore, bounds.followed) = (room, entries, followedFills.count)
     run.items.withUnsafeBufferPointer { items in
@@ -107,7 +112,7 @@ package struct PresentState: Sendable {
         var (rest, start) = (all, 0)
         for place in items.indices {
           let item = first + place
-          run.items.prefetch(place + 3 * Self.lookahead)
+          item.prefetch(3 * Self.lookahead)
           if place + Self.lookahead < items.count {
             rialto_prefetch(all.words.baseAddress?.advanced(by: start + Self.lookaheadWords))
             orders.prefetch(
@@ -117,20 +122,23 @@ package struct PresentState: Sendable {
           let events = rest.take(words: item.pointee.eventsEnd - start)
           start = item.pointee.eventsEnd
           if item.pointee.key > position { take(item, events, &news) }
+          if (place + 1).isMultiple(of: Self.entriesPerTrim) { orders.trim(to: bounds) }
         }
       }
     }
+    orders.trim(to: bounds)
     return news
   }
 
   /// While an entry is taken, the order of the one this much later is asked for.
   private static var lookahead: Int { 8 }
   private static var lookaheadWords: Int { 128 }
+  private static var entriesPerTrim: Int { 128 }
 
   /// An item is large, and is read where it lies.
   private typealias Item = UnsafePointer<AppliedRun.Item>
 
-  @inline(__always) private mutating func take(_ item: Item, _ events: EngineEvents, _ news: inout News) {
+  @inline(__always) private func take(_ item: Item, _ events: EngineEvents, _ news: inout News) {
     position = item.pointee.key
     entries += 1
     news.entryStart = news.changes.count
@@ -159,35 +167,36 @@ package struct PresentState: Sendable {
       } else if !events.words.isEmpty, let event = events.next() {
         take(event, by: item, cause, &news)
       } else {
-        return orders.trim(to: bounds)
+        return
       }
     }
   }
 
   /// The entry at hand places an order of this account.
   /// - Returns: the account's slot.
-  @inline(__always) private mutating func notePlacing(by account: AccountID) -> Int {
+  @inline(__always) private func notePlacing(by account: AccountID) -> Int {
     let owner = orders.makeOwner(account)
     if orders.owners[owner].firstStamp == nil { orders.owners[owner].firstStamp = position.stamp }
     return owner
   }
 
   /// - Returns: the slot of the entry's order, if it has one.
-  @inline(never) private mutating func placeOther(_ item: Item) -> Int? {
+  @inline(never) private func placeOther(_ item: Item) -> Int? {
     guard let order = item.pointee.order else { return nil }
     let state = OrderState(order, item.pointee.dot, position.stamp)
-    return orders.add(FinalOrder(state), owner: notePlacing(by: order.account), changedEntry: entries)
+    let owner = notePlacing(by: order.account)
+    return orders.add(FinalOrder(state), owner: owner, changedEntry: entries)
   }
 
   /// Takes an event that concerns one order.
-  @inline(__always) private mutating func take(
+  @inline(__always) private func take(
     _ event: @autoclosure () -> EngineEvent, of slot: Int?, _ cause: OrderState.Cause, _ news: inout News
   ) {
     if let slot, update(slot, by: event(), cause, news.room) { tell(event(), of: slot, cause, trade: nil, &news) }
   }
 
   /// An account that is followed hears of each of its own entries about orders, also of one without an effect.
-  @inline(never) private mutating func tellAuthor(of item: Item, _ news: inout News) {
+  @inline(never) private func tellAuthor(of item: Item, _ news: inout News) {
     guard let author = item.pointee.trader,
       news.room > 0 || orders.owner(author).map({ orders.owners[$0].isFollowed }) == true
     else { return }
@@ -195,7 +204,7 @@ package struct PresentState: Sendable {
   }
 
   /// Takes any event.
-  @inline(never) private mutating func take(
+  @inline(never) private func take(
     _ event: EngineEvent, by item: Item, _ cause: OrderState.Cause, _ news: inout News
   ) {
     switch event {
@@ -233,7 +242,7 @@ package struct PresentState: Sendable {
     }
   }
 
-  private mutating func take(_ fill: Fill, _ event: EngineEvent, _ cause: OrderState.Cause, _ news: inout News) {
+  private func take(_ fill: Fill, _ event: EngineEvent, _ cause: OrderState.Cause, _ news: inout News) {
     fills += 1
     let stored = StoredFill(fill, number: fills, stamp: cause.stamp)
     news.fills.append(stored)
@@ -248,7 +257,7 @@ package struct PresentState: Sendable {
   }
 
   /// - Returns: whether the order has changed, and the news must tell that.
-  @inline(__always) private mutating func update(
+  @inline(__always) private func update(
     _ slot: Int, by event: EngineEvent, _ cause: OrderState.Cause, _ room: Int
   ) -> Bool {
     guard !orders.records[slot].state.status.isTerminal else { return false }
@@ -258,7 +267,7 @@ package struct PresentState: Sendable {
     return room > 0 || !followedFills.isEmpty && orders.owners[Int(orders.links[slot].owner)].isFollowed
   }
 
-  @inline(never) private mutating func tell(
+  @inline(never) private func tell(
     _ event: EngineEvent, of slot: Int, _ cause: OrderState.Cause, trade: OwnedFill?, _ news: inout News
   ) {
     var order = orders.records[slot]
@@ -291,18 +300,18 @@ package struct PresentState: Sendable {
   // MARK: Markets
 
   @inline(__always) func market(_ instrument: Dot) -> Int? {
-    marketIndex[instrument.key].flatMap { markets[$0].dot == instrument ? $0 : nil }
+    marketIndex.slot(of: instrument)
   }
 
-  mutating func define(_ instrument: Dot, _ symbol: Symbol, isFunded: Bool) {
-    marketIndex.set(instrument.key, to: markets.count)
+  func define(_ instrument: Dot, _ symbol: Symbol, isFunded: Bool) {
+    marketIndex.set(instrument.slotKey, to: markets.count)
     markets.append(MarketRecord(instrument, symbol, isFunded: isFunded))
   }
 
   /// Adds a trade to holdings, candles and the newest trades.
   /// - Parameters:
   ///   - maker: slot of the account, as is `taker`.
-  @inline(__always) mutating func record(_ trade: OwnedFill, maker: Int, taker: Int) {
+  @inline(__always) func record(_ trade: OwnedFill, maker: Int, taker: Int) {
     guard let market = market(trade.fill.instrument) else { return }
     if !markets[market].isFunded {
       holdings.add(trade.fill, trade.fill.takerSide.opposite, owner: maker, market: market)
@@ -310,7 +319,9 @@ package struct PresentState: Sendable {
     }
     markets[market].add(trade)
     fillsKept += 1
-    while fillsKept > bounds.fillsNow, markets[market].recent.fills.count > bounds.fillsOfInstrument {
+    while markets[market].recent.fills.count > bounds.fillsOfInstrument,
+      fillsKept > bounds.fillsNow || markets[market].recent.fills[0].fill.number <= bounds.stored.fills
+    {
       markets[market].recent.forgetOldest()
       fillsKept -= 1
     }
@@ -318,25 +329,24 @@ package struct PresentState: Sendable {
     if taker != maker { record(trade, of: taker) }
   }
 
-  @inline(__always) private mutating func record(_ trade: OwnedFill, of owner: Int) {
+  @inline(__always) private func record(_ trade: OwnedFill, of owner: Int) {
     orders.owners[owner].lastFill = TradeMark(trade.fill)
     guard orders.owners[owner].isFollowed else { return }
     let account = orders.owners[owner].account
-    followedFills[account]?.fills.append(trade)
-    if followedFills[account]?.fills.count ?? 0 > bounds.ofFollowedNow { followedFills[account]?.forgetOldest() }
+    followedFills[account]?.add(trade, keeping: bounds.ofFollowedNow)
   }
 
   // MARK: Following
 
   /// From now on `take` tells the account's changes, and memory keeps more of its ended orders and trades.
-  package mutating func follow(_ account: AccountID) {
+  package func follow(_ account: AccountID) {
     let owner = orders.makeOwner(account)
     guard !orders.owners[owner].isFollowed else { return }
     orders.owners[owner].isFollowed = true
     followedFills[account] = RecentFills(forgotten: lastFill(of: account))
   }
 
-  package mutating func unfollow(_ account: AccountID) {
+  package func unfollow(_ account: AccountID) {
     guard let owner = orders.owner(account) else { return }
     orders.unfollow(owner)
     followedFills[account] = nil

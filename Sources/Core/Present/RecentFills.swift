@@ -17,5 +17,10 @@ package struct RecentFills: Sendable {
   /// All trades after this one are here. Zero if no trade is missing.
   package internal(set) var forgotten = TradeMark()
 
+  mutating func add(_ trade: OwnedFill, keeping count: Int) {
+    fills.append(trade)
+    if fills.count > count { forgetOldest() }
+  }
+
   @inline(__always) mutating func forgetOldest() { forgotten = TradeMark(fills.removeFirst().fill) }
 }

@@ -42,7 +42,8 @@ package final class NodeDisk {
   private var mark = FileMark.plain
   private var isCutting: () -> Bool = { false }
   private var onFailure: (String, any Error) -> Void = { _, _ in }
-  private var present: () -> PresentState = { PresentState() }
+  /// Gives nil while the present is still being copied.
+  private var present: () -> PresentImage? = { nil }
   private var logger: Logger { configuration.logger }
 
   init(_ store: Store, _ configuration: NodeConfiguration, loop: any EventLoop) throws(StoreError) {
@@ -70,7 +71,7 @@ package final class NodeDisk {
   ///   - isCutting: whether the replica has cut a log that is still whole in the journal.
   ///   - onFailure: called for every failed write, except those of the tables' thread.
   func connect(
-    present: @escaping () -> PresentState, isCutting: @escaping () -> Bool,
+    present: @escaping () -> PresentImage?, isCutting: @escaping () -> Bool,
     onFailure: @escaping (String, any Error) -> Void
   ) {
     (self.present, self.isCutting, self.onFailure) = (present, isCutting, onFailure)
@@ -393,8 +394,7 @@ extension NodeDisk: Disk {
   package func finish(_ snapshot: Snapshot) -> Bool {
     poll()
     if snapshots.contains(snapshot.info) { return true }
-    guard heldSave == nil, !report.hasChore else { return false }
-    let present = present()
+    guard heldSave == nil, !report.hasChore, let present = present() else { return false }
     hold(present) { (store) throws(StoreError) in
       guard !store.snapshots.contains(snapshot.info) else { return }
       // A restart begins with both, and needs a present that is not older than the snapshot.
@@ -404,14 +404,14 @@ extension NodeDisk: Disk {
     return false
   }
 
-  /// - Returns: false if another present waits; then the caller tries again.
-  func save(_ present: PresentState) -> Bool {
-    guard heldSave == nil else { return false }
+  /// - Returns: false if another present waits, or this one is still being copied; then the caller tries again.
+  func savePresent() -> Bool {
+    guard heldSave == nil, let present = present() else { return false }
     hold(present) { (store) throws(StoreError) in try store.savePresent(present.bytes) }
     return true
   }
 
-  private func hold(_ present: PresentState, _ chore: @escaping TableThread.Chore) {
+  private func hold(_ present: PresentImage, _ chore: @escaping TableThread.Chore) {
     heldSave = (present.entries, chore)
   }
 

@@ -110,6 +110,7 @@ extension NodeServer {
     // Before the turn, which may take long: the loop has just read all sockets.
     closeSilentConnections()
     shareKeys()
+    present.tendImage()
     guard phase.outage == nil else {
       tendTables()
       return turn()

@@ -107,7 +107,7 @@ public final class NodeServer: @unchecked Sendable {
     fetcher = HistoryFetcher(disk, peerQueries, logger: logger)
     runtime.host = self
     disk.connect(
-      present: { [present] in present.state }, isCutting: { [runtime] in runtime.isCutting },
+      present: { [present] in present.image() }, isCutting: { [runtime] in runtime.isCutting },
       onFailure: { [unowned self] in cannotWrite($0, $1) })
     disk.syncer.onLateEnd = { [weak self, loop] in loop.execute { [weak self] in self?.turn() } }
   }

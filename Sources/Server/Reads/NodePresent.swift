@@ -14,6 +14,11 @@ final class NodePresent {
   private static let keptEntriesMax = 500_000
   private static let pauseMillisecondsMin: Int64 = 125
   private static let pauseMillisecondsMax: Int64 = 30_000
+  /// One step of copying the present takes a millisecond or two, mostly for fresh pages.
+  private static let imageStepBytes = 1 << 21
+  /// An incomplete copy is freed if nobody asks for it during this many ticks.
+  private static let imageIdleTicksMax = 2_000
+  private static let imageWaitersMax = 64
 
   private enum Completion {
     case waiting(until: NIODeadline)
@@ -28,6 +33,9 @@ final class NodePresent {
   private var needsSaving = false
   private var completion = Completion.waiting(until: .now())
   private var pauseMilliseconds = NodePresent.pauseMillisecondsMin
+  /// Ticks since `image` was called.
+  private var imageIdleTicks = 0
+  private var imageWaiters: [(PresentImage) -> Void] = []
 
   var bounds: PresentState.Bounds {
     get { state.bounds }
@@ -71,7 +79,35 @@ final class NodePresent {
   }
 
   func markUnsaved() { needsSaving = true }
-  func saveIfNeeded(to disk: NodeDisk) { if needsSaving, disk.save(state) { needsSaving = false } }
+  func saveIfNeeded(to disk: NodeDisk) { if needsSaving, disk.savePresent() { needsSaving = false } }
+
+  // MARK: Copies for other threads
+
+  /// Copies some more of the present.
+  /// - Returns: nil until the copy is complete; ask again at the next tick.
+  func image() -> PresentImage? {
+    imageIdleTicks = 0
+    guard let image = state.continueImage(bytes: Self.imageStepBytes) else { return nil }
+    for waiter in exchange(&imageWaiters, with: []) { waiter(image) }
+    return image
+  }
+
+  /// Calls `then` with the next complete copy.
+  /// - Returns: false if too many wait for it.
+  func awaitImage(then: @escaping (PresentImage) -> Void) -> Bool {
+    guard imageWaiters.count < Self.imageWaitersMax else { return false }
+    imageWaiters.append(then)
+    return true
+  }
+
+  /// Call it at each tick. While the disk asks for the copy, it also does the copying, so no waiter takes it away.
+  func tendImage() {
+    imageIdleTicks += 1
+    if imageIdleTicks > 1, !imageWaiters.isEmpty { _ = image() }
+    if imageIdleTicks == Self.imageIdleTicksMax { state.dropImage() }
+  }
+
+  // MARK: Final entries, and a peer's present
 
   func take(_ run: AppliedRun, room: Int = 0) -> PresentState.News {
     let news = state.take(run, room: room)
@@ -81,7 +117,7 @@ final class NodePresent {
       if state.entries - entries > Self.keptEntriesMax { kept = nil }
       kept?.append(run)
       completion = .asking(entries: entries, kept: kept)
-    case .fetched(var whole):
+    case .fetched(let whole):
       _ = whole.take(run)
       completion = .fetched(whole)
     }
@@ -99,7 +135,7 @@ final class NodePresent {
   func endAsking(with fetched: PresentState?, at now: NIODeadline) {
     guard case .asking(let entries, let kept) = completion else { return }
     // It needs every entry after its own last one, unless it is ahead of this node.
-    guard var whole = fetched, whole.entries >= (kept == nil ? state.entries : entries) else {
+    guard let whole = fetched, whole.entries >= (kept == nil ? state.entries : entries) else {
       if fetched == nil { pauseMilliseconds = min(2 * pauseMilliseconds, Self.pauseMillisecondsMax) }
       return completion = .waiting(until: now + .milliseconds(pauseMilliseconds))
     }
@@ -118,7 +154,7 @@ final class NodePresent {
 
 extension PresentState {
   /// Only the open orders of the final book. Another member has the rest.
-  init(finalBookOf replica: inout Replica) {
+  convenience init(finalBookOf replica: inout Replica) {
     let (key, fills) = (replica.finalKey, replica.status.finalFills)
     let (instruments, open) = replica.withFinalBook { ($0.listings, $0.openOrders) }
     self.init(
@@ -129,7 +165,7 @@ extension PresentState {
 
   /// As of where the tables end.
   /// - Complexity: O(orders + fills).
-  init(tables store: Store, beginning: HistoryBeginning?) throws {
+  convenience init(tables store: Store, beginning: HistoryBeginning?) throws {
     let instruments = try store.instruments().compactMap { dot, entry -> (Dot, Instrument)? in
       if case .command(.instrument(let instrument)) = entry.payload { (dot, instrument) } else { nil }
     }

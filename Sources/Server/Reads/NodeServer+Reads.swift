@@ -2,6 +2,7 @@ import EventLog
 import Inspect
 import NIOCore
 import OrderBook
+import Present
 import Primitives
 import Replica
 import RialtoClient
@@ -144,12 +145,19 @@ extension NodeServer {
     case .candles(let instrument, let length, let period):
       call.answer(.record(present.state.candlePage(of: instrument, length, before: period).bytes))
     case .piece(offset: 0):
-      guard present.state.beginning == nil else { return call.refuse(.notFound, "this node's present is incomplete") }
-      readInBackground(.bulk, call, { [state = present.state] _ in state.bytes }) { bytes in
-        call.session.hold(present: bytes)
-        call.answer(.record(call.session.presentPiece(at: 0)))
-      }
+      let isWaiting = present.awaitImage { [weak self] in self?.send($0, to: call) }
+      if !isWaiting { call.refuse(.crowded("for the present")) }
     case .piece(let offset): call.answer(.record(call.session.presentPiece(at: offset)))
+    }
+  }
+
+  private func send(_ image: PresentImage, to call: ClientCall) {
+    guard call.isOpen else { return }
+    if let presentRefusal { return call.refuse(presentRefusal) }
+    guard present.state.beginning == nil else { return call.refuse(.notFound, "this node's present is incomplete") }
+    readInBackground(.bulk, call, { _ in image.bytes }) { bytes in
+      call.session.hold(present: bytes)
+      call.answer(.record(call.session.presentPiece(at: 0)))
     }
   }
 

@@ -229,7 +229,8 @@ struct OrderLookup {
     let recent = present.state.recentFills(of: terms.instrument, for: terms.account)
     let newest = recent.fills.filter { $0.fill.maker == dot || $0.fill.taker == dot }
     if newest.count >= order.fillCount { return (newest.suffix(Int(order.fillCount)), nil) }
-    let stored = try storedFills(of: dot)
+    // Memory may have forgotten more fills while the tables were searched.
+    let stored = try storedFills(of: dot, through: min(order.state.changedStamp, recent.forgotten.stamp))
     let all = stored.owned + newest.filter { $0.fill.number > stored.held }
     if all.count >= order.fillCount { return (Array(all.prefix(Int(order.fillCount))), nil) }
     return stored.held >= recent.forgotten.number

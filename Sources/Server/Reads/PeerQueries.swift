@@ -85,16 +85,18 @@ final class PeerQueries {
 
   /// - Parameter then: gets nil if no member has a complete present.
   func fetchPresent(from peers: [Peer], then: @escaping (PresentState?) -> Void) {
-    ask(peers, as: AccountID(0), milliseconds: Self.presentMilliseconds) { client -> PresentState? in
+    // The task that decodes it keeps no reference.
+    struct Fetched: @unchecked Sendable { let state: PresentState }
+    ask(peers, as: AccountID(0), milliseconds: Self.presentMilliseconds) { client -> Fetched? in
       var bytes: [UInt8] = []
       while true {
         let piece = try await client.record(.present(.piece(offset: UInt64(bytes.count))))
         bytes += piece
         guard bytes.count <= Limits.snapshotBytesMax else { return nil }
-        if piece.count < PresentQuestion.pieceBytes { return try PresentState(bytes: bytes) }
+        if piece.count < PresentQuestion.pieceBytes { return Fetched(state: try PresentState(bytes: bytes)) }
       }
     } then: {
-      then($0.value)
+      then($0.value?.state)
     }
   }
 }

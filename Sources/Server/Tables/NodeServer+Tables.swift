@@ -14,6 +14,7 @@ extension NodeServer {
     let run = replica.takeFinalRun()
     if run.rewind != nil { return rebuildTables(run) }
     present.bounds.areTablesNear = tables.backlog.isKeeping
+    present.bounds.stored = (disk.tables.counts.entries, disk.tables.counts.fills)
     let news = present.take(run, room: followers.room)
     market.collect(run)
     if news.changesListings { market.requestRound() }

@@ -1,0 +1,147 @@
+import CMemory
+import Primitives
+
+/// Finds a slot by a 64-bit key that no customer chooses, such as the dot of an entry.
+///
+/// A `Dictionary` would spend most of its time hashing, and would move all keys at once when it grows. This index uses
+/// linear probing, and moves a few cells with each new key. It is never iterated.
+@usableFromInline package struct SlotIndex: ~Copyable {
+  @usableFromInline struct Cell {
+    @usableFromInline var key: UInt64 = 0
+    /// The slot plus one, so that untouched memory consists of free cells.
+    @usableFromInline var number = 0
+  }
+
+  /// One table. The index owns its memory.
+  @usableFromInline struct Cells {
+    @usableFromInline let base: UnsafeMutablePointer<Cell>
+    @usableFromInline let mask: Int
+    @usableFromInline let shift: UInt64
+
+    /// - Parameter count: a power of two.
+    init(count: Int) {
+      base = rialto_memory_allocate(count * MemoryLayout<Cell>.stride).bindMemory(to: Cell.self, capacity: count)
+      (mask, shift) = (count - 1, UInt64(64 - count.trailingZeroBitCount))
+    }
+
+    func release() { rialto_memory_release(base, (mask + 1) * MemoryLayout<Cell>.stride) }
+
+    /// Fibonacci hashing spreads runs of eight keys evenly. The keys of a run stay neighbours, since orders come in the
+    /// order of their dots and would otherwise miss the cache one by one.
+    @inlinable @inline(__always) func home(_ key: UInt64) -> Int {
+      Int(truncatingIfNeeded: (((key &>> 3) &* 0x9E37_79B9_7F4A_7C15) &>> shift) &+ (key & 7)) & mask
+    }
+
+    /// The cell of a key, or the free one where it belongs.
+    @inlinable @inline(__always) func cell(of key: UInt64) -> UnsafeMutablePointer<Cell> {
+      var place = home(key)
+      while base[place].number != 0, base[place].key != key { place = (place &+ 1) & mask }
+      return base + place
+    }
+
+    /// Moves later cells up, so that no search ends early at the hole.
+    @inline(__always) func remove(at place: Int) {
+      var (hole, next) = (place, (place &+ 1) & mask)
+      while base[next].number != 0 {
+        if (next &- home(base[next].key)) & mask >= (next &- hole) & mask {
+          base[hole] = base[next]
+          hole = next
+        }
+        next = (next &+ 1) & mask
+      }
+      base[hole] = Cell()
+    }
+  }
+
+  /// A smaller table grows when it is a quarter full, and any other when it is half full.
+  private static var sparseCellsMax: Int { 1 << 15 }
+  /// So a table gets at most an eighth fuller while it grows.
+  private static var homesPerStep: Int { 8 }
+
+  @usableFromInline var cells: Cells
+  /// Has the keys whose home in `cells` is below `moved`. It fills front to back, so page faults come one by one too.
+  @usableFromInline var wider: Cells
+  @usableFromInline var moved = 0
+  @usableFromInline var used = 0
+
+  package init() {
+    let first = Cells(count: 16)
+    cells = first
+    wider = first
+  }
+
+  deinit {
+    cells.release()
+    if moved > 0 { wider.release() }
+  }
+
+  @inlinable package var count: Int { used }
+
+  @inlinable @inline(__always) func table(of key: UInt64) -> Cells {
+    _slowPath(cells.home(key) < moved) ? wider : cells
+  }
+
+  @inlinable @inline(__always) package func slot(of key: UInt64) -> Int? {
+    let number = table(of: key).cell(of: key).pointee.number
+    return number == 0 ? nil : number &- 1
+  }
+
+  /// Clients may name any dot; no entry has one that does not fit a key.
+  @inlinable @inline(__always) package func slot(of dot: Dot) -> Int? {
+    dot.sequence >> 48 == 0 && dot.origin.value >> 16 == 0 ? slot(of: dot.slotKey) : nil
+  }
+
+  @inlinable @inline(__always) package func prefetch(_ key: UInt64) {
+    let table = table(of: key)
+    rialto_prefetch(table.base + table.home(key))
+  }
+
+  /// The slot of a key that is in its home cell, else any number: for look-ahead, without a branch.
+  @inlinable @inline(__always) package func likelySlot(_ key: UInt64) -> Int {
+    let table = table(of: key)
+    let cell = table.base[table.home(key)]
+    return (cell.number &- 1) & (cell.key == key ? -1 : 0)
+  }
+
+  package mutating func set(_ key: UInt64, to slot: Int) {
+    if moved > 0 || (cells.mask &+ 1 < Self.sparseCellsMax ? 4 : 2) &* used > cells.mask { grow() }
+    let cell = table(of: key).cell(of: key)
+    if cell.pointee.number == 0 { used &+= 1 }
+    cell.pointee = Cell(key: key, number: slot &+ 1)
+  }
+
+  package mutating func remove(_ key: UInt64) {
+    let table = table(of: key)
+    let cell = table.cell(of: key)
+    guard cell.pointee.number != 0 else { return }
+    used &-= 1
+    table.remove(at: cell - table.base)
+  }
+
+  /// One step of doubling.
+  @inline(never) private mutating func grow() {
+    if moved == 0 { wider = Cells(count: 2 * (cells.mask + 1)) }
+    let (from, to) = (cells, wider)
+    for home in moved..<moved + Self.homesPerStep {
+      var place = home
+      while from.base[place].number != 0 {
+        let cell = from.base[place]
+        if from.home(cell.key) == home {
+          to.cell(of: cell.key).pointee = cell
+          from.remove(at: place)
+        } else {
+          place = (place + 1) & from.mask
+        }
+      }
+    }
+    moved += Self.homesPerStep
+    guard moved > from.mask else { return }
+    from.release()
+    (cells, moved) = (to, 0)
+  }
+}
+
+extension Dot {
+  /// The key of an entry in a `SlotIndex`.
+  @inlinable @inline(__always) package var slotKey: UInt64 { UInt64(origin.value) &<< 48 | sequence }
+}

@@ -1,0 +1,32 @@
+/// A copy of a present, which any thread may turn into bytes.
+package struct PresentImage: @unchecked Sendable {
+  /// Nothing changes it. It has the rows, but none of the indexes that find them.
+  fileprivate let state: PresentState
+
+  package var entries: UInt64 { state.entries }
+
+  /// - Complexity: O(open orders + accounts + candles).
+  package var bytes: [UInt8] { state.bytes }
+}
+
+extension PresentState {
+  /// Begins or continues a copy. The present may change between calls.
+  /// - Parameter bytes: about how much memory this call may copy.
+  /// - Returns: nil until the copy is complete. Then it shows the present as it is at this last call.
+  package func continueImage(bytes: Int) -> PresentImage? {
+    var bytes = bytes
+    guard orders.continueCopy(bytes: &bytes), holdings.continueCopy(bytes: &bytes) else { return nil }
+    let copy = PresentState()
+    (copy.bounds, copy.position, copy.entries, copy.fills) = (bounds, position, entries, fills)
+    (copy.beginning, copy.entriesSeeded, copy.markets) = (beginning, entriesSeeded, markets)
+    copy.orders = orders.takeCopy()
+    copy.holdings = holdings.takeCopy()
+    return PresentImage(state: copy)
+  }
+
+  /// Frees a copy that is incomplete.
+  package func dropImage() {
+    _ = orders.takeCopy()
+    _ = holdings.takeCopy()
+  }
+}

@@ -1,0 +1,31 @@
+import OrderBook
+import Primitives
+import Testing
+
+@Suite struct SlotIndexTests {
+  /// Keys also leave and change while the table grows.
+  @Test(arguments: 1...4 as ClosedRange<UInt64>) func findsWhatADictionaryFinds(seed: UInt64) {
+    var generator = SeededGenerator(seed: seed)
+    var index = SlotIndex()
+    var expected: [UInt64: Int] = [:]
+    var wrong = 0
+    for step in 0..<40_000 {
+      let key = generator.below(UInt64(step) / 2 + 1) | generator.below(seed) << 48
+      if index.slot(of: key) != expected[key] || index.count != expected.count { wrong += 1 }
+      expected[key] = generator.below(4) == 0 ? nil : step
+      if expected[key] == nil { index.remove(key) } else { index.set(key, to: step) }
+    }
+    for (key, slot) in expected where index.slot(of: key) != slot { wrong += 1 }
+    #expect(wrong == 0)
+  }
+
+  @Test func aDotThatFitsNoKeyNamesNoOtherEntry() {
+    var index = SlotIndex()
+    let dots = [(1, 5), (0, 1 << 48 | 5), (1 << 16 | 1, 5)].map { (origin: UInt32, sequence: UInt64) in
+      Dot(origin: OriginIndex(origin), sequence: sequence)
+    }
+    index.set(dots[0].slotKey, to: 0)
+    let found = dots.map { index.slot(of: $0) }
+    #expect(found == [0, nil, nil])
+  }
+}
