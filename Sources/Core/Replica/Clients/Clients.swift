@@ -3,7 +3,7 @@ import OrderBook
 import Primitives
 
 /// The orders and stamps that this node's clients follow or wait for.
-struct Clients {
+struct Clients: ~Copyable {
   var orders = FollowedOrders()
   /// The commit for which the newest reports wait.
   var reportsCommit: CommitNumber = 0

@@ -37,7 +37,7 @@ public struct OrderReport: Hashable, Sendable {
 /// For each entry of a listening client it keeps the events that concern it, as they stand on the tape now, and how
 /// many of them were told. A rollback removes events; the next report is the difference. Tentative events are reported
 /// again, unchanged, once all of them are final.
-struct FollowedOrders: Sendable {
+struct FollowedOrders: ~Copyable {
   private enum Happening: Equatable, Sendable {
     case event(EngineEvent)
     /// The command took effect.
@@ -61,14 +61,13 @@ struct FollowedOrders: Sendable {
     var isFinal: Bool { !now.isEmpty && finalCount == now.count }
   }
 
-  /// Entries followed, by dot. Never iterated.
-  private var tracked: [Dot: Tracked] = [:]
+  private var tracked = DotMap<Tracked>()
   /// In the order in which they changed.
   private var changed: [Dot] = []
   /// Ended for good; dropped once told.
   private var retiring: [Dot] = []
-  /// Sessions that are gone; what they asked is dropped when it next changes.
-  private var closed: Set<SessionID> = []
+  /// An entry of a closed session is dropped when it next changes.
+  private var sessions = FollowingSessions()
 
   /// Void orders that will come again, by name. Never iterated.
   private var awaitingCopy: Set<Dot> = []
@@ -76,17 +75,30 @@ struct FollowedOrders: Sendable {
   var count: Int { tracked.count }
   var awaitsCopies: Bool { !awaitingCopy.isEmpty }
 
-  func follows(_ dot: Dot) -> Bool { tracked[dot] != nil }
+  func follows(_ dot: Dot) -> Bool { tracked.contains(dot) }
 
   mutating func follow(_ dot: Dot, session: SessionID, isOrder: Bool) {
-    tracked[dot] = Tracked(session: session, isOrder: isOrder, name: dot)
+    track(dot, Tracked(session: session, isOrder: isOrder, name: dot))
+  }
+
+  private mutating func track(_ dot: Dot, _ entry: Tracked) {
+    sessions.add(entry.session)
+    drop(dot)
+    tracked.set(dot, to: entry)
+  }
+
+  private mutating func drop(_ dot: Dot) {
+    if let entry = tracked.remove(dot) { sessions.remove(entry.session) }
   }
 
   /// A void entry comes again under another dot. Its client still hears of it under the dot that it knows.
   /// - Precondition: nothing of the void one is applied.
   mutating func rename(_ dot: Dot, to other: Dot) {
-    guard let entry = tracked.removeValue(forKey: dot), !closed.contains(entry.session) else { return }
-    tracked[other] = Tracked(session: entry.session, isOrder: entry.isOrder, name: entry.name, told: entry.told)
+    guard let entry = tracked[dot] else { return }
+    let isClosed = sessions.isClosed(entry.session)
+    drop(dot)
+    if isClosed { return }
+    track(other, Tracked(session: entry.session, isOrder: entry.isOrder, name: entry.name, told: entry.told))
   }
 
   /// An order's entry became void, and was rolled back.
@@ -114,23 +126,23 @@ struct FollowedOrders: Sendable {
   }
 
   private mutating func finish(_ dot: Dot, with end: Happening) {
-    guard tracked[dot] != nil else { return }
+    guard tracked.contains(dot) else { return }
     edit(dot) { ($0.now, $0.finalCount) = ([end], 1) }
     retiring.append(dot)
   }
 
-  private mutating func edit(_ dot: Dot?, _ change: (inout Tracked) -> Void) {
-    guard let dot, var entry = tracked[dot] else { return }
-    guard !closed.contains(entry.session) else {
-      tracked[dot] = nil
-      return
+  @inline(__always) private mutating func edit(_ dot: Dot?, _ change: (inout Tracked) -> Void) {
+    if let dot, tracked.contains(dot) { edit(tracked: dot, change) }
+  }
+
+  private mutating func edit(tracked dot: Dot, _ change: (inout Tracked) -> Void) {
+    if sessions.hasClosed, let session = tracked[dot]?.session, sessions.isClosed(session) { return drop(dot) }
+    var wasChanged = true
+    tracked.update(dot) { entry in
+      change(&entry)
+      wasChanged = exchange(&entry.isChanged, with: true)
     }
-    change(&entry)
-    if !entry.isChanged {
-      entry.isChanged = true
-      changed.append(dot)
-    }
-    tracked[dot] = entry
+    if !wasChanged { changed.append(dot) }
   }
 
   /// An entry was applied with these events.
@@ -187,7 +199,7 @@ struct FollowedOrders: Sendable {
   /// The order has expired for good, although no entry has come yet that takes it out of the book: it is not followed
   /// after the next reports, so that nothing is told of that entry, nor if it is undone.
   mutating func expired(_ order: Dot, openLots: Int64) {
-    guard tracked[order] != nil else { return }
+    guard tracked.contains(order) else { return }
     edit(order) {
       $0.now.append(.event(.expired(order: order, openLots: openLots)))
       $0.finalCount = $0.now.count
@@ -207,45 +219,40 @@ struct FollowedOrders: Sendable {
     } else if report.state != .open, report.state != .partiallyFilled {
       return
     }
-    tracked[dot] = nil
+    drop(dot)
   }
 
-  mutating func close(_ session: SessionID) {
-    if !tracked.isEmpty { closed.insert(session) }
-  }
+  mutating func close(_ session: SessionID) { sessions.close(session) }
 
   mutating func takeReports() -> [(SessionID, OrderReport)] {
     guard !changed.isEmpty || !retiring.isEmpty else { return [] }
     var reports: [(SessionID, OrderReport)] = []
     var waiting: [Dot] = []
     for dot in changed {
-      guard var entry = tracked[dot] else { continue }
-      if entry.now.isEmpty, !entry.told.isEmpty {
-        // Rolled back and about to be applied again. There is nothing to report until then.
-        waiting.append(dot)
-        continue
+      tracked.update(dot) { entry in
+        if entry.now.isEmpty, !entry.told.isEmpty {
+          // Rolled back and about to be applied again. There is nothing to report until then.
+          return waiting.append(dot)
+        }
+        entry.isChanged = false
+        let standing = zip(entry.told, entry.now).prefix { $0 == $1 }.count
+        // Report finality once no tentative event is left: then the client knows where it stands.
+        let isNewlyFinal = entry.isFinal && entry.toldFinalCount < entry.finalCount
+        if standing < entry.told.count || standing < entry.now.count || isNewlyFinal {
+          var report = Self.report(dot, entry.name, entry.now, standing: standing, told: entry.told)
+          report.isFinal = entry.isFinal
+          reports.append((entry.session, report))
+          entry.told = entry.now
+          entry.toldFinalCount = entry.finalCount
+        }
       }
-      entry.isChanged = false
-      let standing = zip(entry.told, entry.now).prefix { $0 == $1 }.count
-      // Report finality once no tentative event is left: then the client knows where it stands.
-      let isNewlyFinal = entry.isFinal && entry.toldFinalCount < entry.finalCount
-      if standing < entry.told.count || standing < entry.now.count || isNewlyFinal {
-        var report = Self.report(dot, entry.name, entry.now, standing: standing, told: entry.told)
-        report.isFinal = entry.isFinal
-        reports.append((entry.session, report))
-        entry.told = entry.now
-        entry.toldFinalCount = entry.finalCount
-      }
-      tracked[dot] = entry
     }
-    changed = waiting
-    for dot in retiring { tracked[dot] = nil }
+    changed.removeAll(keepingCapacity: true)
+    changed += waiting
+    for dot in retiring { drop(dot) }
     if awaitsCopies { awaitingCopy.subtract(retiring) }
     retiring.removeAll(keepingCapacity: true)
-    if tracked.isEmpty {
-      closed.removeAll()
-      awaitingCopy.removeAll()
-    }
+    if tracked.isEmpty { awaitingCopy.removeAll() }
     return reports
   }
 
@@ -261,6 +268,29 @@ struct FollowedOrders: Sendable {
       }
     }
     return report
+  }
+}
+
+/// Counts the followed entries of each session, and remembers a closed session only while it has some.
+private struct FollowingSessions: ~Copyable {
+  private var counts = SlotIndex()
+  private var closed = SlotIndex()
+
+  var hasClosed: Bool { closed.count > 0 }
+  func isClosed(_ session: SessionID) -> Bool { closed.slot(of: session.value) != nil }
+  private func count(of session: SessionID) -> Int { counts.slot(of: session.value) ?? 0 }
+
+  mutating func add(_ session: SessionID) { counts.set(session.value, to: count(of: session) + 1) }
+
+  mutating func remove(_ session: SessionID) {
+    let left = count(of: session) - 1
+    guard left == 0 else { return counts.set(session.value, to: left) }
+    counts.remove(session.value)
+    closed.remove(session.value)
+  }
+
+  mutating func close(_ session: SessionID) {
+    if count(of: session) > 0 { closed.set(session.value, to: 0) }
   }
 }
 
