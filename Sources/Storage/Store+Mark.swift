@@ -43,7 +43,11 @@ extension Store {
   /// Does nothing if the file has this mark or a higher one.
   /// - Throws: `locked` if another program is writing; `io` stops all writing.
   package func raiseMark(to wanted: FileMark) throws(StoreError) {
-    if let format = wanted.format, try mark() < wanted { try write { try setFormat(format) } }
+    guard let format = wanted.format, try mark() < wanted else { return }
+    try write {
+      try setFormat(format)
+      if wanted == .shares { try adoptIndex() }
+    }
   }
 
   /// Never lowers a mark.

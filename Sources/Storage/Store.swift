@@ -82,6 +82,9 @@ public final class Store {
     didSet { database.wait(milliseconds: waitsForLock ? SQLiteConnection.busyMilliseconds : 0) }
   }
   var audit = AuditState()
+  /// Whether `extendIndex` has work to do.
+  var isIndexing = false
+  var indexSizes = IndexSizes()
   var tape = TradesHasher()
   /// False for a read-only file that only earlier versions have written.
   private(set) var countsPrevented = true
@@ -144,7 +147,8 @@ public final class Store {
     let store = Store(database, isReadOnly: false, identity: identity, lock: lock)
     do throws(StoreError) {
       try store.load()
-      try store.write { try store.indexFills(through: store.audit.counts.fills) }
+      try store.write { try store.accountFills?.catchUp(through: store.audit.counts.fills) }
+      try store.noteIndexState()
       try store.settleHistoryStart()
       try store.settleJournal(in: directory)
     } catch {

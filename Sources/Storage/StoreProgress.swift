@@ -18,6 +18,8 @@ package struct StoreProgress: Sendable {
   /// Length of the write-ahead log after the last commit, and how much of it a reader keeps there.
   package internal(set) var walBytes: UInt64 = 0
   package internal(set) var walHeldBytes: UInt64 = 0
+  /// Whether `Store.extendIndex` has work to do.
+  package internal(set) var isIndexing = false
 }
 
 extension Store {
@@ -26,7 +28,7 @@ extension Store {
       filed: journal?.mark.filed ?? 0, synced: journal?.synced ?? 0, heads: heads, snapshots: snapshots,
       auditPosition: auditPosition, counts: counts(), tradesEdition: tape.edition, pageDamage: pageDamage,
       chainStarts: chainStarts, walBytes: UInt64(checkpointer?.pages ?? 0) * UInt64(Self.pageBytes),
-      walHeldBytes: UInt64(checkpointer?.heldPages ?? 0) * UInt64(Self.pageBytes))
+      walHeldBytes: UInt64(checkpointer?.heldPages ?? 0) * UInt64(Self.pageBytes), isIndexing: isIndexing)
   }
 
   /// Makes a store that only reads see the file as it is now, until `endReading`.

@@ -41,7 +41,7 @@ enum StoreSchema {
       } else if !countsPrevented {
         try database.execute(addingPreventedSQL)
       }
-      try database.execute(accountsSQL)
+      try database.execute(hasIndexTables(database) ? presentSQL : olderAccountsSQL)
       if !keepsMoney {
         if !isNew { try database.execute(freeingSymbolsSQL) }
         try database.execute(moneySQL)
@@ -190,31 +190,11 @@ enum StoreSchema {
     );
     """
 
-  /// The indexes behind an account's history, and the node's saved present. Earlier versions have none of them.
-  private static let accountsSQL = """
-    CREATE INDEX IF NOT EXISTS orders_by_account ON orders (account, instrument, stamp);
-    CREATE TABLE IF NOT EXISTS account_fills (  -- each fill once for each account that is a side of it
-      account INTEGER NOT NULL, instrument INTEGER NOT NULL, number INTEGER NOT NULL,
-      PRIMARY KEY (account, instrument, number)
-    ) WITHOUT ROWID;
-    CREATE TABLE IF NOT EXISTS account_fills_state (
-      id INTEGER PRIMARY KEY CHECK (id = 1),
-      fills INTEGER NOT NULL            -- account_fills has the fills through this number
-    );
-    CREATE TABLE IF NOT EXISTS present_pieces (place INTEGER PRIMARY KEY, bytes BLOB NOT NULL);
-    -- Triggers run for other programs and earlier versions only. After them the index is made again.
-    CREATE TRIGGER IF NOT EXISTS fills_replaced AFTER DELETE ON fills BEGIN
-      DELETE FROM account_fills_state; DELETE FROM present_pieces;
-    END;
-    """
-    + ["INSERT", "UPDATE", "DELETE"].map {
-      """
-      CREATE TRIGGER IF NOT EXISTS account_fills_\($0.lowercased()) AFTER \($0) ON account_fills BEGIN
-        INSERT INTO \(RowChanges.table) (name, key) SELECT 'account_fills', 0 FROM account_fills_state;
-        DELETE FROM account_fills_state;
-      END;
-      """
-    }.joined()
+  /// The node's saved present.
+  static let presentSQL = "CREATE TABLE IF NOT EXISTS present_pieces (place INTEGER PRIMARY KEY, bytes BLOB NOT NULL);"
+
+  /// It grows at the end of each origin. A condition with `IN` would cost every statement a temporary tree.
+  static let openOrdersSQL = "CREATE INDEX IF NOT EXISTS orders_still_open ON orders (dot) WHERE status < 3"
 
   static let instrumentsSQL = """
     CREATE TABLE instruments (
@@ -275,8 +255,7 @@ enum StoreSchema {
       \(preventedSQL)   -- lots that self-trade prevention took since the quantity was given
     );
     CREATE INDEX orders_by_first_dot ON orders (first_dot) WHERE first_dot <> 0;
-    CREATE INDEX orders_by_client ON orders (account, client_order_id) WHERE client_order_id IS NOT NULL;
-    CREATE INDEX orders_open ON orders (account) WHERE status IN (0, 1, 2);
+    \(olderIndexesSQL)
     CREATE TABLE fills (
       number INTEGER PRIMARY KEY,       -- from 1, in the order of execution
       maker INTEGER NOT NULL,

@@ -1,7 +1,7 @@
 import Primitives
 
-/// Reads all rows of a file that is held still, in runs of bounded size. It leaves out the journal's mark, and tables
-/// and columns that users have added.
+/// Reads all rows of a file that is held still, in runs of bounded size. It leaves out the journal's mark, the index
+/// by chunks, and tables and columns that users have added.
 package final class TableDump {
   package enum Part {
     /// The rows that follow belong to this table.
@@ -34,6 +34,7 @@ package final class TableDump {
       if table.columns.isEmpty { continue }
       // 0.3.0 refuses a table that it does not know, and can restore a cluster that still follows its rules.
       if table.name == StoreSchema.adoptionsTable, try store.sharesSince() == nil { continue }
+      if AccountFills.tables.contains(table.name), try store.mark() >= .shares { continue }
       let sql = "SELECT \(table.columnList) FROM \(table.name) NOT INDEXED WHERE \(condition(table.name))"
       current = (try store.database.statement(sql), table.columns.count)
       return .table(table)

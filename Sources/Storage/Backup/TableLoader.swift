@@ -39,6 +39,7 @@ package final class TableLoader {
       "PRAGMA journal_mode = OFF; PRAGMA synchronous = FULL; PRAGMA cache_size = -\(Self.cacheKilobytes)")
     _ = rialto_sqlite_no_triggers(database.handle)
     try StoreSchema.complete(database, identity: identity)
+    if mark >= .shares { while try StoreSchema.dropOlderIndex(database) {} }
     let indexes = try database.rows("SELECT name, sql FROM sqlite_master WHERE type = 'index' AND sql NOT NULL") {
       (name: $0.string(0), sql: $0.string(1))
     }
@@ -58,7 +59,7 @@ package final class TableLoader {
     switch part {
     case .table(let table):
       guard let own = known.first(where: { $0.name == table.name }), !table.columns.isEmpty,
-        table.columns == own.columns.filter(table.columns.contains)
+        table.columns == own.columns.filter(table.columns.contains), try StoreSchema.hasTable(table.name, database)
       else { throw CodecError.invalid(field: "table or column") }
       try database.execute("DELETE FROM \(table.name)")
       current = (BulkInsert(into: table.name, table.columnList), table.columns.count)
@@ -100,6 +101,7 @@ package final class TableLoader {
     guard rename(database.path, path) == 0 else { throw .system(path) }
     let store = try Store.open(directory: directory, identity: identity)
     defer { store.close(checkpointingWAL: true) }
+    try store.completeIndex()
     try store.mark(isSecure: isSecure)
   }
 }

@@ -81,16 +81,16 @@ extension Store {
       try insert(seed)
       return try save(start)
     }
-    try indexFills(through: audit.counts.fills)
+    try accountFills?.catchUp(through: audit.counts.fills)
     if isAhead || end < reached { try deleteRows(after: end) }
-    try setOrdersAside(where: "status IN (0, 1, 2)")
+    try setOrdersAside(where: StoreSchema.isOpenSQL)
     for order in seed.open { try database.run("DELETE FROM orders WHERE dot = ?", [order.dot]) }
     for table in DerivedTable.all where table.scope == .state || table.name == "instruments" {
       try database.run("DELETE FROM \(table.name)")
     }
     try dropPresent()
     try insert(seed)
-    try database.run("INSERT OR REPLACE INTO account_fills_state (id, fills) VALUES (1, ?)", [seed.counts.fills])
+    try accountFills?.skip(through: seed.counts.fills)
     if newest.last == start.mark { start.mark = spans.removeLast().first }
     start.lacksStamps = start.lacksStamps || own.lacksStamps || own.fetch?.part == .seededOrders
     try save(spans: spans)
@@ -148,14 +148,7 @@ extension Store {
   func joinSpan(endingAt mark: HistoryMark) throws(StoreError) -> HistoryMark {
     var spans = try historySpans()
     guard let newest = spans.popLast(), newest.last == mark else { return mark }
-    // An index that was made again during the gap lacks the fills of these orders.
-    for side in ["maker", "taker"] {
-      try database.run(
-        """
-        INSERT OR IGNORE INTO account_fills (account, instrument, number)
-        SELECT o.account, f.instrument, f.number FROM span_orders o CROSS JOIN fills f ON f.\(side) = o.dot
-        """)
-    }
+    try accountFills?.addSpanOrders()
     try save(spans: spans)
     return newest.first
   }

@@ -91,6 +91,7 @@ extension Store {
     let delete = try database.statement(
       "DELETE FROM \(table.name) WHERE dot = ? AND \(changed) <= ?\(isOrder ? " AND status > 2" : "")")
     let (insert, stampPlace) = (try database.statement(table.insertSQL()), table.place(of: changed))
+    var orders: [OrderState] = []
     for row in rows {
       guard let dot = row[0].integer.flatMap(AuditDot.decode), let stamp = row[stampPlace].integer,
         stamp <= through.stored, dot.sequence <= heads[dot.origin]?.sequence ?? 0
@@ -101,7 +102,9 @@ extension Store {
       guard let state = try order(dot), state.status.isTerminal, state.openLots == 0,
         state.order.quantityLots == state.filledLots &+ state.unfilledLots
       else { throw PageFault.wrong("the lots of order \(dot) do not add up") }
+      orders.append(state)
     }
+    try index(orders: orders)
   }
 
   private func insert(fills page: HistoryPage, _ request: HistoryRequest, _ table: DerivedTable) throws {
@@ -123,6 +126,7 @@ extension Store {
         AND f.stamp BETWEEN coalesce((SELECT stamp FROM fills WHERE number = f.number - 1 AND number > ?3), 1) AND ?4
       """, [before, last, page.begins.fills, request.through.stamp])
     guard sound == last - before else { throw PageFault.wrong("a fill after number \(before) does not fit its orders") }
+    try accountFills?.add(after: before, through: last)
     try indexFills(after: before, through: last)
   }
 
@@ -130,7 +134,7 @@ extension Store {
   /// - Returns: how many of the page's orders were here, without a stamp.
   private func complete(seeded page: HistoryPage, _ table: DerivedTable) throws -> Int {
     let (update, prevented) = (try database.statement(Self.completingSQL(table)), table.place(of: "prevented"))
-    var completed = 0
+    var completed: [OrderState] = []
     for row in page.rows {
       guard let dot = row[0].integer.flatMap(AuditDot.decode), let mine = try order(dot), mine.stamp == .zero else {
         continue
@@ -138,12 +142,13 @@ extension Store {
       // An amend that the member has not seen may have reset its count.
       if row[prevented] != .integer(0), mine.changedStamp > page.position { throw PageFault.tooEarly }
       try update.run(row: row + [.integer(audit.position.stamp.stored)])
-      guard database.changes == 1, try order(dot)?.stamp != .zero else {
+      guard database.changes == 1, let state = try order(dot), state.stamp != .zero else {
         throw PageFault.wrong("order \(dot) is not the one of the snapshot")
       }
-      completed += 1
+      completed.append(state)
     }
-    return completed
+    try index(orders: completed)
+    return completed.count
   }
 
   /// Takes the member's row, and then the stamp that these tables have reached.

@@ -27,8 +27,12 @@ extension Store {
         try cutoff < start.stamp ? shortenSpans(through: cutoff) : moveHistoryStart(to: cutoff, fillsMax: 4 * rowsMax)
       guard let mark = reached else { return hasMore = true }
       let end = mark.stamp
-      // A fill is found in the index of accounts through its orders, so the fills go first.
-      if try dropFills(through: mark.fills, rowsMax) || dropOrders(endedBy: end, rowsMax) { hasMore = true }
+      // A fill needs its orders for its accounts, and a posting stays as long as its row.
+      if try dropFills(through: mark.fills, rowsMax) || dropOrders(endedBy: end, rowsMax)
+        || pruneIndex(before: end, postingsMax: 4 * rowsMax)
+      {
+        hasMore = true
+      }
       if try dropEntries(of: "rejections", where: "stamp <= ?1", end, rowsMax) { hasMore = true }
       if try dropEntries(of: "cancel_afters", where: Self.isCancelAfterOver, end, rowsMax) { hasMore = true }
       if !keepsVoid, try dropVoidBatches(through: end, batchesMax) { hasMore = true }
@@ -80,14 +84,7 @@ extension Store {
   @discardableResult
   func deleteFills(_ numbers: ClosedRange<Int64>) throws(StoreError) -> Int {
     let bounds = [numbers.lowerBound, numbers.upperBound]
-    for side in ["maker", "taker"] {
-      try database.run(
-        """
-        DELETE FROM account_fills WHERE (account, instrument, number) IN (
-          SELECT o.account, f.instrument, f.number FROM fills f CROSS JOIN orders o ON o.dot = f.\(side)
-          WHERE f.number BETWEEN ? AND ?)
-        """, bounds)
-    }
+    try accountFills?.remove(numbers)
     try database.run("DELETE FROM fill_fees WHERE number BETWEEN ? AND ?", bounds)
     try database.run("DELETE FROM fills WHERE number BETWEEN ? AND ?", bounds)
     return database.changes

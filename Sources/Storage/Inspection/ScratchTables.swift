@@ -21,6 +21,8 @@ public final class ScratchTables {
     directory = ScratchPlace.path("rialto-derived")
     store = try Store.open(directory: directory, identity: StoreIdentity(cluster: .zero, node: NodeID(.zero)))
     try store.database.execute("PRAGMA cache_size = -\(Self.cacheKilobytes)")
+    // Nobody asks these tables about an account.
+    try store.writeUnsynced { [store] in while try StoreSchema.dropOlderIndex(store.database) {} }
     try store.database.execute("CREATE TABLE derived_from (origin INTEGER PRIMARY KEY, sequence INTEGER NOT NULL)")
   }
 
@@ -97,6 +99,11 @@ extension Store {
         found += more.prefix(max)
       }
       rows += UInt64(try database.integer("SELECT count(*) FROM derived.\(table.name)") ?? 0)
+    }
+    if try isIndexDamaged() {
+      let checksum = TableDifference.Column(name: "checksum", found: "wrong", derived: "right")
+      found.append(TableDifference(table: "index_blocks", kind: .differs, name: "postings", columns: [checksum]))
+      count += 1
     }
     return (found, count, rows)
   }
@@ -184,12 +191,14 @@ extension Store {
           (SELECT stamp, origin, entries, orders, fills FROM derived.audit_state)
         """)
       if logBases.isEmpty { try forgetHistoryStart() }
-      try forgetFillIndex()
+      try accountFills?.forget()
+      try restartIndex()
       try dropPresent()
     }
     tape = TradesHasher()
     try loadAuditState()
     try database.run("DETACH DATABASE derived")
+    try completeIndex()
     return rows
   }
 }

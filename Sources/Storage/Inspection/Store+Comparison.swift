@@ -195,6 +195,6 @@ extension Store {
   /// Every order that is open, oldest first.
   /// - Complexity: O(open orders).
   package func openOrders() throws(StoreError) -> [OrderState] {
-    try orders("WHERE status IN (0, 1, 2) ORDER BY stamp, dot LIMIT ?1", max: .max)
+    try orders("WHERE \(StoreSchema.isOpenSQL) ORDER BY stamp, dot LIMIT ?1", max: .max)
   }
 }

@@ -9,9 +9,11 @@ enum DamagedFile {
   /// - Returns: of the file or of a copy, what SQLite can open; nil if nothing can be read.
   /// - Throws: `otherProgram` for somebody else's database.
   static func open(_ path: String, identity: StoreIdentity, scratch: String) throws(StoreError) -> String? {
-    try checkpointWAL(path)
+    let mark = try checkpointWAL(path)
     if isReadable(path) { return path }
     let fresh = try Store.open(directory: scratch + "/fresh", identity: identity)
+    // Version 12 has other indexes.
+    try fresh.raiseMark(to: mark)
     fresh.close(checkpointingWAL: true)
     let copy = scratch + "/copy.sqlite"
     do {
@@ -25,7 +27,8 @@ enum DamagedFile {
   }
 
   /// Moves the write-ahead log into the file: pages are moved whatever they hold.
-  private static func checkpointWAL(_ path: String) throws(StoreError) {
+  /// - Returns: the file's mark.
+  private static func checkpointWAL(_ path: String) throws(StoreError) -> FileMark {
     let database = try SQLiteConnection(path)
     // Without this, nothing at all is read of a file that has lost its end.
     try database.execute("PRAGMA writable_schema = ON")
@@ -35,6 +38,7 @@ enum DamagedFile {
       throw .otherProgram(path: path, applicationID: Int32(truncatingIfNeeded: application))
     }
     try database.checkpointWAL()
+    return FileMark(format: try? database.integer("PRAGMA user_version"))
   }
 
   private static func isReadable(_ path: String) -> Bool {

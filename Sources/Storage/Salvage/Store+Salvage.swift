@@ -75,6 +75,7 @@ extension Store {
       throw StoreError.corrupt(path: path, message: message)
     }
     try prepare(new, salvage)
+    try new.completeIndex()
     // Synced, and all of it in the main file.
     new.close(checkpointingWAL: true)
     let log = try? FileManager.default.attributesOfItem(atPath: new.path + "-wal")[.size] as? Int
@@ -114,6 +115,7 @@ extension Store {
     try copyLog(&salvage)
     try copySnapshots(&salvage)
     try copyDerived(&salvage)
+    try write { try restartIndex() }
     for sql in Self.tidyingSQL { try database.execute(sql) }
     // If it stays attached, closing the new file lets it go.
     try? database.run("DETACH DATABASE damaged")

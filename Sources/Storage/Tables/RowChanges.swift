@@ -82,7 +82,8 @@ extension Store {
       try database.run("INSERT INTO \(name) (\(columns.joined(separator: ", "))) VALUES (\(values))", [row])
     }
     try database.run("DELETE FROM \(RowChanges.table)")
-    try indexFills(through: audit.counts.fills)
+    try accountFills?.catchUp(through: audit.counts.fills)
+    try noteIndexState()
     return Set(changes.map { "\($0.name) \($0.key)" }).count
   }
 }

@@ -1,8 +1,7 @@
 import OrderBook
 import Primitives
 
-/// Queries for an account's orders and for trades. Every list is read in index order, so its cost depends on its length
-/// and not on the length of the history.
+/// Queries for an account's orders and for trades.
 extension Store {
   /// Lets `body` read the tables as they are now, whatever their node writes meanwhile. `auditPosition` and `counts()`
   /// are those of what it reads.
@@ -13,24 +12,36 @@ extension Store {
     return try body()
   }
 
+  /// Begins a read transaction unless one is under way.
+  /// - Returns: whether the caller must call `endReading`.
+  func beginReadingIfNeeded() throws(StoreError) -> Bool {
+    if database.isInTransaction { return false }
+    try database.run("BEGIN")
+    return true
+  }
+
   // MARK: Orders
 
   /// An account's orders in one instrument, by stamp, then dot. A repetition of an order is left out.
   /// - Parameters:
   ///   - number: leaves out orders whose `orderNumber` is lower.
-  ///   - byNumber: sorts by that number instead. No index has that order, so it reads all orders of the account.
+  ///   - byNumber: sorts by that number instead.
   ///   - count: so many, the first or the last ones.
   package func orders(
     of account: AccountID, in instrument: Dot, _ stamps: ClosedRange<Stamp>, from number: UInt64, byNumber: Bool,
     count: Int,
     fromEnd: Bool
   ) throws(StoreError) -> [OrderState] {
+    let hasBegun = try beginReadingIfNeeded()
+    defer { if hasBegun { endReading() } }
+    let indexed = try indexedOrders(
+      of: account, in: instrument, stamps, from: number, byNumber: byNumber, count: count, fromEnd: fromEnd)
+    if let indexed { return indexed }
     let (direction, factor) = (fromEnd ? "DESC" : "", AuditDot.originFactor)
     let name = "CASE first_dot WHEN 0 THEN dot ELSE first_dot END"
     let orderNumber = "(\(name) % \(factor)) * 65536 + \(name) / \(factor)"
     let found = try orders(
       """
-      INDEXED BY orders_by_account
       WHERE account = ?2 AND instrument = ?3 AND stamp BETWEEN ?4 AND ?5
         AND \(orderNumber) >= ?6
         AND NOT (status = \(OrderStatus.rejected.rawValue) AND reason = \(RejectCause.repeated.rawValue))
@@ -86,15 +97,27 @@ extension Store {
   package func fills(
     of account: AccountID, in instrument: Dot, _ numbers: ClosedRange<UInt64>, count: Int, fromEnd: Bool
   ) throws(StoreError) -> [OwnedFill] {
+    let hasBegun = try beginReadingIfNeeded()
+    defer { if hasBegun { endReading() } }
+    let indexed = try indexedFills(of: account, in: instrument, numbers, count: count, fromEnd: fromEnd)
+    if let indexed { return indexed }
+    let (tables, number) = try accountFills?.source() ?? ("fills f", "f.number")
     let found = try database.rows(
       """
-      SELECT \(Self.ownedColumns) FROM account_fills a CROSS JOIN fills f ON f.number = a.number \(Self.owners)
-      WHERE a.account = ?1 AND a.instrument = ?2 AND a.number BETWEEN ?3 AND ?4
-      ORDER BY a.number \(fromEnd ? "DESC" : "") LIMIT ?5
+      SELECT \(Self.ownedColumns) FROM \(tables) \(Self.owners)
+      WHERE ?1 IN (m.account, t.account) AND f.instrument = ?2 AND \(number) BETWEEN ?3 AND ?4
+      ORDER BY \(number) \(fromEnd ? "DESC" : "") LIMIT ?5
       """, [account, instrument, Int64(clamping: numbers.lowerBound), Int64(clamping: numbers.upperBound), count]
     ) { try OwnedFill($0) }
     return fromEnd ? found.reversed() : found
   }
+
+  /// Nil if the tables lack it, or one of its orders.
+  func ownedFill(_ number: Int64) throws(StoreError) -> OwnedFill? {
+    try database.first(Self.ownedFillSQL, [number]) { try OwnedFill($0) }
+  }
+
+  private static let ownedFillSQL = "SELECT \(ownedColumns) FROM fills f \(owners) WHERE f.number = ?"
 
   /// Every fill of an order, ascending.
   package func ownedFills(of order: Dot) throws(StoreError) -> [OwnedFill] {
@@ -143,40 +166,6 @@ extension Store {
     CROSS JOIN orders m ON m.dot = f.maker CROSS JOIN orders t ON t.dot = f.taker
     LEFT JOIN fill_fees r ON r.number = f.number
     """
-
-  // MARK: The index of fills by account
-
-  /// Adds the fills that `account_fills` lacks: new ones, or all that an earlier version has written.
-  /// - Parameter last: number of the last fill.
-  /// - Precondition: in a transaction.
-  func indexFills(through last: UInt64) throws(StoreError) {
-    var indexed = UInt64(clamping: try database.integer("SELECT fills FROM account_fills_state") ?? 0)
-    guard indexed != last else { return }
-    if indexed > last || indexed == 0 {
-      try forgetFillIndex()
-      indexed = 0
-    }
-    try indexFills(after: Int64(clamping: indexed), through: .max)
-    try database.run("INSERT OR REPLACE INTO account_fills_state (id, fills) VALUES (1, ?)", [last])
-  }
-
-  /// - Precondition: in a transaction.
-  func indexFills(after number: Int64, through last: Int64) throws(StoreError) {
-    for side in ["maker", "taker"] {
-      try database.run(
-        """
-        INSERT OR IGNORE INTO account_fills (account, instrument, number)
-        SELECT o.account, f.instrument, f.number FROM fills f CROSS JOIN orders o ON o.dot = f.\(side)
-        WHERE f.number > ? AND f.number <= ?
-        """, [number, last])
-    }
-  }
-
-  /// The tables of orders and fills are being replaced, so what was made from them goes too.
-  /// - Precondition: in a transaction.
-  func forgetFillIndex() throws(StoreError) {
-    for table in ["account_fills", "account_fills_state"] { try database.run("DELETE FROM \(table)") }
-  }
 }
 
 extension OwnedFill {

@@ -47,7 +47,7 @@ extension Store {
     switch rows {
     case .transfers: return UInt64(clamping: try database.integer("SELECT count(*) FROM transfers") ?? 0)
     case .endedOrders:
-      let open = try database.integer("SELECT count(*) FROM orders WHERE status IN (0, 1, 2)") ?? 0
+      let open = try database.integer("SELECT count(*) FROM orders WHERE \(StoreSchema.isOpenSQL)") ?? 0
       return audit.counts.orders - min(audit.counts.orders, UInt64(clamping: open))
     }
   }

@@ -15,9 +15,12 @@ extension Store {
   ///
   /// Ids may be used again once they are forgotten, so there may be several. A repetition has taken none: it says
   /// nothing of what became of the order.
-  /// - Complexity: O(log orders + orders of that id).
+  /// - Complexity: O(chunks of the index).
   package func order(account: AccountID, clientOrderID: ClientOrderID) throws(StoreError) -> OrderState? {
     if clientOrderID.isNone { return nil }
+    let hasBegun = try beginReadingIfNeeded()
+    defer { if hasBegun { endReading() } }
+    if let indexed = try indexedOrders(of: account, named: clientOrderID) { return indexed.first }
     return try orders(
       "WHERE account = ?2 AND client_order_id = ?3 ORDER BY \(Self.isNamesake), stamp DESC, dot DESC LIMIT ?1", max: 1,
       [account, clientOrderID]
@@ -36,8 +39,7 @@ extension Store {
     ).first
   }
 
-  /// 0 for an order that has taken its names, 1 for one that was rejected before that, 2 for one whose names were
-  /// taken.
+  /// `OrderState.namesakeRank`.
   private static let isNamesake = """
     CASE WHEN status <> \(OrderStatus.rejected.rawValue) OR reason IN (\(reasonsAfterNames)) THEN 0
       WHEN reason IN (\(RejectCause.repeated.rawValue), \(RejectCause.duplicateID.rawValue)) THEN 2 ELSE 1 END
@@ -91,6 +93,15 @@ extension Store {
 }
 
 extension OrderState {
+  /// Ranks the orders of one name: 0 has taken it, 1 was rejected before that, 2 found it taken.
+  package var namesakeRank: Int {
+    switch rejectCause {
+    case nil, .wouldTrade?, .notTrading?, .belowMinimum?, .insufficientFunds?: 0
+    case .repeated?, .duplicateID?: 2
+    default: 1
+    }
+  }
+
   fileprivate init(_ row: SQLiteStatement) throws(StoreError) {
     var order = Order(
       instrument: try row.dot(4, "orders.instrument"), account: AccountID(row.bits(2)),
@@ -158,7 +169,7 @@ extension SQLiteStatement {
   func clientOrderID(_ column: CInt, _ name: String) throws(StoreError) -> ClientOrderID {
     if isNull(column) { return .none }
     if isInteger(column) { return ClientOrderID(bits(column)) }
-    guard let id = ClientOrderID(utf8: bytes(column)) else { throw damaged(name) }
+    guard let id = ClientOrderID(bytes: raw(column)) else { throw damaged(name) }
     return id
   }
 }

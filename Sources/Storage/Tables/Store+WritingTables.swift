@@ -31,7 +31,7 @@ extension Store {
       for (dot, instrument, stamp) in tally.instruments { try writeInstrument(dot, instrument, stamp) }
       try writeOrders(tally)
       try writeFills(tally, after: audit.counts.fills)
-      if !tally.fills.isEmpty { try indexFills(through: next.counts.fills) }
+      try index(tally, afterFill: audit.counts.fills)
       try writeRejections(tally)
       try writeMoney(tally, after: audit.counts.fills)
       try writeState(next)
@@ -49,7 +49,8 @@ extension Store {
   /// - Precondition: in a transaction.
   func deleteAuditRows() throws(StoreError) {
     for table in DerivedTable.all.map(\.name) + [RowChanges.table] { try database.run("DELETE FROM \(table)") }
-    try forgetFillIndex()
+    try accountFills?.forget()
+    try restartIndex()
     try forgetHistoryStart()
     try dropPresent()
     try writeState(AuditState())
@@ -68,6 +69,7 @@ extension Store {
     let stamp = seed.state.position.stamp
     for (dot, instrument) in seed.instruments { try writeInstrument(dot, instrument, stamp) }
     try Self.newOrders.run(seed.open.count, in: database) { $1.put(OrderState(seed.open[$0], at: stamp)) }
+    try index(orders: seed.open.lazy.map { OrderState($0, at: stamp) })
     try insert(seed.money)
     if let stamp = seed.sharesSince { try insert(sharesSince: stamp) }
     try writeState(seed.state)
@@ -96,7 +98,7 @@ extension Store {
       for table in DerivedTable.all where table.scope == .fills {
         try database.run("DELETE FROM \(table.name) WHERE number > ?", [Int64(clamping: seed.counts.fills)])
       }
-      try forgetFillIndex()
+      try accountFills?.forget()
       try forgetHistoryStart()
       try insert(seed)
     }

@@ -1,0 +1,67 @@
+import Primitives
+
+/// The row of `index_state`. Without a sound one, the other tables of the index mean nothing.
+struct IndexState {
+  var keys = PostingKeys()
+  /// The rows up to these primary keys have their postings. A build moves both to `Int64.max`.
+  var lastOrder: Int64
+  var lastFill: Int64
+
+  var isComplete: Bool { lastOrder == .max && lastFill == .max }
+}
+
+extension IndexState {
+  static func read(from database: SQLiteConnection) throws(StoreError) -> IndexState? {
+    guard try StoreSchema.hasIndexTables(database) else { return nil }
+    return try database.first("SELECT state FROM index_state") { row in
+      guard let bytes = IndexChecksum.removed(from: row.raw(0)), bytes.count == 16 + 16 * PostingKeys.factorCount else {
+        return nil
+      }
+      let factors = stride(from: 16, to: bytes.count, by: 16).map {
+        UInt128(bytes.word(at: $0)) | UInt128(bytes.word(at: $0 + 8)) << 64
+      }
+      return IndexState(
+        keys: PostingKeys(factors: factors), lastOrder: bytes.word(at: 0).stored, lastFill: bytes.word(at: 8).stored)
+    }
+  }
+
+  func write(to database: SQLiteConnection) throws(StoreError) {
+    var writer = ByteWriter()
+    for last in [lastOrder, lastFill] { writer.writeFixed(last) }
+    for factor in keys.factors { writer.writeFixed(factor) }
+    try database.run("INSERT OR REPLACE INTO index_state VALUES (1, ?)", [IndexChecksum.appended(to: writer.bytes)])
+  }
+}
+
+extension StoreSchema {
+  private static let indexTables = ["index_state", "index_chunks", "index_blocks"]
+  private static let countingIndexTablesSQL =
+    "SELECT count(*) FROM sqlite_master WHERE " + indexTables.map { "name = '\($0)'" }.joined(separator: " OR ")
+
+  static func hasIndexTables(_ database: SQLiteConnection) throws(StoreError) -> Bool {
+    try database.integer(countingIndexTablesSQL) == Int64(indexTables.count)
+  }
+
+  /// Makes the tables of the index, or empties them. Triggers run only for other programs, and void the index.
+  static let emptyIndexSQL =
+    """
+    CREATE TABLE IF NOT EXISTS index_state (id INTEGER PRIMARY KEY CHECK (id = 1), state BLOB NOT NULL);
+    CREATE TABLE IF NOT EXISTS index_chunks (
+      id INTEGER PRIMARY KEY,
+      list INTEGER NOT NULL,      -- 0 orders, 1 fills, 2 client order ids
+      due INTEGER,                -- pruned after this stamp; nothing for a block of the open chunk
+      postings INTEGER NOT NULL,  -- in the chunk so far
+      directory BLOB NOT NULL
+    );
+    CREATE INDEX IF NOT EXISTS index_chunks_by_list ON index_chunks (list, due);
+    CREATE TABLE IF NOT EXISTS index_blocks (id INTEGER PRIMARY KEY, postings BLOB NOT NULL);
+    CREATE TRIGGER IF NOT EXISTS index_voided BEFORE DELETE ON index_state BEGIN
+      INSERT INTO \(RowChanges.table) (name, key) VALUES ('index_state', 1);
+    END;
+    """
+    + indexTables.flatMap { table in
+      ["insert", "update", "delete"].map {
+        "CREATE TRIGGER IF NOT EXISTS \(table)_\($0) AFTER \($0) ON \(table) BEGIN DELETE FROM index_state; END;"
+      } + ["DELETE FROM \(table);"]
+    }.joined()
+}

@@ -1,0 +1,140 @@
+import OrderBook
+import Primitives
+
+/// The lists of the index by account.
+enum PostingList: Int64, CaseIterable, SQLiteInteger {
+  /// By account and instrument.
+  case orders, fills
+  /// Orders by account and client order id.
+  case clientIDs
+
+  var stored: Int64 { rawValue }
+}
+
+/// Says that a row may belong to a key. Readers check the row, so a posting may repeat another, or outlive its row.
+struct Posting: Equatable {
+  static let hashBits = 36
+  static let groupBits = 8
+
+  /// A hash, and below it a group: an order's origin, or its `namesakeRank` in the list of client order ids. Stamps
+  /// and numbers ascend together within an origin, so a block of one group has narrow bounds for both.
+  var key: UInt64
+  /// When the order was placed, or the fill was made.
+  var stamp: UInt64
+  /// The fill's number, or the order's number as its client knows it.
+  var number: UInt64
+  /// The bits in which the number of an order's own dot differs. They are zero unless it was sent again.
+  var renaming: UInt64 = 0
+
+  /// The primary key of its row.
+  func row(in list: PostingList) -> Int64 {
+    if list == .fills { return number.stored }
+    let own = number ^ renaming
+    return Int64(own & 0xffff) &* AuditDot.originFactor &+ Int64(own >> 16)
+  }
+
+  static func number(of dot: Dot) -> UInt64 {
+    AuditDot.canEncode(dot) ? dot.sequence << 16 | UInt64(dot.origin.value) : 0
+  }
+
+  @inline(__always) func combined(with other: Posting, by pick: (UInt64, UInt64) -> UInt64) -> Posting {
+    Posting(
+      key: pick(key, other.key), stamp: pick(stamp, other.stamp), number: pick(number, other.number),
+      renaming: pick(renaming, other.renaming))
+  }
+}
+
+/// Hashes the keys of postings with a secret of the file, so that no client can collide with another account.
+/// - Source: vector multiply-shift hashing, which is strongly universal.
+struct PostingKeys {
+  static let factorCount = 8
+
+  var factors = (0..<factorCount).map { _ in UInt128.random(in: 0 ... .max) }
+
+  func key(_ account: AccountID, _ instrument: Dot) -> UInt64 {
+    key(account, sum: factors[2] &* UInt128(Posting.number(of: instrument)))
+  }
+
+  func key(_ account: AccountID, _ id: ClientOrderID) -> UInt64 {
+    if let integer = id.integer { return key(account, sum: factors[3] &* UInt128(integer)) }
+    return id.utf8.withUnsafeBytes { text in
+      let words = text.count / 8
+      var sum = factors[2] &* UInt128(text.count)
+      for word in 0..<words { sum &+= factors[3 + word] &* UInt128(text.word(at: 8 * word)) }
+      let rest = text[(8 * words)...].reduce(0) { $0 << 8 | UInt64($1) }
+      return key(account, sum: sum &+ factors[3 + words] &* UInt128(rest))
+    }
+  }
+
+  private func key(_ account: AccountID, sum: UInt128) -> UInt64 {
+    let hash = UInt64(truncatingIfNeeded: (factors[0] &+ factors[1] &* UInt128(account.value) &+ sum) >> 64)
+    return (hash >> (64 - Posting.hashBits)) << Posting.groupBits
+  }
+}
+
+/// Collects the postings of new rows.
+struct NewPostings {
+  private let state: IndexState
+  private(set) var orders: [Posting] = []
+  private(set) var fills: [Posting] = []
+  private(set) var clientIDs: [Posting] = []
+
+  /// It leaves out the rows that the build of the index has yet to reach.
+  init(_ state: IndexState) { self.state = state }
+
+  mutating func reserve(orders orderCount: Int, fills fillCount: Int) {
+    orders.reserveCapacity(orderCount)
+    clientIDs.reserveCapacity(orderCount)
+    fills.reserveCapacity(2 * fillCount)
+  }
+
+  /// It uses only what is settled when the order is placed.
+  @inline(__always) mutating func add(_ placed: OrderState) {
+    guard placed.dot.stored <= state.lastOrder else { return }
+    let (account, own, stamp) = (placed.order.account, Posting.number(of: placed.dot), placed.stamp.value)
+    if placed.rejectCause != .repeated {
+      let first = Posting.number(of: placed.order.firstDot)
+      let number = first == 0 ? own : first
+      let key = state.keys.key(account, placed.order.instrument) | number & (1 << Posting.groupBits - 1)
+      orders.append(Posting(key: key, stamp: stamp, number: number, renaming: number ^ own))
+    }
+    guard !placed.order.clientOrderID.isNone else { return }
+    let key = state.keys.key(account, placed.order.clientOrderID) | UInt64(placed.namesakeRank)
+    clientIDs.append(Posting(key: key, stamp: stamp, number: own))
+  }
+
+  /// - Parameter maker: nil if the tables lack that order; `taker` likewise.
+  mutating func add(fill number: UInt64, in instrument: Dot, at stamp: Stamp, maker: AccountID?, taker: AccountID?) {
+    guard number <= state.lastFill else { return }
+    if let maker { fills.append(Posting(key: state.keys.key(maker, instrument), stamp: stamp.value, number: number)) }
+    guard let taker, taker != maker else { return }
+    fills.append(Posting(key: state.keys.key(taker, instrument), stamp: stamp.value, number: number))
+  }
+}
+
+extension [Posting] {
+  private static let placeBits = 64 - Posting.hashBits - Posting.groupBits
+  private static let digitBits = 11
+
+  /// Sorts by key with a stable radix sort, and hands over the result in parts.
+  func forEachSortedPart(of length: Int, _ body: ([Posting]) throws(StoreError) -> Void) throws(StoreError) {
+    precondition(count <= 1 << Self.placeBits)
+    var order = indices.map { self[$0].key << Self.placeBits | UInt64($0) }
+    var spare = order
+    for shift in stride(from: Self.placeBits, to: 64, by: Self.digitBits) {
+      func digit(_ item: UInt64) -> Int { Int(truncatingIfNeeded: item &>> shift) & (1 << Self.digitBits - 1) }
+      var starts = [Int](repeating: 0, count: 1 << Self.digitBits)
+      for item in order { starts[digit(item)] &+= 1 }
+      var sum = 0
+      for place in starts.indices { sum += exchange(&starts[place], with: sum) }
+      for item in order {
+        spare[starts[digit(item)]] = item
+        starts[digit(item)] &+= 1
+      }
+      swap(&order, &spare)
+    }
+    for first in stride(from: 0, to: count, by: length) {
+      try body(order[first...].prefix(length).map { self[Int($0 & (1 << Self.placeBits - 1))] })
+    }
+  }
+}

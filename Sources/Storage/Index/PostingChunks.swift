@@ -1,0 +1,157 @@
+import CSQLite
+import Primitives
+import Resources
+
+/// The sizes of the index's parts, in postings.
+struct IndexSizes {
+  var chunk = ControlGroup.own.fit(262_144, unitBytes: 48, parts: 32)
+  var block = 1_024
+  /// The rows that one step of a build reads.
+  var stepRows = 32_768
+
+  /// A shorter block at the end of the open chunk is rewritten with the next postings.
+  var shortBlock: Int { max(2, block / 8) }
+}
+
+/// The stored postings of one list.
+///
+/// New postings are appended to the open chunk as they come. When it is full, it is sorted by key and written once
+/// more. So nothing is inserted into the middle of a large tree, and nothing is only in memory.
+/// - Precondition: in a transaction.
+/// - Throws: `StoreError.damagedIndex`, besides SQLite's errors.
+/// - Source: `docs/internals/account-index.md`.
+struct PostingChunks {
+  let list: PostingList
+  let sizes: IndexSizes
+  let database: SQLiteConnection
+
+  /// A row of `index_chunks`: a closed chunk, or one block of the open chunk.
+  private struct Row {
+    let id: Int64
+    let postings: Int
+    var blocks: [PostingBlock] = []
+  }
+
+  // MARK: Reading
+
+  /// The blocks of all chunks that pass a test.
+  func blocks(where isWanted: (PostingBlock) -> Bool) throws(StoreError) -> [PostingBlock] {
+    try rows("", keeping: isWanted).flatMap(\.blocks)
+  }
+
+  func read(
+    _ block: PostingBlock, keys: ClosedRange<UInt64> = 0 ... .max, into postings: inout [Posting]
+  ) throws(StoreError) {
+    let isRead = try database.first("SELECT postings FROM index_blocks WHERE id = ?", [block.id]) { row in
+      IndexChecksum.removed(from: row.raw(0)).map { block.unpack($0, keys: keys, into: &postings) }
+    }
+    guard isRead == true else { throw .damagedIndex }
+  }
+
+  private func rows(
+    _ rest: String, _ values: [any SQLiteValue] = [], keeping isWanted: (PostingBlock) -> Bool = { _ in true }
+  ) throws(StoreError) -> [Row] {
+    try database.rows("SELECT id, postings, directory FROM index_chunks WHERE list = ? \(rest)", [list] + values) {
+      guard let directory = IndexChecksum.removed(from: $0.raw(2)) else { throw StoreError.damagedIndex }
+      var row = Row(id: $0.int(0), postings: Int(UInt32(clamping: $0.int(1))))
+      for place in 0..<directory.count / PostingBlock.byteCount {
+        let block = PostingBlock(in: directory, at: place * PostingBlock.byteCount)
+        if isWanted(block) { row.blocks.append(block) }
+      }
+      return row
+    }
+  }
+
+  // MARK: Writing
+
+  /// - Parameter due: pruning leaves a chunk that this call closes alone until it has passed this stamp.
+  func append(_ postings: [Posting], due: Stamp = .zero) throws(StoreError) {
+    if postings.isEmpty { return }
+    let last = try rows("AND due IS NULL ORDER BY id DESC LIMIT 1").first
+    var (rest, held) = (postings[...], last?.postings ?? 0)
+    if let last, let block = last.blocks.first, block.count < sizes.shortBlock {
+      rest = try (take([last]) + postings)[...]
+      held -= block.count
+    }
+    while held + rest.count >= sizes.chunk {
+      let room = max(0, sizes.chunk - held)
+      try close(adding: rest.prefix(room), due: due)
+      (rest, held) = (rest.dropFirst(room), 0)
+    }
+    while !rest.isEmpty {
+      let block = try insertBlock(rest.prefix(sizes.block))
+      (rest, held) = (rest.dropFirst(block.count), held + block.count)
+      try insertRow([block], postings: held, due: nil)
+    }
+  }
+
+  private func close(adding more: ArraySlice<Posting>, due: Stamp) throws(StoreError) {
+    var postings = try take(rows("AND due IS NULL ORDER BY id"), reserving: more.count)
+    postings += more
+    var blocks: [PostingBlock] = []
+    try postings.forEachSortedPart(of: sizes.block) { (part) throws(StoreError) in
+      blocks.append(try insertBlock(part[...]))
+    }
+    try insertRow(blocks, postings: postings.count, due: blocks.reduce(due) { max($0, Stamp($1.high.stamp)) })
+  }
+
+  /// Deletes rows with their blocks, and returns their postings.
+  private func take(_ rows: [Row], reserving spare: Int = 0) throws(StoreError) -> [Posting] {
+    let blocks = rows.flatMap(\.blocks)
+    var postings: [Posting] = []
+    postings.reserveCapacity(blocks.reduce(spare) { $0 + $1.count })
+    for block in blocks {
+      try read(block, into: &postings)
+      try database.run("DELETE FROM index_blocks WHERE id = ?", [block.id])
+    }
+    for row in rows { try database.run("DELETE FROM index_chunks WHERE id = ?", [row.id]) }
+    return postings
+  }
+
+  private func insertBlock(_ postings: ArraySlice<Posting>) throws(StoreError) -> PostingBlock {
+    var block = PostingBlock(describing: postings)
+    try database.statement("INSERT INTO index_blocks (postings) VALUES (?)")
+      .run([], blob: IndexChecksum.appended(to: block.pack(postings)))
+    block.id = sqlite3_last_insert_rowid(database.handle)
+    return block
+  }
+
+  private func insertRow(_ blocks: [PostingBlock], postings: Int, due: Stamp?) throws(StoreError) {
+    var directory = ByteWriter(reserving: blocks.count * PostingBlock.byteCount)
+    for block in blocks { block.write(to: &directory) }
+    try database.statement("INSERT INTO index_chunks (list, due, postings, directory) VALUES (?, ?, ?, ?)")
+      .run([list, due, postings], blob: IndexChecksum.appended(to: directory.bytes))
+  }
+
+  // MARK: Pruning
+
+  /// Drops some blocks of a chunk that is older than a stamp. Postings whose rows remain move to the open chunk.
+  /// - Parameter now: a chunk of such postings is not due before this, or every step would move them again.
+  /// - Returns: whether another step may find more.
+  func prune(before stamp: Stamp, now: Stamp, postingsMax: Int) throws(StoreError) -> Bool {
+    guard var chunk = try rows("AND due < ? ORDER BY due LIMIT 1", [stamp]).first else {
+      // On a quiet node the open chunk would outlive its rows by years.
+      let oldest = try rows("AND due IS NULL ORDER BY id LIMIT 1").first?.blocks.first
+      if let oldest, oldest.high.stamp < stamp.value { try close(adding: [], due: now) }
+      return false
+    }
+    let later = Array(chunk.blocks.dropFirst(max(1, postingsMax / sizes.block)))
+    chunk.blocks.removeLast(later.count)
+    let postings = try take([chunk])
+    if !later.isEmpty { try insertRow(later, postings: chunk.postings - postings.count, due: .zero) }
+    var kept: [Posting] = []
+    for posting in postings where try hasRow(posting.row(in: list)) { kept.append(posting) }
+    try append(kept, due: now)
+    return true
+  }
+
+  func hasRow(_ key: Int64) throws(StoreError) -> Bool {
+    let sql = list == .fills ? "SELECT 1 FROM fills WHERE number = ?" : "SELECT 1 FROM orders WHERE dot = ?"
+    return try database.integer(sql, [key]) != nil
+  }
+}
+
+extension StoreError {
+  /// No caller of a store sees it: a reader scans the rows instead, and a writer builds the index again.
+  static let damagedIndex = StoreError.damagedAudit(table: "index_blocks", column: "postings")
+}

@@ -1,0 +1,81 @@
+/// Finds the first or the last rows of some keys. It reads the most promising blocks first, and stops when no other
+/// block can change the answer.
+struct PostingSearch {
+  var keys: ClosedRange<UInt64>
+  var stamps: ClosedRange<UInt64> = 0 ... .max
+  var numbers: ClosedRange<UInt64> = 0 ... .max
+  /// Rows are sorted by stamp or by number, and then by their primary key.
+  var isByNumber = false
+  var isFromEnd = false
+
+  /// Searches all groups of a key.
+  init(key: UInt64) { keys = key...key | (1 << Posting.groupBits - 1) }
+
+  private struct Hit: Comparable {
+    let rank: UInt64
+    let tie: UInt64
+    let posting: Posting
+
+    static func < (left: Hit, right: Hit) -> Bool { (left.rank, left.tie) < (right.rank, right.tie) }
+  }
+
+  /// - Parameter read: the row with this primary key; nil if it does not fit the posting or the question.
+  /// - Returns: in ascending order.
+  func rows<Row>(
+    in chunks: PostingChunks, count: Int, _ read: (Int64, Posting) throws -> Row?
+  ) throws -> [Row] {
+    let blocks = try chunks.blocks { overlaps(low: $0.low, high: $0.high) }
+    let order = blocks.indices.map { (rank: rank(isFromEnd ? blocks[$0].high : blocks[$0].low), place: $0) }
+      .sorted { $0.rank < $1.rank }
+    var (rows, taken) = ([Row](), Set<Int64>())
+    var (wanted, checked) = (min(count, Int(Int32.max)), 0)
+    while rows.count < count {
+      let hits = try best(wanted, of: order.lazy.map { ($0.rank, blocks[$0.place]) }, in: chunks)
+      for hit in hits.dropFirst(checked) where rows.count < count {
+        let key = hit.posting.row(in: chunks.list)
+        guard !taken.contains(key), try chunks.hasRow(key), let row = try read(key, hit.posting) else { continue }
+        taken.insert(key)
+        rows.append(row)
+      }
+      guard hits.count == wanted else { break }
+      // Some postings may have outlived their rows.
+      (wanted, checked) = (8 * wanted, wanted)
+    }
+    return isFromEnd ? rows.reversed() : rows
+  }
+
+  /// - Parameter blocks: sorted by the best rank that each may hold.
+  /// - Returns: best first. A search for more begins with the same hits.
+  private func best(
+    _ count: Int, of blocks: some Sequence<(UInt64, PostingBlock)>, in chunks: PostingChunks
+  ) throws(StoreError) -> [Hit] {
+    var (hits, postings) = ([Hit](), [Posting]())
+    var worst: Hit?
+    for (bound, block) in blocks {
+      if let worst, bound > worst.rank { break }
+      postings.removeAll(keepingCapacity: true)
+      try chunks.read(block, keys: keys, into: &postings)
+      for posting in postings where overlaps(low: posting, high: posting) {
+        let row = UInt64(bitPattern: posting.row(in: chunks.list))
+        let hit = Hit(rank: rank(posting), tie: isFromEnd ? ~row : row, posting: posting)
+        if worst.map({ hit < $0 }) ?? true { hits.append(hit) }
+      }
+      guard hits.count >= (worst == nil ? count : count + count / 2 + 1) else { continue }
+      hits.sort()
+      hits.removeLast(hits.count - count)
+      worst = hits.last
+    }
+    return Array(hits.sorted().prefix(count))
+  }
+
+  /// Lower is better.
+  private func rank(_ posting: Posting) -> UInt64 {
+    let value = isByNumber ? posting.number : posting.stamp
+    return isFromEnd ? ~value : value
+  }
+
+  private func overlaps(low: Posting, high: Posting) -> Bool {
+    low.key <= keys.upperBound && high.key >= keys.lowerBound && low.stamp <= stamps.upperBound
+      && high.stamp >= stamps.lowerBound && low.number <= numbers.upperBound && high.number >= numbers.lowerBound
+  }
+}
