@@ -294,17 +294,6 @@ struct OrderLookup {
   }
 }
 
-extension OrderState {
-  /// As the store ranks orders of one name: 0 has taken it, 1 was rejected before that, 2 found it taken.
-  fileprivate var namesakeRank: Int {
-    switch rejectCause {
-    case nil, .wouldTrade?, .notTrading?, .belowMinimum?, .insufficientFunds?: 0
-    case .repeated?, .duplicateID?: 2
-    default: 1
-    }
-  }
-}
-
 extension OrderFill {
   /// A fill as one of its two orders sees it.
   fileprivate init(_ fill: StoredFill, of dot: Dot) {

@@ -141,12 +141,14 @@ final class TableKeeper {
     let isRunDue = lacking > 0 && (isUrgent || isRunFull || now - lastRun >= linger)
     // A read-only node's log may lack its latest final entries.
     if !isRunDue || isReadOnly || isBehind && now < nextReplay { time = .zero }
-    guard time > .zero || !disk.isFiled || report.hasChore || report.lock != nil else {
+    // Each waking does one step of the index, so new rows never wait for all of it.
+    let hasChore = report.hasChore || report.tables.isIndexing && !isReadOnly
+    guard time > .zero || !disk.isFiled || hasChore || report.lock != nil else {
       lastWaking = now
       return
     }
     let isPressing =
-      time > .zero || report.hasChore || isUrgent && !disk.isFiled || report.tables.filed < disk.journal.lastCut
+      time > .zero || hasChore || isUrgent && !disk.isFiled || report.tables.filed < disk.journal.lastCut
     guard now - lastWaking >= linger || isPressing && report.lock == nil else { return }
     lastWaking = now
     isUrgent = false

@@ -220,6 +220,7 @@ final class TableThread: @unchecked Sendable {
     store.restartLongWAL()
     do {
       step.hasCommits = try !file(parts: 1)
+      if !step.hasCommits { try store.extendIndex() }
       guard !step.hasCommits, task.time > .zero else { return step }
       let before = ProcessorTimes.used(by: CLOCK_THREAD_CPUTIME_ID)
       defer { step.auditTime = ProcessorTimes.used(by: CLOCK_THREAD_CPUTIME_ID) - before }
