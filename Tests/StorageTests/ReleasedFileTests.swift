@@ -98,6 +98,29 @@ import Testing
     }
   }
 
+  @Test(arguments: ["0d73651", "8891448b"]) func indexingSurvivesAKillAfterEveryStep(release: String) throws {
+    var (directory, generator) = (try unpacked(release), SeededGenerator(seed: 1))
+    try Store.openReadOnly(directory: directory.path).checkAccountReads(&generator, "as released")
+    let identity = try Store.identity(of: directory.path)
+    var store = try directory.open(identity)
+    let rows = try store.auditDump()
+    // Released programs name these, and may still return.
+    for index in ["orders_by_account", "orders_by_client"] {
+      _ = try store.database.integer("SELECT 1 FROM orders INDEXED BY \(index) WHERE client_order_id IS NOT NULL")
+    }
+    try store.raiseMark(to: .shares)
+    var steps = 0
+    while store.isIndexing {
+      store.indexSizes = IndexSizes(chunk: 16, block: 4, stepRows: Int(store.counts().orders) / 3)
+      try store.extendIndex()
+      let copy = try directory.copyLive()
+      (store, directory) = (try copy.open(identity), copy)
+      steps += 1
+      try store.checkAccountReads(&generator, "step \(steps)")
+    }
+    #expect(try steps > 8 && store.answersFromChunks && !store.hasOlderIndexes() && store.auditDump() == rows)
+  }
+
   @Test func aFileWithoutTheLaterTablesCanBeSalvaged() throws {
     let directory = try unpacked()
     let identity = try Store.identity(of: directory.path)

@@ -1,0 +1,198 @@
+import EventLog
+import Foundation
+import OrderBook
+import Primitives
+import Testing
+
+@testable import Storage
+
+/// The index by account gives the answers of a scan, whatever happens to the tables.
+@Suite struct IndexTests {
+  private enum Event: CaseIterable {
+    case kill, prune, skip, fetch, resume, changeRows, changeIndex, salvage, restore
+  }
+
+  /// A store with tiny chunks, and a peer that has the whole history.
+  private final class Tables {
+    private let peerDirectory: TemporaryDirectory
+    private let peer: Store
+    private(set) var directory: TemporaryDirectory
+    private(set) var store: Store
+    var flow: IndexFlow
+    var generator: SeededGenerator
+
+    init(seed: UInt64, mark: FileMark = .shares) throws {
+      (directory, peerDirectory) = (try TemporaryDirectory(), try TemporaryDirectory())
+      (store, peer) = (try directory.open(), try peerDirectory.open())
+      flow = IndexFlow(seed: seed)
+      generator = SeededGenerator(seed: seed)
+      store.indexSizes = .tiny
+      try store.raiseMark(to: mark)
+    }
+
+    @discardableResult func write(_ entries: Int) throws -> AppliedRun {
+      let run = flow.run(entries)
+      for store in [store, peer] { try store.writeAudit(run) }
+      return run
+    }
+
+    func check(_ note: Comment) throws {
+      try Store.openReadOnly(directory: directory.path).checkAccountReads(&generator, note)
+    }
+
+    func count(_ rows: String) throws -> Int64 { try store.database.integer("SELECT count(*) FROM \(rows)") ?? 0 }
+
+    func prune(through stamp: Stamp, steps: Int) throws -> Bool {
+      store.logBases[OriginIndex(9)] = LogBase(head: Head(sequence: 1, hash: .zero), stamp: stamp)
+      return try (0..<steps).allSatisfy { _ in
+        try store.prune(through: stamp, unneeded: [], keepsVoid: false, rowsMax: 10)
+      }
+    }
+
+    func undergo(_ event: Event) throws {
+      switch event {
+      case .kill: try open(directory.copyLive())
+      case .prune:
+        _ = try prune(through: Stamp(milliseconds: flow.stamp.milliseconds - 400_000), steps: generator.pick(5...60))
+      case .skip:
+        try peer.writeAudit(flow.run(20))
+        let seed = flow.seed(peer.counts())
+        let info = SnapshotInfo(
+          number: 1, checkpointHash: .zero, entries: seed.counts.entries, byteCount: 0, hash: .zero)
+        try store.install(
+          Snapshot(info: info, bases: seed.bases, pieces: []), ends: [], records: [], seed: seed,
+          checkpoints: CheckpointList())
+      case .fetch: try fetch()
+      case .resume:
+        let seed = flow.seed(peer.counts())
+        let run = try write(20)
+        try store.resumeAudit(from: seed)
+        try store.write { try store.save(seed.historyStart) }
+        try check("rolled back")
+        try store.writeAudit(run)
+      case .changeRows:
+        try directory.tamper("UPDATE orders SET account = 2 WHERE dot % 7 = 0; DELETE FROM fills WHERE number % 5 = 0")
+        try store.extendIndex()
+        _ = try store.restoreChangedRows()
+      case .changeIndex:
+        try directory.tamper("DELETE FROM index_chunks WHERE id % 2 = 0")
+      case .salvage:
+        store.close()
+        _ = try Store.salvage(directory: directory.path, identity: .ours) { new, _ in new.indexSizes = .tiny }
+        try open(directory)
+      case .restore:
+        let (target, dump) = (try TemporaryDirectory(), try TableDump(store, logThrough: nil))
+        let loader = try TableLoader(directory: target.path, identity: .ours, mark: try store.mark())
+        while let part = try dump.next() { try loader.add(part) }
+        try loader.finish(isSecure: false) { _, _ in }
+        try open(target)
+        #expect(!store.isIndexing)
+      }
+    }
+
+    private func open(_ other: TemporaryDirectory) throws {
+      store.close()
+      (store, directory) = (try other.open(), other)
+      store.indexSizes = .tiny
+    }
+
+    private func fetch() throws {
+      for origin in 0..<3 as Range<UInt32> { store.heads[OriginIndex(origin)] = Head(sequence: 1 << 20, hash: .zero) }
+      var step = HistoryFetchStep.resume
+      while step != .done {
+        if case .ask(let request) = step {
+          step = try store.fetchHistory((request, try #require(try peer.historyPage(request))), since: .zero)
+        } else {
+          try #require(step == .resume)
+          step = try store.fetchHistory(nil, since: .zero)
+        }
+      }
+    }
+  }
+
+  @Test(arguments: 1...4 as ClosedRange<UInt64>) func answersAreThoseOfAScan(seed: UInt64) throws {
+    let tables = try Tables(seed: seed, mark: seed % 2 == 0 ? .shares : .plain)
+    try tables.write(100)
+    try tables.store.raiseMark(to: .shares)
+    let events = Event.allCases + [.prune, .skip, .fetch]
+    for event in events.shuffled(using: &tables.generator) + [.fetch] {
+      try tables.undergo(event)
+      try tables.check("seed \(seed), after \(event)")
+      for entries in [1, 1, 20] {
+        try tables.write(entries)
+        try tables.store.extendIndex()
+      }
+      if tables.generator.chance(1, of: 2) { try tables.store.completeIndex() }
+      #expect(try tables.store.isIndexing || tables.store.answersFromChunks)
+    }
+    try tables.store.completeIndex()
+    #expect(try tables.store.answersFromChunks && !tables.store.hasOlderIndexes())
+    try tables.store.checkAccountReads(&tables.generator, "seed \(seed)", questions: 30)
+  }
+
+  @Test func aReaderKeepsItsAnswersWhileChunksClose() throws {
+    let tables = try Tables(seed: 5)
+    try tables.write(50)
+    let reader = try Store.openReadOnly(directory: tables.directory.path)
+    try reader.withTables {
+      try tables.write(200)
+      try reader.checkAccountReads(&tables.generator, "held")
+      #expect(try reader.answersFromChunks && reader.counts().entries == 52)
+    }
+    try reader.checkAccountReads(&tables.generator, "later")
+  }
+
+  @Test func singleOrdersShareBlocksAndPruningLeavesOnlyOpenOnes() throws {
+    let tables = try Tables(seed: 6)
+    tables.store.indexSizes = IndexSizes()
+    for _ in 0..<100 { try tables.write(1) }
+    #expect(try tables.count("index_blocks") == 3)
+    for _ in 0..<2 {
+      try tables.write(3)
+      #expect(try !tables.prune(through: tables.flow.stamp, steps: 100))
+      try tables.store.writeAudit(tables.flow.tick())
+      #expect(try !tables.prune(through: tables.flow.stamp, steps: 100))
+    }
+    let postings = try tables.store.chunks(.orders).blocks { _ in true }.reduce(0) { $0 + $1.count }
+    #expect(try postings <= tables.count("orders") + 3 && tables.count("orders") < 40)
+    try tables.check("pruned")
+  }
+
+  @Test func aDamagedBlockHidesNothingAndIsRebuilt() throws {
+    let tables = try Tables(seed: 7)
+    try tables.write(150)
+    try tables.store.database.run("UPDATE index_blocks SET postings = zeroblob(length(postings))")
+    try tables.check("damaged")
+    let held = try Store.openReadOnly(directory: tables.directory.path, holdingStill: true)
+    #expect(try held.compareTables(through: .zero, max: 9).differences.map(\.table) == ["index_blocks"])
+    try tables.write(150)
+    try tables.store.completeIndex()
+    #expect(try tables.store.answersFromChunks)
+    try tables.check("rebuilt")
+  }
+
+  @Test(arguments: [FileMark.plain, .shares]) func openOrdersAreFoundWithoutAScan(mark: FileMark) throws {
+    let tables = try Tables(seed: 8, mark: mark)
+    for query in ["count(*) FROM orders WHERE ?", "* FROM orders WHERE ? ORDER BY stamp, dot"] {
+      let sql = "EXPLAIN QUERY PLAN SELECT " + query.replacing("?", with: StoreSchema.isOpenSQL)
+      #expect(try tables.store.database.rows(sql) { $0.string(3) }.first?.hasSuffix("_open") == true)
+    }
+  }
+
+  /// A file gets its version after its first commits, and that changes the list of its tables.
+  @Test func aLostPageOfTheListOfTablesIsReplaced() throws {
+    let tables = try Tables(seed: 9, mark: .plain)
+    var log = LogWriter(seed: 9)
+    try tables.store.commit(batches: (0..<20).map { _ in log.batch(0, entries: 100) })
+    try tables.store.raiseMark(to: .shares)
+    try tables.write(50)
+    let rows = try tables.store.auditDump()
+    tables.store.close(checkpointingWAL: true)
+    var bytes = try fileBytes(tables.directory.database)
+    let page = bytes[108..<112].reduce(0) { $0 << 8 | Int($1) }
+    for place in (page - 1) * Store.pageBytes..<page * Store.pageBytes { bytes[place] = 0 }
+    try write(bytes, to: tables.directory.database)
+    try tables.undergo(.salvage)
+    #expect(try tables.store.auditDump() == rows && tables.store.answersFromChunks)
+  }
+}
