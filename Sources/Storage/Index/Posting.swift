@@ -57,7 +57,7 @@ struct PostingKeys {
 
   func key(_ account: AccountID, _ id: ClientOrderID) -> UInt64 {
     if let integer = id.integer { return key(account, sum: factors[3] &* UInt128(integer)) }
-    return id.utf8.withUnsafeBytes { text in
+    return id.withText { text in
       let words = text.count / 8
       var sum = factors[2] &* UInt128(text.count)
       for word in 0..<words { sum &+= factors[3 + word] &* UInt128(text.word(at: 8 * word)) }
