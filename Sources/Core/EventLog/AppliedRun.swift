@@ -99,6 +99,16 @@ public struct AppliedRun: Sendable {
     }
   }
 
+  /// Copies the entries of the run that follows.
+  package mutating func append(contentsOf run: AppliedRun) {
+    let (first, offset) = (items.count, words.count)
+    words.append(contentsOf: run.words)
+    items.append(contentsOf: run.items)
+    for index in first..<items.count { items[index].eventsEnd += offset }
+  }
+
+  package mutating func reserve(items count: Int) { items.reserveCapacity(count) }
+
   /// The events of the item at `index`, in the order in which they happened.
   package func events(at index: Int) -> ArraySlice<EngineEvent> { withEvents(of: index..<index + 1) { Array($0)[...] } }
 

@@ -144,7 +144,7 @@ struct HistoryReader {
     return page.compactMap { found[$0.dot] }
   }
 
-  private func withSums(_ state: OrderState) throws -> FinalOrder {
+  func withSums(_ state: OrderState) throws -> FinalOrder {
     FinalOrder(state, summing: state.filledLots > 0 ? try store.fills(of: state.dot) : [])
   }
 }
