@@ -58,7 +58,7 @@ public struct EntryMerge: Sendable {
   }
 
   private func key(_ origin: Int) -> OrderKey {
-    OrderKey(stamp: queues[origin][0].entries[taken[origin]].stamp, origin: OriginIndex(UInt32(origin)))
+    OrderKey(stamp: queues[origin][0].entries.stamp(at: taken[origin]), origin: OriginIndex(UInt32(origin)))
   }
 
   /// The origin with the smallest next key, and how far it may run before another one's turn.
