@@ -4,7 +4,7 @@ import Primitives
 @testable import OrderBook
 
 /// Compares the engine with the oracle while the engine suffers what a replica does to it: detours that are rolled
-/// back, settling, scrubbing, and restarts from its own snapshot.
+/// back, settling, scrubbing, snapshots in slices, and restarts from its own snapshot.
 ///
 /// A second engine only applies the entries, never by the short way. Both must write the same bytes.
 struct RoughComparison: ~Copyable {
@@ -14,6 +14,7 @@ struct RoughComparison: ~Copyable {
     var fills = 0
     var rollbacks = 0
     var restarts = 0
+    var slicedSnapshots = 0
     /// Entries that went the short way in a funded book.
     var short = 0
     /// Audits in steps during which the sums have changed.
@@ -28,6 +29,8 @@ struct RoughComparison: ~Copyable {
   private var audit: (scan: FundsScan, expected: [AssetAudit])?
   private var generator: SeededGenerator
   private let idsMax: Int
+  /// A snapshot that is being written, and the bytes of its state when written at once.
+  private var sliced: (writer: StateWriter, out: PieceWriter, whole: [UInt8])?
 
   /// What differs first, or nil.
   static func difference(_ entries: [Entry], seed: UInt64, _ tally: inout Tally) -> String? {
@@ -38,6 +41,7 @@ struct RoughComparison: ~Copyable {
         if let text = run.detour(entries[position...]) { return "after a rollback before \(entry.dot): \(text)" }
       }
       if let text = run.apply(entry, &tally) { return "\(entry): \(text)" }
+      if let text = run.writeSlice(&tally) { return "after \(entry.dot): \(text)" }
       if run.generator.chance(1, of: 100) || position == entries.count - 1 {
         tally.restarts += 1
         if let text = run.restart() { return "a restart after \(entry.dot): \(text)" }
@@ -62,6 +66,7 @@ struct RoughComparison: ~Copyable {
     var oracle = Oracle(idsMax: idsMax)
     if seed % 4 != 0 { oracle.ownLimits.perAccount = Int(seed % 4) }
     if seed % 7 < 2 { oracle.ownLimits.inAll = 2 + 3 * Int(seed % 7) }
+    if seed % 3 != 0 { oracle.ownLimits.expiredAtOnce = Int(seed % 3) - 1 }
     engine = Self.emptyEngine(idsMax, oracle.ownLimits)
     straight = Self.emptyEngine(idsMax, oracle.ownLimits)
     self.oracle = oracle
@@ -112,6 +117,25 @@ struct RoughComparison: ~Copyable {
     return found == expected ? nil : "an audit in steps says \(found), the oracle \(expected)"
   }
 
+  /// Starts, continues or replaces a snapshot.
+  private mutating func writeSlice(_ tally: inout Tally) -> String? {
+    if generator.chance(1, of: 5) { engine.hashAhead(least: 2) }
+    if generator.chance(1, of: sliced == nil ? 15 : 200) {
+      engine.settle(through: engine.undoMark)
+      var out = PieceWriter(pieceBytes: 300)
+      let writer = engine.beginWriting(to: &out)
+      sliced = (writer, out, Self.bytes(straight))
+    }
+    guard generator.chance(1, of: 3), var snapshot = sliced.take() else { return nil }
+    engine.continueWriting(&snapshot.writer, recordsMax: generator.pick(1...16), to: &snapshot.out)
+    guard snapshot.writer.isDone else {
+      sliced = snapshot
+      return nil
+    }
+    tally.slicedSnapshots += 1
+    return snapshot.out.finish().flatMap { $0 } == snapshot.whole ? nil : "a snapshot in slices has other bytes"
+  }
+
   /// Applies other commands than those that will come, and rolls them back.
   private mutating func detour(_ future: ArraySlice<Entry>) -> String? {
     let mark = engine.undoMark
@@ -119,6 +143,7 @@ struct RoughComparison: ~Copyable {
     for (entry, command) in zip(future, commands) {
       engine.apply(command, at: entry.dot, stamp: entry.stamp, into: &tape)
       if generator.chance(1, of: 12) { _ = engine.bookHash() }
+      if generator.chance(1, of: 12) { engine.hashAhead(least: 1) }
     }
     if generator.chance(1, of: 3) { engine.settle(through: mark) }
     engine.rollback(to: mark)
@@ -131,7 +156,7 @@ struct RoughComparison: ~Copyable {
     engine.settle(through: engine.undoMark)
     if let text = differenceInState() { return "before it, \(text)" }
     engine = Self.emptyEngine(idsMax, oracle.ownLimits)
-    cursor = ScrubCursor()
+    (cursor, sliced) = (ScrubCursor(), nil)
     do {
       try bytes.withUnsafeBytes { raw in
         var reader = ByteReader(raw)

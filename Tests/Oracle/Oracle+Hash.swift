@@ -309,7 +309,27 @@ extension Oracle {
   /// What `MatchingEngine.ledgerHashes` must give.
   package func ledgerHashes() -> LedgerHashes? {
     if vaults.isEmpty && transfers.isEmpty && deadlines.isEmpty { return nil }
-    return LedgerHashes(balances: balancesNode, transfers: transfersNode, deadlines: deadlinesNode)
+    return LedgerHashes(
+      balances: hasShares ? balanceSumNode : balancesNode, transfers: transfersNode, deadlines: deadlinesNode)
+  }
+
+  private var balanceSumNode: Hash256 {
+    var node = Node(19)
+    var sum: UInt64 = 0
+    node.writer.writeFixed(UInt32(vaults.count))
+    for (place, vault) in vaults.enumerated() {
+      node.put(padded: vault.asset.description)
+      node.writer.writeFixed(vault.supply.narrow)
+      for balance in balances(in: vault.asset) {
+        var words = [UInt64(place), balance.account.value]
+        for units in [balance.free.units, balance.locked.units] {
+          words += [UInt64(truncatingIfNeeded: units), UInt64(units >> 64)]
+        }
+        sum &+= Self.mix(words)
+      }
+    }
+    node.writer.writeFixed(sum)
+    return node.hash
   }
 
   private var balancesNode: Hash256 {

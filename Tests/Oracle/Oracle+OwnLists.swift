@@ -12,6 +12,8 @@ extension Oracle {
 
   /// How many of `taken` the shared room has dropped.
   var droppedNames: Int { max(idsSet?.forgotten ?? 0, taken.count - idsMax) }
+  /// The own names that have not expired.
+  var liveOwnNames: [Int] { ownNames.filter { taken[$0].second + 600 >= second } }
   var stonesMax: Int { hasShares ? min(idsMax, ownLimits.inAll) : idsMax }
 
   mutating func append(_ name: Taken) {
@@ -57,7 +59,8 @@ extension Oracle {
     let now = second
     removeStones { $0.second + 600 < now }
     losses.removeAll { $0.second + 600 < now }
-    ownNames = ownNames.filter { taken[$0].second + 600 >= now }
+    guard exchange(&ownNamesSecond, with: now) != now else { return }
+    ownNames.removeFirst(min(ownNames.count - liveOwnNames.count, ownLimits.expiredAtOnce))
   }
 
   /// The lists have nothing that was dropped before they began.

@@ -43,7 +43,7 @@ extension Oracle {
 
   /// Those that are remembered.
   func cancelAlls(of account: AccountID) -> [CancelAll] {
-    (ownNames + taken.indices.filter(isRecent)).compactMap { taken[$0].cancelAll }.filter { $0.account == account }
+    (liveOwnNames + taken.indices.filter(isRecent)).compactMap { taken[$0].cancelAll }.filter { $0.account == account }
   }
 
   mutating func remember(_ all: CancelAll, _ dot: Dot) {

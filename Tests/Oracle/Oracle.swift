@@ -58,6 +58,8 @@ package struct Oracle: Sendable {
   package var ownLimits = OwnListLimits()
   /// Places in `taken`. These lists have the oldest first.
   var ownNames: [Int] = []
+  /// The clock when expired ones last left.
+  var ownNamesSecond: UInt64 = 0
   var ownStones: [Stone] = []
   var losses: [Loss] = []
   var lostBeforeSecond: UInt64 = 0
@@ -127,7 +129,7 @@ package struct Oracle: Sendable {
   /// The order that has a name, its own dot apart, if that is remembered.
   package func taken(_ account: AccountID, _ name: OrderReference) -> Taken? {
     guard let index = lastTaken[Name(account: account, name: name)] else { return nil }
-    return isRecent(index) || ownNames.contains(index) || isOpen(taken[index].dot) ? taken[index] : nil
+    return isRecent(index) || liveOwnNames.contains(index) || isOpen(taken[index].dot) ? taken[index] : nil
   }
 
   func isRecent(_ index: Int) -> Bool {

@@ -9,8 +9,9 @@ import Testing
   private static let dollars = Asset("USD")!
 
   /// Two full blocks of transfers, over 100 accounts, hashed.
-  private static func venue() -> Venue {
+  private static func venue(hasShares: Bool = false) -> Venue {
     var venue = Venue()
+    if hasShares { venue.apply(.adoptRules) }
     venue.deposit(0..<130, dollars)
     _ = venue.engine.bookHash()
     return venue
@@ -23,8 +24,8 @@ import Testing
     return damages.map(\.kind)
   }
 
-  @Test func aFlippedBalanceIsFound() {
-    var venue = Self.venue()
+  @Test(arguments: [false, true]) func aFlippedBalanceIsFound(hasShares: Bool) {
+    var venue = Self.venue(hasShares: hasShares)
     let hash = venue.engine.bookHash()
     let slot = venue.engine.ledger.find(57, 0)
     let sound = venue.engine.ledger[slot]

@@ -14,6 +14,7 @@ import Testing
     let failure = explore(profile, seeds: 1...20, entries: 400) { RoughComparison.difference($0, seed: $1, &tally) }
     #expect(failure == nil, "\(failure ?? "")")
     #expect(tally.fills * 100 > tally.entries && tally.rollbacks > 0 && tally.restarts > 0, "\(tally)")
+    #expect(tally.slicedSnapshots > 20, "\(tally)")
     print("\(profile.name): \(tally)")
   }
 

@@ -12,7 +12,14 @@ import Testing
     for step in 0..<6_000 {
       let record = UInt32(1 + generator.below(UInt64(30 + step / 8)))
       if let hash = hashes.removeValue(forKey: record) {
-        table.remove(at: table.place(of: hash) { $0 == record })
+        let place = table.place(of: hash) { $0 == record }
+        if generator.chance(1, of: 4) {
+          let other = UInt32(10_000 + step)
+          table.put(NameTable.Cell(hash: hash, record: other), at: place)
+          hashes[other] = hash
+        } else {
+          table.remove(at: place)
+        }
       } else {
         let hash = generator.chance(1, of: 4) ? .max - UInt32(generator.below(3)) : UInt32(generator.below(1 << 32))
         table.put(NameTable.Cell(hash: hash, record: record), at: table.place(of: hash) { _ in false })

@@ -63,6 +63,7 @@ import Testing
     var tally = RoughComparison.Tally()
     let failure = explore(.ownLists, seeds: 1...60, entries: 400) { RoughComparison.difference($0, seed: $1, &tally) }
     #expect(failure == nil, "\(failure ?? "")")
+    #expect(tally.slicedSnapshots > 100)
   }
 
   @Test(arguments: [false, true]) func aResendAfterAFloodIsARepeatUnderRules4(hasShares: Bool) {
@@ -81,6 +82,19 @@ import Testing
     desk.wait(seconds: 2)
     #expect(desk.known() == [])
     #expect(desk.engine.lists.count == 0)
+  }
+
+  @Test func expiredIDsLeaveInStepsAndAreFreeAtOnce() {
+    var desk = Desk()
+    desk.engine.ownLimits.expiredAtOnce = 30
+    for id in 0..<UInt64(100) { desk.place(id) }
+    desk.flood()
+    desk.wait(seconds: 601)
+    #expect(desk.count(.ownNames) == 70)
+    #expect(desk.known() == [])
+    #expect(desk.place(99) == "immediateOrCancel")
+    desk.wait(seconds: 1)
+    #expect(desk.count(.ownNames) == 40)
   }
 
   @Test func theNewestHundredCancelsStillWait() {

@@ -7,10 +7,9 @@ struct AccountTable {
 
   /// In the order in which they were first changed.
   private(set) var changed: ContiguousArray<AccountID> = []
-  /// Looked up, never iterated; `used` too.
-  private var terms: [AccountID: AccountTerms] = [:]
+  private(set) var terms = AccountMap<AccountTerms>()
   /// These follow from the open orders and the transfers, so neither hash nor snapshot has them.
-  private var used: [AccountID: (unbackedOrders: Int, payments: Int, refusedPayments: Int)] = [:]
+  private var used = AccountMap<(unbackedOrders: Int, payments: Int, refusedPayments: Int)>()
 
   /// Nil if the account's terms were never changed. Only the newest of `changed` may be set to nil.
   subscript(account: AccountID) -> AccountTerms? {

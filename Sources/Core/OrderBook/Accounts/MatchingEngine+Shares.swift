@@ -62,16 +62,8 @@ extension MatchingEngine {
 
   // MARK: Snapshots
 
-  func writeTerms(to out: inout PieceWriter) {
-    guard let adoption else { return }
-    out.open.writeFields(adoption.stamp, adoption.transfers, accountTable.changed.count)
-    for account in accountTable.changed {
-      out.open.writeFields(account, usage(of: account).terms)
-      out.cut()
-    }
-  }
-
   mutating func readTerms(_ reader: inout ByteReader) throws(CodecError) {
+    hasher.keepsBalanceTries = false
     adoption = Adoption(
       stamp: Stamp(try reader.readVarint("adoption", max: lastKey.stamp.value)),
       transfers: Int(try reader.readVarint("earlier transfers", max: UInt64(Limits.transfersMax))))

@@ -23,6 +23,7 @@ enum HashTag {
   static let accountTerms: UInt8 = 16
   static let terms: UInt8 = 17
   static let lists: UInt8 = 18
+  static let balanceSum: UInt8 = 19
 
   static let blockMax = 64
   static let hasName: UInt32 = 2048
@@ -61,6 +62,18 @@ extension MatchingEngine {
     let ledgerHashes = ledgerHashes()
     let terms = hasher.termsHash(adoption)
     return hasher.rootHash(hashes, ids: idsHash, stones: stonesHash, ledger: ledgerHashes, terms: terms)
+  }
+
+  /// Hashes the new names, transfers and balances if there are many, so that the next `bookHash` is short.
+  /// - Parameter least: so many records of a kind are worth it.
+  package mutating func hashAhead(least: Int = 2_048) {
+    if ids.total - ids.unchangedBelow >= UInt64(least) {
+      hasher.keepBlocks(ids)
+      ids.unchangedBelow = ids.total
+    }
+    if transfers.count - transfers.hashedBlocks * HashTag.blockMax >= least { _ = transfers.hash(hasher.sha) }
+    // The tries cost several times as much in small steps.
+    if !hasher.keepsBalanceTries, ledger.dirtyCount >= 2 * least { refreshBalances() }
   }
 
   mutating func listsHash() -> Hash256 {

@@ -41,28 +41,22 @@ extension BookHasher {
 
   /// The client order ids from the blocks that are kept; only those at the window's two ends are assembled again.
   ///
-  /// - Complexity: O(records since the last call + blocks in the window).
+  /// - Complexity: O(records since the last call + seconds in the window + blocks of its first and last second).
   mutating func idsHash(_ ids: borrowing ClientIDIndex, second: UInt64) -> Hash256 {
     keepBlocks(ids)
     let start = ids.windowStart(at: second)
-    var buckets: [Hash256] = []
-    var bucket: [ClientIDBlock] = []
+    var kept = exchange(&idBuckets, with: [])[...]
     var ordinal = start
-    var next = firstBlock(after: start)
     while ordinal < ids.total {
-      // The blocks are cut by content: after the first common end they are the kept ones.
-      let isKept = next < idBlocks.count && idBlocks[next].start == ordinal
-      let block = isKept ? idBlocks[next] : idBlock(ids, from: ordinal).block
-      if let last = bucket.last, last.second != block.second { buckets.append(bucketHash(&bucket)) }
-      bucket.append(block)
-      ordinal = block.end
-      while next < idBlocks.count, idBlocks[next].start < ordinal { next += 1 }
+      kept = kept.drop { $0.start < ordinal }
+      let bucket = kept.first?.start == ordinal ? kept.removeFirst() : idBucket(ids, from: ordinal)
+      idBuckets.append(bucket)
+      ordinal = bucket.end
     }
-    if !bucket.isEmpty { buckets.append(bucketHash(&bucket)) }
     input.put(HashTag.ids)
     input.put(ids.total - start)
-    input.put(UInt32(buckets.count))
-    for hash in buckets { input.put(hash) }
+    input.put(UInt32(idBuckets.count))
+    for bucket in idBuckets { input.put(bucket.hash) }
     if let since = ids.limit.setSecond {
       input.put(ids.limit.recordsMax)
       input.put(since)
@@ -70,22 +64,35 @@ extension BookHasher {
     return input.hash(with: sha)
   }
 
-  /// A second, how many records it has, and its blocks.
-  private mutating func bucketHash(_ blocks: inout [ClientIDBlock]) -> Hash256 {
+  /// The records from `start` to the end of their second.
+  private mutating func idBucket(_ ids: borrowing ClientIDIndex, from start: UInt64) -> ClientIDBlock {
+    let second = ids[ids.record(at: start)].second
+    var hashes: [Hash256] = []
+    var (ordinal, next) = (start, firstBlock(after: start))
+    while ordinal < ids.total {
+      // The blocks are cut by content: after the first common end they are the kept ones.
+      let isKept = next < idBlocks.count && idBlocks[next].start == ordinal
+      let block = isKept ? idBlocks[next] : idBlock(ids, from: ordinal).block
+      if ordinal > start, block.second != second { break }
+      hashes.append(block.hash)
+      ordinal = block.end
+      while next < idBlocks.count, idBlocks[next].start < ordinal { next += 1 }
+    }
     input.put(HashTag.idBucket)
-    input.put(blocks[0].second)
-    input.put(blocks[blocks.count - 1].end - blocks[0].start)
-    input.put(UInt32(blocks.count))
-    for block in blocks { input.put(block.hash) }
-    blocks.removeAll(keepingCapacity: true)
-    return input.hash(with: sha)
+    input.put(second)
+    input.put(ordinal - start)
+    input.put(UInt32(hashes.count))
+    for hash in hashes { input.put(hash) }
+    return ClientIDBlock(second: second, start: start, end: ordinal, hash: input.hash(with: sha))
   }
 
   /// Drops the blocks that may have other records now, and those that have left the index; keeps new ones.
-  private mutating func keepBlocks(_ ids: borrowing ClientIDIndex) {
+  mutating func keepBlocks(_ ids: borrowing ClientIDIndex) {
     while let last = idBlocks.last, last.end >= ids.unchangedBelow { idBlocks.removeLast() }
-    let gone = idBlocks.prefix { $0.end <= ids.first }.count
-    if gone > 0 { idBlocks.removeFirst(gone) }
+    while let last = idBuckets.last, last.end >= ids.unchangedBelow { idBuckets.removeLast() }
+    // Dropping moves all other blocks, so wait until it is worth that.
+    let gone = firstBlock(after: ids.first)
+    if gone > idBlocks.count / 16 { idBlocks.removeFirst(gone) }
     var ordinal = max(idBlocks.last?.end ?? 0, ids.first)
     while ordinal < ids.total {
       let (block, isClosed) = idBlock(ids, from: ordinal)

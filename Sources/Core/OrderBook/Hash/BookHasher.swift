@@ -19,6 +19,10 @@ struct BookHasher: ~Copyable {
   var stones = HashInput()
   /// The cached hashes of the client order ids, oldest first.
   var idBlocks: ContiguousArray<ClientIDBlock> = []
+  /// Likewise those of whole seconds.
+  var idBuckets: ContiguousArray<ClientIDBlock> = []
+  /// False once the adoption of rules 4 can no longer be rolled back.
+  var keepsBalanceTries = true
 
   @inline(__always) mutating func put(
     _ order: OrderSlot, _ orders: borrowing OrderStore, _ ids: borrowing ClientIDIndex

@@ -11,6 +11,8 @@ import Primitives
 extension MatchingEngine {
   /// Damages that one call reports; where there are more, the first ones are enough.
   static let damagesMax = 16
+  /// A transfer has to be decoded, which takes as long as the check of several orders.
+  static let scrubUnitsPerTransfer = 4
 
   /// About how many units of `scrub` one whole pass takes; 0 for an empty book.
   /// - Complexity: O(1).
@@ -18,7 +20,7 @@ extension MatchingEngine {
     let ordersAndLevels = 2 * (restingOrders + waitingStops)
     let pages = Int(ladder.pages.end + stops.pages.end) - 2
     return ordersAndLevels + pages + Int(hasher.trie.end - 1) + Int(ids.total - ids.first) + Int(lists.end - 1)
-      + Int(books.count) + Int(ledger.end - 1) + transfers.count
+      + Int(books.count) + Int(ledger.end - 1) + transfers.count * Self.scrubUnitsPerTransfer
   }
 
   /// Does about `unitsMax` units of work, one for each order. The next call continues from there.
@@ -374,7 +376,7 @@ extension MatchingEngine {
   }
 
   private mutating func isSound(_ block: ClientIDBlock) -> Bool {
-    for ordinal in block.start..<block.end where ids.record(at: ordinal) >= ids.recordsEnd { return false }
+    for ordinal in block.start..<block.end where ids.record(passing: ordinal) >= ids.recordsEnd { return false }
     let found = hasher.idBlock(ids, from: block.start).block
     return found.end == block.end && found.hash == block.hash
   }

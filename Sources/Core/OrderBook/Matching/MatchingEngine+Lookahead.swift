@@ -84,11 +84,11 @@ extension MatchingEngine {
   /// Asks for the balances that would back the entries, if they are orders in the recent book.
   @inline(never) private mutating func prepareBalances(_ entries: UnsafePointer<PackedEntry>, _ count: Int) {
     for place in 0..<count {
-      let cell = ledger.home(entries[place].account, books.tender(books.recentBook, entries[place].side).asset)
-      awaited[place] = cell
-      ledger.prefetch(cell: cell)
+      let hash = ledger.hash(entries[place].account, books.tender(books.recentBook, entries[place].side).asset)
+      awaited[place] = Int(hash)
+      ledger.table.prefetch(hash)
     }
-    for place in 0..<count { ledger.prefetchBalance(in: awaited[place]) }
+    for place in 0..<count { ledger.prefetchBalance(UInt32(truncatingIfNeeded: awaited[place])) }
   }
 
   /// Asks for the order that a later undo record lets go, and for the name of a sooner one. Under load they have left

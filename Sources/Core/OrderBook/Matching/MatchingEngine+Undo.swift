@@ -48,10 +48,11 @@ extension MatchingEngine {
       case .lifted: lists.release(record.slot)
       case .relisted: formerListings.remove(record.slot)
       case .disarmed: deadlines.release(record.slot)
+      case .adopted: hasher.keepsBalanceTries = false
       case .limited: formerLimits.removeFirst()
       case .termsChanged: formerTerms.remove(record.slot)
       case .removed, .cancelled, .replaced, .applied, .placed, .inserted, .filled, .reduced, .lastTrade, .laid,
-        .defined, .shown, .requeued, .freeLow, .freeHigh, .transferred, .assetAdded, .armed, .adopted, .lost:
+        .defined, .shown, .requeued, .freeLow, .freeHigh, .transferred, .assetAdded, .armed, .lost:
         break
       }
     }

@@ -7,10 +7,28 @@ struct BalanceSlot {
   var account: UInt64 = 0
   /// Place in `Ledger.assets`.
   var asset: UInt32 = 0
-  /// Changed since the last `bookHash`.
+  /// Place in the ledger's `FormerValues`.
+  var formerPlace: UInt32 = 0
+  /// `contentMix` when it was last hashed.
+  var mix: UInt64 = 0
+  /// Changed since then.
   var isDirty = false
 
+  var total: UInt128 { free &+ locked }
   var isEmpty: Bool { free | locked == 0 }
+
+  /// Part of the book hash under rules 4.
+  var contentMix: UInt64 {
+    guard !isEmpty else { return 0 }
+    var print = Fingerprint()
+    print.take(UInt64(asset))
+    print.take(account)
+    print.take(UInt64(truncatingIfNeeded: free))
+    print.take(UInt64(truncatingIfNeeded: free &>> 64))
+    print.take(UInt64(truncatingIfNeeded: locked))
+    print.take(UInt64(truncatingIfNeeded: locked &>> 64))
+    return print.bits
+  }
 }
 
 /// An asset that an instrument or a deposit has named.
@@ -18,7 +36,7 @@ struct AssetSlot {
   let name: Asset
   /// Deposits less withdrawals.
   var supply: UInt128 = 0
-  /// The hashes of its balances, by account.
+  /// The hashes of its balances, by account, before rules 4.
   var trie = TrieRoot()
 }
 
@@ -32,12 +50,14 @@ struct Ledger: ~Copyable {
   private var slots = Slab<BalanceSlot>(capacity: 2)
   /// Slots from here on have never been used.
   private(set) var end: UInt32 = 1
-  /// Open addressing.
-  private var cells = Slab<UInt32>(capacity: 4)
-  private var mask = 3
+  /// About a quarter full: each further cell that an order has to try is a branch that nobody can predict.
+  private(set) var table = NameTable(eighthsMax: 2)
   /// Differs from process to process, since a payer could choose accounts that collide. Only time depends on it.
   private let seed = UInt64(truncatingIfNeeded: 0.hashValue)
   private var dirty = SlabList<UInt32>(capacity: 1)
+  /// The sum of all balances' `mix`.
+  private(set) var checksum: UInt64 = 0
+  private var formerTotals = FormerValues<UInt128>()
 
   /// In the order in which they were first named.
   var assets: ContiguousArray<AssetSlot> = []
@@ -71,7 +91,9 @@ struct Ledger: ~Copyable {
   // MARK: Balances
 
   /// - Returns: `noSlot` if the account has never held the asset.
-  @inline(__always) func find(_ account: UInt64, _ asset: UInt32) -> UInt32 { cells[cell(account, asset)] }
+  @inline(__always) func find(_ account: UInt64, _ asset: UInt32) -> UInt32 {
+    table[table.place(of: hash(account, asset)) { slots[$0].account == account && slots[$0].asset == asset }].record
+  }
 
   /// As `find`, but gives the balance a slot if it has none.
   @inline(__always) mutating func open(_ account: UInt64, _ asset: UInt32) -> UInt32 {
@@ -79,39 +101,18 @@ struct Ledger: ~Copyable {
     return slot != noSlot ? slot : insert(account, asset)
   }
 
-  /// The first cell to try. Fibonacci hashing spreads consecutive accounts evenly.
-  @inline(__always) func home(_ account: UInt64, _ asset: UInt32) -> Int {
+  /// Fibonacci hashing spreads consecutive accounts evenly.
+  @inline(__always) func hash(_ account: UInt64, _ asset: UInt32) -> UInt32 {
     let bits = ((account ^ seed) &+ UInt64(asset) &* 0xBF58_476D_1CE4_E5B9) &* 0x9E37_79B9_7F4A_7C15
-    return Int(truncatingIfNeeded: bits &>> UInt64(truncatingIfNeeded: mask.leadingZeroBitCount))
+    return UInt32(truncatingIfNeeded: bits &>> 32)
   }
 
-  @inline(__always) func prefetch(cell: Int) { cells.prefetch(cell) }
-
-  /// - Precondition: `cell` is a `home`.
-  @inline(__always) func prefetchBalance(in cell: Int) { slots.prefetch(Int(cells.address(covered: cell).pointee)) }
-
-  /// The cell that has the balance, or would take it.
-  @inline(__always) private func cell(_ account: UInt64, _ asset: UInt32) -> Int {
-    var cell = home(account, asset)
-    while true {
-      let slot = cells.address(covered: cell).pointee
-      if slot == noSlot { return cell }
-      let balance = slots.address(slot)
-      if balance.pointee.account == account && balance.pointee.asset == asset { return cell }
-      cell = (cell &+ 1) & mask
-    }
-  }
+  @inline(__always) func prefetchBalance(_ hash: UInt32) { slots.prefetch(Int(table.likelyRecord(hash))) }
 
   @inline(never) private mutating func insert(_ account: UInt64, _ asset: UInt32) -> UInt32 {
-    // At most a quarter full: each further cell that an order has to try is a branch that nobody can predict.
-    if 4 * Int(end) > mask {
-      mask = 2 * mask + 1
-      cells = Slab(capacity: mask + 1)
-      for slot in 1..<end { cells[cell(slots[slot].account, slots[slot].asset)] = slot }
-    }
     slots.reserve(Int(end) + 1)
     slots[end] = BalanceSlot(account: account, asset: asset)
-    cells[cell(account, asset)] = end
+    table.add(end, hash: hash(account, asset))
     end += 1
     return end - 1
   }
@@ -126,6 +127,7 @@ struct Ledger: ~Copyable {
   }
 
   @inline(never) private mutating func mark(_ slot: UInt32) {
+    formerTotals.keep(slots[slot].total, of: slot, at: &slots[slot].formerPlace)
     slots[slot].isDirty = true
     dirty.append(slot)
   }
@@ -139,12 +141,26 @@ struct Ledger: ~Copyable {
     balance.pointee.locked &+= units
   }
 
-  /// A balance that has changed since it was last taken.
+  var dirtyCount: Int { dirty.count }
+
+  /// A balance that has changed since it was last taken. The checksum now includes the change.
   mutating func takeDirty() -> BalanceSlot? {
     guard dirty.count > 0 else { return nil }
     let slot = dirty.removeLast()
+    let mix = slots[slot].contentMix
+    checksum &+= mix &- slots[slot].mix
+    slots[slot].mix = mix
     slots[slot].isDirty = false
     return slots[slot]
+  }
+
+  /// Keeps the present totals readable until `thaw`.
+  /// - Precondition: no balance is dirty.
+  mutating func freeze() { formerTotals.reset(keeping: true) }
+  mutating func thaw() { formerTotals.reset(keeping: false) }
+
+  @inline(__always) func frozenTotal(_ slot: UInt32) -> UInt128 {
+    formerTotals.value(of: slot, at: slots[slot].formerPlace) ?? slots[slot].total
   }
 
   /// For each asset, the slots of the balances that are not empty, by account.

@@ -20,11 +20,10 @@ struct TransferLog: ~Copyable {
 
   private var bytes = Slab<UInt8>(capacity: 1)
   private var places = SlabList<Place>(capacity: 1)
-  /// Open addressing: a record's number plus one.
-  private var cells = Slab<UInt32>(capacity: 4)
-  private var mask = 3
-  /// The newest record that concerns each account. Looked up, never iterated.
-  private var newest: [AccountID: Link] = [:]
+  /// Has each record's number plus one.
+  private var table = NameTable()
+  /// The newest record that concerns each account.
+  private var newest = AccountMap<Link>()
   /// The chain's hash after each full block of records, as far as it was computed.
   private var links = SlabList<Hash256>(capacity: 1)
 
@@ -46,18 +45,10 @@ struct TransferLog: ~Copyable {
   }
 
   func find(_ id: TransferID, owner: AccountID?) -> TransferRecord? {
-    let key = Self.key(id, owner)
-    var cell = Int(key) & mask
-    while cells[cell] != 0 {
-      let number = Int(cells[cell]) - 1
-      if places[number].key == key, let record = self[number], record.transfer.id == id,
-        record.transfer.idOwner == owner
-      {
-        return record
-      }
-      cell = (cell + 1) & mask
+    let place = table.place(of: Self.key(id, owner)) { record in
+      self[Int(record) - 1].map { $0.transfer.id == id && $0.transfer.idOwner == owner } ?? false
     }
-    return nil
+    return table[place].record == noSlot ? nil : self[Int(table[place].record) - 1]
   }
 
   /// The numbers of an account's records below `end`, newest first.
@@ -83,23 +74,17 @@ struct TransferLog: ~Copyable {
     let start = raw(0..<count).count
     bytes.reserve(start + writer.count)
     bytes.address(start).update(from: writer.bytes, count: writer.count)
-    if 2 * count >= mask {
-      mask = 2 * mask + 1
-      cells = Slab(capacity: mask + 1)
-      for number in 0..<count { cells[cell(holding: 0, for: number)] = UInt32(number + 1) }
-    }
     let (transfer, link) = (record.transfer, Link(count + 1) << 1)
-    let own = newest.updateValue(link, forKey: transfer.account) ?? 0
-    let payee = record.payee.flatMap { newest.updateValue(link | 1, forKey: $0) } ?? 0
+    let own = exchange(&newest[transfer.account], with: link) ?? 0
+    let payee = record.payee.flatMap { exchange(&newest[$0], with: link | 1) } ?? 0
     places.append(
       Place(end: UInt32(start + writer.count), key: Self.key(transfer.id, transfer.idOwner), earlier: (own, payee)))
-    cells[cell(holding: 0, for: count - 1)] = UInt32(count)
+    table.add(UInt32(count), hash: places[count - 1].key)
   }
 
-  /// Nothing entered after the newest record, so its cell can simply be cleared.
   mutating func removeLast() -> TransferRecord? {
     let record = self[count - 1]
-    cells[cell(holding: UInt32(count), for: count - 1)] = 0
+    if let cell = cell(of: count - 1) { table.remove(at: cell) }
     let earlier = places.removeLast().earlier
     if let account = record?.transfer.account { newest[account] = earlier.own }
     if let payee = record?.payee { newest[payee] = earlier.payee }
@@ -107,11 +92,10 @@ struct TransferLog: ~Copyable {
     return record
   }
 
-  /// The first cell on a record's path that has this value, or is empty.
-  private func cell(holding value: UInt32, for number: Int) -> Int {
-    var cell = Int(places[number].key) & mask
-    while cells[cell] != value && cells[cell] != 0 { cell = (cell + 1) & mask }
-    return cell
+  /// A record's place in the table; nil if memory is damaged.
+  private func cell(of number: Int) -> Int? {
+    let place = table.place(of: places[number].key) { Int($0) == number + 1 }
+    return table[place].record == noSlot ? nil : place
   }
 
   /// Keyed for each process, since clients choose the ids and could make them collide. Only time depends on it.
@@ -140,8 +124,7 @@ struct TransferLog: ~Copyable {
     link(block, after: before(block), sha) == links[block]
       && numbers(of: block).allSatisfy { number in
         guard let transfer = self[number]?.transfer else { return false }
-        return places[number].key == Self.key(transfer.id, transfer.idOwner)
-          && cells[cell(holding: UInt32(number + 1), for: number)] != 0
+        return places[number].key == Self.key(transfer.id, transfer.idOwner) && cell(of: number) != nil
       }
   }
 

@@ -57,8 +57,10 @@ struct ClientIDIndex: ~Copyable {
   private(set) var total: UInt64 = 0
   /// Records whose names are dots.
   private(set) var dotNames = 0
-  /// Records with an ordinal below this are as they were at the last `bookHash`.
+  /// Records with an ordinal below this are as they were when they were last hashed.
   var unchangedBelow: UInt64 = 0
+  /// A snapshot still needs the records from this ordinal on.
+  var pinnedFrom = UInt64.max
   var limit: ClientIDLimit
   private let mixer = NameMixer()
   /// How many of the records `counted..<total` each account has: of those that `limit` has room for.
@@ -277,7 +279,7 @@ struct ClientIDIndex: ~Copyable {
   ///   - settled: number of records that cannot be rolled back.
   ///   - newly: how many of them are new since the last call.
   mutating func trim(second: UInt64, limit: ClientIDLimit, settled: UInt64, newly: UInt64) {
-    let (end, kept) = (min(settled, first + newly + Self.trimmedExtraMax), limit.oldest(of: settled))
+    let (end, kept) = (min(settled, pinnedFrom, first + newly + Self.trimmedExtraMax), limit.oldest(of: settled))
     while first < end {
       let oldest = record(passing: first)
       if first >= kept && records[oldest].second + Self.windowSeconds >= second { return }
@@ -294,16 +296,13 @@ struct ClientIDIndex: ~Copyable {
     }
   }
 
+  /// A record's new place is its old one in either half, so both halves get all records.
   @inline(never) private mutating func widenRing() {
-    let capacity = ring.capacity * 2
-    var wider = Slab<UInt32>(capacity: capacity)
-    var widerOwners = Slab<UInt32>(capacity: capacity)
-    for ordinal in first..<total {
-      let place = Int(ordinal & UInt64(capacity - 1))
-      (wider[place], widerOwners[place]) = (record(at: ordinal), ownerRing[ringPlace(ordinal)])
-    }
-    ring = wider
-    ownerRing = widerOwners
+    let half = ring.capacity
+    ring.reserve(2 * half)
+    ring.address(half).update(from: ring.address(0), count: half)
+    ownerRing.reserve(2 * half)
+    ownerRing.address(half).update(from: ownerRing.address(0), count: half)
   }
 }
 

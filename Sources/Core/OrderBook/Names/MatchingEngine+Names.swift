@@ -77,7 +77,7 @@ extension MatchingEngine {
   }
 
   @inline(never) private func ownName(_ account: UInt64, _ name: ClientOrderID) -> NamedOrder? {
-    let slot = lists.name(account, name)
+    let slot = lists.name(account, name, at: second)
     return slot == noSlot ? nil : NamedOrder(dot: lists[slot].dot, fingerprint: lists[slot].value)
   }
 

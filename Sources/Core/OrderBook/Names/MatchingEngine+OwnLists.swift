@@ -6,6 +6,8 @@ package struct OwnListLimits: Sendable {
   package var perAccount = 100
   /// Bounds memory and snapshots, however many accounts there are.
   package var inAll = 1_000_000
+  /// Expired names that leave when the clock advances. The others wait for their turn, but no longer count.
+  package var expiredAtOnce = 4_096
 
   package init() {}
 }
@@ -74,7 +76,8 @@ extension MatchingEngine {
   /// Removes the records that the clock has left behind.
   mutating func expireLists() {
     for list in NameList.allCases {
-      while lists[list].count != 0, lists[lists[list].oldest].second + ClientIDIndex.windowSeconds < second {
+      for _ in 0..<min(lists[list].count, list == .ownNames ? ownLimits.expiredAtOnce : .max) {
+        guard lists[lists[list].oldest].second + ClientIDIndex.windowSeconds < second else { break }
         lift(lists[list].oldest)
       }
     }

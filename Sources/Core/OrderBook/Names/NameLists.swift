@@ -33,6 +33,8 @@ struct ListRecord {
   var next = noSlot
   var older = noSlot
   var newer = noSlot
+  /// Place in the lists' `FormerValues`.
+  var formerPlace: UInt32 = 0
   /// `contentMix` when it was laid.
   var mix: UInt64 = 0
 
@@ -52,10 +54,10 @@ struct ListRecord {
   }
 }
 
-/// The tombstones, and what accounts keep for themselves: lists by age, none older than 600 s.
+/// The tombstones, and what accounts keep for themselves: lists by age. A record counts for 600 s.
 ///
-/// Unlike the ring of ids, a list removes a record as soon as it no longer counts. The undo log records each removal,
-/// so a rollback restores exactly the records that were there at that entry.
+/// Unlike the ring of ids, a list removes records as entries are applied. The undo log records each removal, so a
+/// rollback restores exactly the records that were there at that entry.
 struct NameLists: ~Copyable {
   struct Ends {
     var oldest = noSlot
@@ -67,8 +69,8 @@ struct NameLists: ~Copyable {
 
   /// Only tests change them from outside.
   var records = Pool<ListRecord>(capacity: 16)
-  private var chains = Slab<UInt32>(capacity: 16)
-  private var mask = 15
+  /// Has the first record of each hash, which links to the others.
+  private var chains = NameTable()
   private let mixer = NameMixer()
   private var ends = InlineArray<4, Ends>(repeating: Ends())
   private var owners = RecordOwners()
@@ -80,6 +82,9 @@ struct NameLists: ~Copyable {
   private(set) var dotNames = 0
   /// Changed since the last `bookHash`.
   var isDirty = true
+  private var formerNexts = FormerValues<UInt32>()
+  /// Slots that were released while a snapshot still needed them.
+  private var withheld = SlabList<UInt32>(capacity: 1)
 
   @inline(__always) subscript(slot: UInt32) -> ListRecord {
     unsafeAddress { UnsafePointer(records.address(slot)) }
@@ -99,7 +104,7 @@ struct NameLists: ~Copyable {
 
   /// The tombstone of a dot laid by `account`, or by anybody if nil; none if there is none.
   @inline(__always) func tombstone(_ dot: Dot, account: UInt64?) -> UInt32 {
-    var slot = chains[chain(mixer.mix(dot))]
+    var slot = chains.likelyRecord(chain(mixer.mix(dot)))
     while slot != noSlot {
       if records[slot].dot == dot, records[slot].awaitsDot, account == nil || records[slot].account == account { break }
       slot = records[slot].chain
@@ -108,21 +113,23 @@ struct NameLists: ~Copyable {
   }
 
   @inline(__always) func tombstone(_ account: UInt64, _ id: ClientOrderID) -> UInt32 {
-    self[.tombstones].count | self[.ownTombstones].count == 0 ? noSlot : find(account, id, isName: false)
+    self[.tombstones].count | self[.ownTombstones].count == 0 ? noSlot : find(account, id, isName: false, at: 0)
   }
 
-  @inline(__always) func name(_ account: UInt64, _ id: ClientOrderID) -> UInt32 {
+  /// - Parameter second: leaves out the names that have expired by then.
+  @inline(__always) func name(_ account: UInt64, _ id: ClientOrderID, at second: UInt64 = 0) -> UInt32 {
     // A busy account has none, and its row is in the caches while the chains are not.
     self[.ownNames].count == 0 || share(of: account, in: .ownNames).count == 0
-      ? noSlot : find(account, id, isName: true)
+      ? noSlot : find(account, id, isName: true, at: second)
   }
 
   /// Only cancel-alls can share a name. The one with the latest first stamp counts.
-  @inline(__always) private func find(_ account: UInt64, _ id: ClientOrderID, isName: Bool) -> UInt32 {
-    var (slot, found) = (chains[chain(mixer.mix(account, id))], noSlot)
+  @inline(__always) private func find(_ account: UInt64, _ id: ClientOrderID, isName: Bool, at second: UInt64) -> UInt32
+  {
+    var (slot, found) = (chains.likelyRecord(chain(mixer.mix(account, id))), noSlot)
     while slot != noSlot {
       if records[slot].id.isSame(as: id), records[slot].account == account, (records[slot].list == .ownNames) == isName,
-        records[slot].value >= records[found].value
+        records[slot].value >= records[found].value, records[slot].second &+ ClientIDIndex.windowSeconds >= second
       {
         found = slot
       }
@@ -131,10 +138,10 @@ struct NameLists: ~Copyable {
     return found
   }
 
-  @inline(__always) private func chain(_ hash: UInt64) -> Int { Int(truncatingIfNeeded: hash) & mask }
+  @inline(__always) private func chain(_ hash: UInt64) -> UInt32 { UInt32(truncatingIfNeeded: hash &>> 32) }
 
   /// Tombstones of one dot share a chain. Each account has at most one of them.
-  @inline(__always) private func chain(of record: ListRecord) -> Int {
+  @inline(__always) private func chain(of record: ListRecord) -> UInt32 {
     chain(record.awaitsDot ? mixer.mix(record.dot) : mixer.mix(record.account, record.id))
   }
 
@@ -155,7 +162,7 @@ struct NameLists: ~Copyable {
   mutating func unlay(_ slot: UInt32) {
     precondition(records[slot].next == noSlot, "records are rolled back in reverse order")
     lift(slot)
-    release(slot)
+    records.remove(slot)
   }
 
   /// Takes a record out; it keeps its slot and links until `release` or `restore`.
@@ -165,14 +172,7 @@ struct NameLists: ~Copyable {
     join(record.previous, record.next, in: record.list)
     join(record.older, record.newer, of: row)
     owners.remove(from: row)
-    let chain = chain(of: record)
-    if chains[chain] == slot {
-      chains[chain] = record.chain
-    } else {
-      var before = chains[chain]
-      while records[before].chain != slot { before = records[before].chain }
-      records[before].chain = record.chain
-    }
+    leaveChain(slot)
     records[slot].isListed = false
     tally(record, -1)
   }
@@ -185,16 +185,18 @@ struct NameLists: ~Copyable {
     join(slot, record.next, in: record.list)
     join(record.older, slot, of: row)
     join(slot, record.newer, of: row)
-    if count > mask { widen() }
     enterChain(slot)
     records[slot].isListed = true
     tally(record, 1)
   }
 
   /// The lifting of this record cannot be undone any more.
-  mutating func release(_ slot: UInt32) { records.remove(slot) }
+  mutating func release(_ slot: UInt32) {
+    if formerNexts.isKeeping { withheld.append(slot) } else { records.remove(slot) }
+  }
 
   private mutating func join(_ first: UInt32, _ second: UInt32, in list: NameList) {
+    if first != noSlot { formerNexts.keep(records[first].next, of: first, at: &records[first].formerPlace) }
     if first == noSlot { ends[Int(list.rawValue)].oldest = second } else { records[first].next = second }
     if second == noSlot { ends[Int(list.rawValue)].newest = first } else { records[second].previous = first }
   }
@@ -217,15 +219,38 @@ struct NameLists: ~Copyable {
   }
 
   private mutating func enterChain(_ slot: UInt32) {
-    let chain = chain(of: records[slot])
-    records[slot].chain = chains[chain]
-    chains[chain] = slot
+    let hash = chain(of: records[slot])
+    let place = chains.place(of: hash) { _ in true }
+    records[slot].chain = chains[place].record
+    chains.put(NameTable.Cell(hash: hash, record: slot), at: place)
   }
 
-  @inline(never) private mutating func widen() {
-    mask = 2 * mask + 1
-    chains = Slab(capacity: mask + 1)
-    for slot in 1..<records.end where records[slot].isListed { enterChain(slot) }
+  private mutating func leaveChain(_ slot: UInt32) {
+    let (hash, next) = (chain(of: records[slot]), records[slot].chain)
+    let place = chains.place(of: hash) { _ in true }
+    var before = chains[place].record
+    if before == slot {
+      return next == noSlot ? chains.remove(at: place) : chains.put(NameTable.Cell(hash: hash, record: next), at: place)
+    }
+    while records[before].chain != slot { before = records[before].chain }
+    records[before].chain = next
+  }
+
+  // MARK: Snapshots
+
+  /// Keeps the present records and their order readable until `thaw`.
+  mutating func freeze() {
+    thaw()
+    formerNexts.reset(keeping: true)
+  }
+
+  mutating func thaw() {
+    formerNexts.reset(keeping: false)
+    while withheld.count > 0 { records.remove(withheld.removeLast()) }
+  }
+
+  @inline(__always) func frozenNext(_ slot: UInt32) -> UInt32 {
+    formerNexts.value(of: slot, at: records[slot].formerPlace) ?? records[slot].next
   }
 
   // MARK: Checking

@@ -2,71 +2,134 @@
 ///
 /// A million records fit no cache. A cell holds the hash beside the record, so a new name costs one cache line, which
 /// can be asked for ahead; growing and removing read no record at all.
+///
+/// It doubles in steps: each `put` copies a few cells to a wider table, which takes over once it has them all.
 struct NameTable: ~Copyable {
   struct Cell {
     var hash: UInt32 = 0
     var record = noSlot
   }
 
-  /// The table doubles when this many eighths of it are full.
-  private static var eighthsMax: Int { 5 }
+  /// A table of a fixed size. A hash's highest bits choose its cell, so doubling writes memory front to back.
+  struct Cells: ~Copyable {
+    let slab: Slab<Cell>
+    let mask: Int
+    let shift: UInt32
 
-  private var cells = Slab<Cell>(capacity: 64)
-  private(set) var mask = 63
-  /// A hash's highest bits choose its cell, so doubling keeps the order of cells and writes memory front to back.
-  private var shift: UInt32 = 26
-  private(set) var count = 0
+    init(bits: UInt32) {
+      slab = Slab(capacity: 1 << Int(bits))
+      mask = 1 << Int(bits) - 1
+      shift = 32 - bits
+    }
 
-  // Unchecked: a masked place cannot lie outside.
-  @inline(__always) private(set) subscript(place: Int) -> Cell {
-    get { cells.address(covered: place & mask).pointee }
-    set { cells.address(covered: place & mask).pointee = newValue }
+    // Unchecked: a masked place cannot lie outside.
+    @inline(__always) subscript(place: Int) -> Cell {
+      get { slab.address(covered: place & mask).pointee }
+      set { slab.address(covered: place & mask).pointee = newValue }
+    }
+
+    @inline(__always) func home(_ hash: UInt32) -> Int { Int(hash &>> shift) }
+
+    /// How far the cell at a place lies behind its home.
+    @inline(__always) func distance(_ place: Int) -> Int { (place &- home(self[place].hash)) & mask }
+
+    @inline(__always) func place(of hash: UInt32, where isMeant: (UInt32) -> Bool) -> Int {
+      var place = home(hash)
+      while self[place].record != noSlot, self[place].hash != hash || !isMeant(self[place].record) { place &+= 1 }
+      return place
+    }
+
+    /// Moves later cells up, so that no search ends early at the hole.
+    @inline(__always) mutating func remove(at place: Int) {
+      var (hole, next) = (place, place &+ 1)
+      while self[next].record != noSlot {
+        if distance(next) >= next &- hole {
+          self[hole] = self[next]
+          hole = next
+        }
+        next &+= 1
+      }
+      self[hole] = Cell()
+    }
   }
 
-  @inline(__always) private func home(_ hash: UInt32) -> Int { Int(hash &>> shift) }
+  private static var homesPerStep: Int { 64 }
 
-  @inline(__always) func prefetch(_ hash: UInt32) { cells.prefetch(home(hash)) }
+  private var cells = Cells(bits: 6)
+  private(set) var count = 0
+  /// The table starts to double above this count.
+  private var countMax: Int
+  /// `wider` has the cells whose homes lie below this. It is 0 unless the table is doubling.
+  private var copiedHomes = 0
+  private var wider = Cells(bits: 1)
+
+  /// - Parameter eighthsMax: how full it may be before it doubles; 6 at most.
+  init(eighthsMax: Int = 5) { countMax = 8 * eighthsMax }
+
+  var mask: Int { cells.mask }
+
+  @inline(__always) subscript(place: Int) -> Cell { cells[place] }
+
+  @inline(__always) func prefetch(_ hash: UInt32) { cells.slab.prefetch(cells.home(hash)) }
 
   /// The place of the record with this hash that is meant, or the free one where it belongs. Good until a change.
   @inline(__always) func place(of hash: UInt32, where isMeant: (UInt32) -> Bool) -> Int {
-    var place = home(hash)
-    while self[place].record != noSlot, self[place].hash != hash || !isMeant(self[place].record) { place &+= 1 }
-    return place
+    cells.place(of: hash, where: isMeant)
   }
 
-  /// The first record with this hash, or none: for look-ahead, which reads no record.
+  /// The first record with this hash, or none. It reads no record.
   @inline(__always) func likelyRecord(_ hash: UInt32) -> UInt32 { self[place(of: hash) { _ in true }].record }
 
   /// - Parameter place: from `place(of:where:)`. A record that is there leaves the table.
   @inline(__always) mutating func put(_ cell: Cell, at place: Int) {
-    if self[place].record == noSlot { count &+= 1 }
-    self[place] = cell
-    if count &* 8 > mask &* Self.eighthsMax { widen() }
+    let former = cells[place].record
+    if former == noSlot { count &+= 1 }
+    cells[place] = cell
+    if count > countMax || copiedHomes != 0 { widen(after: cell, replacing: former) }
   }
 
-  /// Moves later cells up, so that no search ends early at the hole.
+  /// Adds a record beside any others of its hash.
+  mutating func add(_ record: UInt32, hash: UInt32) {
+    put(Cell(hash: hash, record: record), at: place(of: hash) { _ in false })
+  }
+
   /// - Precondition: the place holds a record.
   @inline(__always) mutating func remove(at place: Int) {
-    var (hole, next) = (place, place &+ 1)
-    while self[next].record != noSlot {
-      if (next &- home(self[next].hash)) & mask >= next &- hole {
-        self[hole] = self[next]
-        hole = next
-      }
-      next &+= 1
-    }
-    self[hole] = Cell()
+    if copiedHomes != 0 { removeCopy(of: cells[place]) }
+    cells.remove(at: place)
     count &-= 1
   }
 
-  @inline(never) private mutating func widen() {
-    precondition(shift > 0, "too many names for 32-bit hashes")
-    var old = Slab<Cell>(capacity: 2 * cells.capacity)
-    swap(&old, &cells)
-    (mask, shift) = (2 * mask + 1, shift - 1)
-    for index in 0..<old.capacity where old[index].record != noSlot {
-      let place = place(of: old[index].hash) { _ in false }
-      self[place] = old[index]
+  // MARK: Doubling
+
+  @inline(never) private mutating func widen(after cell: Cell, replacing former: UInt32) {
+    if copiedHomes == 0 {
+      precondition(cells.shift > 0, "too many names for 32-bit hashes")
+      wider = Cells(bits: 33 - cells.shift)
     }
+    if cells.home(cell.hash) < copiedHomes { putCopy(of: cell, replacing: former) }
+    let homes = copiedHomes..<copiedHomes + Self.homesPerStep
+    var place = homes.lowerBound
+    while place < homes.upperBound || cells[place].record != noSlot {
+      if cells[place].record != noSlot, homes.contains(place - cells.distance(place)) {
+        putCopy(of: cells[place], replacing: noSlot)
+      }
+      place += 1
+    }
+    copiedHomes = homes.upperBound
+    guard copiedHomes > mask else { return }
+    cells = exchange(&wider, with: Cells(bits: 1))
+    (copiedHomes, countMax) = (0, 2 * countMax)
+  }
+
+  private mutating func putCopy(of cell: Cell, replacing former: UInt32) {
+    let place = wider.place(of: cell.hash) { $0 == former }
+    wider[place] = cell
+  }
+
+  @inline(never) private mutating func removeCopy(of cell: Cell) {
+    guard cells.home(cell.hash) < copiedHomes else { return }
+    let place = wider.place(of: cell.hash) { $0 == cell.record }
+    wider.remove(at: place)
   }
 }

@@ -3,24 +3,7 @@ import Primitives
 /// The ledger in a snapshot. It precedes the books: each balance is written as one sum, and the orders lock their parts
 /// again as they are read.
 extension MatchingEngine {
-  func writeLedger(to out: inout PieceWriter) {
-    out.open.writeVarint(UInt64(ledger.assets.count))
-    for (asset, slots) in zip(ledger.assets, ledger.sortedSlots) {
-      out.open.writeFields(asset.name, slots.count)
-      var previous: UInt64 = 0
-      for slot in slots {
-        let balance = ledger[slot]
-        out.open.writeVarint(balance.account - previous)
-        out.open.writeQuantity(balance.free &+ balance.locked)
-        previous = balance.account
-        out.cut()
-      }
-    }
-    out.open.writeVarint(UInt64(transfers.count))
-    for start in stride(from: 0, to: transfers.count, by: HashTag.blockMax) {
-      out.open.write(transfers.raw(start..<min(transfers.count, start + HashTag.blockMax)))
-      out.cut()
-    }
+  func writeDeadlines(to out: inout PieceWriter) {
     out.open.writeVarint(UInt64(deadlines.count))
     for deadline in deadlines.all {
       deadline.write(to: &out.open)

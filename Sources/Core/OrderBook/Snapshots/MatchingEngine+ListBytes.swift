@@ -2,27 +2,7 @@ import Primitives
 
 /// The tombstones in a snapshot, and under rules 4 the accounts' own lists.
 extension MatchingEngine {
-  private var savedLists: [NameList] { hasShares ? NameList.allCases : [.tombstones] }
-
-  func writeLists(_ out: inout PieceWriter) {
-    for list in savedLists {
-      out.open.writeVarint(UInt64(lists[list].count))
-      var (slot, second) = (lists[list].oldest, UInt64(0))
-      while slot != noSlot {
-        let record = lists[slot]
-        out.open.writeVarint(record.second - second)
-        out.open.writeVarint(record.account)
-        if !list.holdsTombstones { out.open.writeFixed(record.value) }
-        if list != .losses {
-          out.open.write(record.dot)
-          out.open.write(name: record.id)
-        }
-        out.cut()
-        (slot, second) = (record.next, record.second)
-      }
-    }
-    if hasShares { out.open.writeVarint(lostBeforeSecond) }
-  }
+  var savedLists: [NameList] { hasShares ? NameList.allCases : [.tombstones] }
 
   mutating func readLists(_ reader: inout ByteReader) throws(CodecError) {
     for list in savedLists {
@@ -32,7 +12,9 @@ extension MatchingEngine {
       let latest = latestSecond(in: list)
       for _ in 0..<count {
         at += try reader.readVarint("second of a tombstone", max: latest - at)
-        guard at + ClientIDIndex.windowSeconds >= second else { throw .invalid(field: "second of a tombstone") }
+        guard list == .ownNames || at + ClientIDIndex.windowSeconds >= second else {
+          throw .invalid(field: "second of a tombstone")
+        }
         var record = ListRecord(list: list, account: try reader.readVarint("account"), second: at)
         let held = lists.share(of: record.account, in: list).count
         guard list == .tombstones || held < (list == .losses ? 1 : ownLimits.perAccount) else {
@@ -72,7 +54,7 @@ extension MatchingEngine {
     let dot = try readAppliedDot(&reader)
     (record.sequence, record.origin, record.id) = (dot.sequence, dot.origin.value, try reader.readName())
     let isCancelAll = record.id.holdsDot && !record.id.namesDot
-    guard !record.id.isNone, isCancelAll || lists.name(record.account, record.id) == noSlot else {
+    guard !record.id.isNone, isCancelAll || lists.name(record.account, record.id, at: second) == noSlot else {
       throw .invalid(field: "name")
     }
   }
@@ -82,6 +64,20 @@ extension MatchingEngine {
     for slot in 1..<lists.end where lists[slot].list == .ownNames && index.slot(of: lists[slot].dot) != noSlot {
       let record = ids.find(lists[slot].account, lists[slot].id).record
       guard ids[record].dot == lists[slot].dot else { throw .invalid(field: "name") }
+    }
+  }
+}
+
+extension ListRecord {
+  /// - Parameter earlier: the second of the record before.
+  func write(after earlier: UInt64, to out: inout ByteWriter) {
+    out.write(atMost: EngineFormat.recordBytesMax) { out in
+      out.writeVarint(second - earlier)
+      out.writeVarint(account)
+      if !list.holdsTombstones { out.writeFixed(value) }
+      guard list != .losses else { return }
+      out.writeNumbers(of: dot)
+      out.write(name: id)
     }
   }
 }

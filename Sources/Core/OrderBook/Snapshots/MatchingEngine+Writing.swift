@@ -26,27 +26,30 @@ extension MatchingEngine {
   ///
   /// - Complexity: O(orders + remembered names + tombstones + transfers), and O(n log n) for n balances.
   public func write(to out: inout PieceWriter) {
-    let hasMoney = hasMoney
+    var writer = StateWriter(self, isFrozen: false)
+    writer.write(self, recordsMax: .max, to: &out)
+  }
+
+  /// The fields before the terms of accounts.
+  var headBytes: [UInt8] {
+    var out = ByteWriter()
     let version = hasMoney ? EngineFormat.versionWithMoney : EngineFormat.version
-    out.open.write(
-      version + (hasSetIDLimit ? EngineFormat.withSetLimit : 0) + (hasShares ? EngineFormat.withShares : 0))
-    out.open.writeVarint(lastKey.stamp.value)
-    out.open.writeVarint(UInt64(lastKey.origin.value))
-    out.open.writeVarint(second)
-    out.open.writeVarint(ids.limit.recordsMax)
-    if let since = ids.limit.setSecond { out.open.writeVarint(since) }
+    out.write(version + (hasSetIDLimit ? EngineFormat.withSetLimit : 0) + (hasShares ? EngineFormat.withShares : 0))
+    out.writeVarint(lastKey.stamp.value)
+    out.writeVarint(UInt64(lastKey.origin.value))
+    out.writeVarint(second)
+    out.writeVarint(ids.limit.recordsMax)
+    if let since = ids.limit.setSecond { out.writeVarint(since) }
     var origins = index.origins
     while origins > 0, index.applied(OriginIndex(UInt32(origins - 1))) == 0 { origins -= 1 }
-    out.open.writeVarint(UInt64(origins))
-    for origin in 0..<origins {
-      out.open.writeVarint(index.applied(OriginIndex(UInt32(origin))))
-      out.cut()
-    }
-    writeTerms(to: &out)
-    let windowStart = ids.windowStart(at: second)
-    writeNames(from: windowStart, &out)
-    writeLists(&out)
-    if hasMoney { writeLedger(to: &out) }
+    out.writeVarint(UInt64(origins))
+    for origin in 0..<origins { out.writeVarint(index.applied(OriginIndex(UInt32(origin)))) }
+    if let adoption { out.writeFields(adoption.stamp, adoption.transfers, accountTable.changed.count) }
+    return out.bytes
+  }
+
+  func writeBooks(_ windowStart: UInt64, to out: inout PieceWriter) {
+    let hasMoney = hasMoney
     out.open.writeVarint(UInt64(books.count))
     for book in 0..<books.count {
       out.open.write(books[book].dot)
@@ -63,11 +66,9 @@ extension MatchingEngine {
 
   var hasMoney: Bool { hasLedger || (0..<books.count).contains { books[$0].hasRules } }
 
-  private func writeNames(from start: UInt64, _ out: inout PieceWriter) {
-    out.open.writeVarint(ids.total)
-    out.open.writeVarint(ids.total - start)
-    var second: UInt64 = 0
-    for ordinal in start..<ids.total {
+  /// - Parameter second: that of the name before.
+  func writeNames(_ ordinals: Range<UInt64>, after second: inout UInt64, _ out: inout PieceWriter) {
+    for ordinal in ordinals {
       let record = ids[ids.record(passing: ordinal)]
       out.open.write(atMost: EngineFormat.recordBytesMax) { out in
         out.writeVarint(record.second - second)
@@ -161,7 +162,7 @@ extension ByteWriter {
 
 extension ByteCursor {
   /// A client order id with its kind, or a dot.
-  @inline(__always) fileprivate mutating func write(name: ClientOrderID) {
+  @inline(__always) mutating func write(name: ClientOrderID) {
     if name.holdsDot {
       write(name.namesDot ? HashTag.dotName : HashTag.cancelAllName)
       return writeNumbers(of: name.namedDot)

@@ -1,0 +1,23 @@
+import Primitives
+
+/// A dictionary by account in many shards, so that one change never rehashes or copies more than one of them.
+package struct AccountMap<Value: Sendable>: Sendable {
+  private static var shardCount: Int { 256 }
+
+  /// Empty until the first change. Looked up, never iterated.
+  private var shards: ContiguousArray<[AccountID: Value]> = []
+  /// Differs from process to process, since a payer could choose accounts of one shard. Only time depends on it.
+  private let seed = UInt64(truncatingIfNeeded: 0.hashValue)
+
+  package init() {}
+
+  package subscript(account: AccountID) -> Value? {
+    get { shards.isEmpty ? nil : shards[shard(of: account)][account] }
+    _modify {
+      if shards.isEmpty { shards = ContiguousArray(repeating: [:], count: Self.shardCount) }
+      yield &shards[shard(of: account)][account]
+    }
+  }
+
+  private func shard(of account: AccountID) -> Int { Int(mixed(account.value ^ seed) % UInt64(Self.shardCount)) }
+}

@@ -1,0 +1,25 @@
+/// The values that slots had when a snapshot began, for the slots that have changed since.
+///
+/// Each slot holds its place here. A place counts only if it points back to the slot, so none is ever cleared.
+struct FormerValues<Value>: ~Copyable {
+  private var kept = SlabList<(slot: UInt32, value: Value)>(capacity: 1)
+  private(set) var isKeeping = false
+
+  /// Forgets all values.
+  mutating func reset(keeping: Bool) {
+    kept.removeAll()
+    isKeeping = keeping
+  }
+
+  /// Nil if the slot has not changed.
+  @inline(__always) func value(of slot: UInt32, at place: UInt32) -> Value? {
+    Int(place) < kept.count && kept[Int(place)].slot == slot ? kept[Int(place)].value : nil
+  }
+
+  /// Call it before a slot changes. Only the first call for a slot counts.
+  @inline(__always) mutating func keep(_ value: Value, of slot: UInt32, at place: inout UInt32) {
+    guard isKeeping, self.value(of: slot, at: place) == nil else { return }
+    place = UInt32(kept.count)
+    kept.append((slot, value))
+  }
+}

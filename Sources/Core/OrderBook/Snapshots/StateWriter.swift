@@ -1,0 +1,192 @@
+import Primitives
+
+/// Writes an engine's state in slices, while the engine applies further entries.
+///
+/// It encodes the books and the small fields at once, and only notes the extent of each large table. Names and
+/// transfers never change, so the engine just keeps them. For lists and balances it keeps `FormerValues`.
+package struct StateWriter {
+  /// A stretch of the output that is still to be written.
+  private enum Part {
+    case bytes([UInt8])
+    case terms(ArraySlice<AccountID>, AccountMap<AccountTerms>)
+    /// `second` is that of the record before.
+    case names(Range<UInt64>, second: UInt64)
+    case list(slot: UInt32, second: UInt64)
+    /// Writes nothing, but gives these slots to the sorter.
+    case slots(Range<UInt32>)
+    case asset(Int, name: Asset)
+    case balances(asset: Int, after: UInt64)
+    case transfers(Range<Int>)
+  }
+
+  /// Copying so many bytes counts as one record.
+  private static var bytesPerRecord: Int { 256 }
+  private static var runMax: Int { 65_536 }
+
+  private var parts: ArraySlice<Part> = []
+  private var sorter = BalanceSorter()
+  /// By asset, its rows in the sorter.
+  private var balanceCounts: [Int]
+  /// Whether the engine keeps former values for this writer. If not, the engine MUST NOT change.
+  private let isFrozen: Bool
+
+  init(_ engine: borrowing MatchingEngine, isFrozen: Bool) {
+    self.isFrozen = isFrozen
+    balanceCounts = Array(repeating: 0, count: engine.ledger.assets.count)
+    parts.append(.bytes(engine.headBytes))
+    parts.append(.terms(engine.accountTable.changed[...], engine.accountTable.terms))
+    let windowStart = engine.ids.windowStart(at: engine.second)
+    append(numbers: engine.ids.total, engine.ids.total - windowStart)
+    parts.append(.names(windowStart..<engine.ids.total, second: 0))
+    for list in engine.savedLists {
+      append(numbers: UInt64(engine.lists[list].count))
+      parts.append(.list(slot: engine.lists[list].oldest, second: 0))
+    }
+    if engine.hasShares { append(numbers: engine.lostBeforeSecond) }
+    var rest = PieceWriter(pieceBytes: 16_384)
+    if engine.hasMoney {
+      append(numbers: UInt64(engine.ledger.assets.count))
+      parts.append(.slots(1..<engine.ledger.end))
+      for (place, asset) in engine.ledger.assets.enumerated() { parts.append(.asset(place, name: asset.name)) }
+      append(numbers: UInt64(engine.transfers.count))
+      parts.append(.transfers(0..<engine.transfers.count))
+      engine.writeDeadlines(to: &rest)
+    }
+    engine.writeBooks(windowStart, to: &rest)
+    append(rest)
+  }
+
+  package var isDone: Bool { parts.isEmpty }
+
+  /// Adds bytes that follow the state.
+  package mutating func append(_ more: PieceWriter) { parts += more.finish().map(Part.bytes) }
+
+  private mutating func append(numbers: UInt64...) {
+    var writer = ByteWriter()
+    for number in numbers { writer.writeVarint(number) }
+    parts.append(.bytes(writer.bytes))
+  }
+
+  /// Writes about so many more records.
+  mutating func write(_ engine: borrowing MatchingEngine, recordsMax: Int, to out: inout PieceWriter) {
+    var left = recordsMax
+    while left > 0, let part = parts.first {
+      if let rest = write(part, engine, &left, &out) { parts[parts.startIndex] = rest } else { parts.removeFirst() }
+      out.cut()
+    }
+  }
+
+  /// The first name that is still to be written; nil if there is none.
+  fileprivate var nextName: UInt64? {
+    for case .names(let ordinals, _) in parts { return ordinals.lowerBound }
+    return nil
+  }
+
+  fileprivate var needsLists: Bool { parts.contains { if case .list = $0 { true } else { false } } }
+  fileprivate var needsLedger: Bool { parts.contains { if case .slots = $0 { true } else { false } } }
+
+  /// - Returns: the rest of the part; nil if it is done.
+  private mutating func write(
+    _ part: Part, _ engine: borrowing MatchingEngine, _ left: inout Int, _ out: inout PieceWriter
+  ) -> Part? {
+    switch part {
+    case .bytes(let bytes):
+      out.open.write(bytes)
+      left -= bytes.count / Self.bytesPerRecord
+      return nil
+    case .terms(var accounts, let terms):
+      while left > 0, let account = accounts.popFirst() {
+        out.open.writeFields(account, terms[account] ?? AccountTerms())
+        out.cut()
+        left -= 1
+      }
+      return accounts.isEmpty ? nil : .terms(accounts, terms)
+    case .names(var ordinals, var second):
+      engine.writeNames(ordinals.takeFirst(.max, of: &left), after: &second, &out)
+      return ordinals.isEmpty ? nil : .names(ordinals, second: second)
+    case .list(var slot, var second):
+      while left > 0, slot != noSlot {
+        let record = engine.lists[slot]
+        record.write(after: second, to: &out.open)
+        out.cut()
+        (slot, second, left) = (isFrozen ? engine.lists.frozenNext(slot) : record.next, record.second, left - 1)
+      }
+      return slot == noSlot ? nil : .list(slot: slot, second: second)
+    case .slots(var slots):
+      sort(slots.takeFirst(Self.runMax, of: &left), of: engine.ledger)
+      return slots.isEmpty ? nil : .slots(slots)
+    case .asset(let place, let name):
+      out.open.writeFields(name, balanceCounts[place])
+      return .balances(asset: place, after: 0)
+    case .balances(let asset, var account):
+      while left > 0 {
+        guard let row = sorter.take(asset: asset) else { return nil }
+        out.open.writeVarint(row.account - account)
+        out.open.writeQuantity(row.units)
+        out.cut()
+        (account, left) = (row.account, left - 1)
+      }
+      return .balances(asset: asset, after: account)
+    case .transfers(var numbers):
+      out.open.write(engine.transfers.raw(numbers.takeFirst(HashTag.blockMax, of: &left)))
+      return numbers.isEmpty ? nil : .transfers(numbers)
+    }
+  }
+
+  private mutating func sort(_ slots: Range<UInt32>, of ledger: borrowing Ledger) {
+    var rows: [BalanceSorter.Row] = []
+    rows.reserveCapacity(slots.count)
+    for slot in slots {
+      let balance = ledger[slot]
+      let units = isFrozen ? ledger.frozenTotal(slot) : balance.total
+      guard units != 0, Int(balance.asset) < balanceCounts.count else { continue }
+      rows.append(BalanceSorter.Row(units: units, account: balance.account, asset: balance.asset))
+      balanceCounts[Int(balance.asset)] += 1
+    }
+    sorter.add(rows)
+  }
+}
+
+extension Range where Bound: FixedWidthInteger {
+  /// Removes up to `count` numbers, as far as the budget allows, and charges it for them.
+  fileprivate mutating func takeFirst(_ count: Int, of budget: inout Int) -> Range {
+    let (start, taken) = (lowerBound, Swift.min(count, budget, Int(upperBound - lowerBound)))
+    self = start + Bound(taken)..<upperBound
+    budget -= taken
+    return start..<lowerBound
+  }
+}
+
+extension MatchingEngine {
+  /// The records in the large tables, apart from balances. Like the state's bytes, it depends only on the entries.
+  package var savedRecords: Int { Int(ids.total - ids.windowStart(at: second)) + lists.count + transfers.count }
+
+  /// Starts to write the present state. An earlier writer MUST NOT be used any more.
+  ///
+  /// A state that can still be rolled back is written at once.
+  /// - Complexity: O(open orders + cancel-afters).
+  package mutating func beginWriting(to out: inout PieceWriter) -> StateWriter {
+    // Only a clean balance reports its next change.
+    refreshBalances()
+    ledger.freeze()
+    lists.freeze()
+    var writer = StateWriter(self, isFrozen: true)
+    continueWriting(&writer, recordsMax: undoLog.start == undoLog.end ? 0 : .max, to: &out)
+    return writer
+  }
+
+  /// Writes a slice of the state as it was at `beginWriting`.
+  package mutating func continueWriting(_ writer: inout StateWriter, recordsMax: Int, to out: inout PieceWriter) {
+    writer.write(self, recordsMax: recordsMax, to: &out)
+    ids.pinnedFrom = writer.nextName ?? .max
+    if !writer.needsLists { lists.thaw() }
+    if !writer.needsLedger { ledger.thaw() }
+  }
+
+  /// Frees everything that is kept for a writer.
+  package mutating func abandonWriting() {
+    ids.pinnedFrom = .max
+    lists.thaw()
+    ledger.thaw()
+  }
+}
