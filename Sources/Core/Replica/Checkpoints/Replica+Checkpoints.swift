@@ -73,11 +73,15 @@ extension Replica {
   private mutating func closeCheckpoint() {
     guard let number = audit.checkpoints.interval.number else { return }
     let boundary = Checkpoint.boundary(number)
-    let isSnapshotDue = isSnapshotDue(number)
+    let isSnapshotDue = snapshotRule(for: number)
     let cluster = configuration.cluster
-    var snapshot: PieceWriter?
+    var snapshot: (writer: StateWriter, out: PieceWriter)?
     let bookHash = orderedLog.withFinalBook { engine in
-      if isSnapshotDue { snapshot = SnapshotContents.writeBook(engine, cluster: cluster) }
+      if isSnapshotDue(engine.savedRecords) {
+        var out = SnapshotContents.writeHead(cluster: cluster)
+        let writer = engine.beginWriting(to: &out)
+        snapshot = (writer, out)
+      }
       return Self.bookHash(at: boundary, of: &engine)
     }
     let (checkpoint, isAttested, differences) = audit.checkpoints.close(bookHash: bookHash, sha)
@@ -86,7 +90,7 @@ extension Replica {
       notify(.checkpointChanged(number: number, before: before.hash, now: checkpoint.hash))
     }
     for difference in differences { contradicted(by: difference) }
-    if let snapshot { finishWriting(snapshot, of: checkpoint) }
+    if let snapshot { beginSnapshot(snapshot, of: checkpoint) }
     // It goes with the next commit; nothing waits for it.
     if orderedLog.hasRecovered { persistCheckpoints(checkpoint) }
   }

@@ -10,29 +10,30 @@ import Primitives
 extension Replica {
   // MARK: Making
 
-  /// Whether the checkpoint that is about to be closed is the first one at or after a multiple of the interval: a
-  /// function of the final log alone, so that all make the same ones.
-  func isSnapshotDue(_ number: UInt64) -> Bool {
-    let interval = configuration.snapshotSeconds
-    guard interval > 0, health.state.serves, let before = audit.checkpoints.list.newest?.number,
-      before / interval != number / interval
-    else { return false }
+  /// Tells from the final book's `savedRecords` whether the checkpoint that is about to be closed is the first one at or
+  /// after a multiple of the interval. That depends on the final log alone, so all nodes make the same snapshots.
+  func snapshotRule(for number: UInt64) -> (_ records: Int) -> Bool {
+    let configured = configuration.snapshotSeconds
+    guard configured > 0, health.state.serves, let before = audit.checkpoints.list.newest?.number,
+      !snapshots.kept.contains(where: { $0.number == number })
+    else { return { _ in false } }
     // While a long log is read back, the newest ones are enough.
-    let isOld = !orderedLog.hasRecovered && configuration.finalStamp.second > number + 2 * interval
-    return !isOld && !snapshots.kept.contains { $0.number == number }
+    let end = orderedLog.hasRecovered ? number : configuration.finalStamp.second
+    return { records in
+      let interval = Snapshots.seconds(atLeast: configured, records: records)
+      return before / interval != number / interval && end <= number + 2 * interval
+    }
   }
 
-  /// The book has been written at its boundary; the rest follows now, its hash over the next ticks.
-  mutating func finishWriting(_ book: PieceWriter, of checkpoint: Checkpoint) {
-    var out = book
-    let bases = finalBases
+  /// Adds the parts that follow the book. The next ticks encode and hash the whole.
+  mutating func beginSnapshot(_ book: (writer: StateWriter, out: PieceWriter), of checkpoint: Checkpoint) {
+    var making = Snapshots.Making(
+      number: checkpoint.number, checkpointHash: checkpoint.hash, entries: orderedLog.finalEntries, bases: finalBases,
+      writer: book.writer, out: book.out)
+    var rest = PieceWriter(pieceBytes: Limits.snapshotPieceBytes)
     SnapshotContents.writeRest(
-      finalOrders: orderedLog.finalOrders, audit.checkpoints, bases: bases, audit.fills, to: &out)
-    let byteCount = UInt64(out.count)
-    guard byteCount <= UInt64(Limits.snapshotBytesMax) else { return }
-    let making = Snapshots.Making(
-      number: checkpoint.number, checkpointHash: checkpoint.hash, entries: orderedLog.finalEntries,
-      byteCount: byteCount, bases: bases, pieces: out.finish())
+      finalOrders: orderedLog.finalOrders, audit.checkpoints, bases: making.bases, audit.fills, to: &rest)
+    making.writer.append(rest)
     making.sha.begin()
     // One that is not hashed yet is too old already.
     snapshots.making = making
@@ -78,6 +79,7 @@ extension Replica {
   // MARK: Needing
 
   mutating func tickSnapshots() {
+    snapshots.encodeSome(of: &orderedLog.engine)
     hashSome()
     guard !snapshots.isInstalling else { return }
     let micros = now.monotonicMicroseconds

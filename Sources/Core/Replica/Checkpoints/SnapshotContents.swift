@@ -173,10 +173,16 @@ extension ByteWriter {
 extension SnapshotContents {
   /// Starts a snapshot with the book as it is now.
   package static func writeBook(_ engine: borrowing MatchingEngine, cluster: Hash256) -> PieceWriter {
+    var out = writeHead(cluster: cluster)
+    engine.write(to: &out)
+    return out
+  }
+
+  /// The bytes before the book.
+  static func writeHead(cluster: Hash256) -> PieceWriter {
     var out = PieceWriter(pieceBytes: Limits.snapshotPieceBytes)
     out.open.write(tag)
     out.open.write(cluster)
-    engine.write(to: &out)
     return out
   }
 

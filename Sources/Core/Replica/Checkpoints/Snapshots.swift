@@ -1,5 +1,6 @@
 import EventLog
 import Gossip
+import OrderBook
 import Primitives
 
 /// Snapshots of one replica: the one that is being made, those on disk, and the one that is fetched because the entries
@@ -11,19 +12,26 @@ struct Snapshots {
   static let graceMicroseconds: UInt64 = 300_000
   /// A piece that does not come within this is asked of another node.
   static let patienceMicroseconds: UInt64 = 500_000
+  /// Records that are encoded in one tick: about half a millisecond.
+  static let recordsPerSlice = 4_096
+  /// So many final entries earn another slice. That bounds what the book keeps for a snapshot, also between ticks.
+  static let entriesPerSlice = 1_024
+  /// A book gets a second from one snapshot to the next for so many records, so that each one is finished in time.
+  static let recordsPerSecondMax = 250_000
   /// Pieces that are hashed in one tick.
   static let piecesPerTick = 4
   /// Snapshots that a majority had and that could not be read; the oldest is forgotten.
   static let refusedMax = 8
 
-  /// Written at a boundary, hashed over some ticks.
+  /// Begun at a boundary, then encoded and hashed in slices.
   struct Making {
     var number: UInt64
     var checkpointHash: Hash256
     var entries: UInt64
-    var byteCount: UInt64
     var bases: [LogBase]
-    var pieces: [[UInt8]]
+    var writer: StateWriter
+    var out: PieceWriter
+    var entriesSinceSlice = 0
     var hashed = 0
     let sha = SHA256()
   }
@@ -56,21 +64,43 @@ struct Snapshots {
 
   init(kept: [SnapshotInfo]) { self.kept = kept }
 
-  /// Hashes some pieces of the snapshot that is being made.
+  /// Doubles the interval until it is long enough for a book of so many records.
+  static func seconds(atLeast configured: UInt64, records: Int) -> UInt64 {
+    var seconds = max(1, configured)
+    while seconds < records / recordsPerSecondMax { seconds *= 2 }
+    return seconds
+  }
+
+  /// Encodes a slice of the snapshot that is being made.
+  mutating func encodeSome(of engine: inout MatchingEngine) {
+    guard var made = making.take() else { return }
+    engine.continueWriting(&made.writer, recordsMax: Self.recordsPerSlice, to: &made.out)
+    made.entriesSinceSlice = 0
+    if made.out.count <= Limits.snapshotBytesMax { making = made } else { engine.abandonWriting() }
+  }
+
+  mutating func noteFinal(entries: Int, of engine: inout MatchingEngine) {
+    making?.entriesSinceSlice += entries
+    if making?.entriesSinceSlice ?? 0 >= Self.entriesPerSlice { encodeSome(of: &engine) }
+  }
+
+  /// Hashes some of its pieces.
   /// - Returns: the snapshot, once it is whole.
   mutating func hashSome() -> Snapshot? {
     guard var made = making.take() else { return nil }
-    let next = made.hashed..<min(made.hashed + Self.piecesPerTick, made.pieces.count)
-    for piece in made.pieces[next] { made.sha.update(piece) }
+    let next = made.hashed..<min(made.hashed + Self.piecesPerTick, made.out.pieces.count)
+    for piece in made.out.pieces[next] { made.sha.update(piece) }
     made.hashed = next.upperBound
-    guard made.hashed == made.pieces.count else {
+    guard made.writer.isDone, made.hashed == made.out.pieces.count else {
       making = made
       return nil
     }
+    let (byteCount, pieces) = (UInt64(made.out.count), made.out.finish())
+    for piece in pieces[made.hashed...] { made.sha.update(piece) }
     let info = SnapshotInfo(
-      number: made.number, checkpointHash: made.checkpointHash, entries: made.entries, byteCount: made.byteCount,
+      number: made.number, checkpointHash: made.checkpointHash, entries: made.entries, byteCount: byteCount,
       hash: made.sha.finish())
-    return Snapshot(info: info, bases: made.bases, pieces: made.pieces)
+    return Snapshot(info: info, bases: made.bases, pieces: pieces)
   }
 
   var isNeeded: Bool { neededSince != nil }

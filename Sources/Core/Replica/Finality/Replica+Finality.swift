@@ -40,6 +40,7 @@ extension Replica {
     }
     guard count > 0 else { return }
     orderedLog.endFinal(count)
+    snapshots.noteFinal(entries: count, of: &orderedLog.engine)
     leaveOutSkippedFill()
   }
 

@@ -31,10 +31,11 @@ struct HealthRecord: ~Copyable {
 struct Scrubbing: Sendable {
   /// So much faster it is when somebody waits for it.
   static let hurry: UInt64 = 16
-  /// Units of work in one tick: at most a millisecond or two. Even with few ticks that is enough for a pass in time
-  /// over millions of orders.
+  /// Units of work in one tick: a millisecond or two at most.
   static let unitsMin = 8
-  static let unitsMax = 32_768
+  static let unitsMax = 8_192
+  /// Unless somebody waits, a pass over a large book takes longer instead of more processor time.
+  static let unitsPerMillisecondMax: UInt64 = 300
 
   var cursor = ScrubCursor()
   var lastMicroseconds: UInt64?
@@ -46,7 +47,8 @@ struct Scrubbing: Sendable {
     lastMicroseconds = now
     // A little more than what a pass needs, as the book may grow meanwhile.
     let share = whole * elapsed * 9 / 8 / passMicroseconds + 1
-    return max(Self.unitsMin, min(Int(isUrgent ? share * Self.hurry : share), Self.unitsMax))
+    let units = isUrgent ? share * Self.hurry : min(share, elapsed * Self.unitsPerMillisecondMax / 1_000)
+    return max(Self.unitsMin, min(Int(units), Self.unitsMax))
   }
 }
 

@@ -397,6 +397,7 @@ struct OrderedLog: ~Copyable {
     let mark = count < tail.count ? tail[count].mark : engine.undoMark
     let tapeEnd = tapeEnd(ofTail: count - 1)
     engine.settle(through: mark)
+    engine.hashAhead()
     tail.removeFirst(count)
     tape.trim(to: tapeEnd)
     for index in live { logs[index].evict(beyond: retainedBatchesMax) }
