@@ -13,7 +13,7 @@ final class LoneNode: Host {
   let runtime: Runtime<LoneNode>
   let disk = SimulatedDisk()
   var time = LogicalTime(wallMilliseconds: PipelineFlow.startMilliseconds, monotonicMicroseconds: 0)
-  /// The entries that became final in the last turn, if they are kept.
+  /// The entries that became final in the last `submit`, if they are kept.
   private(set) var final = AppliedRun()
 
   /// - Parameter append: is given each batch that belongs into the log.
@@ -37,12 +37,13 @@ final class LoneNode: Host {
     runtime.input(.recovered)
   }
 
-  /// One turn with these commands.
+  /// Takes these commands, and makes them final.
   func submit(_ commands: [EngineCommand]) {
     final = AppliedRun()
     runtime.input(
       .submit(Submission(session: SessionID(1), firstRequest: 1, commands: commands, wantsReports: false)))
-    runtime.endTurn()
+    repeat { runtime.endTurn() } while runtime.replica.hasBacklog
+    if runtime.replica.keepsFinalRun { final = runtime.replica.takeFinalRun() }
   }
 
   /// Lets time pass as from one batch to the next.
@@ -56,7 +57,7 @@ final class LoneNode: Host {
   var isRunning: Bool { true }
   func now() -> LogicalTime { time }
   func newToken() -> StoreToken { StoreToken(1) }
-  func becameFinal() { if runtime.replica.keepsFinalRun { final = runtime.replica.takeFinalRun() } }
+  func becameFinal() {}
   func halt(_ reason: String) { preconditionFailure(reason) }
 
   // Nobody is there.

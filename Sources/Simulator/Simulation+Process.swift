@@ -149,7 +149,7 @@ extension Simulation {
     process.isTurnScheduled = false
     let mayWrite = !profile.postponesWrites || generator.chance(1, of: 2)
     process.runtime.endTurn(mayWrite: mayWrite)
-    if !mayWrite { endTurnSoon(node, process) }
+    if !mayWrite || process.replica.hasBacklog { endTurnSoon(node, process) }
   }
 
   func tick(_ node: SimulatedNode, _ process: SimulatedProcess) {

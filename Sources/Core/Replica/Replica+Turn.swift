@@ -133,7 +133,8 @@ extension Replica {
   private mutating func applyAndFinalize() {
     let (final, complete) = (gossip.frontier.final, gossip.frontier.complete)
     guard serveCaptures(), closeCheckpoints(through: final) else { return }
-    apply(through: max(complete, final))
+    apply(through: final)
+    apply(through: complete, atMost: roomAhead)
     // A node that is on its way to be a writer takes no orders yet, and has a whole history to apply: once is enough.
     let isCatchingUp = !isWriter && configuration.wantsMembership && orderedLog.unapplied > OrderedLog.unappliedEager
     // The other writers' batches may overtake a new own one, whose reports wait for its commit anyway.
@@ -141,10 +142,24 @@ extension Replica {
     if !isCatchingUp, !isEarly,
       orderedLog.mayApplyTentative(complete: complete, nowMicroseconds: now.monotonicMicroseconds)
     {
-      apply(through: Stamp(UInt64.max))
+      apply(through: Stamp(UInt64.max), atMost: roomAhead)
     }
     finalizeApplied(through: final)
   }
+
+  /// How many more tentative entries may be applied now.
+  private var roomAhead: Int {
+    guard !hasBacklog else { return 0 }
+    let first = orderedLog.tailIndex(above: OrderKey(stamp: gossip.frontier.final, origin: OriginIndex(UInt32.max)))
+    let room = Self.appliedAheadMax - (orderedLog.tail.count - first)
+    guard room < Self.applicationsPerStepMax,
+      orderedLog.tail[first].key.stamp.milliseconds + Self.stalledMilliseconds > now.wallMilliseconds
+    else { return Self.applicationsPerStepMax }
+    return max(0, room)
+  }
+
+  /// Whether final entries wait to be applied. The host then ends another turn as soon as it has read its sockets.
+  package var hasBacklog: Bool { !health.isStopped && viewStamp < gossip.frontier.final }
 
   /// Whether a turn ended before all was done that it could do.
   var hasMoreToDo: Bool { viewStamp < gossip.frontier.final || isWriter && !own.voidTails.isDone }

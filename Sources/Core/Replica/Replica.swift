@@ -13,7 +13,11 @@ import Primitives
 public struct Replica: ~Copyable {
   public static let tickMicroseconds: UInt64 = 10_000
   /// Entries applied in one step, so that no step is long.
-  static let applicationsPerStepMax = 20_000
+  static let applicationsPerStepMax = 1_024
+  /// Tentative entries that are applied while finality keeps up. A checkpoint rolls them all back in one step.
+  static let appliedAheadMax = 2_048
+  /// That limit ends once the oldest of them has waited this long: clients then need their tentative outcomes.
+  static let stalledMilliseconds: UInt64 = 1_000
   /// With more than this, batches are large, and what others wait for is worth a message of its own.
   static let tentativeEntriesEager: UInt64 = 1_024
 
@@ -143,7 +147,9 @@ public struct Replica: ~Copyable {
     case .flush:
       flush()
       isTurnDue = hasMoreToDo
-    case .committed(let number): committed(number)
+    case .committed(let number):
+      committed(number)
+      isTurnDue = isTurnDue || hasBacklog
     case .tick:
       tick()
       isTurnDue = hasMoreToDo

@@ -11,6 +11,8 @@ extension NodeServer {
   private static let slowTickMilliseconds: Int64 = 10
   /// An idle cluster should leave the machine alone.
   private static let idleTickMilliseconds: Int64 = 25
+  /// Between two slices of a backlog. The loop reads its sockets only while no task is due.
+  private static let backlogPause = TimeAmount.microseconds(50)
   /// Bytes of the stored log that one tick checks against its chain. An idle node reads at most 1.3 MB a second.
   private static let scrubBytesIdle = 64 * 1024
   private static let scrubBytesBusy = 24 * 1024
@@ -48,13 +50,14 @@ extension NodeServer {
     if runtime.isCommitting, disk.finishCommit(waiting: 0) == .durable { runtime.commitEnded() }
     guard isRunning else { return }
     // The batches of a round go to the disk and into the book together.
-    if runtime.hasEffects || !awaitsBatches() { stepReplica(now: started) }
+    if runtime.hasEffects || replica.hasBacklog || !awaitsBatches() { stepReplica(now: started) }
     if health.endTurn(replica) { distrustBook() }
     serveReads()
     serveInspections()
     let ended = NIODeadline.now()
-    orders.finalize(through: replica.finalStamp, now: ended)
+    orders.finalize(through: replica.hasBacklog ? replica.viewStamp : replica.finalStamp, now: ended)
     outbox.flush()
+    if replica.hasBacklog { _ = waits(until: .now() + Self.backlogPause) }
     // New work should not wait for an idle tick.
     if timer.isIdle, !phase.isStopping, !isIdle { scheduleTick(milliseconds: Self.tickMilliseconds) }
   }
