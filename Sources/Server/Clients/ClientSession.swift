@@ -143,7 +143,7 @@ final class ClientSession {
     guard !isDropped else { return }
     isDropped = true
     link.write(onLane: lane) { Response.goodbye(reason).write(to: &$0) }
-    if lane == 0 { connection.close(reason: reason) }
+    if lane == 0 { link.close(reason: reason) }
   }
 }
 

@@ -122,19 +122,20 @@ final class FinalSubscriptions {
   func publish(_ news: PresentState.News) {
     let position = position
     recent.beginRun(news.entriesBefore...position.entries, at: position.stamp, isWhole: news.isOfAllAccounts)
-    var entries: [AccountID: [AccountEntry]] = [:]
+    var concerned: [Subscription] = []
     for change in news.changes {
       recent.add(
         change, of: change.account, number: change.number, stamp: change.stamp, events: max(change.steps.count, 1))
-      if ofAccount[change.account] != nil, let entry = entry(change) {
-        entries[change.account, default: []].append(entry)
+      guard let subscriptions = ofAccount[change.account], let entry = entry(change) else { continue }
+      for subscription in subscriptions where subscription.content == .accountOrders {
+        if subscription.entries.isEmpty { concerned.append(subscription) }
+        subscription.entries.append(entry)
       }
     }
     guard !followers.isEmpty else { return }
-    for (account, entries) in entries {
-      for subscription in ofAccount[account] ?? [] where subscription.content == .accountOrders {
-        turn(of: subscription)?.queue(AccountUpdate.entries(inParts: entries), through: position, for: subscription)
-      }
+    for subscription in concerned {
+      let updates = AccountUpdate.entries(inParts: exchange(&subscription.entries, with: []))
+      turn(of: subscription)?.queue(updates, through: position, for: subscription)
     }
     noteLedgerChanges(news)
     var fills = ofMarket.contains { $0.content == .tape } ? news.fills[...] : []
@@ -234,6 +235,7 @@ extension AccountUpdate {
 
   /// Entries in as many updates as it takes: none has more than `eventsMax` entries and events in all.
   static func entries(inParts entries: [AccountEntry]) -> [AccountUpdate] {
+    if (1...eventsMax).contains(entries.reduce(0) { $0 + max($1.events.count, 1) }) { return [.entries(entries)] }
     var updates: [AccountUpdate] = []
     var part: [AccountEntry] = []
     var room = eventsMax

@@ -20,6 +20,8 @@ final class Follower {
     /// Each is set only for its content.
     var funds: FundsFeed?
     var catalog: CatalogFeed?
+    /// The account's entries in the run that is being published.
+    var entries: [AccountEntry] = []
 
     init(_ call: ClientCall, _ content: SubscribeRequest.Content, isResumable: Bool) {
       (self.call, self.content, self.isResumable) = (call, content, isResumable)
@@ -43,6 +45,7 @@ final class Follower {
   /// Whether `FinalSubscriptions` has it among those that wait for their turn.
   var hasTurn = false
   private var waiting: Deque<Update> = []
+  private var hasBacklog = false
   private var openingParts = 0
   private var weight = 0 { didSet { session.link.waitingEvents += weight - oldValue } }
 
@@ -86,7 +89,7 @@ final class Follower {
     else { return false }
     weight -= update.weight
     // An empty queue would keep its whole buffer.
-    if waiting.isEmpty { waiting = [] }
+    if exchange(&hasBacklog, with: !waiting.isEmpty), waiting.isEmpty { waiting = [] }
     session.send { writer in
       let number = update.call.number
       if let message = update.message { Response.answer(request: number, .record(message.bytes)).write(to: &writer) }

@@ -375,6 +375,7 @@ public final class NodeServer: @unchecked Sendable {
 
   private func sayGoodbye(_ reason: String?) {
     for session in sessions.all { session.send(.goodbye(reason == nil ? "the node is stopping" : "the node failed")) }
+    outbox.flush()
     for connection in connections.all { connection.close(reason: "stopping") }
     // The sockets need a moment to send the goodbyes.
     loop.scheduleTask(in: .milliseconds(50)) { [self] in

@@ -4,9 +4,9 @@ import Transport
 /// Connections with writes that are not flushed yet.
 final class Outbox {
   private var links: [Connection] = []
-  private var clients: [Connection] = []
+  private var clients: [ClientLink] = []
   /// Clients whose writes wait for `release`, or leave with a later write to them.
-  private var held: [Connection] = []
+  private var held: [ClientLink] = []
   private var isHolding = false
 
   func write(_ buffer: ByteBuffer, toPeer link: Connection) {
@@ -14,9 +14,10 @@ final class Outbox {
     links.append(link)
   }
 
-  func write(_ buffer: ByteBuffer, toClient connection: Connection) {
-    connection.write(buffer)
-    if isHolding { held.append(connection) } else { clients.append(connection) }
+  /// Notes a write to a client.
+  func add(_ client: ClientLink) {
+    guard client !== (isHolding ? held.last : clients.last) else { return }
+    if isHolding { held.append(client) } else { clients.append(client) }
   }
 
   /// Holds what `body` writes to clients. In a round, an order's final report follows its first answers so closely that
@@ -42,8 +43,6 @@ final class Outbox {
   /// Flushes peers first, because finality depends on them.
   func flush() {
     flushPeers()
-    let clientCount = clients.count
-    for index in 0..<clientCount { clients[index].flush() }
-    clients.removeFirst(clientCount)
+    for client in exchange(&clients, with: []) { client.flush() }
   }
 }

@@ -73,6 +73,7 @@ extension AccountEntry {
       entry: change.entry, stamp: change.stamp, rejection: change.rejection?.reason,
       target: change.rejection?.order ?? .none)
     var isSentAgain = false
+    events.reserveCapacity(change.steps.count)
     for step in change.steps {
       let state = step.order.state
       if state.rejectCause == .repeated, state.refersTo == state.name {
