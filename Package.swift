@@ -193,7 +193,7 @@ let package = Package(
       name: "Load",
       dependencies: [
         "Convergence", "Measuring", "PeerSystems", "Pipeline", "Workloads", "RialtoClient", "Flow", "OrderBook",
-        "Primitives", "Wire", deque, nioCore,
+        "Formats", "Primitives", "Wire", deque, nioCore,
       ],
       path: "Benchmarks/Load", swiftSettings: strict),
     // Clocks, percentiles, the kernel's counters, sockets and errors, for all benchmarks.

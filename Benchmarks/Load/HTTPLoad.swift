@@ -1,56 +1,9 @@
 import Foundation
 import Measuring
-import Pipeline
 import Primitives
 import RialtoClient
 import Synchronization
-import Wire
 import Workloads
-
-/// Signed orders, as a trading program sends them. With a demo key and no client order id, each is new when it comes
-/// again.
-package struct SignedOrders: Sendable {
-  static let account = 7
-  /// Their timestamps are good for a minute.
-  private static let renewalSeconds = 30
-  private static let count = 2_048
-
-  private let instrument: InstrumentRecord
-  private var flow: PairedFlow
-  private var requests: [[UInt8]] = []
-  private var made = ContinuousClock.now
-  private var place = 0
-
-  package init(_ instrument: InstrumentRecord, seed: UInt64) {
-    self.instrument = instrument
-    flow = PairedFlow(seed: seed)
-    renew()
-  }
-
-  package mutating func next() -> [UInt8] {
-    place = (place + 1) % Self.count
-    if place == 0, made.duration(to: .now) > .seconds(Self.renewalSeconds) { renew() }
-    return requests[place]
-  }
-
-  private mutating func renew() {
-    let (key, hmac, units) = ("demo-\(Self.account)", HMAC(), instrument.instrument)
-    made = .now
-    requests = (0..<Self.count).map { _ in
-      let order = flow.nextOrder(instrument: instrument.dot)
-      let payload =
-        "symbol=\(units.symbol)&side=\(order.side == .buy ? "BUY" : "SELL")&type=LIMIT"
-        + "&timeInForce=\(order.timeInForce == .goodTillCancel ? "GTC" : "IOC")"
-        + "&quantity=\(units.lot.decimal(order.quantityLots))&price=\(units.tick.decimal(order.priceTicks))"
-        + "&recvWindow=60000&timestamp=\(Timing.wallMicroseconds() / 1_000)"
-      let body = payload + "&signature=\(hmac.code(of: [Array(payload.utf8)[...]], secret: Array(key.utf8)))"
-      let head =
-        "POST /api/v3/order HTTP/1.1\r\nHost: 127.0.0.1\r\nX-MBX-APIKEY: \(key)\r\n"
-        + "Content-Type: application/x-www-form-urlencoded\r\nContent-Length: \(body.utf8.count)\r\n\r\n"
-      return Array((head + body).utf8)
-    }
-  }
-}
 
 /// The rate and latency of a server at full load.
 package struct HTTPRate: Sendable {
@@ -62,15 +15,14 @@ package struct HTTPRate: Sendable {
 
   /// Keeps one order under way on each connection.
   /// - Throws: `BenchFailure` at the first answer that is no final order.
-  package init(_ address: Address, pid: Int32, connections: Int, warmUp: Int, seconds: Int, orders: SignedOrders) throws
+  package init(_ address: Address, pid: Int32, connections: Int, warmUp: Int, seconds: Int, order: () -> [UInt8]) throws
   {
-    var orders = orders
     let sockets = try HTTPSockets(address, count: connections)
     let start = Timing.microseconds() + UInt64(warmUp) * 1_000_000
     let end = start + UInt64(seconds) * 1_000_000
     var sent = [UInt64](repeating: Timing.microseconds(), count: connections)
     var before: (server: ProcessFigures, load: UInt64)?
-    for index in 0..<connections { try sockets.send(orders.next(), on: index) }
+    for index in 0..<connections { try sockets.send(order(), on: index) }
     var underWay = connections
     while underWay > 0 {
       let readable = sockets.readable(waitMilliseconds: 15_000)
@@ -88,7 +40,7 @@ package struct HTTPRate: Sendable {
         }
         if now >= start { latency.record(now - sent[index]) }
         sent[index] = now
-        try sockets.send(orders.next(), on: index)
+        try sockets.send(order(), on: index)
       }
     }
     perSecond = latency.count / seconds

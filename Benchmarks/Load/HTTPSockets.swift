@@ -55,6 +55,10 @@ package final class HTTPSockets: @unchecked Sendable {
   /// Sends a request and waits for its answer.
   package func ask(_ request: [UInt8], on index: Int = 0) throws -> HTTPAnswer {
     try send(request, on: index)
+    return try answer(on: index)
+  }
+
+  func answer(on index: Int) throws -> HTTPAnswer {
     while true { if let answer = try receive(on: index) { return answer } }
   }
 }

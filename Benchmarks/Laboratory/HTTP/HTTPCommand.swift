@@ -5,7 +5,6 @@ import Measuring
 import PeerSystems
 import RialtoClient
 import Server
-import Synchronization
 import Workloads
 
 extension BenchCommand {
@@ -18,7 +17,8 @@ extension BenchCommand {
       commandName: "http",
       abstract: "Measure the gateway: signed orders a second, added latency, and the cost of followers.",
       discussion: """
-        Starts three nodes; the first one has a gateway. Parts, each of which --skip leaves out:
+        Starts three nodes; the first one has a gateway. Each order over HTTP comes from a random one of --accounts, \
+        with that account's key and a random client order id of 32 characters. Parts, each of which --skip leaves out:
           latency    one order at a time until it is final: over HTTP and over
                      the native protocol, in turns
           rate       signed orders, one under way on each of --connections; an
@@ -31,8 +31,9 @@ extension BenchCommand {
 
         nginx comes from Scripts/peers, or is on the PATH.
 
-        Goals: 15,000 orders a second; 0.3 ms more than the native protocol (p50); followers cost at most a tenth. A \
-        missed goal is shown, but is a failure only with --strict. A skipped part is null in the JSON.
+        Goals: 15,000 orders a second, and a quarter of nginx's rate; 0.3 ms more than the native protocol (p50); \
+        followers cost at most a tenth. A missed goal is shown, but is a failure only with --strict. \
+        A skipped part is null in the JSON.
 
         \(HTTPReport.fields.help)
 
@@ -47,6 +48,7 @@ extension BenchCommand {
     @Option(help: "How long each rate is measured.") var seconds = 10
     @Option(help: "Seconds of load before that, which do not count.") var warmUp = 2
     @Option(help: "Connections that send orders.") var connections = 512
+    @Option(help: "Accounts that trade over HTTP.") var accounts = 1_000
     @Option(help: "Single orders over each protocol.") var orders = 2_000
     @Option(help: "WebSockets that follow the book.") var sockets = 1_000
     @Option(help: "Turns of the native flow without and with followers.") var rounds = 3
@@ -65,6 +67,7 @@ extension BenchCommand {
       try require("--seconds", seconds, in: 1...3_600)
       try require("--warm-up", warmUp, in: 0...3_600)
       try require("--connections", connections, in: 1...8_000)
+      try require("--accounts", accounts, in: 1...30_000)
       try require("--orders", orders, in: 1...1_000_000)
       try require("--sockets", sockets, in: 1...8_000)
       try require("--rounds", rounds, in: 1...100)
@@ -87,12 +90,17 @@ extension BenchCommand {
         let nginx =
           skipped.contains(.nginx)
           ? nil : try NginxServer(programs: PeerPrograms(directory: peers), directory: path + "/nginx")
+        let keys = SignedOrders.keys(accounts: accounts, seed: seed)
+        let keyFile = Scratch.temporary + ".keys"
+        try SecretFile.replace(keyFile, keys.map { AccountKeyFile.line($0) + "\n" }.joined())
         let limit = "2000000000"
         let http = ["--http", "127.0.0.1:0", "--requests-per-minute", limit, "--orders-per-ten-seconds", limit]
-        var experiment = Experiment(seed: seed, directory: dir, logLevel: "warning", program: program)
+        var experiment = Experiment(seed: seed, directory: dir, program: program)
         experiment.peers = nginx.map { [$0] } ?? []
-        experiment.further = { $0 == "n1" ? http : [] }
-        return try await experiment.run { try await HTTPRun(options: self, cluster: $0, nginx: nginx).run() }
+        experiment.further = { $0 == "n1" ? http + ["--keys", keyFile] : [] }
+        return try await experiment.run {
+          try await HTTPRun(options: self, cluster: $0, keys: keys, nginx: nginx).run()
+        }
       }
     }
   }
@@ -103,6 +111,7 @@ struct HTTPRun {
 
   let options: BenchCommand.HTTP
   let cluster: BenchCluster
+  let keys: [AccountKey]
   let nginx: NginxServer?
 
   func run() async throws -> HTTPReport {
@@ -111,24 +120,22 @@ struct HTTPRun {
     else {
       throw CommandError("the first node has no gateway")
     }
-    var report = HTTPReport(connections: options.connections, sockets: options.sockets)
-    var orders = SignedOrders(instrument, seed: options.seed)
-    // The first order of an account opens its connection to the node.
-    let first = try HTTPSockets(gateway, count: 1).ask(orders.next())
-    guard first.isFinalOrder else { throw BenchFailure("the first order was answered with \(first.text)") }
-    if !options.skipped.contains(.latency) { report.latency = try await latency(gateway, instrument) }
+    var report = HTTPReport(accounts: keys.count, connections: options.connections, sockets: options.sockets)
+    let orders = SignedOrders(instrument, keys: keys, seed: options.seed)
+    let answer = try await onThread { try orders.openSessions(at: gateway) }
+    if !options.skipped.contains(.latency) { report.latency = try await latency(gateway, orders) }
     if !options.skipped.contains(.rate) {
       Output.note("signed orders on \(options.connections.counted("connection"))")
-      report.rate = try await rate(gateway, process.pid, instrument)
+      report.rate = try await rate(gateway, process.pid, orders, repeats: false)
     }
     try await cluster.statuses()
     report.tablesBehind = cluster.tablesBehind
     if let nginx {
       Output.note("the same to nginx")
-      let address = Address(host: "127.0.0.1", port: try await nginx.start(answer: first.text))
+      let address = Address(host: "127.0.0.1", port: try await nginx.start(answer: answer))
       let (socket, request) = (try HTTPSockets(address, count: 1), orders.next())
       let single = try await Timing.repeated(options.orders) { _ = try socket.ask(request) }
-      report.nginx = (try await rate(address, nginx.pids[0], instrument), single.median / 1_000)
+      report.nginx = (try await rate(address, nginx.pids[0], orders, repeats: true), single.median / 1_000)
       nginx.stop()
     }
     // Last: it leaves the tables far behind.
@@ -139,19 +146,18 @@ struct HTTPRun {
   }
 
   private func latency(
-    _ gateway: Address, _ instrument: InstrumentRecord
+    _ gateway: Address, _ orders: SignedOrders
   ) async throws -> (native: [UInt64], http: [UInt64]) {
     Output.note("one order at a time: \(options.orders.grouped) over each protocol")
     let trader = try await cluster.singleOrders(seed: options.seed)
     let socket = try HTTPSockets(gateway, count: 1)
-    let orders = Mutex(SignedOrders(instrument, seed: options.seed))
     var times: (native: [UInt64], http: [UInt64]) = ([], [])
     // The first block of each warms up.
     for done in stride(from: -Self.block, to: options.orders, by: Self.block) {
       let count = min(Self.block, options.orders - done)
       times.native += try await trader.trade(count).map(\.final)
       times.http += try await Timing.repeated(count) {
-        let answer = try socket.ask(orders.withLock { $0.next() })
+        let answer = try socket.ask(orders.next())
         guard answer.isFinalOrder else { throw BenchFailure("an order was answered with \(answer.text)") }
       }
       if done < 0 { times = ([], []) }
@@ -159,11 +165,11 @@ struct HTTPRun {
     return times
   }
 
-  private func rate(_ address: Address, _ pid: Int32, _ instrument: InstrumentRecord) async throws -> HTTPRate {
+  private func rate(_ address: Address, _ pid: Int32, _ orders: SignedOrders, repeats: Bool) async throws -> HTTPRate {
     try await onThread { [options] in
       try HTTPRate(
         address, pid: pid, connections: options.connections, warmUp: options.warmUp, seconds: options.seconds,
-        orders: SignedOrders(instrument, seed: options.seed))
+        order: repeats ? orders.repeating() : { orders.next() })
     }
   }
 

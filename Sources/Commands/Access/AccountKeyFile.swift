@@ -8,7 +8,7 @@ import Server
 /// # key        secret            account  scopes
 /// market-bot   9f2c41d07b5e88a3  7        read trade  orders=100 open=1000 sockets=4
 /// ```
-enum AccountKeyFile {
+package enum AccountKeyFile {
   private static let form =
     "Each line has a key, its secret, an account, `read`, `trade` or `admin`, and limits such as orders=100."
   private static let limitMax = LimitChange.valueMax
@@ -63,7 +63,7 @@ enum AccountKeyFile {
     return keys
   }
 
-  static func line(_ key: AccountKey) -> String {
+  package static func line(_ key: AccountKey) -> String {
     ([key.key, String(decoding: key.secret, as: UTF8.self), "\(key.account)"] + key.scopes.words + key.limits.words)
       .joined(separator: " ")
   }
