@@ -175,7 +175,10 @@ package struct JSON: Hashable, Sendable {
   private mutating func time(_ name: StaticString?, _ milliseconds: UInt64, isClosing: Bool) {
     number(name, milliseconds)
     // 0 means "no time" in either unit.
-    if milliseconds > 0 { times.append(TimeMark(end: utf8.count, isClosing: isClosing)) }
+    guard milliseconds > 0 else { return }
+    // An order has up to four.
+    if times.isEmpty { times.reserveCapacity(4) }
+    times.append(TimeMark(end: utf8.count, isClosing: isClosing))
   }
 
   private mutating func enclose(

@@ -25,7 +25,9 @@ public enum AccountUpdate: Hashable, Sendable, ByteMessage {
     switch self {
     case .open(let orders, let isTruncated, let trades, let through):
       writer.writeKind(1, orders, isTruncated, trades, through)
-    case .entries(let entries): writer.writeKind(2, entries)
+    case .entries(let entries):
+      writer.write(2)
+      writer.writeList(entries) { $1.write(to: &$0) }
     }
   }
 

@@ -55,11 +55,20 @@ final class ClientHandler: ChannelInboundHandler {
 
   // MARK: Calls
 
-  /// Everything that callers asked since the last turn goes out in one write.
-  func drain(lane: UInt64) {
+  /// Makes a lane's outbox. Everything that callers ask of all lanes in one turn goes out in one write.
+  func makeOutbox(ofLane id: UInt64, on loop: any EventLoop) -> Outbox {
+    let bound = NIOLoopBound(self, eventLoop: loop)
+    return Outbox {
+      if loop.inEventLoop { return bound.value.noteCalls(ofLane: id, flushes: false) }
+      // The caller may close the client next.
+      loop.execute { bound.value.noteCalls(ofLane: id, flushes: id == 0) }
+    }
+  }
+
+  private func noteCalls(ofLane id: UInt64, flushes: Bool) {
     guard case .ready(let lanes) = phase else { return }
-    lanes.takeCalls(of: lane, nowMilliseconds: Self.now())
-    if lane == 0 { flush() } else { flushLater() }
+    lanes.noteCalls(of: id)
+    if flushes { flush() } else { flushLater() }
   }
 
   /// Lets the other lanes of this turn join the write.
@@ -77,8 +86,8 @@ final class ClientHandler: ChannelInboundHandler {
   ) -> (id: UInt64, outbox: Outbox, ended: EventLoopFuture<Void>)? {
     guard case .ready(let lanes) = phase, let loop = context?.eventLoop else { return nil }
     lastLane += 1
-    let (id, bound, ended) = (lastLane, NIOLoopBound(self, eventLoop: loop), loop.makePromise(of: Void.self))
-    let outbox = Outbox(eventLoop: loop) { bound.value.drain(lane: id) }
+    let (id, ended) = (lastLane, loop.makePromise(of: Void.self))
+    let outbox = makeOutbox(ofLane: id, on: loop)
     lanes.add(ClientLanes.Lane(id: id, account: account, makeSession(onUpdates), outbox) { ended.succeed() })
     return (id, outbox, ended.futureResult)
   }
@@ -116,7 +125,8 @@ final class ClientHandler: ChannelInboundHandler {
 
   func flush() {
     guard case .ready(let lanes) = phase, let context,
-      let buffer = lanes.takeOutput(hasRoom: context.channel.isWritable, as: { ByteBuffer(bytes: $0) })
+      let buffer = lanes.takeOutput(
+        hasRoom: context.channel.isWritable, nowMilliseconds: Self.now(), as: { ByteBuffer(bytes: $0) })
     else { return }
     context.writeAndFlush(wrapOutboundOut(buffer), promise: nil)
   }
@@ -160,6 +170,7 @@ final class ClientHandler: ChannelInboundHandler {
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
     splitter.append(unwrapInboundIn(data))
+    let now = Self.now()
     do {
       while let frame = try splitter.next() {
         switch phase {
@@ -168,7 +179,7 @@ final class ClientHandler: ChannelInboundHandler {
           phase = .handshake(handshake)
           perform(actions, context)
         case .ready(let lanes):
-          try lanes.receive(try Response.decode(frame), nowMilliseconds: Self.now())
+          try lanes.receive(try Response.decode(frame), nowMilliseconds: now)
         case .ended: return
         }
       }

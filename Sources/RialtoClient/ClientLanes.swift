@@ -31,20 +31,17 @@ final class ClientLanes {
 
   private func activate(_ lane: Lane) { if !exchange(&lane.isActive, with: true) { active.append(lane) } }
 
-  func takeCalls(of id: UInt64, nowMilliseconds now: UInt64) {
-    guard let lane = lanes[id] else { return }
-    lane.session.take(lane.outbox.take(), nowMilliseconds: now)
-    activate(lane)
-  }
+  /// Calls wait in the lane's outbox.
+  func noteCalls(of id: UInt64) { if let lane = lanes[id] { activate(lane) } }
 
   /// - Throws: what ends the connection.
   func receive(_ message: Response, nowMilliseconds now: UInt64) throws(ClientError) {
     if case .lane(let id) = message { return reading = lanes[id] }
     if case .position(0, let position) = message { return toldPosition = position }
     guard let lane = reading else { return }
-    activate(lane)
     do throws(ClientError) {
       try lane.session.receive(message, nowMilliseconds: now)
+      if lane.session.hasOutput { activate(lane) }
     } catch {
       guard lane.id != 0 else { throw error }
       end(lane.id, error)
@@ -59,13 +56,14 @@ final class ClientLanes {
     }
   }
 
-  /// Collects the frames of all lanes.
+  /// Takes the calls of all lanes, and collects their frames.
   /// - Parameter hasRoom: whether commands and questions may be sent.
   /// - Returns: nil if there are none.
-  func takeOutput<Buffer>(hasRoom: Bool, as copy: ([UInt8]) -> Buffer) -> Buffer? {
+  func takeOutput<Buffer>(hasRoom: Bool, nowMilliseconds now: UInt64, as copy: ([UInt8]) -> Buffer) -> Buffer? {
     for lane in exchange(&active, with: []) {
       let session = lane.session
       lane.isActive = false
+      session.take(lane.outbox.take(), nowMilliseconds: now)
       if hasRoom { session.pump() } else if !session.isIdle { activate(lane) }
       lane.outbox.release(exchange(&session.released, with: 0))
       guard session.output.count > 0 else { continue }

@@ -44,7 +44,11 @@ package enum Request: Equatable, Sendable {
     case .unsubscribe(let subscription): frame(.unsubscribe) { $0.writeVarint(subscription) }
     case .ping(let nonce): frame(.ping) { $0.writeFixed(nonce) }
     case .ownUpdates(let isOn): frame(.ownUpdates) { $0.write(isOn) }
-    case .lane(let lane, let account): frame(.lane) { $0.writeFields(lane, account) }
+    case .lane(let lane, let account):
+      frame(.lane) { writer in
+        writer.writeVarint(lane)
+        account.write(to: &writer)
+      }
     case .closeLane: frame(.closeLane) { _ in }
     case .followAccount(let request, let after): frame(.followAccount) { $0.writeFields(request, after) }
     }
@@ -125,13 +129,21 @@ package enum Response: Equatable, Sendable {
     case .accepted(let runs): frame(.accepted) { $0.writeList(runs) { $1.write(to: &$0) } }
     case .refused(let run): frame(.refused) { run.write(to: &$0) }
     case .updates(let updates): frame(.updates) { $0.writeList(updates) { $1.write(to: &$0) } }
-    case .answer(let request, let answer): frame(.answer) { $0.writeFields(request, answer) }
+    case .answer(let request, let answer):
+      frame(.answer) { writer in
+        writer.writeVarint(request)
+        answer.write(to: &writer)
+      }
     case .marketSnapshot(let snapshot): frame(.marketSnapshot) { snapshot.write(to: &$0) }
     case .marketChange(let change): frame(.marketChange) { change.write(to: &$0) }
     case .pong(let nonce): frame(.pong) { $0.writeFixed(nonce) }
     case .goodbye(let text): frame(.goodbye) { $0.writeText(text.clipped(utf8Max: Limits.reasonBytesMax)) }
     case .lane(let lane): frame(.lane) { $0.writeVarint(lane) }
-    case .position(let subscription, let position): frame(.position) { $0.writeFields(subscription, position) }
+    case .position(let subscription, let position):
+      frame(.position) { writer in
+        writer.writeVarint(subscription)
+        position.write(to: &writer)
+      }
     case .unknown(let type, let body): writer.writeFrame(type: type) { $0.write(body) }
     }
   }

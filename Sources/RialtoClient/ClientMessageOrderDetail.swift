@@ -110,20 +110,23 @@ public struct OrderDetail: Hashable, Sendable, ByteRecord {
     writer.writeVarint(stamp.value)
     clientOrderID.write(to: &writer)
     symbol.write(to: &writer)
-    account.write(to: &writer)
-    writer.write(shape)
-    writer.write(moreShape)
-    writer.writeSigned(priceTicks)
-    writer.writeSigned(quantityLots)
-    writer.writeSigned(stopPriceTicks)
-    writer.writeSigned(displayLots)
-    writer.writeVarint(expiry.value)
-    writer.writeLots(openLots)
-    writer.writeLots(filledLots)
-    writer.write(statusByte)
-    writer.write(reason)
-    writer.writeVarint(fillsOmitted)
-    if quoteValue != 0 { writer.writeSigned(quoteValue) }
+    // Ten varints and four bytes.
+    writer.write(atMost: 104) { cursor in
+      cursor.writeVarint(account.value)
+      cursor.write(shape)
+      cursor.write(moreShape)
+      cursor.writeSigned(priceTicks)
+      cursor.writeSigned(quantityLots)
+      cursor.writeSigned(stopPriceTicks)
+      cursor.writeSigned(displayLots)
+      cursor.writeVarint(expiry.value)
+      cursor.writeVarint(UInt64(openLots))
+      cursor.writeVarint(UInt64(filledLots))
+      cursor.write(statusByte)
+      cursor.write(reason)
+      cursor.writeVarint(fillsOmitted)
+      if quoteValue != 0 { cursor.writeSigned(quoteValue) }
+    }
     if !instrument.isNone { writer.write(instrument) }
   }
 

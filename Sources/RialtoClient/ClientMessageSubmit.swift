@@ -58,7 +58,7 @@ struct SubmitFrameBuilder {
   let firstRequest: UInt64
   let after: Stamp
   private(set) var count = 0
-  private var commands = ByteWriter()
+  private var commands = ByteWriter(reserving: 2 * commandBytesMax)
   private var context = CommandContext()
 
   init(firstRequest: UInt64, after: Stamp) {

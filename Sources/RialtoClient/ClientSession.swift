@@ -95,6 +95,8 @@ final class ClientSession {
   }
 
   var inFlight: Int { submits.inFlight + questions.count }
+  /// Whether there are frames to send, or calls that wait for room in flight.
+  var hasOutput: Bool { output.count > 0 || !waiting.isEmpty }
   /// Whether nothing can time out.
   var isIdle: Bool { inFlight == 0 && waiting.isEmpty && pings.isEmpty && executions.isEmpty }
 

@@ -2,7 +2,7 @@ import NIOCore
 import NIOPosix
 
 /// One lane of a connection after its handshake.
-struct NodeLink: Sendable {
+final class NodeLink: Sendable {
   let address: Address
   let welcome: Welcome
   let nodeKey: PublicKey
@@ -10,10 +10,20 @@ struct NodeLink: Sendable {
   /// The node's.
   let features: Features
   let channel: any Channel
-  var outbox: Outbox
-  var ended: EventLoopFuture<Void>
-  fileprivate let handler: NIOLoopBound<ClientHandler>
-  fileprivate var lane: UInt64 = 0
+  let outbox: Outbox
+  let ended: EventLoopFuture<Void>
+  private let handler: NIOLoopBound<ClientHandler>
+  private let lane: UInt64
+
+  fileprivate init(
+    address: Address, welcome: Welcome, nodeKey: PublicKey, clusterID: Hash256, features: Features,
+    channel: any Channel, outbox: Outbox, ended: EventLoopFuture<Void>, handler: NIOLoopBound<ClientHandler>,
+    lane: UInt64 = 0
+  ) {
+    (self.address, self.welcome, self.nodeKey, self.clusterID) = (address, welcome, nodeKey, clusterID)
+    (self.features, self.channel, self.outbox, self.ended) = (features, channel, outbox, ended)
+    (self.handler, self.lane) = (handler, lane)
+  }
 
   /// How many accounts the connection takes. The node allows more lanes, since some belong to no account.
   var lanesMax: Int { features.contains(.lanes) ? ClientLimits.lanesMax / 2 : Self.connectionsAsLanesMax }
@@ -25,10 +35,7 @@ struct NodeLink: Sendable {
   /// Ends the lane, and fails the calls that wait for it. Lane 0 ends the connection.
   func end(_ error: ClientError) { handler.value.end(lane: lane, error) }
 
-  func writeNow() {
-    outbox.drainNow()
-    handler.value.flush()
-  }
+  func writeNow() { handler.value.flush() }
 
   /// - Parameter then: called on the event loop.
   func openLane(
@@ -41,8 +48,9 @@ struct NodeLink: Sendable {
     guard let opened = handler.value.openLane(for: account, onUpdates: onUpdates) else {
       return then(.failure(outbox.endReason ?? .closed))
     }
-    var link = self
-    (link.lane, link.outbox, link.ended) = opened
+    let link = NodeLink(
+      address: address, welcome: welcome, nodeKey: nodeKey, clusterID: clusterID, features: features, channel: channel,
+      outbox: opened.outbox, ended: opened.ended, handler: handler, lane: opened.id)
     then(.success(RialtoClient(.direct(link), account: account, updates: OwnUpdates(callback: onUpdates))))
   }
 }
@@ -121,7 +129,7 @@ struct NodeDialler: Sendable {
             handshake: handshake, address: address, timeouts: timeouts, established: established,
             onUpdates: { updates.take($0) }, onEnd: { updates.finish() })
           let bound = NIOLoopBound(handler, eventLoop: channel.eventLoop)
-          let outbox = Outbox(eventLoop: channel.eventLoop) { bound.value.drain(lane: 0) }
+          let outbox = handler.makeOutbox(ofLane: 0, on: channel.eventLoop)
           handler.outbox = outbox
           handler.awaitsTLS = overTLS
           try channel.pipeline.syncOperations.addHandler(handler)

@@ -47,13 +47,14 @@ final class Outbox: Sendable {
     var end: ClientError?
   }
   private let state = Mutex(State())
-  private let eventLoop: any EventLoop
-  private let drain: @Sendable () -> Void
+  private let wake: @Sendable () -> Void
+
+  /// - Parameter wake: called on the caller's thread for the first call that waits. It must lead to `take`.
+  init(wake: @escaping @Sendable () -> Void) { self.wake = wake }
 
   /// - Parameter drain: called on the event loop, once for all the calls of a turn.
-  init(eventLoop: any EventLoop, drain: @escaping @Sendable () -> Void) {
-    self.eventLoop = eventLoop
-    self.drain = drain
+  convenience init(eventLoop: any EventLoop, drain: @escaping @Sendable () -> Void) {
+    self.init { eventLoop.execute(drain) }
   }
 
   /// - Returns: why the call was not taken; it is then untouched.
@@ -69,14 +70,8 @@ final class Outbox: Sendable {
       defer { state.isScheduled = true }
       return (nil, !state.isScheduled)
     }
-    if mustSchedule { eventLoop.execute(drain) }
+    if mustSchedule { wake() }
     return refusal
-  }
-
-  /// On the event loop: carries over what was put, before the turn ends.
-  func drainNow() {
-    eventLoop.preconditionInEventLoop()
-    drain()
   }
 
   /// On the event loop: everything put since the last time.

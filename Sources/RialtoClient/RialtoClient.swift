@@ -154,7 +154,7 @@ extension RialtoClient {
   }
 
   /// A node ends the connection if it cannot decode a command.
-  func isKnownToNode(_ commands: [EngineCommand]) -> Bool {
+  func isKnownToNode(_ commands: some Sequence<EngineCommand>) -> Bool {
     if features.contains(.shares) { return true }
     return commands.allSatisfy { keepsMoney ? !$0.needsShares : $0.isOfFirstRules }
   }

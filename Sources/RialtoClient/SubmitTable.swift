@@ -16,7 +16,10 @@ final class SubmitBatch {
   private let sink: Sink
   /// By position; nil is not answered.
   private var outcomes: [Outcome?] = []
-  private var isAnswered: [Bool]
+  /// All positions below it are answered.
+  private var firstUnanswered = 0
+  /// The later positions that are answered.
+  private var answeredEarly: Set<Int> = []
   private(set) var unanswered: Int
   /// How many commands have been put into frames.
   var sent = 0 {
@@ -30,14 +33,16 @@ final class SubmitBatch {
     self.sink = sink
     count = commands.count
     unanswered = commands.count
-    isAnswered = Array(repeating: false, count: commands.count)
     if case .reply = sink { outcomes = Array(repeating: nil, count: commands.count) }
   }
 
   /// - Returns: false if it was answered before.
   func answer(_ position: Int, _ outcome: Outcome) -> Bool {
-    guard !isAnswered[position] else { return false }
-    isAnswered[position] = true
+    if position == firstUnanswered {
+      repeat { firstUnanswered += 1 } while !answeredEarly.isEmpty && answeredEarly.remove(firstUnanswered) != nil
+    } else if position < firstUnanswered || !answeredEarly.insert(position).inserted {
+      return false
+    }
     unanswered -= 1
     switch sink {
     case .callback(let tell): tell(position, outcome)
@@ -54,8 +59,7 @@ final class SubmitBatch {
     unanswered = 0
     switch sink {
     case .callback(let tell):
-      for position in isAnswered.indices where !isAnswered[position] {
-        isAnswered[position] = true
+      for position in exchange(&firstUnanswered, with: count)..<count where !answeredEarly.contains(position) {
         tell(position, .unknown(error))
       }
     case .reply(let reply): reply.resolve(.failure(error))

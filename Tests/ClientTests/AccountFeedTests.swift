@@ -1,6 +1,5 @@
 import NIOCore
 import NIOPosix
-import Synchronization
 import TestSupport
 import Testing
 
@@ -85,6 +84,11 @@ struct AccountFeedTests {
 
 /// Commands that the old node has accepted, and whose final entries have not come.
 @Suite(.endsIfItHangs) struct AwaitedCommandTests {
+  private final class Waiter: FinalityWaiter {
+    var isAwaited = true
+    func noteRepeat() {}
+  }
+
   private actor Trader {
     private let executor: any SerialExecutor
     private let connection: SharedConnection
@@ -103,15 +107,14 @@ struct AccountFeedTests {
     /// - Returns: the positions of the commands, each time that one is accepted.
     func submit(_ commands: [EngineCommand]) async throws -> AsyncStream<Int> {
       let (accepted, writer) = AsyncStream.makeStream(of: Int.self)
-      let ended = Mutex<Set<Int>>([])
       connection.start()
       try await connection.node()
       lane = connection.open(AccountID(7), onUpdates: { _ in }, onEvent: { _ in })
-      let waiter = FinalityWaiter(
-        deadline: .distantFuture, awaits: { position in ended.withLock { !$0.contains(position) } },
-        noteRepeat: { _ in })
-      lane?.submit(commands, for: waiter) { position, outcome in
-        if case .accepted = outcome { writer.yield(position) } else { ended.withLock { _ = $0.insert(position) } }
+      for (position, command) in commands.enumerated() {
+        let waiter = Waiter()
+        lane?.submit(command, for: waiter, until: .distantFuture) { outcome in
+          if case .accepted = outcome { writer.yield(position) } else { waiter.isAwaited = false }
+        }
       }
       return accepted
     }

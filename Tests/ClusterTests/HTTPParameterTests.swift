@@ -83,7 +83,7 @@ import Testing
       let key = try await http.ask("POST", "userDataStream", as: 0)["listenKey"]
       for operation in Operation.allCases {
         let examples = Self.examples(of: operation)
-        let sent = examples.flatMap { Form(Array($0.utf8)).pairs.map(\.0) }
+        let sent = examples.map { Form(Array($0.utf8)) }.flatMap { $0.places.map($0.name) }
         #expect(Operation.commonParameters.union(sent) == operation.parameters, "\(operation) needs an example")
         let request = operation.request.split(separator: " ").map(String.init)
         let account = operation.permission == .anybody ? nil : 0

@@ -25,9 +25,18 @@ struct AccountBookTests {
     var book = AccountBook([order])
     #expect(book[.dot(order.dot)] == order)
     #expect(book[.client(ClientOrderID("mine")!)] == order)
-    book.take(AccountEvent(.cancelled, order.cancelled()))
+    book.take([AccountEvent(.cancelled, order.cancelled())])
     #expect(book.orders.isEmpty)
     #expect(book[.client(ClientOrderID("mine")!)] == nil)
+  }
+
+  @Test func anEntryLeavesEachOrderInItsLastState() {
+    let ended = AccountOrder.limit("0-7", .buy, priceTicks: 100, lots: 5, name: "ended")
+    let open = AccountOrder.limit("0-8", .buy, priceTicks: 100, lots: 3, name: "open")
+    var book = AccountBook()
+    book.take([AccountEvent(.placed, open), AccountEvent(.placed, ended), AccountEvent(.cancelled, ended.cancelled())])
+    #expect(book.orders == [open.dot: open])
+    #expect(Self.balances(book) == Self.balances(AccountBook([open])))
   }
 
   @Test func openOrdersHoldBackWhatTheyMayCost() {
@@ -40,8 +49,8 @@ struct AccountBookTests {
       Self.balances(book) == [
         "BTC 999999.25000000 0.75000000", "ETH 1000000 0", "USD 999998.0000000000 2.0000000000",
       ])
-    book.take(AccountEvent(.cancelled, stop.cancelled()))
-    book.take(AccountEvent(.cancelled, sell.cancelled()))
+    book.take([AccountEvent(.cancelled, stop.cancelled())])
+    book.take([AccountEvent(.cancelled, sell.cancelled())])
     #expect(
       Self.balances(book) == [
         "BTC 1000000.00000000 0.00000000", "ETH 1000000 0", "USD 1000000.0000000000 0.0000000000",
@@ -54,9 +63,9 @@ struct AccountBookTests {
     byDot.detail.instrument = Market.bitcoin.dot
     let (before, after) = isUpgrade ? (bySymbol, byDot) : (byDot, bySymbol)
     var book = AccountBook([before])
-    book.take(AccountEvent(.amended, after))
+    book.take([AccountEvent(.amended, after)])
     #expect(Self.balances(book).first == "BTC 999999.25000000 0.75000000")
-    book.take(AccountEvent(.cancelled, before.cancelled()))
+    book.take([AccountEvent(.cancelled, before.cancelled())])
     #expect(Self.balances(book).first == "BTC 1000000.00000000 0.00000000")
   }
 
@@ -67,8 +76,9 @@ struct AccountBookTests {
     let half = order.filled(lots: 50_000_000, priceTicks: 6_425_025)
     for number in [UInt64(4), 5] {
       let trade = half.trade(number, lots: 50_000_000, priceTicks: 6_425_025)
-      book.take(
-        AccountEvent(.traded, number == 4 ? half : half.filled(lots: 50_000_000, priceTicks: 6_425_025), trade: trade))
+      book.take([
+        AccountEvent(.traded, number == 4 ? half : half.filled(lots: 50_000_000, priceTicks: 6_425_025), trade: trade)
+      ])
     }
     #expect(!book.isCounted)
     // The sums have the trade with number 4, and an earlier sale.

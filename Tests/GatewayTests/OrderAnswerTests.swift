@@ -28,11 +28,27 @@ struct OrderAnswerTests {
       let submission = Submission(
         .cancelAll(CancelAll(account: AccountID(7))), Market.bitcoin.instrument.symbol, withinMilliseconds: 0
       ) { waiter.resume(returning: $0) }
-      submission.wasSentBefore = wasSentBefore
+      if wasSentBefore { submission.noteRepeat() }
       submission.refuse(.refused(RequestRefusal(.notReady, "this node only follows")))
     }
     let status = if case .failed(let error) = completion { error.status } else { 0 }
     #expect(status == (wasSentBefore ? 504 : 503))
+  }
+
+  @Test func submissionsLeaveTheirSetInAnyOrder() {
+    let all = (0..<6).map { _ in Submission(.tick, Market.bitcoin.instrument.symbol, withinMilliseconds: 0) { _ in } }
+    var (set, plain, random) = (SubmissionSet(), Set<ObjectIdentifier>(), SeededGenerator(seed: 1))
+    for _ in 0..<200 {
+      let submission = all[random.pick(0...5)]
+      if random.chance(1, of: 2) {
+        set.insert(submission)
+        plain.insert(ObjectIdentifier(submission))
+      } else {
+        set.remove(submission)
+        plain.remove(ObjectIdentifier(submission))
+      }
+      #expect(set.all.map { ObjectIdentifier($0) }.sorted() == plain.sorted())
+    }
   }
 
   @Test func aNewOrderIsToldWithItsTrades() {

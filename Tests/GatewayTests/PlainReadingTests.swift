@@ -11,28 +11,50 @@ struct PlainReadingTests {
     (0..<random.pick(0...countMax)).map { _ in parts.randomElement(using: &random)! }.joined()
   }
 
+  /// A query or a body.
+  private struct PlainPart {
+    var pairs: [[String]] = []
+    var emptyNames: [String] = []
+    var malformed: String?
+    var signed: [UInt8]
+
+    init(_ text: [UInt8]) {
+      var (signedPairs, hasSignature) = ([[UInt8]](), false)
+      for pair in text.split(separator: UInt8(ascii: "&"), omittingEmptySubsequences: false) {
+        let name = pair.prefix { $0 != UInt8(ascii: "=") }
+        let value = pair.dropFirst(name.count + 1)
+        if !hasSignature, !value.isEmpty, name.elementsEqual("signature".utf8) {
+          hasSignature = true
+          pairs.insert(["signature", String(decoding: value, as: UTF8.self)], at: 0)
+          continue
+        }
+        signedPairs.append(Array(pair))
+        if !value.isEmpty, let name = Form.decoded(name) {
+          if let value = Form.decoded(value) {
+            pairs.append([name, value])
+          } else if malformed == nil {
+            malformed = name
+          }
+        } else if !name.isEmpty {
+          emptyNames.append(Form.decoded(name) ?? String(decoding: name, as: UTF8.self))
+        }
+      }
+      signed = Array(signedPairs.joined(separator: [UInt8(ascii: "&")]))
+    }
+  }
+
   @Test(arguments: 1...4 as ClosedRange<UInt64>) func formsAreSplitAndDecoded(seed: UInt64) {
     var random = SeededGenerator(seed: seed)
     let parts = ["&", "&", "=", "=", "a", "b", "signature", "signature=", "%41", "%", "%FF", "+", "ä"]
     for _ in 0..<500 {
-      let text = Array(Self.text(of: parts, countMax: 12, &random).utf8)
-      var (pairs, signed) = ([[String]](), [[UInt8]]())
-      var (signature, malformed): (String?, String?)
-      for pair in text.split(separator: UInt8(ascii: "&"), omittingEmptySubsequences: false) {
-        let name = pair.prefix { $0 != UInt8(ascii: "=") }
-        let value = pair.dropFirst(name.count + 1)
-        if signature == nil, !value.isEmpty, name.elementsEqual("signature".utf8) {
-          signature = String(decoding: value, as: UTF8.self)
-          continue
-        }
-        signed.append(Array(pair))
-        guard !value.isEmpty, let name = Form.decoded(name) else { continue }
-        if let value = Form.decoded(value) { pairs.append([name, value]) } else { malformed = malformed ?? name }
-      }
-      let form = Form(text)
-      #expect(form.pairs.map { [$0, $1] } == pairs, "\(text)")
-      #expect(form.signature == signature && form.malformed == malformed, "\(text)")
-      #expect(form.signed.joined().elementsEqual(signed.joined(separator: [UInt8(ascii: "&")])), "\(text)")
+      let texts = (0..<2).map { _ in Array(Self.text(of: parts, countMax: 12, &random).utf8) }
+      let (query, body) = (PlainPart(texts[0]), PlainPart(texts[1]))
+      let form = Form(texts[0] + texts[1], queryCount: texts[0].count)
+      let pairs = form.places.map { [form.name(at: $0), form.value(at: $0)] }
+      #expect(pairs == query.pairs + body.pairs, "\(texts)")
+      #expect(form.emptyNames == query.emptyNames + body.emptyNames, "\(texts)")
+      #expect(form.query.malformed == query.malformed && form.body.malformed == body.malformed, "\(texts)")
+      #expect(Array(form.signed.joined()) == query.signed + body.signed, "\(texts)")
     }
   }
 
@@ -75,7 +97,7 @@ struct PlainReadingTests {
     response["A"] = String(repeating: "b", count: 300)
     let request = HTTPRequestHead(version: .http1_0, method: .GET, uri: "/")
     #expect(
-      String(buffer: response.bytes(request: request, date: "today", isLast: false))
+      String(buffer: response.bytes(HTTPResponse.Framing(request), date: "today", isLast: false))
         == "HTTP/1.1 431 Request Header Fields Too Large\r\nA: \(String(repeating: "b", count: 300))\r\nDate: today\r\n"
         + "Connection: keep-alive\r\nContent-Type: application/json\r\nContent-Length: 2\r\n\r\n{}")
   }

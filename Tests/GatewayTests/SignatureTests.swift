@@ -10,9 +10,8 @@ struct SignatureTests {
   private let demo = KeyRing(nil)
 
   private func check(query: String, body: String = "", by name: String = "demo-7") throws {
-    let (query, body) = (Form(Array(query.utf8)), Form(Array(body.utf8)))
-    try demo.check(
-      query.signature ?? body.signature, of: query.signed + body.signed, by: try demo.key(name, for: .read))
+    var form = Form(Array((query + body).utf8), queryCount: query.utf8.count)
+    try demo.check(form.read("signature"), of: form.signed, by: try demo.key(name, for: .read))
   }
 
   @Test func anAccountUsesUpOnlyItsOwnRoomForSignatures() {
@@ -50,12 +49,11 @@ struct SignatureTests {
   }
 
   @Test(arguments: [
-    ("signature=00&a=1&b=%20", ["a=1&b=%20"]), ("a=1&signature=00&b=2", ["a=1", "&b=2"]),
-    ("a=1&signature=00", ["a=1", ""]),
-    ("signature=00", [""]), ("xsignature=00&signature=", ["xsignature=00&signature="]), ("", []),
+    ("signature=00&a=1&b=%20", "a=1&b=%20"), ("a=1&signature=00&b=2", "a=1&b=2"), ("a=1&signature=00", "a=1"),
+    ("signature=00", ""), ("xsignature=00&signature=", "xsignature=00&signature="), ("", ""),
   ])
-  func payloadIsWhatWasSent(text: String, payload: [String]) {
-    #expect(Form(Array(text.utf8)).signed.map { String(decoding: $0, as: UTF8.self) } == payload)
+  func payloadIsWhatWasSent(text: String, payload: String) {
+    #expect(String(decoding: Form(Array(text.utf8)).signed.joined(), as: UTF8.self) == payload)
   }
 
   @Test func aWrongSignatureIsRefused() {
@@ -127,9 +125,9 @@ struct SignatureTests {
 
   @Test func formsAreDecoded() {
     let form = Form(Array("a=%C3%A4+%2B&b&c=&=d&e=1=2&a=2&f=%zz&g=%FF".utf8))
-    #expect(form.pairs.map(\.0) == ["a", "", "e", "a"])
-    #expect(form.pairs.map(\.1) == ["ä +", "d", "1=2", "2"])
-    #expect(form.malformed == "f")
-    #expect(Parameters(form.pairs)["a"] == "ä +")
+    #expect(form.places.map(form.name) == ["a", "", "e", "a"])
+    #expect(form.places.map(form.value) == ["ä +", "d", "1=2", "2"])
+    #expect(form.query.malformed == "f")
+    #expect(Parameters(form)["a"] == "ä +")
   }
 }

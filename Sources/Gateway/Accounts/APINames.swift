@@ -70,6 +70,10 @@ enum APINames {
   static func entry(named name: String) -> Dot? {
     name.hasPrefix(namePrefix) ? Dot(name.dropFirst(namePrefix.count)) : nil
   }
+
+  static func entry(named id: ClientOrderID) -> Dot? {
+    id.kind == .text && id.withText { $0.starts(with: namePrefix.utf8) } ? entry(named: id.description) : nil
+  }
 }
 
 extension RejectCause {

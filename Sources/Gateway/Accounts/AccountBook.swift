@@ -47,10 +47,17 @@ struct AccountBook: Sendable {
 
   // MARK: Events
 
-  mutating func take(_ event: AccountEvent) {
-    take(event.order)
-    guard let trade = event.trade else { return }
-    let instrument = event.order.instrumentName
+  /// - Parameter events: those of one entry.
+  mutating func take(_ events: [AccountEvent]) {
+    for place in events.indices {
+      // Only an order's last state counts, so one that ends on arrival never enters the tables.
+      let isOutdated = place + 1 < events.count && events[place + 1].order.dot == events[place].order.dot
+      if !isOutdated { take(events[place].order) }
+      if let trade = events[place].trade { take(trade, in: events[place].order.instrumentName) }
+    }
+  }
+
+  private mutating func take(_ trade: AccountTrade, in instrument: InstrumentName) {
     switch counting {
     case .off: break
     case .waits(var trades):
@@ -68,7 +75,11 @@ struct AccountBook: Sendable {
     let before = isOpen ? orders.updateValue(order, forKey: order.dot) : orders.removeValue(forKey: order.dot)
     guard isOpen || before != nil else { return }
     if !id.isNone {
-      if isOpen { dots[id] = order.dot } else if dots[id] == order.dot { dots[id] = nil }
+      if isOpen {
+        dots[id] = order.dot
+      } else if let place = dots.index(forKey: id), dots[place].value == order.dot {
+        dots.remove(at: place)
+      }
     }
     if order.detail.expiry != .zero { dates[order.dot] = isOpen ? order.detail.expiry : nil }
     let (lots, value) = isOpen ? order.locked : (0, 0)

@@ -8,8 +8,6 @@ final class AccountSession: @unchecked Sendable {
   static let tentativeMax = 65_536
   /// Beyond it new orders are refused. Other clients may place more.
   static let openOrdersMax = 200_000
-  /// So many orders are worth a batch of their own at the node.
-  static let outgoingMax = 64
 
   let account: AccountID
   private unowned let sessions: AccountSessions
@@ -49,9 +47,7 @@ final class AccountSession: @unchecked Sendable {
   /// The order that a node has accepted last.
   private(set) var newestOrder: Acceptance?
   /// The current node has not answered them yet.
-  private var unanswered: [ObjectIdentifier: Submission] = [:]
-  /// The commands of this turn of the event loop. They count as sent, and go to the connection in one call.
-  private var outgoing: [Submission] = []
+  private var unanswered = SubmissionSet()
   private(set) var counts = Counts()
   private var countsAtTick = Counts()
 
@@ -101,7 +97,7 @@ final class AccountSession: @unchecked Sendable {
         for (dot, submission) in tentative where submission.isAwaited || !areVoid || !sessions.listsVoidOrders {
           _ = removeTentative(dot)
           // The lane sends it again.
-          if submission.isAwaited { unanswered[ObjectIdentifier(submission)] = submission }
+          if submission.isAwaited { unanswered.insert(submission) }
         }
       case .admitRequests: for waiter in exchange(&readyWaiters, with: []) { waiter.resume(returning: nil) }
       case .close(let error):
@@ -117,7 +113,7 @@ final class AccountSession: @unchecked Sendable {
 
   /// Why no new order can be taken; nil if one can.
   var refusal: APIError? {
-    if tentative.count + unanswered.count >= Self.tentativeMax {
+    if tentative.count + unanswered.all.count >= Self.tentativeMax {
       return .unavailable("Too many orders of the account are not final yet.")
     }
     if book.orders.count >= Self.openOrdersMax { return .unavailable("The account has too many open orders.") }
@@ -125,39 +121,25 @@ final class AccountSession: @unchecked Sendable {
   }
 
   func send(_ submission: Submission) {
+    guard let lane else { return submission.refuse(.unavailable("No node is reachable.")) }
     counts.submissions += 1
     submission.number = counts.submissions
-    unanswered[ObjectIdentifier(submission)] = submission
-    if outgoing.isEmpty { sessions.loop.execute { [self] in flush() } }
-    outgoing.append(submission)
+    unanswered.insert(submission)
+    let end = UInt64(submission.deadlineMilliseconds + AccountSessions.tickMilliseconds)
+    lane.submit(submission.command, for: submission, until: .uptimeNanoseconds(end * 1_000_000)) { [self] in
+      take($0, submission)
+    }
   }
 
-  /// Writes the commands of this turn before its end, if they are many. The nodes then work on them while the gateway
-  /// reads more; otherwise each side would wait for the other.
+  /// Writes the orders of all accounts before the end of this turn, if they are many. The nodes then work on them
+  /// while the gateway reads more; otherwise each side would wait for the other.
   /// - Precondition: not called from a callback of the connection.
-  func sendEarlyIfMany() {
-    guard outgoing.count >= Self.outgoingMax else { return }
-    flush()
-    lane?.writeNow()
-  }
+  func sendEarlyIfMany() { if sessions.countOutgoing() { lane?.writeNow() } }
 
   func withdrawCommands() { lane?.withdrawCommands() }
 
-  private func flush() {
-    let submissions = exchange(&outgoing, with: [])
-    guard let lane, !submissions.isEmpty else {
-      for submission in submissions { submission.refuse(.unavailable("No node is reachable.")) }
-      return
-    }
-    let last = submissions.reduce(0) { max($0, $1.deadlineMilliseconds) }
-    let waiter = FinalityWaiter(
-      deadline: .uptimeNanoseconds(UInt64(last + AccountSessions.tickMilliseconds) * 1_000_000),
-      awaits: { submissions[$0].isAwaited }, noteRepeat: { submissions[$0].wasSentBefore = true })
-    lane.submit(submissions.map(\.command), for: waiter) { [self] in take($1, submissions[$0]) }
-  }
-
   private func take(_ outcome: Outcome, _ submission: Submission) {
-    unanswered[ObjectIdentifier(submission)] = nil
+    unanswered.remove(submission)
     switch outcome {
     case .accepted(let acceptance): take(acceptance, submission)
     case .refused(let refusal): submission.refuse(.refused(refusal))
@@ -187,7 +169,11 @@ final class AccountSession: @unchecked Sendable {
 
   private func removeTentative(_ dot: Dot) -> Submission? {
     let submission = tentative.removeValue(forKey: dot)
-    if let id = submission?.clientOrderID, firstTentative[id] == dot { firstTentative[id] = nil }
+    if let id = submission?.clientOrderID, let place = firstTentative.index(forKey: id),
+      firstTentative[place].value == dot
+    {
+      firstTentative.remove(at: place)
+    }
     return submission
   }
 
@@ -207,7 +193,7 @@ final class AccountSession: @unchecked Sendable {
     counts.entries += 1
     sessions.isFinalityStopped = false
     changed = entry.stamp
-    for event in entry.events { book.take(event) }
+    book.take(entry.events)
     let submission = entry.isTruncated ? tentative[entry.entry] : removeTentative(entry.entry)
     if isFollowed {
       notifyFollowers(.entry(entry, cancel: submission?.name ?? APINames.name(of: entry.entry)))
@@ -298,7 +284,7 @@ final class AccountSession: @unchecked Sendable {
   var ordersInFlight: [Submission] {
     var seen: Set<ClientOrderID> = []
     // If several orders share an id, any one of them may take effect.
-    return (Array(tentative.values) + unanswered.values).sorted { $0.hold > $1.hold }.filter { submission in
+    return (Array(tentative.values) + unanswered.all).sorted { $0.hold > $1.hold }.filter { submission in
       submission.clientOrderID.map { book[.client($0)] == nil && seen.insert($0).inserted } ?? false
     }
   }
@@ -326,13 +312,13 @@ final class AccountSession: @unchecked Sendable {
   /// - Returns: whether a command has waited for a whole tick, or waits while nothing becomes final.
   func tick(_ now: Int64) -> Bool {
     let before = exchange(&countsAtTick, with: counts)
-    guard !tentative.isEmpty || !unanswered.isEmpty else { return false }
+    guard !tentative.isEmpty || !unanswered.all.isEmpty else { return false }
     // The book rejects a void order that comes again so late.
     let oldest = now - Int64(Limits.clientOrderIDWindowMilliseconds)
     for (dot, submission) in tentative where submission.deadlineMilliseconds < oldest && !sessions.isFinalityStopped {
       _ = removeTentative(dot)
     }
-    return unanswered.values.contains { $0.number <= before.submissions }
+    return unanswered.all.contains { $0.number <= before.submissions }
       || tentative.values.contains {
         $0.isAwaited && ($0.number <= before.submissions || counts.entries == before.entries)
       }
@@ -351,5 +337,5 @@ final class AccountSession: @unchecked Sendable {
   }
 
   /// Whether it can be closed without affecting a client.
-  var isIdle: Bool { tentative.isEmpty && unanswered.isEmpty && readyWaiters.isEmpty && !isFollowed }
+  var isIdle: Bool { tentative.isEmpty && unanswered.all.isEmpty && readyWaiters.isEmpty && !isFollowed }
 }

@@ -12,6 +12,8 @@ final class AccountSessions: @unchecked Sendable {
   static let tickMilliseconds: Int64 = 250
   /// Waits that end within the same so many milliseconds share a timer.
   private static let timerMilliseconds: Int64 = 16
+  /// So many orders are worth a batch of their own at the node.
+  static let outgoingMax = 64
 
   private(set) weak var trading: Trading?
   let upstream: Upstream
@@ -24,6 +26,7 @@ final class AccountSessions: @unchecked Sendable {
   /// No majority is connected: nothing is worth waiting for.
   var isFinalityStopped = false
   private var reports: UInt64 = 0
+  private var outgoing = 0
   let loop: any EventLoop
   private var ticks: RepeatedTask?
   private var due: [Int64: [(session: AccountSession, entry: Dot)]] = [:]
@@ -43,6 +46,13 @@ final class AccountSessions: @unchecked Sendable {
   func nextReport() -> UInt64 {
     reports += 1
     return reports
+  }
+
+  /// Counts an order that was sent.
+  /// - Returns: true for every `outgoingMax`-th.
+  func countOutgoing() -> Bool {
+    outgoing = (outgoing + 1) % Self.outgoingMax
+    return outgoing == 0
   }
 
   // MARK: Sessions

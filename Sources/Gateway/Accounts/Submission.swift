@@ -3,7 +3,7 @@ import RialtoClient
 /// A command on its way through the log, and the request that waits for its result.
 ///
 /// Belongs to the gateway's event loop.
-final class Submission: @unchecked Sendable {
+final class Submission: FinalityWaiter, @unchecked Sendable {
   enum Completion: Sendable {
     /// Its entry is final. If it was sent before, an earlier entry may have done it.
     case final(AccountEntry, wasSentBefore: Bool)
@@ -33,11 +33,13 @@ final class Submission: @unchecked Sendable {
   private var waiter: ((Completion) -> Void)?
   var acceptance: Acceptance?
   /// A connection was lost before it was final.
-  var wasSentBefore = false
+  private(set) var wasSentBefore = false
   /// Its place among its session's commands, from 1; 0 until the session has it.
   var number: UInt64 = 0
   /// The events received so far, if its entry arrives in parts.
   var events: [AccountEvent] = []
+  /// Its index in the `SubmissionSet` that has it.
+  fileprivate var place: Int?
 
   /// - Parameter waiter: called once, in the middle of the session's work. It must not call the session.
   init(
@@ -52,6 +54,8 @@ final class Submission: @unchecked Sendable {
   }
 
   var isAwaited: Bool { waiter != nil }
+
+  func noteRepeat() { wasSentBefore = true }
 
   /// Only the first call has an effect.
   func end(_ completion: Completion) { waiter.take()?(completion) }
@@ -68,5 +72,22 @@ final class Submission: @unchecked Sendable {
   var order: AccountOrder? {
     guard case .order(let order) = command, let acceptance else { return nil }
     return AccountOrder(tentative: order, acceptance, symbol)
+  }
+}
+
+/// Submissions in no order, without hashing. A submission is in at most one such set.
+struct SubmissionSet {
+  private(set) var all: [Submission] = []
+
+  mutating func insert(_ submission: Submission) {
+    guard submission.place == nil else { return }
+    submission.place = all.count
+    all.append(submission)
+  }
+
+  mutating func remove(_ submission: Submission) {
+    guard let place = submission.place.take() else { return }
+    let last = all.removeLast()
+    if last !== submission { (all[place], last.place) = (last, place) }
   }
 }

@@ -96,7 +96,7 @@ extension Trading {
   private func checkRoom(for order: Order, in session: AccountSession) throws(APIError) {
     if let refusal = session.refusal { throw refusal }
     // An open order without an id goes by such a name.
-    if order.clientOrderID.kind == .text, let dot = APINames.entry(named: order.clientOrderID.description),
+    if let dot = APINames.entry(named: order.clientOrderID),
       session.book[.dot(dot)]?.detail.clientOrderID.isNone == true
     {
       throw .duplicate

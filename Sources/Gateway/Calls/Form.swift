@@ -1,52 +1,121 @@
-/// A query or a body: names and values, percent-encoded and joined by `&`.
+import Glibc
+
+/// A query and a body: names and values, percent-encoded and joined by `&`.
+///
+/// Names and values stay in the text that was sent, and become strings only when they are read.
 struct Form {
-  /// Decoded, in their order, without the signature.
-  private(set) var pairs: [(String, String)] = []
-  /// Names that stand without a value, as `orders` does in `?orders&timestamp=…`, or that cannot be decoded.
-  private(set) var flags: [String] = []
-  /// Hexadecimal digits, as they were sent.
-  private(set) var signature: String?
-  /// The signed bytes: the text as it was sent, without the signature's pair and the `&` that joined it.
-  private(set) var signed: [ArraySlice<UInt8>] = []
-  /// Name of the first value that cannot be decoded.
-  private(set) var malformed: String?
-
-  /// Room for the parameters of a usual order.
-  private static let usualPairs = 12
-
-  init(_ text: [UInt8]) {
-    guard !text.isEmpty else { return }
-    pairs.reserveCapacity(Self.usualPairs)
-    text.withUnsafeBufferPointer { bytes in
-      var start = 0
-      while start < bytes.count {
-        var (end, equals) = (start, Int.max)
-        var isPlain = true
-        while end < bytes.count, case let byte = bytes[end], byte != UInt8(ascii: "&") {
-          if byte == UInt8(ascii: "=") { equals = min(equals, end) }
-          if byte == UInt8(ascii: "%") || byte == UInt8(ascii: "+") || byte >= 0x80 { isPlain = false }
-          end += 1
-        }
-        let name = UnsafeBufferPointer(rebasing: bytes[start..<min(equals, end)])
-        let value = UnsafeBufferPointer(rebasing: bytes[(equals < end ? equals + 1 : end)..<end])
-        if signature == nil, !value.isEmpty, name.count == 9, name.elementsEqual("signature".utf8) {
-          signature = String(decoding: value, as: UTF8.self)
-          signed = start == 0 ? [text[end...].dropFirst()] : [text[..<(start - 1)], text[end...]]
-        } else {
-          take(name, value, isPlain: isPlain)
-        }
-        start = end + 1
-      }
-    }
-    if signature == nil { signed = [text[...]] }
+  private struct Field {
+    /// In `text`.
+    let name, value: Range<Int>
+    var isRead = false
   }
 
-  /// - Parameter isPlain: both are ASCII without escapes.
-  private mutating func take(_ name: UnsafeBufferPointer<UInt8>, _ value: UnsafeBufferPointer<UInt8>, isPlain: Bool) {
-    if value.isEmpty { return flags.append(Self.decoded(name) ?? String(decoding: name, as: UTF8.self)) }
-    if isPlain { return pairs.append((String(decoding: name, as: UTF8.self), String(decoding: value, as: UTF8.self))) }
-    guard let name = Self.decoded(name) else { return flags.append(String(decoding: name, as: UTF8.self)) }
-    if let value = Self.decoded(value) { pairs.append((name, value)) } else { malformed = malformed ?? name }
+  /// The query or the body.
+  struct Part {
+    /// The signature's pair, with the `&` that joins it.
+    fileprivate var unsigned = 0..<0
+    /// Name of the first value that cannot be decoded.
+    fileprivate(set) var malformed: String?
+  }
+
+  /// The query and the body as they were sent, then the names and values that needed decoding.
+  private var text: [UInt8] = []
+  private var sentCount = 0
+  /// In their order, but a signature is the first of its part: a second one belongs to the signed text.
+  private var fields: [Field] = []
+  /// Names that stand without a value, as `orders` does in `?orders&timestamp=…`, or that cannot be decoded.
+  var emptyNames: [String] = []
+  private(set) var query = Part()
+  private(set) var body = Part()
+
+  /// Room for the parameters of a usual order.
+  private static let usualFields = 12
+
+  /// - Parameter queryCount: the bytes after so many are the body.
+  init(_ sent: [UInt8], queryCount: Int? = nil) {
+    guard !sent.isEmpty else { return }
+    (text, sentCount) = (sent, sent.count)
+    fields.reserveCapacity(Self.usualFields)
+    let middle = queryCount ?? sent.count
+    sent.withUnsafeBufferPointer { bytes in
+      query = split(0..<middle, of: bytes)
+      body = split(middle..<bytes.count, of: bytes)
+    }
+  }
+
+  init(decoded pairs: [(String, String)]) {
+    for (name, value) in pairs { if value.isEmpty { emptyNames.append(name) } else { add(name, value) } }
+  }
+
+  // MARK: Fields
+
+  var places: Range<Int> { fields.indices }
+  func name(at place: Int) -> String { string(fields[place].name) }
+  func value(at place: Int) -> String { string(fields[place].value) }
+  func isRead(at place: Int) -> Bool { fields[place].isRead }
+
+  /// The signed bytes: the text as it was sent, without the signatures.
+  var signed: [ArraySlice<UInt8>] {
+    [
+      text[..<query.unsigned.lowerBound], text[query.unsigned.upperBound..<body.unsigned.lowerBound],
+      text[body.unsigned.upperBound..<sentCount],
+    ]
+  }
+
+  /// The first value with this name, which counts as read from now on.
+  mutating func read(_ name: String) -> String? {
+    guard let place = place(of: name) else { return nil }
+    fields[place].isRead = true
+    return value(at: place)
+  }
+
+  /// Requests have few fields: looking through them all is faster than a table.
+  func place(of name: String) -> Int? {
+    var name = name
+    return name.withUTF8 { wanted in
+      text.withUnsafeBufferPointer { text in
+        guard let start = text.baseAddress, let name = wanted.baseAddress else { return nil }
+        return fields.firstIndex {
+          $0.name.count == wanted.count && memcmp(start + $0.name.lowerBound, name, wanted.count) == 0
+        }
+      }
+    }
+  }
+
+  private func string(_ range: Range<Int>) -> String {
+    text.withUnsafeBufferPointer { String(decoding: UnsafeBufferPointer(rebasing: $0[range]), as: UTF8.self) }
+  }
+
+  // MARK: Parsing
+
+  private mutating func split(_ range: Range<Int>, of bytes: UnsafeBufferPointer<UInt8>) -> Part {
+    var part = Part(unsigned: range.lowerBound..<range.lowerBound)
+    let (firstField, isAllPlain) = (fields.count, bytes.isPlain(range))
+    var start = range.lowerBound
+    while start < range.upperBound {
+      let end = bytes.end(of: start..<range.upperBound, at: "&")
+      let name = start..<bytes.end(of: start..<end, at: "=")
+      let value = min(name.upperBound + 1, end)..<end
+      if !value.isEmpty, part.unsigned.isEmpty, name.count == 9, bytes[name].elementsEqual("signature".utf8) {
+        fields.insert(Field(name: name, value: value), at: firstField)
+        part.unsigned = start == range.lowerBound ? start..<min(end + 1, range.upperBound) : (start - 1)..<end
+      } else if !value.isEmpty, isAllPlain || bytes.isPlain(start..<end) {
+        fields.append(Field(name: name, value: value))
+      } else if !value.isEmpty, let name = Self.decoded(bytes[name]) {
+        if let value = Self.decoded(bytes[value]) { add(name, value) } else { part.malformed = part.malformed ?? name }
+      } else if !name.isEmpty {
+        emptyNames.append(Self.decoded(bytes[name]) ?? string(name))
+      }
+      start = end + 1
+    }
+    return part
+  }
+
+  private mutating func add(_ name: String, _ value: String) {
+    let (start, middle) = (text.count, text.count + name.utf8.count)
+    text += name.utf8
+    text += value.utf8
+    fields.append(Field(name: start..<middle, value: middle..<text.count))
   }
 
   /// - Returns: nil if an escape is not whole, or the result is no UTF-8.
@@ -69,6 +138,21 @@ struct Form {
       }
     }
     return String(utf8: bytes)
+  }
+}
+
+extension UnsafeBufferPointer<UInt8> {
+  /// The place of the first such character in a range, or else the range's end.
+  func end(of range: Range<Int>, at character: Unicode.Scalar) -> Int {
+    guard let start = baseAddress, let found = memchr(start + range.lowerBound, Int32(character.value), range.count)
+    else { return range.upperBound }
+    return UnsafeRawPointer(found) - UnsafeRawPointer(start)
+  }
+
+  /// Whether a range is ASCII without escapes.
+  fileprivate func isPlain(_ range: Range<Int>) -> Bool {
+    end(of: range, at: "%") == range.upperBound && end(of: range, at: "+") == range.upperBound
+      && UnsafeBufferPointer(rebasing: self[range]).reduce(0, |) < 0x80
   }
 }
 

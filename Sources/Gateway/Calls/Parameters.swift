@@ -5,53 +5,30 @@ import RialtoClient
 /// It notes which of them are read, and the answer warns of all others. So no route can ignore one in silence, as long
 /// as it reads only what it uses. Belongs to the one task that answers the request.
 final class Parameters: @unchecked Sendable {
-  /// Requests have few, and most of their names fit into a word: looking through them all is faster than a table.
-  private var pairs: [(name: String, value: String, isRead: Bool)] = []
-  /// The names that came with an empty value.
-  private(set) var emptyNames: [String] = []
+  /// Nothing calls out while it changes, so the checks of exclusive access are off.
+  @exclusivity(unchecked) private(set) var form: Form
   /// What the route has assumed or left out.
   private var remarks = Warnings()
 
-  /// - Parameter pairs: where a name comes twice, the first counts.
-  init(_ pairs: [(String, String)] = []) { add(pairs) }
-
-  /// The query counts before the body.
-  convenience init(query: Form, body: Form) {
-    self.init()
-    add(query)
-    add(body)
+  /// Where a name comes twice, the first counts.
+  init(_ form: consuming Form) {
+    self.form = form
+    let reason = "its value is not percent-encoded UTF-8"
+    if let name = self.form.query.malformed { warn(ignoring: name, because: reason) }
+    if let name = self.form.body.malformed { warn(ignoring: name, because: reason) }
   }
 
-  private func add(_ form: Form) {
-    let start = pairs.count
-    add(form.pairs)
-    // Before a second pair of that name, which is part of the signed text.
-    if let signature = form.signature { pairs.insert(("signature", signature, false), at: start) }
-    for name in form.flags where !name.isEmpty { emptyNames.append(name) }
-    if let name = form.malformed { warn(ignoring: name, because: "its value is not percent-encoded UTF-8") }
-  }
+  convenience init(_ pairs: [(String, String)] = []) { self.init(Form(decoded: pairs)) }
 
-  private func add(_ more: [(String, String)]) {
-    if more.isEmpty { return }
-    // With room for the signature.
-    pairs.reserveCapacity(pairs.count + more.count + 1)
-    for (name, value) in more {
-      if value.isEmpty { emptyNames.append(name) } else { pairs.append((name, value, false)) }
-    }
-  }
+  subscript(_ name: String) -> String? { form.read(name) }
 
-  subscript(_ name: String) -> String? {
-    let count = name.utf8.count
-    guard let place = pairs.firstIndex(where: { $0.name.utf8.count == count && $0.name == name }) else { return nil }
-    pairs[place].isRead = true
-    return pairs[place].value
-  }
-
+  /// The names that came with an empty value.
+  var emptyNames: [String] { form.emptyNames }
   var signature: String? { self["signature"] }
 
   /// Reads names that came without a value, and removes them from `emptyNames`.
   func takeEmptyNames(where isMeant: (String) -> Bool) -> [String] {
-    defer { emptyNames.removeAll(where: isMeant) }
+    defer { form.emptyNames = emptyNames.filter { !isMeant($0) } }
     return emptyNames.filter(isMeant)
   }
 
@@ -65,10 +42,11 @@ final class Parameters: @unchecked Sendable {
   func warnings(isRefused: Bool = false) -> Warnings {
     var all = remarks
     if isRefused { return all }
-    for (place, pair) in pairs.enumerated() where !pair.isRead && !all.isFull {
-      let isRepeat = pairs[..<place].contains { $0.isRead && $0.name == pair.name }
+    for place in form.places where !form.isRead(at: place) && !all.isFull {
+      let name = form.name(at: place)
+      let isRepeat = form.isRead(at: form.place(of: name) ?? place)
       all.add(
-        ignoring: pair.name,
+        ignoring: name,
         because: isRepeat ? "it was sent before, and the first value counts" : "this request does not use it")
     }
     for name in emptyNames { all.add(ignoring: name, because: "it has no value") }
@@ -88,8 +66,8 @@ final class Parameters: @unchecked Sendable {
 
   /// - Throws: -1100 if it is no whole number; -1108 from 2^63 on.
   func integer(_ name: String) throws(APIError) -> UInt64? {
-    guard let text = self[name] else { return nil }
-    guard text.utf8.count <= 20, text.utf8.allSatisfy({ (48...57).contains($0) }) else {
+    guard var text = self[name] else { return nil }
+    guard text.withUTF8({ $0.count <= 20 && $0.allSatisfy { (48...57).contains($0) } }) else {
       throw .illegal(name, range: Self.integerRange)
     }
     guard let value = UInt64(text), value < 1 << 63 else { throw .overflow(name) }
@@ -115,14 +93,16 @@ final class Parameters: @unchecked Sendable {
 
   /// - Throws: -1106 with the first name that is refused.
   func refuse(where isRefused: (String) -> Bool) throws(APIError) {
-    for (name, _, _) in pairs where isRefused(name) { throw .superfluous(name) }
+    for place in form.places where isRefused(form.name(at: place)) { throw .superfluous(form.name(at: place)) }
   }
 
   /// A value from a fixed set.
   /// - Throws: `error` for any other value; -1130 by default.
-  func word<Value>(_ name: String, _ words: [String: Value], else error: APIError? = nil) throws(APIError) -> Value? {
+  func word<Value>(
+    _ name: String, _ words: [String: Value], else error: @autoclosure () -> APIError? = nil
+  ) throws(APIError) -> Value? {
     guard let text = self[name] else { return nil }
-    guard let value = words[text] else { throw error ?? .invalid(name) }
+    guard let value = words[text] else { throw error() ?? .invalid(name) }
     return value
   }
 

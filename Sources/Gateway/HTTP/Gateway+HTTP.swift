@@ -2,6 +2,22 @@ import NIOCore
 import NIOHTTP1
 import RialtoClient
 
+/// The parts of a request that its answer needs. The rest is freed while it is still in the processor's cache.
+struct Responder {
+  let connection: HTTPConnection
+  let path: String
+  let parameters: Parameters
+  let readers: OriginPolicy.Readers
+  var unit = TimeUnit.millisecond
+
+  func send(_ response: consuming HTTPResponse) {
+    readers.allow(&response)
+    response.add(warningsOf: parameters)
+    if response.status == 405 { response["Allow"] = Gateway.methods(of: path) }
+    connection.finish(response)
+  }
+}
+
 /// Routing and authentication of HTTP requests.
 extension Gateway {
   /// Libraries ask for other markets, too, unless they are told not to.
@@ -23,29 +39,28 @@ extension Gateway {
       return
     }
     let operation = operations?.operation(request.method.rawValue)
-    var unit = TimeUnit.millisecond
+    var responder = responder(to: request, isSigned: (operation?.permission ?? .anybody) != .anybody, on: connection)
     do throws(APIError) {
       try access.countRequest(of: connection.address, operation) { try? caller(request, $0.permission).key }
       guard let operation else { throw operations == nil ? MissingFeature.refusal(of: request.path) : .otherMethod }
-      unit = try request.timeUnit()
+      responder.unit = try request.timeUnit()
       let (key, parameters) = try caller(request, operation.permission)
       parameters.forgiveEmptyValues(in: operation)
       if let key {
         access.noteRequest(of: key.account)
         connection.holder = .account(key.account)
       }
-      serve(Call(operation: operation, parameters: parameters, account: key), of: request, unit, on: connection)
+      serve(Call(operation: operation, parameters: parameters, account: key), responder)
     } catch {
-      finish(request, operation, with: .failure(error), unit, on: connection)
+      finish(with: .failure(error), responder)
     }
   }
 
-  private func serve(_ call: Call, of request: HTTPRequest, _ unit: TimeUnit, on connection: HTTPConnection) {
-    let operation = call.operation
-    let tell: AnswerHandler = { self.finish(request, operation, with: $0, unit, on: connection) }
-    if operation == .placeOrder, trading.assumeIsolated({ $0.placeOrderDirectly(call, tell: tell) }) { return }
+  private func serve(_ call: Call, _ responder: Responder) {
+    let tell: AnswerHandler = { self.finish(with: $0, responder) }
+    if call.operation == .placeOrder, trading.assumeIsolated({ $0.placeOrderDirectly(call, tell: tell) }) { return }
     // The rest asks other nodes and starts processes, which must not hold up the loop.
-    let preferred = request.path.hasPrefix("/api/") ? executor : nil
+    let preferred = responder.path.hasPrefix("/api/") ? executor : nil
     Task(executorPreference: preferred) { await self.answer(call, tell: tell) }
   }
 
@@ -53,10 +68,8 @@ extension Gateway {
     do throws(APIError) { tell(.success(try await answer(call))) } catch { tell(.failure(error)) }
   }
 
-  private nonisolated func finish(
-    _ request: HTTPRequest, _ operation: Operation?, with result: Result<Answer, APIError>, _ unit: TimeUnit,
-    on connection: HTTPConnection
-  ) {
+  private nonisolated func finish(with result: Result<Answer, APIError>, _ responder: Responder) {
+    let (connection, unit) = (responder.connection, responder.unit)
     var response: HTTPResponse
     switch result {
     case .success(let answer):
@@ -65,16 +78,13 @@ extension Gateway {
       response.add(usedWeight: access.limits.requests(of: connection.address))
     case .failure(let error): response = refusal(error.converted(to: unit), to: connection.address)
     }
-    send(response, to: request, isSigned: (operation?.permission ?? .anybody) != .anybody, on: connection)
+    responder.send(response)
   }
 
-  nonisolated func send(
-    _ response: consuming HTTPResponse, to request: HTTPRequest, isSigned: Bool, on connection: HTTPConnection
-  ) {
-    origins.allow(request, isSigned: isSigned, &response)
-    response.add(warningsOf: request)
-    if response.status == 405 { response["Allow"] = Self.methods(of: request.path) }
-    connection.finish(response)
+  func responder(to request: HTTPRequest, isSigned: Bool, on connection: HTTPConnection) -> Responder {
+    Responder(
+      connection: connection, path: request.path, parameters: request.parameters,
+      readers: origins.readers(of: request, isSigned: isSigned))
   }
 
   private func serveUpgrade(_ request: HTTPRequest, on connection: HTTPConnection) {
@@ -87,7 +97,7 @@ extension Gateway {
     }
   }
 
-  private static func methods(of path: String) -> String {
+  fileprivate static func methods(of path: String) -> String {
     var methods = ["GET", "POST", "PUT", "DELETE"].filter { Operation.byPath[path]?.operation($0) != nil }
     if methods.isEmpty { methods = [path.hasPrefix(ownPrefix + "demo/") ? "POST" : "GET"] }
     return (methods + (methods.contains("GET") ? ["HEAD"] : [])).joined(separator: ", ")
@@ -115,7 +125,7 @@ extension Gateway {
     } catch {
       response = refusal(error, to: connection.address)
     }
-    send(response, to: request, isSigned: request.path.hasPrefix(Self.ownPrefix + "orders/"), on: connection)
+    responder(to: request, isSigned: request.path.hasPrefix(Self.ownPrefix + "orders/"), on: connection).send(response)
   }
 
   private func respondOutsideAPI(
@@ -143,7 +153,7 @@ extension Gateway {
   func caller(
     _ request: HTTPRequest, _ permission: Operation.Permission
   ) throws(APIError) -> (key: AccountKey?, parameters: Parameters) {
-    let ((query, body), parameters) = (request.forms, request.parameters)
+    let parameters = request.parameters
     var signer: AccountKey?
     if permission != .anybody {
       try origins.check(request, status: 401)
@@ -152,12 +162,12 @@ extension Gateway {
       let name = request["X-MBX-APIKEY"] ?? (request.path.hasPrefix(Self.ownPrefix) ? parameters["apiKey"] : nil)
       let key = try access.key(name, for: permission.scopes)
       if permission != .key {
-        try access.keys.check(parameters.signature, of: query.signed + body.signed, by: key)
+        try access.keys.check(parameters.signature, of: parameters.form.signed, by: key)
         try parameters.checkTime(now: NodeClock.machineMilliseconds)
       }
       signer = key
     }
-    if let name = query.malformed ?? body.malformed { throw .invalid(name) }
+    if let name = parameters.form.query.malformed ?? parameters.form.body.malformed { throw .invalid(name) }
     return (signer, parameters)
   }
 }

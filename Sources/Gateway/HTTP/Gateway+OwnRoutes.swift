@@ -61,8 +61,8 @@ extension Gateway {
       response["Cache-Control"] = "no-store"
       // nginx would hold events back until its buffer is full.
       response["X-Accel-Buffering"] = "no"
-      origins.allow(request, isSigned: key != nil, &response)
-      response.add(warningsOf: request)
+      origins.readers(of: request, isSigned: key != nil).allow(&response)
+      response.add(warningsOf: request.parameters)
       guard request.head.method != .HEAD else { return connection.finish(response) }
       if let key {
         // It may have been removed while the node was asked.
@@ -78,7 +78,7 @@ extension Gateway {
       }
       await cluster.add(stream)
     } catch {
-      send(refusal(error, to: connection.address), to: request, isSigned: wantsOrders, on: connection)
+      responder(to: request, isSigned: wantsOrders, on: connection).send(refusal(error, to: connection.address))
     }
   }
 

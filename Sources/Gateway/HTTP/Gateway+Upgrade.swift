@@ -21,7 +21,7 @@ extension Gateway {
     switch parts.first {
     case "ws", "stream":
       var names = parts.dropFirst().compactMap { Form.decoded($0.utf8) }
-      guard names.count == parts.count - 1, request.forms.query.malformed != "streams" else {
+      guard names.count == parts.count - 1, query.form.query.malformed != "streams" else {
         throw .invalid("streams")
       }
       names += (query["streams"] ?? "").split(separator: "/").map(String.init)

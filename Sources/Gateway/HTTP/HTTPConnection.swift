@@ -36,7 +36,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
   private enum Arrival {
     case request(HTTPRequest)
     /// Unreadable input, after which nothing more can be parsed.
-    case refusal(APIError)
+    indirect case refusal(APIError)
   }
 
   let address: ClientAddress
@@ -53,7 +53,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
   private var since = NIODeadline.now()
   private var incoming: HTTPRequest?
   private var waiting: [Arrival] = []
-  private var answered: HTTPRequestHead?
+  private var framing = HTTPResponse.Framing(nil)
   /// Nothing more is read: after a refusal, the client's last request, or `finish`.
   private var isLast = false
   /// The client has said that it sends nothing more. It may still wait for answers.
@@ -82,8 +82,8 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
     case .head(let head): begin(HTTPRequest(head))
     case .body(let bytes):
       guard let incoming else { return }
-      bytes.withUnsafeReadableBytes { incoming.body.append(contentsOf: $0) }
-      if incoming.body.count > Self.bodyBytesMax { refuse(.bodyTooLong) }
+      incoming.append(body: bytes)
+      if incoming.bodyCount > Self.bodyBytesMax { refuse(.bodyTooLong) }
     case .end:
       guard let request = incoming else { return }
       guard request.hasValidHost else { return refuse(.missing("Host")) }
@@ -156,13 +156,13 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
     guard state == .idle || state == .receiving, !waiting.isEmpty, context?.channel.isWritable == true else {
       return
     }
+    state = .answering
     switch waiting.removeFirst() {
     case .refusal(let error):
-      answered = nil
+      framing = HTTPResponse.Framing(nil)
       finish(gateway.refusal(error, to: address))
     case .request(let request):
-      state = .answering
-      answered = request.head
+      framing = HTTPResponse.Framing(request.head)
       if !request.head.isKeepAlive || request.mayChangeProtocol {
         isLast = true
         waiting = []
@@ -173,23 +173,23 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
 
   /// Answers the request that was given to the gateway last.
   func finish(_ response: HTTPResponse) {
-    let ends = isLast && waiting.isEmpty
     listener.count(response.status)
+    if context != nil { listener.queue(response, for: self) }
+  }
+
+  /// Writes the answer that `finish` has queued.
+  func send(_ response: HTTPResponse) {
+    let ends = isLast && waiting.isEmpty
     guard let context else { return }
-    write(response.bytes(request: answered, date: listener.date.now(), isLast: ends))
+    write(response.bytes(framing, date: listener.date.now(), isLast: ends))
     if ends { return end() }
     state = incoming == nil ? .idle : .receiving
-    // The caller may be in the middle of its work, and answers that need no waiting would recurse.
-    if waiting.isEmpty { resume(context) } else { resumeLater(context) }
+    resume(context)
   }
 
   func channelWritabilityChanged(context: ChannelHandlerContext) {
     context.fireChannelWritabilityChanged()
     // Not at once: an answer may be being written.
-    resumeLater(context)
-  }
-
-  private func resumeLater(_ context: ChannelHandlerContext) {
     context.eventLoop.execute { [self] in if let context = self.context { resume(context) } }
   }
 
@@ -210,7 +210,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
       context.close(promise: nil)
       return nil
     }
-    write(response.bytes(request: answered, date: listener.date.now(), isLast: true, isEndless: true))
+    write(response.bytes(framing, date: listener.date.now(), isLast: true, isEndless: true))
     isLast = true
     waiting = []
     state = .streaming

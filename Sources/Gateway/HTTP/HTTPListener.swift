@@ -57,6 +57,8 @@ final class HTTPListener: @unchecked Sendable {
   private var connections: [ObjectIdentifier: Entry] = [:]
   /// By the count that was asked for: the newcomers for which a search has found no room in this second.
   private var turnedAway: [Int: Set<ConnectionHolder?>] = [:]
+  /// The answers of this turn of the event loop; at most one for each connection.
+  private var finished: [(connection: HTTPConnection, response: HTTPResponse)] = []
   private var clock: RepeatedTask?
   /// How many HTTP requests were answered, by status code.
   private(set) var answers: [Int: UInt64] = [:]
@@ -97,6 +99,16 @@ final class HTTPListener: @unchecked Sendable {
   }
 
   func count(_ status: Int) { answers[status, default: 0] += 1 }
+
+  /// Writes an answer at the end of this turn. System calls in a row cost less than those between other work, and
+  /// the connection's next request does not begin in the middle of the caller's work.
+  func queue(_ response: HTTPResponse, for connection: HTTPConnection) {
+    finished.append((connection, response))
+    guard finished.count == 1 else { return }
+    gateway.loop.execute { [self] in
+      for (connection, response) in exchange(&finished, with: []) { connection.send(response) }
+    }
+  }
 
   private init(_ gateway: Gateway) { self.gateway = gateway }
 

@@ -5,13 +5,13 @@ import RialtoClient
 /// A request, whole. Only the connection that receives it changes it.
 final class HTTPRequest: @unchecked Sendable {
   let head: HTTPRequestHead
-  var body: [UInt8] = []
   /// Still percent-encoded.
   let path: String
-  let query: [UInt8]
-  /// Read these only once the body is whole.
-  private(set) lazy var forms = (query: Form(query), body: Form(body))
-  private(set) lazy var parameters = Parameters(query: forms.query, body: forms.body)
+  /// The query, then the body.
+  private var text: [UInt8]
+  private let queryCount: Int
+  /// Read it only once the body is whole.
+  private(set) lazy var parameters = Parameters(Form(text, queryCount: queryCount))
   /// A bit for the length of each header's name, modulo 64. Most headers that the gateway looks for are missing.
   private let nameLengths: UInt64
 
@@ -22,12 +22,17 @@ final class HTTPRequest: @unchecked Sendable {
     if target.utf8.first != UInt8(ascii: "/"), let scheme = target.firstRange(of: "://") {
       target = String(target[scheme.upperBound...].drop { $0 != "/" })
     }
-    (path, query) = target.withUTF8 { bytes in
-      let mark = bytes.firstIndex(of: UInt8(ascii: "?")) ?? bytes.count
+    (path, text) = target.withUTF8 { bytes in
+      let mark = bytes.end(of: bytes.indices, at: "?")
       return (String(decoding: bytes[..<mark], as: UTF8.self), Array(bytes[mark...].dropFirst()))
     }
+    queryCount = text.count
     nameLengths = head.headers.reduce(0) { $0 | 1 &<< $1.name.utf8.count }
   }
+
+  var bodyCount: Int { text.count - queryCount }
+
+  func append(body bytes: ByteBuffer) { bytes.withUnsafeReadableBytes { text.append(contentsOf: $0) } }
 
   /// `HEAD` is answered as `GET` is, without the body.
   var method: HTTPMethod { head.method == .HEAD ? .GET : head.method }
@@ -63,6 +68,17 @@ final class HTTPRequest: @unchecked Sendable {
 
 /// An answer, whole.
 struct HTTPResponse: Sendable {
+  /// How a request's method and version shape its answer.
+  struct Framing {
+    fileprivate let hasBody: Bool
+    fileprivate let namesKeepAlive: Bool
+
+    /// - Parameter request: nil if it could not be read.
+    init(_ request: HTTPRequestHead?) {
+      (hasBody, namesKeepAlive) = (request?.method != .HEAD, request?.version == .http1_0)
+    }
+  }
+
   var status: Int
   var body: [UInt8]
   var type = "application/json"
@@ -107,16 +123,15 @@ struct HTTPResponse: Sendable {
   }
 
   /// Call it after the route has read the parameters that it uses.
-  mutating func add(warningsOf request: HTTPRequest) {
-    if let text = request.parameters.warnings(isRefused: status >= 400).header { self["X-Rialto-Warning"] = text }
+  mutating func add(warningsOf parameters: Parameters) {
+    if let text = parameters.warnings(isRefused: status >= 400).header { self["X-Rialto-Warning"] = text }
   }
 
   /// As HTTP/1.1 writes it.
   /// - Parameters:
-  ///   - request: nil if it could not be read.
   ///   - isLast: whether the connection ends with it.
   ///   - isEndless: whether more of the body follows, until the connection ends.
-  func bytes(request: HTTPRequestHead?, date: String, isLast: Bool, isEndless: Bool = false) -> ByteBuffer {
+  func bytes(_ framing: Framing, date: String, isLast: Bool, isEndless: Bool = false) -> ByteBuffer {
     let bytesMax = Self.ownHeaderBytes + headers.count + date.utf8.count + type.utf8.count + body.count
     var buffer = ByteBufferAllocator().buffer(capacity: bytesMax)
     buffer.writeWithUnsafeMutableBytes(minimumWritableBytes: bytesMax) { room in
@@ -130,7 +145,7 @@ struct HTTPResponse: Sendable {
       cursor.write(header: "Date", date)
       if isLast {
         cursor.write(header: "Connection", "close")
-      } else if request?.version == .http1_0 {
+      } else if framing.namesKeepAlive {
         cursor.write(header: "Connection", "keep-alive")
       }
       if status != 204 {
@@ -138,7 +153,7 @@ struct HTTPResponse: Sendable {
         if !isEndless { cursor.write(header: "Content-Length", String(body.count)) }
       }
       cursor.write(text: "\r\n")
-      if request?.method != .HEAD { body.withUnsafeBufferPointer { cursor.write(bytes: $0) } }
+      if framing.hasBody { body.withUnsafeBufferPointer { cursor.write(bytes: $0) } }
       return cursor.count
     }
     return buffer

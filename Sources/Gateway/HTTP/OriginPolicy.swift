@@ -4,6 +4,26 @@ import RialtoClient
 
 /// Which web pages may read and sign.
 struct OriginPolicy {
+  /// The pages that may read an answer.
+  enum Readers {
+    case noPage
+    case anyPage(isAskedByPage: Bool)
+    case pages(of: String)
+
+    func allow(_ response: inout HTTPResponse) {
+      switch self {
+      case .noPage: break
+      case .anyPage(let isAskedByPage):
+        response["Access-Control-Allow-Origin"] = "*"
+        if isAskedByPage { response["Access-Control-Expose-Headers"] = exposedHeaders }
+      case .pages(let origin):
+        response["Access-Control-Allow-Origin"] = origin
+        response["Vary"] = "Origin"
+        response["Access-Control-Expose-Headers"] = exposedHeaders
+      }
+    }
+  }
+
   private static let exposedHeaders =
     "Retry-After, Date, X-MBX-USED-WEIGHT, X-MBX-USED-WEIGHT-1M, X-MBX-ORDER-COUNT-10S, X-Rialto-Warning"
   private static let privateDomains = [
@@ -17,17 +37,11 @@ struct OriginPolicy {
   let access: Access
 
   /// Any page may read what is public; only trusted ones may read the answer to what they signed.
-  func allow(_ request: HTTPRequest, isSigned: Bool, _ response: inout HTTPResponse) {
+  func readers(of request: HTTPRequest, isSigned: Bool) -> Readers {
     let origin = request["Origin"]
-    if !isSigned {
-      guard request.method == .GET else { return }
-      response["Access-Control-Allow-Origin"] = "*"
-    } else {
-      guard let origin, foreignOrigin(of: request) == nil else { return }
-      response["Access-Control-Allow-Origin"] = origin
-      response["Vary"] = "Origin"
-    }
-    if origin != nil { response["Access-Control-Expose-Headers"] = Self.exposedHeaders }
+    guard isSigned else { return request.method == .GET ? .anyPage(isAskedByPage: origin != nil) : .noPage }
+    guard let origin, foreignOrigin(of: request) == nil else { return .noPage }
+    return .pages(of: origin)
   }
 
   func preflight(_ request: HTTPRequest) throws(APIError) -> HTTPResponse {

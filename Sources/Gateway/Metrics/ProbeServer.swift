@@ -140,9 +140,9 @@ private final class ProbeConnection: ChannelInboundHandler {
       let channel = context.channel
       server.answer(request) { response in
         var response = response
-        response.add(warningsOf: request)
+        response.add(warningsOf: request.parameters)
         let date = HTTPDate.text(seconds: Int(NodeClock.machineMilliseconds / 1_000))
-        let buffer = response.bytes(request: request.head, date: date, isLast: true)
+        let buffer = response.bytes(HTTPResponse.Framing(request.head), date: date, isLast: true)
         channel.writeAndFlush(buffer).whenComplete { _ in channel.close(promise: nil) }
       }
     }

@@ -23,7 +23,7 @@ public struct Frame: Equatable, Sendable {
 
   /// Reads the body with `read`, and insists that nothing is left over.
   /// - Throws: what `read` throws; `CodecError.trailing`.
-  public func decode<Value>(
+  @inlinable public func decode<Value>(
     _ read: (inout ByteReader) throws(CodecError) -> Value
   ) throws(CodecError) -> Value {
     try body.withUnsafeReadableBytes { raw in Result { () throws(CodecError) in try raw.decode(read) } }.get()
@@ -152,7 +152,7 @@ extension ByteWriter {
     write(type)
     build(&self)
     let length = UInt32(bytes.count - start - 4)
-    for index in 0..<4 { bytes[start + index] = UInt8(truncatingIfNeeded: length >> UInt32(8 * index)) }
+    bytes.withUnsafeMutableBytes { $0.storeBytes(of: length.littleEndian, toByteOffset: start, as: UInt32.self) }
   }
 }
 

@@ -24,7 +24,9 @@ package final class HMAC {
   package func code(of payload: [ArraySlice<UInt8>], secret: [UInt8]) -> Hash256 {
     // Without a key, OpenSSL would use the previous one. Keys are padded with zeros, so one zero equals none.
     var done = EVP_MAC_init(context, secret.isEmpty ? [0] : secret, max(1, secret.count), nil)
-    for part in payload { done &= part.withUnsafeBufferPointer { EVP_MAC_update(context, $0.baseAddress, $0.count) } }
+    for part in payload where !part.isEmpty {
+      done &= part.withUnsafeBufferPointer { EVP_MAC_update(context, $0.baseAddress, $0.count) }
+    }
     return withUnsafeTemporaryAllocation(of: UInt8.self, capacity: Hash256.byteCount) { code in
       var count = 0
       done &= EVP_MAC_final(context, code.baseAddress, &count, code.count)

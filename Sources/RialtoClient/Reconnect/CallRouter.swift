@@ -39,7 +39,7 @@ final class CallRouter: @unchecked Sendable {
   private var isOpeningLane = false
   private var queue: [any RoutedCall] = []
   /// Those that a `FinalityWaiter` may still wait for.
-  private var awaited: Deque<RoutedSubmission> = []
+  private var awaited: Deque<AwaitedCommand> = []
   /// New commands join the queue, so that they overtake none that waits there.
   private var holdsCommands = false
   private var wantsUpdates: Bool
@@ -136,11 +136,32 @@ final class CallRouter: @unchecked Sendable {
     call.send(on: link)
   }
 
-  func route(_ submission: RoutedSubmission, for waiter: FinalityWaiter) {
-    (submission.waiter, submission.deadline) = (waiter, min(submission.deadline, waiter.deadline))
+  func route(awaited command: AwaitedCommand) {
     while awaited.first?.isAwaited == false { awaited.removeFirst() }
-    awaited.append(submission)
-    route(submission)
+    awaited.append(command)
+    route(command)
+  }
+
+  /// A command must not take effect after a later one: that one may be its cancel.
+  func isOvertaken(_ ticket: UInt64) -> Bool { ticket < accepted.ticket }
+
+  /// Notes the outcome of one attempt to submit a command.
+  /// - Parameter soFar: the outcome of all attempts. Once it is `unknown`, a refusal does not replace it.
+  /// - Returns: nil if the command was accepted.
+  func endAttempt(_ ticket: UInt64, with outcome: Outcome, soFar: inout Outcome?) -> ClientError? {
+    commandsInFlight -= 1
+    switch outcome {
+    case .accepted(let acceptance):
+      accepted = (max(accepted.ticket, ticket), max(accepted.stamp, acceptance.stamp))
+      soFar = outcome
+      return nil
+    case .refused(let refusal):
+      if soFar?.doubt == nil { soFar = outcome }
+      return .requestRefused(refusal)
+    case .unknown(let cause):
+      soFar = outcome
+      return cause
+    }
   }
 
   /// Whether another attempt may do better than the one that has failed so.
@@ -254,7 +275,7 @@ final class CallRouter: @unchecked Sendable {
   func detach(_ error: ClientError) {
     guard let link = lane.take()?.link else { return }
     link.end(error)
-    for submission in awaited { submission.doubtAccepted(error) }
+    for command in awaited { command.doubtAccepted(error) }
     updates.renew()
     connection.requestReview()
   }
@@ -266,7 +287,7 @@ final class CallRouter: @unchecked Sendable {
     outbox.end(error)
     connection.remove(self, error)
     lane.take()?.link.end(error)
-    for submission in exchange(&awaited, with: []) { submission.doubtAccepted(error) }
+    for command in exchange(&awaited, with: []) { command.doubtAccepted(error) }
     giveUp(error) { _ in true }
     drain()
     updates.finish()

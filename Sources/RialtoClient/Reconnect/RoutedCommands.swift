@@ -1,23 +1,9 @@
 import NIOCore
 
-/// The caller of commands who waits for their final entries. Until it has them, they are sent again after each move,
-/// whether or not they were accepted, and get another outcome. Both functions take a command's position.
-package struct FinalityWaiter {
-  /// No command waits for a node beyond it.
-  let deadline: NIODeadline
-  let awaits: (Int) -> Bool
-  /// An earlier copy may have taken effect.
-  let noteRepeat: (Int) -> Void
-
-  package init(deadline: NIODeadline, awaits: @escaping (Int) -> Bool, noteRepeat: @escaping (Int) -> Void) {
-    (self.deadline, self.awaits, self.noteRepeat) = (deadline, awaits, noteRepeat)
-  }
-}
-
 /// One `submit` call of a reconnecting client. It belongs to the router's event loop.
 final class RoutedSubmission: RoutedCall, @unchecked Sendable {
   let ticket: UInt64
-  var deadline: NIODeadline
+  let deadline: NIODeadline
   var isCommand: Bool { true }
 
   private let commands: [EngineCommand]
@@ -29,10 +15,6 @@ final class RoutedSubmission: RoutedCall, @unchecked Sendable {
   /// By position, the outcome so far. Once it is `unknown`, only an acceptance replaces it.
   private var outcomes: [Outcome?]
   private var unfinished: Int
-  /// A call with one has not come through the outbox: its caller bounds what waits.
-  var waiter: FinalityWaiter?
-  /// By position, the stamps of accepted commands that must not take effect twice, and may not be void.
-  private var unsettled: [Int: Stamp] = [:]
 
   init(_ commands: [EngineCommand], after: Stamp, _ sink: SubmitBatch.Sink, _ router: CallRouter) {
     (self.commands, self.after, self.sink, self.router) = (commands, after, sink, router)
@@ -45,16 +27,8 @@ final class RoutedSubmission: RoutedCall, @unchecked Sendable {
   func send(on link: NodeLink) {
     if case .reply(let reply) = sink, reply.isResolved { return giveUp(.cancelled) }
     guard ticket >= router.commandTicketMin else { return giveUp(nil) }
-    var all = exchange(&waiting, with: []).sorted()
-    if let waiter {
-      for (position, stamp) in exchange(&unsettled, with: [:]) where stamp > router.settledStamp {
-        finish(position, nil)
-      }
-      all.removeAll { !waiter.awaits($0) }
-      for position in all where outcomes[position]?.doubt != nil { waiter.noteRepeat(position) }
-    }
-    // A command must not take effect after a later one: that one may be its cancel.
-    let positions = Array(all.drop { ticket + UInt64($0) < router.accepted.ticket })
+    let all = exchange(&waiting, with: []).sorted()
+    let positions = Array(all.drop { router.isOvertaken(ticket + UInt64($0)) })
     for position in all.dropLast(positions.count) { finish(position, nil) }
     guard !positions.isEmpty else { return }
     router.commandsInFlight += positions.count
@@ -66,43 +40,9 @@ final class RoutedSubmission: RoutedCall, @unchecked Sendable {
   }
 
   private func take(_ outcome: Outcome, at position: Int) {
-    router.commandsInFlight -= 1
-    let error: ClientError
-    switch outcome {
-    case .accepted(let acceptance):
-      router.accepted.ticket = max(router.accepted.ticket, ticket + UInt64(position))
-      router.accepted.stamp = max(router.accepted.stamp, acceptance.stamp)
-      outcomes[position] = outcome
-      return finish(position, nil)
-    case .refused(let refusal):
-      error = .requestRefused(refusal)
-      if outcomes[position]?.doubt == nil { outcomes[position] = outcome }
-    case .unknown(let cause):
-      error = cause
-      outcomes[position] = outcome
-      guard commands[position].isIdempotent || waiter != nil else { return finish(position, nil) }
-    }
-    guard router.mayRetry(self, after: error) else { return finish(position, nil) }
-    requeue(position, after: error)
-  }
-
-  var isAwaited: Bool { waiter.map { commands.indices.contains(where: $0.awaits) } ?? false }
-
-  /// The node that accepted some of the commands is gone, so they may be void.
-  func doubtAccepted(_ error: ClientError) {
-    for position in commands.indices where waiter?.awaits(position) == true {
-      guard case .accepted(let acceptance) = outcomes[position] else { continue }
-      switch commands[position] {
-      case .order, .cancel: break
-      default: unsettled[position] = acceptance.stamp
-      }
-      outcomes[position] = .unknown(error)
-      router.accepted.ticket = min(router.accepted.ticket, ticket + UInt64(position))
-      requeue(position, after: error)
-    }
-  }
-
-  private func requeue(_ position: Int, after error: ClientError) {
+    guard let error = router.endAttempt(ticket + UInt64(position), with: outcome, soFar: &outcomes[position]),
+      outcome.doubt == nil || commands[position].isIdempotent, router.mayRetry(self, after: error)
+    else { return finish(position, nil) }
     waiting.append(position)
     if waiting.count == 1 { router.requeue(self, after: error) }
   }
@@ -115,7 +55,7 @@ final class RoutedSubmission: RoutedCall, @unchecked Sendable {
     let outcome = outcomes[position] ?? .refused(router.unsentRefusal(end))
     outcomes[position] = outcome
     unfinished -= 1
-    if unfinished == 0, waiter == nil { router.outbox.release(commands.count) }
+    if unfinished == 0 { router.outbox.release(commands.count) }
     switch sink {
     case .callback(let tell): tell(position, outcome)
     case .reply(let reply):
@@ -127,7 +67,7 @@ final class RoutedSubmission: RoutedCall, @unchecked Sendable {
 }
 
 extension Outcome {
-  fileprivate var doubt: ClientError? { if case .unknown(let error) = self { error } else { nil } }
+  var doubt: ClientError? { if case .unknown(let error) = self { error } else { nil } }
 }
 
 /// One `execute` call of a reconnecting client. It belongs to the router's event loop.

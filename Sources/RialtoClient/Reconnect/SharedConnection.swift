@@ -141,15 +141,19 @@ package struct AccountLane {
   package let client: RialtoClient
   fileprivate let router: CallRouter
 
-  /// Sends commands, and sends them again after a move for as long as the waiter awaits their final entries.
+  /// Sends a command, and sends it again after a move for as long as the waiter awaits its final entry.
+  /// - Parameters:
+  ///   - deadline: the command does not wait for a node beyond it.
+  ///   - onOutcome: may be called before this returns.
   package func submit(
-    _ commands: [EngineCommand], for waiter: FinalityWaiter, onOutcome: @escaping @Sendable (Int, Outcome) -> Void
+    _ command: EngineCommand, for waiter: any FinalityWaiter, until deadline: NIODeadline,
+    onOutcome: @escaping (Outcome) -> Void
   ) {
-    guard client.isKnownToNode(commands) else { return client.submit(commands, onOutcome: onOutcome) }
-    router.route(RoutedSubmission(commands, after: .zero, .callback(onOutcome), router), for: waiter)
+    guard client.isKnownToNode(CollectionOfOne(command)) else { return onOutcome(.refused(client.tooOldForCommand)) }
+    router.route(awaited: AwaitedCommand(command, for: waiter, until: deadline, router, tell: onOutcome))
   }
 
-  /// Writes the commands so far without waiting for the end of the event loop's turn.
+  /// Writes the commands of all lanes without waiting for the end of the event loop's turn.
   /// - Precondition: not called from a callback of the connection.
   package func writeNow() { router.link?.writeNow() }
 

@@ -1,0 +1,67 @@
+import NIOCore
+
+/// The caller of a command who waits for its final entry.
+package protocol FinalityWaiter: AnyObject {
+  var isAwaited: Bool { get }
+  /// An earlier copy of the command may have taken effect.
+  func noteRepeat()
+}
+
+/// A command with a `FinalityWaiter`. While it is awaited, it is sent again after each move, whether or not it was
+/// accepted, and gets another outcome.
+///
+/// It belongs to the router's event loop. It has not come through the outbox, so its caller bounds how many wait.
+final class AwaitedCommand: RoutedCall, @unchecked Sendable {
+  let ticket: UInt64
+  let deadline: NIODeadline
+  var isCommand: Bool { true }
+
+  private let command: EngineCommand
+  private let waiter: any FinalityWaiter
+  private let tell: (Outcome) -> Void
+  private let router: CallRouter
+  /// Once it is `unknown`, only an acceptance replaces it.
+  private var outcome: Outcome?
+  /// The stamp of an accepted command that must not take effect twice, and may not be void.
+  private var unsettled: Stamp?
+
+  init(
+    _ command: EngineCommand, for waiter: any FinalityWaiter, until deadline: NIODeadline, _ router: CallRouter,
+    tell: @escaping (Outcome) -> Void
+  ) {
+    (self.command, self.waiter, self.router, self.tell) = (command, waiter, router, tell)
+    (ticket, self.deadline) = (router.takeTickets(1), min(deadline, router.deadline))
+  }
+
+  var isAwaited: Bool { waiter.isAwaited }
+
+  func send(on link: NodeLink) {
+    guard ticket >= router.commandTicketMin else { return giveUp(nil) }
+    if let stamp = unsettled.take(), stamp > router.settledStamp { return giveUp(nil) }
+    guard waiter.isAwaited else { return }
+    if outcome?.doubt != nil { waiter.noteRepeat() }
+    guard !router.isOvertaken(ticket) else { return giveUp(nil) }
+    router.commandsInFlight += 1
+    let call = ClientCall.submit(commands: [command], after: router.stampFloor, sink: .callback { self.take($1) })
+    if let error = link.putIfKnown(call) { take(.refused(RequestRefusal(.busy, "\(error)"))) }
+  }
+
+  private func take(_ attempt: Outcome) {
+    guard let error = router.endAttempt(ticket, with: attempt, soFar: &outcome) else { return tell(attempt) }
+    if router.mayRetry(self, after: error) { router.requeue(self, after: error) } else { giveUp(nil) }
+  }
+
+  /// The node is gone, so the command may be void even if it was accepted.
+  func doubtAccepted(_ error: ClientError) {
+    guard waiter.isAwaited, case .accepted(let acceptance) = outcome else { return }
+    switch command {
+    case .order, .cancel: break
+    default: unsettled = acceptance.stamp
+    }
+    outcome = .unknown(error)
+    router.accepted.ticket = min(router.accepted.ticket, ticket)
+    router.requeue(self, after: error)
+  }
+
+  func giveUp(_ end: ClientError?) { tell(outcome ?? .refused(router.unsentRefusal(end))) }
+}
