@@ -358,6 +358,10 @@ struct OrderedLog: ~Copyable {
   /// call `endFinal`.
   mutating func takeFinal(at index: Int, through stamp: Stamp) -> FinalEntries? {
     guard index < tail.count, tail[index].key.stamp <= stamp else { return nil }
+    if index == 0, keepsFinalRun, finalRun.isEmpty {
+      // The tables keep a long run, so the next one would otherwise grow from nothing.
+      finalRun.reserve(items: tailIndex(above: OrderKey(stamp: stamp, origin: OriginIndex(.max))))
+    }
     let origin = tail[index].key.origin
     let (batch, first) = logs[origin.int].nextToFinalize
     let end = index + min(batch.entries.count - first, tail.count - index, Self.finalEntriesMax)
