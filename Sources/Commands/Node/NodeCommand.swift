@@ -89,11 +89,13 @@ struct NodeCommand: AsyncParsableCommand, ReviewsOptions {
       """)
   var gatherMilliseconds: UInt64 = 0
   @Option(
-    name: .customLong("snapshot"), help: "Snapshot interval; must be the same on all nodes. (default: 60s)",
+    name: .customLong("snapshot"),
+    help: "Snapshot interval; must be the same on all nodes. A large book stretches a short one. (default: 60s)",
     transform: TimeSpan.parse)
   var snapshotEvery = TimeSpan(milliseconds: 60_000)
   @Option(
-    help: "Time for one full check of the book in memory against its hashes. (default: 10s)", transform: TimeSpan.parse)
+    help: "Time for one full check of the book in memory against its hashes; a large book needs more. (default: 10s)",
+    transform: TimeSpan.parse)
   var scrubInterval = TimeSpan(milliseconds: 10_000)
   @Option(help: "Entries per origin to keep from before the older of two snapshots. (default: all)") var retain: UInt64?
   @Option(
