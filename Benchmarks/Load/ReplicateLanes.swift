@@ -1,3 +1,4 @@
+import DequeModule
 import Measuring
 import OrderBook
 import Primitives
@@ -11,7 +12,12 @@ import Wire
 struct ReplicateLanes {
   /// A node drops a client that has been silent for a minute.
   private static let pingMicroseconds: UInt64 = 25_000_000
+  /// A lane is closed once its node has got so many later requests. By then it has had all its answers.
+  private static let laneRequests = UInt64(2 * ReplicateLoad.backlogMax)
 
+  private let followsRejections: Bool
+  /// By connection, its open lanes apart from lane 0. Each is named by the request number at which it began.
+  private var openLanes: [Deque<UInt64>]
   private let poller: Poller
   private let reportsOneIn: Int?
   private var sockets: [NodeSocket] = []
@@ -30,6 +36,8 @@ struct ReplicateLanes {
     reportsOneIn: Int?
   ) throws {
     self.reportsOneIn = reportsOneIn
+    self.followsRejections = followsRejections
+    openLanes = Array(repeating: [], count: accounts.count)
     poller = try Poller()
     nextRequests = Array(repeating: 1, count: addresses.count)
     hasSpoken = Array(repeating: false, count: accounts.count)
@@ -37,13 +45,29 @@ struct ReplicateLanes {
       sockets.append(try NodeSocket(addresses[node(of: index)], credential: credential, name: "load", account: account))
       try sockets[index].stopBlocking()
       try poller.add(sockets[index].descriptor, tag: index)
-      put(.ownUpdates(hasReports(index)), on: index)
-      if followsRejections {
-        let request = takeRequests(1, at: node(of: index))
-        put(.subscribe(SubscribeRequest(request: request, symbol: nil, content: .ownRejections)), on: index)
-      }
+      chooseReports(on: index)
       try flush()
     }
+  }
+
+  private mutating func chooseReports(on connection: Int) {
+    put(.ownUpdates(hasReports(connection)), on: connection)
+    guard followsRejections else { return }
+    let request = takeRequests(1, at: node(of: connection))
+    put(.subscribe(SubscribeRequest(request: request, symbol: nil, content: .ownRejections)), on: connection)
+  }
+
+  /// Lets a connection act for another account, as a gateway's does.
+  private mutating func openLane(for account: AccountID, on connection: Int) {
+    let lane = nextRequests[node(of: connection)]
+    while openLanes[connection].count > 1, openLanes[connection][1] + Self.laneRequests < lane {
+      let oldest = openLanes[connection].removeFirst()
+      put(.lane(oldest, account), on: connection)
+      put(.closeLane, on: connection)
+    }
+    openLanes[connection].append(lane)
+    put(.lane(lane, account), on: connection)
+    chooseReports(on: connection)
   }
 
   var isFlushed: Bool { unflushed.isEmpty }
@@ -80,6 +104,7 @@ struct ReplicateLanes {
         tape.writeNext(to: &writer, nowMilliseconds: Timing.wallMicroseconds() / 1_000)
       }
     }
+    if frame.changesAccount { openLane(for: tape.accounts[frame.connection], on: frame.connection) }
     return first
   }
 

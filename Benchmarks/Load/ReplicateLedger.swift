@@ -95,6 +95,11 @@ package struct ReplicateLedger {
     package var rejected = 0
     /// Nil unless the tables paced the load.
     package var worstLag: TablesPace.Lag?
+    /// How many accounts took part.
+    package var accounts = 0
+
+    /// The new orders among the operations that were sent.
+    package var orders: Int { sent - cancels - amends }
 
     package init() {}
   }

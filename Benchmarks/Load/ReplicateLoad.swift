@@ -25,7 +25,7 @@ package struct ReplicateLoad: ~Copyable {
   /// Without a rate, how long a node that refuses orders gets no more.
   private static let refusedMicroseconds: UInt64 = 100_000
   /// With a rate, a node gets no more while so many are not final. They stay due.
-  private static let backlogMax = 1 << 17
+  static let backlogMax = 1 << 17
   /// Answers are read after so many frames.
   private static let framesPerTurnMax = 256
   /// Reports come over other connections than the word that all is final, and may be read a little later.
@@ -43,6 +43,7 @@ package struct ReplicateLoad: ~Copyable {
   /// When operations are due (only with a rate), and when reads are.
   private let orders: ReplicateSchedule?
   private let reads: ReplicateSchedule?
+  private let newOrdersMax: Int
   private let pacer: TablesPacer?
   private var ordersSent = 0
   private var readsSent = 0
@@ -53,19 +54,23 @@ package struct ReplicateLoad: ~Copyable {
   ///   - rate: operations a second to all nodes together; nil keeps `window` of them outstanding at each node.
   ///   - readsPerSecond: how often the final book of `symbol` is requested meanwhile.
   ///   - pacer: holds back a load without a rate. The caller lets it watch the nodes.
+  ///   - crowd: so many accounts take turns on a market's connections.
+  ///   - newOrders: ends a load without a rate early, once it has placed so many.
   package init(
     _ addresses: [Address], credential: Credential?, flow: LoadFlow, instrument: Dot, symbol: Symbol, rate: Int?,
     window: Int, warmUpSeconds: Int, seconds: Int, readsPerSecond: Int, seed: UInt64, ids: LoadIDs = .random,
-    pacer: TablesPacer? = nil
+    pacer: TablesPacer? = nil, crowd: Int? = nil, newOrders: Int? = nil
   ) throws {
     self.symbol = symbol
     self.pacer = pacer
+    newOrdersMax = newOrders ?? .max
     outstandingMax = rate == nil ? window : Self.backlogMax
     tape = LoadTape(
       flow, nodes: addresses.count, instrument: instrument,
       perFrame: min(flow.perFrameMax, rate.map(ReplicateSchedule.perFrame) ?? .max),
-      operations: rate.map { $0 * (warmUpSeconds + seconds) } ?? .max,
-      idBase: Timing.wallMicroseconds() * Self.idsPerMicrosecond, seed: seed, ids: ids)
+      operations: rate.map { $0 * (warmUpSeconds + seconds) } ?? newOrders.map { 2 * $0 } ?? .max,
+      idBase: Timing.wallMicroseconds() * Self.idsPerMicrosecond, seed: seed, ids: ids,
+      crowd: crowd.map(Crowd.init))
     let oneIn = pacer == nil ? rate.map { ($0 - 1) / Self.reportedPerSecondMax + 1 } : Self.pacedReportsOneIn
     let reportsOneIn = flow == .paired ? nil : oneIn
     lanes = try ReplicateLanes(
@@ -85,11 +90,14 @@ package struct ReplicateLoad: ~Copyable {
   /// - Parameter note: told when measuring begins and ends.
   package mutating func run(_ note: (String) -> Void) throws -> ReplicateLedger.Outcome {
     let window = ledger.window
-    let deadline = window.upperBound + ReplicateLedger.patienceMicroseconds
+    var deadline = UInt64.max
     var notes = [(window.lowerBound, "measuring"), (window.upperBound, "measured")]
     while true {
       let now = Timing.microseconds()
-      while let next = notes.first, now >= next.0 { note(notes.removeFirst().1) }
+      while let next = notes.first, now >= next.0 || hasPlacedAll {
+        note(notes.removeFirst().1)
+        deadline = now + ReplicateLedger.patienceMicroseconds
+      }
       if notes.isEmpty, now >= deadline || ledger.isDone && unsent == nil { break }
       let nextFrame = submit(now)
       read(now)
@@ -104,8 +112,11 @@ package struct ReplicateLoad: ~Copyable {
     ledger.giveUp(unsent: unsent.map { [$0] } ?? [])
     var outcome = ledger.outcome
     outcome.worstLag = pacer?.worst
+    outcome.accounts = tape.crowd?.reached ?? Set(tape.accounts).count
     return outcome
   }
+
+  private var hasPlacedAll: Bool { ledger.outcome.orders >= newOrdersMax }
 
   /// Operations that were due before the end and are not sent.
   private var unsent: ReplicateFrame? {
@@ -131,7 +142,7 @@ package struct ReplicateLoad: ~Copyable {
         guard frame.due(next.count - 1) <= now else { return frame.due(next.count - 1) }
       } else {
         let isResting = ledger.lanes[node].refusedAt.map { now - $0 < Self.refusedMicroseconds } ?? false
-        guard now < ledger.window.upperBound, !isResting else { return .max }
+        guard now < ledger.window.upperBound, !isResting, !hasPlacedAll else { return .max }
         if let wait = pacer?.waitMicroseconds, wait > 0 { return Timing.microseconds() + wait }
         pacer?.sent(next.count)
       }

@@ -203,6 +203,8 @@ extension BenchCommand {
     @Option var seed: UInt64
     @Option var ids = LoadIDs.random
     @Flag var paced = false
+    @Option var accounts: Int?
+    @Option var orders: Int?
 
     func run() async throws {
       guard let dot = Dot(instrument) else { throw CommandError("'\(instrument)' is no dot") }
@@ -214,7 +216,8 @@ extension BenchCommand {
         var load = try ReplicateLoad(
           to.addresses, credential: ClientKey.given()?.credential, flow: workload, instrument: dot,
           symbol: parseSymbol(Instruments.defaultSymbol), rate: rate > 0 ? rate : nil, window: window,
-          warmUpSeconds: warmUp, seconds: seconds, readsPerSecond: reads, seed: seed, ids: ids, pacer: pacer)
+          warmUpSeconds: warmUp, seconds: seconds, readsPerSecond: reads, seed: seed, ids: ids, pacer: pacer,
+          crowd: accounts, newOrders: orders)
         return try load.run(Output.result)
       }
       pacing.cancel()
