@@ -9,7 +9,7 @@ struct BenchCommand: AsyncParsableCommand {
     abstract: "Measure parts of Rialto on this machine.",
     subcommands: [
       All.self, Engine.self, Funds.self, Stages.self, Converge.self, Detect.self, Sick.self, Join.self, Latency.self,
-      Replicate.self, HTTP.self, Diff.self, Backups.self, EngineChild.self, ReplicateChild.self,
+      Replicate.self, Growth.self, Soak.self, HTTP.self, Diff.self, Backups.self, EngineChild.self, ReplicateChild.self,
     ])
 }
 

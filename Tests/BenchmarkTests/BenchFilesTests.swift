@@ -41,7 +41,10 @@ struct BenchFilesTests {
 
   @Test("every command that measures has both options")
   func everyCommand() throws {
-    for name in ["replicate", "latency", "stages", "detect", "sick", "join", "diff", "engine", "converge", "http"] {
+    for name in [
+      "replicate", "latency", "stages", "detect", "sick", "join", "diff", "engine", "converge", "http", "growth",
+      "soak",
+    ] {
       #expect(throws: Never.self, "\(name)") {
         try BenchCommand.parseAsRoot([name, "--csv", "a.csv", "--svg", "a.svg"])
       }

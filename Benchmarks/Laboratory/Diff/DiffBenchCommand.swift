@@ -85,7 +85,7 @@ extension BenchCommand {
     private func measureLive() async throws -> LiveDiffReport {
       let plan = LiveDiffPlan(nodes: nodes, runs: runs ?? 5, seed: seed)
       var report = LiveDiffReport(plan: plan)
-      let experiment = Experiment(nodes: nodes, seed: seed)
+      let experiment = Experiment(nodes: nodes, seed: seed, hasFaults: true)
       for kind in LiveDamage.allCases {
         report.rows.append(
           try await experiment.run { try await LiveDiffRun(kind: kind, plan: plan, cluster: $0).run() })

@@ -65,7 +65,10 @@ struct RunningDiff {
       try await right.nodes.start("right")
       return try await left.compare("left", with: "right", of: right, times: runs)
     } finally: {
-      for cluster in [left, right] { await cluster.nodes.end(removing: false) }
+      for cluster in [left, right] {
+        await cluster.nodes.end(removing: false)
+        NodeLogs.collect(of: cluster.nodes)
+      }
     }
   }
 }

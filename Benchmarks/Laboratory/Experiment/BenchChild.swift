@@ -1,8 +1,9 @@
 import Commands
 import Foundation
+import Measuring
 
-/// A process that this program starts to measure something, and talks to line by line.
-final class BenchChild {
+/// A process that this program starts to measure something, and talks to line by line, from one thread at a time.
+final class BenchChild: @unchecked Sendable {
   private let process = Process()
   private let input = Pipe()
   private let output = Pipe()
@@ -22,7 +23,10 @@ final class BenchChild {
   }
 
   /// It does not outlive this object.
-  deinit { if process.isRunning { process.terminate() } }
+  deinit { end() }
+
+  /// It may have inherited an ignored SIGTERM.
+  private func end() { if process.isRunning { kill(pid, SIGKILL) } }
 
   var pid: Int32 { process.processIdentifier }
 
@@ -41,6 +45,15 @@ final class BenchChild {
       let data = output.fileHandleForReading.availableData
       if data.isEmpty { throw endedEarly() }
       pending += data
+    }
+  }
+
+  /// Makes a blocking call on a thread of its own. Cancelling the task ends the process.
+  func waiting<Value: Sendable>(_ call: @escaping @Sendable (BenchChild) throws -> Value) async throws -> Value {
+    try await withTaskCancellationHandler {
+      try await onThread { try call(self) }
+    } onCancel: {
+      end()
     }
   }
 

@@ -48,7 +48,8 @@ final class BenchCluster: Sendable {
   }
 
   /// Asks these nodes, or all, concurrently. Leaves out those that do not answer.
-  @discardableResult func statuses(_ asked: [String]? = nil) async throws -> [NodeStatus] {
+  /// - Parameter isBrief: without the hash of the fills, for which a node reads its tables.
+  @discardableResult func statuses(_ asked: [String]? = nil, isBrief: Bool = false) async throws -> [NodeStatus] {
     let names = asked ?? names
     for name in names where clients.withLock({ $0[name] })?.isConnected != true {
       let client = try? await nodes.connect(name, account: Self.account)
@@ -56,7 +57,10 @@ final class BenchCluster: Sendable {
       try Task.checkCancellation()
     }
     let found = await withTaskGroup(of: (String, NodeStatus?).self) { group in
-      for name in names { group.addTask { (name, try? await self.clients.withLock { $0[name] }?.status()) } }
+      for name in names {
+        guard let client = clients.withLock({ $0[name] }) else { continue }
+        group.addTask { (name, try? await isBrief ? client.briefStatus() : client.status()) }
+      }
       return await group.reduce(into: [String: NodeStatus]()) { $0[$1.0] = $1.1 }
     }
     try Task.checkCancellation()
@@ -67,8 +71,10 @@ final class BenchCluster: Sendable {
   func status(_ name: String) async throws -> NodeStatus? { try await statuses([name]).first }
 
   /// Whether each of these nodes, or of all, answers and passes a test. The test also gets the first one's status.
-  func all(_ asked: [String]? = nil, _ test: (NodeStatus, _ first: NodeStatus) -> Bool) async throws -> Bool {
-    let found = try await statuses(asked)
+  func all(
+    _ asked: [String]? = nil, isBrief: Bool = false, _ test: (NodeStatus, _ first: NodeStatus) -> Bool
+  ) async throws -> Bool {
+    let found = try await statuses(asked, isBrief: isBrief)
     return found.count == (asked ?? names).count && found.allSatisfy { test($0, found[0]) }
   }
 
@@ -115,7 +121,9 @@ final class BenchCluster: Sendable {
   func disagreement(isSound: (NodeStatus) -> Bool = { $0.bookMismatches == 0 }) async throws -> [String] {
     do {
       try await wait(for: "the same book everywhere, all of it final") {
-        try await all { $0.tentative == 0 && $0.vector == $1.vector && $0.bookHash == $1.bookHash && isSound($0) }
+        try await all(isBrief: true) {
+          $0.tentative == 0 && $0.vector == $1.vector && $0.bookHash == $1.bookHash && isSound($0)
+        }
       }
       return []
     } catch let failure as BenchFailure {

@@ -2,6 +2,7 @@ import Commands
 import Foundation
 import Measuring
 import PeerSystems
+import RialtoClient
 import Storage
 
 /// The runner of every benchmark with node processes. It starts a cluster, hands it to the benchmark for workloads and
@@ -12,7 +13,8 @@ struct Experiment: Sendable {
   let seed: UInt64
   /// Nil for a temporary one.
   var directory: String?
-  var logLevel = "info"
+  /// The benchmark harms or stops nodes, so a dropped writer is no reason to keep the logs.
+  var hasFaults = false
   var isSecure = false
   /// Every node answers HTTP, as those of `cluster run` do.
   var hasGateways = false
@@ -31,17 +33,24 @@ struct Experiment: Sendable {
     let cluster = LocalCluster(directory: files)
     return try await Self.cleaningUp {
       Output.note("starting \(nodes.counted("node"))")
-      try cluster.directory.create(.init(nodes: nodes, fanout: fanout, seed: seed, logLevel: logLevel))
+      try cluster.directory.create(.init(nodes: nodes, fanout: fanout, seed: seed, logLevel: "info"))
       if hasGateways { try cluster.directory.set(http: true) }
       // This process and its children then connect with the key of the first node.
       if isSecure { setenv(ClientKey.variable, cluster.directory.node("n1").keyPath, 1) }
       for name in ClusterDirectory.names(nodes) {
         try await cluster.start(name, further: further(name) + (isSecure ? ["--secure"] : []))
       }
-      return try await work(BenchCluster(cluster))
+      let running = BenchCluster(cluster)
+      let value = try await work(running)
+      if !hasFaults, try await running.statuses(isBrief: true).contains(where: { $0.writersDropped ?? 0 > 0 }) {
+        NodeLogs.noteDrop()
+      }
+      return value
     } finally: {
       for peer in peers { peer.stop() }
-      await cluster.end(removing: directory == nil)
+      await cluster.end(removing: false)
+      NodeLogs.collect(of: cluster)
+      if directory == nil { try? FileManager.default.removeItem(atPath: cluster.directory.path) }
     }
   }
 

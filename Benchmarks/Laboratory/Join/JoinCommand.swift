@@ -80,7 +80,7 @@ extension BenchCommand {
 
     func run() async throws {
       try await output.report(seed: seed, isStrict: strict) {
-        try await Experiment(nodes: nodes, seed: seed, directory: dir).run(measure)
+        try await Experiment(nodes: nodes, seed: seed, directory: dir, hasFaults: true).run(measure)
       }
     }
 

@@ -70,7 +70,7 @@ extension BenchCommand {
           return (peer.rawValue, try kind.system(programs: peers, directory: "\(dir ?? Scratch.temporary)/\(peer)"))
         }
         let experiment = Experiment(
-          seed: seed, directory: dir, logLevel: "warning", isSecure: secure, peers: systems.map { $0.system })
+          seed: seed, directory: dir, isSecure: secure, peers: systems.map { $0.system })
         return try await experiment.run { try await measure($0, systems) }
       }
     }

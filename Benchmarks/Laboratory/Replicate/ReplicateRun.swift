@@ -14,8 +14,6 @@ struct ReplicateRun: Sendable {
   /// It does not divide a second, so that the samples do not keep step with the nodes' own timers.
   static let sampleMilliseconds = 930
   static let samplesPerNote = 5
-  /// How long the audit tables may take to catch up.
-  static let drainSeconds = 1_800
 
   let plan: BenchCommand.Replicate
   let cluster: BenchCluster
@@ -64,9 +62,7 @@ struct ReplicateRun: Sendable {
     let deposits = plan.workload.accounts(nodes: plan.nodes).flatMap {
       RandomFlow.Configuration().deposits(for: record.instrument, besides: $0).compactMap(\.transfer)
     }
-    for outcome in try await cluster.ask("n1", { try await $0.submit(deposits.map(EngineCommand.transfer)) }) {
-      guard case .accepted = outcome else { throw BenchFailure("a deposit was not accepted: \(outcome)") }
-    }
+    try await cluster.ask("n1") { try await $0.submitAll(deposits.map(EngineCommand.transfer)) }
     if let failure = try await cluster.disagreement().first { throw BenchFailure(failure) }
     return record
   }
@@ -98,7 +94,7 @@ struct ReplicateRun: Sendable {
   }
 
   private func measure(_ instrument: Dot, rate: Int?, _ seconds: Int) async throws -> ReplicateReport.Run {
-    let statusesBefore = try await cluster.statuses()
+    let statusesBefore = try await cluster.statuses(isBrief: true)
     let addresses = cluster.names.compactMap { cluster.nodes.process($0)?.address }.joined(separator: ",")
     let child = try BenchChild(
       "orders",
@@ -121,8 +117,8 @@ struct ReplicateRun: Sendable {
     let loadAfter = try ProcessFigures(child.pid)
     progress.cancel()
     run.samples = await progress.value
-    let last = try await cluster.statuses()
-    run.samples.all.append(try sample(last, since: start))
+    let last = try await cluster.statuses(isBrief: true)
+    run.samples.all.append(try .init(last, figures(), since: start))
     run.auditLag = last.map(\.auditLag)
     run.load = try child.result()
     run.microseconds = UInt64(seconds) * 1_000_000
@@ -130,7 +126,7 @@ struct ReplicateRun: Sendable {
     run.diskBytes = growth(of: \.writtenBytes, before, after)
     run.loadCPUMicroseconds = loadAfter.cpuMicroseconds - loadBefore.cpuMicroseconds
     if let diskBefore, let diskAfter { run.diskBytes = diskAfter - diskBefore }
-    let statusesAfter = try await cluster.statuses()
+    let statusesAfter = try await cluster.statuses(isBrief: true)
     run.note(cluster.names, statusesBefore, statusesAfter)
     run.commitMicroseconds = statusesAfter.map(\.fsyncP99Microseconds).max() ?? 0
     let median = run.load.finality.value(permille: 500)?.grouped ?? "?"
@@ -144,27 +140,16 @@ struct ReplicateRun: Sendable {
     return run
   }
 
-  private func sample(_ statuses: [NodeStatus], since start: ContinuousClock.Instant) throws -> ReplicateSamples.Sample
-  {
-    .init(
-      milliseconds: UInt64(start.duration(to: .now).microseconds / 1_000),
-      finalEntries: statuses.map { $0.entries - min($0.entries, $0.tentative) }.max() ?? 0,
-      tablesBehindEntries: statuses.map(\.auditLag).max() ?? 0, restingOrders: statuses.map(\.restingOrders).max() ?? 0,
-      residentBytes: try figures().map(\.residentBytes).max() ?? 0)
-  }
-
   /// Looks at the nodes until the task is cancelled.
   private func samples(since start: ContinuousClock.Instant, of seconds: Int) async -> ReplicateSamples {
     var samples = ReplicateSamples()
     repeat {
-      guard let statuses = try? await cluster.statuses(), !statuses.isEmpty,
-        let new = try? sample(statuses, since: start)
+      guard let statuses = try? await cluster.statuses(isBrief: true), !statuses.isEmpty,
+        let new = try? ReplicateSamples.Sample(statuses, figures(), since: start)
       else { continue }
       samples.all.append(new)
       guard samples.all.count % Self.samplesPerNote == 0 else { continue }
-      Output.note(
-        "\(new.milliseconds / 1_000) of \(seconds) s; tables \(new.tablesBehindEntries.counted("entry")) behind; "
-          + "\(new.residentBytes >> 20) MiB")
+      Output.note(new.progress(of: seconds))
     } while (try? await Task.sleep(for: .milliseconds(Self.sampleMilliseconds))) != nil
     return samples
   }
@@ -173,9 +158,7 @@ struct ReplicateRun: Sendable {
   private func drain(_ run: inout ReplicateReport.Run) async throws {
     let before = try figures()
     let start = ContinuousClock.now
-    try await wait(for: "the audit tables", seconds: Self.drainSeconds) {
-      try await cluster.all { status, _ in status.auditLag == 0 && status.tentative == 0 }
-    }
+    try await cluster.waitForTables()
     run.drainMicroseconds = UInt64(start.duration(to: .now).microseconds)
     let spent = growth(of: \.cpuMicroseconds, before, try figures())
     let lag = run.auditLag.reduce(0, +) / UInt64(max(1, run.auditLag.count))

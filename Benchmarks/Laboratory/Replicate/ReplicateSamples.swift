@@ -1,3 +1,7 @@
+import Measuring
+import RialtoClient
+import Workloads
+
 /// The nodes' figures during a load, sampled once a second.
 struct ReplicateSamples: Sendable {
   /// Each value is the highest of all nodes.
@@ -31,5 +35,20 @@ struct ReplicateSamples: Sendable {
       let minute = min(count - 1, Int(sample.milliseconds / Self.minuteMilliseconds))
       highest[minute] = max(highest[minute], value(sample))
     }
+  }
+}
+
+extension ReplicateSamples.Sample {
+  init(_ statuses: [NodeStatus], _ processes: [ProcessFigures], since start: ContinuousClock.Instant) {
+    self.init(
+      milliseconds: UInt64(start.duration(to: .now).microseconds / 1_000),
+      finalEntries: statuses.map { $0.entries - min($0.entries, $0.tentative) }.max() ?? 0,
+      tablesBehindEntries: statuses.map(\.auditLag).max() ?? 0, restingOrders: statuses.map(\.restingOrders).max() ?? 0,
+      residentBytes: processes.map(\.residentBytes).max() ?? 0)
+  }
+
+  func progress(of seconds: Int) -> String {
+    "\(milliseconds / 1_000) of \(seconds) s; tables \(tablesBehindEntries.counted("entry")) behind; "
+      + "\(residentBytes >> 20) MiB"
   }
 }

@@ -24,12 +24,17 @@ struct BenchOutput: ParsableArguments {
     let (table, picture) = (try csv.map { try AtomicFile($0) }, try svg.map { try AtomicFile($0) })
     var step = BenchStepResult(name: "", command: Program.commandLine, loadHundredths: Machine.loadHundredths())
     if !Machine.here().isOptimised { Output.note("this is a debug build: its figures say nothing") }
+    var hasFailed = true
+    defer { NodeLogs.keepIfNeeded(hasFailed: hasFailed) }
     let report: Report
     do {
       report = try await measure()
     } catch let failure as BenchFailure {
       Output.errorLine(failure)
       throw ExitCode.notGood
+    } catch let interruption as ExitCode {
+      hasFailed = false
+      throw interruption
     }
     let result = report.json
     step.output = result.text
@@ -37,7 +42,8 @@ struct BenchOutput: ParsableArguments {
     try picture?.commit(report.ownPicture ?? Self.figure(Report.fields.tables, step, seed: seed).svg)
     (json ? [step.output] : report.lines).forEach(Output.result)
     for failure in report.failures { Output.errorLine(failure) }
-    if !report.isGood || isStrict && !report.goals.allSatisfy(\.isMet) { throw ExitCode.notGood }
+    hasFailed = !report.isGood || isStrict && !report.goals.allSatisfy(\.isMet)
+    if hasFailed { throw ExitCode.notGood }
   }
 
   private static func figure(_ tables: [Table], _ step: BenchStepResult, seed: UInt64) -> Figure {

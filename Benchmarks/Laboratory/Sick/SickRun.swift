@@ -14,7 +14,7 @@ extension BenchCommand.Sick {
 
   func measure(_ run: SickReport.Run) async throws -> SickReport.Run {
     let directory = dir.map { "\($0)/\(run.victim.rawValue)-\(run.fault.rawValue)-\(run.round)" }
-    let experiment = Experiment(seed: seed, directory: directory)
+    let experiment = Experiment(seed: seed, directory: directory, hasFaults: true)
     if run.victim == .rialto { return try await experiment.run { try await measure(run, $0) } }
     let etcd = try EtcdCluster(programs: PeerPrograms(directory: peers), directory: Scratch.place(directory))
     return try await experiment.run(etcd) { try await measure(run, etcd) }

@@ -1,0 +1,117 @@
+import ArgumentParser
+import Commands
+import Load
+import Measuring
+import RialtoClient
+
+extension BenchCommand {
+  struct Growth: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      commandName: "growth",
+      abstract: "Measure whether operations and questions cost more as the history grows.",
+      discussion: """
+        Sends the market of `bench replicate`, paced by the tables, until the nodes hold each number of --orders. \
+        Only new orders count towards a size; operations also include cancels and amends.
+
+        Costs are those of one node, over the last orders before each size: always half as many as the first size \
+        has. The tables are complete before and after. Written bytes are all that the tables' thread hands to the \
+        kernel: SQLite's write-ahead log and its main file, with rows, indexes, the stored log and snapshots. The \
+        journal is not included.
+
+        At each size the load pauses, and a client asks over HTTP for allOrders, myTrades, the oldest client order id \
+        and one that never existed. It asks for a busy account and for one that traded only at the start, and for the \
+        lists of an unknown one. Each size has its own accounts, so neither gateway nor node has seen the first \
+        question before. The system's cache of the file is not emptied. Every answer is checked.
+
+        Goals: an operation costs at most a fifth more than at the first size, and writes under 400 bytes; first and \
+        median answers take at most 50 ms. A missed goal is a failure only with --strict.
+
+        \(GrowthReport.fields.help)
+
+        Examples:
+          rialto bench growth
+          rialto bench growth --nodes 3 --orders 500000 --orders 5000000 --json
+
+        Exit codes: 0 done; 1 operations were refused or lost, an answer was wrong, or the nodes disagree at the end; \
+        2 could not.
+        """)
+
+    @Option(help: "Nodes.") var nodes = 1
+    @Option(help: "A size of the history; once for each.") var orders = [2_000_000, 20_000_000]
+    @Option(help: "How often each question is asked.") var repetitions = 11
+    @Option(help: .program) var program: String?
+    @Option(help: "Seed of the orders.") var seed: UInt64 = 1
+    @Option(help: .directory) var dir: String?
+    @Flag(help: .strict) var strict = false
+    @OptionGroup var output: BenchOutput
+
+    func validate() throws {
+      try require("--nodes", nodes, in: 1...32)
+      try require("--repetitions", repetitions, in: 1...1_000)
+      for size in orders { try require("--orders", size, in: 1_000...1_000_000_000) }
+      guard zip(orders, orders.dropFirst()).allSatisfy({ $1 >= 2 * $0 }) else {
+        throw ValidationError("Each value of --orders must be at least twice the one before.")
+      }
+      try require(program: program, "--program")
+    }
+
+    func run() async throws {
+      try await output.report(seed: seed, isStrict: strict) {
+        try await Experiment(nodes: nodes, seed: seed, directory: dir, hasGateways: true, program: program).run(measure)
+      }
+    }
+
+    private func measure(_ cluster: BenchCluster) async throws -> GrowthReport {
+      let instrument = try await cluster.instrument().dot
+      let pairs = orders.indices.map { FirstTrades(pair: $0 + 1) }
+      for pair in pairs { try await pair.make(instrument, in: cluster) }
+      var report = GrowthReport(nodes: nodes)
+      var placed = 0
+      for (target, pair) in zip(orders, pairs) {
+        // Equal parts, because each load begins slowly.
+        let start = target - orders[0] / 2
+        if placed < start {
+          let before = try await grow(from: placed, to: start, instrument, cluster)
+          placed = before.orders
+          report.failures += before.load.failures
+        }
+        var size = try await grow(from: placed, to: target, instrument, cluster)
+        placed = size.orders
+        for question in pair.busyQuestions + pair.earlyQuestions + pair.unknownQuestions {
+          var times = QuestionTimes(question.name)
+          for _ in 0..<repetitions {
+            try await times.record { try await question.ask(cluster.gateway(cluster.names[0])) }
+          }
+          size.questions.append(times)
+        }
+        report.failures += size.load.failures + size.questions.compactMap(\.failure)
+        report.sizes.append(size)
+      }
+      report.failures += try await cluster.disagreement()
+      report.tablesBehind = cluster.tablesBehind
+      return report
+    }
+
+    /// Sends orders until the history has `target` of them, and waits until the tables have them all.
+    private func grow(
+      from placed: Int, to target: Int, _ instrument: Dot, _ cluster: BenchCluster
+    ) async throws -> GrowthReport.Size {
+      Output.note("from \(placed.grouped) to \(target.grouped) orders")
+      let progress = Task {
+        for second in 1... {
+          try await Task.sleep(for: .seconds(1))
+          guard let status = try await cluster.statuses(isBrief: true).first, second % 5 == 0 else { continue }
+          Output.note("\(status.entries.counted("entry")); tables \(status.auditLag.grouped) behind")
+        }
+      }
+      defer { progress.cancel() }
+      var before = try GrowthReport.Counters(cluster)
+      let options = "--paced --warm-up 0 --seconds 86400 --orders \(target - placed)"
+      let load = try await cluster.sendMarket(instrument, seed: seed, options: options) { before = try .init(cluster) }
+      try await cluster.waitForTables()
+      return try GrowthReport.Size(
+        orders: placed + load.orders, load: load, before: before, after: .init(cluster),
+        fileBytes: DiskFigures.bytes(in: cluster.nodes.directory.node(cluster.names[0]).path))
+    }
+  }
+}

@@ -1,0 +1,98 @@
+import Commands
+import Load
+import Measuring
+import Primitives
+import Workloads
+
+/// The result of `bench growth`.
+struct GrowthReport: BenchReport, Sendable {
+  /// The kernel's counters at one time; each is the mean of all nodes.
+  struct Counters: Sendable {
+    let microseconds = Timing.microseconds()
+    let cpuNanoseconds: UInt64?
+    /// Nil if the program does not name the tables' thread, or the kernel does not count for threads.
+    let tablesNanoseconds: UInt64?
+    let tablesBytes: UInt64?
+
+    init(_ cluster: BenchCluster) throws {
+      let pids = cluster.names.compactMap { cluster.nodes.process($0)?.pid }
+      func mean(_ values: [UInt64]) -> UInt64? { values.isEmpty ? nil : values.reduce(0, +) / UInt64(pids.count) }
+      let tables = pids.flatMap { ThreadFigures.all(of: $0, namePrefix: "tables") }
+      cpuNanoseconds = mean(try pids.map { try ProcessFigures($0).cpuMicroseconds * 1_000 })
+      tablesNanoseconds = mean(tables.compactMap(\.cpuNanoseconds))
+      tablesBytes = mean(tables.compactMap(\.writtenBytes))
+    }
+  }
+
+  struct Size: Sendable {
+    let orders: Int
+    /// The measured part of the load.
+    let load: ReplicateLedger.Outcome
+    let before: Counters
+    let after: Counters
+    let fileBytes: UInt64
+    var questions: [QuestionTimes] = []
+
+    var perSecond: Int { load.accepted * 1_000_000 / Int(max(1, after.microseconds - before.microseconds)) }
+
+    func perOperation(_ counter: (Counters) -> UInt64?) -> UInt64? {
+      guard let old = counter(before), let new = counter(after), new >= old, load.accepted > 0 else { return nil }
+      return (new - old) / UInt64(load.accepted)
+    }
+  }
+
+  let nodes: Int
+  var sizes: [Size] = []
+  var tablesBehind: UInt64 = 0
+  var failures: [String] = []
+
+  var workload: Workload {
+    var workload = Workload(
+      "random flow, paced by the tables", accounts: LoadFlow.market.accounts(nodes: nodes).count,
+      hasClientOrderIDs: true, gateways: nodes,
+      tables: .init(behind: tablesBehind, operationsPerSecond: sizes.last?.perSecond ?? 0))
+    if let load = sizes.last?.load { workload.count(cancels: load.cancels, amends: load.amends, of: load.sent) }
+    return workload
+  }
+
+  var goals: [BenchGoal] {
+    let costs = sizes.compactMap { $0.perOperation(\.cpuNanoseconds) }
+    let percent = costs.dropFirst().max().map { $0 * 100 / max(1, costs[0]) }
+    let bytes = sizes.compactMap { $0.perOperation(\.tablesBytes) }
+    let times = sizes.flatMap(\.questions).map(\.microseconds)
+    return goal("CPU an operation, percent of that at the first size", limit: 120, percent)
+      + goal("bytes an operation written to the tables", limit: 399, bytes.max())
+      + goal("slowest first answer, µs", limit: 50_000, times.compactMap(\.first).max())
+      + goal("slowest median answer, µs", limit: 50_000, times.map(\.median).max())
+  }
+
+  private var questions: [(orders: Int, times: QuestionTimes)] {
+    sizes.flatMap { size in size.questions.map { (size.orders, $0) } }
+  }
+
+  static func describe(_ fields: inout Fields<Self>) {
+    fields.add("nodes", "nodes") { $0.nodes }
+    fields.list("sizes", "Costs at one node", of: \.sizes) { fields in
+      fields.table.isTransposed = true
+      fields.add("orders", "orders in the history") { $0.orders }
+      fields.add("file_bytes", "files", .bytesAsMiB) { $0.fileBytes }
+      fields.add("operations", "operations measured") { $0.load.accepted }
+      fields.add("operations_per_second", "operations a second") { $0.perSecond }
+      fields.add("cpu_ns", "CPU an operation", .ns) { $0.perOperation(\.cpuNanoseconds) }
+      fields.add("tables_cpu_ns", "CPU an operation, the tables' thread", .ns) { $0.perOperation(\.tablesNanoseconds) }
+      fields.add("tables_bytes", "bytes an operation written to the tables") { $0.perOperation(\.tablesBytes) }
+      fields.table.note =
+        "Bytes count SQLite's write-ahead log and its main file, with the stored log and snapshots, but no journal."
+      fields.table.charts = [
+        Chart(
+          picture: "growth", title: "The cost of an operation as the history grows", x: ["orders"],
+          y: ["cpu_ns", "tables_cpu_ns"], quantity: "CPU an operation")
+      ]
+    }
+    fields.list("questions", "Questions over HTTP", of: \.questions) { fields in
+      fields.add("orders", "orders") { $0.orders }
+      QuestionTimes.describe(&fields) { $0.times }
+    }
+    fields.addVerdict()
+  }
+}

@@ -1,0 +1,105 @@
+import Commands
+import Foundation
+import Measuring
+import RialtoClient
+import Synchronization
+
+/// An operator and a customer who keep asking a cluster, by the real commands and over HTTP.
+struct SoakClient: Sendable {
+  /// It gets the name of a node, and returns its microseconds.
+  private typealias Question = (name: String, ask: @Sendable (String) async throws -> UInt64)
+
+  private static let commandSecondsMax = 600
+  /// More than a line of any command.
+  private static let lineBytesMax: UInt64 = 4_096
+
+  let cluster: BenchCluster
+  let program: String
+  let trades: FirstTrades
+
+  /// Asks each question at least once. Those that are under way at the end may finish.
+  func keepAsking(seconds: Int) async throws -> [QuestionTimes] {
+    let (end, tenth) = (ContinuousClock.now + .seconds(seconds), Duration.seconds(seconds) / 10)
+    async let long = ask(longQuestions, pause: tenth, until: end)
+    return try await ask(shortQuestions, pause: min(tenth, .milliseconds(250)), until: end) + long
+  }
+
+  private func ask(
+    _ questions: [Question], pause: Duration, until end: ContinuousClock.Instant
+  ) async throws -> [QuestionTimes] {
+    var times = questions.map { QuestionTimes($0.name) }
+    for turn in 0... {
+      let (round, index) = turn.quotientAndRemainder(dividingBy: questions.count)
+      guard round == 0 || ContinuousClock.now + pause < end else { break }
+      try await Task.sleep(for: pause)
+      let node = cluster.names[(round + index) % cluster.names.count]
+      try await times[index].record { try await questions[index].ask(node) }
+    }
+    return times
+  }
+
+  private var shortQuestions: [Question] {
+    let show = "order show --client-id \(FirstTrades.clientIDs[1]) --account \(trades.early)"
+    let commands = [
+      command("status", "status --cluster"), command("hash", "hash --cluster"), command("funds audit", "funds audit"),
+      command("order show", show),
+    ]
+    return commands
+      + trades.earlyQuestions.map { question -> Question in
+        (question.name, { try await question.ask(cluster.gateway($0)) })
+      }
+  }
+
+  private var longQuestions: [Question] {
+    let cursor = Mutex("0")
+    let rows = cluster.nodes.directory.path + "/fills.jsonl"
+    let export: @Sendable (String) async throws -> UInt64 = { node in
+      let microseconds = try await run("export fills --after \(cursor.withLock { $0 })", at: node, into: rows)
+      if let last = try Self.lastLines(of: rows).last.flatMap({ JSONTree($0)?["cursor"].text }) {
+        cursor.withLock { $0 = last }
+      }
+      guard cursor.withLock({ $0 }) != "0" else { throw BenchFailure("it wrote no fill") }
+      return microseconds
+    }
+    return [("export", export), command("backup", "backup -", into: "/dev/null")]
+  }
+
+  private func command(_ name: String, _ words: String, into path: String? = nil) -> Question {
+    (name, { try await run(words, at: $0, into: path) })
+  }
+
+  /// - Parameter path: gets the command's output; nil keeps that with its messages.
+  /// - Throws: `BenchFailure` with its last messages, unless it exits with 0.
+  private func run(_ words: String, at node: String, into path: String?) async throws -> UInt64 {
+    let (process, arguments) = (Process(), words.split(separator: " ").map(String.init))
+    let messagesPath = "\(cluster.nodes.directory.path)/\(arguments[0]).txt"
+    let messages = try Self.emptyFile(messagesPath)
+    let output = try path.map(Self.emptyFile)
+    defer { for file in [messages, output] { try? file?.close() } }
+    process.executableURL = URL(fileURLWithPath: program)
+    process.arguments = arguments + ["--to", "\(try cluster.address(node))"]
+    (process.standardOutput, process.standardError) = (output ?? messages, messages)
+    let start = Timing.microseconds()
+    try process.run()
+    defer { if process.isRunning { kill(process.processIdentifier, SIGKILL) } }
+    try await wait(for: "its end", seconds: Self.commandSecondsMax, everyMilliseconds: 10) { !process.isRunning }
+    guard process.terminationStatus == 0 else {
+      let said = try Self.lastLines(of: messagesPath).joined(separator: " / ")
+      throw BenchFailure("exit code \(process.terminationStatus) at \(node): \(said)")
+    }
+    return Timing.microseconds() - start
+  }
+
+  private static func emptyFile(_ path: String) throws -> FileHandle {
+    let descriptor = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
+    guard descriptor >= 0 else { throw BenchError.system("\(path) cannot be written") }
+    return FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
+  }
+
+  private static func lastLines(of path: String) throws -> [String] {
+    let file = try FileHandle(forReadingFrom: URL(fileURLWithPath: path))
+    try file.seek(toOffset: max(lineBytesMax, file.seekToEnd()) - lineBytesMax)
+    let text = String(decoding: try file.readToEnd() ?? Data(), as: UTF8.self)
+    return text.split(separator: "\n").suffix(3).map(String.init)
+  }
+}

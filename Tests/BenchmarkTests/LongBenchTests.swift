@@ -1,0 +1,58 @@
+import Foundation
+import TestSupport
+import Testing
+
+@testable import Laboratory
+
+@Suite("rialto bench growth and soak")
+struct LongBenchTests {
+  @Test("a small history has its costs and right answers at each size")
+  func growth() async throws {
+    let outcome = try await rialto(
+      "bench", "growth", "--orders", "2000", "--orders", "4000", "--repetitions", "2", "--json")
+    try #require(outcome.code == 0, "\(outcome)")
+    #expect(!outcome.errors.contains("the nodes' logs"))
+    let result = try outcome.json()
+    let sizes = try #require(result["sizes"] as? [[String: Any]])
+    #expect(sizes.compactMap { $0["orders"] as? Int }.map { $0 / 100 } == [20, 40])
+    if FileManager.default.fileExists(atPath: "/proc/self/io") {
+      #expect(sizes.allSatisfy { $0["tables_bytes"] as? Int ?? 0 > 32 })
+    }
+    let questions = try #require(result["questions"] as? [[String: Any]])
+    #expect(questions.compactMap { $0["answered"] as? Int } == Array(repeating: 2, count: 20))
+  }
+
+  @Test("an error is no answer, and an empty list is none for an account that has traded")
+  func wrongAnswers() throws {
+    let answers = try #require(JSONTree(#"{"busy":{"code":-1003},"empty":[]}"#))
+    let trades = FirstTrades(pair: 1)
+    for question in trades.earlyQuestions + trades.busyQuestions {
+      #expect(!question.isRight(answers["busy"]) && !question.isRight(answers["empty"]), "\(question.name)")
+    }
+    #expect(trades.unknownQuestions.allSatisfy { !$0.isRight(answers["busy"]) })
+  }
+
+  @Test("a short run asks every question; one that fails makes the run fail, and the logs stay")
+  func soak() async throws {
+    let place = FileManager.default.temporaryDirectory.path + "/rialto-soak-\(UUID())"
+    defer { try? FileManager.default.removeItem(atPath: place) }
+    let script = #"""
+      mkdir "$1" && cd "$1" || exit 2
+      printf '#!/bin/sh\n[ "$1" = hash ] && exit 3\nexec "%s" "$@"\n' "$0" > program && chmod +x program
+      TMPDIR=$1 "$0" bench soak --rate 2000 --seconds 2 --accounts 1000 --program "$1/program" --json
+      """#
+    let outcome = try await shell(script, [place])
+    try #require(outcome.code == 1, "\(outcome)")
+    let result = try outcome.json()
+    #expect(result["accounts_traded"] as? Int == 1_000 && result["rejected"] as? Int == 0, "\(outcome)")
+    #expect(result["longest_turn_cpu_us"] as? Int ?? 0 > 0)
+    let questions = try #require(result["questions"] as? [[String: Any]])
+    let unanswered = questions.filter { $0["answered"] as? Int == 0 }.compactMap { $0["question"] as? String }
+    // On a busy machine, `status` may find a member that does not write.
+    #expect(questions.count == 10 && unanswered.filter { $0 != "status" } == ["hash"], "\(outcome)")
+    let logs = try #require(
+      FileManager.default.contentsOfDirectory(atPath: place).first { $0.hasPrefix("rialto-logs") })
+    #expect(outcome.errors.contains("logs are in \(place)/\(logs)"))
+    #expect(try String(contentsOfFile: "\(place)/\(logs)/cluster1-n3.log", encoding: .utf8).contains("view 1"))
+  }
+}
