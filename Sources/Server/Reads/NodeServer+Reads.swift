@@ -161,12 +161,10 @@ extension NodeServer {
     }
   }
 
-  func answer(_ question: HistoryQuestion, _ call: ClientCall, mayWait: Bool = true) {
+  func answer(_ question: HistoryQuestion, _ call: ClientCall) {
     if let presentRefusal { return call.refuse(presentRefusal) }
     let read = HistoryRead(call: call) { try await question.forward(to: $0) }
-    serve(read, retry: mayWait ? { [self] in answer(question, call, mayWait: false) } : nil) {
-      [self] in try $0.answer(question, replica)
-    }
+    serve(read) { [self] in try $0.answer(question, replica) }
   }
 
   /// Reads this node's file on another thread, and refuses the call if that fails.
@@ -210,9 +208,9 @@ extension NodeServer {
   /// A read does not wait for tables that lack more entries: they would not catch up in time.
   private static let awaitedEntriesMax: UInt64 = 1_000_000
 
-  /// - Parameter retry: reads again once the tables have caught up; nil if the read may not wait.
+  /// - Parameter mayWait: false once the read has waited for the tables.
   private func serve(
-    _ read: HistoryRead, retry: (() -> Void)? = nil, searched: SearchedRows = SearchedRows(),
+    _ read: HistoryRead, mayWait: Bool = true, searched: SearchedRows = SearchedRows(),
     _ plan: @escaping (OrderLookup) throws -> ReadPlan
   ) {
     guard replica.healthState.serves else { return read.call.refuse(.rebuilding) }
@@ -235,15 +233,15 @@ extension NodeServer {
         }
       }
     } catch let search as TableSearch {
-      readTables(.order, read) { store in
+      readTables(.order, read, mayWait: mayWait) { store in
         var rows = searched
         try search.run(store, &rows)
         return rows
       } then: { [self] rows in
-        inSlice(read.call) { [self] in serve(read, retry: retry, searched: rows, plan) }
+        inSlice(read.call) { [self] in serve(read, mayWait: mayWait, searched: rows, plan) }
       }
     } catch let gap as HistoryGap {
-      bridge(gap, read, retry: retry)
+      bridge(gap, read, retry: mayWait ? { [self] in serve(read, mayWait: false, plan) } : nil)
     } catch {
       read.call.refuse(RequestRefusal(reading: error))
     }

@@ -51,6 +51,8 @@ struct SearchedRows: Sendable {
   /// `Dot.none` if no final order had the id when the search began.
   var names: [ClientOrderID: Dot] = [:]
   var fills: [Dot: Fills] = [:]
+  /// An order may trade faster than its fills can be searched, so the searches are limited.
+  var fillSearchesLeft = 3
 }
 
 /// Looks up the orders and trades of one account. Memory has every open order; the tables have older ones.
@@ -192,7 +194,13 @@ struct OrderLookup {
   /// - Parameter stamp: searches again if the tables had not reached it at the last search, but have now.
   func storedFills(of dot: Dot, through stamp: Stamp = .zero) throws -> SearchedRows.Fills {
     if let fills = searched.fills[dot], fills.stamp >= min(stamp, disk.store.auditPosition.stamp) { return fills }
-    throw TableSearch { $1.fills[dot] = try SearchedRows.Fills(of: dot, in: $0) }
+    guard searched.fillSearchesLeft > 0 else {
+      throw RequestRefusal(.busy, "order \(dot) trades faster than its fills can be read; retry, or list open orders")
+    }
+    throw TableSearch { store, searched in
+      searched.fills[dot] = try SearchedRows.Fills(of: dot, in: store)
+      searched.fillSearchesLeft -= 1
+    }
   }
 
   /// An order that was cut off with the end of its node's log, and of which this node has no copy yet.
