@@ -50,6 +50,7 @@ public enum ReadLevel: Hashable, Sendable, ByteCodable {
 /// | 13 | stored batches of one origin's log | origin, from, through: sequences, from 1 … through | 13 |
 /// | 14 | what the node has found to be wrong | | 14 |
 /// | 16 | whether the node is current | whether a majority must confirm it | 12: `FreshnessAnswer` |
+/// | 17 | how far the log and the tables have come | | 12: `NodeProgress` |
 ///
 /// Refused with `unknownSymbol` or `notFound` where that applies (an order of another account is not found; at a final
 /// level, neither is one that is not final yet; a log that is not kept from there on any more).
@@ -67,6 +68,7 @@ package enum Query: Equatable, Sendable, ByteMessage {
   case log(OriginIndex, from: UInt64, through: UInt64)
   case findings
   case freshness(asksMajority: Bool)
+  case progress
   /// The status without the hash of the trades. Answered by `status`.
   case briefStatus
   case history(HistoryQuestion)
@@ -122,6 +124,7 @@ package enum Query: Equatable, Sendable, ByteMessage {
     case .log(let origin, let from, let through): writer.writeKind(13, origin, from, through)
     case .findings: writer.write(14)
     case .freshness(let asksMajority): writer.writeKind(16, asksMajority)
+    case .progress: writer.write(17)
     case .briefStatus, .history, .money, .present, .leave, .damage, .slowSyncs, .paidOut, .backup, .candidate,
       .comparison, .olderHistory, .export, .keys, .members, .unreadable:
       writer.writeKind(12, enveloped ?? [])
@@ -153,6 +156,7 @@ package enum Query: Equatable, Sendable, ByteMessage {
       self = .log(origin, from: from, through: try reader.readVarint("last sequence", in: from...UInt64.max >> 1))
     case 14: self = .findings
     case 16: self = .freshness(asksMajority: try reader.readFlag("asks majority"))
+    case 17: self = .progress
     case let kind: throw .unknown(field: "query kind", value: UInt64(kind))
     }
   }

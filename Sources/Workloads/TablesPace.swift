@@ -1,18 +1,11 @@
+import RialtoClient
+
 /// Finds the highest rate of operations that the tables of all nodes can follow. It uses no socket and no clock.
 ///
 /// Each node allows the rate at which it writes its tables: more while its backlog is short, and less while it is long.
 /// The slowest node decides. A node has no say while it is silent, has nothing to write, or finds its tables locked.
 /// Times are microseconds of one monotonic clock.
 package struct TablesPace: Sendable {
-  /// One node's answer.
-  struct Reading {
-    var finalEntries: UInt64
-    var behindEntries: UInt64
-    var isLocked = false
-
-    var writtenEntries: UInt64 { finalEntries - min(finalEntries, behindEntries) }
-  }
-
   /// The most that any node's tables were behind.
   package struct Lag: Codable, Hashable, Sendable {
     package var entries: UInt64 = 0
@@ -21,7 +14,7 @@ package struct TablesPace: Sendable {
   }
 
   private struct Node {
-    var reading: Reading
+    var reading: NodeProgress
     var readAt: Int64
     /// How many entries were final at which time, from the last reading whose entries are all written.
     var marks: [(time: Int64, entries: UInt64)]
@@ -71,7 +64,7 @@ package struct TablesPace: Sendable {
   // MARK: Reading
 
   /// - Parameter reading: nil if the node is down.
-  mutating func take(_ reading: Reading?, from index: Int, now: Int64) {
+  mutating func take(_ reading: NodeProgress?, from index: Int, now: Int64) {
     if let reading, var node = nodes[index], now > node.readAt, reading.finalEntries >= node.reading.finalEntries {
       let waited = Self.longestWait(at: &node, reading, now)
       worst = Lag(
@@ -89,7 +82,7 @@ package struct TablesPace: Sendable {
     perSecond = rates.min().map { max(Self.perSecondMin, $0) } ?? max(perSecond, Self.firstPerSecond)
   }
 
-  private static func allowedRate(at node: inout Node, _ reading: Reading, _ now: Int64) -> Double? {
+  private static func allowedRate(at node: inout Node, _ reading: NodeProgress, _ now: Int64) -> Double? {
     guard !reading.isLocked, reading.finalEntries > node.reading.writtenEntries else { return nil }
     let seconds = Double(now - node.readAt) / 1e6
     let written = max(0, Double(reading.writtenEntries) - Double(node.reading.writtenEntries))
@@ -103,7 +96,7 @@ package struct TablesPace: Sendable {
   }
 
   /// The age, in milliseconds, of the oldest entry that the previous reading did not show in the tables.
-  private static func longestWait(at node: inout Node, _ reading: Reading, _ now: Int64) -> UInt64 {
+  private static func longestWait(at node: inout Node, _ reading: NodeProgress, _ now: Int64) -> UInt64 {
     if node.marks.count == marksMax { node.marks.removeLast() }
     node.marks.append((now, reading.finalEntries))
     let written = node.reading.writtenEntries

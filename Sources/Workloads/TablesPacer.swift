@@ -4,7 +4,7 @@ import Synchronization
 /// Asks running nodes about their tables, and tells a sender on any thread what the `TablesPace` allows.
 package final class TablesPacer: Sendable {
   /// It does not divide a second, so that the readings do not keep step with the nodes' own timers.
-  private static let readMilliseconds = 93
+  private static let readMilliseconds = 47
 
   private let pace = Mutex(TablesPace())
   private let start = ContinuousClock.now
@@ -34,11 +34,7 @@ package final class TablesPacer: Sendable {
   }
 
   private func read(_ node: Int, _ client: RialtoClient) async {
-    let reading = (try? await client.briefStatus()).map {
-      TablesPace.Reading(
-        finalEntries: $0.entries - min($0.entries, $0.tentative), behindEntries: $0.auditLag,
-        isLocked: $0.tablesLock != nil)
-    }
+    let reading = try? await client.progress()
     pace.withLock { $0.take(reading, from: node, now: now) }
   }
 }

@@ -78,6 +78,12 @@ struct FeaturesTests {
     }
   }
 
+  @Test func progressKeepsItsBytes() throws {
+    let progress = NodeProgress(finalEntries: 300, behindEntries: 2, restingOrders: 3, isLocked: true)
+    #expect(try Query.progress.bytes == [17] && Query(bytes: [17]) == .progress)
+    #expect(try progress.bytes == [0xac, 2, 2, 3, 1] && NodeProgress(bytes: progress.bytes) == progress)
+  }
+
   @Test func aClientSkipsFramesAndAnswersThatItDoesNotKnow() async throws {
     try await withClient(script: { request, connection in
       connection.send(bytes: .frame(type: 0x5f, body: [1, 2, 3]))

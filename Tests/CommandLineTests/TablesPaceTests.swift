@@ -1,3 +1,4 @@
+import RialtoClient
 import Testing
 
 @testable import Workloads
@@ -12,7 +13,7 @@ struct TablesPaceTests {
 
     /// - Returns: operations a second.
     @discardableResult
-    mutating func run(seconds: Int, speed: Int, other: (UInt64) -> TablesPace.Reading? = { _ in nil }) -> Int {
+    mutating func run(seconds: Int, speed: Int, other: (UInt64) -> NodeProgress? = { _ in nil }) -> Int {
       let before = sent
       for _ in 0..<seconds * 100 {
         now += 10_000

@@ -50,21 +50,30 @@ final class BenchCluster: Sendable {
   /// Asks these nodes, or all, concurrently. Leaves out those that do not answer.
   /// - Parameter isBrief: without the hash of the fills, for which a node reads its tables.
   @discardableResult func statuses(_ asked: [String]? = nil, isBrief: Bool = false) async throws -> [NodeStatus] {
-    let names = asked ?? names
+    let found = try await answers(of: asked ?? names) { try await isBrief ? $0.briefStatus() : $0.status() }
+    for status in found { lag.max(status.auditLag, ordering: .relaxed) }
+    return found
+  }
+
+  /// Unlike a status, it does not disturb the latencies of a load.
+  func progress() async throws -> [NodeProgress] { try await answers(of: names) { try await $0.progress() } }
+
+  private func answers<Value: Sendable>(
+    of names: [String], to question: @escaping @Sendable (RialtoClient) async throws -> Value
+  ) async throws -> [Value] {
     for name in names where clients.withLock({ $0[name] })?.isConnected != true {
       let client = try? await nodes.connect(name, account: Self.account)
       clients.withLock { $0[name] = client }
       try Task.checkCancellation()
     }
-    let found = await withTaskGroup(of: (String, NodeStatus?).self) { group in
+    let found = await withTaskGroup(of: (String, Value?).self) { group in
       for name in names {
         guard let client = clients.withLock({ $0[name] }) else { continue }
-        group.addTask { (name, try? await isBrief ? client.briefStatus() : client.status()) }
+        group.addTask { (name, try? await question(client)) }
       }
-      return await group.reduce(into: [String: NodeStatus]()) { $0[$1.0] = $1.1 }
+      return await group.reduce(into: [String: Value]()) { $0[$1.0] = $1.1 }
     }
     try Task.checkCancellation()
-    for status in found.values { lag.max(status.auditLag, ordering: .relaxed) }
     return names.compactMap { found[$0] }
   }
 

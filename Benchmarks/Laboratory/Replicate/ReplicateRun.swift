@@ -117,9 +117,9 @@ struct ReplicateRun: Sendable {
     let loadAfter = try ProcessFigures(child.pid)
     progress.cancel()
     run.samples = await progress.value
-    let last = try await cluster.statuses(isBrief: true)
+    let last = try await cluster.progress()
     run.samples.all.append(try .init(last, figures(), since: start))
-    run.auditLag = last.map(\.auditLag)
+    run.auditLag = last.map(\.behindEntries)
     run.load = try child.result()
     run.microseconds = UInt64(seconds) * 1_000_000
     run.cpuMicroseconds = growth(of: \.cpuMicroseconds, before, after)
@@ -144,8 +144,8 @@ struct ReplicateRun: Sendable {
   private func samples(since start: ContinuousClock.Instant, of seconds: Int) async -> ReplicateSamples {
     var samples = ReplicateSamples()
     repeat {
-      guard let statuses = try? await cluster.statuses(isBrief: true), !statuses.isEmpty,
-        let new = try? ReplicateSamples.Sample(statuses, figures(), since: start)
+      guard let nodes = try? await cluster.progress(), !nodes.isEmpty,
+        let new = try? ReplicateSamples.Sample(nodes, figures(), since: start)
       else { continue }
       samples.all.append(new)
       guard samples.all.count % Self.samplesPerNote == 0 else { continue }

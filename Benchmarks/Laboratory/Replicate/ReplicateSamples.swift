@@ -39,11 +39,11 @@ struct ReplicateSamples: Sendable {
 }
 
 extension ReplicateSamples.Sample {
-  init(_ statuses: [NodeStatus], _ processes: [ProcessFigures], since start: ContinuousClock.Instant) {
+  init(_ nodes: [NodeProgress], _ processes: [ProcessFigures], since start: ContinuousClock.Instant) {
     self.init(
       milliseconds: UInt64(start.duration(to: .now).microseconds / 1_000),
-      finalEntries: statuses.map { $0.entries - min($0.entries, $0.tentative) }.max() ?? 0,
-      tablesBehindEntries: statuses.map(\.auditLag).max() ?? 0, restingOrders: statuses.map(\.restingOrders).max() ?? 0,
+      finalEntries: nodes.map(\.finalEntries).max() ?? 0,
+      tablesBehindEntries: nodes.map(\.behindEntries).max() ?? 0, restingOrders: nodes.map(\.restingOrders).max() ?? 0,
       residentBytes: processes.map(\.residentBytes).max() ?? 0)
   }
 

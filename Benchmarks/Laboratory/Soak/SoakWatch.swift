@@ -42,7 +42,7 @@ struct SoakWatch {
     let end = start + .seconds(seconds)
     var samples = ReplicateSamples()
     while true {
-      let sample = try await ReplicateSamples.Sample(look(), figures(), since: start)
+      let sample = try await ReplicateSamples.Sample(look().map { NodeProgress($0) }, figures(), since: start)
       samples.all.append(sample)
       if samples.all.count % Self.samplesPerNote == 0 { Output.note(sample.progress(of: seconds)) }
       guard ContinuousClock.now < end else { return (samples, try cpu() - cpuBefore) }

@@ -28,13 +28,14 @@ package struct Features: OptionSet, Hashable, Sendable, ByteMessage {
   package static let shares = Features(rawValue: 1 << 10)
   /// The node judges whether its state is current, and denies a transfer only with a majority behind it.
   package static let freshness = Features(rawValue: 1 << 11)
+  package static let progress = Features(rawValue: 1 << 12)
 
   /// Every client of this program names these.
   package static let client: Features = [.namesFeatures, .money, .shares]
   /// Every node of this program names these.
   package static let node: Features = [
     .namesFeatures, .money, .rejections, .accounts, .briefStatus, .ordersByTime, .candles, .sharedKeys, .lanes, .shares,
-    .freshness,
+    .freshness, .progress,
   ]
 
   package let rawValue: UInt64

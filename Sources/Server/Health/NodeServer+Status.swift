@@ -37,6 +37,13 @@ extension NodeServer {
     call.answerIfFits(QueryAnswer.status(status))
   }
 
+  var progress: NodeProgress {
+    let inner = replica.status
+    return NodeProgress(
+      finalEntries: inner.entries - min(inner.entries, inner.tentative), behindEntries: tables.lag(replica),
+      restingOrders: UInt64(inner.restingOrders), isLocked: tables.others.holdsLock)
+  }
+
   /// The status without the hash of the trades.
   /// - Parameter isOnSameHost: whether the client is on this host, and can dial loopback addresses.
   func briefStatus(isOnSameHost: Bool) -> NodeStatus {

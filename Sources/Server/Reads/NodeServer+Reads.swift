@@ -93,6 +93,7 @@ extension NodeServer {
         call.answer(.instruments(replica.instruments.map { InstrumentRecord(dot: $0.dot, instrument: $0.instrument) }))
       case .finality: call.answer(.finality(replica.viewStamp))
       case .freshness: answerCurrent(call)
+      case .progress: call.answer(.record(progress.bytes))
       case .findings:
         call.answerIfFits(QueryAnswer.findings(replica.findings.findings.map(FindingFormatter(replica, disk).report)))
       case .log(let origin, let from, let through):
@@ -384,7 +385,8 @@ extension Query {
   fileprivate var readsBook: Bool {
     switch self {
     case .status, .peers, .fault, .findings, .log, .briefStatus, .history, .present, .leave, .damage, .slowSyncs,
-      .paidOut, .backup, .candidate, .comparison, .olderHistory, .export, .keys, .members, .unreadable, .freshness:
+      .paidOut, .backup, .candidate, .comparison, .olderHistory, .export, .keys, .members, .unreadable, .freshness,
+      .progress:
       false
     case .book, .order, .openOrders, .trades, .instruments, .finality, .money: true
     }

@@ -39,7 +39,7 @@ extension EngineCommand {
 extension Query {
   fileprivate func scopes(of key: AccountKey, for acting: AccountID) -> AccountKey.Scopes {
     switch self {
-    case .book, .trades, .status, .instruments, .peers, .finality, .findings, .freshness: []
+    case .book, .trades, .status, .instruments, .peers, .finality, .findings, .freshness, .progress: []
     // A cancel or an amend begins with a look at its order.
     case .order: key.scopes == .trade ? .trade : .read
     case .openOrders: .read

@@ -1,0 +1,39 @@
+import Primitives
+
+/// The answer to `Query.progress`: the few counters of a status that a load watches. It costs a node almost nothing.
+package struct NodeProgress: Hashable, Sendable, ByteRecord, ByteMessage {
+  package var finalEntries: UInt64
+  /// Final entries that are not in the tables yet.
+  package var behindEntries: UInt64
+  package var restingOrders: UInt64
+  /// Another program keeps the node from writing its tables.
+  package var isLocked: Bool
+
+  package var writtenEntries: UInt64 { finalEntries - min(finalEntries, behindEntries) }
+
+  package init(finalEntries: UInt64, behindEntries: UInt64, restingOrders: UInt64 = 0, isLocked: Bool = false) {
+    (self.finalEntries, self.behindEntries) = (finalEntries, behindEntries)
+    (self.restingOrders, self.isLocked) = (restingOrders, isLocked)
+  }
+
+  package init(_ status: NodeStatus) {
+    self.init(
+      finalEntries: status.entries - min(status.entries, status.tentative), behindEntries: status.auditLag,
+      restingOrders: status.restingOrders, isLocked: status.tablesLock != nil)
+  }
+
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    finalEntries = try field.varint(\.finalEntries, "final entries")
+    behindEntries = try field.varint(\.behindEntries, "entries behind")
+    restingOrders = try field.varint(\.restingOrders, "resting orders")
+    isLocked = try field(\.isLocked)
+  }
+}
+
+extension RialtoClient {
+  /// Only for a client that stays with one node: a released node ends the connection at this query.
+  package func progress() async throws(ClientError) -> NodeProgress {
+    guard features.contains(.progress) else { return NodeProgress(try await briefStatus()) }
+    return try NodeProgress(received: await record(.progress))
+  }
+}
