@@ -36,7 +36,7 @@ extension Store {
     try setFormat(Self.moneyFormat)
     for listing in money.listings { try put(listing) }
     for record in money.transfers { try insert(record) }
-    try put(money.balances.map { (Self.name($0.account, $0.asset.description), $0) })
+    try put(money.balances.map { (Self.name($0.account, $0.asset), $0) })
     for deadline in money.deadlines {
       try insertCancelAfter(deadline.entry, .zero, deadline.account, deadline: deadline.stamp)
     }
@@ -203,12 +203,11 @@ extension Store {
   }
 
   private func put(_ balances: [(name: String, balance: Balance)]) throws(StoreError) {
-    var texts = AssetTexts()
     try Self.newBalances.run(balances.count, in: database) { place, row in
       let (name, balance) = balances[place]
       row.put(value: name)
       row.put(balance.account.stored)
-      row.put(value: texts.text(of: balance.asset))
+      row.put(value: balance.asset)
       row.put(value: balance.free)
       row.put(value: balance.locked)
       row.put(value: Amount(units: balance.free.units &+ balance.locked.units))
@@ -218,17 +217,8 @@ extension Store {
   private static let newBalances = BulkInsert(
     into: "balances", "name, account, asset, free, locked, total", onConflict: "REPLACE")
 
-  fileprivate static func name(_ account: AccountID, _ asset: String) -> String { asset + ":" + String(account.value) }
-}
-
-/// Spells each asset once.
-private struct AssetTexts {
-  private var known: [Asset: String] = [:]
-
-  mutating func text(of asset: Asset) -> String {
-    if let text = known[asset] { return text }
-    known[asset] = asset.description
-    return asset.description
+  fileprivate static func name(_ account: AccountID, _ asset: Asset) -> String {
+    asset.description + ":" + String(account.value)
   }
 }
 
@@ -253,10 +243,9 @@ private struct BalanceChanges {
 
   /// The balances that changed, in the order of the table. A large table then loads and writes each page once.
   func sortedByName() -> [(name: String, key: Key, change: Change)] {
-    var texts = AssetTexts()
     var changed: [(name: String, key: Key, change: Change)] = []
     for (key, change) in all where change.total | change.locked != 0 {
-      changed.append((Store.name(key.account, texts.text(of: key.asset)), key, change))
+      changed.append((Store.name(key.account, key.asset), key, change))
     }
     return changed.indices.sorted { changed[$0].name < changed[$1].name }.map { changed[$0] }
   }

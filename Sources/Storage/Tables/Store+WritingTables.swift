@@ -173,8 +173,7 @@ extension Store {
   private func storedOrders() throws(StoreError) -> AuditTally.StoredOrder {
     let row = try database.statement(
       """
-      SELECT price, quantity, open, filled, reduced, prevented, triggered, account, instrument, side, stamp,
-        client_order_id
+      SELECT price, quantity, open, filled, reduced, prevented, triggered, account, instrument, side
       FROM orders WHERE dot = ?
       """)
     return { (dot) throws(StoreError) in
@@ -185,8 +184,7 @@ extension Store {
       (state.order.priceTicks, state.order.quantityLots) = (row.int(0), row.int(1))
       (state.reducedLots, state.preventedLots, state.triggeredStamp) = (row.int(4), row.int(5), row.stamp(6))
       (state.order.account, state.order.side) = (AccountID(row.bits(7)), row.int(9) == 0 ? .buy : .sell)
-      (state.order.instrument, state.stamp) = (AuditDot.decode(row.int(8)) ?? .none, row.stamp(10))
-      state.order.clientOrderID = ClientOrderID(bytes: row.raw(11)) ?? .none
+      state.order.instrument = AuditDot.decode(row.int(8)) ?? .none
       return state
     }
   }
