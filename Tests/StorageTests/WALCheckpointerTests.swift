@@ -44,6 +44,17 @@ import Testing
     try check(try directory.open(), batches)
   }
 
+  @Test func longCommitsAreMovedTogether() throws {
+    let directory = try TemporaryDirectory()
+    let store = try directory.open()
+    var sizes: Set = [try size(directory.database)]
+    for count in 0..<2 * WALCheckpointer.commitsAtOnce {
+      try store.commit(batches: [], records: [("\(count)", [UInt8](repeating: 1, count: roundBytes / 2))])
+      sizes.insert(try size(directory.database))
+    }
+    #expect(sizes.count == 3)
+  }
+
   /// While a reader holds an old state, the log cannot restart: it grows, and is short again afterwards.
   @Test func aReaderKeepsItsState() throws {
     let directory = try TemporaryDirectory()

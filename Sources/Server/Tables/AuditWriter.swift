@@ -9,7 +9,7 @@ import Storage
 struct AuditWriter: ~Copyable {
   /// The most entries in one transaction. An order that begins and ends within a run is written once; one that
   /// outlasts its run costs three times as much.
-  static let runItems = ControlGroup.own.fit(32_000, unitBytes: 512, parts: 64)
+  static let runItems = ControlGroup.own.fit(64_000, unitBytes: 512, parts: 64)
 
   private var replay: AuditReplay?
   /// Replayed entries that did not fit into the last run.

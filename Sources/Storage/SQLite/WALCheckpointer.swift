@@ -5,6 +5,9 @@ import Foundation
 final class WALCheckpointer {
   /// The log is moved when it has this many pages: 2 MB.
   static let pagesAtOnce: Int32 = 250
+  /// Long commits gather up to this count or 16 MB: consecutive runs share many pages, which are then moved once.
+  static let commitsAtOnce = 8
+  private static let gatheredPagesMax: Int32 = 2_000
   /// From this length on, 32 MB, the writer waits for readers so that the log can restart.
   static let longPages: Int32 = 4_000
   fileprivate static let pauseMicroseconds: UInt32 = 2_000
@@ -14,6 +17,8 @@ final class WALCheckpointer {
   /// How long the log was after the last commit, and when it was moved last.
   private(set) var pages: Int32 = 0
   private var movedPages: Int32 = 0
+  /// Counts from the last time that the whole log was moved.
+  private var commits = 0
   /// The length at which the writer last waited for readers; 0 if the log has restarted since.
   private var waitedPages: Int32 = 0
   /// Pages that the last move had to leave in the log, because a reader still needs the file as it was before them.
@@ -36,6 +41,8 @@ final class WALCheckpointer {
   private func committed(_ pages: Int32, _ connection: OpaquePointer) {
     if pages <= self.pages { (movedPages, heldPages, waitedPages) = (0, 0, 0) }
     self.pages = pages
+    commits += 1
+    guard commits >= Self.commitsAtOnce || pages >= Self.gatheredPagesMax else { return }
     // A reader of an old state keeps the log from restarting. Do not retry on every commit then.
     guard failure == nil, pages >= Self.pagesAtOnce, pages - movedPages >= Self.pagesAtOnce / 8 else { return }
     _ = move(SQLITE_CHECKPOINT_PASSIVE, connection)
@@ -58,6 +65,7 @@ final class WALCheckpointer {
     var (all, moved): (Int32, Int32) = (0, 0)
     let code = sqlite3_wal_checkpoint_v2(connection, "main", mode, &all, &moved)
     if code == SQLITE_OK { heldPages = max(0, all - moved) } else { note(SQLiteFailure(connection: connection)) }
+    if code == SQLITE_OK, all == moved { commits = 0 }
     return code
   }
 

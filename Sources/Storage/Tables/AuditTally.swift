@@ -23,12 +23,13 @@ struct AuditTally {
   private(set) var former: [(place: Int, priceTicks: Int64, openLots: Int64)] = []
   private(set) var placed: UInt64 = 0
   private var places: DotPlaces
+  private let blank = OrderState(blank: .none, openLots: 0, filledLots: 0)
 
   init(_ parts: [RunPart], stored: StoredOrder) throws(StoreError) {
     let count = parts.entryCount
     orders.reserveCapacity(count)
     fills.reserveCapacity(count / 2)
-    places = DotPlaces(expecting: count / 2)
+    places = DotPlaces(expecting: count * 2 / 3)
     for part in parts {
       for index in part.items {
         try part.run.withEvents(of: index..<index + 1) { (events) throws(StoreError) in
@@ -45,13 +46,18 @@ struct AuditTally {
     _ item: AppliedRun.Item, _ events: EngineEvents, _ stored: StoredOrder
   ) throws(StoreError) {
     let cause = item.cause
-    var isOrder = false
-    if let order = item.order {
-      isOrder = true
-      placed += 1
-      places.set(orders.count, for: cause.entry)
-      if order.quoteValue != 0 { quoteOrders.append(orders.count) }
+    let place = orders.count
+    if item.packed.isOrder {
+      orders.append((blank, true))
+      orders[place].state.place(item.packed)
+    } else if let order = item.order {
+      if order.quoteValue != 0 { quoteOrders.append(place) }
       orders.append((OrderState(order, cause.entry, cause.stamp), true))
+    }
+    let isOrder = orders.count > place
+    if isOrder {
+      placed += 1
+      places.set(place, for: cause.entry)
     }
     for event in events {
       switch event {

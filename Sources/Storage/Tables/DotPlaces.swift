@@ -29,8 +29,9 @@ struct DotPlaces {
 
   /// The dot's slot, or the free one where it belongs.
   private func slot(_ sequence: UInt64, _ origin: UInt32) -> Int {
-    let hash = (sequence &+ UInt64(origin) &<< 40) &* 0x9E37_79B9_7F4A_7C15
-    var slot = Int(truncatingIfNeeded: hash &>> UInt64(slots.count.leadingZeroBitCount + 1))
+    // Eight consecutive dots lie side by side, which spares most cache misses.
+    let hash = (sequence &>> 3 &+ UInt64(origin) &<< 40) &* 0x9E37_79B9_7F4A_7C15
+    var slot = Int(truncatingIfNeeded: (hash &>> UInt64(slots.count.leadingZeroBitCount + 1)) ^ (sequence & 7))
     while slots[slot].place >= 0, slots[slot].sequence != sequence || slots[slot].origin != origin {
       slot = (slot + 1) & (slots.count - 1)
     }

@@ -9,7 +9,7 @@ extension Store {
   /// tables can be derived from the log again, so this transaction is not synced. A power cut may roll back the newest
   /// runs together with the position. The next synced transaction syncs them too.
   /// - Parameter run: final entries in ascending key order. Longer runs are cheaper, because an order that changes
-  ///   several times is written once. About 30,000 entries work well.
+  ///   several times is written once. About 50,000 entries work well.
   /// - Throws: `disorder`, `sequenceTooLarge` before anything is written; `io` stops all writing.
   /// - Complexity: O(events log rows).
   public func writeAudit(_ run: AppliedRun) throws(StoreError) { try writeAudit([run], atMost: .max) }
