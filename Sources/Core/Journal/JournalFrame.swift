@@ -20,8 +20,9 @@ package enum JournalFrame {
   /// The bytes of a frame besides its content.
   package static let overheadBytes = headerBytes + checkBytes
 
-  static func bytes(_ commit: JournalCommit, id: UInt64, number: UInt64, _ sha: SHA256) -> [UInt8] {
-    var writer = ByteWriter(reserving: commit.rows.reduce(256) { $0 + $1.bytes.count + 160 })
+  /// - Parameter spareBytes: capacity for the caller to append to.
+  static func bytes(_ commit: JournalCommit, id: UInt64, number: UInt64, _ sha: SHA256, spareBytes: Int) -> [UInt8] {
+    var writer = ByteWriter(reserving: commit.rows.reduce(256 + spareBytes) { $0 + $1.bytes.count + 160 })
     writer.writeFixed(id)
     writer.writeFixed(number)
     writer.writeFixed(UInt32(0))
@@ -51,7 +52,9 @@ package enum JournalFrame {
 
   /// - Parameter bytes: what is at the place.
   /// - Returns: nil if that is not what was written.
-  package static func commit(in bytes: [UInt8], at place: JournalPlace, id: UInt64, _ sha: SHA256) -> JournalCommit? {
+  package static func commit(
+    in bytes: ArraySlice<UInt8>, at place: JournalPlace, id: UInt64, _ sha: SHA256
+  ) -> JournalCommit? {
     bytes.withUnsafeBytes { raw in
       guard let frame = find(in: raw, id: id, after: place.number - 1, sha), frame.number == place.number else {
         return nil

@@ -34,9 +34,9 @@ package struct JournalWriter {
   ///   page that is written whole.
   package mutating func frame(_ commit: JournalCommit) -> (place: JournalPlace, bytes: [UInt8]) {
     number += 1
-    var bytes = JournalFrame.bytes(commit, id: id, number: number, sha)
+    var bytes = JournalFrame.bytes(commit, id: id, number: number, sha, spareBytes: pageBytes)
     let byteCount = bytes.count
-    bytes += [UInt8](repeating: 0, count: (pageBytes - byteCount % pageBytes) % pageBytes)
+    bytes += repeatElement(0, count: (pageBytes - byteCount % pageBytes) % pageBytes)
     if offset > 0, offset + bytes.count > segmentBytes {
       segment = lastNumbers.firstIndex(of: nil) ?? lastNumbers.count
       if segment == lastNumbers.count { lastNumbers.append(nil) }

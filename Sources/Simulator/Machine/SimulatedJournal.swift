@@ -65,7 +65,7 @@ struct SimulatedJournal {
 
   private func read(_ place: JournalPlace) -> JournalCommit? {
     let bytes = Array(segments[place.segment][place.offset..<place.offset + place.byteCount])
-    return JournalFrame.commit(in: bytes, at: place, id: writer.id, SHA256())
+    return JournalFrame.commit(in: bytes[...], at: place, id: writer.id, SHA256())
   }
 
   private mutating func tear(_ write: (place: JournalPlace, bytes: [UInt8], commit: JournalCommit)) {

@@ -100,7 +100,7 @@ package final class JournalFiles: @unchecked Sendable {
       let end = run.map { $0.offset + $0.byteCount }.max() ?? 0
       let bytes = try read(first.segment, first.offset..<end)
       for place in run {
-        let frame = Array(bytes.dropFirst(place.offset - first.offset).prefix(place.byteCount))
+        let frame = bytes.dropFirst(place.offset - first.offset).prefix(place.byteCount)
         guard let commit = JournalFrame.commit(in: frame, at: place, id: id, sha) else {
           throw .damagedJournal(path: path, commit: place.number)
         }

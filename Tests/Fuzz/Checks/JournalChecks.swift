@@ -15,7 +15,7 @@ enum JournalChecks {
     }
     guard let commit else { return false }
     let (place, frame) = writer.frame(commit)
-    try expect(JournalFrame.commit(in: frame, at: place, id: writer.id, sha) == commit, "is read as another")
+    try expect(JournalFrame.commit(in: frame[...], at: place, id: writer.id, sha) == commit, "is read as another")
     // What an earlier round has left lies behind it.
     var scan = JournalScan(id: writer.id, after: 0)
     (frame + input).withUnsafeBytes { scan.read(segment: 0, $0) }
