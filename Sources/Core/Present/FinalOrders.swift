@@ -56,7 +56,7 @@ struct FinalOrders: ~Copyable {
   var owners = Rows<Owner>()
   private var byDot = SlotIndex()
   private var byAccount = SlotIndex()
-  private var free = Rows<UInt32>()
+  private var free = FreeSlots()
   /// Oldest first.
   private var ended: Deque<UInt32> = []
   /// By followed owner: ended orders that had to leave `ended` before the tables had them, oldest first.
@@ -116,10 +116,8 @@ struct FinalOrders: ~Copyable {
   }
 
   @inline(__always) private mutating func makeSlot(for dot: Dot, owner: Int, changedEntry: UInt64) -> Int {
-    let slot = free.count > 0 ? Int(free.removeLast()) : grow()
-    let upcoming = free.count >= Self.lookahead ? Int(free[free.count &- Self.lookahead]) : records.count &+ 2
-    records.prefetch(upcoming)
-    links.prefetch(upcoming)
+    let slot = free.takeLowest() ?? grow()
+    records.prefetch(slot &+ Self.lookahead / 2)
     byDot.set(dot.slotKey, to: slot)
     links[slot] = Link(key: dot.slotKey, changedEntry: changedEntry, owner: UInt32(truncatingIfNeeded: owner))
     link(slot)
@@ -176,7 +174,7 @@ struct FinalOrders: ~Copyable {
     owners[owner].forgottenEntry = max(owners[owner].forgottenEntry, links[slot].changedEntry)
     unlink(slot)
     byDot.remove(links[slot].key)
-    free.append(UInt32(truncatingIfNeeded: slot))
+    free.insert(slot)
   }
 
   // MARK: The owners' lists

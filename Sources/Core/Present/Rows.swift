@@ -67,13 +67,6 @@ struct Rows<Row>: ~Copyable {
     return own.count &- 1
   }
 
-  /// - Precondition: it is not empty, and is not being copied.
-  @inline(__always) mutating func removeLast() -> Row {
-    precondition(own.count > copied.count, "no row can be removed")
-    own.count &-= 1
-    return own.base[own.count]
-  }
-
   // MARK: Copying
 
   /// Copies more rows.
