@@ -53,6 +53,9 @@ package final class PresentState {
   /// By followed account; it has every one.
   @exclusivity(unchecked) var followedFills: [AccountID: RecentFills] = [:]
 
+  /// The steps of the run at hand, each with the place of its change. The memory is reused.
+  private var told: ContiguousArray<(change: Int, step: Change.Step)> = []
+
   /// Before the first entry.
   package init() {}
 
@@ -73,7 +76,8 @@ package final class PresentState {
     package let stamp: Stamp
     /// The entry's place among all final entries, from 1.
     package let number: UInt64
-    package internal(set) var steps: [Step] = []
+    /// The changes of a run share one array: they may be kept for seconds, and many small ones would fragment the heap.
+    package internal(set) var steps: ArraySlice<Step> = []
     /// The entry is the account's own, places no order, and had no effect.
     package internal(set) var rejection: (reason: RejectCause, order: Dot)?
   }
@@ -127,12 +131,32 @@ package final class PresentState {
       }
     }
     orders.trim(to: bounds)
+    if !told.isEmpty { handOutSteps(&news.changes) }
     return news
+  }
+
+  private func handOutSteps(_ changes: inout [Change]) {
+    // A counting sort: the steps of an entry may alternate between accounts.
+    var next = [Int](repeating: 0, count: changes.count + 1)
+    let steps = told.withUnsafeBufferPointer { told in
+      for index in told.indices { next[told[index].change + 1] += 1 }
+      for place in changes.indices { next[place + 1] += next[place] }
+      return [Change.Step](unsafeUninitializedCapacity: told.count) { room, count in
+        for index in told.indices {
+          room.initializeElement(at: next[told[index].change], to: told[index].step)
+          next[told[index].change] += 1
+        }
+        count = told.count
+      }
+    }
+    for place in changes.indices { changes[place].steps = steps[(place == 0 ? 0 : next[place - 1])..<next[place]] }
+    told.removeAll(keepingCapacity: steps.count <= Self.reusedStepsMax)
   }
 
   /// While an entry is taken, the order of the one this much later is asked for.
   private static var lookahead: Int { 8 }
   private static var lookaheadWords: Int { 128 }
+  private static var reusedStepsMax: Int { 4_096 }
   private static var entriesPerTrim: Int { 128 }
 
   /// An item is large, and is read where it lies.
@@ -274,7 +298,7 @@ package final class PresentState {
     order.state.refersTo = name(of: order.state.refersTo)
     let place = change(of: order.state.order.account, by: cause, &news)
     news.room -= 1
-    news.changes[place].steps.append(Change.Step(event: event, order: order, trade: trade))
+    told.append((place, Change.Step(event: event, order: order, trade: trade)))
   }
 
   /// - Returns: the place of the account's change by the entry at hand, which is added if it is not there.
