@@ -146,16 +146,20 @@ extension NodeServer {
     case .candles(let instrument, let length, let period):
       call.answer(.record(present.state.candlePage(of: instrument, length, before: period).bytes))
     case .piece(offset: 0):
+      if let imageRefusal { return call.refuse(imageRefusal) }
       let isWaiting = present.awaitImage { [weak self] in self?.send($0, to: call) }
       if !isWaiting { call.refuse(.crowded("for the present")) }
     case .piece(let offset): call.answer(.record(call.session.presentPiece(at: offset)))
     }
   }
 
+  private var imageRefusal: RequestRefusal? {
+    present.state.beginning == nil ? nil : RequestRefusal(.notFound, "this node's present is incomplete")
+  }
+
   private func send(_ image: PresentImage, to call: ClientCall) {
     guard call.isOpen else { return }
-    if let presentRefusal { return call.refuse(presentRefusal) }
-    guard present.state.beginning == nil else { return call.refuse(.notFound, "this node's present is incomplete") }
+    if let refusal = presentRefusal ?? imageRefusal { return call.refuse(refusal) }
     readInBackground(.bulk, call, { _ in image.bytes }) { bytes in
       call.session.hold(present: bytes)
       call.answer(.record(call.session.presentPiece(at: 0)))
