@@ -383,7 +383,9 @@ public struct Gossip: Sendable {
     let heartbeat = Heartbeat(
       view: view.number, speaker: me, beat: beat, acks: acks, clock: clock,
       unheard: wishes.unheard, wantsWord: wishes.wantsWord, awaited: wishes.awaited)
-    actions.append(.send(to: PeerIndex(UInt32(index)), .heartbeat(heartbeat)))
+    // An author's clients wait for this ack, so it goes first.
+    let isForAuthor = isPrompt && acks.count == 1 && acks[0].origin == peers[index].speaker
+    actions.insert(.send(to: PeerIndex(UInt32(index)), .heartbeat(heartbeat)), at: isForAuthor ? 0 : actions.count)
   }
 
   /// The next stamp up to which readers of others wait for promises beyond `promised`; nil if none do.

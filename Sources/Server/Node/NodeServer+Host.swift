@@ -55,7 +55,9 @@ extension NodeServer: Host {
   package func accepted(_ session: SessionID, firstRequest: UInt64, first: Dot, stamps: [Stamp]) {
     let client = sessions[session]
     orders.accept(stamps, firstRequest: firstRequest, from: client)
-    outbox.hold { client?.send(.accepted([AcceptedRun(firstRequest: firstRequest, firstDot: first, stamps: stamps)])) }
+    guard let client else { return }
+    let answer = Response.accepted([AcceptedRun(firstRequest: firstRequest, firstDot: first, stamps: stamps)])
+    if client.wantsReports { outbox.hold { client.send(answer) } } else { client.send(answer) }
   }
 
   package func refused(_ session: SessionID, firstRequest: UInt64, count: Int, _ reason: RefusalReason) {
