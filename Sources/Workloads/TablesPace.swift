@@ -26,8 +26,9 @@ package struct TablesPace: Sendable {
   static let firstPerSecond = 30_000.0
   /// Tables that stall for an unknown reason slow a flow down, but never stop it.
   static let perSecondMin = 1_000.0
-  /// The backlog to aim for, and the time in which to reach it. Tables with time to spare have a shorter one.
-  private static let backlogSeconds = 0.35
+  /// The backlog to aim for, and the time in which to reach it. A longer backlog makes the tables' runs longer, and
+  /// so cheaper. This one still stays within a second if the tables suddenly lose a third of their speed.
+  private static let backlogSeconds = 0.42
   private static let correctionSeconds = 0.5
   /// A node's speed is an average over an eighth of its busy time, within these bounds: quick at first, then steady.
   private static let averageSeconds = 0.3...1.2
