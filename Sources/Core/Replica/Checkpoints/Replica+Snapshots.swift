@@ -10,7 +10,7 @@ import Primitives
 extension Replica {
   // MARK: Making
 
-  /// Tells from the final book's `savedRecords` whether the checkpoint that is about to be closed is the first one at or
+  /// Tells from the final book's `savedRecords` whether the checkpoint that closes next is the first one at or
   /// after a multiple of the interval. That depends on the final log alone, so all nodes make the same snapshots.
   func snapshotRule(for number: UInt64) -> (_ records: Int) -> Bool {
     let configured = configuration.snapshotSeconds
