@@ -47,7 +47,7 @@ import Testing
   @Test func beyondThatTheyGetWhatIsSpare() {
     #expect(share(besides: 300) >= 950)
     #expect((350...450).contains(share(besides: 1_200)))
-    #expect((15...25).contains(share(besides: 1_650)), "and a little if nothing is")
+    #expect(share(besides: 1_650) == 0)
     #expect((290...310).contains(share(besides: 1_650, isWanted: true)))
     #expect(share(besides: 1_000, isBusy: false) == 1_000)
   }

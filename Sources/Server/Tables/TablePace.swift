@@ -5,13 +5,11 @@ import Resources
 /// How much processor time the tables of orders and fills get.
 ///
 /// They get all that they need, unless they have fallen back to the log and the rate is still high. Then orders come
-/// first: the tables get what the machine's processors and the cgroup's quota have to spare, and a small share if that
-/// is nothing.
+/// first: the tables get only what the machine's processors and the cgroup's quota have to spare.
 struct TablePace {
   /// Final entries a second. At lower rates the tables catch up even on a machine that is never idle.
   static let highRate = 100 * min(1_000, ControlGroup.own.milliprocessors ?? .max)
-  /// The least share of the time, in thousandths, and the share for a few seconds after a client has asked for more.
-  private static let leastPerMille: Int64 = 20
+  /// The least share of the time, in thousandths, for a few seconds after a client has asked for missing rows.
   private static let wantedPerMille: Int64 = 300
   private static let wantedSeconds: Int64 = 10
   /// The least time that is granted at once: the tables save up for a whole run.
@@ -64,7 +62,7 @@ struct TablePace {
   ) -> TimeAmount {
     defer { (last, spent) = (now, total) }
     guard needsLog, recentEntries > Double(highRate) * Self.rateSeconds, !isIdle(at: now) else {
-      // An overload starts without savings, and with the least share until the second look at the processors.
+      // An overload starts without savings, and without a share until the second look at the processors.
       (saved, sharePerMille, look) = (.zero, 0, nil)
       return Self.grant
     }
@@ -78,7 +76,7 @@ struct TablePace {
       }
       look = (now, times)
     }
-    let share = max(sharePerMille, now < wantedUntil ? Self.wantedPerMille : Self.leastPerMille)
+    let share = max(sharePerMille, now < wantedUntil ? Self.wantedPerMille : 0)
     saved = saved + .nanoseconds((now - last).nanoseconds / 1_000 * share) - (total - spent)
     saved = min(max(saved, .zero - Self.savedMax), Self.savedMax)
     return share >= 1_000 || saved >= Self.grant ? Self.grant : .zero
