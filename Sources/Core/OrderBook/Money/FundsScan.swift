@@ -17,8 +17,8 @@ package final class FundsScan {
   private var marks = Slab<Mark>(capacity: 1)
   private var prepared = 0
   /// The slots that are left.
-  private var orders: Range<UInt32> = 0..<0
-  private var balances: Range<UInt32> = 0..<0
+  private var orderSlots: Range<UInt32> = 0..<0
+  private var balanceSlots: Range<UInt32> = 0..<0
 
   package init() {}
 
@@ -44,23 +44,23 @@ package final class FundsScan {
       audit.supply = Amount(units: asset.supply)
       return audit
     }
-    (orders, balances) = (1..<(audits.isEmpty ? 1 : book.orders.slotsEnd), 1..<book.ledger.end)
+    (orderSlots, balanceSlots) = (1..<(audits.isEmpty ? 1 : book.orders.slotsEnd), 1..<book.ledger.end)
   }
 
   /// - Returns: whether the scan is complete.
   @discardableResult
   fileprivate func advance(_ book: borrowing MatchingEngine, unitsMax: Int) -> Bool {
     let count = max(1, unitsMax / Self.orderUnits)
-    for slot in orders.prefix(count) { add(order: slot, book) }
-    orders = orders.dropFirst(count)
-    guard orders.isEmpty else { return false }
-    for slot in balances.prefix(unitsMax) where book.ledger[slot].asset < audits.count {
+    for slot in orderSlots.prefix(count) { add(order: slot, book) }
+    orderSlots = orderSlots.dropFirst(count)
+    guard orderSlots.isEmpty else { return false }
+    for slot in balanceSlots.prefix(unitsMax) where book.ledger[slot].asset < audits.count {
       let balance = book.ledger[slot]
       add(balance, in: slot)
       if shortfalls[slot] != 0 || marks[slot] == .overdrawn { audits[Int(balance.asset)].wrongAccounts += 1 }
     }
-    balances = balances.dropFirst(unitsMax)
-    return balances.isEmpty
+    balanceSlots = balanceSlots.dropFirst(unitsMax)
+    return balanceSlots.isEmpty
   }
 
   fileprivate var result: [AssetAudit] { audits.sorted { $0.asset < $1.asset } }
@@ -77,12 +77,12 @@ package final class FundsScan {
 
   private func need(_ units: UInt128, _ asset: UInt32, _ balance: UInt32) {
     if asset < audits.count { audits[Int(asset)].needed.addWrapping(units) }
-    if balances.contains(balance) { shortfalls[balance] &+= units }
+    if balanceSlots.contains(balance) { shortfalls[balance] &+= units }
   }
 
   /// Adds a balance, unless it was added before or is newer than the scan.
   func add(_ balance: BalanceSlot, in slot: UInt32) {
-    guard balances.contains(slot), marks[slot] == .unseen, balance.asset < audits.count else { return }
+    guard balanceSlots.contains(slot), marks[slot] == .unseen, balance.asset < audits.count else { return }
     marks[slot] = balance.free > Amount.max.units ? .overdrawn : .added
     shortfalls[slot] &-= balance.locked
     audits[Int(balance.asset)].add(balance)
@@ -90,7 +90,7 @@ package final class FundsScan {
 
   /// The order in a slot needs so many more units; fewer if they are negated.
   fileprivate func noteChange(ofOrder slot: UInt32, by units: UInt128, asset: UInt32, balance: UInt32) {
-    if orders.contains(slot) { need(0 &- units, asset, balance) }
+    if orderSlots.contains(slot) { need(0 &- units, asset, balance) }
   }
 }
 
