@@ -163,9 +163,7 @@ final class ClientHandler: ChannelInboundHandler {
     in milliseconds: Int64, _ context: ChannelHandlerContext, _ body: @escaping (ClientHandler) -> Void
   ) {
     timer?.cancel()
-    timer = context.eventLoop.assumeIsolated().scheduleTask(in: .milliseconds(milliseconds)) { [weak self] in
-      if let self { body(self) }
-    }
+    timer = context.eventLoop.assumeIsolated().scheduleTask(in: .milliseconds(milliseconds)) { body(self) }
   }
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {

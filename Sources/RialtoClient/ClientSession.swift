@@ -4,7 +4,8 @@ import DequeModule
 ///
 /// Belongs to the event loop of its connection. Frames gather in `output` until the handler sends them.
 final class ClientSession {
-  /// A question that waits for its answer.
+  /// A question that waits for its answer. Only the session calls `answer`, so that needs no weak reference, which
+  /// would slow every change of the session's reference count.
   private struct Question {
     let deadlineMilliseconds: UInt64
     let answer: (Result<QueryAnswer, ClientError>) -> Void
@@ -142,10 +143,10 @@ extension ClientSession {
         released += 1
         let number = takeNumber()
         feeds[number] = Feed(id: id, tell: tell)
-        questions[number] = Question(deadlineMilliseconds: deadline) { [weak self] result in
-          if case .failure = result, self?.feeds.removeValue(forKey: number) != nil {
+        questions[number] = Question(deadlineMilliseconds: deadline) { [unowned self] result in
+          if case .failure = result, self.feeds.removeValue(forKey: number) != nil {
             // The node may begin after all: nobody would listen.
-            self?.write(.unsubscribe(subscription: number))
+            self.write(.unsubscribe(subscription: number))
           }
           reply.resolve(result.map { _ in })
         }
@@ -301,13 +302,13 @@ extension ClientSession {
     subscription.number = number
     subscription.nextSequence = [:]
     subscriptionByNumber[number] = subscription
-    questions[number] = Question(deadlineMilliseconds: deadline) { [weak self] result in
+    questions[number] = Question(deadlineMilliseconds: deadline) { [unowned self] result in
       switch result {
       case .success: tell(.success(()))
       case .failure(let error):
         tell(.failure(error))
         // It may rest, or go by a newer number, by now.
-        if subscription.number == number { self?.fail(subscription, error) }
+        if subscription.number == number { self.fail(subscription, error) }
       }
     }
     write(

@@ -39,18 +39,21 @@ enum FeedMessage: Sendable {
 
 /// Carries calls to the event loop: many calls, one turn of the loop, one write.
 final class Outbox: Sendable {
+  typealias Wake = @Sendable () -> Void
+
   private struct State {
     var calls: [ClientCall] = []
     var isScheduled = false
     /// Commands and questions that wait here or for room in flight.
     var waiting = 0
     var end: ClientError?
+    /// Nil after the end, so it may hold the outbox's owner.
+    var wake: Wake?
   }
-  private let state = Mutex(State())
-  private let wake: @Sendable () -> Void
+  private let state: Mutex<State>
 
   /// - Parameter wake: called on the caller's thread for the first call that waits. It must lead to `take`.
-  init(wake: @escaping @Sendable () -> Void) { self.wake = wake }
+  init(wake: @escaping Wake) { state = Mutex(State(wake: wake)) }
 
   /// - Parameter drain: called on the event loop, once for all the calls of a turn.
   convenience init(eventLoop: any EventLoop, drain: @escaping @Sendable () -> Void) {
@@ -60,17 +63,17 @@ final class Outbox: Sendable {
   /// - Returns: why the call was not taken; it is then untouched.
   func put(_ call: ClientCall) -> ClientError? {
     let weight = call.weight
-    let (refusal, mustSchedule) = state.withLock { state -> (ClientError?, Bool) in
-      if let end = state.end { return (end, false) }
+    let (refusal, wake) = state.withLock { state -> (ClientError?, Wake?) in
+      if let end = state.end { return (end, nil) }
       if weight > 0, state.waiting > 0, state.waiting + weight > ClientLimits.commandsWaitingMax {
-        return (.tooManyWaiting, false)
+        return (.tooManyWaiting, nil)
       }
       state.waiting += weight
       state.calls.append(call)
       defer { state.isScheduled = true }
-      return (nil, !state.isScheduled)
+      return (nil, state.isScheduled ? nil : state.wake)
     }
-    if mustSchedule { wake() }
+    wake?()
     return refusal
   }
 
@@ -92,5 +95,10 @@ final class Outbox: Sendable {
   var endReason: ClientError? { state.withLock { $0.end } }
 
   /// On the event loop: nothing more is taken.
-  func end(_ error: ClientError) { state.withLock { $0.end = error } }
+  func end(_ error: ClientError) {
+    state.withLock { state in
+      state.end = error
+      state.wake = nil
+    }
+  }
 }

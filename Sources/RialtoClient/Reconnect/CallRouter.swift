@@ -50,7 +50,7 @@ final class CallRouter: @unchecked Sendable {
   init(_ account: AccountID, _ connection: MovingConnection, _ updates: OwnUpdates) {
     (self.account, self.connection, self.updates) = (account, connection, updates)
     (wantsUpdates, wantsRejections) = (!connection.isShared, connection.isShared)
-    inbox = Outbox(eventLoop: connection.loop) { [weak self] in self?.drain() }
+    inbox = Outbox(eventLoop: connection.loop) { self.drain() }
     if connection.isShared { connection.add(self) } else { connection.loop.execute { connection.add(self) } }
   }
 
@@ -266,8 +266,8 @@ final class CallRouter: @unchecked Sendable {
       _ = link.outbox.put(.ownUpdates(wantsUpdates))
     }
     retry()
-    link.ended.whenComplete { [weak self] _ in
-      if let error = self?.lane?.link.outbox.endReason { self?.detach(error) }
+    link.ended.whenComplete { _ in
+      if let error = self.lane?.link.outbox.endReason { self.detach(error) }
     }
   }
 
