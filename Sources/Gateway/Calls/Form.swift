@@ -10,6 +10,14 @@ struct Form {
     var isRead = false
   }
 
+  /// A few names, which a field is compared with where it lies.
+  struct Names {
+    /// Each after its length.
+    fileprivate let bytes: [UInt8]
+
+    init(_ names: Set<String>) { bytes = names.flatMap { [UInt8($0.utf8.count)] + $0.utf8 } }
+  }
+
   /// The query or the body.
   struct Part {
     /// The signature's pair, with the `&` that joins it.
@@ -80,6 +88,25 @@ struct Form {
         }
       }
     }
+  }
+
+  /// The names of the fields that are not among these, in their order.
+  func names(otherThan known: Names) -> [String] {
+    var others: [String] = []
+    text.withUnsafeBufferPointer { text in
+      known.bytes.withUnsafeBufferPointer { known in
+        guard let text = text.baseAddress, let names = known.baseAddress else { return }
+        for field in fields {
+          let (name, count) = (text + field.name.lowerBound, field.name.count)
+          var place = 0
+          while place < known.count, Int(known[place]) != count || memcmp(names + place + 1, name, count) != 0 {
+            place += 1 + Int(known[place])
+          }
+          if place == known.count { others.append(string(field.name)) }
+        }
+      }
+    }
+    return others
   }
 
   private func string(_ range: Range<Int>) -> String {

@@ -132,6 +132,7 @@ enum Operation: Int, CaseIterable, Sendable {
   }
 
   private static let routes = allCases.map(\.route)
+  private static let parameterNames = routes.map { Form.Names($0.parameters) }
   private static let apiParameters = Set(routes.filter { !$0.isOwn }.flatMap(\.parameters))
   static let commonParameters = Route.common
 
@@ -166,9 +167,9 @@ enum Operation: Int, CaseIterable, Sendable {
     {
       throw .empty(name)
     }
-    let known = Self.routes[rawValue].parameters
-    try parameters.refuse {
-      !known.contains($0) && (permission == .trade || Self.routes[rawValue].isOwn || Self.apiParameters.contains($0))
+    for name in parameters.form.names(otherThan: Self.parameterNames[rawValue])
+    where permission == .trade || Self.routes[rawValue].isOwn || Self.apiParameters.contains(name) {
+      throw .superfluous(name)
     }
   }
 }
