@@ -132,9 +132,10 @@ extension Replica {
 
   private mutating func applyAndFinalize() {
     let (final, complete) = (gossip.frontier.final, gossip.frontier.complete)
+    let start = orderedLog.counters.applications
     guard serveCaptures(), closeCheckpoints(through: final) else { return }
-    apply(through: final)
-    apply(through: complete, atMost: roomAhead)
+    apply(through: final, atMost: applicationsLeft(since: start))
+    apply(through: complete, atMost: min(roomAhead, applicationsLeft(since: start)))
     // A node that is on its way to be a writer takes no orders yet, and has a whole history to apply: once is enough.
     let isCatchingUp = !isWriter && configuration.wantsMembership && orderedLog.unapplied > OrderedLog.unappliedEager
     // The other writers' batches may overtake a new own one, whose reports wait for its commit anyway.
@@ -142,14 +143,17 @@ extension Replica {
     if !isCatchingUp, !isEarly,
       orderedLog.mayApplyTentative(complete: complete, nowMicroseconds: now.monotonicMicroseconds)
     {
-      apply(through: Stamp(UInt64.max), atMost: roomAhead)
+      apply(through: Stamp(UInt64.max), atMost: min(roomAhead, applicationsLeft(since: start)))
     }
     finalizeApplied(through: final)
   }
 
+  private func applicationsLeft(since start: UInt64) -> Int {
+    max(0, Self.applicationsPerStepMax - Int(orderedLog.counters.applications - start))
+  }
+
   /// How many more tentative entries may be applied now.
   private var roomAhead: Int {
-    guard !hasBacklog else { return 0 }
     let first = orderedLog.tailIndex(above: OrderKey(stamp: gossip.frontier.final, origin: OriginIndex(UInt32.max)))
     let room = Self.appliedAheadMax - (orderedLog.tail.count - first)
     guard room < Self.applicationsPerStepMax,
@@ -195,7 +199,8 @@ extension Replica {
     let isUrgent = gossip.isPrompt || orderedLog.tentative > Self.tentativeEntriesEager
     heartbeat(force: !heads.isEmpty && isUrgent)
     checkBases()
-    advance()
+    // A backlog gets its next slice in the next turn.
+    if !hasBacklog { advance() }
     timeMembers()
     commitIfDue()
   }

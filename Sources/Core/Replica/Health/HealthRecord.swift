@@ -31,11 +31,12 @@ struct HealthRecord: ~Copyable {
 struct Scrubbing: Sendable {
   /// So much faster it is when somebody waits for it.
   static let hurry: UInt64 = 16
-  /// Units of work in one tick: a millisecond or two at most.
+  /// Units of work in one tick. In a large book, two thousand take a millisecond.
   static let unitsMin = 8
-  static let unitsMax = 8_192
-  /// Unless somebody waits, a pass over a large book takes longer instead of more processor time.
-  static let unitsPerMillisecondMax: UInt64 = 300
+  static let unitsMax = 3_072
+  static let urgentUnitsMax = 8_192
+  /// Units in the time for one pass. A larger book takes longer instead of more processor time.
+  static let unitsPerIntervalMax: UInt64 = 1_000_000
 
   var cursor = ScrubCursor()
   var lastMicroseconds: UInt64?
@@ -46,9 +47,9 @@ struct Scrubbing: Sendable {
     let elapsed = min(now - (lastMicroseconds ?? now), 1_000_000)
     lastMicroseconds = now
     // A little more than what a pass needs, as the book may grow meanwhile.
-    let share = whole * elapsed * 9 / 8 / passMicroseconds + 1
-    let units = isUrgent ? share * Self.hurry : min(share, elapsed * Self.unitsPerMillisecondMax / 1_000)
-    return max(Self.unitsMin, min(Int(units), Self.unitsMax))
+    let share = min(whole, Self.unitsPerIntervalMax) * elapsed * 9 / 8 / passMicroseconds + 1
+    let units = isUrgent ? min(Int(share * Self.hurry), Self.urgentUnitsMax) : min(Int(share), Self.unitsMax)
+    return max(Self.unitsMin, units)
   }
 }
 

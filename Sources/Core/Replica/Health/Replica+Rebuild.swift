@@ -210,7 +210,7 @@ extension Replica {
     if health.scrubbing.cursor.passes < health.bookRepair.provenPasses {
       var damages: [BookDamage] = []
       _ = bookHash()
-      orderedLog.engine.scrub(&health.scrubbing.cursor, unitsMax: Scrubbing.unitsMax, &damages)
+      orderedLog.engine.scrub(&health.scrubbing.cursor, unitsMax: Scrubbing.urgentUnitsMax, &damages)
       guard damages.isEmpty else { return failAttempt { _ in } }
       guard health.scrubbing.cursor.passes >= health.bookRepair.provenPasses else { return }
     }
