@@ -19,7 +19,7 @@ struct LongBenchTests {
       #expect(sizes.allSatisfy { $0["tables_bytes"] as? Int ?? 0 > 32 })
     }
     let questions = try #require(result["questions"] as? [[String: Any]])
-    #expect(questions.compactMap { $0["answered"] as? Int } == Array(repeating: 2, count: 20))
+    #expect(questions.compactMap { $0["answered"] as? Int } == Array(repeating: 2, count: 22))
   }
 
   @Test("an error is no answer, and an empty list is none for an account that has traded")

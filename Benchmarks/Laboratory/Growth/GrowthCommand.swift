@@ -21,7 +21,9 @@ extension BenchCommand {
         At each size the load pauses, and a client asks over HTTP for allOrders, myTrades, the oldest client order id \
         and one that never existed. It asks for a busy account and for one that traded only at the start, and for the \
         lists of an unknown one. Each size has its own accounts, so neither gateway nor node has seen the first \
-        question before. The system's cache of the file is not emptied. Every answer is checked.
+        question before. The system's cache of the file is not emptied. Every answer is checked. A gateway \
+        keeps searching for an unknown id, since another node may just have taken its order. So the node's own lookup \
+        is also timed, over the native protocol.
 
         Goals: an operation costs at most a fifth more than at the first size, and writes under 400 bytes; first and \
         median answers take at most 50 ms. A missed goal is a failure only with --strict.
@@ -84,12 +86,31 @@ extension BenchCommand {
           }
           size.questions.append(times)
         }
+        size.questions.append(try await lookUpUnknownIDs(of: pair.busy, cluster))
         report.failures += size.load.failures + size.questions.compactMap(\.failure)
         report.sizes.append(size)
       }
       report.failures += try await cluster.disagreement()
       report.tablesBehind = cluster.tablesBehind
       return report
+    }
+
+    private func lookUpUnknownIDs(of account: AccountID, _ cluster: BenchCluster) async throws -> QuestionTimes {
+      let client = try await cluster.nodes.connect(cluster.names[0], account: account)
+      var times = QuestionTimes("busy account: unknown client id, native")
+      for id in (0..<repetitions).compactMap({ ClientOrderID("unknown-\($0)") }) {
+        try await times.record {
+          let start = Timing.microseconds()
+          do {
+            throw BenchFailure("wrong answer: \(try await client.order(.client(id)))")
+          } catch ClientError.requestRefused(let refusal) {
+            guard refusal.code == .notFound else { throw BenchFailure("\(refusal)") }
+            return Timing.microseconds() - start
+          }
+        }
+      }
+      await client.close()
+      return times
     }
 
     /// Sends orders until the history has `target` of them, and waits until the tables have them all.

@@ -52,6 +52,7 @@ struct GrowthReport: BenchReport, Sendable {
       hasClientOrderIDs: true, gateways: nodes,
       tables: .init(behind: tablesBehind, operationsPerSecond: sizes.last?.perSecond ?? 0))
     if let load = sizes.last?.load { workload.count(cancels: load.cancels, amends: load.amends, of: load.sent) }
+    workload.randomIDCharacters = LoadIDs.randomBytes
     return workload
   }
 
@@ -89,7 +90,7 @@ struct GrowthReport: BenchReport, Sendable {
           y: ["cpu_ns", "tables_cpu_ns"], quantity: "CPU an operation")
       ]
     }
-    fields.list("questions", "Questions over HTTP", of: \.questions) { fields in
+    fields.list("questions", "Questions", of: \.questions) { fields in
       fields.add("orders", "orders") { $0.orders }
       QuestionTimes.describe(&fields) { $0.times }
     }

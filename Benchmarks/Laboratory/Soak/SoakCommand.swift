@@ -20,7 +20,8 @@ extension BenchCommand {
         fills and takes a backup, with a tenth of the run before each. It discards the backup's bytes. The time of a \
         command includes the start of its process.
 
-        The nodes' long turns, warnings and changes of view are shown as they happen. A node's longest turn counts \
+        The nodes' long turns, warnings and changes of view are shown as they happen; among a node's long turns \
+        of one second, only the one with the most processor time. A node's longest turn counts \
         from its start, and so includes the deposits.
 
         Goals: no turn takes over 20 ms of processor time, and the tables stay within a second. A missed goal is a \
@@ -46,10 +47,10 @@ extension BenchCommand {
     @OptionGroup var output: BenchOutput
 
     /// Few enough for a short turn.
-    private static let depositAccountsPerFrame = 1_000
+    private static let depositAccountsPerFrame = 250
     /// After so many frames, deposits wait until the tables lack at most `depositsAheadMax`.
-    private static let depositFramesPerPause = 20
-    private static let depositsAheadMax: UInt64 = 60_000
+    private static let depositFramesPerPause = 100
+    private static let depositsAheadMax: UInt64 = 100_000
 
     func validate() throws {
       try require("--rate", rate, in: 1...100_000_000)
@@ -95,13 +96,14 @@ extension BenchCommand {
       _ instrument: Instrument, besides other: AccountID, _ cluster: BenchCluster, _ watch: inout SoakWatch
     ) async throws {
       try await cluster.ask(cluster.names[0]) { client in
+        client.setUpdates(false)
         try await client.submitAll(Crowd.deposits(instrument, accounts: Int(other.value)...Int(other.value)))
         for (frame, first) in stride(from: 1, through: accounts, by: Self.depositAccountsPerFrame).enumerated() {
           if frame % Self.depositFramesPerPause == 0 {
             try await cluster.waitForTables(within: Self.depositsAheadMax)
             try await watch.look()
           }
-          if frame % 100 == 0 { Output.note("funded \((first - 1).grouped) of \(accounts.grouped) accounts") }
+          if first % 100_000 == 1 { Output.note("funded \((first - 1).grouped) of \(accounts.grouped) accounts") }
           let last = min(accounts, first + Self.depositAccountsPerFrame - 1)
           try await client.submitAll(Crowd.deposits(instrument, accounts: first...last))
         }

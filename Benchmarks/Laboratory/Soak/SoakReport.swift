@@ -19,6 +19,7 @@ struct SoakReport: BenchReport, Sendable {
       "funded random flow, 1,000 accounts at a time", accounts: run.load.accounts, hasClientOrderIDs: true,
       gateways: nodes.count, tables: run.tables)
     workload.count(cancels: run.load.cancels, amends: run.load.amends, of: run.load.sent)
+    workload.randomIDCharacters = LoadIDs.randomBytes
     return workload
   }
 

@@ -17,7 +17,7 @@ struct SoakWatch {
   }
 
   private static let longTurn = "] long turn"
-  private static let shownTexts = [longTurn, " notice ", " warning ", " error ", " critical "]
+  private static let shownLevels = [" notice ", " warning ", " error ", " critical "]
   private static let samplesPerNote = 10
 
   private let cluster: BenchCluster
@@ -78,8 +78,11 @@ struct SoakWatch {
     let news = String(decoding: try logs[index].file.readToEnd() ?? Data(), as: UTF8.self)
     var lines = (logs[index].rest + news).components(separatedBy: "\n")
     logs[index].rest = lines.removeLast()
-    for line in lines where Self.shownTexts.contains(where: { line.contains($0) }) {
-      if line.contains(Self.longTurn) { nodes[index].longTurns += 1 }
+    let turns = lines.filter { $0.contains(Self.longTurn) }
+    nodes[index].longTurns += turns.count
+    func cpu(_ line: String) -> Int { line.firstMatch(of: #/cpu_ms=(\d+)/#).flatMap { Int($0.1) } ?? 0 }
+    let longest = turns.max { cpu($0) < cpu($1) }
+    for line in lines where line == longest || Self.shownLevels.contains(where: { line.contains($0) }) {
       Output.note("\(nodes[index].name): \(line)")
     }
   }
