@@ -55,7 +55,7 @@ extension RialtoClient {
   /// Asks the node for its time.
   public func clock() async throws(ClientError) -> NodeClock {
     let (asked, machine) = (ContinuousClock.now, NodeClock.machineMilliseconds)
-    let status = try await status()
+    let status = try await briefStatus()
     guard let milliseconds = status.clockMilliseconds else { return .machine }
     var clock = NodeClock(milliseconds: milliseconds, asked: asked, machineMilliseconds: machine)
     clock.leadMilliseconds = UInt64(clamping: status.clockLeadMilliseconds ?? 0)

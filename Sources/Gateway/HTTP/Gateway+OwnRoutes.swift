@@ -30,7 +30,7 @@ extension Gateway {
       return try await cluster.hash(try caller(request, .anybody).parameters.integer("checkpoint"))
     case ("findings", 1):
       try expect(.GET)
-      let status = try await cluster.nodeStatus()
+      let status = try await cluster.askNode { try await $0.briefStatus() }
       let findings = try await cluster.askNode { try await $0.findings() }
       return JSON(JSONLine(["node": status.name, "health": status.health, "findings": findings.map(\.json)]))
     case ("orders", 2):

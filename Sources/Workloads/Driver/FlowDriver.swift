@@ -137,7 +137,7 @@ package final class FlowDriver: Sendable {
 
   /// The most entries that the tables of a node lack now; nil if no node answers in time.
   package func tablesBehind() async -> UInt64? {
-    let asking = groups[0].lanes.map { lane in Task { try await lanes[lane].client.status().auditLag } }
+    let asking = groups[0].lanes.map { lane in Task { try await lanes[lane].client.briefStatus().auditLag } }
     let timer = Task {
       try await Task.sleep(for: .milliseconds(Self.finalMillisecondsMax))
       for task in asking { task.cancel() }
