@@ -2,7 +2,7 @@ import RialtoClient
 
 /// The sessions of accounts, and the questions and commands that go through them.
 extension Trading {
-  /// How long to keep searching for an unknown order: another node may just have taken it.
+  /// How long to keep searching for an unknown order without a majority's word: another node may just have taken it.
   private static let searchMilliseconds: Int64 = 250
   private static let searchPauseMilliseconds: Int64 = 25
 
@@ -79,7 +79,7 @@ extension Trading {
     _ references: [OrderReference], of account: AccountID, isOpen: Bool = false
   ) async throws(APIError) -> AccountOrder? {
     let end = Uptime.milliseconds + Self.searchMilliseconds
-    // A client places an order again if its client order id is unknown. The majority answers within the search's time.
+    // A client places an order again if its client order id is unknown.
     let needsMajority = !isOpen && references.contains { if case .client = $0 { true } else { false } }
     var isConfirmed = false
     while !references.isEmpty {
@@ -97,7 +97,9 @@ extension Trading {
         if needsMajority { try await requireMajority(for: account) } else { try await requireCurrent() }
         continue
       }
-      guard Uptime.milliseconds < end else {
+      // Every writer has promised since the question came, so this node holds all that they had accepted.
+      let isCertain = needsMajority && session.client?.features.contains(.freshness) == true
+      guard !isCertain, Uptime.milliseconds < end else {
         if let lack { throw .unknownOrder(because: lack) }
         break
       }

@@ -22,7 +22,7 @@ extension NodeServer {
   /// Gives the replica one input. Its effects follow at the end of this turn, or at the next tick if none is urgent.
   func input(_ input: Input) {
     guard phase.isActive else { return }
-    if runtime.input(input) || runtime.isWriteHeld { scheduleTurn() }
+    if runtime.input(input) || runtime.isWriteHeld || timer.isIdle && !isIdle { scheduleTurn() }
   }
 
   func scheduleTurn() {

@@ -64,7 +64,7 @@ extension Replica {
   public var isAtEase: Bool {
     orderedLog.hasRecovered && (me == nil ? !configuration.wantsMembership : isReady) && !views.isWedged
       && health.state == .sound && !isBusy && own.openCount == 0 && audit.checkpoints.interval.number == nil
-      && missingEntries == 0 && snapshots.making == nil
+      && missingEntries == 0 && snapshots.making == nil && !awaitsPromise()
   }
 
   /// Whether the view is so small that members say at once what others wait for. In a larger one ticks need come every

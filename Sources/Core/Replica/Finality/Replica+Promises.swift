@@ -8,16 +8,17 @@ extension Replica {
   /// Tells the others what is on disk here, and promises not to write below this node's time while anything waits to
   /// become final: an entry, or the end of an order whose date has come.
   mutating func heartbeat(force: Bool) {
+    let isAwaited = orderedLog.tentative == 0 && awaitsPromise()
     // Promises from another view no longer count: a new member needs a fresh one to make entries final.
     let isIdle =
       orderedLog.tentative == 0 && !force && (!isWriter || hasPromisedFinal) && !awaitsExpiry()
-      && !awaitsCheckpoint() && !awaitsPromise()
+      && !awaitsCheckpoint() && !isAwaited
     // An idle node repeats its last promise: a link may have lost it.
     if !isIdle, let beat = promise() { own.lastBeat = beat }
     let newest = orderedLog.live.reduce(Stamp.zero) { max($0, orderedLog.logs[$1].heldStamp) }
     // A peer that waits for a time, and not for an entry, needs the newest promise.
     let needed = orderedLog.tentative > 0 ? newest : own.lastBeat?.promise ?? newest
-    sendHeartbeats(force: force, needed: needed, isIdle: isIdle)
+    sendHeartbeats(force: force || isAwaited && gossip.isPrompt && !awaitsPromise(), needed: needed, isIdle: isIdle)
   }
 
   /// Whether this writer's promise in this view reaches as far as is final here. The first one after its return is held
