@@ -10,6 +10,7 @@ import Wire
 extension NodeServer {
   func closeSession(_ connection: Connection) {
     guard let link = sessions[connection]?.link else { return }
+    meter.begin(.clients)
     // One pass over the reads serves all lanes.
     for session in Array(link.lanes.values) { close(session) }
     reads.removeClosed()

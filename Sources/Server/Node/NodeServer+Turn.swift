@@ -148,6 +148,7 @@ extension NodeServer {
     if market.isRoundDue { publishMarket() }
     followers.sendWaiting()
     followers.namePosition(to: sessions.all, at: .now())
+    meter.begin(.clients)
     outbox.flush()
   }
 }
