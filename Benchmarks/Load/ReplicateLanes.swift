@@ -12,12 +12,15 @@ import Wire
 struct ReplicateLanes {
   /// A node drops a client that has been silent for a minute.
   private static let pingMicroseconds: UInt64 = 25_000_000
-  /// A lane is closed once its node has got so many later requests. By then it has had all its answers.
-  private static let laneRequests = UInt64(2 * ReplicateLoad.backlogMax)
+  /// A lane stays open at least so long after its requests are final, for their reports.
+  private static let lingerMicroseconds: UInt64 = 500_000
 
   private let followsRejections: Bool
   /// By connection, its open lanes apart from lane 0. Each is named by the request number at which it began.
   private var openLanes: [Deque<UInt64>]
+  /// By node, below which number all requests were finished at the last look, and at the one before.
+  private var finished: [(last: UInt64, before: UInt64)]
+  private var lastLook: UInt64 = 0
   private let poller: Poller
   private let reportsOneIn: Int?
   private var sockets: [NodeSocket] = []
@@ -38,6 +41,7 @@ struct ReplicateLanes {
     self.reportsOneIn = reportsOneIn
     self.followsRejections = followsRejections
     openLanes = Array(repeating: [], count: accounts.count)
+    finished = Array(repeating: (0, 0), count: addresses.count)
     poller = try Poller()
     nextRequests = Array(repeating: 1, count: addresses.count)
     hasSpoken = Array(repeating: false, count: accounts.count)
@@ -60,7 +64,7 @@ struct ReplicateLanes {
   /// Lets a connection act for another account, as a gateway's does.
   private mutating func openLane(for account: AccountID, on connection: Int) {
     let lane = nextRequests[node(of: connection)]
-    while openLanes[connection].count > 1, openLanes[connection][1] + Self.laneRequests < lane {
+    while openLanes[connection].count > 1, openLanes[connection][1] <= finished[node(of: connection)].before {
       let oldest = openLanes[connection].removeFirst()
       put(.lane(oldest, account), on: connection)
       put(.closeLane, on: connection)
@@ -68,6 +72,15 @@ struct ReplicateLanes {
     openLanes[connection].append(lane)
     put(.lane(lane, account), on: connection)
     chooseReports(on: connection)
+  }
+
+  /// Learns which lanes may be closed.
+  mutating func look(at ledger: ReplicateLedger, now: UInt64) {
+    guard now >= lastLook + Self.lingerMicroseconds else { return }
+    lastLook = now
+    for node in finished.indices {
+      finished[node] = (ledger.lanes[node].oldestRequest ?? nextRequests[node], finished[node].last)
+    }
   }
 
   var isFlushed: Bool { unflushed.isEmpty }

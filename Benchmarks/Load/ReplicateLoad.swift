@@ -25,7 +25,7 @@ package struct ReplicateLoad: ~Copyable {
   /// Without a rate, how long a node that refuses orders gets no more.
   private static let refusedMicroseconds: UInt64 = 100_000
   /// With a rate, a node gets no more while so many are not final. They stay due.
-  static let backlogMax = 1 << 17
+  private static let backlogMax = 1 << 17
   /// Answers are read after so many frames.
   private static let framesPerTurnMax = 256
   /// Reports come over other connections than the word that all is final, and may be read a little later.
@@ -102,6 +102,7 @@ package struct ReplicateLoad: ~Copyable {
       let nextFrame = submit(now)
       read(now)
       let nextQuestion = ask(now)
+      lanes.look(at: ledger, now: now)
       lanes.pingSilent(now: now)
       try lanes.flush()
       let idle = lanes.isFlushed && reads == nil ? Self.idleMicroseconds.long : Self.idleMicroseconds.short

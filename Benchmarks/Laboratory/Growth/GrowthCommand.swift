@@ -22,7 +22,7 @@ extension BenchCommand {
         and one that never existed. It asks for a busy account and for one that traded only at the start, and for the \
         lists of an unknown one. Each size has its own accounts, so neither gateway nor node has seen the first \
         question before. The system's cache of the file is not emptied. Every answer is checked. A gateway \
-        keeps searching for an unknown id, since another node may just have taken its order. So the node's own lookup \
+        asks a majority before it calls an id unknown. So the node's own lookup \
         is also timed, over the native protocol.
 
         Goals: an operation costs at most a fifth more than at the first size, and writes under 400 bytes; first and \

@@ -25,7 +25,7 @@ extension BenchCommand {
         from its start, and so includes the deposits.
 
         Goals: no turn takes over 20 ms of processor time, and the tables stay within a second. A missed goal is a \
-        failure only with --strict. The default run needs about 25 GB of disk.
+        failure only with --strict. The default run needs some ten GB of disk.
 
         \(SoakReport.fields.help)
 
