@@ -21,6 +21,12 @@ package struct TablesPace: Sendable {
     var writtenPerSecond: Double
     var busySeconds = 0.0
     var allowedPerSecond: Double?
+    var waitedSeconds = 0.0
+
+    var brakedPerSecond: Double? {
+      let share = (brakingSeconds.upperBound - waitedSeconds) / (brakingSeconds.upperBound - brakingSeconds.lowerBound)
+      return allowedPerSecond.map { $0 * min(1, max(0, share)) }
+    }
   }
 
   static let firstPerSecond = 30_000.0
@@ -30,6 +36,8 @@ package struct TablesPace: Sendable {
   /// so cheaper. This one still stays within a second if the tables suddenly lose a third of their speed.
   private static let backlogSeconds = 0.42
   private static let correctionSeconds = 0.5
+  /// As a wait crosses this range, the flow slows to its minimum. That frees processor and disk for a slow run.
+  private static let brakingSeconds = 0.55...0.75
   /// A node's speed is an average over an eighth of its busy time, within these bounds: quick at first, then steady.
   private static let averageSeconds = 0.3...1.2
   /// A backlog falls with each run of the tables. The rate follows it more slowly than runs come.
@@ -71,14 +79,14 @@ package struct TablesPace: Sendable {
       worst = Lag(
         entries: max(worst?.entries ?? 0, reading.behindEntries), milliseconds: max(worst?.milliseconds ?? 0, waited))
       node.allowedPerSecond = Self.allowedRate(at: &node, reading, now)
-      (node.reading, node.readAt) = (reading, now)
+      (node.reading, node.readAt, node.waitedSeconds) = (reading, now, Double(waited) / 1_000)
       nodes[index] = node
     } else {
       nodes[index] = reading.map {
         Node(reading: $0, readAt: now, marks: [(now, $0.finalEntries)], writtenPerSecond: perSecond)
       }
     }
-    let rates = nodes.values.filter { now - $0.readAt < Self.silentMicroseconds }.compactMap(\.allowedPerSecond)
+    let rates = nodes.values.filter { now - $0.readAt < Self.silentMicroseconds }.compactMap(\.brakedPerSecond)
     // Without any word, a low rate would stay for ever.
     perSecond = rates.min().map { max(Self.perSecondMin, $0) } ?? max(perSecond, Self.firstPerSecond)
   }

@@ -42,6 +42,15 @@ struct TablesPaceTests {
     #expect(Workload.Tables(try #require(model.pace.worst)).keptUp)
   }
 
+  @Test func aSlowRunStopsTheFlowBeforeASecondIsOver() {
+    var pace = TablesPace()
+    let rates = (0...8 as ClosedRange<UInt64>).map { tenth in
+      pace.take(.init(finalEntries: tenth, behindEntries: tenth), from: 0, now: Int64(tenth) * 100_000)
+      return pace.perSecond
+    }
+    #expect(rates[5] > 10_000 && rates[8] == TablesPace.perSecondMin)
+  }
+
   @Test func lockedTablesDoNotSlowTheFlowButCountAsBehind() throws {
     var model = Model()
     let rate = model.run(seconds: 30, speed: 30_000) { .init(finalEntries: $0, behindEntries: $0, isLocked: true) }
