@@ -13,32 +13,34 @@ package final class FundsScan {
   /// By the asset's place in the ledger.
   private var audits: [AssetAudit] = []
   /// By balance: the units that its orders need, less those that it has locked.
-  private var shortfalls = Slab<UInt128>(capacity: 1)
-  private var marks = Slab<Mark>(capacity: 1)
-  private var prepared = 0
+  ///
+  /// Not a slab: the first touch of one of its large pages takes milliseconds.
+  private var shortfalls: ContiguousArray<UInt128> = []
+  private var marks: ContiguousArray<Mark> = []
   /// The slots that are left.
   private var orderSlots: Range<UInt32> = 0..<0
   private var balanceSlots: Range<UInt32> = 0..<0
 
   package init() {}
 
-  /// Touches the scan's memory before it begins. Otherwise the next few orders would wait for all of its pages.
+  /// Fills the scan's memory in steps, so that it can begin at once.
   /// - Returns: whether that is done.
+  @discardableResult
   package func prepare(for book: borrowing MatchingEngine, unitsMax: Int) -> Bool {
-    reserve(book.ledger.end)
-    let slots = (0..<Int(book.ledger.end)).dropFirst(prepared).prefix(unitsMax)
-    for slot in slots { (shortfalls[slot], marks[slot]) = (0, .unseen) }
-    prepared = slots.upperBound
-    return prepared == book.ledger.end
-  }
-
-  private func reserve(_ end: UInt32) {
-    shortfalls.reserve(Int(end))
-    marks.reserve(Int(end))
+    let end = Int(book.ledger.end)
+    if marks.isEmpty {
+      // The ledger may grow between steps.
+      shortfalls.reserveCapacity(end + end / 4)
+      marks.reserveCapacity(end + end / 4)
+    }
+    let count = max(0, min(unitsMax, end - marks.count))
+    shortfalls += repeatElement(0, count: count)
+    marks += repeatElement(.unseen, count: count)
+    return marks.count >= end
   }
 
   fileprivate func begin(_ book: borrowing MatchingEngine) {
-    reserve(book.ledger.end)
+    prepare(for: book, unitsMax: .max)
     audits = book.ledger.assets.map { asset in
       var audit = AssetAudit(asset: asset.name)
       audit.supply = Amount(units: asset.supply)
@@ -57,7 +59,7 @@ package final class FundsScan {
     for slot in balanceSlots.prefix(unitsMax) where book.ledger[slot].asset < audits.count {
       let balance = book.ledger[slot]
       add(balance, in: slot)
-      if shortfalls[slot] != 0 || marks[slot] == .overdrawn { audits[Int(balance.asset)].wrongAccounts += 1 }
+      if shortfalls[Int(slot)] != 0 || marks[Int(slot)] == .overdrawn { audits[Int(balance.asset)].wrongAccounts += 1 }
     }
     balanceSlots = balanceSlots.dropFirst(unitsMax)
     return balanceSlots.isEmpty
@@ -77,14 +79,14 @@ package final class FundsScan {
 
   private func need(_ units: UInt128, _ asset: UInt32, _ balance: UInt32) {
     if asset < audits.count { audits[Int(asset)].needed.addWrapping(units) }
-    if balanceSlots.contains(balance) { shortfalls[balance] &+= units }
+    if balanceSlots.contains(balance) { shortfalls[Int(balance)] &+= units }
   }
 
   /// Adds a balance, unless it was added before or is newer than the scan.
   func add(_ balance: BalanceSlot, in slot: UInt32) {
-    guard balanceSlots.contains(slot), marks[slot] == .unseen, balance.asset < audits.count else { return }
-    marks[slot] = balance.free > Amount.max.units ? .overdrawn : .added
-    shortfalls[slot] &-= balance.locked
+    guard balanceSlots.contains(slot), marks[Int(slot)] == .unseen, balance.asset < audits.count else { return }
+    marks[Int(slot)] = balance.free > Amount.max.units ? .overdrawn : .added
+    shortfalls[Int(slot)] &-= balance.locked
     audits[Int(balance.asset)].add(balance)
   }
 
