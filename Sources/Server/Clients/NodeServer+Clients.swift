@@ -114,7 +114,7 @@ extension NodeServer {
   /// commit lasts, it refuses them.
   func takeOrders() -> [Submission] {
     // A second batch could not leave before the commit that has waited for its round.
-    if gathersOrders() || runtime.isWriteHeld && !phase.isStopping { return [] }
+    if gathersOrders() || runtime.isWriteHeld && !isAboutToStop { return [] }
     guard runtime.isCommitting, !phase.isStopping else { return orders.takeAll() }
     let isStalled = disk.syncer.busyMilliseconds >= OrderIntake.holdMillisecondsMax
     guard isStalled || orders.waitingCommands > Limits.tentativeEntriesMax else { return [] }

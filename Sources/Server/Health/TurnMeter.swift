@@ -26,6 +26,9 @@ final class TurnMeter: NIOEventLoopMetricsDelegate, @unchecked Sendable {
   private static let logged = Times(processor: .milliseconds(20), wall: .milliseconds(50))
   private static let readingInterval = TimeAmount.milliseconds(1)
 
+  /// How long the last commit took, for the log.
+  var commitMicroseconds: UInt64 = 0
+
   private let logger: Logger
   private let processorTime: () -> TimeAmount
   private var reading = (at: NIODeadline.uptimeNanoseconds(0), processor: TimeAmount.zero)
@@ -97,7 +100,7 @@ final class TurnMeter: NIOEventLoopMetricsDelegate, @unchecked Sendable {
       "long turn",
       metadata: [
         "ms": "\(whole.wall.milliseconds)", "cpu_ms": "\(whole.processor.milliseconds)",
-        "work": "\(shares.joined(separator: ","))",
+        "commit_ms": "\(commitMicroseconds / 1_000)", "work": "\(shares.joined(separator: ","))",
       ])
   }
 

@@ -51,6 +51,7 @@ extension NodeServer {
     guard isRunning else { return }
     // The batches of a round go to the disk and into the book together.
     if runtime.hasEffects || replica.hasBacklog || !awaitsBatches() { stepReplica(now: started) }
+    meter.commitMicroseconds = disk.commits.lastMicroseconds
     if health.endTurn(replica) { distrustBook() }
     serveReads()
     serveInspections()
@@ -87,9 +88,11 @@ extension NodeServer {
     replica.round.awaitsWriters && waits(until: orders.roundEnd(at: .now()))
   }
 
+  var isAboutToStop: Bool { phase.isStopping || leaving.isHandingOver }
+
   /// Sets a turn for the deadline, if there is one. A node that is about to stop waits for nothing.
   func waits(until deadline: NIODeadline?) -> Bool {
-    guard let deadline, !phase.isStopping, !leaving.isHandingOver else { return false }
+    guard let deadline, !isAboutToStop else { return false }
     timer.scheduleTurn(at: deadline) { [self] in turn() }
     return true
   }
