@@ -127,7 +127,7 @@ extension ClusterCommand {
   private static func waitForMembership(_ node: RunningNode) async throws -> NodeStatus {
     let client = try await node.connect()
     let member = try await poll(seconds: 15) { () -> NodeStatus? in
-      let status = try await client.status()
+      let status = try await client.briefStatus()
       return status.origin != nil && status.ready ? status : nil
     }
     await client.close()

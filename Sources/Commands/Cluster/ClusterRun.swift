@@ -196,9 +196,10 @@ struct ClusterRun {
     if convergence != nil {
       if !needsTables { checkpoint = try await commonCheckpoint(clients, since: last, fills: statuses.first?.fills) }
       if checkpoint == nil || options.json {
-        statuses = try await waitForTables(
-          clients, statuses, secondsMax: checkpoint == nil ? nil : Self.tradesHashSecondsMax)
+        statuses = try await waitForTables(clients, secondsMax: checkpoint == nil ? nil : Self.tradesHashSecondsMax)
       }
+    } else {
+      statuses = try await Self.statuses(clients, hashesTrades: true)
     }
     var summary = ClusterSummary(
       statuses: statuses, agreement: try await Agreement(asking: clients, statuses), convergence: convergence,
@@ -231,30 +232,31 @@ struct ClusterRun {
     }
   }
 
-  /// The trades hash comes from the audit tables, which lag under load. Waits for as long as they make progress,
-  /// or at most `secondsMax`.
-  private func waitForTables(
-    _ clients: [RialtoClient], _ before: [NodeStatus], secondsMax: Int?
-  ) async throws -> [NodeStatus] {
+  /// The trades hash comes from the audit tables, which lag under load. Waits for as long as they or their
+  /// hashes make progress, or at most `secondsMax`.
+  private func waitForTables(_ clients: [RialtoClient], secondsMax: Int?) async throws -> [NodeStatus] {
     let end = secondsMax.map { ContinuousClock.now + .seconds($0) }
-    var statuses = before
+    var hashes: [String] = []
     var least = UInt64.max
     var deadline = ContinuousClock.now
     var nextNote = ContinuousClock.now + .seconds(1)
     while true {
+      let statuses = try await Self.statuses(clients, hashesTrades: true)
       let lag = statuses.reduce(0) { $0 + $1.auditLag }
       // Members attest the last second meanwhile.
       let isAtRest = Self.areAtRest(statuses)
       if lag == 0, isAtRest { return statuses }
       let now = ContinuousClock.now
-      if lag < least { (least, deadline) = (lag, now + .seconds(Self.agreementSecondsMax)) }
+      if lag < least || isAtRest && statuses.map(\.tradesHash) != hashes {
+        deadline = now + .seconds(Self.agreementSecondsMax)
+      }
+      (least, hashes) = (min(least, lag), statuses.map(\.tradesHash))
       guard now < (isAtRest ? end ?? deadline : deadline) else { return statuses }
       if now >= nextNote, lag > 0 {
         Output.note("the nodes are writing their order history: \(lag.grouped) entries to go")
         nextNote = now + .seconds(5)
       }
       try await Task.sleep(for: .milliseconds(50))
-      statuses = try await Self.statuses(clients)
     }
   }
 
@@ -271,8 +273,10 @@ struct ClusterRun {
     }
   }
 
-  private static func statuses(_ clients: [RialtoClient]) async throws -> [NodeStatus] {
-    try await clients.mapAtOnce { try await answer(of: $0) { try await $0.status() } }
+  private static func statuses(_ clients: [RialtoClient], hashesTrades: Bool = false) async throws -> [NodeStatus] {
+    try await clients.mapAtOnce { client in
+      try await answer(of: client) { try await hashesTrades ? $0.status() : $0.briefStatus() }
+    }
   }
 
   /// A node that is not ready may have orders to send again.

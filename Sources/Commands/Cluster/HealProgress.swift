@@ -32,7 +32,7 @@ struct HealProgress {
   private func presentObstacle() async -> String? {
     var statuses: [NodeStatus] = []
     for (name, client) in nodes {
-      guard let status = try? await client.status() else { return "\(name) does not answer" }
+      guard let status = try? await client.briefStatus() else { return "\(name) does not answer" }
       statuses.append(status)
     }
     if let obstacle = Self.obstacle(among: statuses) { return obstacle }

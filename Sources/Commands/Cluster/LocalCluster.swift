@@ -72,7 +72,7 @@ package final class LocalCluster: Sendable {
   /// Returns even if the node never gets ready: it then gives the reason when it refuses an order.
   func connectWhenReady(_ name: String, account: AccountID) async throws -> RialtoClient {
     let client = try await connect(name, account: account)
-    _ = try await poll(seconds: 20) { try await client.status().ready ? true : nil }
+    _ = try await poll(seconds: 20) { try await client.briefStatus().ready ? true : nil }
     return client
   }
 
