@@ -26,7 +26,7 @@ import Testing
     Known(
       testDescription: "acknowledges before the sync", defect: .acknowledgesBeforeSync, checkers: ["durability"]),
     Known(testDescription: "sends before the sync", defect: .sendsBeforeSync, checkers: ["own-log"]),
-    Known(testDescription: "digest of what is held", defect: .digestOfHeld, first: 3, checkers: ["convergence"]),
+    Known(testDescription: "digest of what is held", defect: .digestOfHeld, first: 11, checkers: ["convergence"]),
     Known(testDescription: "arrival order in the book", defect: .arrivalOrder, checkers: book),
     Known(testDescription: "a dropped rollback", defect: .dropsRollback, checkers: book),
     Known(testDescription: "an undo that forgets a stop", defect: .undoForgetsStop, first: 8, checkers: book),
@@ -35,7 +35,7 @@ import Testing
     Known(
       testDescription: "a checkpoint with tentative entries", defect: .checkpointIncludesTentative,
       first: 12, checkers: ["checkpoint"]),
-    Known(testDescription: "a fill that is not published", defect: .skipsFill, first: 11, checkers: ["fills"]),
+    Known(testDescription: "a fill that is not published", defect: .skipsFill, first: 14, checkers: ["fills"]),
     Known(testDescription: "a lie in an attestation", defect: .liesInAttestation, first: 8, checkers: ["checkpoint"]),
     Known(
       testDescription: "a snapshot without the fills that wait", defect: .snapshotForgetsFills, profile: .crashes,
@@ -52,7 +52,7 @@ import Testing
       // Who stamps too far ahead is sealed away before finality suffers, but lets orders expire before their time.
       checkers: ["finality", "majority", "resubmission"]),
     Known(
-      testDescription: "who starts goes by the clocks", defect: .startsByClocks, profile: .sharedClock, first: 11,
+      testDescription: "who starts goes by the clocks", defect: .startsByClocks, profile: .sharedClock, first: 13,
       checkers: ["finality"]),
   ]
 
@@ -63,7 +63,7 @@ import Testing
       first: 5, checkers: ["word", "views", "convergence", "checkpoint"]),
     Known(
       testDescription: "a beat that counts before its prefix is held", defect: .beatBeforePrefix, profile: .network,
-      first: 2, checkers: final),
+      first: 5, checkers: final),
     Known(
       testDescription: "untagged beats", defect: .untaggedBeats, profile: .membership, first: 26, checkers: final),
     Known(testDescription: "no wedge", defect: .noWedge, profile: .membership, first: 8, checkers: ["word"]),
@@ -74,7 +74,7 @@ import Testing
     Known(
       testDescription: "a floor that is not carried over", defect: .floorNotCarried, profile: .membership, first: 160,
       checkers: ["views"]),
-    Known(testDescription: "no flush", defect: .noFlush, profile: .membership, first: 35, checkers: final),
+    Known(testDescription: "no flush", defect: .noFlush, profile: .membership, first: 2, checkers: final),
     Known(
       testDescription: "a wedge that times out", defect: .wedgeTimesOut, profile: .membership, first: 10,
       checkers: ["word"]),
@@ -169,7 +169,7 @@ import Testing
   static let lying = [
     Known(
       testDescription: "the longest of two logs", defect: .ignoresForks, profile: .liars, first: 12,
-      checkers: ["liveness", "majority", "views", "convergence", "own-log"])
+      checkers: ["liveness", "majority", "views", "convergence", "own-log", "conservation"])
   ]
 
   private static let final: Set<String> = ["word", "views", "convergence", "checkpoint", "own-log", "fills", "writers"]

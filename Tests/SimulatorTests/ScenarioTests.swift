@@ -137,7 +137,7 @@ import Testing
       ("proposer-dies", Defect.noTakeover), ("proposer-dies", .wedgeTimesOut),
       ("proposer-dies-late", .ignoresAccepted), ("what-a-survivor-holds", .baseWithoutAcks),
       ("joiner-dies-under-the-mutex", .leaseNotFenced), ("flipped-bit-in-anothers-log", .ignoresToken),
-      ("join", .tooFewSigners),
+      ("proposal-reaches-nobody", .tooFewSigners),
     ])
   func brokenViews(name: String, defect: Defect?) throws {
     #expect(try ScenarioRun.run(Self.text(name), defect: defect).failure != nil)
