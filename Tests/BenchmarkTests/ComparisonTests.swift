@@ -34,7 +34,7 @@ struct ComparisonTests {
       #expect(!step.isBefore || !step.command.contains("--peer"))
     }
     #expect(try !BenchCommand.All.parse([]).plan(peers: []).contains { $0.isBefore || $0.name == "long" })
-    #expect(try BenchCommand.All.parse(["--only", "long"]).plan(peers: []).last?.command.contains("60000") == true)
+    #expect(try BenchCommand.All.parse(["--only", "long"]).plan(peers: []).last?.command.contains("100000") == true)
   }
 
   @Test("a figure is the median of the rounds that gave one, and its goal is held against the peer's median")
@@ -86,15 +86,14 @@ struct ComparisonTests {
 
   @Test("the long run meets its goal only at the goal's rate and length")
   func long() {
-    func verdict(rate: Int = 50, seconds: Int = 600, turn: Int = 20_000, good: Bool = true, kept: Int = 100) -> Bool? {
+    func verdicts(rate: Int = 100_000, seconds: Int = 600, lag: Int = 1_000, memory: Int = 110) -> [Bool?] {
       let run =
-        #"{"rate":\#(rate),"seconds":\#(seconds),"reached":true,"longest_turn_cpu_us":\#(turn),"good":\#(good)}"#
-      return Self.report(["kept": #"{"highest_with_tables":\#(kept)}"#, "long": run]).comparisons.last?.isMet
+        #""rate":\#(rate),"seconds":\#(seconds),"reached":true,"audit_lag_ms_max":\#(lag),"#
+        + #""rss_first_minute":100,"rss_last_minute":\#(memory)"#
+      return Self.report(["long": #"{"runs":[{\#(run)}]}"#]).comparisons.map(\.isMet)
     }
-    #expect(verdict() == true && verdict(kept: 0) == nil)
-    for missed in [verdict(rate: 49), verdict(seconds: 100), verdict(turn: 20_001), verdict(good: false)] {
-      #expect(missed == false)
-    }
+    #expect(verdicts() == [true, true] && verdicts(lag: 1_001, memory: 111) == [false, false])
+    #expect(verdicts(rate: 99_000) == [false, true] && verdicts(seconds: 100) == [false, true])
   }
 
   @Test("rounds that are measured again replace all earlier rounds")

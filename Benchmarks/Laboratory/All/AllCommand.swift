@@ -26,7 +26,7 @@ extension BenchCommand {
           tables   the highest rate at which the tables stay within a second
           kept     the same for five minutes; needs some ten GB of disk, and
                    runs only with --only
-          long     `bench soak`: ten minutes at one rate with a million accounts;
+          long     ten minutes at one rate: the tables' lag, and the memory;
                    needs some ten GB of disk, and runs only with --long or --only
 
         A whole run with --before takes about half an hour; --quick takes a fifth of that and gives rougher figures. \
@@ -84,7 +84,7 @@ extension BenchCommand {
     func plan(peers: Set<String>) -> [BenchStep] {
       var comparison = ComparisonPlan(hasBefore: before != nil, longRate: long, hasKept: only.contains("kept"))
       comparison.rounds = rounds ?? (quick ? 1 : comparison.rounds)
-      if only.contains("long") { comparison.longRate = long ?? ComparisonPlan.defaultLongRate }
+      if only.contains("long") { comparison.longRate = long ?? ComparisonPlan.tablesRate }
       return BenchStep.plan(isQuick: quick, seed: seed, peers: peers, comparison: comparison)
     }
 

@@ -38,6 +38,7 @@ extension AllReport {
     + ComparisonPlan.delaysMilliseconds.map {
       ("distance-\($0)", "at \(ComparisonPlan.distanceRate) a second, nodes \($0) ms apart")
     }
+  private static let memoryPercentMax = 110
 
   private func rounds(_ series: String, _ part: (JSONTree) -> JSONTree? = { $0 }) -> Rounds {
     Rounds(all: steps.filter { $0.series == series }.compactMap { JSONTree($0.output).flatMap(part) })
@@ -57,7 +58,7 @@ extension AllReport {
       Comparison(work: "the market with ascending ids", own: runs("ascending-market").text("orders_per_second")), job,
       kept("tables"), Comparison(work: "the same with ascending ids", own: keptText("ascending-tables")), kept("kept"),
     ]
-    return (rates + [long] + Self.steadyLoads.flatMap(steadyRows) + [signed]).filter { !$0.own.isEmpty }
+    return (rates + long + Self.steadyLoads.flatMap(steadyRows) + [signed]).filter { !$0.own.isEmpty }
   }
 
   /// A rate, and how many times another one it is.
@@ -95,20 +96,25 @@ extension AllReport {
       peers: nats.map { "JetStream \($0.grouped)" } ?? "", goal: "JetStream's peak", isMet: nats.map { own ?? 0 >= $0 })
   }
 
-  private var long: Comparison {
-    let run = rounds("long")
-    guard let rate = run["rate"], let seconds = run["seconds"], let turn = run["longest_turn_cpu_us"] else {
-      return Comparison(work: "", own: "")
+  private var long: [Comparison] {
+    let run = runs("long")
+    guard let rate = run["rate"], let seconds = run["seconds"], let lag = run["audit_lag_ms_max"] else { return [] }
+    let isEnough = run.reachesRate && rate >= ComparisonPlan.tablesRate && seconds >= ComparisonPlan.longSeconds
+    var rows = [
+      Comparison(
+        work: "tables behind at worst, in \(seconds) s at \(rate.grouped) a second",
+        own: "\(lag.grouped) ms" + (run.reachesRate ? "" : "; rate not reached"),
+        goal: "1,000 ms, in \(ComparisonPlan.longSeconds) s at \(ComparisonPlan.tablesRate.grouped)",
+        isMet: isEnough && lag <= ReplicateReport.Run.tablesMillisecondsMax)
+    ]
+    if let first = run["rss_first_minute"], let last = run["rss_last_minute"] {
+      rows.append(
+        Comparison(
+          work: "memory of a node in that run: first minute, last minute",
+          own: ["rss_first_minute", "rss_last_minute"].map { run.text($0, .bytesAsMiB) }.joined(separator: ", "),
+          goal: "at most \(Self.memoryPercentMax - 100) % more", isMet: last * 100 <= first * Self.memoryPercentMax))
     }
-    let kept = ["kept", "tables"].compactMap { rounds($0)["highest_with_tables"] }.first { $0 > 0 }
-    let isHealthy = run["good"] == 1 && run.reachesRate && turn <= SoakReport.turnMicrosecondsMax
-    return Comparison(
-      work: "longest turn in \(seconds) s at \(rate.grouped) a second, with \(run.text("accounts")) accounts",
-      own: run.text("longest_turn_cpu_us", .usAsMs) + "; \(run.text("writers_dropped")) dropped, "
-        + "\(run.text("refused")) refused",
-      goal: "\(SoakReport.turnMicrosecondsMax / 1_000) ms and no failure, in \(ComparisonPlan.longSeconds) s at half "
-        + "the rate with tables",
-      isMet: isHealthy && seconds >= ComparisonPlan.longSeconds ? kept.map { rate >= $0 / 2 } : false)
+    return rows
   }
 
   private func steadyText(_ rounds: Rounds, _ key: String, _ unit: DisplayUnit) -> String {
@@ -160,7 +166,7 @@ extension AllReport {
       ("too_late", "cancels too late", .count), ("rejected", "rejected", .count),
       ("writers_dropped", "writers dropped", .count),
     ]
-    let loads: [String] = ["market", "funded"] + Self.steadyLoads.map(\.series) + ["tables", "kept"]
+    let loads: [String] = ["market", "funded"] + Self.steadyLoads.map(\.series) + ["tables", "kept", "long"]
     let rows = loads.flatMap { series in
       let own = [("Rialto", runs(series)), ("Rialto before", runs(ComparisonPlan.before(series)))]
       return (own + Self.peerTitles.map { ($1, peer($0, in: series)) }).filter { !$1.all.isEmpty }.map {

@@ -27,8 +27,6 @@ extension AllReport {
           + "The other systems store values of 100 "
           + "bytes and match nothing: NATS in batches, etcd in transactions of 128, Redis in pipelines. "
           + "`Scripts/peers` fetches them; those that were not installed are missing here."),
-      Section(title: "A growing history", steps: ["growth"], pictures: ["growth": ["growth"]]),
-      Section(title: "A long run", steps: ["long"], pictures: ["soak": ["long"]]),
       Section(title: "How long an order takes", steps: ["latency"], pictures: ["one-by-one": ["latency"]]),
       Section(title: "Orders over HTTP", steps: ["http"], pictures: ["http": ["http"]]),
       Section(
@@ -55,8 +53,6 @@ extension AllReport {
     switch benchmark {
     case "run": [clusterRun]
     case "replicate": ReplicateReport.fields.tables
-    case "growth": GrowthReport.fields.tables
-    case "soak": SoakReport.fields.tables
     case "latency": OrderLatencyReport.fields.tables
     case "http": HTTPReport.fields.tables
     case "stages": CostReport.fields.tables

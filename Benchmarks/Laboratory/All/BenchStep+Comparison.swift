@@ -7,11 +7,12 @@ struct ComparisonPlan: Hashable, Sendable {
   /// How long the tables must follow JetStream's peak.
   static let keptSeconds = 300
   /// The parts of the table, for `--only`.
-  static let groups = ["market", "job", "steady", "distance", "signed", "tables", "kept"]
-  static let defaultLongRate = 60_000
+  static let groups = ["market", "job", "steady", "distance", "signed", "tables", "kept", "long"]
+  /// The goal for the long run: so many orders a second, for so long.
+  static let tablesRate = 100_000
   static let longSeconds = 600
   /// Every step that a report can have.
-  static let whole = ComparisonPlan(rounds: roundsMax, hasBefore: true, longRate: defaultLongRate, hasKept: true)
+  static let whole = ComparisonPlan(rounds: roundsMax, hasBefore: true, longRate: tablesRate, hasKept: true)
 
   var rounds = 3
   var hasBefore = false
@@ -68,10 +69,8 @@ struct ComparisonPlan: Hashable, Sendable {
     steps += both("tables", "", short + nats, short, group: "tables", seed: seed)
     if hasKept { steps.append(BenchStep("kept", "\(paced) \(isQuick ? 10 : Self.keptSeconds)" + nats, seed: seed)) }
     if let longRate {
-      let words = "bench soak --rate \(longRate) --seconds " + (isQuick ? "10 --accounts 20000" : "\(Self.longSeconds)")
+      let words = "bench replicate --rate \(longRate) --seconds \(isQuick ? 10 : Self.longSeconds) --no-drain"
       steps.append(BenchStep("long", words, seed: seed))
-      // The deposits come before the load, and the last backup may end after it.
-      steps[steps.count - 1].secondsMax += Self.longSeconds
     }
     return steps
   }

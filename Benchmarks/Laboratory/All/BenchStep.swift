@@ -88,7 +88,6 @@ struct BenchStep: Hashable, Sendable {
     add(
       "diff", "diff --entries 100000 --runs 10 --scale 10000,30000,100000,300000,1000000",
       quick: "diff --entries 20000 --runs 2 --scale 10000,30000,100000")
-    add("growth", "growth", onlyFull: true)
     return steps + comparison.tablesSteps(isQuick: isQuick, seed: seed, peers: peers)
   }
 }

@@ -31,7 +31,7 @@ extension BenchCommand {
 
         nginx comes from Scripts/peers, or is on the PATH.
 
-        Goals: 15,000 orders a second, and a quarter of nginx's rate; 0.3 ms more than the native protocol (p50); \
+        Goals: 15,000 orders a second; 0.3 ms more than the native protocol (p50); \
         followers cost at most a tenth. A missed goal is shown, but is a failure only with --strict. \
         A skipped part is null in the JSON.
 

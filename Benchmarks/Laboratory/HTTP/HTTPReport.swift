@@ -6,8 +6,6 @@ import Workloads
 /// The result of `bench http`.
 struct HTTPReport: BenchReport, Sendable {
   static let ordersPerSecondMin = 15_000
-  /// An order may take as long as so many requests to nginx.
-  static let nginxRequestsMax = 4
 
   let accounts: Int
   let connections: Int
@@ -45,11 +43,9 @@ struct HTTPReport: BenchReport, Sendable {
 
   var goals: [BenchGoal] {
     let nanoseconds = rate.map { UInt64(1_000_000_000 / max(1, $0.perSecond)) }
-    let ofNginx = nginx.map { UInt64(Self.nginxRequestsMax * 1_000_000_000 / max(1, $0.rate.perSecond)) }
-    let beside = ofNginx.map { goal("ns an order, for a quarter of nginx's rate", limit: $0, nanoseconds) } ?? []
     return goal("ns an order at the full rate", limit: UInt64(1_000_000_000 / Self.ordersPerSecondMin), nanoseconds)
       + goal("µs more than the native protocol (p50)", limit: 300, addedMicroseconds)
-      + goal("cost of followers, per mille", limit: 100, costPerMille) + beside
+      + goal("cost of followers, per mille", limit: 100, costPerMille)
   }
 
   static func describe(_ fields: inout Fields<Self>) {

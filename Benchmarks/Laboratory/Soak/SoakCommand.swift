@@ -37,7 +37,7 @@ extension BenchCommand {
         became final, a question failed, or the nodes disagree at the end; 2 could not.
         """)
 
-    @Option(help: "Operations a second to all nodes together.") var rate = ComparisonPlan.defaultLongRate
+    @Option(help: "Operations a second to all nodes together.") var rate = 30_000
     @Option(help: "How long the load lasts.") var seconds = ComparisonPlan.longSeconds
     @Option(help: "Funded accounts.") var accounts = 1_000_000
     @Option(help: .program) var program: String?
