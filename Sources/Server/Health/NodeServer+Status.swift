@@ -11,15 +11,13 @@ import Storage
 extension NodeServer {
   /// A status names at most this many dropped nodes.
   private static let droppedMax = 64
-  /// How long a status waits for the hash of the trades. While the tables lag, nobody can compare that hash.
+  /// How long a status waits for the hash of the trades. Clients wait ten for an answer.
   private static let hashPatience = TimeAmount.seconds(8)
-  private static let laggingHashPatience = TimeAmount.milliseconds(100)
 
   func sendStatus(_ call: ClientCall) {
     tableReader.restoreChangedRows()
-    let patience = tables.lag(replica) == 0 ? Self.hashPatience : Self.laggingHashPatience
     if !replica.isBusy { tables.hurryIfQuiet() }
-    tradesHash.read(for: call.session.holder, patience: patience) { [self] result in
+    tradesHash.read(for: call.session.holder, patience: Self.hashPatience) { [self] result in
       finishRead(call, result) { trades in
         guard call.session.confinement != nil else { return sendStatus(call, trades) }
         inSlice(call) { [self] in sendStatus(call, trades) }
