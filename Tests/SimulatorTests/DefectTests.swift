@@ -150,7 +150,7 @@ import Testing
       burstMicroseconds: 2_000_000, checkers: ["damage", "liveness"]),
     Known(
       testDescription: "orders while the book is rebuilt", defect: .servesWhileRebuilding, profile: .damage,
-      first: 2, checkers: ["damage"]),
+      first: 45, checkers: ["damage"]),
     Known(
       testDescription: "a book that is believed without proof", defect: .believesRebuild, profile: .damage, first: 78,
       checkers: ["damage", "convergence", "checkpoint"]),
