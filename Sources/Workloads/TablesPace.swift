@@ -24,8 +24,10 @@ package struct TablesPace: Sendable {
     var waitedSeconds = 0.0
 
     var brakedPerSecond: Double? {
+      guard let allowed = allowedPerSecond.map({ max(perSecondMin, $0) }) else { return nil }
+      guard waitedSeconds < stalledSeconds else { return allowed }
       let share = (brakingSeconds.upperBound - waitedSeconds) / (brakingSeconds.upperBound - brakingSeconds.lowerBound)
-      return allowedPerSecond.map { $0 * min(1, max(0, share)) }
+      return max(brakedPerSecondMin, allowed * min(1, share))
     }
   }
 
@@ -34,10 +36,13 @@ package struct TablesPace: Sendable {
   static let perSecondMin = 1_000.0
   /// The backlog to aim for, and the time in which to reach it. A longer backlog makes the tables' runs longer, and
   /// so cheaper. This one still stays within a second if the tables suddenly lose a third of their speed.
-  private static let backlogSeconds = 0.42
-  private static let correctionSeconds = 0.5
-  /// As a wait crosses this range, the flow slows to its minimum. That frees processor and disk for a slow run.
-  private static let brakingSeconds = 0.55...0.75
+  private static let backlogSeconds = 0.36
+  private static let correctionSeconds = 0.4
+  /// As a wait crosses this range, the flow nearly stops: even a thousand single orders a second would take much of the
+  /// processors from a slow run. A wait of `stalledSeconds` has another cause.
+  private static let brakingSeconds = 0.45...0.53
+  private static let stalledSeconds = 2.0
+  static let brakedPerSecondMin = 100.0
   /// A node's speed is an average over an eighth of its busy time, within these bounds: quick at first, then steady.
   private static let averageSeconds = 0.3...1.2
   /// A backlog falls with each run of the tables. The rate follows it more slowly than runs come.
@@ -45,6 +50,7 @@ package struct TablesPace: Sendable {
   private static let silentMicroseconds: Int64 = 1_000_000
   /// A sender that was held up makes up for no more than this time.
   private static let burstSecondsMax = 0.02
+  private static let waitMicrosecondsMax: Int64 = 10_000
   private static let marksMax = 256
 
   private(set) var perSecond = firstPerSecond
@@ -62,8 +68,8 @@ package struct TablesPace: Sendable {
     return late < 0 ? 0 : Int(late * perSecond / 1e6) + 1
   }
 
-  /// How long until an operation is due.
-  func wait(now: Int64) -> Int64 { max(0, Int64(nextDue(now).rounded(.up)) - now) }
+  /// How long until an operation is due, or the rate may have changed.
+  func wait(now: Int64) -> Int64 { min(Self.waitMicrosecondsMax, max(0, Int64(nextDue(now).rounded(.up)) - now)) }
 
   /// - Parameter count: may exceed the allowance; the next operation is then due later.
   mutating func sent(_ count: Int, now: Int64) { due = nextDue(now) + Double(count) * 1e6 / perSecond }
@@ -75,20 +81,26 @@ package struct TablesPace: Sendable {
   /// - Parameter reading: nil if the node is down.
   mutating func take(_ reading: NodeProgress?, from index: Int, now: Int64) {
     if let reading, var node = nodes[index], now > node.readAt, reading.finalEntries >= node.reading.finalEntries {
-      let waited = Self.longestWait(at: &node, reading, now)
+      if node.marks.count == Self.marksMax { node.marks.removeLast() }
+      node.marks.append((now, reading.finalEntries))
+      let waited = Self.longestWait(at: &node, now)
       worst = Lag(
         entries: max(worst?.entries ?? 0, reading.behindEntries), milliseconds: max(worst?.milliseconds ?? 0, waited))
       node.allowedPerSecond = Self.allowedRate(at: &node, reading, now)
-      (node.reading, node.readAt, node.waitedSeconds) = (reading, now, Double(waited) / 1_000)
+      (node.reading, node.readAt) = (reading, now)
+      node.waitedSeconds = Double(Self.longestWait(at: &node, now)) / 1_000
       nodes[index] = node
     } else {
       nodes[index] = reading.map {
         Node(reading: $0, readAt: now, marks: [(now, $0.finalEntries)], writtenPerSecond: perSecond)
       }
     }
+    let before = perSecond
     let rates = nodes.values.filter { now - $0.readAt < Self.silentMicroseconds }.compactMap(\.brakedPerSecond)
     // Without any word, a low rate would stay for ever.
-    perSecond = rates.min().map { max(Self.perSecondMin, $0) } ?? max(perSecond, Self.firstPerSecond)
+    perSecond = rates.min() ?? max(perSecond, Self.firstPerSecond)
+    // A frame that was sent ahead at a low rate must not hold up a higher one.
+    if due > Double(now) { due = Double(now) + (due - Double(now)) * before / perSecond }
   }
 
   private static func allowedRate(at node: inout Node, _ reading: NodeProgress, _ now: Int64) -> Double? {
@@ -104,10 +116,8 @@ package struct TablesPace: Sendable {
     return before + (wanted - before) * min(1, seconds / smoothingSeconds)
   }
 
-  /// The age, in milliseconds, of the oldest entry that the previous reading did not show in the tables.
-  private static func longestWait(at node: inout Node, _ reading: NodeProgress, _ now: Int64) -> UInt64 {
-    if node.marks.count == marksMax { node.marks.removeLast() }
-    node.marks.append((now, reading.finalEntries))
+  /// The age, in milliseconds, of the oldest entry that the node's reading does not show in the tables.
+  private static func longestWait(at node: inout Node, _ now: Int64) -> UInt64 {
     let written = node.reading.writtenEntries
     node.marks.removeFirst(node.marks.lastIndex { $0.entries <= written } ?? 0)
     guard node.marks.count > 1 else { return 0 }

@@ -48,7 +48,7 @@ struct TablesPaceTests {
       pace.take(.init(finalEntries: tenth, behindEntries: tenth), from: 0, now: Int64(tenth) * 100_000)
       return pace.perSecond
     }
-    #expect(rates[5] > 10_000 && rates[8] == TablesPace.perSecondMin)
+    #expect(rates[4] > 10_000 && rates[6] == TablesPace.brakedPerSecondMin)
   }
 
   @Test func lockedTablesDoNotSlowTheFlowButCountAsBehind() throws {
