@@ -4,7 +4,8 @@ import Resources
 
 /// The sizes of the index's parts, in postings.
 struct IndexSizes {
-  var chunk = ControlGroup.own.fit(262_144, unitBytes: 48, parts: 32)
+  /// It differs among nodes, so that they do not all sort and write a chunk at the same moment.
+  var chunk = ControlGroup.own.fit(.random(in: 196_608...262_144), unitBytes: 48, parts: 32)
   var block = 1_024
   /// The rows that one step of a build reads.
   var stepRows = 32_768
@@ -73,8 +74,10 @@ struct PostingChunks {
       rest = try (take([last]) + postings)[...]
       held -= block.count
     }
-    while held + rest.count >= sizes.chunk {
-      let room = max(0, sizes.chunk - held)
+    // Orders and their ids come in step, and one run should not close a chunk of each.
+    let full = list == .orders ? sizes.chunk - sizes.chunk * 5 / 23 : sizes.chunk
+    while held + rest.count >= full {
+      let room = max(0, full - held)
       try close(adding: rest.prefix(room), due: due)
       (rest, held) = (rest.dropFirst(room), 0)
     }
