@@ -59,7 +59,8 @@ struct ConvergenceTests {
 
   @Test(arguments: [UInt64(21), 22, 23, 24])
   func aPartitionHeals(seed: UInt64) throws {
-    let cluster = try VirtualCluster(nodes: 4, fanout: 2, seed: seed)
+    // Repairing the lost messages may take longer than a writer is waited for.
+    let cluster = try VirtualCluster(nodes: 4, fanout: 2, seed: seed, dropsLateWriters: false)
     Self.trade(cluster, seed: seed, rounds: 150) { cluster, round in
       if round == 40 {
         for a in [0, 1] { for b in [2, 3] { cluster.cut.formUnion([a * 1_000 + b, b * 1_000 + a]) } }
