@@ -1,0 +1,36 @@
+import Membership
+
+extension PeerMessage {
+  /// What a frame between members is for. Metrics and benchmarks count frames by it.
+  package enum Kind: Int, CaseIterable, Sendable {
+    case batch, head, heartbeat, tally, word, announce, prune
+    /// Requests for batches, and the ends of their answers. A link's first message has the same frame type.
+    case request
+    /// Digests, version vectors and lists of logs.
+    case digest
+    case detector, view, snapshot, other
+
+    package init(frameType: UInt8) {
+      switch frameType {
+      case FrameType.batch: self = .batch
+      case FrameType.head: self = .head
+      case FrameType.heartbeat: self = .heartbeat
+      case 0x37: self = .tally
+      case FrameType.word: self = .word
+      case FrameType.announce: self = .announce
+      case FrameType.prune: self = .prune
+      case FrameType.request, FrameType.served: self = .request
+      case FrameType.digest, FrameType.vector, FrameType.logs: self = .digest
+      case _ where DetectorMessage.FrameType(rawValue: frameType) != nil: self = .detector
+      case _ where ViewMessage.FrameType(rawValue: frameType) != nil: self = .view
+      case _ where SnapshotMessage.FrameType(rawValue: frameType) != nil: self = .snapshot
+      default: self = .other
+      }
+    }
+
+    /// The name of the case. It is a label of a metric, so a case keeps its name.
+    package var name: String { "\(self)" }
+  }
+
+  package var kind: Kind { Kind(frameType: frameType) }
+}
