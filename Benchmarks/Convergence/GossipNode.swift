@@ -166,7 +166,8 @@ public struct GossipNode {
       guard origin.int < logs.count else { return }
       gossip.receiveServed(origin, through: through, from: peer)
     case .prune(let origins): gossip.receivePrune(origins, from: peer)
-    case .heartbeat, .addresses, .detector, .view, .word, .snapshot, .proof, .head, .version, .recall, .offer, .voids,
+    case .heartbeat, .tally, .addresses, .detector, .view, .word, .snapshot, .proof, .head, .version, .recall, .offer,
+      .voids,
       .logs, .archive:
       return
     }

@@ -46,7 +46,7 @@ import Testing
     }
     #expect(frontier.earlyAcks == Frontier.earlyAcksMax)
     _ = frontier.update(held: { $0 == OriginIndex(1) ? 500 : 0 })
-    #expect(frontier.acked(by: OriginIndex(2))[OriginIndex(1)] == 500)
+    #expect(frontier.acked(OriginIndex(1), by: OriginIndex(2)) == 500)
     #expect(frontier.final == Stamp(100))
   }
 

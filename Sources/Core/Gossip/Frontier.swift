@@ -17,15 +17,15 @@ public struct Frontier: Sendable {
   private let seam: Seam
   /// Beats of each member (by its place in `view.members`) that are not usable yet, oldest first, bounded; and the
   /// newest one that was.
-  private var waiting: [[Beat]]
-  private var usable: [Stamp]
+  private var waiting: [[WriterBeat]]
+  private var usable: [WriterBeat]
   private var newestPromise: [Stamp]
-  /// acked[member][origin]: what that member has on its disk.
-  private var acked: [VersionVector]
-  /// Acks of what is not held here yet: which log they speak of is known when it is. Oldest first, bounded.
-  private var early: [(place: Int, ack: Ack)] = []
-  /// By origin, the sequence that a majority of the members has on disk.
-  private var majority = VersionVector()
+  /// The acks of each member's log, and the version in which they last changed.
+  private var logs: [LogAcks]
+  private var changed: [UInt64]
+  /// Counts the beats and acks that were news.
+  private(set) var version: UInt64 = 0
+  private var hasEarlyAcks = false
   /// Something was received, or more is held, since the last update.
   private var isDirty = true
   private var heldBefore: UInt64 = 0
@@ -40,7 +40,7 @@ public struct Frontier: Sendable {
   /// finality.
   package static let earlyAcksMax = 8
 
-  var earlyAcks: Int { early.count }
+  var earlyAcks: Int { logs.reduce(0) { $0 + $1.early.count } }
 
   /// Nothing later becomes final in this view: the log of one of its members forks there.
   public private(set) var cap = Stamp(UInt64.max)
@@ -58,21 +58,52 @@ public struct Frontier: Sendable {
     reached = (final, final)
     let count = view.members.count
     waiting = Array(repeating: [], count: count)
-    usable = Array(repeating: .zero, count: count)
+    usable = view.members.map { WriterBeat(writer: $0, promise: .zero, sequence: 0) }
     newestPromise = Array(repeating: .zero, count: count)
-    acked = Array(repeating: VersionVector(), count: count)
+    logs = Array(repeating: LogAcks(), count: count)
+    changed = Array(repeating: 0, count: count)
   }
 
-  private func place(_ member: OriginIndex) -> Int? { view.members.firstIndex(of: member) }
+  func place(_ member: OriginIndex) -> Int? {
+    if member.int < view.members.count, view.members[member.int] == member { return member.int }
+    let place = view.members.leadingCount { $0 < member }
+    return place < view.members.count && view.members[place] == member ? place : nil
+  }
+
+  func writerPlace(_ member: OriginIndex) -> Int? { place(member).flatMap { isWriter[$0] ? $0 : nil } }
 
   public func promise(of member: OriginIndex) -> Stamp {
     guard let place = place(member) else { return .zero }
     return newestPromise[place]
   }
 
-  public func acked(by member: OriginIndex) -> VersionVector {
-    guard let place = place(member) else { return VersionVector() }
-    return acked[place]
+  /// How much of a member's log another member has on its disk.
+  public func acked(_ origin: OriginIndex, by member: OriginIndex) -> UInt64 {
+    guard let log = place(origin), let place = place(member) else { return 0 }
+    return logs[log].sequence(of: place)
+  }
+
+  /// The beats for a tally.
+  var beats: [WriterBeat] {
+    var beats: [WriterBeat] = []
+    beats.reserveCapacity(2 * usable.count)
+    for place in usable.indices {
+      if usable[place].promise > .zero { beats.append(usable[place]) }
+      if let newest = waiting[place].last { beats.append(newest) }
+    }
+    return beats
+  }
+
+  /// The acks for a tally: those of the logs that have got any since a version.
+  func acks(after version: UInt64) -> [SharedAck] {
+    var acks: [SharedAck] = []
+    for place in logs.indices where changed[place] > version {
+      acks += logs[place].counted
+      if let highest = logs[place].early.max(by: { $0.ack.head.sequence < $1.ack.head.sequence }) {
+        acks.append(highest)
+      }
+    }
+    return acks
   }
 
   /// Smallest promise among writers whose covered prefix is held here: nothing at or below it can arrive any more.
@@ -82,15 +113,22 @@ public struct Frontier: Sendable {
   /// - Parameter held: contiguous sequence held here of its log.
   public func hasPromised(_ stamp: Stamp, _ writer: OriginIndex, held: UInt64) -> Bool {
     guard let place = place(writer) else { return false }
-    return usable[place] >= stamp || waiting[place].contains { $0.promise >= stamp && $0.head.sequence <= held }
+    return usable[place].promise >= stamp || waiting[place].contains { $0.promise >= stamp && $0.sequence <= held }
   }
 
   public mutating func receive(_ beat: Beat, from member: OriginIndex) {
-    guard let place = place(member), isWriter[place], beat.promise > newestPromise[place] else { return }
+    _ = receive(WriterBeat(writer: member, promise: beat.promise, sequence: beat.head.sequence))
+  }
+
+  /// - Returns: whether it was news.
+  mutating func receive(_ beat: WriterBeat) -> Bool {
+    guard let place = writerPlace(beat.writer), beat.promise > newestPromise[place] else { return false }
+    version += 1
     newestPromise[place] = beat.promise
     isDirty = true
     if waiting[place].count >= Self.waitingBeatsMax { waiting[place].remove(at: Self.waitingBeatsMax / 2) }
     waiting[place].append(beat)
+    return true
   }
 
   /// Nothing later than this may become final, if it is not yet.
@@ -103,32 +141,30 @@ public struct Frontier: Sendable {
   ///   - ack: of the log that is held here, as far as it is.
   ///   - held: contiguous sequence held here of its origin.
   public mutating func receive(_ ack: Ack, from member: OriginIndex, held: UInt64 = .max) {
-    guard let place = place(member) else { return }
-    if seam(.ackHeld, ack.head.sequence <= held) { return count(ack, of: place) }
-    guard ack.head.sequence > acked[place][ack.origin] else { return }
-    let own = early.indices.filter { early[$0].place == place && early[$0].ack.origin == ack.origin }
-    if let last = own.last, early[last].ack.head.sequence >= ack.head.sequence { return }
-    if own.count >= Self.earlyAcksMax { early.remove(at: own[own.count / 2]) }
-    early.append((place, ack))
+    if let place = place(member) { receive(SharedAck(ack, by: MemberSet(place: place)), held: held) }
   }
 
-  private mutating func count(_ ack: Ack, of place: Int) {
-    let before = acked[place][ack.origin]
-    guard ack.head.sequence > before else { return }
-    acked[place][ack.origin] = ack.head.sequence
-    // Else as many as before have at least that much.
-    let common = majority[ack.origin]
-    guard before <= common, ack.head.sequence > common else { return }
-    var sequences: [UInt64] = []
-    sequences.reserveCapacity(acked.count)
-    for vector in acked { sequences.append(vector[ack.origin]) }
-    sequences.sort(by: >)
-    majority[ack.origin] = sequences[view.majority - 1]
-    isDirty = true
+  mutating func receive(_ shared: SharedAck, held: UInt64 = .max) {
+    guard let place = place(shared.ack.origin) else { return }
+    let before = logs[place].majority
+    let isHeld = seam(.ackHeld, shared.ack.head.sequence <= held)
+    guard isHeld ? logs[place].count(shared, quorum: view.majority) : logs[place].keepEarly(shared) else { return }
+    version += 1
+    changed[place] = version
+    if !isHeld { hasEarlyAcks = true }
+    if logs[place].majority != before { isDirty = true }
+  }
+
+  private mutating func countEarlyAcks(held: (OriginIndex) -> UInt64, isOwn: (Ack) -> Bool) {
+    hasEarlyAcks = false
+    for place in logs.indices where !logs[place].early.isEmpty {
+      for due in logs[place].takeEarly(through: held(view.members[place])) where isOwn(due.ack) { receive(due) }
+      if !logs[place].early.isEmpty { hasEarlyAcks = true }
+    }
   }
 
   /// Sequence of `origin` that more than half of the members have on disk.
-  public func majorityAcked(_ origin: OriginIndex) -> UInt64 { majority[origin] }
+  public func majorityAcked(_ origin: OriginIndex) -> UInt64 { place(origin).map { logs[$0].majority } ?? 0 }
 
   /// Moves the frontiers.
   /// - Parameters:
@@ -145,13 +181,7 @@ public struct Frontier: Sendable {
 
   /// Whether `update` would move `final`. It stays: what is final is made so in the same step.
   public mutating func look(held: (OriginIndex) -> UInt64, isOwn: (Ack) -> Bool = { _ in true }) -> Bool {
-    if !early.isEmpty {
-      let due = early.filter { $0.ack.head.sequence <= held($0.ack.origin) }
-      if !due.isEmpty {
-        early.removeAll { $0.ack.head.sequence <= held($0.ack.origin) }
-        for one in due where isOwn(one.ack) { count(one.ack, of: one.place) }
-      }
-    }
+    if hasEarlyAcks { countEarlyAcks(held: held, isOwn: isOwn) }
     let heldNow = view.writers.reduce(0) { $0 &+ held($1) }
     guard isDirty || heldNow != heldBefore else { return min(reached.final, cap) > final }
     isDirty = false
@@ -160,18 +190,18 @@ public struct Frontier: Sendable {
     var lowestComplete = Stamp(UInt64.max)
     for (place, member) in view.members.enumerated() where isWriter[place] {
       let heldSequence = held(member)
-      let ackedSequence = majorityAcked(member)
-      var complete = usable[place]
+      let ackedSequence = logs[place].majority
+      var complete = usable[place].promise
       var used = 0
       for beat in waiting[place] {
-        guard seam(.beatHeld, beat.head.sequence <= heldSequence) else { break }
+        guard seam(.beatHeld, beat.sequence <= heldSequence) else { break }
         complete = max(complete, beat.promise)
-        guard seam(.beatAcked, beat.head.sequence <= ackedSequence) else { continue }
-        usable[place] = max(usable[place], beat.promise)
+        guard seam(.beatAcked, beat.sequence <= ackedSequence) else { continue }
+        if beat.promise > usable[place].promise { usable[place] = beat }
         used += 1
       }
       if used > 0 { waiting[place].removeFirst(used) }
-      lowestFinal = min(lowestFinal, usable[place])
+      lowestFinal = min(lowestFinal, usable[place].promise)
       lowestComplete = min(lowestComplete, complete)
     }
     reached = (max(reached.final, lowestFinal), max(reached.complete, lowestComplete))

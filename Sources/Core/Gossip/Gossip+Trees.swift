@@ -144,8 +144,8 @@ extension Gossip {
       let isHeld = peers[peer.int].isKnownToHold(batch.origin, batch.lastSequence)
       guard !isHeld else { continue }
       let range = LogRange(origin: batch.origin, from: batch.firstSequence, through: batch.lastSequence)
-      let link = peers[peer.int].link
-      if link.isAnnounced(batch.origin) && !link.losesFrames || !peers[peer.int].isWritable {
+      let isAnnounced = peers[peer.int].link.isAnnounced(batch.origin) && !peers[peer.int].link.losesFrames
+      if isAnnounced || !peers[peer.int].isWritable {
         peers[peer.int].link.announcements.merge(range)
       } else {
         push(batch, message, to: peer, &actions)

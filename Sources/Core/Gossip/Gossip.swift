@@ -14,8 +14,8 @@ public struct GossipConfiguration: Hashable, Sendable {
   public var announceMicroseconds: UInt64 = 50_000
   /// Heartbeat while entries wait to become final, and between two that bring news; what is urgent goes at once.
   public var heartbeatMicroseconds: UInt64 = 10_000
-  /// In a large cluster, how long news waits for more of it: each entry has every member speak to every other, and what
-  /// they say should not get in the way of the entry itself.
+  /// In a large cluster, how long news waits for more of it: in a direct heartbeat, or in a tally that makes nothing
+  /// final.
   public var gatheringMicroseconds: UInt64 = 25_000
   /// Heartbeat while nothing happens.
   public var idleHeartbeatMicroseconds: UInt64 = 200_000
@@ -47,6 +47,8 @@ public struct Gossip: Sendable {
   private(set) var origins: Int
   var peers: [PeerState] = []
   var relay: Relay
+  /// Nil unless this node is a writer of a view with tallies.
+  var collecting: Collecting?
   var repairs: Repairs
   var loss = LossWatch()
   var generator: SeededGenerator
@@ -70,6 +72,7 @@ public struct Gossip: Sendable {
     repairs = Repairs(pushMicroseconds: configuration.pushMicroseconds)
     frontier = Frontier(view: view, final: .zero, seam: seam)
     relay = Relay(view: view)
+    collecting = Self.collecting(in: view, as: me)
     generator = SeededGenerator(seed: seed)
   }
 
@@ -82,7 +85,9 @@ public struct Gossip: Sendable {
     self.me = me
     frontier = Frontier(view: view, final: frontier.final, seam: seam)
     relay = Relay(view: view, before: relay.members)
+    collecting = Self.collecting(in: view, as: me)
     for index in peers.indices {
+      peers[index].writerPlace = peers[index].speaker.flatMap(frontier.writerPlace)
       peers[index].relayed.removeAll()
       peers[index].isMember = isMember(PeerIndex(UInt32(index)))
       peers[index].told = VersionVector()
@@ -102,7 +107,7 @@ public struct Gossip: Sendable {
   }
 
   /// In a view of up to so many members each says at once what the others wait for.
-  private static let promptMembersMax = 6
+  static let promptMembersMax = 6
   public var isPrompt: Bool { view.members.count <= Self.promptMembersMax }
 
   // MARK: Links
@@ -111,7 +116,7 @@ public struct Gossip: Sendable {
     peers.indices.filter { peers[$0].isConnected }.map { PeerIndex(UInt32($0)) }
   }
 
-  public var connectedMembers: Int { peers.count { $0.isConnected && $0.isMember } }
+  public var connectedMembers: Int { peers.indices.count { peers[$0].isConnected && peers[$0].isMember } }
 
   /// The newest time since which a majority of the members, this node included, has sent heartbeats in this view.
   /// - Returns: nil if too few are linked, or if a peer is in a later view.
@@ -123,7 +128,8 @@ public struct Gossip: Sendable {
       if let speaker = peers[index].speaker, view.contains(speaker) { times.append(peers[index].heardMicroseconds) }
     }
     times.sort(by: >)
-    return times.dropFirst(view.majority - 1).first
+    let age = collecting == nil ? 0 : Self.heardMicroseconds
+    return times.dropFirst(view.majority - 1).first.map { $0 - min($0, age) }
   }
 
   public func isConnected(_ peer: PeerIndex) -> Bool { peer.int < peers.count && peers[peer.int].isConnected }
@@ -177,10 +183,10 @@ public struct Gossip: Sendable {
   mutating func push(
     _ batch: Batch, _ message: PeerMessage, to peer: PeerIndex, _ actions: inout [GossipAction]
   ) {
-    let state = peers[peer.int]
-    guard state.isConnected, state.isWritable, !state.isKnownToHold(batch.origin, batch.lastSequence) else { return }
+    let reach = peers[peer.int].reach(batch.origin)
+    guard peers[peer.int].isConnected, peers[peer.int].isWritable, reach < batch.lastSequence else { return }
     // A gap before it means that the peer could not use it yet; it asks for the whole range.
-    if state.reach(batch.origin) + 1 >= batch.firstSequence {
+    if reach + 1 >= batch.firstSequence {
       peers[peer.int].sent[batch.origin] = batch.lastSequence
     }
     guard configuration.pushMicroseconds > 0 else { return actions.append(.send(to: peer, message)) }
@@ -199,9 +205,12 @@ public struct Gossip: Sendable {
     noteView(heartbeat.view, of: peer)
     if let origin { relay.heard(origin, nowMicroseconds: now) }
     peers[peer.int].heardMicroseconds = now
+    peers[peer.int].spokeMicroseconds = now
     peers[peer.int].speaker = origin
+    peers[peer.int].writerPlace = origin.flatMap(frontier.writerPlace)
     peers[peer.int].wants = HeartbeatRequests(
-      unheard: heartbeat.unheard, wantsWord: heartbeat.wantsWord, awaited: heartbeat.awaited)
+      unheard: heartbeat.unheard, wantsWord: heartbeat.wantsWord, awaited: heartbeat.awaited,
+      wantsDirect: heartbeat.wantsDirect)
     let counts = seam(.heartbeatView, heartbeat.view == view.number)
     if let beat = heartbeat.beat, let origin, counts {
       frontier.receive(beat, from: origin)
@@ -217,10 +226,11 @@ public struct Gossip: Sendable {
   }
 
   /// A peer ignores acks for a view that it has not entered. Tells it again once it has.
-  private mutating func noteView(_ number: UInt64, of peer: PeerIndex) {
+  mutating func noteView(_ number: UInt64, of peer: PeerIndex) {
     if let before = peers[peer.int].heardView, before >= number { return }
     peers[peer.int].heardView = number
     guard number == view.number else { return }
+    collecting?.repeatAll()
     peers[peer.int].told = VersionVector()
     peers[peer.int].toldPromise = .zero
   }
@@ -326,94 +336,6 @@ public struct Gossip: Sendable {
     repairs.sendsDigest(to: peer, nowMicroseconds: now)
     return peer
   }
-
-  /// Heartbeats for everybody: the beat, and of the acks what the peer has not been told.
-  /// - Parameters:
-  ///   - durable: what is on disk here of each origin that may still grow, ascending.
-  ///   - force: false sends only to peers whose last heartbeat is old enough.
-  ///   - needed: what is here has stamps up to this one, or something else waits for a promise of it.
-  ///   - isIdle: nothing waits to become final; the slower interval will do.
-  ///   - awaited: readers here wait for promises up to this stamp; zero if there are none.
-  ///   - clock: this node's own.
-  public mutating func heartbeats(
-    beat: Beat?, durable: [(origin: OriginIndex, head: Head)], force: Bool, needed: Stamp, isIdle: Bool,
-    awaited: Stamp = .zero, clock: ClockReading, nowMicroseconds now: UInt64, _ actions: inout [GossipAction]
-  ) {
-    let wanted = wantedHeartbeats
-    let isWriter = me.map(view.isWriter) ?? false
-    for index in peers.indices where peers[index].isConnected {
-      let wishes = wishes(for: index, wanted: wanted, awaited: awaited)
-      // The last promise before a node falls silent makes others final: it does not wait for a slow interval, nor does
-      // an ack. Nor does a member's clock before its first promise, which the others wait for to make theirs.
-      let told = peers[index].toldPromise
-      let isNews =
-        isWriter && told == .zero || (beat?.promise ?? .zero) > told && told < needed
-        || durable.contains { $0.head.sequence > peers[index].told[$0.origin] }
-      let interval =
-        isNews
-        ? configuration.heartbeatMicroseconds
-        : isIdle ? configuration.idleHeartbeatMicroseconds : busyHeartbeatMicroseconds
-      let news = isNews ? peers[index].newsMicroseconds ?? now : nil
-      peers[index].newsMicroseconds = news
-      let last = peers[index].lastHeartbeatMicroseconds
-      // A peer that has not been told anything yet waits for it to begin.
-      let isGathering = last > 0 && now < (news ?? 0) + gatheringMicroseconds
-      let isDue = now >= last + interval && !isGathering
-      guard force || isDue || wishes.isNews(after: peers[index].toldWishes) else { continue }
-      // A message may be lost without the connection: now and then everything is told again.
-      if isDue, now >= peers[index].lastFullMicroseconds + fullAcksMicroseconds {
-        peers[index].lastFullMicroseconds = now
-        peers[index].told = VersionVector()
-      }
-      var acks: [Ack] = []
-      for (place, head) in durable where head.sequence > peers[index].told[place] {
-        acks.append(Ack(origin: place, head: head))
-        peers[index].told[place] = head.sequence
-      }
-      peers[index].toldWishes = wishes
-      peers[index].lastHeartbeatMicroseconds = now
-      peers[index].newsMicroseconds = nil
-      if let beat { peers[index].toldPromise = beat.promise }
-      send(beat, acks, clock: clock, to: index, &actions)
-    }
-  }
-
-  private func send(_ beat: Beat?, _ acks: [Ack], clock: ClockReading, to index: Int, _ actions: inout [GossipAction]) {
-    let wishes = peers[index].toldWishes
-    let heartbeat = Heartbeat(
-      view: view.number, speaker: me, beat: beat, acks: acks, clock: clock,
-      unheard: wishes.unheard, wantsWord: wishes.wantsWord, awaited: wishes.awaited)
-    // An author's clients wait for this ack, so it goes first.
-    let isForAuthor = isPrompt && acks.count == 1 && acks[0].origin == peers[index].speaker
-    actions.insert(.send(to: PeerIndex(UInt32(index)), .heartbeat(heartbeat)), at: isForAuthor ? 0 : actions.count)
-  }
-
-  /// The next stamp up to which readers of others wait for promises beyond `promised`; nil if none do.
-  public func awaitedByOthers(beyond promised: Stamp) -> Stamp? {
-    peers.lazy.filter { $0.isConnected && $0.wants.awaited > promised }.map(\.wants.awaited).min()
-  }
-
-  /// A promise and nothing else, for somebody who waits for it.
-  public mutating func tell(
-    _ beat: Beat, to peer: PeerIndex, clock: ClockReading, _ actions: inout [GossipAction]
-  ) {
-    guard isConnected(peer), me != nil else { return }
-    peers[peer.int].toldPromise = beat.promise
-    send(beat, [], clock: clock, to: peer.int, &actions)
-  }
-
-  /// Every node speaks to every other, each as much more seldom as there are more of them: what a cluster says without
-  /// news does not grow with it.
-  private var busyHeartbeatMicroseconds: UInt64 {
-    let each = configuration.heartbeatMicroseconds
-    let count = UInt64(peers.count)
-    return min(max(each, each * count * count / 25), max(each, configuration.idleHeartbeatMicroseconds))
-  }
-
-  private var gatheringMicroseconds: UInt64 { isPrompt ? 0 : configuration.gatheringMicroseconds }
-
-  /// How often all acks are told again: seldom enough to cost a large cluster nothing to speak of.
-  private var fullAcksMicroseconds: UInt64 { max(500_000, 50_000 * UInt64(peers.count)) }
 
   /// Whether `updateFrontier` would move what is final.
   public mutating func canFinalize(held: (OriginIndex) -> UInt64, isOwn: (Ack) -> Bool) -> Bool {

@@ -6,7 +6,8 @@ import Primitives
 ///
 /// ```
 /// 0x10 batch      sealed batch
-/// 0x11 heartbeat  view varint, flags u8 (1 speaker, 2 beat, 4 clock, 8 unheard, 16 wants a word, 32 awaited),
+/// 0x11 heartbeat  view varint, flags u8 (1 speaker, 2 beat, 4 clock, 8 unheard, 16 wants a word, 32 awaited,
+///                 64 lead, 128 wants direct heartbeats),
 ///                 [speaker varint], [promise varint, sequence varint, hash 32], [clock varint],
 ///                 [count varint, origin varint…], [awaited varint], count varint, (origin varint, sequence varint,
 ///                 hash 32)…
@@ -31,6 +32,7 @@ import Primitives
 /// 0x2f logs       known origins varint, count varint, (origin varint, sequence varint)…
 /// 0x30–0x34       snapshots, see `SnapshotMessage`
 /// 0x35–0x36       the archive of origins, see `ArchiveMessage`
+/// 0x37 tally      merged heartbeats, see `Tally`
 /// ```
 public enum PeerMessage: Hashable, Sendable {
   case batch(SealedBatch)
@@ -59,6 +61,7 @@ public enum PeerMessage: Hashable, Sendable {
   case voids(VoidCommands)
   case logs(ActiveLogs)
   case archive(ArchiveMessage)
+  indirect case tally(Tally)
 
   public enum FrameType {
     public static let batch: UInt8 = 0x10
@@ -77,6 +80,7 @@ public enum PeerMessage: Hashable, Sendable {
     public static let offer: UInt8 = 0x2D
     public static let voids: UInt8 = 0x2E
     public static let logs: UInt8 = 0x2F
+    public static let tally: UInt8 = 0x37
   }
 
   public var frameType: UInt8 {
@@ -100,6 +104,7 @@ public enum PeerMessage: Hashable, Sendable {
     case .offer: FrameType.offer
     case .voids: FrameType.voids
     case .logs: FrameType.logs
+    case .tally: FrameType.tally
     case .archive(let message): message.frameType
     }
   }
@@ -127,6 +132,7 @@ public enum PeerMessage: Hashable, Sendable {
     case .recall(let recall): recall.write(to: &writer)
     case .offer(let offer): offer.write(to: &writer)
     case .voids(let voids): voids.write(to: &writer)
+    case .tally(let tally): tally.write(to: &writer)
     case .logs(let logs): logs.write(to: &writer)
     case .archive(let message): message.write(to: &writer)
     }
@@ -166,6 +172,7 @@ public enum PeerMessage: Hashable, Sendable {
     case FrameType.offer: .offer(try reader.readField())
     case FrameType.voids: .voids(try reader.readField())
     case FrameType.logs: .logs(try reader.readField())
+    case FrameType.tally: .tally(try reader.readField())
     default: throw .unknown(field: "frame type", value: UInt64(frameType))
     }
   }

@@ -58,7 +58,7 @@ public struct ClockReading: Hashable, Sendable {
   }
 }
 
-/// A member's promise and its changed acks. It sends one to every peer on each commit, and periodically.
+/// A member's promise and its changed acks. It sends one after a commit, and periodically.
 ///
 /// Without promise and acks it only says that the speaker is there, and in which view.
 public struct Heartbeat: Hashable, Sendable, ByteRecord {
@@ -76,9 +76,11 @@ public struct Heartbeat: Hashable, Sendable, ByteRecord {
   /// Readers at the speaker wait until everything up to this stamp is final: the receiver promises as much, although
   /// nothing is written. Zero if there are none.
   public var awaited: Stamp
+  /// Tallies do not serve the speaker: the receiver sends it heartbeats.
+  public var wantsDirect: Bool
   public init(
     view: UInt64, speaker: OriginIndex?, beat: Beat?, acks: [Ack], clock: ClockReading? = nil,
-    unheard: [OriginIndex] = [], wantsWord: Bool = false, awaited: Stamp = .zero
+    unheard: [OriginIndex] = [], wantsWord: Bool = false, awaited: Stamp = .zero, wantsDirect: Bool = false
   ) {
     self.view = view
     self.speaker = speaker
@@ -88,16 +90,18 @@ public struct Heartbeat: Hashable, Sendable, ByteRecord {
     self.unheard = unheard
     self.wantsWord = wantsWord
     self.awaited = awaited
+    self.wantsDirect = wantsDirect
   }
 
   private var flags: UInt8 {
-    (speaker == nil ? 0 : 1) | (beat == nil ? 0 : 2) | (clock == nil ? 0 : 4) | (unheard.isEmpty ? 0 : 8)
-      | (wantsWord ? 16 : 0) | (awaited == .zero ? 0 : 32) | (clock?.leadMilliseconds ?? 0 == 0 ? 0 : 64)
+    let fields: UInt8 = (speaker == nil ? 0 : 1) | (beat == nil ? 0 : 2) | (clock == nil ? 0 : 4)
+    let wishes: UInt8 = (unheard.isEmpty ? 0 : 8) | (wantsWord ? 16 : 0) | (awaited == .zero ? 0 : 32)
+    return fields | wishes | (clock?.leadMilliseconds ?? 0 == 0 ? 0 : 64) | (wantsDirect ? 128 : 0)
   }
 
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     view = try field(\.view)
-    let flags = try field.flags("heartbeat flags", known: 127, \.flags)
+    let flags = try field.flags("heartbeat flags", known: 255, \.flags)
     speaker = try field.optional(\.speaker, if: flags & 1 != 0)
     beat = try field.optional(\.beat, if: flags & 2 != 0)
     let wall = try field.optional({ $0.clock?.wallMilliseconds }, if: flags & 4 != 0)
@@ -105,6 +109,7 @@ public struct Heartbeat: Hashable, Sendable, ByteRecord {
     clock = wall.map { ClockReading(wallMilliseconds: $0, leadMilliseconds: lead) }
     unheard = flags & 8 == 0 ? [] : try field.list(\.unheard, "unheard count", max: Limits.membersMax)
     wantsWord = flags & 16 != 0
+    wantsDirect = flags & 128 != 0
     awaited = flags & 32 == 0 ? .zero : try field(\.awaited)
     acks = try field.list(\.acks, "ack count", max: Limits.originsMax)
     try field.require(clock?.fitsStamp != false, "clock")
@@ -183,7 +188,7 @@ public struct SignedHeartbeat: Hashable, Sendable, ByteRecord {
   }
 
   private static func mayBeSigned(_ heartbeat: Heartbeat) -> Bool {
-    heartbeat.speaker != nil && heartbeat.unheard.isEmpty && !heartbeat.wantsWord
+    heartbeat.speaker != nil && heartbeat.unheard.isEmpty && !heartbeat.wantsWord && !heartbeat.wantsDirect
       && heartbeat.awaited == .zero && heartbeat.acks.count <= Limits.membersMax
   }
 

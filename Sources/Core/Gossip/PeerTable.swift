@@ -19,10 +19,14 @@ struct HeartbeatRequests: Hashable, Sendable {
   var wantsWord = false
   /// Readers of the sender wait for promises up to here.
   var awaited = Stamp.zero
+  /// Tallies do not serve the sender.
+  var wantsDirect = false
+
+  var concernsRelay: Bool { wantsWord || !unheard.isEmpty }
 
   /// A lower `awaited` is not news.
   func isNews(after told: HeartbeatRequests) -> Bool {
-    unheard != told.unheard || wantsWord != told.wantsWord || awaited > told.awaited
+    unheard != told.unheard || wantsWord != told.wantsWord || awaited > told.awaited || wantsDirect != told.wantsDirect
   }
 }
 
@@ -40,6 +44,8 @@ struct PeerState: Sendable {
   var told = VersionVector()
   /// Our newest promise that it has been told.
   var toldPromise = Stamp.zero
+  /// The view of our last heartbeat to it.
+  var toldView: UInt64?
   var lastHeartbeatMicroseconds: UInt64 = 0
   /// Since when there is something that it has not been told.
   var newsMicroseconds: UInt64?
@@ -47,10 +53,14 @@ struct PeerState: Sendable {
   var heardView: UInt64?
   /// When it was told all acks last.
   var lastFullMicroseconds: UInt64 = 0
-  /// When it sent a heartbeat last.
+  /// When it last sent a heartbeat or a tally over this link; when a tally last named it as heard; the later of both.
+  var spokeMicroseconds: UInt64 = 0
+  var vouchedMicroseconds: UInt64?
   var heardMicroseconds: UInt64 = 0
   /// The member as which it speaks.
   var speaker: OriginIndex?
+  /// That member's place in the view, if it is a writer.
+  var writerPlace: Int?
   /// Its latest requests, and our latest requests to it.
   var wants = HeartbeatRequests()
   var toldWishes = HeartbeatRequests()

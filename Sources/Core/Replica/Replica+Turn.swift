@@ -107,6 +107,7 @@ extension Replica {
   /// Applies what may be applied, makes final what is, and reports.
   mutating func advance() {
     updateFrontier()
+    tallyIfDue()
     guard !health.isStopped else { return }
     applyAndFinalize()
     if !upgrade.isAdopted { noteAdoption() }
@@ -196,7 +197,7 @@ extension Replica {
     endIfForked(number)
     guard orderedLog.hasRecovered else { return }
     // Where much waits, batches are large, and promises that come late make entries be applied twice.
-    let isUrgent = gossip.isPrompt || orderedLog.tentative > Self.tentativeEntriesEager
+    let isUrgent = gossip.isPrompt || gossip.collector == nil && orderedLog.tentative > Self.tentativeEntriesEager
     heartbeat(force: !heads.isEmpty && isUrgent)
     checkBases()
     // A backlog gets its next slice in the next turn.

@@ -43,6 +43,9 @@ final class PeerLinks {
   /// The boot number of each peer whose program cannot follow the cluster's rules. Looked up only.
   private var outdated: [PublicKey: (boot: UInt64, until: NIODeadline)] = [:]
 
+  /// Whether other nodes have heard a peer within so many microseconds, while its link had nothing to carry.
+  var isVouchedFor: (PeerIndex, UInt64) -> Bool = { _, _ in false }
+
   init(outbox: Outbox) { self.outbox = outbox }
 
   subscript(peer: PeerIndex) -> Connection? { peer.int < links.count ? links[peer.int] : nil }
@@ -104,8 +107,9 @@ final class PeerLinks {
   private func twin(of key: PublicKey, boot: UInt64) -> Connection? {
     let now = NIODeadline.now()
     return links.lazy.compactMap { $0 }.first { link in
-      link.established?.publicKey == key && link.tag != boot && link.isOpen
-        && now - link.lastRead < .milliseconds(Self.twinMilliseconds)
+      guard link.established?.publicKey == key, link.tag != boot, link.isOpen else { return false }
+      return now - link.lastRead < .milliseconds(Self.twinMilliseconds)
+        || peer(of: link).map { isVouchedFor($0, UInt64(Self.twinMilliseconds) * 1_000) } == true
     }
   }
 
@@ -144,10 +148,11 @@ final class PeerLinks {
 
   /// Aborts half-open links, which show by their silence.
   func closeSilent(at now: NIODeadline) {
-    for case let link? in links {
+    for case (let index, let link?) in links.enumerated() {
       // A link that is cut one way is still read, but its frames are discarded.
       let heard = isCut(from: link.established?.publicKey) ? min(link.lastRead, cutSince) : link.lastRead
       guard now - heard > .microseconds(Int64(LinkRules.silenceMicroseconds)) else { continue }
+      if isVouchedFor(PeerIndex(UInt32(index)), LinkRules.silenceMicroseconds) { continue }
       link.abort(reason: "nothing heard for \(LinkRules.silenceMicroseconds / 1_000) ms")
     }
   }

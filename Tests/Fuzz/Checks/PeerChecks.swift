@@ -47,6 +47,7 @@ enum PeerChecks {
     case .logs(let logs): try expect(logs.ends.count <= logs.originCount, "more logs than origins")
     case .archive(.pages(_, let pages)): try expect(pages.count <= ArchiveMessage.pagesMax, "\(pages.count) pages")
     case .archive(.request(let first)): try expect(first < ArchivePage.countMax, "a page past the archive: \(first)")
+    case .tally(let tally): try expect(tally.beats.count <= 2 * Limits.membersMax, "\(tally.beats.count) beats")
     case .heartbeat, .digest, .vector, .served, .detector, .snapshot, .head, .version, .recall, .offer: break
     }
     return true

@@ -122,6 +122,13 @@ extension Seeds {
       .addresses([address, address]), .served(origin: OriginIndex(65_535), through: 1 << 63),
       .prune([OriginIndex(0), OriginIndex(300)]), .archive(.request(first: 300)), .archive(.pages(first: 300, [])),
       .logs(ActiveLogs(originCount: 301, ends: [Dot(origin: OriginIndex(300), sequence: 5)])),
+      .tally(
+        Tally(
+          view: 3, turn: 300, heard: MemberSet(first: 128), awaited: Stamp(900),
+          beats: [WriterBeat(writer: OriginIndex(300), promise: Stamp(800), sequence: 5)],
+          acks: [
+            SharedAck(Ack(origin: OriginIndex(300), head: Head(sequence: 5, hash: Self.hash)), by: MemberSet(place: 70))
+          ])),
       .snapshot(.query), .snapshot(.request(hash: Self.hash, offset: UInt64(Limits.snapshotPieceBytes))),
       .snapshot(.piece(hash: Self.hash, offset: 0, bytes: [1, 2, 3])),
       .snapshot(.compacted(origin: OriginIndex(2), through: 300)),

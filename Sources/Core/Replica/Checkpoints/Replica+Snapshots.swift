@@ -63,14 +63,15 @@ extension Replica {
     // A member that is away would hold the whole log here for ever. Its own word counts for the snapshot that it needs.
     for member in view.members where member != me && (view.isWriter(member) || isHeard(member, now)) {
       // Nobody promises or acks before it holds what the view rests on, and that is all there is of closed logs.
-      let acked = gossip.frontier.acked(by: member)
-      guard gossip.frontier.promise(of: member) > .zero || !view.isWriter(member) && acked.entries > 0 else {
+      let acked = view.writers.map { gossip.frontier.acked($0, by: member) }
+      guard gossip.frontier.promise(of: member) > .zero || !view.isWriter(member) && acked.contains(where: { $0 > 0 })
+      else {
         return nil
       }
-      for origin in view.writers {
+      for (origin, sequence) in zip(view.writers, acked) {
         let held = orderedLog[origin].held.sequence
         let far = held - min(held, Self.awaitedEntriesMax)
-        limits[origin.int] = min(limits[origin.int], max(acked[origin], far))
+        limits[origin.int] = min(limits[origin.int], max(sequence, far))
       }
     }
     return limits

@@ -26,21 +26,29 @@ extension Replica {
   private var hasPromisedFinal: Bool { own.lastBeat.map { $0.promise >= gossip.frontier.final } ?? false }
 
   /// A member that has promised to change the view says no more than that it is there; so does one that is none.
+  var isSilent: Bool { me == nil || hasPromisedToChange || !membership.holdsBase }
+
   mutating func sendHeartbeats(force: Bool, needed: Stamp = .zero, isIdle: Bool) {
-    let isSilent = me == nil || hasPromisedToChange || !membership.holdsBase
-    let beat = isSilent ? nil : own.lastBeat
-    let durable = isSilent ? [] : view.writers.map { (origin: $0, head: orderedLog[$0].acked) }
+    // First, since the last tally of a turn names the collector for the heartbeat.
+    tallyIfDue()
+    var progress = OwnProgress(clock: clock.reading)
+    (progress.needed, progress.awaited, progress.isIdle) = (needed, awaitedEverywhere, isIdle)
+    progress.knowsTime = clock.median.isSet
+    if !isSilent { (progress.beat, progress.durable) = (own.lastBeat, view.writers.map { ($0, orderedLog[$0].acked) }) }
     var actions: [GossipAction] = []
-    gossip.heartbeats(
-      beat: beat, durable: durable, force: force, needed: needed, isIdle: isIdle, awaited: awaitedEverywhere,
-      clock: clock.reading, nowMicroseconds: now.monotonicMicroseconds, &actions)
-    if !isSilent, gossip.isAskedForSignedHeartbeat { relaySignedHeartbeat(beat: beat, durable: durable, &actions) }
+    let hadFallenBack = gossip.hasFallenBack
+    gossip.heartbeats(progress, force: force, nowMicroseconds: now.monotonicMicroseconds, &actions)
+    // The wait for a failed collector says nothing about how long a majority needs.
+    if gossip.hasFallenBack, !hadFallenBack { writers.lag.end() }
+    if !isSilent, gossip.isAskedForSignedHeartbeat {
+      relaySignedHeartbeat(beat: progress.beat, durable: progress.durable, &actions)
+    }
     emit(actions)
   }
 
   /// This node's own acks count from here on as well, unless it has stopped to ack.
   mutating func acknowledge(_ origin: OriginIndex) {
-    guard me != nil, !hasPromisedToChange, membership.holdsBase else { return }
+    guard !isSilent else { return }
     gossip.acknowledge(Ack(origin: origin, head: orderedLog[origin].acked))
   }
 
@@ -112,6 +120,32 @@ extension Replica {
   func awaitsPromise() -> Bool {
     guard isWriter, let awaited, awaited > own.lastBeat?.promise ?? .zero else { return false }
     return clock.reaches(awaited)
+  }
+
+  // MARK: Tallies
+
+  /// Call before final entries are applied: the other writers wait for the same ones.
+  mutating func tallyIfDue() {
+    guard let me, gossip.collector == me else { return }
+    if let wanted = orderedLog.oldestTentative, wanted <= gossip.frontier.final { gossip.hurryTally() }
+    var actions: [GossipAction] = []
+    gossip.tallyIfDue(
+      isSilent: isSilent, awaited: awaitedEverywhere, nowMicroseconds: now.monotonicMicroseconds, &actions)
+    emit(actions)
+  }
+
+  mutating func receive(_ tally: Tally, from peer: PeerIndex) {
+    noteView(tally.view, of: peer, isBeat: false)
+    let collector = gossip.collector
+    let counts = gossip.receive(
+      tally, from: peer, nowMicroseconds: now.monotonicMicroseconds, held: orderedLog.heldSequence
+    ) { [logs = orderedLog.logs] in logs[$0.origin.int].has($0.head) }
+    guard counts else { return }
+    for beat in tally.beats where views.watchesNewcomers && tally.view == views.knownView {
+      change(.heardView(from: .origin(beat.writer), view: tally.view, isBeat: true))
+    }
+    if writers.lag.round != nil { timeMembers() }
+    if gossip.collector != collector || tally.awaited > .zero { heartbeat(force: false) }
   }
 
   // MARK: Signed heartbeats

@@ -33,9 +33,10 @@ extension Replica {
   /// How much the node at the other end may have acked in this view. Its acks may be forgotten here, or on their way,
   /// so all that this node has acked counts, too.
   func recall(of peer: PeerIndex) -> Recall {
-    let acked = peers.origin(of: peer).map(gossip.frontier.acked(by:))
-    let acks = view.writers.map {
-      Dot(origin: $0, sequence: max(acked?[$0] ?? 0, orderedLog[$0].acked.sequence))
+    let member = peers.origin(of: peer)
+    let acks = view.writers.map { writer in
+      let acked = member.map { gossip.frontier.acked(writer, by: $0) } ?? 0
+      return Dot(origin: writer, sequence: max(acked, orderedLog[writer].acked.sequence))
     }
     return Recall(rules: configuration.programVersion, view: view.number, acks: acks.filter { $0.sequence > 0 })
   }

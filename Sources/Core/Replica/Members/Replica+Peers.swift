@@ -34,6 +34,7 @@ extension Replica {
       detect(.message(from: speaker, message))
     case .view(let message): receive(message, from: peer)
     case .archive(let message): receive(message, from: peer)
+    case .tally(let tally): receive(tally, from: peer)
     case .word(let word): receive(word, from: peer)
     case .snapshot(let message): receive(message, from: peer)
     case .proof(let proof): learn(proof, from: peer)

@@ -29,6 +29,8 @@ public enum DropReason: Hashable, Sendable, CustomStringConvertible {
 extension Replica {
   /// Writers that see the same link close propose one after the other.
   private static let dropStaggerMicroseconds: UInt64 = 10_000
+  /// A writer that the collector does not hear needs this long to fall back, or to be relayed.
+  private static let talliedPatienceMicroseconds: UInt64 = 350_000
 
   // MARK: Timing
 
@@ -55,7 +57,7 @@ extension Replica {
   }
 
   private func hasAnswered(_ member: OriginIndex, _ round: LagWatch.Round, of me: OriginIndex) -> Bool {
-    guard gossip.frontier.acked(by: member)[me] >= round.sequence else { return false }
+    guard gossip.frontier.acked(me, by: member) >= round.sequence else { return false }
     // A writer that is busy with its own batches promises only between them.
     return member == me || !view.isWriter(member) || hasPromised(round.stamp, member)
   }
@@ -76,7 +78,11 @@ extension Replica {
   }
 
   private var patience: UInt64? {
-    writers.lag.patience(atLeast: configuration.writers.dropAfterMicroseconds).map { seam(.patience, $0) }
+    writers.lag.patience(atLeast: leastPatience).map { seam(.patience, $0) }
+  }
+
+  private var leastPatience: UInt64 {
+    max(configuration.writers.dropAfterMicroseconds, gossip.collector == nil ? 0 : Self.talliedPatienceMicroseconds)
   }
 
   /// The members that finality has been waiting for, for longer than a writer may make it wait.
@@ -90,7 +96,7 @@ extension Replica {
     guard late.isEmpty else { return late }
     let unacked = view.writers.filter { gossip.frontier.majorityAcked($0) < orderedLog[$0].visible }
     return view.members.filter { member in
-      unacked.contains { gossip.frontier.acked(by: member)[$0] < orderedLog[$0].visible }
+      unacked.contains { gossip.frontier.acked($0, by: member) < orderedLog[$0].visible }
     }
   }
 
@@ -102,6 +108,7 @@ extension Replica {
     guard view.isWriter(origin), micros >= since + WriterWatch.settledLinkMicroseconds else { return }
     // The end of a link that was silent already is no news: others relay that writer, or it is late anyway.
     guard !gossip.isRelayed(origin) else { return }
+    if let peer = peer(of: origin), gossip.hasMissedTurn(peer, nowMicroseconds: micros) { return }
     writers.closed.removeAll { $0.writer == origin }
     writers.closed.append((origin, micros))
   }
@@ -185,7 +192,7 @@ extension Replica {
       view.writers.filter { writer in !writers.closed.contains { $0.writer == writer } }.firstIndex(of: me) ?? 0
     let isFirst = writers.closed.contains { micros >= $0.atMicroseconds + UInt64(rank) * Self.dropStaggerMicroseconds }
     let disbelieved = unbelieved(rank: rank)
-    writers.lag.note { frontier.acked(by: $0)[me] }
+    writers.lag.note { frontier.acked(me, by: $0) }
     return view.writers.compactMap { writer in
       guard writer != me else { return nil }
       if isFirst, writers.closed.contains(where: { $0.writer == writer }) { return (writer, .linkClosed) }
@@ -196,10 +203,10 @@ extension Replica {
       if membership.silent.contains(where: { $0.member == writer }) { return (writer, .silent) }
       if disbelieved.contains(writer) { return (writer, .unbelieved) }
       let overdue = writers.lag.overdueMicroseconds(writer)
-      if overdue >= writers.lag.ackPatience(atLeast: configuration.writers.dropAfterMicroseconds) {
+      if overdue >= writers.lag.ackPatience(atLeast: leastPatience) {
         return (writer, .late(microseconds: overdue))
       }
-      guard let round = writers.lag.round, let patience, !hasPromised(round.stamp, writer),
+      guard let round = writers.lag.round, let patience, !hasPromised(round.stamp, writer), !gossip.awaitsNextCollector,
         round.elapsedMicroseconds >= (gossip.isRelayed(writer) ? 2 : 1) * patience
       else { return nil }
       return (writer, .late(microseconds: round.elapsedMicroseconds))
