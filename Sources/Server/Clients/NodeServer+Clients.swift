@@ -115,7 +115,9 @@ extension NodeServer {
   func takeOrders() -> [Submission] {
     // A second batch could not leave before the commit that has waited for its round.
     if gathersOrders() || runtime.isWriteHeld && !isAboutToStop { return [] }
-    guard runtime.isCommitting, !phase.isStopping else { return orders.takeAll() }
+    guard runtime.isCommitting, !phase.isStopping else {
+      return isAboutToStop ? orders.takeAll() : orders.takeBatch(at: .now())
+    }
     let isStalled = disk.syncer.busyMilliseconds >= OrderIntake.holdMillisecondsMax
     guard isStalled || orders.waitingCommands > Limits.tentativeEntriesMax else { return [] }
     let refusal = RequestRefusal(.notReady, "this node's disk is stalled; retry on another node")

@@ -13,6 +13,8 @@ final class OrderIntake {
   static let commandsShare = 256
   /// With so many commands, the cost of their batch does not matter any more.
   static let gatheredCommandsMax = 2_048
+  /// A request of so few commands is never divided between batches.
+  static let undividedCommandsMax = 16
 
   /// They enter the replica at the end of the turn, after the messages of peers.
   private var waiting: [Submission] = []
@@ -25,6 +27,7 @@ final class OrderIntake {
   /// Set by the first submission that finds the node not ready. After this time, none is held until it has been ready.
   private var holdDeadline: NIODeadline?
   private var pace: BatchPace
+  private var window = OrderWindow()
   private(set) var accepted: UInt64 = 0
   private(set) var times = CommandTimes()
 
@@ -64,12 +67,55 @@ final class OrderIntake {
 
   /// Until when the submissions wait for their batch at most; nil if there are none, or they are due.
   func holdOrders(_ round: RoundState, at now: NIODeadline) -> NIODeadline? {
-    waiting.isEmpty || isHolding || isBatchFull ? nil : pace.holdOrders(round, at: now)
+    guard !waiting.isEmpty, !isHolding else { return nil }
+    return window.hold(waitingCommands, at: now) ?? (isBatchFull ? nil : pace.holdOrders(round, at: now))
   }
 
   func roundEnd(at now: NIODeadline) -> NIODeadline? { isBatchFull ? nil : pace.roundEnd(at: now) }
-  func note(_ round: RoundState, at now: NIODeadline) { pace.note(round, at: now) }
   func noteCommit(inTurnOf time: TimeAmount) { pace.noteCommit(inTurnOf: time) }
+
+  func note(_ round: RoundState, at now: NIODeadline) {
+    pace.note(round, at: now)
+    window.note(round, at: now)
+  }
+
+  /// Takes the submissions that the window has room for, and ends a hold.
+  func takeBatch(at now: NIODeadline) -> [Submission] {
+    var batch = takeAll()
+    let commands = batch.reduce(0) { $0 + $1.commands.count }
+    let room = window.room(for: commands, at: now)
+    if room < commands { (batch, waiting) = divide(batch, room: room) }
+    waitingCommands = waiting.reduce(0) { $0 + $1.commands.count }
+    window.noteTaken(commands - waitingCommands)
+    return batch
+  }
+
+  /// Shares the room equally among the accounts, so that none waits behind another. Each keeps its own order.
+  private func divide(_ submissions: [Submission], room: Int) -> (now: [Submission], later: [Submission]) {
+    let accounts = submissions.map { account($0.session) }
+    var shares = Dictionary(zip(accounts, submissions.map(\.commands.count)), uniquingKeysWith: +)
+    var left = room
+    for (place, wish) in shares.sorted(by: { $0.value < $1.value }).enumerated() {
+      let share = min(wish.value, max(1, left / (shares.count - place)))
+      shares[wish.key] = share
+      left -= share
+    }
+    var (now, later): ([Submission], [Submission]) = ([], [])
+    for (account, var submission) in zip(accounts, submissions) {
+      let (share, count) = (shares[account] ?? 0, submission.commands.count)
+      let taken = share <= 0 ? 0 : count <= Self.undividedCommandsMax ? count : min(count, share)
+      shares[account] = share - taken
+      if taken > 0 {
+        now.append(submission)
+        guard taken < count else { continue }
+        now[now.count - 1].commands.removeLast(count - taken)
+        submission.commands.removeFirst(taken)
+        submission.firstRequest += UInt64(taken)
+      }
+      later.append(submission)
+    }
+    return (now, later)
+  }
 
   /// Takes every submission, and ends a hold.
   func takeAll() -> [Submission] {

@@ -6,6 +6,10 @@ package struct RoundState: Equatable, Sendable {
   package var newest = Stamp.zero
   /// Everything up to here is final.
   package var final = Stamp.zero
+  /// And in the book. Set only with `gossipingWriters`.
+  package var applied = Stamp.zero
+  /// The number of writers; nil in a small cluster, or if this node is not one of them.
+  package var gossipingWriters: Int?
   /// Some entry is on this disk, and not final.
   package var awaitsFinality = false
   /// A batch of another writer waits for this disk.
@@ -17,13 +21,16 @@ package struct RoundState: Equatable, Sendable {
 }
 
 extension Replica {
-  /// - Complexity: O(writers²) in a small cluster, else O(1).
+  /// - Complexity: O(writers²) in a small cluster, else O(writers).
   package var round: RoundState {
     var round = RoundState()
     guard let me else { return round }
     (round.newest, round.final) = (orderedLog[me].heldStamp, gossip.frontier.final)
     round.awaitsFinality = round.final < round.newest
-    guard gossip.isPrompt, gossip.authorReachesAll else { return round }
+    guard gossip.isPrompt, gossip.authorReachesAll else {
+      if isWriter { (round.applied, round.gossipingWriters) = (viewStamp, view.writers.count) }
+      return round
+    }
     let hasOwnBatch = orderedLog[me].durable < orderedLog[me].held.sequence
     for writer in view.writers where writer != me {
       let durable = orderedLog[writer].durable

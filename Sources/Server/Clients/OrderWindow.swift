@@ -1,0 +1,82 @@
+import DequeModule
+import NIOCore
+import Primitives
+import Replica
+
+/// Keeps a writer from taking orders faster than they become final.
+///
+/// Taking an order is cheap, and every node has to match it. So many writers together can take far more than the
+/// cluster gets through. As in TCP, a writer has a window of commands that are not final, sized by the time that they
+/// need. The others wait at the door, where they cost the other nodes nothing.
+struct OrderWindow {
+  /// The time to finality at a full load, unless the nodes are too far apart for it.
+  static let target = TimeAmount.milliseconds(400)
+  /// The windows of all writers together hold at least so many commands.
+  static let commandsMin = 4_096
+  /// A window holds at least this part of the waiting commands, which bounds their wait.
+  static let queueParts = 16
+  /// If finality stands still for so long, the node takes orders as they come: it may be cut off.
+  static let stall = TimeAmount.seconds(2)
+
+  private struct Flight {
+    let stamp: Stamp
+    let commands: Int
+    /// With those that were under way before it.
+    let total: Int
+    let left: NIODeadline
+  }
+
+  private var flights: Deque<Flight> = []
+  private var underWay = 0
+  /// Commands of this turn, which have no stamps yet.
+  private var taken = 0
+  private var size = 0
+  private var fastest: TimeAmount?
+  /// How much longer than the fastest batch the recent ones took. Batches that follow sooner would only add to that.
+  private var queueing = TimeAmount.zero
+  private var progress = (stamp: Stamp.zero, at: NIODeadline.distantPast)
+
+  mutating func noteTaken(_ commands: Int) { taken += commands }
+
+  /// Call before and after each step of the replica.
+  mutating func note(_ round: RoundState, at now: NIODeadline) {
+    let taken = exchange(&taken, with: 0)
+    guard let writers = round.gossipingWriters else { return self = OrderWindow() }
+    if round.applied != progress.stamp || flights.isEmpty { progress = (round.applied, now) }
+    while let flight = flights.first, flight.stamp <= round.applied {
+      underWay -= flights.removeFirst().commands
+      resize(by: flight, took: max(now - flight.left, .microseconds(1)))
+    }
+    size = max(size, Self.commandsMin / writers)
+    guard taken > 0, round.newest > round.applied, isLimiting(at: now) else { return }
+    underWay += taken
+    flights.append(Flight(stamp: round.newest, commands: taken, total: underWay, left: now))
+  }
+
+  private mutating func resize(by flight: Flight, took time: TimeAmount) {
+    let fastest = min(fastest ?? time, time)
+    self.fastest = fastest
+    queueing = .nanoseconds((queueing + min(time - fastest, Self.target)).nanoseconds / 2)
+    let target = max(Self.target.nanoseconds, fastest.nanoseconds * 3 / 2)
+    let fitting = Int(Int64(flight.total) * target / time.nanoseconds)
+    size = time.nanoseconds > target ? min(size, fitting) : max(size, min(fitting, 2 * flight.total))
+  }
+
+  private func isLimiting(at now: NIODeadline) -> Bool {
+    size > 0 && (flights.isEmpty || now < progress.at + Self.stall)
+  }
+
+  /// How many of the waiting commands may leave now.
+  func room(for waiting: Int, at now: NIODeadline) -> Int {
+    isLimiting(at: now) ? min(waiting, max(0, max(size, waiting / Self.queueParts) - underWay)) : waiting
+  }
+
+  /// Until when the waiting commands are held at most; nil if some leave now.
+  func hold(_ waiting: Int, at now: NIODeadline) -> NIODeadline? {
+    guard let last = flights.last, isLimiting(at: now) else { return nil }
+    // A batch costs the same however little room there was for it.
+    guard room(for: waiting, at: now) >= min(waiting, size / 2) else { return progress.at + Self.stall }
+    let end = last.left + queueing
+    return now < end && waiting < OrderIntake.gatheredCommandsMax ? end : nil
+  }
+}
