@@ -24,7 +24,7 @@ extension ViewChange {
     _ ballot: LeaseBallot, name: String, token: StoreToken, _ certificate: Certificate, from sender: ViewPeer
   ) {
     guard isProposing, target == nil, token != .none, case .node(let key) = sender, key.nodeID == ballot.node,
-      value.namesake(of: name, key: key) == nil, value.hasOriginsLeft
+      value.namesake(of: name, key: key) == nil, value.hasOriginsLeft, value.hasRoom(for: key)
     else { return }
     guard !mutex.isStale(ballot) else {
       return send(
@@ -89,7 +89,8 @@ extension ViewChange {
 
   mutating func tickJoiner() {
     // Admitted already, if only the base were here.
-    guard let joiner, entering == nil, target == nil, value.hasOriginsLeft else { return }
+    guard let joiner, entering == nil, target == nil, value.hasOriginsLeft, value.hasRoom(for: signatures.publicKey)
+    else { return }
     switch joiner.state {
     case .resting(let until):
       guard hearsMajority else {

@@ -247,6 +247,11 @@ public struct ViewValue: Hashable, Sendable {
 
   var hasOriginsLeft: Bool { origins.count < originsMax }
 
+  /// Whether a node can join without exceeding `Limits.membersMax`. A member's new origin takes that member's place.
+  package func hasRoom(for key: PublicKey) -> Bool {
+    members.count < Limits.membersMax || members.contains { origins[$0.origin.int].publicKey == key }
+  }
+
   /// How many members view 0 had.
   public var founders: Int { origins.prefix { $0.origin.incarnation == 0 }.count }
 

@@ -210,6 +210,8 @@ public indirect enum Notice: Equatable, Sendable, CustomStringConvertible {
   case olderProgram(PeerIndex)
   /// This node needs a new origin, and the cluster has used all.
   case noOriginsLeft
+  /// This node cannot join before a member leaves.
+  case clusterFull
   /// This node is not a member any more; it joins again unless it was to leave.
   case sealed(OriginIndex)
   /// The last run did not shut down cleanly, and may have lost a batch that it had sent.
@@ -283,6 +285,9 @@ public indirect enum Notice: Equatable, Sendable, CustomStringConvertible {
     case .removing(let member): "\(names.member(member)) has been silent for too long; proposing a view without it"
     case .olderProgram(let peer):
       "\(names.peer(peer)) runs an older program that cannot follow this cluster: upgrade it"
+    case .clusterFull:
+      "this node cannot join: the cluster has \(Limits.membersMax) members, which is the limit. It follows them, and "
+        + "joins once one is removed (`rialto leave`, `rialto expel`)"
     case .noOriginsLeft: "this node cannot write: it needs a new origin, and the cluster has used all its origins"
     case .sealed(let origin): "this node, as \(names.origin(origin)), is not a member any more"
     case .termOver(let origin):

@@ -149,6 +149,7 @@ final class HealthMonitor {
     if let awaited = replica.awaitedNodes(now) {
       return refusal("this node takes no orders before it hears from \(awaited); start what is down")
     }
+    if replica.isClusterFull { return refusal("\(Notice.clusterFull); send orders to a member") }
     if replica.member == nil {
       return refusal("this node is catching up and is not a member yet; try again in a second, or use another node")
     }

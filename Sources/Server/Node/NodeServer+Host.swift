@@ -138,7 +138,7 @@ extension Notice {
     switch self {
     case .dropping(_, .stopping): .notice
     case .bookMismatch, .fork, .attestationDiffers, .checkpointChanged, .checkpointContradicted, .fillDiffers,
-      .badSnapshot, .forkUndecided, .finding, .noOriginsLeft:
+      .badSnapshot, .forkUndecided, .finding, .noOriginsLeft, .clusterFull:
       .error
     case .badBatch, .badSignature, .badWord, .badAddress, .quarantined, .unbelieved, .unprovenClaim, .gaveUp, .sealed,
       .voided, .diskLost, .fillMissing, .voidTailLost, .injected, .leftOut, .sentTwice, .termOver, .dropping,

@@ -32,6 +32,7 @@ struct MembershipState: Sendable {
   var departed: Set<OriginIndex> = []
   var nextProposalMicroseconds: UInt64 = 0
   var hasNoticedNoOrigins = false
+  var hasNoticedFullCluster = false
   private(set) var isLeaving = false
   var leaveDeadlineMicroseconds: UInt64?
   /// Some node has said in which view it is.
@@ -208,9 +209,21 @@ extension Replica {
     else { return }
     guard missingEntries <= Self.joinMissingMax, standby.stoppingSinceMicroseconds == nil else { return }
     guard hasOriginsLeft else { return noticeNoOrigins() }
+    guard !isClusterFull else { return noticeFullCluster() }
     // A store that was admitted once never is again: what it held then may be in nobody's memory but its own.
     let token = views.joinToken(orElse: StoreToken(generator.next() | 1))
     change(.join(name: membership.name, token: token))
+  }
+
+  /// Whether this node is no member, and its view has no room for another one.
+  package var isClusterFull: Bool { me == nil && !views.value.hasRoom(for: signatures.publicKey) }
+
+  /// Says so once, when a majority has confirmed that the view is the newest.
+  private mutating func noticeFullCluster() {
+    guard !membership.hasNoticedFullCluster, gossip.majorityHeardMicroseconds(now: now.monotonicMicroseconds) != nil
+    else { return }
+    membership.hasNoticedFullCluster = true
+    notify(.clusterFull)
   }
 
   // MARK: Views of others
