@@ -92,7 +92,9 @@ public struct AddressBook: Sendable {
   /// The one that came first.
   public subscript(_ origin: OriginIndex) -> AddressRecord? { records(of: origin).first }
 
-  public func records(of origin: OriginIndex) -> [AddressRecord] { all.filter { $0.origin == origin } }
+  public func records(of origin: OriginIndex) -> [AddressRecord] {
+    Array(all[all.leadingCount { $0.origin < origin }...].prefix { $0.origin == origin })
+  }
 
   /// The address at which a reader reaches a member best; nil if none of them leads there.
   /// - Parameter isSameHost: whether the reader is on this node's host.

@@ -8,6 +8,8 @@ public struct Dialer: Sendable {
   public static let attemptMicrosecondsMax: UInt64 = 3_000_000
   /// The member with the larger index leaves the other this long to dial first, so that two seldom dial each other.
   public static let courtesyMicroseconds: UInt64 = 150_000
+  /// The seeds, and every address of every member.
+  static let targetsMax = Limits.peerAddressesMax + Limits.membersMax * AddressBook.addressesMax
 
   private struct Target: Sendable {
     var address: String
@@ -19,7 +21,7 @@ public struct Dialer: Sendable {
     var isRefused = false
   }
 
-  /// In order of first mention; at most `Limits.peerAddressesMax`.
+  /// In order of first mention; at most `targetsMax`.
   private var targets: [Target] = []
 
   public init() {}
@@ -27,7 +29,7 @@ public struct Dialer: Sendable {
   /// Adds an address or, if known, leaves it.
   public mutating func add(_ address: String, notBeforeMicroseconds: UInt64, isSeed: Bool = false) {
     guard !address.isEmpty, !targets.contains(where: { $0.address == address }),
-      targets.count < Limits.peerAddressesMax
+      targets.count < Self.targetsMax
     else { return }
     targets.append(Target(address: address, isSeed: isSeed, notBeforeMicroseconds: notBeforeMicroseconds))
   }

@@ -68,9 +68,14 @@ public struct View: Hashable, Sendable {
     self.rules = rules
   }
   public var majority: Int { members.count / 2 + 1 }
-  public func contains(_ origin: OriginIndex) -> Bool { members.contains(origin) }
+  public func contains(_ origin: OriginIndex) -> Bool { Self.has(origin, members) }
 
-  public func isWriter(_ origin: OriginIndex) -> Bool { writers.contains(origin) }
+  public func isWriter(_ origin: OriginIndex) -> Bool { Self.has(origin, writers) }
+
+  private static func has(_ origin: OriginIndex, _ ascending: [OriginIndex]) -> Bool {
+    let place = ascending.leadingCount { $0.value < origin.value }
+    return place < ascending.count && ascending[place] == origin
+  }
 }
 
 /// The members of view 0 and the restores since, from which the cluster's id follows.

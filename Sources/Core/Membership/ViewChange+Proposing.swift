@@ -64,11 +64,15 @@ extension ViewChange {
       ballot: ballot, fence: fence, startedMicroseconds: now, resendAtMicroseconds: now + ViewLimits.resendMicroseconds)
     // To oneself first: durable before anybody else hears of the ballot.
     prepare(ballot, fence: nil, from: me)
-    for elector in electors where elector != me { sendPrepare(ballot, fence, to: elector) }
+    sendPrepare(ballot, fence, to: otherElectors())
   }
 
-  private mutating func sendPrepare(_ ballot: Ballot, _ fence: LeaseBallot?, to elector: OriginIndex) {
-    send(.prepare(view: view.number, ballot, fence: fence), to: .origin(elector), after: acceptor.promisePersist)
+  private func otherElectors(except hasAnswered: (OriginIndex) -> Bool = { _ in false }) -> [ViewPeer] {
+    electors.filter { $0 != me && !hasAnswered($0) }.map(ViewPeer.origin)
+  }
+
+  private mutating func sendPrepare(_ ballot: Ballot, _ fence: LeaseBallot?, to peers: [ViewPeer]) {
+    send(.prepare(view: view.number, ballot, fence: fence), toAll: peers, after: acceptor.promisePersist)
   }
 
   /// - Source: `docs/internals/views.md`, rule 10.
@@ -98,7 +102,7 @@ extension ViewChange {
     current.valueHash = chosen.hash
     current.resendAtMicroseconds = now + ViewLimits.resendMicroseconds
     proposer.proposal = current
-    for elector in electors { send(.accept(view: view.number, current.ballot, chosen), to: .origin(elector)) }
+    send(.accept(view: view.number, current.ballot, chosen), toAll: electors.map(ViewPeer.origin))
   }
 
   /// The value that a proposer is free to choose: as wished, if a majority of its members can be heard now. Otherwise
@@ -176,7 +180,7 @@ extension ViewChange {
 
   /// Tells those who leave, stay and come. A node that misses it is shown the decision when it is heard again.
   private mutating func announce(_ decision: Decision) {
-    for elector in electors where elector != me { send(.decided(decision), to: .origin(elector)) }
+    send(.decided(decision), toAll: otherElectors())
     for member in decision.value.members where member.origin.int >= value.origins.count {
       send(.decided(decision), to: .node(decision.value.origins[member.origin.int].publicKey))
     }
@@ -190,13 +194,11 @@ extension ViewChange {
       commits.isDurable(acceptor.promisePersist)
     else { return }
     proposer.proposal?.resendAtMicroseconds = now + ViewLimits.resendMicroseconds
-    for elector in electors where elector != me {
-      if let chosen = current.value {
-        guard !current.votes.contains(elector) else { continue }
-        send(.accept(view: view.number, current.ballot, chosen), to: .origin(elector))
-      } else if !current.hasPromise(of: elector) {
-        sendPrepare(current.ballot, current.fence, to: elector)
-      }
+    if let chosen = current.value {
+      let silent = otherElectors(except: { current.votes.contains($0) })
+      send(.accept(view: view.number, current.ballot, chosen), toAll: silent)
+    } else {
+      sendPrepare(current.ballot, current.fence, to: otherElectors(except: current.hasPromise))
     }
   }
 

@@ -272,12 +272,22 @@ public struct ViewChange: Sendable {
   mutating func send(
     _ message: ViewMessage, to peer: ViewPeer, as sender: ViewPeer? = nil, after persist: PersistNumber = 0
   ) {
+    send(message, toAll: [peer], as: sender, after: persist)
+  }
+
+  /// Signs the message once for all receivers.
+  mutating func send(
+    _ message: ViewMessage, toAll peers: [ViewPeer], as sender: ViewPeer? = nil, after persist: PersistNumber = 0
+  ) {
     let persist = seam(.sendAfter, persist, with: message)
-    if let me, peer == .origin(me) { return commits.holdOwnMessage(message, after: persist) }
+    let own = me.map(ViewPeer.origin)
+    let others = peers.filter { $0 != own }
+    if others.count < peers.count { commits.holdOwnMessage(message, after: persist) }
+    guard !others.isEmpty else { return }
     let signed = SignedViewMessage(
-      sender: sender ?? me.map { .origin($0) } ?? .node(signatures.publicKey), message, cluster: configuration.cluster,
+      sender: sender ?? own ?? .node(signatures.publicKey), message, cluster: configuration.cluster,
       signatures: signatures)
-    effects.append(.send(to: peer, signed, afterPersist: persist))
+    for peer in others { effects.append(.send(to: peer, signed, afterPersist: persist)) }
   }
 
   /// Forgets all that belongs to one view.

@@ -44,13 +44,11 @@ extension Replica {
   /// Lets this member vote once a majority has answered, and its disk has what they recall. Repairs fetch the rest.
   mutating func checkAcks() {
     defer { views.mayVote = ackCheck.isDone || me == nil || view.rules == .first }
-    guard !ackCheck.isDone, me != nil else { return }
-    let nodes = view.members.map { register.origins[$0.int].publicKey }
-    let answers = ackCheck.recalls.filter { nodes.contains($0.node) }
+    guard !ackCheck.isDone, me != nil, ackCheck.recalls.count + 1 >= view.majority else { return }
+    var silent = Set(view.members.map { register.origins[$0.int].publicKey })
+    let answers = ackCheck.recalls.filter { silent.remove($0.node) != nil }
     let open = answers.filter { !covers($0.recall) }
-    let unanswered = gossip.connectedPeers.filter { peer in
-      peers.key(of: peer).map { node in nodes.contains(node) && !answers.contains { $0.node == node } } ?? false
-    }
+    let unanswered = gossip.connectedPeers.filter { peers.key(of: $0).map(silent.contains) ?? false }
     let waits = open.map(\.atMicroseconds) + unanswered.map(peers.linkedMicroseconds(of:))
     guard answers.count - open.count + 1 >= view.majority,
       waits.allSatisfy({ now.monotonicMicroseconds >= $0 + AckCheck.patienceMicroseconds })

@@ -7,11 +7,13 @@ struct MemberAddresses: Sendable {
   /// Addresses are told again once in so many digests.
   private static let roundsPerTelling: UInt64 = 16
   private static let correctionsMax = 16
+  /// Peers to which a node passes on a new address. All others do the same, and the owner tells each of its links.
+  static let fanout = 6
 
   var book: AddressBook
   var dialer = Dialer()
   /// Addresses as they were dialled, with who answered: a seed may be written otherwise than a member writes its own.
-  private(set) var aliases: [(address: String, key: PublicKey)] = []
+  private(set) var aliases: [String: PublicKey] = [:]
   /// Addresses of origins that are not known yet.
   private var strangers: [AddressRecord] = []
   /// How often this node has said its address again, since others held an older one for newer.
@@ -23,10 +25,7 @@ struct MemberAddresses: Sendable {
     for address in configuration.seeds { dialer.add(address, notBeforeMicroseconds: 0, isSeed: true) }
   }
 
-  mutating func answered(_ address: String, by key: PublicKey) {
-    aliases.removeAll { $0.address == address }
-    aliases.append((address, key))
-  }
+  mutating func answered(_ address: String, by key: PublicKey) { aliases[address] = key }
 
   /// Drops the addresses of a sealed origin.
   mutating func forget(_ origin: OriginIndex) {
@@ -131,19 +130,19 @@ extension Replica {
   mutating func dueAddresses(_ micros: UInt64) -> [String] {
     let others = view.members.count - (me == nil ? 0 : 1)
     guard views.isBehind || gossip.connectedMembers < others || gossip.connectedPeers.isEmpty else { return [] }
-    let (known, aliases, directory, connected) = (addresses.book.all, addresses.aliases, peers, peers.origins)
+    let (aliases, directory, connected) = (addresses.aliases, peers, peers.origins)
+    let owners = Dictionary(addresses.book.all.map { ($0.address, $0.origin) }) { _, newer in newer }
     let (members, names, mine) = (view, register, signatures.publicKey)
     // A node that knows nobody that is there tries everybody it has ever heard of: they may know who is.
     let isAlone = gossip.connectedMembers == 0
     // A node that cannot enter the newest view without a snapshot needs a majority of its members to attest one.
     let newest = views.newestKnown.value
     return addresses.dialer.due(nowMicroseconds: micros) { address in
-      if let record = known.last(where: { $0.address == address }) {
-        guard names[record.origin]?.publicKey != mine, !connected.contains(record.origin) else { return false }
-        return members.contains(record.origin) || newest.contains(record.origin) || isAlone
+      if let owner = owners[address] {
+        guard !connected.contains(owner), names[owner]?.publicKey != mine else { return false }
+        return members.contains(owner) || newest.contains(owner) || isAlone
       }
-      guard let alias = aliases.first(where: { $0.address == address }), let peer = directory.peer(with: alias.key)
-      else { return true }
+      guard let key = aliases[address], let peer = directory.peer(with: key) else { return true }
       // Behind a name with several addresses others may be found as well.
       return directory.ends(of: peer).isOneOfSeveral
     }
@@ -202,7 +201,9 @@ extension Replica {
       news.append(record)
     }
     guard !news.isEmpty else { return }
-    for other in gossip.connectedPeers where other != peer { tellAddresses(news, to: other) }
+    var others = gossip.connectedPeers.filter { $0 != peer }
+    while others.count > MemberAddresses.fanout { others.remove(at: Int(generator.below(UInt64(others.count)))) }
+    for other in others { tellAddresses(news, to: other) }
   }
 
   /// Whether the book has an address of a later origin of the same node.

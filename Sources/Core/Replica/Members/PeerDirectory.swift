@@ -33,6 +33,13 @@ struct PeerDirectory: Sendable {
 
   /// By peer index; nil for one that is not linked.
   private var peers: [Peer?] = []
+  /// The first link of each node. Looked up only.
+  private var links: [PublicKey: PeerIndex] = [:]
+  /// When the last notes of views were sent, oldest first.
+  private var viewNotesMicroseconds: [UInt64] = []
+  /// Notes of views to all peers within one pause. While a large cluster changes its view, every member meets many
+  /// that are a moment behind or ahead, and each note costs a whole decision.
+  static let viewNotesMax = 6
 
   private func peer(_ index: PeerIndex) -> Peer? { index.int < peers.count ? peers[index.int] : nil }
 
@@ -40,11 +47,15 @@ struct PeerDirectory: Sendable {
     _ index: PeerIndex, key: PublicKey, _ ends: LinkEnds, _ register: Register, nowMicroseconds now: UInt64
   ) {
     while peers.count <= index.int { peers.append(nil) }
+    linkDown(index)
     peers[index.int] = Peer(key: key, ends: ends, linkedMicroseconds: now, origin: register.index(of: key))
+    links[key] = min(index, links[key] ?? index)
   }
 
   mutating func linkDown(_ index: PeerIndex) {
-    if index.int < peers.count { peers[index.int] = nil }
+    guard let key = key(of: index) else { return }
+    peers[index.int] = nil
+    links[key] = peers.firstIndex { $0?.key == key }.map { PeerIndex(UInt32($0)) }
   }
 
   mutating func refresh(_ register: Register) {
@@ -60,10 +71,7 @@ struct PeerDirectory: Sendable {
   func origin(of index: PeerIndex) -> OriginIndex? { peer(index)?.origin }
   func speaker(of index: PeerIndex) -> OriginIndex? { peer(index)?.speaker }
 
-  /// - Complexity: O(peers).
-  func peer(with key: PublicKey) -> PeerIndex? {
-    peers.firstIndex { $0?.key == key }.map { PeerIndex(UInt32($0)) }
-  }
+  func peer(with key: PublicKey) -> PeerIndex? { links[key] }
 
   /// Origins at the other ends, in the order of their links.
   var origins: [OriginIndex] { peers.compactMap { $0?.origin } }
@@ -110,6 +118,9 @@ struct PeerDirectory: Sendable {
   mutating func mayNoteView(_ index: PeerIndex, nowMicroseconds now: UInt64, pause: UInt64) -> Bool {
     guard let peer = peer(index) else { return false }
     if let last = peer.viewNoteMicroseconds, now < last + pause { return false }
+    viewNotesMicroseconds.removeAll { now >= $0 + pause }
+    guard viewNotesMicroseconds.count < Self.viewNotesMax else { return false }
+    viewNotesMicroseconds.append(now)
     peers[index.int]?.viewNoteMicroseconds = now
     return true
   }
