@@ -38,8 +38,7 @@ package final class AgingRun {
     var bytes: Int?
 
     func sent(_ message: PeerMessage, _ node: SimulatedNode, _ world: Simulation) -> String? {
-      // A frame begins with its length and its type.
-      bytes? += 5 + message.body.count
+      bytes? += SentFrames.headerBytes + message.body.count
       return nil
     }
   }

@@ -8,11 +8,12 @@ struct OwnLogChecker: Checker {
 
   mutating func step(_ node: SimulatedNode, _ world: Simulation) -> String? {
     // A sealed log ends for each when it hears of it; the others grow where they are written first.
-    for member in world.views.newest.members {
+    let newest = world.views.newest
+    for member in newest.members {
       let author = world.node(of: member)
       if author.hasLostData { continue }
       // A node that is behind may still hold what a view has voided, and the author has cut off.
-      let held = min(node.disk.end(of: member.origin), world.views.newest.cut(of: member.origin) ?? .max)
+      let held = min(node.disk.end(of: member.origin), newest.cut(of: member.origin) ?? .max)
       let own = author.disk.end(of: member.origin)
       if held > own, author.ahead != member.origin {
         return "\(node.name) has \(held) entries of \(member.origin) on disk, \(author.name) itself has \(own)"

@@ -1,0 +1,35 @@
+import OrderBook
+import Primitives
+import Replica
+
+/// Times orders as their client sees them: from the request to the first final report.
+final class FinalityTimer: Checker {
+  let name = "timer"
+  /// When each order was sent. Both are looked up only.
+  private var unanswered: [ClientOrderID: UInt64] = [:]
+  private var tentative: [Dot: UInt64] = [:]
+  private var finished: [(sentAt: UInt64, microseconds: UInt64)] = []
+
+  var waitingCount: Int { unanswered.count + tentative.count }
+
+  func start(_ id: ClientOrderID, at now: UInt64) { unanswered[id] = now }
+
+  /// The times of the final orders that were sent in a span.
+  func microseconds(sentIn span: Range<UInt64>) -> [UInt64] {
+    finished.filter { span.contains($0.sentAt) }.map(\.microseconds)
+  }
+
+  func followed(_ entries: [Acknowledged], _ node: SimulatedNode, _ world: Simulation) {
+    for entry in entries {
+      guard case .order(let order) = entry.command else { continue }
+      tentative[entry.dot] = unanswered.removeValue(forKey: order.clientOrderID)
+    }
+  }
+
+  func reported(_ reports: [OrderReport], _ node: SimulatedNode, _ world: Simulation) -> String? {
+    for report in reports where report.isFinal {
+      if let sentAt = tentative.removeValue(forKey: report.entry) { finished.append((sentAt, world.now - sentAt)) }
+    }
+    return nil
+  }
+}

@@ -1,0 +1,31 @@
+import Gossip
+
+/// The frames that nodes have sent to each other in a span of virtual time.
+package struct SentFrames: Sendable {
+  /// A frame begins with its length and its type.
+  static let headerBytes = 5
+
+  package struct Count: Sendable {
+    package private(set) var frames = 0
+    package private(set) var bytes = 0
+
+    fileprivate mutating func add(bodyBytes: Int) {
+      frames += 1
+      bytes += SentFrames.headerBytes + bodyBytes
+    }
+  }
+
+  package private(set) var total = Count()
+  package private(set) var bySender: [Count]
+  private var byKind = PeerMessage.Kind.allCases.map { _ in Count() }
+
+  init(nodes: Int) { bySender = Array(repeating: Count(), count: nodes) }
+
+  package subscript(kind: PeerMessage.Kind) -> Count { byKind[kind.rawValue] }
+
+  mutating func add(type: UInt8, bodyBytes: Int, from node: Int) {
+    total.add(bodyBytes: bodyBytes)
+    bySender[node].add(bodyBytes: bodyBytes)
+    byKind[PeerMessage.Kind(frameType: type).rawValue].add(bodyBytes: bodyBytes)
+  }
+}
