@@ -54,6 +54,12 @@ package enum Defect: Sendable {
   case beatBeforePrefix
   /// Counts promises and acks from other views.
   case untaggedBeats
+  /// A tally repeats the collector's acks for every member that it hears.
+  case tallyAcksForAll
+  /// A tally gives the other writers the collector's promise.
+  case tallyRaisesPromises
+  /// A collector acks one entry more than it has on disk.
+  case collectorAcksEarly
   /// Uses its own clock, however far that is from the others.
   case ownClockAlone
   /// Starts from the wall clocks instead of the cluster's time.
@@ -179,6 +185,23 @@ package enum Defect: Sendable {
     }
   }
 
+  /// Plants a defect of tallies in a message that a process sends.
+  func falsified(_ message: PeerMessage, of process: SimulatedProcess) -> PeerMessage {
+    guard case .tally(var tally) = message, let me = process.replica.member,
+      let place = process.replica.viewValue.members.firstIndex(where: { $0.origin == me })
+    else { return message }
+    for index in tally.acks.indices where tally.acks[index].members.contains(place: place) {
+      if self == .tallyAcksForAll { tally.acks[index].members.formUnion(tally.heard) }
+      if self == .collectorAcksEarly { tally.acks[index].ack.head.sequence += 1 }
+    }
+    if self == .tallyRaisesPromises, let own = tally.beats.last(where: { $0.writer == me }) {
+      for index in tally.beats.indices where tally.beats[index].writer != me {
+        tally.beats[index].promise = own.promise
+      }
+    }
+    return .tally(tally)
+  }
+
   package var seam: Seam {
     var hooks = hooks
     if !keepsSelfRepair {
@@ -204,6 +227,7 @@ package enum Defect: Sendable {
     let (yes, no) = (always(true), always(false))
     switch self {
     case .continuesTerm, .undoForgetsStop, .removesAtOnce: return [:]
+    case .tallyAcksForAll, .tallyRaisesPromises, .collectorAcksEarly: return [:]
     case .acknowledgesBeforeSync:
       return [.commitGate: hook { (_: Bool, effect: Effect) in if case .accepted = effect { false } else { true } }]
     case .sendsBeforeSync:

@@ -2,7 +2,7 @@ import Gossip
 import Primitives
 import Replica
 
-/// Heartbeats claim only what is durable: no ack of an entry that is not on disk, no promise above the durable ceiling.
+/// Members claim only what is durable: no ack of an entry that is not on disk, no promise above the durable ceiling.
 struct HeartbeatChecker: Checker {
   let name = "word"
   let hearsMessages = true
@@ -10,7 +10,7 @@ struct HeartbeatChecker: Checker {
     /// As whom it spoke last.
     var origin: OriginIndex?
     /// Its highest promise as that, and the end of the log that it covers.
-    var beat: Beat?
+    var beat: (promise: Stamp, sequence: UInt64)?
     /// How many acknowledged entries were compared.
     var compared = 0
     /// In this view it has promised to say no more.
@@ -28,7 +28,7 @@ struct HeartbeatChecker: Checker {
     claims[node.index].compared = acknowledged.count
     guard let beat = claims[node.index].beat else { return nil }
     for entry in acknowledged[compared...] where entry.dot.origin == claims[node.index].origin {
-      guard entry.dot.sequence > beat.head.sequence, entry.stamp <= beat.promise else { continue }
+      guard entry.dot.sequence > beat.sequence, entry.stamp <= beat.promise else { continue }
       return "\(entry.dot) has the stamp \(entry.stamp), after \(node.name) has promised \(beat.promise)"
     }
     return nil
@@ -38,26 +38,18 @@ struct HeartbeatChecker: Checker {
     if case .view(let signed) = message, case .promise(let view, _, _, _) = signed.message {
       claims[node.index].wedged = view
     }
-    let heartbeat: Heartbeat
-    switch message {
-    case .heartbeat(let spoken): heartbeat = spoken
-    case .word(let word):
-      // Others' words are old news when they are passed on; one of them may be who this node was.
-      guard word.heartbeat.speaker == node.process?.replica.member else { return nil }
-      heartbeat = word.heartbeat
-    default: return nil
-    }
-    for ack in heartbeat.acks where ack.head.sequence > node.disk.end(of: ack.origin) {
+    guard let own = MemberClaims(message, from: node, world) else { return nil }
+    for ack in own.acks where ack.head.sequence > node.disk.end(of: ack.origin) {
       return "\(node.name) acks \(ack.head.sequence) entries of \(ack.origin) and has "
         + "\(node.disk.end(of: ack.origin)) on disk"
     }
-    if heartbeat.view == claims[node.index].wedged, heartbeat.beat != nil || !heartbeat.acks.isEmpty {
-      return "\(node.name) beats or acks in view \(heartbeat.view), after it has promised to change it"
+    if own.view == claims[node.index].wedged, !own.beats.isEmpty || !own.acks.isEmpty {
+      return "\(node.name) beats or acks in view \(own.view), after it has promised to change it"
     }
-    guard let beat = heartbeat.beat else { return nil }
-    guard let origin = heartbeat.speaker else { return "\(node.name) sends a beat without an origin" }
-    if beat.head.sequence > node.disk.end(of: origin) {
-      return "\(node.name) acknowledges \(beat.head.sequence) entries of its log and has "
+    guard let beat = own.beats.last else { return nil }
+    guard let origin = own.speaker else { return "\(node.name) sends a beat without an origin" }
+    if beat.sequence > node.disk.end(of: origin) {
+      return "\(node.name) acknowledges \(beat.sequence) entries of its log and has "
         + "\(node.disk.end(of: origin)) on disk"
     }
     if claims[node.index].origin != origin {

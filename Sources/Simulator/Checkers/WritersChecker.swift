@@ -50,12 +50,12 @@ struct WritersChecker: Checker {
   }
 
   mutating func sent(_ message: PeerMessage, _ node: SimulatedNode, _ world: Simulation) -> String? {
-    guard case .heartbeat(let heartbeat) = message, heartbeat.beat != nil, let origin = heartbeat.speaker else {
+    guard let own = MemberClaims(message, from: node, world), !own.beats.isEmpty, let origin = own.speaker else {
       return nil
     }
     if !spent.isEmpty, spent.contains(origin) { return "\(node.name) beats as \(origin), which is spent" }
-    guard heartbeat.view == world.views.newest.number, !world.views.newest.isWriter(origin) else { return nil }
-    return "\(node.name) beats in view \(heartbeat.view), of which it is no writer"
+    guard own.view == world.views.newest.number, !world.views.newest.isWriter(origin) else { return nil }
+    return "\(node.name) beats in view \(own.view), of which it is no writer"
   }
 
   mutating func finalised(_ item: FinalEntry, _ node: SimulatedNode, _ world: Simulation) -> String? {

@@ -27,8 +27,8 @@ final class SimulatedProcess {
   var lastHeard: [UInt64]
   /// One commit in so many writes the history; none does if that is nil.
   private let historyRarity: UInt64?
-  /// The frame of the batch that was sent last: it goes to several peers.
-  private var lastBatch: (signature: Signature, bytes: [UInt8])?
+  /// The message that was sent last, and its bytes: many go to several peers.
+  private var lastSent: (message: PeerMessage, bytes: [UInt8])?
   var rollbacksSeen: UInt64 = 0
   /// Asked to leave.
   var isLeaving = false
@@ -60,9 +60,8 @@ final class SimulatedProcess {
   func end() { hasEnded = true }
 
   func body(of message: PeerMessage) -> [UInt8] {
-    guard case .batch(let sealed) = message else { return message.body }
-    if lastBatch?.signature != sealed.signature { lastBatch = (sealed.signature, message.body) }
-    return lastBatch?.bytes ?? []
+    if lastSent?.message != message { lastSent = (message, message.body) }
+    return lastSent?.bytes ?? []
   }
 
   /// The history catches up while the node is idle.
@@ -95,6 +94,7 @@ extension SimulatedProcess: Host {
   // MARK: Network
 
   func send(_ message: PeerMessage, to peer: PeerIndex) {
+    let message = world.defect?.falsified(message, of: self) ?? message
     world.heard(message, of: node)
     world.send(message, to: peer.int, node, self)
   }

@@ -1,0 +1,42 @@
+import Gossip
+import Testing
+
+@testable import Simulator
+
+/// Clusters that are large enough for tallies.
+@Suite struct ManyMembersTests {
+  @Test(arguments: zip([SimulationProfile.Name.network, .crashes, .membership], 7...9))
+  func nothingIsViolated(name: SimulationProfile.Name, nodes: Int) {
+    let simulation = Simulation(seed: 3, profile: .draw(seed: 3, name: name, nodes: nodes, seconds: 3))
+    simulation.run()
+    #expect(simulation.violation == nil, "\(simulation.report)")
+    #expect(!simulation.faultCounts.isEmpty)
+  }
+
+  @Test(
+    arguments: zip([Defect.tallyAcksForAll, .tallyRaisesPromises, .collectorAcksEarly], ["tally", "tally", "word"]))
+  func aFalseTallyIsSeen(defect: Defect, checker: String) {
+    var profile = SimulationProfile()
+    (profile.nodes, profile.seconds) = (7, 2)
+    let simulation = Simulation(seed: 1, profile: profile, defect: defect)
+    simulation.run()
+    #expect(simulation.violation?.checker == checker)
+  }
+
+  /// At a low rate, batches cannot hide the heartbeats.
+  @Test func fourTimesTheMembersCostANodeFewMoreFrames() throws {
+    func frames(members: Int) throws -> Int {
+      var plan = ScalePlan(members: members)
+      (plan.ordersPerSecond, plan.measuredMicroseconds) = (100, 1_000_000)
+      let outcome = ScaleRun.run(plan)
+      #expect(outcome.failure == nil && outcome.dropped.isEmpty)
+      let sent = try #require(outcome.steady).sent
+      #expect(sent[.tally].frames > 0)
+      return sent.total.frames / members
+    }
+    let (small, large) = (try frames(members: 8), try frames(members: 32))
+    // log 32 : log 8
+    #expect(3 * large <= 5 * small)
+    #expect(small < 600)
+  }
+}
