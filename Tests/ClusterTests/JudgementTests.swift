@@ -7,6 +7,14 @@ import Testing
 
 /// All commands say the same about agreement.
 @Suite struct JudgementTests {
+  @Test func hashNeedsNoCheckpointInANewCluster() async throws {
+    try await withCluster(1) { cluster in
+      try await cluster.startAll()
+      let run = try await rialto("hash", "--to", cluster.address("n1").description)
+      #expect(run.code == 0, "\(run)")
+    }
+  }
+
   @Test func everyCommandComparesANodeThatIsCutOff() async throws {
     try await withCluster(3) { cluster in
       try await cluster.startAll()

@@ -11,7 +11,7 @@ struct HashCommand: AsyncParsableCommand {
       The hashes come from the newest checkpoint that all asked nodes have closed, so they are comparable under load. \
       `chain` covers this checkpoint and all earlier ones, `log` and `fills` cover its one second, and `book` is the \
       book at its end. ✗ marks a node that differs from the majority, and - a node that lacks the checkpoint. \
-      `rialto diff` finds the difference.
+      Before the first checkpoint, the present books are compared. `rialto diff` finds the difference.
 
       Examples:
         rialto hash --cluster --to 127.0.0.1:7001
@@ -33,7 +33,9 @@ struct HashCommand: AsyncParsableCommand {
     var checkpoint: CheckpointHashes?
     var newest: UInt64 = 0
     var hasFault = false
-    var isGood: Bool { checkpoint != nil && !hasFault }
+    /// A new cluster has closed no checkpoint, so the present books decide.
+    var agreesNow = false
+    var isGood: Bool { (checkpoint != nil || agreesNow) && !hasFault }
     var mark: String { isGood ? "✓" : hasFault ? "✗" : "-" }
   }
 
@@ -49,6 +51,7 @@ struct HashCommand: AsyncParsableCommand {
       rows[place].checkpoint = node.reading[common]
       rows[place].newest = node.reading.newestCheckpoint ?? 0
       rows[place].hasFault = node.hasFault
+      rows[place].agreesNow = node.verdict == .agrees && node.reading.checkpoints?.isEmpty == true
     }
     rows = rows.sorted(byName: \.overview.name)
     let isGood = unreachable.isEmpty && missing.isEmpty && rows.allSatisfy(\.isGood)
