@@ -91,7 +91,7 @@ extension ClusterCommand {
       // This plan replaces any that a node missed earlier.
       try note(paused.contains(node) ? plan : nil, missedBy: node, directory)
     }
-    for (name, client) in nodes { try await client.inject(.links(try directory.cuts(of: name, in: plan))) }
+    try await directory.enforce(plan, at: nodes)
     return (nodes, paused.map(\.name))
   }
 
@@ -105,7 +105,7 @@ extension ClusterCommand {
     try directory.claim()
     do {
       let client = try await node.connect()
-      try await client.inject(.links(try directory.cuts(of: node.name, in: plan)))
+      try await directory.enforce(plan, at: [(node.name, client)])
       await client.close()
     } catch {
       throw CommandError(
@@ -124,8 +124,12 @@ extension ClusterCommand {
 }
 
 extension ClusterDirectory {
+  func enforce(_ plan: PartitionPlan, at nodes: [HealProgress.Node]) async throws {
+    for (name, client) in nodes { try await client.inject(.links(try cuts(of: name, in: plan))) }
+  }
+
   /// From whom a partition cuts a node off. Others need not run for that, but must have been started once.
-  fileprivate func cuts(of name: String, in plan: PartitionPlan) throws -> [CutLink] {
+  private func cuts(of name: String, in plan: PartitionPlan) throws -> [CutLink] {
     try plan.cuts(of: name).compactMap { cut in
       let path = node(cut.name).keyPath
       guard FileManager.default.fileExists(atPath: path) else { return nil }

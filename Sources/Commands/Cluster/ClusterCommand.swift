@@ -33,6 +33,14 @@ extension ClusterCommand {
         fills. With a file, --chaos, --dir or --tables, their order history tables are compared instead. After a busy \
         run, writing these takes longer than the run itself. If the flow has money, every node's audit must hold.
 
+        Faults of --chaos:
+          kill       kills and restarts each node in turn while the flow runs
+          partition  cuts a minority off for the middle third of the flow (6 s by
+                     default), which then continues until the cut has healed
+          corrupt    after the flow (2 s by default), flips a bit in the book of
+                     n2, shows what `rialto diff` finds, and awaits the repair
+        The last two send 500 operations a second, unless you give --rate, --pace tables or --causal.
+
         Examples:
           rialto cluster run --nodes 3 --seconds 20
           rialto cluster run --nodes 3 --seconds 20 --pace tables
@@ -40,6 +48,7 @@ extension ClusterCommand {
           rialto cluster run --nodes 3 --flow orders.csv --causal
           rialto cluster run --nodes 3 --mix all
           rialto cluster run --nodes 3 --chaos kill
+          rialto cluster run --nodes 5 --chaos partition
 
         Exit codes: 0 all nodes hold the same book (and, with --chaos, every acknowledged order); 1 they do not, or \
         the run was interrupted; 2 error.
@@ -58,7 +67,7 @@ extension ClusterCommand {
     @Option(help: "Seed of the random flow; if omitted, one is chosen and printed.") var seed: UInt64?
     @Flag(help: "Wait for each answer and pass its stamp on, so that the flow's order is the total order.")
     var causal = false
-    @Option(help: "'kill' kills and restarts each node in turn while the flow runs.") var chaos: String?
+    @Option(help: "A fault to inject; see above.") var chaos: Chaos?
     @Option(
       help: "Keep the nodes' files in this directory. (default: a temporary one in TMPDIR or /var/tmp)",
       transform: DirectoryOption.plain)
@@ -79,12 +88,11 @@ extension ClusterCommand {
         if let value, value < 1 { throw ValidationError("--\(name) must be at least 1.") }
       }
       try pace.check(rate: rate, isCausal: causal)
-      guard chaos == nil || chaos == "kill" else { throw ValidationError("--chaos must be 'kill'.") }
       if flow == "random" { try flowFile.checkUnused() }
       if mix != .basic || funded, flow != "random" {
         throw ValidationError("\(funded ? "--funded" : "--mix") applies only to a random flow.")
       }
-      if chaos != nil, nodes < 2 { throw ValidationError("--chaos kill needs at least two nodes.") }
+      try chaos?.check(nodes: nodes, isRandom: flow == "random", isPlain: mix == .basic && !funded)
     }
 
     func review(_ options: inout OptionReview) {

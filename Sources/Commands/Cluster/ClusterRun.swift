@@ -13,6 +13,7 @@ struct ClusterRun {
   static let account = AccountID(1)
   static let secondsDefault = 30
   static let agreementSecondsMax = 60
+  static let appliedMillisecondsMax: UInt64 = 15_000
   /// The checkpoint of the second in which the last order came is closed by then; and how long it may take.
   static let closedMilliseconds = 1_500
   static let checkpointSecondsMax = 5
@@ -44,7 +45,9 @@ struct ClusterRun {
       let random = RandomFlow(seed: seed, configuration: RandomFlow.Configuration(mix: options.mix))
       var source = content.map { FlowSource($0.operations) } ?? FlowSource(random)
       source.fund(instrument, besides: Self.account)
-      return try await trade(source, instrument, cluster, seed: seed)
+      var summary = try await trade(source, instrument, cluster, seed: seed)
+      if options.chaos == .corrupt, summary.isGood { summary.corruption = try await CorruptionDrill.run(cluster) }
+      return summary
     } cleanUp: { isInterrupted in
       await cluster.end(removing: options.dir == nil)
       if isInterrupted { Output.note("interrupted; all nodes have been stopped") }
@@ -64,7 +67,8 @@ struct ClusterRun {
     let record = try await Instruments.findOrDefine(instrument, at: nodes.prefix(cluster.names.count).map(\.client))
     let acknowledged = Acknowledged()
     var settings = FlowDriver.Settings(instrument: record.dot, account: Self.account)
-    settings.ratePerSecond = options.rate
+    let defaults = options.chaos?.flowDefaults
+    settings.ratePerSecond = options.rate ?? (options.pace == .tables || options.causal ? nil : defaults?.rate)
     settings.isPacedByTables = options.pace == .tables
     settings.isCausal = options.causal
     settings.onNotice = { Output.note($0) }
@@ -73,25 +77,25 @@ struct ClusterRun {
     let table = ClusterTable(cluster: cluster)
     // Connected now: the time until all agree must not include that of connecting.
     let watchers = try await cluster.connectAll(account: Self.account)
+    let droppedBefore = try await Self.statuses(watchers).compactMap(\.writersDropped).max() ?? 0
     let watcher = Task { await table.watch() }
-    let chaos = options.chaos == nil ? nil : Task { try await disturb(cluster) }
-    let limit = options.flow == "random" ? (options.seconds ?? Self.secondsDefault) : options.seconds
-    let timer = Task {
-      guard let limit else { return }
-      try await Task.sleep(for: .seconds(limit))
-      driver.stop()
-    }
+    let chaos = options.chaos == .kill ? Task { try await disturb(cluster) } : nil
+    let limit = options.seconds ?? (options.flow == "random" ? defaults?.seconds ?? Self.secondsDefault : nil)
+    let timer = limit.map { limit in Task { try await end(driver, after: .seconds(limit), cluster, watchers) } }
     // The driver runs in a task of its own: after Ctrl-C it stops cleanly instead of being cancelled.
     let flow = Task { await driver.run(source) }
     let report = await withTaskCancellationHandler(operation: { await flow.value }, onCancel: driver.stop)
-    timer.cancel()
+    timer?.cancel()
     chaos?.cancel()
     let kills = try await chaos?.value ?? 0
     watcher.cancel()
     try Task.checkCancellation()
+    let partition = options.chaos == .partition ? try await timer?.value : nil
     // A node that was killed has another address by now.
     let areThere = kills == 0 && watchers.allSatisfy(\.isConnected)
-    var summary = try await agree(cluster, connected: areThere ? watchers : nil, report, table)
+    let settled = areThere ? await Self.whenApplied(driver.newestStamp, at: watchers) : nil
+    var summary = try await agree(cluster, connected: areThere ? watchers : nil, settled: settled, report, table)
+    (summary.partition, summary.droppedBefore) = (partition, droppedBefore)
     summary.report = await driver.verdicts(on: summary.report)
     summary.report.gateways = cluster.names.count { cluster.process($0)?.http != nil }
     summary.seed = seed
@@ -108,6 +112,21 @@ struct ClusterRun {
     }
     if options.chaos != nil { try lookUp(acknowledged, stores, &summary) }
     return summary
+  }
+
+  /// Stops the flow when its time is up, and a partition has healed.
+  private func end(
+    _ driver: FlowDriver, after length: Duration, _ cluster: LocalCluster, _ clients: [RialtoClient]
+  ) async throws -> PartitionDrill? {
+    defer { driver.stop() }
+    let end = ContinuousClock.now + length
+    var partition: PartitionDrill?
+    if options.chaos == .partition {
+      try await Task.sleep(for: length / 3)
+      partition = try await PartitionDrill.run(cluster, clients, under: driver, for: length / 3)
+    }
+    try? await Task.sleep(until: end)
+    return partition
   }
 
   // MARK: Chaos
@@ -156,10 +175,20 @@ struct ClusterRun {
 
   // MARK: Agreement
 
+  /// Waits until all entries up to a stamp are final and applied at every node. Polling would slow the nodes down,
+  /// since each status hashes the book.
+  /// - Returns: when the last node said so; nil if one did not.
+  private static func whenApplied(_ stamp: Stamp, at clients: [RialtoClient]) async -> ContinuousClock.Instant? {
+    let level = ReadLevel.atLeast(stamp, waitMilliseconds: appliedMillisecondsMax)
+    let stamps = try? await clients.mapAtOnce { try await $0.finalStamp(level: level) }
+    return stamps == nil ? nil : .now
+  }
+
   /// A node that repairs itself from a peer's snapshot ends its connections. The comparison then begins again, at most
   /// once for each node.
   private func agree(
-    _ cluster: LocalCluster, connected: [RialtoClient]?, _ report: FlowReport, _ table: ClusterTable
+    _ cluster: LocalCluster, connected: [RialtoClient]?, settled: ContinuousClock.Instant?, _ report: FlowReport,
+    _ table: ClusterTable
   ) async throws -> ClusterSummary {
     var connected = connected
     var repeats = 0
@@ -167,7 +196,7 @@ struct ClusterRun {
       var clients = connected ?? []
       do {
         if connected == nil { clients = try await cluster.connectAll(account: Self.account) }
-        return try await agree(clients, report, table)
+        return try await agree(clients, settled: repeats == 0 ? settled : nil, report, table)
       } catch ClientError.goodbye where repeats < cluster.names.count {
         for client in clients { await client.close() }
         connected = nil
@@ -176,21 +205,23 @@ struct ClusterRun {
     }
   }
 
+  /// - Parameter settled: when all nodes had applied the last order, if that is known.
   private func agree(
-    _ clients: [RialtoClient], _ report: FlowReport, _ table: ClusterTable
+    _ clients: [RialtoClient], settled: ContinuousClock.Instant?, _ report: FlowReport, _ table: ClusterTable
   ) async throws -> ClusterSummary {
     let last = report.total.lastAccepted ?? .now
     var report = report
-    var convergence: Duration?
+    var watch = ConvergenceWatch(settled: settled)
     var statuses: [NodeStatus] = []
     let deadline = ContinuousClock.now + .seconds(Self.agreementSecondsMax)
     while ContinuousClock.now < deadline {
       statuses = try await Self.statuses(clients)
       report.tablesBehind = statuses.reduce(report.tablesBehind ?? 0) { max($0, $1.auditLag) }
-      if convergence == nil, Self.holdTheSame(statuses) { convergence = last.duration(to: .now) }
+      watch.note(statuses, at: .now)
       if Self.areAtRest(statuses) { break }
-      try await Task.sleep(for: .milliseconds(convergence == nil ? 5 : 50))
+      try await Task.sleep(for: .milliseconds(watch.equalSince == nil ? 5 : 50))
     }
+    let convergence = Self.holdTheSame(statuses) ? watch.equalSince.map { last.duration(to: $0) } : nil
     table.show(statuses.map { NodeReading(status: $0) }, seconds: nil)
     var checkpoint: CheckpointHashes?
     if convergence != nil {

@@ -5,13 +5,17 @@ import Workloads
 struct ClusterSummary {
   var statuses: [NodeStatus]
   var agreement: Agreement
-  /// From the last acceptance until all books were the same; nil if they never were.
+  /// From the last acceptance until all books were final and the same; nil if they never were.
   var convergence: Duration?
   /// The same at all nodes, over all their fills; nil where the audit tables were compared instead.
   var checkpoint: CheckpointHashes?
   var report: FlowReport
   var seed: UInt64 = 0
   var kills = 0
+  var partition: PartitionDrill?
+  var corruption: CorruptionDrill?
+  /// Writers that were dropped while the nodes started.
+  var droppedBefore: UInt64 = 0
   var missing = 0
   /// Acknowledged orders of a node that was sealed before others had them, and which were not to be sent again. Their
   /// clients are told.
@@ -21,6 +25,7 @@ struct ClusterSummary {
   /// One for each node; none if the flow had no money.
   var audits: [FundsAudit] = []
 
+  private var writersDropped: UInt64? { statuses.compactMap(\.writersDropped).max() }
   private var auditLag: UInt64 { statuses.reduce(0) { $0 + $1.auditLag } }
 
   /// More than agreement: all nodes have the same book and fills after the last order.
@@ -29,7 +34,9 @@ struct ClusterSummary {
       && (checkpoint != nil || Set(statuses.map(\.tradesHash)).count == 1)
       && statuses.allSatisfy { $0.tentative == 0 && $0.bookMismatches == 0 }
   }
-  var isGood: Bool { isConverged && missing == 0 && report.isGood && audit?.isConserved != false }
+  var isGood: Bool {
+    isConverged && missing == 0 && report.isGood && audit?.isConserved != false && corruption?.isGood != false
+  }
 
   private var judgement: String { agreement.sentence(isAllWell: isConverged) }
 
@@ -51,9 +58,10 @@ struct ClusterSummary {
       "seconds": report.duration, "latency_us_p50": total.latency.percentile(permille: 500).microseconds,
       "latency_us_p99": total.latency.percentile(permille: 990).microseconds, "seed": seed, "kills": kills,
       "acknowledged_missing": missing, "acknowledged_void": void, "acknowledged_compared": lookedUp,
-      "writers_dropped": statuses.compactMap(\.writersDropped).max(), "workload": report.workload.json,
+      "writers_dropped": writersDropped, "writers_dropped_before": droppedBefore, "workload": report.workload.json,
       "audit": audit?.assets.map(\.json), "conserved": audit?.isConserved, "judgement": judgement,
       "final_us_p50": total.finality.value(permille: 500), "final_us_p99": total.finality.value(permille: 990),
+      "partition": partition?.json, "corruption": corruption?.json,
     ])
   }
 
@@ -78,9 +86,19 @@ struct ClusterSummary {
     if let paced = report.pacedText { Output.result(paced) }
     if report.failures > 0 { Output.result("of these, \(report.total.rejections.text)") }
     report.workload.lines.forEach(Output.result)
-    if kills > 0 {
+    // A node that was killed has lost its count.
+    if kills == 0, let all = writersDropped {
       Output.result(
-        "\(kills) kills; acknowledged entries missing anywhere: \(missing) (all checked by log length, "
+        "writers dropped: \(all - min(all, droppedBefore))"
+          + (droppedBefore > 0 ? ", and \(droppedBefore) more before the flow began" : ""))
+    }
+    if let partition {
+      ([""] + partition.lines(sealed: report.total.rejections.reasons[.sealed])).forEach(Output.result)
+    }
+    if kills > 0 || partition != nil || missing > 0 {
+      Output.result(
+        (kills > 0 ? "\(kills) kills; " : "")
+          + "acknowledged entries missing anywhere: \(missing) (all checked by log length, "
           + "\(lookedUp.grouped) by content)"
           + (void > 0 ? "; \(void) are void because their node was sealed before it had replicated them" : ""))
     }
@@ -104,5 +122,6 @@ struct ClusterSummary {
     } else {
       Output.result("the nodes did NOT converge; keep their files with --dir and look at `rialto status`")
     }
+    if let corruption { ([""] + corruption.lines).forEach(Output.result) }
   }
 }

@@ -104,6 +104,9 @@ package final class FlowDriver: Sendable {
     return found
   }
 
+  /// The newest entry that was accepted over the present connections.
+  package var newestStamp: Stamp { lanes.map(\.newest).max() ?? .zero }
+
   /// Runs the flow to its end, or until `stop`.
   /// - Returns: the operations that the nodes took. `verdicts` adds the book's rejections.
   package func run(_ source: FlowSource) async -> FlowReport {
