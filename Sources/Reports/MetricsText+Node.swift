@@ -27,6 +27,8 @@ extension MetricsText {
       family(name, type, help, [([:], text == "true" ? "1" : text == "false" ? "0" : text)])
     }
     addCluster(status)
+    counters("rialto_gossip_frames_total", "Frames sent to other members.", by: "kind", status.framesByKind ?? [:])
+    counters("rialto_gossip_bytes_total", "Bytes sent to other members.", by: "kind", status.bytesByKind ?? [:])
     add(status.longestTurn, as: "rialto_longest_turn", "the most processor time since the start")
     add(status.recentLongestTurn, as: "rialto_recent_longest_turn", "the most processor time in the last minutes")
     add(status.recentSlowestTurn, as: "rialto_recent_slowest_turn", "the most wall time in the last minutes")
@@ -38,10 +40,10 @@ extension MetricsText {
       ["sound", "suspect", "rebuilding", "unreconciled", NodeStatus.diskFull].map {
         (["state": $0], $0 == status.health ? "1" : "0")
       })
-    refusals(
+    counters(
       "rialto_refusals_total",
       "Connections and commands refused for a missing permission or an exceeded limit.",
-      status.refusals ?? [:])
+      by: "reason", status.refusals ?? [:])
     guard let latencies = status.latencies else { return }
     histogram(
       "rialto_accepted_latency_seconds", "Time from the arrival of a command until it is on this node's disk.",
@@ -50,8 +52,8 @@ extension MetricsText {
     histogram("rialto_sync_duration_seconds", "Time to write and sync one commit.", latencies.sync)
   }
 
-  package mutating func refusals(_ name: String, _ help: String, _ counts: [String: UInt64]) {
-    family(name, "counter", help, counts.sorted { $0.key < $1.key }.map { (["reason": $0.key], "\($0.value)") })
+  package mutating func counters(_ name: String, _ help: String, by label: String, _ counts: [String: UInt64]) {
+    family(name, "counter", help, counts.sorted { $0.key < $1.key }.map { ([label: $0.key], "\($0.value)") })
   }
 
   private mutating func add(_ turn: NodeTurn?, as name: String, _ record: String) {

@@ -220,6 +220,9 @@ extension NodeStatus {
     /// To members.
     public var bytesSent: UInt64 = 0
     public var messagesSent: UInt64 = 0
+    /// The same by the kind of frame. Earlier versions do not tell them.
+    package var bytesByKind: [String: UInt64]?
+    package var framesByKind: [String: UInt64]?
     /// Batches that came again.
     public var duplicateBatches: UInt64 = 0
   }

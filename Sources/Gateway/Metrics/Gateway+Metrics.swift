@@ -11,9 +11,9 @@ extension Gateway {
     metrics.family(
       "rialto_http_requests_total", "counter", "HTTP requests that were answered, by status code.",
       (listener?.answers ?? [:]).sorted { $0.key < $1.key }.map { (["code": "\($0.key)"], "\($0.value)") })
-    metrics.refusals(
+    metrics.counters(
       "rialto_http_refusals_total", "Requests refused for a missing permission or an exceeded limit.",
-      access.refusals.totals)
+      by: "reason", access.refusals.totals)
     metrics.gauge("rialto_http_connections", "Open connections for HTTP and WebSocket.", listener?.connectionCount ?? 0)
     metrics.gauge(
       "rialto_certificate_expiry_timestamp_seconds", "When the certificate for HTTPS expires; 0 without one.",

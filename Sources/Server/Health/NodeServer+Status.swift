@@ -129,8 +129,7 @@ extension NodeServer {
     status.findingsOpen = replica.findings.open
     status.findingsTotal = replica.findings.total
     status.lastFinding = replica.findings.findings.last.map { FindingFormatter(replica, disk).text(of: $0) } ?? ""
-    status.bytesSent = links.bytesSent
-    status.messagesSent = links.messagesSent
+    links.addTraffic(to: &status.cluster)
     status.viewEnteredAt = health.history.viewEnteredAt
     status.events = health.history.events.map { event in
       var event = event

@@ -32,10 +32,10 @@ final class PeerLinks {
   private let outbox: Outbox
   /// By peer index.
   private var links: [Connection?] = []
-  /// The frame of the latest batch, which goes to several peers and is encoded once.
-  private var batchFrame: (signature: Signature, buffer: ByteBuffer)?
-  private(set) var messagesSent: UInt64 = 0
-  private(set) var bytesSent: UInt64 = 0
+  /// The latest message. One that goes to several peers in a row is encoded once.
+  private var latest: (message: PeerMessage, frame: ByteBuffer)?
+  /// By `PeerMessage.Kind`.
+  private var sent = PeerMessage.Kind.allCases.map { _ in (frames: UInt64(0), bytes: UInt64(0)) }
   private var refusedSince: NIODeadline?
   /// Looked up only.
   private var cuts: [NodeID: CutLink.Direction] = [:]
@@ -62,21 +62,25 @@ final class PeerLinks {
   func isLinked(to key: PublicKey) -> Bool { links.contains { $0?.established?.publicKey == key } }
 
   func send(_ message: PeerMessage, over link: Connection) {
-    var batch: ByteBuffer?
-    if case .batch(let sealed) = message {
-      if batchFrame?.signature != sealed.signature { batchFrame = (sealed.signature, frame(message)) }
-      batch = batchFrame?.buffer
-    }
-    let buffer = batch ?? frame(message)
-    messagesSent += 1
-    bytesSent += UInt64(buffer.readableBytes)
+    let (buffer, kind) = (frame(message), message.kind.rawValue)
+    sent[kind].frames += 1
+    sent[kind].bytes += UInt64(buffer.readableBytes)
     outbox.write(buffer, toPeer: link)
   }
 
+  func addTraffic(to cluster: inout NodeStatus.Cluster) {
+    let byName = Dictionary(uniqueKeysWithValues: zip(PeerMessage.Kind.allCases.map(\.name), sent))
+    (cluster.framesByKind, cluster.bytesByKind) = (byName.mapValues { $0.frames }, byName.mapValues { $0.bytes })
+    cluster.messagesSent = sent.reduce(0) { $0 + $1.frames }
+    cluster.bytesSent = sent.reduce(0) { $0 + $1.bytes }
+  }
+
   private func frame(_ message: PeerMessage) -> ByteBuffer {
+    if let latest, latest.message == message { return latest.frame }
     let body = message.body
     var buffer = ByteBufferAllocator().buffer(capacity: body.count + Frame.headerByteCount)
     buffer.writeFrame(type: message.frameType, body: body)
+    latest = (message, buffer)
     return buffer
   }
 
@@ -168,8 +172,8 @@ final class PeerLinks {
     }
   }
 
-  func isCut(from key: PublicKey?) -> Bool {
-    guard !cuts.isEmpty, let key else { return false }
+  func isCut(from key: @autoclosure () -> PublicKey?) -> Bool {
+    guard !cuts.isEmpty, let key = key() else { return false }
     return cuts[key.nodeID] != nil
   }
 
