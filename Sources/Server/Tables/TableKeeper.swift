@@ -33,7 +33,7 @@ final class TableKeeper {
   private let backlogMax: Int
   private(set) var others: OtherPrograms
   private(set) var backlog = AuditBacklog()
-  private var pace = TablePace()
+  private var budget = TableBudget()
   private var waiters: [Waiter] = []
   private var places = SharedLimit<AccountID>(waitersMax, share: waitersShare)
   private var lastAccepted: UInt64 = 0
@@ -51,7 +51,7 @@ final class TableKeeper {
     others = OtherPrograms(disk, configuration)
   }
 
-  var isNodeIdle: Bool { pace.isIdle(at: .now()) }
+  var isNodeIdle: Bool { budget.isIdle(at: .now()) }
 
   // MARK: The backlog
 
@@ -99,7 +99,7 @@ final class TableKeeper {
 
   /// - Parameter accepted: the total of accepted commands.
   func noteLoad(accepted: UInt64, isBusy: Bool, at now: NIODeadline) {
-    if exchange(&lastAccepted, with: accepted) != accepted || isBusy { pace.noteWork(at: now) }
+    if exchange(&lastAccepted, with: accepted) != accepted || isBusy { budget.noteWork(at: now) }
   }
 
   /// Acts on the thread's latest report.
@@ -131,8 +131,8 @@ final class TableKeeper {
   ) {
     let report = disk.report
     let isBehind = backlog.isBehind(report.tables.auditPosition)
-    pace.noteFinal(entries: replica.finalEntries, at: now)
-    var time = pace.allowance(at: now, spent: report.auditTime, needsLog: isBehind)
+    budget.noteFinal(entries: replica.finalEntries, at: now)
+    var time = budget.allowance(at: now, spent: report.auditTime, needsLog: isBehind)
     guard !report.isAwake else { return }
     let lacking = isBehind ? .max : backlog.count(after: report.tables.auditPosition)
     if lacking == 0 { lastRun = now }
@@ -173,7 +173,7 @@ final class TableKeeper {
   /// Gives the tables more time for a while, because a client has asked for rows that they lack.
   func prioritize() {
     isUrgent = true
-    pace.want(at: .now())
+    budget.want(at: .now())
   }
 
   // MARK: Waiting
@@ -193,7 +193,7 @@ final class TableKeeper {
     }
     waiters.append(
       Waiter(account: account, isReached: isReached, deadline: .now() + .milliseconds(milliseconds), then: then))
-    pace.want(at: .now())
+    budget.want(at: .now())
     return waiters.count == 1
   }
 

@@ -6,7 +6,7 @@ import Resources
 ///
 /// They get all that they need, unless they have fallen back to the log and the rate is still high. Then orders come
 /// first: the tables get only what the machine's processors and the cgroup's quota have to spare.
-struct TablePace {
+struct TableBudget {
   /// Final entries a second. At lower rates the tables catch up even on a machine that is never idle.
   static let highRate = 100 * min(1_000, ControlGroup.own.milliprocessors ?? .max)
   /// The least share of the time, in thousandths, for a few seconds after a client has asked for missing rows.

@@ -4,7 +4,7 @@ import Testing
 @testable import Server
 
 /// How much time the tables get.
-@Suite struct TablePaceTests {
+@Suite struct TableBudgetTests {
   /// On two processors, with tables that could use all of one, in runs of 200 ms.
   /// - Parameters:
   ///   - used: thousandths of a processor that others use.
@@ -15,19 +15,19 @@ import Testing
     isBusy: Bool = true, isWanted: Bool = false
   ) -> UInt64 {
     var now = NIODeadline.uptimeNanoseconds(1)
-    var pace = TablePace(now: now, highRate: highRate)
+    var budget = TableBudget(now: now, highRate: highRate)
     // In ticks of 10 ms.
     var (spent, reported, before, runEnd, idle): (UInt64, UInt64, UInt64, UInt64, UInt64) = (0, 0, 0, 0, 0)
     for tick in 1...10_500 as ClosedRange<UInt64> {
       now = now + .milliseconds(10)
-      if isBusy { pace.noteWork(at: now) }
-      if isWanted { pace.want(at: now) }
-      pace.noteFinal(entries: tick * rate / 100, at: now)
+      if isBusy { budget.noteWork(at: now) }
+      if isWanted { budget.want(at: now) }
+      budget.noteFinal(entries: tick * rate / 100, at: now)
       // Work that finds no processor is done later.
       idle = max(idle, 2 * tick - min(2 * tick, tick * used / 1_000 + spent))
       let times = ProcessorTimes(Array("cpu \(2 * tick - idle) 0 0 \(idle) 0 0 0 0".utf8))
       if tick >= runEnd { reported = spent }
-      let time = pace.allowance(
+      let time = budget.allowance(
         at: now, spent: .milliseconds(10 * Int64(reported)), needsLog: needsLog, processors: { times })
       if tick >= runEnd, time > .zero { runEnd = tick + 20 }
       if tick < runEnd { spent += 1 }
