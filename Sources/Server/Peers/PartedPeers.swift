@@ -14,8 +14,11 @@ final class PartedPeers {
   /// A `FinalExtent`.
   static let frameType: UInt8 = 0x3c
   /// Nodes that were set back make something final soon after their start, perhaps after a link has come up.
-  static let repeatSeconds: Int64 = 30
+  private static let repeatSeconds: Int64 = 30
+  /// The peers that get each repeat, until one has parted. Any one node of the other side reveals the contradiction.
+  private static let repeatFanout = 5
 
+  private var repeatsUntil = NIODeadline.now() + .seconds(PartedPeers.repeatSeconds)
   /// By registered key. Another process of that node is compared again.
   private var peers: [PublicKey: (boot: UInt64, wasSetBack: Bool)] = [:]
 
@@ -26,7 +29,20 @@ final class PartedPeers {
     !peers.isEmpty && link.established?.publicKey.flatMap { peers[$0]?.boot } == link.tag
   }
 
-  func add(_ key: PublicKey, boot: UInt64, wasSetBack: Bool) { peers[key] = (boot, wasSetBack) }
+  /// The peers that are told the extent again.
+  func dueRepeats(among linked: @autoclosure () -> [PeerIndex], at now: NIODeadline) -> [PeerIndex] {
+    guard now < repeatsUntil else { return [] }
+    return peers.isEmpty ? Array(linked().shuffled().prefix(Self.repeatFanout)) : linked()
+  }
+
+  /// - Returns: whether it is the first, so that all other peers are to be compared too.
+  func add(_ key: PublicKey, boot: UInt64, wasSetBack: Bool, at now: NIODeadline) -> Bool {
+    let isFirst = peers.isEmpty
+    if isFirst { repeatsUntil = now + .seconds(Self.repeatSeconds) }
+    peers[key] = (boot, wasSetBack)
+    return isFirst
+  }
+
   func remove(_ key: PublicKey) { peers[key] = nil }
 }
 
@@ -42,8 +58,7 @@ extension NodeServer {
 
   /// Called every second.
   func repeatExtent(at now: NIODeadline) {
-    guard now - started < .seconds(PartedPeers.repeatSeconds) else { return }
-    for (peer, _) in links.all { sendExtent(to: peer) }
+    for peer in parted.dueRepeats(among: replica.connectedPeers, at: now) { sendExtent(to: peer) }
   }
 
   func receiveExtent(_ frame: Frame, from peer: PeerIndex, over link: Connection) throws(CodecError) {
@@ -52,7 +67,7 @@ extension NodeServer {
     else { return }
     let wasSetBack = theirs.omits(own)
     guard wasSetBack || own.omits(theirs) else { return parted.remove(key) }
-    parted.add(key, boot: link.tag, wasSetBack: wasSetBack)
+    let isFirst = parted.add(key, boot: link.tag, wasSetBack: wasSetBack, at: .now())
     let other = name(of: peer)
     if wasSetBack {
       logger.error("\(other) has continued from an older copy, without entries that are final here; it is ignored")
@@ -63,7 +78,7 @@ extension NodeServer {
         set back to older copies, stop all nodes, and run `rialto restore` on the directory of \(other)
         """)
     }
-    sendExtent(to: peer)
+    if isFirst { repeatExtent(at: .now()) } else { sendExtent(to: peer) }
     watchForLostDisks(at: .now())
   }
 }
