@@ -29,6 +29,7 @@ final class Outbox {
   }
 
   func release() {
+    guard !held.isEmpty else { return }
     clients += held
     held.removeAll(keepingCapacity: true)
   }

@@ -10,6 +10,7 @@ final class TurnTimer {
   private var tick: Scheduled<Void>?
   private var tickNumber: UInt64 = 0
   private var lastSweep = NIODeadline.now()
+  private var lastLinkCheck = NIODeadline.now()
 
   init(on loop: any EventLoop) { self.loop = loop }
 
@@ -45,6 +46,13 @@ final class TurnTimer {
   }
 
   func cancelTick() { tick.take()?.cancel() }
+
+  /// True five times a second.
+  func takeLinkCheck(at now: NIODeadline) -> Bool {
+    guard now - lastLinkCheck > .milliseconds(200) else { return false }
+    lastLinkCheck = now
+    return true
+  }
 
   /// True once a second.
   func takeSweep(at now: NIODeadline) -> Bool {

@@ -14,6 +14,8 @@ final class TableKeeper {
   private static let waitersShare = 64
   /// Commits and final entries wait this long for more, since every transaction rewrites the last page of each tree.
   private static let lingerMilliseconds: Int64 = 250
+  /// Every member pays for each transaction. So in a large view, a few entries wait longer.
+  private static let trickle = (entriesMax: 100, lingerMilliseconds: Int64(750))
   /// After this long without a final entry, waiting for more gains nothing.
   private static let quietMilliseconds: Int64 = 20
   /// The interval of checks for changes by other programs.
@@ -136,7 +138,8 @@ final class TableKeeper {
     guard !report.isAwake else { return }
     let lacking = isBehind ? .max : backlog.count(after: report.tables.auditPosition)
     if lacking == 0 { lastRun = now }
-    let linger = TimeAmount.milliseconds(Self.lingerMilliseconds)
+    let isTrickle = !replica.isPrompt && lacking <= Self.trickle.entriesMax && report.lock == nil
+    let linger = TimeAmount.milliseconds(isTrickle ? Self.trickle.lingerMilliseconds : Self.lingerMilliseconds)
     let isRunFull = lacking >= min(AuditWriter.runItems, backlogMax / 6)
     let isRunDue = lacking > 0 && (isUrgent || isRunFull || now - lastRun >= linger)
     // A read-only node's log may lack its latest final entries.

@@ -27,8 +27,8 @@ struct PeerDirectory: Sendable {
     var speaker: OriginIndex?
     /// When something was last said to it of views.
     var viewNoteMicroseconds: UInt64?
-    /// Something came from it during this turn.
-    var isHeard = false
+    /// The last turn in which something came from it.
+    var heardTurn: UInt64 = 0
   }
 
   /// By peer index; nil for one that is not linked.
@@ -40,6 +40,7 @@ struct PeerDirectory: Sendable {
   /// Notes of views to all peers within one pause. While a large cluster changes its view, every member meets many
   /// that are a moment behind or ahead, and each note costs a whole decision.
   static let viewNotesMax = 6
+  private var turn: UInt64 = 1
 
   private func peer(_ index: PeerIndex) -> Peer? { index.int < peers.count ? peers[index.int] : nil }
 
@@ -128,12 +129,10 @@ struct PeerDirectory: Sendable {
   /// Something came from a peer.
   /// - Returns: as whom it speaks, the first time in a turn.
   mutating func markHeard(_ index: PeerIndex) -> OriginIndex? {
-    guard let peer = peer(index), !peer.isHeard, let speaker = peer.speaker else { return nil }
-    peers[index.int]?.isHeard = true
+    guard let peer = peer(index), peer.heardTurn < turn, let speaker = peer.speaker else { return nil }
+    peers[index.int]?.heardTurn = turn
     return speaker
   }
 
-  mutating func endTurn() {
-    for index in peers.indices where peers[index]?.isHeard == true { peers[index]?.isHeard = false }
-  }
+  mutating func endTurn() { turn += 1 }
 }
