@@ -153,6 +153,9 @@ extension Simulation {
   }
 
   func tick(_ node: SimulatedNode, _ process: SimulatedProcess) {
+    defer { schedule(.tick(node: node.index, boot: process.boot), after: Self.tickMicroseconds + node.slowness) }
+    if now < process.dozesUntil, process.runtime.replica.mayDoze, !process.runtime.isKeepingSnapshot { return }
+    process.dozesUntil = now + Replica.dozeMicroseconds
     closeSilent(node, process)
     // A log is cut only below the history, and a script with snapshots relies on that cut.
     if isHealing || recorder != nil && profile.snapshotSeconds > 0 { process.catchUpHistory() }
@@ -162,7 +165,6 @@ extension Simulation {
     }
     process.runtime.input(.tick)
     process.runtime.endTurn()
-    schedule(.tick(node: node.index, boot: process.boot), after: Self.tickMicroseconds + node.slowness)
   }
 
   // MARK: Commits

@@ -18,6 +18,12 @@ extension Gossip {
   /// Whether tallies fail to serve this writer, so that it has fallen back to direct heartbeats.
   package var hasFallenBack: Bool { collecting?.isDirect == true }
 
+  /// Whether this writer speaks to a collector only, and holds no frame back for a later tick.
+  package func followsTallies(nowMicroseconds now: UInt64) -> Bool {
+    !hasDirectPeer && collecting?.isCollector == false && collecting?.mayTell(nowMicroseconds: now) == true
+      && !repairs.isLossy && configuration.pushMicroseconds == 0
+  }
+
   /// Whether the next collector may yet bring news of a writer that this one does not hear.
   package var awaitsNextCollector: Bool { collecting?.hasOwnTally == true && !hasFallenBack }
 

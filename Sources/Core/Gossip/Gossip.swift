@@ -59,6 +59,8 @@ public struct Gossip: Sendable {
   /// Links came or went since then; and when that was noticed.
   var areLinksChanged = true
   var linksQuietSince: UInt64?
+  /// Whether some peer needed direct heartbeats when they were last due.
+  var hasDirectPeer = true
   private var nextRoundMicroseconds: UInt64 = 0
 
   package init(

@@ -29,6 +29,8 @@ final class FinalSubscriptions {
 
   /// Whether a follower of funds or of the catalog needs a look at the final book.
   var awaitsLedger: Bool { !stale.isEmpty }
+  /// Whether updates wait for `sendWaiting`.
+  var hasWaiting: Bool { !turns.isEmpty }
   /// For the present's next run.
   var room: Int { recent.room }
 

@@ -61,6 +61,8 @@ final class HistoryFetcher {
     (self.disk, self.queries, self.logger) = (disk, queries, logger)
   }
 
+  var isFetching: Bool { if case .resting = state { false } else { true } }
+
   /// The tables may have been replaced.
   func reset() {
     (state, attempts, nextStep, fetchingBefore) = (.resting, [], .now(), nil)

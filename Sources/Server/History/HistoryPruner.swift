@@ -25,6 +25,8 @@ final class HistoryPruner {
     keepMilliseconds.map { Stamp(milliseconds: now - min(now, $0)) } ?? .zero
   }
 
+  var isPruning: Bool { job != nil }
+
   /// The thread may have been replaced, together with its waiting work.
   func reset() { job = nil }
 

@@ -22,7 +22,7 @@ extension NodeServer {
   /// Gives the replica one input. Its effects follow at the end of this turn, or at the next tick if none is urgent.
   func input(_ input: Input) {
     guard phase.isActive else { return }
-    if runtime.input(input) || runtime.isWriteHeld || timer.isIdle && !isIdle { scheduleTurn() }
+    if runtime.input(input) || runtime.isWriteHeld { scheduleTurn() } else { hastenTick() }
   }
 
   func scheduleTurn() {
@@ -59,8 +59,7 @@ extension NodeServer {
     orders.finalize(through: replica.hasBacklog ? replica.viewStamp : replica.finalStamp, now: ended)
     outbox.flush()
     if replica.hasBacklog { _ = waits(until: .now() + Self.backlogPause) }
-    // New work should not wait for an idle tick.
-    if timer.isIdle, !phase.isStopping, !isIdle { scheduleTick(milliseconds: Self.tickMilliseconds) }
+    hastenTick()
   }
 
   private func stepReplica(now: NIODeadline) {
@@ -99,14 +98,32 @@ extension NodeServer {
 
   // MARK: Ticks
 
-  private var isIdle: Bool { replica.isAtEase && !runtime.isKeepingSnapshot && reads.isEmpty }
+  /// The pause before the next tick.
+  private var tickPauseMilliseconds: Int64 {
+    if !runtime.isKeepingSnapshot, reads.isEmpty {
+      if replica.mayDoze, !hasWorkForTicks { return Int64(Replica.dozeMicroseconds / 1_000) }
+      if replica.isAtEase { return Self.idleTickMilliseconds }
+    }
+    return replica.isPrompt ? Self.tickMilliseconds : Self.slowTickMilliseconds
+  }
 
-  func scheduleTick(milliseconds: Int64, isIdle: Bool = false) {
-    timer.scheduleTick(milliseconds: milliseconds, isIdle: isIdle) { [self] in
+  /// Whether something besides the replica advances one step with each tick.
+  private var hasWorkForTicks: Bool {
+    !market.subscriptions.isEmpty || followers.hasWaiting || orders.waitingCommands > 0 || tables.isCatchingUp
+      || backup?.isUnderWay == true || fetcher.isFetching || pruner.isPruning || inspector.isWaiting
+  }
+
+  /// New work should not wait for an idle tick.
+  private func hastenTick() {
+    let scheduled = timer.tickMilliseconds
+    guard scheduled >= Self.idleTickMilliseconds, !phase.isStopping, tickPauseMilliseconds < scheduled else { return }
+    scheduleTick(milliseconds: Self.tickMilliseconds)
+  }
+
+  func scheduleTick(milliseconds: Int64) {
+    timer.scheduleTick(milliseconds: milliseconds) { [self] in
       tick()
-      guard !phase.isStopping else { return }
-      if self.isIdle { return scheduleTick(milliseconds: Self.idleTickMilliseconds, isIdle: true) }
-      scheduleTick(milliseconds: replica.isPrompt ? Self.tickMilliseconds : Self.slowTickMilliseconds)
+      if !phase.isStopping { scheduleTick(milliseconds: tickPauseMilliseconds) }
     }
   }
 

@@ -4,8 +4,8 @@ import NIOCore
 final class TurnTimer {
   private let loop: any EventLoop
   private(set) var isTurnScheduled = false
-  /// Whether the next tick was scheduled late because the node is idle.
-  private(set) var isIdle = false
+  /// The pause before the scheduled tick; 0 while a tick runs.
+  private(set) var tickMilliseconds: Int64 = 0
   private var laterTurn: (deadline: NIODeadline, task: Scheduled<Void>)?
   private var tick: Scheduled<Void>?
   private var tickNumber: UInt64 = 0
@@ -33,14 +33,14 @@ final class TurnTimer {
   func cancelLaterTurn() { laterTurn.take()?.task.cancel() }
 
   /// Replaces the scheduled tick.
-  func scheduleTick(milliseconds: Int64, isIdle: Bool, _ body: @escaping () -> Void) {
+  func scheduleTick(milliseconds: Int64, _ body: @escaping () -> Void) {
     cancelTick()
-    self.isIdle = isIdle
+    tickMilliseconds = milliseconds
     // A task that is already due cannot be cancelled. Its number keeps it from running beside its successor.
     tickNumber += 1
     tick = loop.assumeIsolated().scheduleTask(in: .milliseconds(milliseconds)) { [self, number = tickNumber] in
       guard number == tickNumber else { return }
-      (tick, self.isIdle) = (nil, false)
+      (tick, tickMilliseconds) = (nil, 0)
       body()
     }
   }

@@ -260,7 +260,7 @@ extension NodeServer: ConnectionOwner {
 
   func closeSilentConnections() {
     let now = NIODeadline.now()
-    links.closeSilent(at: now)
+    if timer.takeLinkCheck(at: now) { links.closeSilent(at: now) }
     guard timer.takeSweep(at: now) else { return }
     reviewConnections()
     replaceAbsentNamesake()

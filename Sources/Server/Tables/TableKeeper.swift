@@ -54,6 +54,8 @@ final class TableKeeper {
   }
 
   var isNodeIdle: Bool { budget.isIdle(at: .now()) }
+  /// Whether the thread has work for many wakings.
+  var isCatchingUp: Bool { backlog.gap != nil || disk.report.tables.isIndexing }
 
   // MARK: The backlog
 

@@ -25,6 +25,8 @@ final class SimulatedProcess {
   /// By peer.
   var links: [SimulatedConnection?]
   var lastHeard: [UInt64]
+  /// A replica that dozes gets no tick before this.
+  var dozesUntil: UInt64 = 0
   /// One commit in so many writes the history; none does if that is nil.
   private let historyRarity: UInt64?
   /// The message that was sent last, and its bytes: many go to several peers.

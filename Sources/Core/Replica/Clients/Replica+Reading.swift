@@ -59,14 +59,6 @@ extension Replica {
   /// Entries that others are known to have and that are not here.
   var missingEntries: UInt64 { gossip.missing(held: orderedLog.heldSequence) }
 
-  /// Whether ticks may come as seldom as every 50 ms: nothing is missing, tentative or under way.
-  /// - Complexity: O(origins).
-  public var isAtEase: Bool {
-    orderedLog.hasRecovered && (me == nil ? !configuration.wantsMembership : isReady) && !views.isWedged
-      && health.state == .sound && !isBusy && own.openCount == 0 && audit.checkpoints.interval.number == nil
-      && missingEntries == 0 && snapshots.making == nil && !awaitsPromise()
-  }
-
   /// Whether the view is so small that members say at once what others wait for. In a larger one ticks need come every
   /// 10 ms only.
   public var isPrompt: Bool { gossip.isPrompt }

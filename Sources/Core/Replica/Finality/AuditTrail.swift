@@ -131,10 +131,10 @@ extension Replica {
     return count
   }
 
-  private func isTurnToPublish() -> Bool {
+  func isTurnToPublish(inMilliseconds ahead: UInt64 = 0) -> Bool {
     guard !isPrompt else { return true }
     guard let me, let place = view.writers.firstIndex(of: me) else { return false }
-    return Publisher.isTurn(of: place, among: view.writers.count, wallMilliseconds: now.wallMilliseconds)
+    return Publisher.isTurn(of: place, among: view.writers.count, wallMilliseconds: now.wallMilliseconds + ahead)
   }
 
   /// Puts what is due into the open batch; what does not fit waits for the next turn. It never takes more than one

@@ -42,12 +42,16 @@ struct Scrubbing: Sendable {
   var lastMicroseconds: UInt64?
   var passEndedMilliseconds: UInt64?
 
+  /// The units for this many microseconds: a little more than a pass needs, as the book may grow meanwhile.
+  static func share(of whole: UInt64, in microseconds: UInt64, pass: UInt64) -> UInt64 {
+    min(whole, unitsPerIntervalMax) * microseconds * 9 / 8 / pass + 1
+  }
+
   /// How much is to be done now for a pass to take `passMicroseconds`.
   mutating func units(of whole: UInt64, passMicroseconds: UInt64, isUrgent: Bool, nowMicroseconds now: UInt64) -> Int {
     let elapsed = min(now - (lastMicroseconds ?? now), 1_000_000)
     lastMicroseconds = now
-    // A little more than what a pass needs, as the book may grow meanwhile.
-    let share = min(whole, Self.unitsPerIntervalMax) * elapsed * 9 / 8 / passMicroseconds + 1
+    let share = Self.share(of: whole, in: elapsed, pass: passMicroseconds)
     let units = isUrgent ? min(Int(share * Self.hurry), Self.urgentUnitsMax) : min(Int(share), Self.unitsMax)
     return max(Self.unitsMin, units)
   }

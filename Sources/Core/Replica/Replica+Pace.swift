@@ -1,0 +1,42 @@
+import Gossip
+import Primitives
+
+/// How often a replica needs a tick.
+extension Replica {
+  /// The time between two ticks while `mayDoze`.
+  package static let dozeMicroseconds: UInt64 = 50_000
+  /// More entries than this may need several turns.
+  private static let dozeTentativeMax: UInt64 = 64
+
+  /// Whether nothing is missing, tentative or under way.
+  /// - Complexity: O(origins).
+  public var isAtEase: Bool { audit.checkpoints.interval.number == nil && !isBusy && isInOrder }
+
+  /// Whether frames and commits alone make entries final here, so that nothing waits for a tick. Any input may end it.
+  /// - Complexity: O(members).
+  package var mayDoze: Bool {
+    guard gossip.followsTallies(nowMicroseconds: now.monotonicMicroseconds),
+      orderedLog.tentative <= Self.dozeTentativeMax, writers.closed.isEmpty, isScrubbingLight,
+      gossip.configuration.roundMicroseconds >= Self.dozeMicroseconds
+    else { return false }
+    let doze = Self.dozeMicroseconds / 1_000
+    if let oldest = orderedLog.oldestTentative, oldest.milliseconds + doze <= now.wallMilliseconds { return false }
+    // In the largest views a turn to publish is shorter than a doze, but longer than half of one.
+    let publishesSoon = isTurnToPublish(inMilliseconds: doze / 2) || isTurnToPublish(inMilliseconds: doze)
+    return !(publishesSoon && unpublished > 0) && isInOrder
+  }
+
+  private var isInOrder: Bool {
+    orderedLog.hasRecovered && (me == nil ? !configuration.wantsMembership : isReady) && !views.isWedged
+      && health.state == .sound && own.openCount == 0 && missingEntries == 0 && snapshots.making == nil
+      && !awaitsPromise()
+  }
+
+  /// Whether the check of the book keeps its pace with one slice for each doze.
+  private var isScrubbingLight: Bool {
+    let pass = configuration.scrubMicroseconds
+    guard pass > 0 else { return true }
+    let share = Scrubbing.share(of: UInt64(orderedLog.engine.scrubUnits), in: Self.dozeMicroseconds, pass: pass)
+    return share <= Scrubbing.unitsMax && health.disputes.mismatch == nil
+  }
+}
