@@ -86,7 +86,7 @@ final class TestCluster: Sendable {
     // 8 MB for each of many nodes.
     configuration.reservesJournal = false
     configuration.gossip.fanout = fanout
-    // A busy machine must not drop a writer. A closed link and the failure detector still do.
+    // A busy machine must not drop a writer. A closed link and a long silence still do.
     configuration.writers.dropAfterMicroseconds = 60_000_000
     configuration.wantsMembership = !follows
     configuration.isDemo = isDemo

@@ -2,13 +2,13 @@ import EventLog
 import Membership
 import Primitives
 
-/// Failure detectors in virtual time: a seeded network that delays, loses and cuts; processes that stall and die.
+/// The members' watches in virtual time: a seeded network that delays, loses and cuts; processes that stall and die.
 ///
 /// Each process sends a heartbeat to every other each 200 ms, as idle nodes do. A process that does not run reads
 /// nothing and ticks not; when it runs again, it ticks before it reads what has come meanwhile: the worse order.
 struct DetectorWorld {
   struct Process {
-    var detector: FailureDetector
+    var watch: SilenceWatch
     var isDead = false
     var isAsleep = false
     /// What came while it slept, or is not read yet.
@@ -27,8 +27,6 @@ struct DetectorWorld {
   enum Input {
     case heard(Int)
     case message(from: Int, type: UInt8, body: [UInt8])
-    case linkUp(Int)
-    case linkDown(Int)
     case refused(Int)
   }
 
@@ -46,7 +44,7 @@ struct DetectorWorld {
     var observer: Int
     var subject: Int
     var atMicroseconds: Int
-    var evidence: DetectorEvidence
+    var evidence: Silence
   }
 
   static let tickMicroseconds = 25_000
@@ -61,16 +59,14 @@ struct DetectorWorld {
   var lossPercent: UInt64 = 0
   /// Directions that lose everything, by from · 1000 + to.
   var cuts: Set<Int> = []
-  /// Whether messages lose the refutations in them.
-  var losesRefutations = false
+  /// Whether only heartbeats arrive.
+  var losesQuestions = false
   private(set) var verdicts: [Verdict] = []
   /// What was given up and came back; who suspected whom.
   private(set) var returns: [(observer: Int, subject: Int)] = []
   private(set) var suspicions: [(observer: Int, subject: Int)] = []
-  private(set) var refuted: [(observer: Int, subject: Int)] = []
   private(set) var messages = 0
   private(set) var messageBytesMax = 0
-  private(set) var updatesMax = 0
   private var wheel: [[Event]]
   private var slot = 0
   private var secondEndsAt = 1_000_000
@@ -78,20 +74,15 @@ struct DetectorWorld {
   var nowMicroseconds: Int { slot * Self.quantumMicroseconds }
   var sentPerSecondMax: Int { processes.reduce(0) { max($0, $1.sentPerSecondMax, $1.sentThisSecond) } }
 
-  init(
-    _ count: Int, seed: UInt64, latencyMicroseconds: ClosedRange<Int> = 100...5_000,
-    configuration: DetectorConfiguration = DetectorConfiguration()
-  ) {
+  init(_ count: Int, seed: UInt64, latencyMicroseconds: ClosedRange<Int> = 100...5_000) {
     generator = SeededGenerator(seed: seed)
     self.latencyMicroseconds = latencyMicroseconds
     wheel = Array(repeating: [], count: Self.horizon)
     let view = View(number: 3, members: (0..<count).map { Self.origin($0) })
     processes = []
     for index in 0..<count {
-      let seed = generator.next()
-      processes.append(
-        Process(
-          detector: FailureDetector(me: Self.origin(index), view: view, configuration: configuration, seed: seed)))
+      processes.append(Process(watch: SilenceWatch(view: view)))
+      processes[index].watch.begin(seed: generator.next())
     }
     for index in 0..<count {
       schedule(.tick(index, epoch: 0), in: generator.pick(0...Self.tickMicroseconds))
@@ -113,7 +104,6 @@ struct DetectorWorld {
     processes[victim].isDead = true
     guard resets else { return }
     for other in processes.indices where other != victim {
-      schedule(.input(other, .linkDown(victim)), in: latency())
       schedule(.input(other, .refused(victim)), in: generator.pick(50_000...250_000))
     }
   }
@@ -126,7 +116,7 @@ struct DetectorWorld {
     schedule(.sleep(process, microseconds: generator.pick(asleep)), in: generator.pick(awake))
   }
 
-  mutating func give(_ input: DetectorInput, to process: Int) { step(process, input) }
+  mutating func refuse(_ member: Int, to process: Int) { deliver(.refused(member), to: process) }
 
   // MARK: Time
 
@@ -165,7 +155,10 @@ struct DetectorWorld {
     switch event {
     case .tick(let index, let epoch):
       guard isRunning(index, epoch) else { return }
-      step(index, .tick)
+      var actions: [WatchAction] = []
+      let now = UInt64(nowMicroseconds)
+      processes[index].watch.tick(me: Self.origin(index), nowMicroseconds: now, isLinked: { _ in true }, &actions)
+      carryOut(actions, index)
       schedule(.tick(index, epoch: epoch), in: Self.tickMicroseconds)
     case .heartbeat(let index, let epoch):
       guard isRunning(index, epoch) else { return }
@@ -224,35 +217,32 @@ struct DetectorWorld {
   }
 
   private mutating func read(_ input: Input, _ index: Int) {
+    let now = UInt64(nowMicroseconds)
     switch input {
-    case .heard(let sender): step(index, .heard(Self.origin(sender)))
-    case .linkUp(let peer): step(index, .linkUp(Self.origin(peer)))
-    case .linkDown(let peer): step(index, .linkDown(Self.origin(peer)))
-    case .refused(let peer): step(index, .dialRefused(Self.origin(peer)))
+    case .heard(let sender): processes[index].watch.heardHeartbeat(Self.origin(sender), nowMicroseconds: now)
+    case .refused(let peer): processes[index].watch.refused(Self.origin(peer), nowMicroseconds: now)
     case .message(let sender, let type, let body):
       do {
-        var message = try body.withUnsafeBytes { (bytes) throws(CodecError) in
+        let message = try body.withUnsafeBytes { (bytes) throws(CodecError) in
           try DetectorMessage(frameType: type, body: bytes)
         }
-        if losesRefutations {
-          message.updates.removeAll { if case .refute = $0 { true } else { false } }
-        }
-        step(index, .message(from: Self.origin(sender), message))
+        var actions: [WatchAction] = []
+        processes[index].watch.heard(Self.origin(sender), nowMicroseconds: now)
+        processes[index].watch.receive(
+          message, from: Self.origin(sender), me: Self.origin(index), nowMicroseconds: now, &actions)
+        carryOut(actions, index)
       } catch {
         preconditionFailure("\(error)")
       }
     }
   }
 
-  private mutating func step(_ index: Int, _ input: DetectorInput) {
-    var actions: [DetectorAction] = []
-    processes[index].detector.step(input, nowMicroseconds: UInt64(nowMicroseconds), &actions)
+  private mutating func carryOut(_ actions: [WatchAction], _ index: Int) {
     for action in actions {
       switch action {
       case .send(let member, let message): send(message, from: index, to: Self.index(member))
       case .suspected(let member): suspicions.append((index, Self.index(member)))
-      case .refuted(let member): refuted.append((index, Self.index(member)))
-      case .alive(let member): returns.append((index, Self.index(member)))
+      case .heardAgain(let member): returns.append((index, Self.index(member)))
       case .gaveUp(let member, let evidence):
         verdicts.append(
           Verdict(
@@ -265,9 +255,8 @@ struct DetectorWorld {
     let body = message.body
     messages += 1
     messageBytesMax = max(messageBytesMax, body.count)
-    updatesMax = max(updatesMax, message.updates.count)
     processes[from].sentThisSecond += 1
-    guard arrives(from: from, to: to) else { return }
+    guard !losesQuestions, arrives(from: from, to: to) else { return }
     schedule(.input(to, .message(from: from, type: message.frameType, body: body)), in: latency())
   }
 }

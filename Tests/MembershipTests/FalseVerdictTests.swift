@@ -4,7 +4,7 @@ import Testing
 
 @testable import MembershipHarness
 
-/// Nobody who lives is given up, and each safeguard is what prevents it.
+/// Nobody who lives is given up.
 struct FalseVerdictTests {
   /// Virtual time of a scenario: ten minutes where `RIALTO_SEEDS` asks for many seeds.
   static let minutes = isThorough ? 10 : 1
@@ -21,14 +21,13 @@ struct FalseVerdictTests {
   }
 
   static func run(
-    _ members: Int, seed: UInt64, configuration: DetectorConfiguration = DetectorConfiguration(),
-    minutes: Int = FalseVerdictTests.minutes, prepare: (inout DetectorWorld) -> Void
+    _ members: Int, seed: UInt64, minutes: Int = FalseVerdictTests.minutes, prepare: (inout DetectorWorld) -> Void
   ) -> DetectorWorld {
-    var world = DetectorWorld(members, seed: seed, configuration: configuration)
+    var world = DetectorWorld(members, seed: seed)
     world.run(milliseconds: 500)
     prepare(&world)
     world.run(milliseconds: minutes * 60_000)
-    #expect(world.sentPerSecondMax <= 60 + 30 * (members - 1), "seed \(seed)")
+    #expect(world.sentPerSecondMax <= min(120, 30 * members), "seed \(seed)")
     return world
   }
 
@@ -90,11 +89,10 @@ struct FalseVerdictTests {
     }
   }
 
-  @Test func aMemberThatHalfCannotHearRefutes() {
+  @Test func aMemberThatHalfCannotHearHasWitnesses() {
     for seed in seeds(1) {
       let world = Self.run(25, seed: seed, prepare: Self.halfDeaf)
       #expect(world.verdicts.isEmpty, "seed \(seed): \(world.verdicts.prefix(3)); \(again(seed))")
-      #expect(!world.refuted.isEmpty, "seed \(seed): nothing was refuted")
     }
   }
 
@@ -140,49 +138,42 @@ struct FalseVerdictTests {
     world.runInBursts(7, awake: 1_000...20_000, asleep: 1_000_000...1_700_000)
   }
 
-  // MARK: Without a safeguard
-
-  /// What a detector with another configuration gets wrong in the worst overload.
-  static func mistakes(_ configuration: DetectorConfiguration) -> Int {
-    run(25, seed: 1, configuration: configuration, minutes: 4) {
-      burst(&$0, awake: 500_000...3_900_000, asleep: 500_000...1_500_000)
-    }.verdicts.count
-  }
-
-  @Test func withoutLocalHealthTheOverloadedAccuse() {
-    var configuration = DetectorConfiguration()
-    #expect(Self.mistakes(configuration) == 0)
-    configuration.localHealthMax = 0
-    #expect(Self.mistakes(configuration) > 0)
-  }
-
-  @Test func whoIgnoresItsOwnStarvationAccuses() {
-    var configuration = DetectorConfiguration()
-    configuration.tickGapMicrosecondsMax = .max / 2
-    configuration.starvedGapMicroseconds = .max / 2
-    let world = Self.run(25, seed: 1, configuration: configuration, minutes: 0, prepare: Self.overlappingPauses)
-    #expect(world.verdicts.contains { $0.observer == 0 })
-  }
-
-  @Test func withoutIndirectProbesACutLinkMakesSuspects() {
-    var configuration = DetectorConfiguration()
-    configuration.relays = 0
-    let world = Self.run(5, seed: 1, configuration: configuration, minutes: 1) { $0.cut(from: 1, to: 0) }
-    #expect(!world.suspicions.isEmpty)
-  }
-
-  @Test func withoutRefutationsTheHalfHeardIsGivenUp() {
-    let world = Self.run(25, seed: 1, minutes: 1) {
-      Self.halfDeaf(&$0)
-      $0.losesRefutations = true
+  @Test func theWorstOverload() {
+    let world = Self.run(25, seed: 1, minutes: 4) {
+      Self.burst(&$0, awake: 500_000...3_900_000, asleep: 500_000...1_500_000)
     }
-    #expect(!world.verdicts.isEmpty)
+    #expect(world.verdicts.isEmpty)
   }
 
-  @Test func withoutAMemoryOfSilencesTheSlowIsGivenUp() {
-    var configuration = DetectorConfiguration()
-    configuration.slackMemoryMicroseconds = 0
-    let world = Self.run(25, seed: 1, configuration: configuration, minutes: 1, prepare: Self.slowerAndSlower)
-    #expect(!world.verdicts.isEmpty)
+  @Test func aFirewallThatRefusesOneLink() {
+    Self.expectNoVerdict(3, seeds: seeds(20)) { world in
+      world.cut(from: 0, to: 1)
+      world.cut(from: 1, to: 0)
+      for _ in 0..<10 {
+        world.run(milliseconds: world.generator.pick(50...2_000))
+        world.refuse(1, to: 0)
+      }
+    }
+  }
+
+  /// Each member of a row hears its neighbours only. Their answers keep the living in, but not the dead.
+  @Test func aRowOfMembers() {
+    for seed in seeds(3) {
+      var world = Self.run(5, seed: seed) {
+        for from in 0..<5 { for to in 0..<5 where abs(from - to) > 1 { $0.cut(from: from, to: to) } }
+      }
+      #expect(world.verdicts.isEmpty, "seed \(seed)")
+      world.kill(4, resets: false)
+      world.run(milliseconds: 3_100)
+      #expect(world.verdicts.map(\.subject) == [4, 4, 4, 4], "seed \(seed)")
+    }
+  }
+
+  @Test func withoutWitnessesACutLinkLooksLikeADeath() {
+    let world = Self.run(5, seed: 1, minutes: 1) {
+      $0.cut(from: 1, to: 0)
+      $0.losesQuestions = true
+    }
+    #expect(world.verdicts.map(\.subject) == [1])
   }
 }

@@ -1,14 +1,13 @@
-import Membership
 import Primitives
 import Testing
 
+@testable import Membership
 @testable import MembershipHarness
 
 /// Pauses, partitions and returns.
 struct MembershipFaultTests {
-  static func state(_ world: DetectorWorld, _ subject: Int, at observer: Int) -> MemberState? {
-    let members = world.processes[observer].detector.status.members
-    return members.first { $0.member == DetectorWorld.origin(subject) }?.state
+  static func state(_ world: DetectorWorld, _ subject: Int, at observer: Int) -> SilenceWatch.State {
+    world.processes[observer].watch.members[subject].state
   }
 
   @Test(arguments: [2, 3, 5, 25])
@@ -57,7 +56,7 @@ struct MembershipFaultTests {
       #expect(world.verdicts.allSatisfy { ($0.observer < 5) != ($0.subject < 5) }, "seed \(seed)")
       world.mend()
       world.run(milliseconds: 3_000)
-      let states = world.processes.flatMap { $0.detector.status.members.map(\.state) }
+      let states = world.processes.flatMap { $0.watch.members.map(\.state) }
       #expect(states.allSatisfy { $0 == .alive }, "seed \(seed)")
     }
   }
@@ -94,7 +93,6 @@ struct MembershipFaultTests {
 
   @Test func messagesAreSmall() {
     let world = FalseVerdictTests.run(25, seed: 4, minutes: 1, prepare: FalseVerdictTests.overload)
-    #expect(world.updatesMax <= DetectorLimits.updatesPerMessageMax)
-    #expect(world.messages > 0 && world.messageBytesMax <= 128, "\(world.messageBytesMax) bytes")
+    #expect(world.messages > 0 && world.messageBytesMax <= 16, "\(world.messageBytesMax) bytes")
   }
 }

@@ -106,8 +106,8 @@ struct AddressTests {
     cluster.run(milliseconds: 100)
     cluster.cut = [1, 2, 1_000, 2_000]
     cluster.give(.linkDown(cluster.peer(0)), to: 1)
-    func isRefused() -> Bool? {
-      cluster.nodes[1].replica.membership.detector?.records.first { $0.origin == OriginIndex(0) }?.isRefused
+    func isRefused() -> Bool {
+      cluster.nodes[1].replica.gossip.watch.members[0].refusal != nil
     }
     cluster.give(.dialFailed("node0:1", isRefused: true), to: 1)
     #expect(isRefused() == false)

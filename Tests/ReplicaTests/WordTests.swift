@@ -45,6 +45,16 @@ import Testing
     #expect(cluster.nodes.allSatisfy { $0.notices.isEmpty }, "\(cluster.nodes.map(\.notices))")
   }
 
+  /// Words of an idle cluster bring no news, so only a witness shows that the member lives.
+  @Test(arguments: [Rules.first, .writers]) func aCutLinkInAnIdleClusterMakesNoSuspect(rules: Rules) throws {
+    let cluster = try VirtualCluster(nodes: 3, seed: 35, olderPrograms: rules == .first ? [2] : [])
+    _ = cluster.defineInstrument()
+    cluster.cut = [1, 1_000]
+    for node in cluster.nodes { node.notices = [] }
+    cluster.run(milliseconds: 5_000)
+    #expect(cluster.nodes.allSatisfy { $0.notices.isEmpty }, "\(cluster.nodes.map(\.notices))")
+  }
+
   /// In a row of four, a word passes through two others.
   @Test func aWordGoesAsFarAsItMust() throws {
     let cluster = try VirtualCluster(nodes: 4, seed: 33)
@@ -177,5 +187,10 @@ import Testing
     #expect(asked().count == Relay.askedMax && !asked().contains(first[1]), "others are tried")
     relay.heard(subject, nowMicroseconds: 1_060_000)
     #expect(asked().isEmpty && !relay.isAsking, "it is heard again")
+    relay.excuseSilence(nowMicroseconds: 1_300_000)
+    look(1_599)
+    #expect(asked().isEmpty, "tallies explain its silence")
+    look(1_600)
+    #expect(relay.isAsking)
   }
 }

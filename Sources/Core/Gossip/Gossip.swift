@@ -86,7 +86,7 @@ public struct Gossip: Sendable {
     self.view = view
     self.me = me
     frontier = Frontier(view: view, final: frontier.final, seam: seam)
-    relay = Relay(view: view, before: relay.members)
+    relay = Relay(view: view, before: relay)
     collecting = Self.collecting(in: view, as: me)
     for index in peers.indices {
       peers[index].writerPlace = peers[index].speaker.flatMap(frontier.writerPlace)

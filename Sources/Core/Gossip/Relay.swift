@@ -4,7 +4,7 @@ import Primitives
 
 /// Which writers are not heard here, which peers relay their signed heartbeats ("words"), and the newest of these.
 ///
-/// Each member beats and acks to every other over its own link. Where one such link is silent, others relay:
+/// Without tallies, each member beats and acks to every other. Where one such link is silent, others relay:
 ///
 /// ```
 /// a  does not hear x, and says so to up to three others, r among them
@@ -33,8 +33,6 @@ struct Relay: Sendable {
     let origin: OriginIndex
     /// The writers are a majority, so finality needs nobody else's word.
     let isWriter: Bool
-    /// When it was last heard over its own link; nil if it never was.
-    var heardMicroseconds: UInt64?
     /// Since when it is watched.
     var sinceMicroseconds: UInt64?
     var isUnheard = false
@@ -50,36 +48,45 @@ struct Relay: Sendable {
 
   /// The members of the present view, by place. They may include this node.
   private(set) var members: [Member]
+  /// When each member was last heard, by the same places.
+  var watch: SilenceWatch
+  private var excusedMicroseconds: UInt64 = 0
   /// Since when something waits to become final.
   private var busySinceMicroseconds: UInt64?
   /// This node's own word, how many there were before, and when it was signed.
   private(set) var own: SignedHeartbeat?
   private(set) var ownVersion: UInt64 = 0
   private(set) var signedMicroseconds: UInt64?
-  private(set) var isAsking = false
+  private var unheardCount = 0
+  var isAsking: Bool { unheardCount > 0 }
 
-  init(view: View, before: [Member] = []) {
+  init(view: View, before: Relay? = nil) {
     members = view.members.map { origin in
-      var member = Member(origin: origin, isWriter: view.isWriter(origin))
-      let known = before.first { $0.origin == origin }
-      (member.heardMicroseconds, member.sinceMicroseconds) = (known?.heardMicroseconds, known?.sinceMicroseconds)
-      return member
+      let since = before?.place(origin).flatMap { before?.members[$0].sinceMicroseconds }
+      return Member(origin: origin, isWriter: view.isWriter(origin), sinceMicroseconds: since)
     }
+    watch = before?.watch ?? SilenceWatch(view: view)
+    watch.enter(view)
+    excusedMicroseconds = before?.excusedMicroseconds ?? 0
   }
 
-  func place(_ origin: OriginIndex) -> Int? { members.firstIndex { $0.origin == origin } }
+  func place(_ origin: OriginIndex) -> Int? { watch.place(origin) }
 
+  /// A member's heartbeat has arrived, directly or in a tally, so its word is not needed.
   mutating func heard(_ origin: OriginIndex, nowMicroseconds now: UInt64) {
-    guard let place = place(origin) else { return }
-    members[place].heardMicroseconds = now
-    if members[place].isUnheard { stopAsking(place) }
+    watch.heardHeartbeat(origin, nowMicroseconds: now)
+    if isAsking, let place = place(origin) { stopAsking(place) }
   }
+
+  /// No word is asked for until `silenceMicroseconds` from now. Silent members are given up no later for it.
+  mutating func excuseSilence(nowMicroseconds now: UInt64) { excusedMicroseconds = now }
 
   private mutating func stopAsking(_ place: Int) {
+    guard members[place].isUnheard else { return }
     members[place].isUnheard = false
     members[place].asked = []
     members[place].broughtBy = []
-    isAsking = members.contains { $0.isUnheard }
+    unheardCount -= 1
   }
 
   /// Looks who has fallen silent, and whom to ask for its word.
@@ -94,10 +101,14 @@ struct Relay: Sendable {
     for place in members.indices where members[place].origin != me {
       let since = members[place].sinceMicroseconds ?? now
       members[place].sinceMicroseconds = since
-      let heard = max(since, members[place].heardMicroseconds ?? 0)
-      guard members[place].isWriter, now >= heard + Self.silenceMicroseconds else { continue }
+      let heard = watch.lastHeartbeat(at: place).map { $0.microseconds + $0.stalledMicroseconds } ?? 0
+      guard members[place].isWriter, now >= max(max(since, heard), excusedMicroseconds) + Self.silenceMicroseconds
+      else {
+        stopAsking(place)
+        continue
+      }
+      if !members[place].isUnheard { unheardCount += 1 }
       members[place].isUnheard = true
-      isAsking = true
       guard now >= members[place].reviewAtMicroseconds || members[place].asked.isEmpty else { continue }
       members[place].reviewAtMicroseconds = now + Self.reviewMicroseconds
       let useful = members[place].broughtBy.prefix(Self.keptMax)
@@ -121,7 +132,7 @@ struct Relay: Sendable {
 
   func wanted(of peer: PeerIndex) -> [OriginIndex] {
     guard isAsking else { return [] }
-    return members.filter { $0.isUnheard && $0.asked.contains(peer) }.map(\.origin)
+    return members.indices.compactMap { members[$0].asked.contains(peer) ? members[$0].origin : nil }
   }
 
   mutating func disconnected(_ peer: PeerIndex) {
@@ -188,15 +199,28 @@ struct RelayedHeartbeat: Sendable {
 extension Gossip {
   // MARK: Who is not heard
 
+  package var watch: SilenceWatch {
+    get { relay.watch }
+    _modify { yield &relay.watch }
+  }
+
+  /// Lets the watch judge the members; comes with every tick.
+  package mutating func tickWatch(nowMicroseconds now: UInt64, _ actions: inout [WatchAction]) {
+    relay.watch.tick(
+      me: me, nowMicroseconds: now,
+      isLinked: { [peers] member in peers.indices.contains { peers[$0].isConnected && peers[$0].speaker == member } },
+      &actions)
+  }
+
   /// Looks who has fallen silent, and passes on what is due; comes with every tick.
   public mutating func lookForSilence(
     nowMicroseconds now: UInt64, isBusy: Bool, _ actions: inout [GossipAction]
   ) {
     guard seam(.relay, true) else { return }
-    let table = peers
+    if collector != nil, !hasFallenBack { relay.excuseSilence(nowMicroseconds: now) }
     relay.look(
       nowMicroseconds: now, me: me, isBusy: isBusy,
-      candidates: { subject in
+      candidates: { [table = peers] subject in
         let others = table.indices.filter {
           table[$0].isConnected && table[$0].isWritable && table[$0].speaker != subject
             && now < table[$0].heardMicroseconds + Relay.silenceMicroseconds
@@ -209,14 +233,20 @@ extension Gossip {
   }
 
   /// How many members are linked and were heard in the last `span`; this node is one if it is a member.
-  /// - Complexity: O(members · peers).
+  /// - Complexity: O(peers). A member has one link at most.
   public func membersHeard(inLast span: UInt64, nowMicroseconds now: UInt64) -> Int {
-    relay.members.count { member in
-      member.origin == me
-        || member.heardMicroseconds.map { now < $0 + span } ?? false
-          && peers.contains { $0.isConnected && $0.speaker == member.origin }
+    var count = me.flatMap { relay.place($0) } == nil ? 0 : 1
+    for index in peers.indices where peers[index].isConnected {
+      guard let speaker = peers[index].speaker, speaker != me, let place = relay.place(speaker),
+        let heard = relay.watch.lastHeartbeat(at: place)
+      else { continue }
+      if now < heard.microseconds + span { count += 1 }
     }
+    return count
   }
+
+  /// Every `PeerIndex` is below this.
+  package var peerCount: UInt32 { UInt32(peers.count) }
 
   /// Whether a peer is linked and has sent a heartbeat in the last `span`, under any origin.
   public func isHeard(_ peer: PeerIndex, inLast span: UInt64, nowMicroseconds now: UInt64) -> Bool {
@@ -231,7 +261,9 @@ extension Gossip {
   /// Members whose signed heartbeats somebody who is linked asks for.
   var wantedHeartbeats: [OriginIndex] {
     var wanted: [OriginIndex] = []
-    for peer in peers where peer.isConnected { wanted += peer.wants.unheard }
+    for index in peers.indices where peers[index].isConnected && !peers[index].wants.unheard.isEmpty {
+      wanted += peers[index].wants.unheard
+    }
     return wanted
   }
 
@@ -249,7 +281,9 @@ extension Gossip {
   // MARK: Own word
 
   /// Whether somebody is known not to hear this node.
-  public var isAskedForSignedHeartbeat: Bool { peers.contains { $0.wants.wantsWord && $0.isConnected } }
+  public var isAskedForSignedHeartbeat: Bool {
+    peers.indices.contains { peers[$0].wants.wantsWord && peers[$0].isConnected }
+  }
 
   /// Signs what this node has to say, if somebody is known not to hear it, and gives it to those who pass it on.
   /// - Parameters:
@@ -289,6 +323,7 @@ extension Gossip {
   ) {
     guard let speaker = word.heartbeat.speaker else { return }
     relay.keep(word, from: peer)
+    relay.watch.heard(speaker, nowMicroseconds: now)
     if let beat = word.heartbeat.beat {
       frontier.receive(beat, from: speaker)
       learn(speaker, exists: beat.head.sequence)
@@ -302,7 +337,7 @@ extension Gossip {
 
   /// Puts what is news, or due again, in the way of those who asked for it.
   private mutating func passOn(nowMicroseconds now: UInt64, _ actions: inout [GossipAction]) {
-    for index in peers.indices where peers[index].isConnected {
+    for index in peers.indices where peers[index].isConnected && !peers[index].wants.unheard.isEmpty {
       for origin in peers[index].wants.unheard {
         guard let place = relay.place(origin), let word = relay.members[place].word,
           peers[index].isRelayDue(origin, relay.members[place].version, nowMicroseconds: now)

@@ -196,7 +196,7 @@ public indirect enum Notice: Equatable, Sendable, CustomStringConvertible {
   case unprovenClaim(peer: PeerIndex, sequence: UInt64)
   case suspected(OriginIndex)
   case heardAgain(OriginIndex)
-  case gaveUp(OriginIndex, DetectorEvidence)
+  case gaveUp(OriginIndex, Silence)
   /// Beats and acks of this view have stopped: its successor is being decided.
   case wedged(view: UInt64)
   case entered(View, me: OriginIndex?)
@@ -271,8 +271,7 @@ public indirect enum Notice: Equatable, Sendable, CustomStringConvertible {
     case .suspected(let member): "no answer from \(names.member(member)), directly or through other members"
     case .heardAgain(let member): "\(names.member(member)) is heard again"
     case .gaveUp(let member, let evidence):
-      "\(names.member(member)) is given up: silent for \(evidence.silenceMicroseconds / 1_000) ms, "
-        + "confirmed by \(evidence.confirmations.counted("other member"))"
+      "\(names.member(member)) is given up: silent for \(evidence.microseconds / 1_000) ms"
         + (evidence.isRefused ? ", its address refuses connections" : "")
     case .wedged(let view): "view \(view) is being changed"
     case .entered(let view, let me):

@@ -15,7 +15,6 @@ public struct ReplicaConfiguration: Sendable {
   /// False for an observer, which follows and never asks to become a member.
   public var wantsMembership = true
   public var gossip = GossipConfiguration()
-  public var detector = DetectorConfiguration()
   public var writers = WriterConfiguration()
   /// With older rules the replica behaves like a program that knows no newer ones: for tests of upgrades.
   public var rulesMax = Rules.newest

@@ -75,7 +75,7 @@ extension Replica {
       for known in addresses.book.records(of: origin) {
         addresses.dialer.succeeded(known.address, nowMicroseconds: now.monotonicMicroseconds)
       }
-      detect(.linkUp(origin))
+      gossip.watch.linkUp(origin, nowMicroseconds: now.monotonicMicroseconds)
       writers.linkUp(origin, nowMicroseconds: now.monotonicMicroseconds)
     }
     if !address.isEmpty {
@@ -103,7 +103,6 @@ extension Replica {
     peers.linkDown(peer)
     snapshots.forget(peer)
     guard let origin else { return }
-    detect(.linkDown(origin))
     for known in addresses.book.records(of: origin) {
       addresses.dialer.failed(known.address, nowMicroseconds: now.monotonicMicroseconds, &generator)
     }
@@ -118,7 +117,8 @@ extension Replica {
     guard addresses.book.records(of: record.origin).allSatisfy({ addresses.dialer.isRefused($0.address) }) else {
       return
     }
-    detect(.dialRefused(record.origin))
+    guard peer(of: record.origin) == nil else { return }
+    gossip.watch.refused(record.origin, nowMicroseconds: now.monotonicMicroseconds)
   }
 
   /// Dials while a member is missing, or nobody at all is connected: members that are not connected, and the seeds, at

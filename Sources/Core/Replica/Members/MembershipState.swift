@@ -15,7 +15,6 @@ struct MembershipState: Sendable {
   var name: String
   /// Since when another member has that name.
   var namesakeSince: UInt64?
-  var detector: FailureDetector?
   /// Commits of the replica that the view change waits for.
   var commits: [(persist: PersistNumber, commit: CommitNumber)] = []
   private var durable: PersistNumber = 0
@@ -26,7 +25,7 @@ struct MembershipState: Sendable {
   var holdsBase = true
   /// This node has just become a member, and its book lacks entries on which its view rests.
   var isApplyingBase = false
-  /// Members that failure detection has given up, and since when.
+  /// Members that the `SilenceWatch` has given up, and since when.
   var silent: [(member: OriginIndex, sinceMicroseconds: UInt64)] = []
   /// Origins that have left or were expelled, as the host says.
   var departed: Set<OriginIndex> = []
@@ -114,11 +113,13 @@ extension Replica {
   mutating func tickMembership() {
     let micros = now.monotonicMicroseconds
     let mayJoin = mayUseName()
-    detect(.tick)
+    var actions: [WatchAction] = []
+    gossip.tickWatch(nowMicroseconds: micros, &actions)
+    carryOut(actions)
     views.electorsHeard =
       gossip.membersHeard(inLast: Self.hearingMicroseconds, nowMicroseconds: micros) + guestVotersHeard(micros)
     tickForks()
-    for peer in gossip.connectedPeers { tellVersion(to: peer) }
+    for index in 0..<gossip.peerCount { tellVersion(to: PeerIndex(index)) }
     watchVersions(micros)
     checkAcks()
     change(.tick)
@@ -166,22 +167,26 @@ extension Replica {
 
   // MARK: Failure detection
 
-  mutating func detect(_ input: DetectorInput) {
-    let micros = now.monotonicMicroseconds
-    var actions: [DetectorAction] = []
-    membership.detector?.step(input, nowMicroseconds: micros, &actions)
+  mutating func receive(_ message: DetectorMessage, from peer: PeerIndex) {
+    guard let me, let speaker = peers.speaker(of: peer) else { return }
+    var actions: [WatchAction] = []
+    gossip.watch.receive(message, from: speaker, me: me, nowMicroseconds: now.monotonicMicroseconds, &actions)
+    carryOut(actions)
+  }
+
+  private mutating func carryOut(_ actions: [WatchAction]) {
     for action in actions {
       switch action {
       case .send(let member, let message):
         if let peer = peer(of: member) { send(.detector(message), to: peer) }
       case .suspected(let member): notify(.suspected(member))
-      case .refuted(let member), .alive(let member):
+      case .heardAgain(let member):
         membership.silent.removeAll { $0.member == member }
         change(.heardAgain(member))
         notify(.heardAgain(member))
       case .gaveUp(let member, let evidence):
         notify(.gaveUp(member, evidence))
-        membership.silent.append((member, micros))
+        membership.silent.append((member, now.monotonicMicroseconds))
       }
     }
   }

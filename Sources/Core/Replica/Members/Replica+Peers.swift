@@ -10,7 +10,7 @@ extension Replica {
   mutating func receive(_ message: PeerMessage, from peer: PeerIndex) {
     guard orderedLog.hasRecovered, peers.isLinked(peer) else { return }
     if case .heartbeat(let heartbeat) = message { receive(heartbeat, from: peer) }
-    if let speaker = peers.markHeard(peer) { detect(.heard(speaker)) }
+    if let speaker = peers.markHeard(peer) { gossip.watch.heard(speaker, nowMicroseconds: now.monotonicMicroseconds) }
     switch message {
     case .heartbeat, .head: break
     case .batch(let sealed): receive(sealed, from: peer)
@@ -29,9 +29,7 @@ extension Replica {
       gossip.receiveServed(origin, through: through, from: peer)
       continueSearch(origin, from: peer)
     case .prune(let origins): gossip.receivePrune(origins, from: peer)
-    case .detector(let message):
-      guard let speaker = peers.speaker(of: peer) else { return }
-      detect(.message(from: speaker, message))
+    case .detector(let message): receive(message, from: peer)
     case .view(let message): receive(message, from: peer)
     case .archive(let message): receive(message, from: peer)
     case .tally(let tally): receive(tally, from: peer)

@@ -13,14 +13,14 @@ extension Replica {
 
   /// Gives the view change one input, and does what it wants done.
   mutating func change(_ input: ViewInput) {
-    var inputs = [input]
+    var first: ViewInput? = input
+    var inputs: [ViewInput] = []
     var wanted: [ViewEffect] = []
-    while !inputs.isEmpty {
-      let next = inputs.removeFirst()
+    while let next = first.take() ?? (inputs.isEmpty ? nil : inputs.removeFirst()) {
       views.step(next, nowMicroseconds: now.monotonicMicroseconds, &wanted)
       // Answers wait until all of this is done: what is sent may rest on a commit that is asked for further down.
       for effect in wanted { carryOut(effect, &inputs) }
-      wanted.removeAll(keepingCapacity: true)
+      wanted = []
     }
   }
 
@@ -320,11 +320,8 @@ extension Replica {
       audit.publisher.restart(audit.newestAttested)
       becomeMember(me)
       for peer in gossip.connectedPeers { tellAddresses(addresses.book.records(of: me), to: peer) }
-    } else {
-      membership.detector?.setMembers(entered)
     }
     if let me, entered.isWriter(me), !last.isWriter(me) || me != before { startWriting() }
-    if me == nil { membership.detector = nil }
     checkAcks()
     acknowledgeAll()
     acceptStrangers()
@@ -337,9 +334,7 @@ extension Replica {
     own.begin(me, after: orderedLog[me].held.sequence)
     clock.merge(seam(.floor, views.value.floor))
     signOwnAddresses(as: me)
-    // It knows of nobody yet that is silent, so it would never say of anybody that he is heard again.
-    membership.detector = FailureDetector(
-      me: me, view: view, configuration: configuration.detector, seed: generator.next())
+    gossip.watch.begin(seed: generator.next())
     membership.silent.removeAll()
   }
 
@@ -361,7 +356,6 @@ extension Replica {
     me = nil
     standby.isClosing = false
     own.lastBeat = nil
-    membership.detector = nil
     own.confirmation.forget()
     if own.term != .closed { own.term = .plain }
     audit.fills.forgetOwn()

@@ -1,24 +1,13 @@
 import Primitives
 
-/// A rumour about a member.
-///
-/// `refutations` is SWIM's incarnation number: how often the subject has refuted, as the speaker knows. Only the
-/// subject raises it; it has nothing to do with an origin's incarnation.
-public enum DetectorUpdate: Hashable, Sendable {
-  /// "`accuser` cannot reach `subject`, neither itself nor through others."
-  case suspect(OriginIndex, refutations: UInt32, accuser: OriginIndex)
-  /// "I am alive", said by `subject` of itself and passed on.
-  case refute(OriginIndex, refutations: UInt32)
-
-  public var subject: OriginIndex {
-    switch self {
-    case .suspect(let subject, _, _): subject
-    case .refute(let subject, _): subject
-    }
-  }
+enum DetectorLimits {
+  static let updatesPerMessageMax = 8
+  static let refutationsMax: UInt32 = 1 << 31
+  /// The oldest sign of life that an ack can name.
+  static let ageMillisecondsMax: UInt64 = 60_000
 }
 
-/// A message between failure detectors. Any message is also evidence that its sender lives.
+/// A question about a silent member, or its answer. Pings, rumours and updates serve released nodes only.
 ///
 /// ```
 /// 0x18 ping          view varint, sequence varint, updates
@@ -32,9 +21,9 @@ public struct DetectorMessage: Hashable, Sendable {
   public enum Kind: Hashable, Sendable {
     /// "Answer me."
     case ping(sequence: UInt64)
-    /// "Find out for me whether `subject` lives."
+    /// "When did you last hear of `subject`?"
     case pingRequest(sequence: UInt64, subject: OriginIndex)
-    /// "`subject` was heard this long ago"; nil for "I live, but do not hear it either" (Lifeguard's nack).
+    /// "`subject` was heard this long ago"; nil for "I live, but do not hear it either".
     case ack(sequence: UInt64, subject: OriginIndex, ageMilliseconds: UInt64?)
     case rumours
   }
@@ -99,29 +88,5 @@ public struct DetectorMessage: Hashable, Sendable {
     updates = try reader.readList("update count", max: DetectorLimits.updatesPerMessageMax)
     if updates.isEmpty, kind == .rumours { throw .invalid(field: "update count") }
     try reader.expectEnd()
-  }
-}
-
-extension DetectorUpdate: ByteCodable {
-  public func write(to writer: inout ByteWriter) {
-    switch self {
-    case .suspect(let subject, let refutations, let accuser): writer.writeKind(1, subject, UInt64(refutations), accuser)
-    case .refute(let subject, let refutations): writer.writeKind(2, subject, UInt64(refutations))
-    }
-  }
-
-  public init(from reader: inout ByteReader) throws(CodecError) {
-    let most = DetectorLimits.refutationsMax
-    switch try reader.readByte("update") {
-    case 1:
-      let subject = try reader.readPlace("subject")
-      // The subject must be able to refute it with a higher number.
-      let refutations = try reader.readVarint("refutations", in: 0...most - 1)
-      let accuser = try reader.readPlace("accuser")
-      guard accuser != subject else { throw .invalid(field: "accuser") }
-      self = .suspect(subject, refutations: refutations, accuser: accuser)
-    case 2: self = try .refute(reader.readPlace("subject"), refutations: reader.readVarint("refutations", in: 0...most))
-    case let kind: throw .unknown(field: "update", value: UInt64(kind))
-    }
   }
 }

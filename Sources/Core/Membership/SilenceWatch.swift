@@ -1,0 +1,287 @@
+import Primitives
+
+/// The questions, answers and findings of a `SilenceWatch`.
+package enum WatchAction: Equatable, Sendable {
+  case send(to: OriginIndex, DetectorMessage)
+  case suspected(OriginIndex)
+  /// A suspect, or a member that had been given up, has shown that it lives.
+  case heardAgain(OriginIndex)
+  /// The verdict. It proposes; only a decided view changes membership.
+  case gaveUp(OriginIndex, Silence)
+}
+
+/// The evidence for a verdict.
+public struct Silence: Hashable, Sendable {
+  /// Without this node's own stalls.
+  public var microseconds: UInt64
+  /// The member has no link, and its addresses refuse a new one.
+  public var isRefused: Bool
+}
+
+/// The table of when each member was last heard, and the timeout that gives a silent one up.
+///
+/// A cut link must not look like a death. So after a third of the timeout, this node asks another member, the witness,
+/// for the time in its table. Relayed heartbeats cannot serve for this: those of an idle member never change.
+///
+/// Nothing is sent while all are heard. However many are silent, a node asks at most 50 questions a second, and each
+/// causes one answer.
+/// - Source: `docs/internals/views.md`.
+package struct SilenceWatch: Sendable {
+  /// Heartbeats come every 200 ms at the latest. A pause of a second, after one that was due, must fit.
+  static let timeoutMicrosecondsMin: UInt64 = 1_500_000
+  static let timeoutMicrosecondsMax: UInt64 = 8_000_000
+  /// The timeout from a refused connection on. A process that is merely starved refuses none.
+  static let refusedMicroseconds: UInt64 = 500_000
+  /// Added for members that were not heard since this node became one: they may start later.
+  static let graceMicroseconds: UInt64 = 5_000_000
+  /// A healthy member is never silent for so long.
+  static let unusualMicroseconds = timeoutMicrosecondsMin / 3
+  /// Any further time between two ticks is a stall of this node.
+  static let tickMicrosecondsMax: UInt64 = 100_000
+  /// Others may stall as this node has, or as a member has. The timeout grows by so many times the stall.
+  static let ownStallFactor: UInt64 = 6
+  static let memberStallFactor: UInt64 = 2
+  /// Between any two questions; between two about one member; between two about one that is given up.
+  static let questionMicroseconds: UInt64 = 20_000
+  static let repeatMicroseconds: UInt64 = 100_000
+  static let goneMicroseconds: UInt64 = 1_000_000
+
+  enum State: Sendable { case alive, suspected, gone }
+
+  enum Refusal: Equatable, Sendable {
+    case since(microseconds: UInt64)
+    /// The member has outlived it, so a firewall refuses. Further refusals prove nothing until there is a link.
+    case disproved
+  }
+
+  struct Member: Sendable {
+    let origin: OriginIndex
+    var state = State.alive
+    /// The time of its last heartbeat, and the sum of this node's stalls since.
+    var heartbeat: (microseconds: UInt64, stalledMicroseconds: UInt64)?
+    /// The time of its last sign of life, from any source.
+    var aliveMicroseconds: UInt64?
+    /// The same, moved forward by this node's stalls. Without a sign of life, the first tick sets it.
+    var silentSinceMicroseconds: UInt64?
+    var graceMicroseconds: UInt64 = 0
+    var refusal: Refusal?
+    /// The member whose answer to the last question was news.
+    var witness: OriginIndex?
+    var askAtMicroseconds: UInt64 = 0
+
+    var refusedSinceMicroseconds: UInt64? { if case .since(let time) = refusal { time } else { nil } }
+
+    func silence(at now: UInt64) -> UInt64 { now - min(now, (silentSinceMicroseconds ?? now) + graceMicroseconds) }
+  }
+
+  private(set) var view: UInt64 = 0
+  /// In the order of the view's members.
+  private(set) var members: [Member] = []
+  /// A member's place by the value of its origin; -1 for nobody.
+  private var places: [Int16] = []
+  /// The time that recent stalls add to the timeout. It shrinks by half a second each second.
+  private(set) var allowanceMicroseconds: UInt64 = 0
+  private var tickedMicroseconds: UInt64?
+  private var askAtMicroseconds: UInt64 = 0
+  private var generator = SeededGenerator(seed: 0)
+
+  package init(view: View) { enter(view) }
+
+  /// Keeps the rows of members that are in both views.
+  package mutating func enter(_ view: View) {
+    self.view = view.number
+    members = view.members.map { origin in place(origin).map { members[$0] } ?? Member(origin: origin) }
+    places = Array(repeating: -1, count: view.members.last.map { $0.int + 1 } ?? 0)
+    for (place, origin) in view.members.enumerated() { places[origin.int] = Int16(place) }
+  }
+
+  /// This node has become a member: it forgets its verdicts, and gives the others time to start.
+  package mutating func begin(seed: UInt64) {
+    generator = SeededGenerator(seed: seed)
+    members = members.map {
+      Member(origin: $0.origin, heartbeat: $0.heartbeat, graceMicroseconds: Self.graceMicroseconds)
+    }
+  }
+
+  /// The member's place in the view.
+  package func place(_ origin: OriginIndex) -> Int? {
+    origin.int < places.count && places[origin.int] >= 0 ? Int(places[origin.int]) : nil
+  }
+
+  /// The time of a member's last heartbeat, and the sum of this node's stalls since.
+  package func lastHeartbeat(at place: Int) -> (microseconds: UInt64, stalledMicroseconds: UInt64)? {
+    members[place].heartbeat
+  }
+
+  // MARK: Evidence
+
+  package mutating func heardHeartbeat(_ origin: OriginIndex, nowMicroseconds now: UInt64) {
+    guard let place = place(origin) else { return }
+    members[place].heartbeat = (now, 0)
+    heard(origin, nowMicroseconds: now)
+  }
+
+  /// Any message of the member has arrived.
+  package mutating func heard(_ origin: OriginIndex, nowMicroseconds now: UInt64) {
+    guard let place = place(origin) else { return }
+    let silence = members[place].silence(at: now)
+    if silence >= Self.unusualMicroseconds, members[place].state != .gone {
+      allow(Self.memberStallFactor * min(silence, Self.timeoutMicrosecondsMin))
+    }
+    lived(place, atMicroseconds: now)
+  }
+
+  package mutating func linkUp(_ origin: OriginIndex, nowMicroseconds now: UInt64) {
+    guard let place = place(origin) else { return }
+    members[place].refusal = nil
+    // Its silence without a link was no stall.
+    lived(place, atMicroseconds: now)
+  }
+
+  /// The member has no link, and nobody listens at its addresses.
+  package mutating func refused(_ origin: OriginIndex, nowMicroseconds now: UInt64) {
+    guard let place = place(origin), members[place].refusal == nil else { return }
+    members[place].refusal = .since(microseconds: now)
+  }
+
+  private mutating func lived(_ place: Int, atMicroseconds time: UInt64) {
+    members[place].aliveMicroseconds = time
+    members[place].silentSinceMicroseconds = max(time, members[place].silentSinceMicroseconds ?? 0)
+    members[place].graceMicroseconds = 0
+    if let since = members[place].refusedSinceMicroseconds, time >= since + Self.refusedMicroseconds {
+      members[place].refusal = .disproved
+    }
+  }
+
+  private mutating func allow(_ microseconds: UInt64) {
+    let most = Self.timeoutMicrosecondsMax - Self.timeoutMicrosecondsMin
+    allowanceMicroseconds = max(allowanceMicroseconds, min(microseconds, most))
+  }
+
+  // MARK: The timeout
+
+  /// MUST come at least every `tickMicrosecondsMax` while this node runs.
+  /// - Parameter me: nil for a node that is no member, which judges nobody.
+  /// - Complexity: O(members).
+  package mutating func tick(
+    me: OriginIndex?, nowMicroseconds now: UInt64, isLinked: (OriginIndex) -> Bool, _ actions: inout [WatchAction]
+  ) {
+    passTime(until: now)
+    guard let me, let own = place(me) else { return }
+    lived(own, atMicroseconds: now)
+    let usual = Self.timeoutMicrosecondsMin + allowanceMicroseconds
+    let silent = members.count {
+      $0.state != .gone && $0.refusedSinceMicroseconds == nil && $0.silence(at: now) >= Self.unusualMicroseconds
+    }
+    // If many are silent at once, the fault is more likely on this side.
+    let timeout = silent > max(1, members.count / 8) ? min(2 * usual, Self.timeoutMicrosecondsMax) : usual
+    var due: (place: Int, microseconds: UInt64)?
+    for place in members.indices {
+      judge(place, timeout: timeout, now: now, &actions)
+      let member = members[place]
+      if member.silence(at: now) >= (member.refusedSinceMicroseconds == nil ? usual : Self.refusedMicroseconds) / 3,
+        member.askAtMicroseconds <= due?.microseconds ?? now
+      {
+        due = (place, member.askAtMicroseconds)
+      }
+    }
+    if let due, now >= askAtMicroseconds { ask(about: due.place, me: me, now: now, isLinked: isLinked, &actions) }
+  }
+
+  /// Takes a stall of this node out of everybody's silence.
+  private mutating func passTime(until now: UInt64) {
+    let gap = now - min(now, tickedMicroseconds ?? now)
+    let stall = gap - min(gap, Self.tickMicrosecondsMax)
+    tickedMicroseconds = now
+    allowanceMicroseconds -= min(allowanceMicroseconds, (gap - stall) / 2)
+    guard stall > 0 else { return }
+    allow(Self.ownStallFactor * stall)
+    for place in members.indices {
+      let member = members[place]
+      members[place].silentSinceMicroseconds = member.silentSinceMicroseconds.map { min(now, $0 + stall) }
+      if let (time, stalled) = member.heartbeat {
+        members[place].heartbeat = (time, min(now - min(now, time), stalled + stall))
+      }
+      if let since = member.refusedSinceMicroseconds {
+        members[place].refusal = .since(microseconds: min(now, since + stall))
+      }
+    }
+  }
+
+  private mutating func judge(_ place: Int, timeout: UInt64, now: UInt64, _ actions: inout [WatchAction]) {
+    if members[place].silentSinceMicroseconds == nil { members[place].silentSinceMicroseconds = now }
+    let member = members[place]
+    let silence = member.silence(at: now)
+    guard silence >= Self.unusualMicroseconds else {
+      guard member.state != .alive else { return }
+      (members[place].state, members[place].askAtMicroseconds) = (.alive, 0)
+      return actions.append(.heardAgain(member.origin))
+    }
+    let isRefused = member.refusedSinceMicroseconds.map { now >= $0 + Self.refusedMicroseconds } ?? false
+    if member.state == .alive, isRefused || silence >= timeout / 2 {
+      members[place].state = .suspected
+      actions.append(.suspected(member.origin))
+    }
+    if member.state != .gone, isRefused || silence >= timeout {
+      members[place].state = .gone
+      actions.append(.gaveUp(member.origin, Silence(microseconds: silence, isRefused: isRefused)))
+    }
+  }
+
+  // MARK: Witnesses
+
+  /// Asks the last witness again, or else a random member that is heard. The question's number is its time.
+  private mutating func ask(
+    about place: Int, me: OriginIndex, now: UInt64, isLinked: (OriginIndex) -> Bool, _ actions: inout [WatchAction]
+  ) {
+    let subject = members[place].origin
+    let pause = members[place].state == .gone ? Self.goneMicroseconds : Self.repeatMicroseconds
+    (askAtMicroseconds, members[place].askAtMicroseconds) = (now + Self.questionMicroseconds, now + pause)
+    guard let witness = members[place].witness.take() ?? drawWitness(of: subject, me: me, now: now, isLinked: isLinked)
+    else { return }
+    actions.append(.send(to: witness, DetectorMessage(view: view, kind: .pingRequest(sequence: now, subject: subject))))
+  }
+
+  private mutating func drawWitness(
+    of subject: OriginIndex, me: OriginIndex, now: UInt64, isLinked: (OriginIndex) -> Bool
+  ) -> OriginIndex? {
+    var best: (origin: OriginIndex, lot: UInt64)?
+    for member in members where member.origin != me && member.origin != subject {
+      guard let (time, stalled) = member.heartbeat, now < time + stalled + Self.unusualMicroseconds else { continue }
+      let lot = generator.next()
+      if lot >= best?.lot ?? 0, isLinked(member.origin) { best = (member.origin, lot) }
+    }
+    return best?.origin
+  }
+
+  /// Answers a member's question, or takes its answer.
+  package mutating func receive(
+    _ message: DetectorMessage, from sender: OriginIndex, me: OriginIndex, nowMicroseconds now: UInt64,
+    _ actions: inout [WatchAction]
+  ) {
+    guard sender != me, place(sender) != nil else { return }
+    answerReleasedNode(message, from: sender, me: me, &actions)
+    switch message.kind {
+    case .pingRequest(let sequence, let subject):
+      let age = subject == me ? 0 : ageMilliseconds(of: subject, now: now)
+      let answer = DetectorMessage(view: view, kind: .ack(sequence: sequence, subject: subject, ageMilliseconds: age))
+      actions.append(.send(to: sender, answer))
+    case .ack(let asked, let subject, let age):
+      guard let place = place(subject), let age, asked <= now else { return }
+      // The age counts from the question, so a sign of life never gets younger by being passed around.
+      let time = asked - min(asked, age * 1_000)
+      guard time > members[place].aliveMicroseconds ?? 0 else { return }
+      lived(place, atMicroseconds: time)
+      members[place].witness = sender
+    case .ping, .rumours: break
+    }
+  }
+
+  /// The age of a recent sign of life, with this node's stalls. Released nodes take any age as the end of a suspicion.
+  private func ageMilliseconds(of subject: OriginIndex, now: UInt64) -> UInt64? {
+    guard let place = place(subject), let alive = members[place].aliveMicroseconds,
+      now < alive + Self.timeoutMicrosecondsMin / 2
+    else { return nil }
+    return (now - min(now, alive) + 999) / 1_000
+  }
+}
