@@ -89,7 +89,7 @@ struct FalseVerdictTests {
     }
   }
 
-  @Test func aMemberThatHalfCannotHearHasWitnesses() {
+  @Test func aMemberThatHalfCannotHearHasSources() {
     for seed in seeds(1) {
       let world = Self.run(25, seed: seed, prepare: Self.halfDeaf)
       #expect(world.verdicts.isEmpty, "seed \(seed): \(world.verdicts.prefix(3)); \(again(seed))")
@@ -169,7 +169,7 @@ struct FalseVerdictTests {
     }
   }
 
-  @Test func withoutWitnessesACutLinkLooksLikeADeath() {
+  @Test func withoutSourcesACutLinkLooksLikeADeath() {
     let world = Self.run(5, seed: 1, minutes: 1) {
       $0.cut(from: 1, to: 0)
       $0.losesQuestions = true

@@ -103,7 +103,7 @@ final class SilenceWatchTests {
     #expect(asked(pass(350)) == [5])
   }
 
-  @Test func aWitnessAnswersFromItsTable() {
+  @Test func aSourceAnswersFromItsTable() {
     let question = DetectorMessage.Kind.pingRequest(sequence: 77, subject: three)
     now += 20_500
     #expect(receive(question) == answer(.ack(sequence: 77, subject: three, ageMilliseconds: 21)))
@@ -154,5 +154,9 @@ final class SilenceWatchTests {
     watch.enter(View(number: 5, members: (0..<128).map { OriginIndex($0) }))
     pass(500)
     #expect(asked(pass(1_000)).count == 40)
+    // Over a hundred are given up by then, and wait for their questions.
+    pass(3_000)
+    let last = pass(500, hearing: [5, 9]).last
+    #expect(last == answer(.pingRequest(sequence: now, subject: OriginIndex(7))).first)
   }
 }

@@ -45,7 +45,7 @@ import Testing
     #expect(cluster.nodes.allSatisfy { $0.notices.isEmpty }, "\(cluster.nodes.map(\.notices))")
   }
 
-  /// Words of an idle cluster bring no news, so only a witness shows that the member lives.
+  /// Words of an idle cluster bring no news, so only a source shows that the member lives.
   @Test(arguments: [Rules.first, .writers]) func aCutLinkInAnIdleClusterMakesNoSuspect(rules: Rules) throws {
     let cluster = try VirtualCluster(nodes: 3, seed: 35, olderPrograms: rules == .first ? [2] : [])
     _ = cluster.defineInstrument()

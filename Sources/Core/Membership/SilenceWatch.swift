@@ -20,7 +20,7 @@ public struct Silence: Hashable, Sendable {
 
 /// The table of when each member was last heard, and the timeout that gives a silent one up.
 ///
-/// A cut link must not look like a death. So after a third of the timeout, this node asks another member, the witness,
+/// A cut link must not look like a death. So after a third of the timeout, this node asks another member, the source,
 /// for the time in its table. Relayed heartbeats cannot serve for this: those of an idle member never change.
 ///
 /// Nothing is sent while all are heard. However many are silent, a node asks at most 50 questions a second, and each
@@ -66,7 +66,7 @@ package struct SilenceWatch: Sendable {
     var graceMicroseconds: UInt64 = 0
     var refusal: Refusal?
     /// The member whose answer to the last question was news.
-    var witness: OriginIndex?
+    var source: OriginIndex?
     var askAtMicroseconds: UInt64 = 0
 
     var refusedSinceMicroseconds: UInt64? { if case .since(let time) = refusal { time } else { nil } }
@@ -175,15 +175,15 @@ package struct SilenceWatch: Sendable {
     }
     // If many are silent at once, the fault is more likely on this side.
     let timeout = silent > max(1, members.count / 8) ? min(2 * usual, Self.timeoutMicrosecondsMax) : usual
-    var due: (place: Int, microseconds: UInt64)?
+    var due: (place: Int, rank: UInt64)?
     for place in members.indices {
       judge(place, timeout: timeout, now: now, &actions)
       let member = members[place]
-      if member.silence(at: now) >= (member.refusedSinceMicroseconds == nil ? usual : Self.refusedMicroseconds) / 3,
-        member.askAtMicroseconds <= due?.microseconds ?? now
-      {
-        due = (place, member.askAtMicroseconds)
-      }
+      let limit = member.refusedSinceMicroseconds == nil ? usual : Self.refusedMicroseconds
+      guard member.silence(at: now) >= limit / 3, member.askAtMicroseconds <= now else { continue }
+      // The question that has waited longest goes first, but the dead must not crowd out the living.
+      let rank = member.askAtMicroseconds + (member.state == .gone ? now : 0)
+      if rank < due?.rank ?? .max { due = (place, rank) }
     }
     if let due, now >= askAtMicroseconds { ask(about: due.place, me: me, now: now, isLinked: isLinked, &actions) }
   }
@@ -228,21 +228,21 @@ package struct SilenceWatch: Sendable {
     }
   }
 
-  // MARK: Witnesses
+  // MARK: Questions
 
-  /// Asks the last witness again, or else a random member that is heard. The question's number is its time.
+  /// Asks the last source again, or else a random member that is heard. The question's number is its time.
   private mutating func ask(
     about place: Int, me: OriginIndex, now: UInt64, isLinked: (OriginIndex) -> Bool, _ actions: inout [WatchAction]
   ) {
     let subject = members[place].origin
     let pause = members[place].state == .gone ? Self.goneMicroseconds : Self.repeatMicroseconds
     (askAtMicroseconds, members[place].askAtMicroseconds) = (now + Self.questionMicroseconds, now + pause)
-    guard let witness = members[place].witness.take() ?? drawWitness(of: subject, me: me, now: now, isLinked: isLinked)
+    guard let source = members[place].source.take() ?? drawSource(of: subject, me: me, now: now, isLinked: isLinked)
     else { return }
-    actions.append(.send(to: witness, DetectorMessage(view: view, kind: .pingRequest(sequence: now, subject: subject))))
+    actions.append(.send(to: source, DetectorMessage(view: view, kind: .pingRequest(sequence: now, subject: subject))))
   }
 
-  private mutating func drawWitness(
+  private mutating func drawSource(
     of subject: OriginIndex, me: OriginIndex, now: UInt64, isLinked: (OriginIndex) -> Bool
   ) -> OriginIndex? {
     var best: (origin: OriginIndex, lot: UInt64)?
@@ -272,7 +272,7 @@ package struct SilenceWatch: Sendable {
       let time = asked - min(asked, age * 1_000)
       guard time > members[place].aliveMicroseconds ?? 0 else { return }
       lived(place, atMicroseconds: time)
-      members[place].witness = sender
+      members[place].source = sender
     case .ping, .rumours: break
     }
   }
