@@ -52,6 +52,12 @@ public struct ConvergencePlan: Hashable, Sendable {
   /// From the first measured batch to when the last one is written, about.
   public var lastsMicroseconds: UInt64 { UInt64(entries) * 1_000_000 / UInt64(max(1, rate)) }
 
+  /// When a process gets the batch of that number: at a random moment of its share of the time.
+  public func dueMicroseconds(ofBatch index: Int, _ generator: inout SeededGenerator) -> UInt64 {
+    let gap = 1_000_000 / UInt64(max(1, rate))
+    return UInt64(index) * gap + generator.below(max(1, gap))
+  }
+
   public static let nodesMax = 2_000
   /// Rounds after the last batch in which what is missing may still come.
   static let drainRounds: UInt64 = 200
@@ -103,14 +109,36 @@ public struct ConvergenceOutcome: Sendable {
     /// Sent between nodes: batches, acks and promises, announcements, digests, failure detection.
     public var bytes: UInt64 = 0
     public var messages: UInt64 = 0
+    /// Empty if the nodes do not count kinds.
+    public var framesByKind: [String: UInt64] = [:]
     /// Batches that came again, those of checkpoints included.
     public var duplicates: UInt64 = 0
     public var cpuMilliseconds: UInt64 = 0
+    /// The part of it that was spent in the kernel.
+    public var systemMilliseconds: UInt64 = 0
     public var measuredMilliseconds: UInt64 = 0
     /// The machine's load before the measuring (of one minute, in hundredths).
     public var loadHundredths: UInt64 = 0
+    /// From the start of the warm-up on.
+    public var writersDropped: UInt64 = 0
 
     public init() {}
+
+    /// Thousandths of a core.
+    public var cpuPermille: UInt64 { cpuMilliseconds * 1_000 / max(1, measuredMilliseconds) }
+
+    /// The growth of the counters since an earlier reading, with the load of that reading.
+    public func since(_ earlier: Real) -> Real {
+      var spent = self
+      for counter in [
+        \Real.bytes, \.messages, \.duplicates, \.cpuMilliseconds, \.systemMilliseconds, \.measuredMilliseconds,
+      ] {
+        spent[keyPath: counter] -= earlier[keyPath: counter]
+      }
+      spent.framesByKind.merge(earlier.framesByKind, uniquingKeysWith: -)
+      spent.loadHundredths = earlier.loadHundredths
+      return spent
+    }
   }
 
   /// The entries that were written during a partition, and how long after its end they were everywhere.
@@ -140,6 +168,9 @@ public struct ConvergenceOutcome: Sendable {
 
   public var entries: Int { written.count }
 
+  /// The batches that have no times, because a writer was dropped: they were refused, or void and resubmitted.
+  public var untimed: Int { plan.entries - entries }
+
   /// Until everybody had it, of each entry that got everywhere, ascending.
   public var everywhere: [UInt32] {
     (0..<entries).map { knew[$0 * plan.nodes..<($0 + 1) * plan.nodes].max() ?? 0 }.filter { $0 != Self.never }.sorted()
@@ -168,8 +199,9 @@ public struct ConvergenceOutcome: Sendable {
       / max(1, payloadBytes * UInt64(plan.nodes - 1))
   }
 
-  /// Tenths of a message for each entry, digests and vectors left out.
+  /// Tenths of a message for each entry. A simulation leaves out digests and vectors; processes count everything.
   public var messagesPerEntryTenths: UInt64 {
-    (traffic.batches + traffic.control) * 10 / UInt64(max(1, entries))
+    if let real { return real.messages * 10 / UInt64(max(1, plan.entries)) }
+    return (traffic.batches + traffic.control) * 10 / UInt64(max(1, entries))
   }
 }

@@ -29,10 +29,11 @@ public struct ConvergencePlot {
     drawing = Drawing(title: self.title)
   }
 
-  public mutating func svg() -> String {
+  /// - Parameter first: panels that stand above its own.
+  public mutating func svg(below first: [Panel] = []) -> String {
     drawing = Drawing(title: title)
     var tops = stride(from: Drawing.top, to: .max, by: Drawing.panelHeight).makeIterator()
-    let panels = distributions + outcomes.compactMap(Self.healing)
+    let panels = first + distributions + outcomes.compactMap(Self.healing)
     let maps = Self.spread(outcomes, Self.mapsMax)
     for panel in panels { panel.draw(on: &drawing, top: tops.next() ?? 0) }
     for (name, outcome) in maps { map(name, outcome, top: tops.next() ?? 0) }

@@ -33,11 +33,10 @@ package final class OrderLog: Sendable {
     _ generator: inout SeededGenerator,
     at place: (Int) -> Int
   ) async throws {
-    let gap = 1_000_000 / UInt64(max(1, plan.rate))
     let begun = ContinuousClock.now
     let ordersPerBatch = ConvergenceRun.orders(batchBytes: plan.batchBytes)
     for index in 0..<count {
-      let due = UInt64(index) * gap + generator.below(max(1, gap))
+      let due = plan.dueMicroseconds(ofBatch: index, &generator)
       try await Task.sleep(until: begun + .microseconds(Int64(due)), clock: .continuous)
       let node = place(index)
       // All orders rest, so the nodes write only these and checkpoints.
@@ -48,11 +47,16 @@ package final class OrderLog: Sendable {
             timeInForce: .goodTillCancel, priceTicks: 10_000 + Int64(generator.below(97)),
             quantityLots: 1 + Int64(generator.below(31))))
       }
-      let slot = add(node: node, commands)
-      clients[node].submit(commands) { position, outcome in
-        // All of them have come when the last one has.
-        if position == commands.count - 1 { self.answered(slot, outcome) }
-      }
+      submit(commands, to: clients, at: node)
+    }
+  }
+
+  /// Submits one batch, without waiting for its answer.
+  package func submit(_ commands: [EngineCommand], to clients: [RialtoClient], at node: Int) {
+    let slot = add(node: node, commands)
+    clients[node].submit(commands) { position, outcome in
+      // All of them have come when the last one has.
+      if position == commands.count - 1 { self.answered(slot, outcome) }
     }
   }
 

@@ -7,6 +7,8 @@ package struct ProcessFigures: Hashable, Sendable {
   package var isZombie: Bool
   /// User and system time of all threads, to within 10 ms.
   package var cpuMicroseconds: UInt64
+  /// The part of it that was spent in the kernel.
+  package var systemMicroseconds: UInt64
   /// The memory that it has resident, and the most that it has had.
   package var residentBytes: UInt64
   package var peakResidentBytes: UInt64
@@ -23,7 +25,9 @@ package struct ProcessFigures: Hashable, Sendable {
       throw BenchError("/proc/\(pid)/stat cannot be read")
     }
     isZombie = fields[1] == "Z"
-    cpuMicroseconds = (user + system) * 1_000_000 / UInt64(max(1, sysconf(Int32(_SC_CLK_TCK))))
+    let ticksPerSecond = UInt64(max(1, sysconf(Int32(_SC_CLK_TCK))))
+    cpuMicroseconds = (user + system) * 1_000_000 / ticksPerSecond
+    systemMicroseconds = system * 1_000_000 / ticksPerSecond
     residentBytes = Self.value("VmRSS", in: "/proc/\(pid)/status") * 1_024
     peakResidentBytes = Self.value("VmHWM", in: "/proc/\(pid)/status") * 1_024
     writtenBytes = Self.value("write_bytes", in: "/proc/\(pid)/io")

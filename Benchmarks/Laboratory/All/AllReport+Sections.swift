@@ -37,7 +37,10 @@ extension AllReport {
         note: "The gossip code is the real one; network and time are simulated."),
       Section(title: "Lost frames", steps: ["loss", "loss-by-size"], pictures: ["floor": ["spread", "loss"]]),
       Section(title: "A partition, and its healing", steps: ["partition"]),
-      Section(title: "25 processes on loopback", steps: ["real"]),
+      Section(
+        title: "25 processes on loopback", steps: ["real"],
+        note:
+          "After the spread, the cluster is cut in two under orders, and healed. Serf is measured if it is installed."),
       Section(title: "Sweeps of the simulated network", steps: sweeps, pictures: ["sweeps": sweeps]),
       Section(title: "Anti-entropy", steps: ["repair"], pictures: ["repair": ["repair"]]),
       Section(title: "One sick node of three, beside etcd", steps: ["sick"], pictures: ["sick": ["sick"]]),

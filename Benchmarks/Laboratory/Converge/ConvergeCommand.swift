@@ -4,7 +4,6 @@ import Convergence
 import Glibc
 import Gossip
 import Primitives
-import Workloads
 
 extension BenchCommand {
   struct Converge: AsyncParsableCommand {
@@ -25,10 +24,20 @@ extension BenchCommand {
 
         With --real, each node is a member process on loopback that syncs its disk; the system picks the ports. Orders \
         go to random nodes. Afterwards the nodes' own records say when each had an entry and when it was final there. \
-        They share one clock, and times are rounded up to whole milliseconds. A partition lasts a second at most, \
-        since longer ones change the view. The result hash covers the orders and their holders, but no times.
+        They share one clock, and times are rounded up to whole milliseconds. The result hash covers the orders and \
+        their holders, but no times.
+
+        Then the cluster is cut in two for four seconds, under orders at both sides, and healed. A plot shows the \
+        number of different book hashes over time, and every accepted order must be in every final book. At last as \
+        many Serf agents spread as many events. Serf comes from Scripts/peers or the PATH; if it is missing, the \
+        report says so.
+
+        The nodes have default settings, except with --partition-length. That measures gossip across a partition of a \
+        second at most: the nodes run with --drop-after 1m, and the cut and Serf are left out.
 
         Examples:
+          rialto bench converge --real --nodes 5
+          rialto bench converge --real --before old/rialto --skip cut --skip serf
           rialto bench converge --real --nodes 25 --check --svg real.svg
           rialto bench converge --nodes 25,100,1000
           rialto bench converge --nodes 25 --loss 0,5,20 --svg loss.svg
@@ -37,10 +46,12 @@ extension BenchCommand {
           rialto bench converge --nodes 50 --partition-start 1s \\
             --partition-length 2s --json
 
-        Exit codes: 0 every entry got everywhere; 1 one did not, or --check found a goal missed; 2 could not.
+        Exit codes: 0 every entry got everywhere; 1 one did not, the cut lost an order or left different books, or \
+        --check found a goal missed; 2 could not.
         """)
 
     static let pointsMax = 200
+    static let roundsDefault = 3
 
     @Flag(help: "Processes on loopback, at most 25 of them, instead of a simulation.") var real = false
     @Option(help: "Nodes: a list, or a..b. (default: 25,100; with --real, 25)") var nodes: String?
@@ -51,7 +62,8 @@ extension BenchCommand {
     var rate: String?
     @Option(help: "Links: a list of full, ring, grid, random-K and tree-K.") var topology = "full"
     @Option(help: "Members among the nodes, at most; only they write.") var members = 25
-    @Option(help: "Batches to measure.") var entries = 300
+    @Option(help: "Batches to measure. (default: 300; 100 for fewer than 25 processes without --partition-length)")
+    var entries: Int?
     @Option(help: "Batches that each member writes before. (default: 8; with --real, 2)") var warmUp: Int?
     @Option(help: "Bytes of a batch as it travels, about.") var batchBytes = 256
     @Option(help: "Percent by which trips take longer or shorter.") var jitter: UInt64 = 0
@@ -73,6 +85,13 @@ extension BenchCommand {
           + "simulated, with links of unlimited bandwidth and no time for CPU or disk."))
     var repair = false
     @Flag(help: "Compare with the goals (see the Gossip page) where a point has one.") var check = false
+    @Option(
+      name: .customLong("skip"), help: ArgumentHelp("With --real: leave a part out; once for each.", valueName: "part"))
+    var skipped: [Part] = []
+    @Option(help: ArgumentHelp("With --real: an earlier rialto, measured in turns with this one.", valueName: "path"))
+    var before: String?
+    @Option(help: "With --before: runs of each program. (default: \(roundsDefault))") var rounds: Int?
+    @Option(help: .peers) var peers: String?
     @OptionGroup var output: BenchOutput
 
     func validate() throws {
@@ -87,6 +106,12 @@ extension BenchCommand {
       guard (1...10_000).contains(roundMilliseconds), pushMilliseconds <= 10_000, announceMilliseconds <= 10_000 else {
         throw ValidationError("Milliseconds must be at most 10,000, and at least 1 for a round.")
       }
+      guard real || skipped.isEmpty && before == nil && peers == nil else {
+        throw ValidationError("--skip, --before and --peers apply to processes: add --real.")
+      }
+      guard rounds == nil || before != nil else { throw ValidationError("--rounds needs --before.") }
+      try require("--rounds", rounds, in: 1...100)
+      try require(program: before, "--before")
       if real { try validateReal() }
       let plans = try plans()
       guard !check || plans.contains(where: { $0.lossPerMillion == 0 }) else {
@@ -117,11 +142,10 @@ extension BenchCommand {
         for (index, plan) in plans.enumerated() {
           let name = "\(index + 1) of \(plans.count): \(ConvergeReport.name(of: plan))"
           if real || !Output.isTerminal { Output.note(name) }
-          let (outcome, behind) = try await outcome(of: plan, name)
-          report.outcomes.append(outcome)
-          if let behind, behind >= report.workload.tables?.behindEntries ?? 0 {
-            let perSecond = plan.rate * ConvergenceRun.orders(batchBytes: plan.batchBytes)
-            report.workload = .limitOrders("all rest", behind: behind, perSecond: perSecond)
+          if real {
+            try await measureProcesses(plan, into: &report)
+          } else {
+            report.outcomes.append(simulate(plan, name))
           }
         }
         if repair { report.repairs = RepairMeasurement.sizes.map { RepairMeasurement.run(missing: $0, seed: seed) } }
@@ -129,26 +153,11 @@ extension BenchCommand {
       }
     }
 
-    /// - Returns: for real nodes, also how far their tables were behind.
-    private func outcome(of plan: ConvergencePlan, _ name: String) async throws -> (ConvergenceOutcome, UInt64?) {
-      guard !plan.isReal else {
-        // The smaller half must stay writers, or its orders would be void.
-        let patience = plan.partition == nil ? [] : ["--drop-after", "1m"]
-        let further =
-          patience + [
-            "--round-milliseconds", "\(roundMilliseconds)", "--push-milliseconds", "\(pushMilliseconds)",
-            "--announce-milliseconds", "\(announceMilliseconds)",
-          ]
-        let experiment = Experiment(nodes: plan.nodes, fanout: plan.gossip.fanout, seed: seed) { _ in further }
-        return try await experiment.run { cluster in
-          try await cluster.waitForMembers()
-          return (try await cluster.askAll(RealConvergence(plan: plan, cluster: cluster).run), cluster.tablesBehind)
-        }
-      }
+    private func simulate(_ plan: ConvergencePlan, _ name: String) -> ConvergenceOutcome {
       var run = ConvergenceRun(plan: plan)
       let outcome = run.run { done, all in Output.progress("\(name): \(done * 100 / max(1, all)) %") }
       Output.progress("")
-      return (outcome, nil)
+      return outcome
     }
 
     // MARK: Points
@@ -161,7 +170,6 @@ extension BenchCommand {
       var base = ConvergencePlan()
       base.seed = seed
       base.isReal = real
-      base.entries = entries
       base.warmUp = warmUp ?? (real ? Self.realWarmUp : base.warmUp)
       base.batchBytes = batchBytes
       base.jitterPercent = jitter
@@ -187,6 +195,7 @@ extension BenchCommand {
       sweep(try Self.values("nodes", nodes ?? (real ? "25" : "25,100"), 2...most)) { plan, value in
         plan.nodes = value
         plan.members = min(members, value)
+        plan.entries = entries ?? (real && value < most && plan.partition == nil ? 100 : 300)
         if real { plan.latencyMicroseconds = 0 }
       }
       sweep(try Self.values("fanout", fanout, 1...64)) { $0.gossip.fanout = $1 }

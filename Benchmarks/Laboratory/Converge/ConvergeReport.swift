@@ -1,5 +1,6 @@
 import Commands
 import Convergence
+import Gossip
 import Measuring
 import Plots
 import Primitives
@@ -14,6 +15,11 @@ struct ConvergeReport: BenchReport {
   let isChecked: Bool
   var outcomes: [ConvergenceOutcome] = []
   var repairs: [RepairMeasurement.Outcome] = []
+  var cuts: [CutOutcome] = []
+  var systems: [SystemSpread] = []
+  /// Why Serf could not be measured.
+  var serfError: String?
+  var comparisons: [ProgramTurns] = []
   var workload = Workload.simulatedGossip
 
   /// Over the results of all points.
@@ -76,9 +82,12 @@ struct ConvergeReport: BenchReport {
       if outcome.missing > 0 {
         found.append("\(name): \(outcome.missing.counted("time")) an entry did not get to a node")
       }
+      if isChecked, outcome.plan.isReal, outcome.untimed > 0 {
+        found.append("\(name): a writer was dropped, so \(outcome.untimed.counted("entry")) could not be timed")
+      }
       found += Self.goals(of: point, among: points).filter { !$0.isMet }.map { "\(name): \($0.text)" }
     }
-    return found
+    return found + cuts.flatMap(\.failures)
   }
 
   // MARK: Fields
@@ -98,7 +107,33 @@ struct ConvergeReport: BenchReport {
     partition.show("partition_entries", "entries written during it")
     partition.show("healed_p50_us", "everywhere after its end, p50", .usAsMs)
     partition.show("healed_max_us", "max", .usAsMs)
-    fields.parts += [partition, processes]
+    fields.parts += [partition, processes, frames]
+    fields.list(
+      "turns", "In turns with an earlier program", of: { $0.comparisons.flatMap(\.turns) }, ProgramTurns.describeTurn)
+    fields.list(
+      "ratios", "This program's medians, divided by the earlier one's", of: \.comparisons, ProgramTurns.describeRatios)
+    fields.list("systems", "Beside Serf: until every node has an entry", of: \.systems, SystemSpread.describe)
+    fields.detail("serf_error", isOptional: true) { $0.serfError }
+    fields.list("cuts", "A cut in two, under orders at both sides", of: \.cuts, CutOutcome.describe)
+  }
+
+  var ownLines: [String] {
+    let plots = cuts.flatMap { [""] + $0.lines }
+    return plots + (serfError.map { ["", "Serf was not measured: \($0)"] } ?? [])
+  }
+
+  private static var frames: Table {
+    var table = Table("Frames for each entry, by kind") {
+      $0["points"].items.filter { $0["frames_by_kind"].json != nil }
+    }
+    table.show("nodes", "nodes")
+    for kind in PeerMessage.Kind.allCases {
+      table.derive(kind.name, DisplayUnit(decimals: 1)) { point in
+        guard let count = point["frames_by_kind"][kind.name].number, count > 0 else { return nil }
+        return point["entries"].number.map { count / $0 }
+      }
+    }
+    return table
   }
 
   private static var processes: Table {
@@ -111,6 +146,9 @@ struct ConvergeReport: BenchReport {
     table.derive("frames/s") { $0.ratio("node_messages", "measured_ms", times: 1_000) }
     table.show("duplicates", "duplicates")
     table.derive("CPU, %") { $0.ratio("cpu_ms", "measured_ms", times: 100) }
+    table.derive("in kernel") { $0.ratio("cpu_system_ms", "measured_ms", times: 100) }
+    table.show("writers_dropped", "writers dropped")
+    table.derive("untimed") { $0["untimed"].integer == 0 ? nil : $0["untimed"].number }
     table.show("load_hundredths", "load before", .hundredths)
     table.note = "Bytes, frames and CPU count everything that all nodes do, checkpoints and failure detection included."
     return table
@@ -165,7 +203,7 @@ struct ConvergeReport: BenchReport {
     describeCosts(&fields)
   }
 
-  /// Processes do not count their frames by kind, so their costs include everything that they send.
+  /// The costs of processes include everything that they send.
   private static func describeCosts(_ fields: inout Fields<ConvergenceOutcome>) {
     func copies(_ plan: ConvergencePlan) -> UInt64 { UInt64(max(1, plan.entries * (plan.nodes - 1))) }
     func simulated(_ key: String, value: @escaping (ConvergenceOutcome) -> UInt64) {
@@ -179,9 +217,7 @@ struct ConvergeReport: BenchReport {
       let floor = copies(point.plan) * UInt64(point.plan.batchBytes)
       return point.real.map { $0.bytes * 100 / floor } ?? point.allBytesPercent
     }
-    fields.add("frames_per_entry_tenths", "frames", .tenths) { point -> UInt64 in
-      point.real.map { $0.messages * 10 / UInt64(point.plan.entries) } ?? point.messagesPerEntryTenths
-    }
+    fields.add("frames_per_entry_tenths", "frames", .tenths) { $0.messagesPerEntryTenths }
     simulated("messages") { $0.traffic.messages }
     simulated("announcements") { $0.traffic.announcements }
     simulated("requests") { $0.traffic.requests }
@@ -205,10 +241,17 @@ struct ConvergeReport: BenchReport {
     fields.detail("cpu_ms") { $0.real?.cpuMilliseconds }
     fields.detail("measured_ms") { $0.real?.measuredMilliseconds }
     fields.detail("load_hundredths") { $0.real?.loadHundredths }
+    fields.detail("cpu_system_ms", isOptional: true) { $0.real?.systemMilliseconds }
+    fields.detail("writers_dropped", isOptional: true) { $0.real?.writersDropped }
+    fields.detail("untimed", isOptional: true) { $0.plan.isReal ? $0.untimed : nil }
+    fields.detail("frames_by_kind", isOptional: true) { point -> JSONLine? in
+      guard let counts = point.real?.framesByKind, !counts.isEmpty else { return nil }
+      return PeerMessage.Kind.allCases.reduce(into: JSONLine()) { $0.add($1.name, counts[$1.name, default: 0]) }
+    }
     fields.table.note =
       "rounds: gossip rounds until 99 % of entries are everywhere. copies: payloads that a node gets of one entry. "
       + "bytes: as a multiple of the floor, which is one copy for each node; +digests: with those of the rounds. "
-      + "frames: for spreading one entry, without digests."
+      + "frames: for each entry; a simulation leaves out digests."
     fields.table.charts += [
       Chart(
         picture: "sweeps", title: "Copies and fanout", kind: .curves, x: ["fanout"], y: ["copies_percent"],
@@ -234,6 +277,8 @@ struct ConvergeReport: BenchReport {
           + "\(machine.processor), \(machine.processors) processors, \(machine.kernel)",
         "result \(resultHash)",
       ], outcomes: outcomes.map { (Self.name(of: $0.plan), $0) })
-    return plot.svg()
+    let result = JSONTree(json.text) ?? .null
+    let beside = Self.fields.tables.flatMap { $0.panels(result) }.filter { $0.picture == "real" }.map(\.panel)
+    return plot.svg(below: cuts.map(\.panel) + beside)
   }
 }

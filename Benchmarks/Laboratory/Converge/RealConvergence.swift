@@ -25,29 +25,35 @@ struct RealConvergence {
   let plan: ConvergencePlan
   let cluster: BenchCluster
 
-  /// - Throws: `BenchFailure` if nodes refuse orders, or do not hold the same book at the end.
+  /// - Throws: `BenchFailure` if nodes refuse orders though no writer was dropped, or end with different books.
   func run(_ clients: [RialtoClient]) async throws -> ConvergenceOutcome {
     let instrument = try await cluster.instrument()
     var generator = SeededGenerator(seed: plan.seed)
+    let atStart = try await cluster.statuses(isBrief: true)
     Output.note("warming up: \((plan.warmUp * plan.nodes).counted("batch"))")
     _ = try await write(plan.warmUp * plan.nodes, clients, instrument.dot, &generator) { $0 % clients.count }
     try await Task.sleep(for: .milliseconds(Self.settleMilliseconds))
 
     Output.note("measuring: \(plan.entries.counted("batch")), \(plan.rate) a second")
-    let before = try await figures()
+    let (before, warm) = try await figures()
     var places = generator.split()
     let disturbing = try disturbances(clients, &generator)
     let orders = try await write(plan.entries, clients, instrument.dot, &generator) { _ in
       Int(places.below(UInt64(clients.count)))
     }
     try await disturbing.value
-    if let disagreement = try await cluster.disagreement().first { throw BenchFailure(disagreement) }
-    var spent = try await figures()
-    for counter in [\Real.bytes, \.messages, \.duplicates, \.cpuMilliseconds, \.measuredMilliseconds] {
-      spent[keyPath: counter] -= before[keyPath: counter]
+    // A node that is not ready may still have orders to resubmit.
+    let disagreement = try await cluster.disagreement { $0.bookMismatches == 0 && $0.ready }
+    if let first = disagreement.first { throw BenchFailure(first) }
+    let (after, atEnd) = try await figures()
+    var spent = after.since(before)
+    spent.writersDropped = BenchCluster.writersDropped(from: atStart, to: atEnd) ?? 0
+    let outcome = try await outcome(orders, clients, spent)
+    let accepted = UInt64(orders.filter { $0.acceptance != nil }.reduce(0) { $0 + $1.commands.count })
+    guard outcome.untimed == 0 || atEnd[0].restingOrders >= warm[0].restingOrders + accepted else {
+      throw BenchFailure("the books lack orders that a dropped writer had accepted")
     }
-    spent.loadHundredths = before.loadHundredths
-    return try await outcome(orders, clients, spent)
+    return outcome
   }
 
   /// Submits batches, and waits for their answers.
@@ -73,14 +79,8 @@ struct RealConvergence {
         (partition.startMicroseconds, true), (partition.startMicroseconds + partition.lengthMicroseconds, false),
       ] {
         try await Task.sleep(until: begun + .microseconds(Int64(after)), clock: .continuous)
-        try await withThrowingTaskGroup(of: Void.self) { group in
-          for (half, other) in [(halves[0], halves[1]), (halves[1], halves[0])] {
-            // Messages are lost, but links stay open: a closed link would drop its writer at once.
-            let cuts = isCut ? other.map { CutLink(node: clients[$0].nodeKey.nodeID, direction: .inbound) } : []
-            for node in half { group.addTask { try await clients[node].inject(.links(cuts)) } }
-          }
-          try await group.waitForAll()
-        }
+        // Messages are lost, but links stay open: a closed link would drop its writer at once.
+        try await clients.separate(halves, isCut ? .inbound : nil)
       }
     }
   }
@@ -88,12 +88,13 @@ struct RealConvergence {
   // MARK: Outcome
 
   private func outcome(
-    _ orders: [OrderLog.Sent], _ clients: [RialtoClient], _ spent: Real
+    _ sent: [OrderLog.Sent], _ clients: [RialtoClient], _ spent: Real
   ) async throws -> ConvergenceOutcome {
-    let refused = orders.compactMap(\.refusal)
-    if let first = refused.first {
+    let refused = sent.compactMap(\.refusal)
+    if let first = refused.first, spent.writersDropped == 0 {
       throw BenchFailure("refused: \(refused.count.counted("order")); the first: \(first)")
     }
+    let orders = spent.writersDropped == 0 ? sent : try await Self.logged(sent, clients[0])
     var outcome = ConvergenceOutcome(plan: plan)
     let first = orders.first?.at ?? 0
     outcome.written = orders.map { $0.at - first }
@@ -119,6 +120,12 @@ struct RealConvergence {
     outcome.real?.finalEverywhere = final.filter { $0 != ConvergenceOutcome.never }.sorted()
     outcome.resultHash = resultHash(orders, outcome)
     return outcome
+  }
+
+  /// The batches that were neither refused nor void. Resubmitted orders are other entries, and cannot be traced.
+  private static func logged(_ orders: [OrderLog.Sent], _ client: RialtoClient) async throws -> [OrderLog.Sent] {
+    let accepted = orders.filter { $0.acceptance != nil }
+    return zip(accepted, try await traces(accepted, client)).filter { $1.isHeld }.map(\.0)
   }
 
   private static func until(_ milliseconds: UInt64, _ at: UInt64) -> UInt32 {
@@ -153,18 +160,30 @@ struct RealConvergence {
     return SHA256().hash(writer.bytes)
   }
 
-  /// The counters of all nodes together since they started, and the clock.
-  private func figures() async throws -> Real {
-    var sum = Real()
-    sum.loadHundredths = UInt64(Machine.loadHundredths())
-    for status in try await cluster.statuses() {
+  /// The counters of all nodes together since they started, and the status of each.
+  private func figures() async throws -> (Real, [NodeStatus]) {
+    let statuses = try await cluster.statuses()
+    guard statuses.count == plan.nodes else { throw BenchFailure("a node does not answer") }
+    var sum = try Real(processes: cluster.names.compactMap { cluster.nodes.process($0)?.pid })
+    for status in statuses {
       sum.bytes += status.bytesSent
       sum.messages += status.messagesSent
+      sum.framesByKind.merge(status.cluster.framesByKind ?? [:], uniquingKeysWith: +)
       sum.duplicates += status.duplicateBatches
-      sum.cpuMilliseconds +=
-        (cluster.nodes.process(status.name).flatMap { try? ProcessFigures($0.pid) }?.cpuMicroseconds ?? 0) / 1_000
     }
-    sum.measuredMilliseconds = Timing.wallMicroseconds() / 1_000
-    return sum
+    return (sum, statuses)
+  }
+}
+
+extension ConvergenceOutcome.Real {
+  /// Reads the clock, the machine's load, and the processor time of these processes.
+  init(processes: [Int32]) throws {
+    self.init()
+    for figures in try processes.map(ProcessFigures.init) {
+      cpuMilliseconds += figures.cpuMicroseconds / 1_000
+      systemMilliseconds += figures.systemMicroseconds / 1_000
+    }
+    loadHundredths = UInt64(Machine.loadHundredths())
+    measuredMilliseconds = Timing.wallMicroseconds() / 1_000
   }
 }

@@ -58,6 +58,11 @@ final class BenchCluster: Sendable {
   /// Unlike a status, it does not disturb the latencies of a load.
   func progress() async throws -> [NodeProgress] { try await answers(of: names) { try await $0.progress() } }
 
+  /// The books of the nodes that answer, as deep as a node shows them.
+  func books(of symbol: Symbol, level: ReadLevel) async throws -> [BookAnswer] {
+    try await answers(of: names) { try await $0.book(symbol: symbol, depth: .max, level: level) }
+  }
+
   private func answers<Value: Sendable>(
     of names: [String], to question: @escaping @Sendable (RialtoClient) async throws -> Value
   ) async throws -> [Value] {

@@ -15,12 +15,15 @@ protocol BenchReport {
   var isGood: Bool { get }
   /// A picture of more than the JSON holds; nil draws the charts of the tables.
   var ownPicture: String? { get }
+  /// Lines for a terminal that no table can show. They stand above the last table.
+  var ownLines: [String] { get }
 }
 
 extension BenchReport {
   var goals: [BenchGoal] { [] }
   var isGood: Bool { failures.isEmpty }
   var ownPicture: String? { nil }
+  var ownLines: [String] { [] }
 
   static var fields: Fields<Self> {
     Fields(Table("", isTransposed: true) { [$0] }) { fields in
@@ -35,7 +38,9 @@ extension BenchReport {
   var lines: [String] {
     let result = JSONTree(json.text) ?? .null
     let verdicts = goals.map(\.text)
-    return workload.lines + Self.fields.tables.flatMap { $0.lines(result) } + (goals.isEmpty ? [] : [""] + verdicts)
+    let fields = Self.fields
+    let body = fields.parts.flatMap { $0.lines(result) } + ownLines + fields.table.lines(result)
+    return workload.lines + body + (goals.isEmpty ? [] : [""] + verdicts)
   }
 }
 
