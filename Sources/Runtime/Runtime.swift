@@ -154,8 +154,8 @@ package final class Runtime<Machine: Host> {
   }
 
   /// Whether other writers have heard this peer within `span`, and its link has had nothing to carry.
-  package func isVouchedFor(_ peer: PeerIndex, inLast span: UInt64) -> Bool {
-    replica.gossip.isVouchedFor(peer, inLast: span, nowMicroseconds: host.now().monotonicMicroseconds)
+  package func isHeardByOthers(_ peer: PeerIndex, inLast span: UInt64) -> Bool {
+    replica.gossip.isHeardByOthers(peer, inLast: span, nowMicroseconds: host.now().monotonicMicroseconds)
   }
 
   /// Whether a snapshot is being written.

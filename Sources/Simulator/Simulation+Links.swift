@@ -88,7 +88,7 @@ extension Simulation {
       guard let connection = process.links[peer], now > process.lastHeard[peer] + LinkRules.silenceMicroseconds else {
         continue
       }
-      if process.runtime.isVouchedFor(PeerIndex(UInt32(peer)), inLast: LinkRules.silenceMicroseconds) { continue }
+      if process.runtime.isHeardByOthers(PeerIndex(UInt32(peer)), inLast: LinkRules.silenceMicroseconds) { continue }
       close(connection, at: node.index, "nothing heard for 2 s")
     }
   }

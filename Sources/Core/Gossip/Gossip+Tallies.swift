@@ -96,7 +96,7 @@ extension Gossip {
     for index in peers.indices where peers[index].writerPlace.map(heard.contains(place:)) == true {
       guard !hasMissedTurn(PeerIndex(UInt32(index)), nowMicroseconds: now) else { continue }
       peers[index].heardMicroseconds = now
-      peers[index].vouchedMicroseconds = now
+      peers[index].talliedMicroseconds = now
     }
   }
 
@@ -107,8 +107,8 @@ extension Gossip {
   }
 
   /// Whether a tally has named this peer as heard within `span`. Its link is then silent for a good reason.
-  package func isVouchedFor(_ peer: PeerIndex, inLast span: UInt64, nowMicroseconds now: UInt64) -> Bool {
-    isConnected(peer) && peers[peer.int].vouchedMicroseconds.map { now < $0 + span } == true
+  package func isHeardByOthers(_ peer: PeerIndex, inLast span: UInt64, nowMicroseconds now: UInt64) -> Bool {
+    isConnected(peer) && peers[peer.int].talliedMicroseconds.map { now < $0 + span } == true
   }
 }
 

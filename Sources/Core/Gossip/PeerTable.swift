@@ -55,7 +55,7 @@ struct PeerState: Sendable {
   var lastFullMicroseconds: UInt64 = 0
   /// When it last sent a heartbeat or a tally over this link; when a tally last named it as heard; the later of both.
   var spokeMicroseconds: UInt64 = 0
-  var vouchedMicroseconds: UInt64?
+  var talliedMicroseconds: UInt64?
   var heardMicroseconds: UInt64 = 0
   /// The member as which it speaks.
   var speaker: OriginIndex?

@@ -106,7 +106,7 @@ public final class NodeServer: @unchecked Sendable {
     pruner = HistoryPruner(disk, configuration)
     fetcher = HistoryFetcher(disk, peerQueries, logger: logger)
     runtime.host = self
-    links.isVouchedFor = { [unowned self] in runtime.isVouchedFor($0, inLast: $1) }
+    links.isHeardByOthers = { [unowned self] in runtime.isHeardByOthers($0, inLast: $1) }
     disk.connect(
       present: { [present] in present.image() }, isCutting: { [runtime] in runtime.isCutting },
       onFailure: { [unowned self] in cannotWrite($0, $1) })

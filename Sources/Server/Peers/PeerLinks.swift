@@ -44,7 +44,7 @@ final class PeerLinks {
   private var outdated: [PublicKey: (boot: UInt64, until: NIODeadline)] = [:]
 
   /// Whether other nodes have heard a peer within so many microseconds, while its link had nothing to carry.
-  var isVouchedFor: (PeerIndex, UInt64) -> Bool = { _, _ in false }
+  var isHeardByOthers: (PeerIndex, UInt64) -> Bool = { _, _ in false }
 
   init(outbox: Outbox) { self.outbox = outbox }
 
@@ -113,7 +113,7 @@ final class PeerLinks {
     return links.lazy.compactMap { $0 }.first { link in
       guard link.established?.publicKey == key, link.tag != boot, link.isOpen else { return false }
       return now - link.lastRead < .milliseconds(Self.twinMilliseconds)
-        || peer(of: link).map { isVouchedFor($0, UInt64(Self.twinMilliseconds) * 1_000) } == true
+        || peer(of: link).map { isHeardByOthers($0, UInt64(Self.twinMilliseconds) * 1_000) } == true
     }
   }
 
@@ -156,7 +156,7 @@ final class PeerLinks {
       // A link that is cut one way is still read, but its frames are discarded.
       let heard = isCut(from: link.established?.publicKey) ? min(link.lastRead, cutSince) : link.lastRead
       guard now - heard > .microseconds(Int64(LinkRules.silenceMicroseconds)) else { continue }
-      if isVouchedFor(PeerIndex(UInt32(index)), LinkRules.silenceMicroseconds) { continue }
+      if isHeardByOthers(PeerIndex(UInt32(index)), LinkRules.silenceMicroseconds) { continue }
       link.abort(reason: "nothing heard for \(LinkRules.silenceMicroseconds / 1_000) ms")
     }
   }
