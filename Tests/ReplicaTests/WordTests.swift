@@ -161,10 +161,11 @@ import Testing
     var generator = SeededGenerator(seed: 5)
     let subject = OriginIndex(3)
     let peers = (1...6).map { PeerIndex($0) }
-    func look(_ milliseconds: UInt64) {
+    func look(_ milliseconds: UInt64, collector: OriginIndex? = nil) {
       for member in [1, 2] as [UInt32] { relay.heard(OriginIndex(member), nowMicroseconds: milliseconds * 1_000) }
       relay.look(
-        nowMicroseconds: milliseconds * 1_000, me: OriginIndex(0), isBusy: true, candidates: { _ in peers }, &generator)
+        nowMicroseconds: milliseconds * 1_000, me: OriginIndex(0), isBusy: true, expected: collector,
+        candidates: { _ in peers }, &generator)
     }
     func asked() -> [PeerIndex] { peers.filter { relay.wanted(of: $0) == [subject] } }
     func bring(_ promise: UInt64, by peer: PeerIndex) {
@@ -187,10 +188,13 @@ import Testing
     #expect(asked().count == Relay.askedMax && !asked().contains(first[1]), "others are tried")
     relay.heard(subject, nowMicroseconds: 1_060_000)
     #expect(asked().isEmpty && !relay.isAsking, "it is heard again")
-    relay.excuseSilence(nowMicroseconds: 1_300_000)
+    look(1_300, collector: OriginIndex(1))
     look(1_599)
     #expect(asked().isEmpty, "tallies explain its silence")
     look(1_600)
     #expect(relay.isAsking)
+    relay.heardOf(3, nowMicroseconds: 1_650_000)
+    look(1_700, collector: OriginIndex(1))
+    #expect(relay.isAsking, "a link that is known to be silent stays relayed")
   }
 }

@@ -46,7 +46,9 @@ struct Collecting: Sendable {
   private var owed: Stamp?
   private var servedMicroseconds: UInt64 = 0
   private var busySince: UInt64?
+  /// Only waits for the collector that was expected count: a failed one says nothing about the load.
   private var longestWait: UInt64 = 0
+  private var expected: OriginIndex?
   private var clockOffsets: (wall: Int64, lead: Int64)?
   private var directUntil: UInt64 = 0
   /// This writer exchanges heartbeats with all others.
@@ -58,21 +60,19 @@ struct Collecting: Sendable {
 
   var collector: OriginIndex { view.writers[Int((view.number &+ turn) % UInt64(view.writers.count))] }
   var isCollector: Bool { collector == me }
-  /// Within this time every link between writers has carried something.
-  var rotationMicroseconds: UInt64 { UInt64(view.writers.count) * Self.turnMicrosecondsMax }
 
   /// Lets time pass.
-  /// - Parameter clock: nil while this node needs the clocks of the others.
-  mutating func advance(isBusy: Bool, clock: ClockReading?, nowMicroseconds now: UInt64) {
+  /// - Parameter needsDirect: this node needs the clocks of the others, or its link to the collector is silent.
+  mutating func advance(isBusy: Bool, needsDirect: Bool, clock: ClockReading, nowMicroseconds now: UInt64) {
     guard let since = turnSince else {
       servedMicroseconds = now
       return begin(turn, now)
     }
     if now >= since + Self.turnMicrosecondsMax { begin(turn + 1, now) }
-    if let clock { watch(clock, now) }
+    watch(clock, now)
     busySince = isBusy ? busySince ?? now : nil
     let patience = min(max(3 * longestWait, Self.patienceMicroseconds.lowerBound), Self.patienceMicroseconds.upperBound)
-    isDirect = clock == nil || now < directUntil || now >= waitsSince + patience
+    isDirect = needsDirect || now < directUntil || now >= waitsSince + patience
   }
 
   private var waitsSince: UInt64 { min(busySince ?? .max, servedMicroseconds + Self.idleMicroseconds) }
@@ -91,9 +91,10 @@ struct Collecting: Sendable {
     clockOffsets = (wall, lead)
   }
 
-  private mutating func noteServed(_ now: UInt64) {
-    longestWait = max(longestWait, min(now - min(now, waitsSince), Self.patienceMicroseconds.upperBound))
-    (servedMicroseconds, busySince, owed) = (now, nil, nil)
+  private mutating func noteServed(by writer: OriginIndex, _ now: UInt64) {
+    let wait = min(now - min(now, waitsSince), Self.patienceMicroseconds.upperBound)
+    if writer == expected { longestWait = max(longestWait, wait) }
+    (servedMicroseconds, busySince, owed, expected) = (now, nil, nil, collector)
   }
 
   /// Whether a frame may leave now. After a quiet time, two may follow each other at once.
@@ -112,12 +113,14 @@ struct Collecting: Sendable {
 
   /// - Parameter version: of the frontier, with this tally.
   /// - Returns: false for the tally of an earlier turn, which says nothing about the present.
-  mutating func receive(_ tally: Tally, hearsMe: Bool, version: UInt64, nowMicroseconds now: UInt64) -> Bool {
+  mutating func receive(
+    _ tally: Tally, from writer: OriginIndex, hearsMe: Bool, version: UInt64, nowMicroseconds now: UInt64
+  ) -> Bool {
     guard tally.turn >= turn, turnSince != nil else { return false }
     if tally.turn > turn { begin(tally.turn, now) }
     (self.version, hasOwnTally) = (version, false)
     let promise = tally.beats.last { $0.writer == me }?.promise ?? .zero
-    if hearsMe, tally.beats.isEmpty || promise >= owed ?? .zero { noteServed(now) }
+    if hearsMe, tally.beats.isEmpty || promise >= owed ?? .zero { noteServed(by: writer, now) }
     return true
   }
 
@@ -140,7 +143,7 @@ struct Collecting: Sendable {
     (told, version) = ((frontier.version, frontier.final, awaited), frontier.version)
     (toldMicroseconds, newsSince, isUrgent, hasOwnTally) = (now, nil, false, true)
     pause(now)
-    if heard.count > view.writers.count / 2 { noteServed(now) }
     if let turnSince, now >= turnSince + Self.turnMicroseconds { begin(turn + 1, now) }
+    if heard.count > view.writers.count / 2 { noteServed(by: me, now) }
   }
 }

@@ -27,15 +27,17 @@ extension Gossip {
   package mutating func heartbeats(
     _ own: OwnProgress, force: Bool, nowMicroseconds now: UInt64, _ actions: inout [GossipAction]
   ) {
-    collecting?.advance(isBusy: !own.isIdle, clock: own.knowsTime ? own.clock : nil, nowMicroseconds: now)
+    let needsDirect = !own.knowsTime || collector.map(isRelayed) == true
+    collecting?.advance(isBusy: !own.isIdle, needsDirect: needsDirect, clock: own.clock, nowMicroseconds: now)
     let (wanted, collector, hasFallenBack) = (wantedHeartbeats, collector, hasFallenBack)
     hasDirectPeer = false
     for index in peers.indices where peers[index].isConnected {
       let isTallied = collector != nil && peers[index].writerPlace != nil
       let isCollector = isTallied && peers[index].speaker == collector
       var wishes = wishes(for: index, wanted: wanted, awaited: own.awaited)
-      wishes.wantsDirect = isTallied && hasFallenBack && peers[index].heardView ?? 0 >= view.number
-      let isDirect = !isTallied || hasFallenBack || peers[index].wants.wantsDirect || wishes.concernsRelay
+      let wantsDirect = isTallied && (hasFallenBack || peers[index].speaker.map(isRelayed) == true)
+      wishes.wantsDirect = wantsDirect && peers[index].heardView ?? 0 >= view.number
+      let isDirect = !isTallied || wantsDirect || peers[index].wants.wantsDirect || wishes.concernsRelay
       if isDirect { hasDirectPeer = true }
       if !isDirect, !isCollector { wishes.awaited = .zero }
       let isAsking = wishes.isNews(after: peers[index].toldWishes) || isTallied && peers[index].toldView != view.number

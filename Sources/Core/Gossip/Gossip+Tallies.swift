@@ -63,10 +63,12 @@ extension Gossip {
     _ tally: Tally, from peer: PeerIndex, nowMicroseconds now: UInt64, held: (OriginIndex) -> UInt64,
     isOwn: (Ack) -> Bool
   ) -> Bool {
-    guard tally.view == view.number, peers[peer.int].writerPlace != nil, let own = me.flatMap(frontier.place) else {
+    guard tally.view == view.number, let sender = peers[peer.int].writerPlace, let own = me.flatMap(frontier.place)
+    else {
       return false
     }
     noteView(tally.view, of: peer)
+    relay.heard(view.members[sender], nowMicroseconds: now)
     peers[peer.int].spokeMicroseconds = now
     peers[peer.int].wants.awaited = tally.awaited
     for beat in tally.beats where beat.writer != me && frontier.receive(beat) {
@@ -82,28 +84,22 @@ extension Gossip {
       for neighbour in busyPeers { peers[neighbour.int].note(shared) }
       peers[peer.int].note(shared)
     }
-    let (hearsMe, version) = (tally.heard.contains(place: own), frontier.version)
-    if collecting?.receive(tally, hearsMe: hearsMe, version: version, nowMicroseconds: now) == true {
+    let (hearsMe, version, writer) = (tally.heard.contains(place: own), frontier.version, view.members[sender])
+    if collecting?.receive(tally, from: writer, hearsMe: hearsMe, version: version, nowMicroseconds: now) == true {
       noteHeard(tally.heard, now)
     }
     return true
   }
 
   private mutating func noteHeard(_ heard: MemberSet, _ now: UInt64) {
-    for (place, member) in view.members.enumerated() where heard.contains(place: place) {
-      relay.heard(member, nowMicroseconds: now)
-    }
-    for index in peers.indices where peers[index].writerPlace.map(heard.contains(place:)) == true {
-      guard !hasMissedTurn(PeerIndex(UInt32(index)), nowMicroseconds: now) else { continue }
+    for place in view.members.indices where heard.contains(place: place) { relay.heardOf(place, nowMicroseconds: now) }
+    for index in peers.indices {
+      guard let place = peers[index].writerPlace, heard.contains(place: place), !relay.members[place].isUnheard else {
+        continue
+      }
       peers[index].heardMicroseconds = now
       peers[index].talliedMicroseconds = now
     }
-  }
-
-  /// Whether a link has been silent for longer than tallies explain.
-  package func hasMissedTurn(_ peer: PeerIndex, nowMicroseconds now: UInt64) -> Bool {
-    guard let rotation = collecting?.rotationMicroseconds, isConnected(peer) else { return false }
-    return now >= peers[peer.int].spokeMicroseconds + rotation
   }
 
   /// Whether a tally has named this peer as heard within `span`. Its link is then silent for a good reason.

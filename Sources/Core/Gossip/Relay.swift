@@ -50,7 +50,6 @@ struct Relay: Sendable {
   private(set) var members: [Member]
   /// When each member was last heard, by the same places.
   var watch: SilenceWatch
-  private var excusedMicroseconds: UInt64 = 0
   /// Since when something waits to become final.
   private var busySinceMicroseconds: UInt64?
   /// This node's own word, how many there were before, and when it was signed.
@@ -67,19 +66,21 @@ struct Relay: Sendable {
     }
     watch = before?.watch ?? SilenceWatch(view: view)
     watch.enter(view)
-    excusedMicroseconds = before?.excusedMicroseconds ?? 0
   }
 
   func place(_ origin: OriginIndex) -> Int? { watch.place(origin) }
 
-  /// A member's heartbeat has arrived, directly or in a tally, so its word is not needed.
+  /// A member's heartbeat or tally has arrived, so its word is not needed.
   mutating func heard(_ origin: OriginIndex, nowMicroseconds now: UInt64) {
     watch.heardHeartbeat(origin, nowMicroseconds: now)
     if isAsking, let place = place(origin) { stopAsking(place) }
   }
 
-  /// No word is asked for until `silenceMicroseconds` from now. Silent members are given up no later for it.
-  mutating func excuseSilence(nowMicroseconds now: UInt64) { excusedMicroseconds = now }
+  /// A tally names a member as heard. That does not mend a link which is known to be silent.
+  mutating func heardOf(_ place: Int, nowMicroseconds now: UInt64) {
+    if members[place].isUnheard { return watch.heard(members[place].origin, nowMicroseconds: now) }
+    watch.heardHeartbeat(members[place].origin, nowMicroseconds: now)
+  }
 
   private mutating func stopAsking(_ place: Int) {
     guard members[place].isUnheard else { return }
@@ -92,9 +93,11 @@ struct Relay: Sendable {
   /// Looks who has fallen silent, and whom to ask for its word.
   /// - Parameters:
   ///   - isBusy: something waits to become final.
+  ///   - expected: the only member that has a reason to speak to this node now; nil if all have.
   ///   - candidates: who may be asked for a member's word.
   mutating func look(
-    nowMicroseconds now: UInt64, me: OriginIndex?, isBusy: Bool, candidates: (OriginIndex) -> [PeerIndex],
+    nowMicroseconds now: UInt64, me: OriginIndex?, isBusy: Bool, expected: OriginIndex? = nil,
+    candidates: (OriginIndex) -> [PeerIndex],
     _ generator: inout SeededGenerator
   ) {
     busySinceMicroseconds = isBusy ? busySinceMicroseconds ?? now : nil
@@ -102,8 +105,9 @@ struct Relay: Sendable {
       let since = members[place].sinceMicroseconds ?? now
       members[place].sinceMicroseconds = since
       let heard = watch.lastHeartbeat(at: place).map { $0.microseconds + $0.stalledMicroseconds } ?? 0
-      guard members[place].isWriter, now >= max(max(since, heard), excusedMicroseconds) + Self.silenceMicroseconds
+      guard members[place].isWriter, now >= max(since, heard) + Self.silenceMicroseconds
       else {
+        if let expected, members[place].origin != expected { members[place].sinceMicroseconds = now }
         stopAsking(place)
         continue
       }
@@ -217,9 +221,8 @@ extension Gossip {
     nowMicroseconds now: UInt64, isBusy: Bool, _ actions: inout [GossipAction]
   ) {
     guard seam(.relay, true) else { return }
-    if collector != nil, !hasFallenBack { relay.excuseSilence(nowMicroseconds: now) }
     relay.look(
-      nowMicroseconds: now, me: me, isBusy: isBusy,
+      nowMicroseconds: now, me: me, isBusy: isBusy, expected: hasFallenBack || collector == me ? nil : collector,
       candidates: { [table = peers] subject in
         let others = table.indices.filter {
           table[$0].isConnected && table[$0].isWritable && table[$0].speaker != subject
@@ -255,7 +258,7 @@ extension Gossip {
 
   /// Whether a writer's own link is silent, so that its heartbeats have to come through others.
   public func isRelayed(_ writer: OriginIndex) -> Bool {
-    relay.place(writer).map { relay.members[$0].isUnheard } ?? false
+    relay.isAsking && relay.place(writer).map { relay.members[$0].isUnheard } ?? false
   }
 
   /// Members whose signed heartbeats somebody who is linked asks for.

@@ -108,7 +108,6 @@ extension Replica {
     guard view.isWriter(origin), micros >= since + WriterWatch.settledLinkMicroseconds else { return }
     // The end of a link that was silent already is no news: others relay that writer, or it is late anyway.
     guard !gossip.isRelayed(origin) else { return }
-    if let peer = peer(of: origin), gossip.hasMissedTurn(peer, nowMicroseconds: micros) { return }
     writers.closed.removeAll { $0.writer == origin }
     writers.closed.append((origin, micros))
   }
