@@ -66,6 +66,32 @@ import Testing
     }
   }
 
+  @Test func accountsShareTheWindowAndKeepTheirOrder() async throws {
+    try await withCluster(1) { cluster in
+      try await cluster.startAll()
+      let clients = [try await cluster.connect("n1", account: 66), try await cluster.connect("n1", account: 7)]
+      let server = try cluster.server("n1")
+      let batches = try await server.loop.submit { () -> [[Range<UInt64>]] in
+        let intake = OrderIntake(gatherMicroseconds: 0) { server.sessions[$0]?.holder }
+        for (account, first, count) in [(hostile, 0, 1_000), (hostile, 1_000, 1), (honest, 5_000, 28)] {
+          let commands = Array(repeating: EngineCommand.limit(.none, .buy, 1, 1), count: count)
+          for session in server.sessions.all where session.account == account {
+            intake.add(0..<count, of: SubmitRequest(firstRequest: UInt64(first), commands: commands), from: session)
+          }
+        }
+        var round = RoundState()
+        round.gossipingWriters = 32
+        intake.note(round, at: .now())
+        return [intake.takeBatch(at: .now()), intake.takeAll()].map { batch in
+          batch.map { $0.firstRequest..<$0.firstRequest + UInt64($0.commands.count) }
+        }
+      }.get()
+      let expected: [[Range<UInt64>]] = [[0..<100, 5_000..<5_028], [100..<1_000, 1_000..<1_001]]
+      #expect(batches == expected)
+      withExtendedLifetime(clients) {}
+    }
+  }
+
   @Test func readsOfOneAccountKeepTheirOrderAndAccountsTakeTurns() async throws {
     let loop = MultiThreadedEventLoopGroup.singleton.next()
     let done = loop.makePromise(of: String.self)
