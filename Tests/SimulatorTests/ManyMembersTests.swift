@@ -27,7 +27,7 @@ import Testing
   @Test func fourTimesTheMembersCostANodeFewMoreFrames() throws {
     func frames(members: Int) throws -> Int {
       var plan = ScalePlan(members: members)
-      (plan.ordersPerSecond, plan.measuredMicroseconds) = (100, 1_000_000)
+      plan.ordersPerSecond = 100
       let outcome = ScaleRun.run(plan)
       #expect(outcome.failure == nil && outcome.dropped.isEmpty)
       let sent = try #require(outcome.steady).sent
@@ -37,6 +37,6 @@ import Testing
     let (small, large) = (try frames(members: 8), try frames(members: 32))
     // log 32 : log 8
     #expect(3 * large <= 5 * small)
-    #expect(small < 600)
+    #expect(small < 400)
   }
 }

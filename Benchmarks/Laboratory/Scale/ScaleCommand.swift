@@ -15,7 +15,8 @@ extension BenchCommand {
         Whole replicas with default settings found a cluster in the simulator. Single orders then arrive at random \
         nodes. After a second of warm-up, the benchmark counts every frame that a node sends to another, and times \
         each order until its node reports it final. Times are virtual: links and syncs take time, computing takes \
-        none. A seed gives the same figures on every machine.
+        none. A seed gives the same figures on every machine. The default takes a few minutes, most of them \
+        for the largest cluster; a lower --rate is quicker.
 
         \(ScaleReport.fields.help)
 
@@ -33,7 +34,7 @@ extension BenchCommand {
 
     @Option(help: "Members: a list, or a..b, which doubles.") var members = "4..\(Limits.membersMax)"
     @Option(help: "Orders a second, at all nodes together.") var rate = 1_000
-    @Option(help: "Virtual seconds to measure.") var seconds = 2
+    @Option(help: "Virtual seconds to measure.") var seconds = 1
     @Option(help: "Microseconds of a one-way trip; a frame takes up to a fifth more or less.") var delayUs: UInt64 = 500
     @Option(help: "The rules of the cluster. Under rules 2, every member sends its heartbeats to every other.")
     var rules = Rules.newest.rawValue

@@ -59,6 +59,8 @@ public struct AddressBook: Sendable {
 
   /// Ascending by origin; those of one origin in the order in which they came.
   public private(set) var all: [AddressRecord] = []
+  /// The reach of each record in `all`. Every new link is told the whole book, and parsing an address is slow.
+  private var reaches: [HostReach] = []
 
   /// Where this node itself is reached: its own address, if it has one for everybody, then those that links have shown.
   public private(set) var own: [String] = []
@@ -96,6 +98,11 @@ public struct AddressBook: Sendable {
     Array(all[all.leadingCount { $0.origin < origin }...].prefix { $0.origin == origin })
   }
 
+  /// The records that the other side of a link can dial.
+  package func records(leadingOnSameHost isSameHost: Bool) -> [AddressRecord] {
+    all.indices.filter { all[$0].leads(reaches[$0], onSameHost: isSameHost) }.map { all[$0] }
+  }
+
   /// The address at which a reader reaches a member best; nil if none of them leads there.
   /// - Parameter isSameHost: whether the reader is on this node's host.
   public func address(of origin: OriginIndex, onSameHost isSameHost: Bool) -> String? {
@@ -113,20 +120,31 @@ public struct AddressBook: Sendable {
 
   /// Takes a record whose signature was checked. One of another start replaces those that are there.
   public mutating func insert(_ record: AddressRecord) {
-    all.removeAll {
+    remove {
       $0.origin == record.origin && ($0.bootMilliseconds != record.bootMilliseconds || $0.address == record.address)
     }
-    all.insert(record, at: all.leadingCount { $0.origin <= record.origin })
+    let place = all.leadingCount { $0.origin <= record.origin }
+    all.insert(record, at: place)
+    reaches.insert(record.reach, at: place)
   }
 
-  public mutating func remove(_ origin: OriginIndex) { all.removeAll { $0.origin == origin } }
+  public mutating func remove(_ origin: OriginIndex) { remove { $0.origin == origin } }
+
+  private mutating func remove(where isGone: (AddressRecord) -> Bool) {
+    for place in all.indices.reversed() where isGone(all[place]) {
+      all.remove(at: place)
+      reaches.remove(at: place)
+    }
+  }
 }
 
 extension AddressRecord {
   public var reach: HostReach { HostReach(address: address) }
 
   /// Whether the other side of a link can dial it.
-  public func leads(onSameHost isSameHost: Bool) -> Bool {
+  public func leads(onSameHost isSameHost: Bool) -> Bool { leads(reach, onSameHost: isSameHost) }
+
+  fileprivate func leads(_ reach: HostReach, onSameHost isSameHost: Bool) -> Bool {
     switch reach {
     case .nowhere: false
     case .sameHost: isSameHost

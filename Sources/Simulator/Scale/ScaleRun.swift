@@ -13,7 +13,7 @@ package struct ScalePlan: Sendable {
   package var ordersPerSecond = 1_000
   /// Each origin's first batches flood all busy links, until its tree has formed.
   package var warmUpMicroseconds: UInt64 = 1_000_000
-  package var measuredMicroseconds: UInt64 = 2_000_000
+  package var measuredMicroseconds: UInt64 = 1_000_000
   /// One way. A frame takes up to a fifth more or less.
   package var delayMicroseconds: UInt64 = 500
   package var rules = Rules.newest

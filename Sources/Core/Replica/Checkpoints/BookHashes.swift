@@ -79,7 +79,7 @@ extension Replica {
     guard let peer = gossip.roundPeer(nowMicroseconds: now.monotonicMicroseconds, isUrgent: awaitsBase) else { return }
     send(.digest(digest(isAnswer: false)), to: peer)
     orderedLog.rest(view.writers)
-    if addresses.areDueAgain() { tellAddresses(addresses.book.all, to: peer) }
+    if addresses.areDueAgain() { tellAllAddresses(to: peer) }
   }
 
   /// Two replicas may compare their books only if this hash is equal.

@@ -90,7 +90,7 @@ extension Replica {
         tellAddresses(addresses.book.records(of: me), to: other)
       }
     }
-    tellAddresses(addresses.book.all, to: peer)
+    tellAllAddresses(to: peer)
     tellVector(to: peer)
     for proof in equivocations.proofs { send(.proof(proof), to: peer) }
     sendHeartbeats(force: false, isIdle: true)
@@ -164,6 +164,11 @@ extension Replica {
   mutating func tellAddresses(_ records: [AddressRecord], to peer: PeerIndex) {
     let isSameHost = peers.ends(of: peer).isSameHost
     let told = records.filter { $0.leads(onSameHost: isSameHost) }
+    if !told.isEmpty { send(.addresses(told), to: peer) }
+  }
+
+  mutating func tellAllAddresses(to peer: PeerIndex) {
+    let told = addresses.book.records(leadingOnSameHost: peers.ends(of: peer).isSameHost)
     if !told.isEmpty { send(.addresses(told), to: peer) }
   }
 
