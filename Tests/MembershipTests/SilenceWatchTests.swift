@@ -78,6 +78,11 @@ final class SilenceWatchTests {
     #expect(verdicts(25, hearing: [7, 9]) == [3, 5])
   }
 
+  @Test func withoutAMajorityAllGetFourTimesTheTime() {
+    #expect(verdicts(5_975, hearing: [9]).isEmpty)
+    #expect(verdicts(25, hearing: [9]) == [3, 5, 7])
+  }
+
   @Test func aMembersStallLengthensTheTimeout() {
     pass(975)
     #expect(pass(25, hearing: [3]) == [.heardAgain(three)])
@@ -155,7 +160,7 @@ final class SilenceWatchTests {
     pass(500)
     #expect(asked(pass(1_000)).count == 40)
     // Over a hundred are given up by then, and wait for their questions.
-    pass(3_000)
+    pass(6_000)
     let last = pass(500, hearing: [5, 9]).last
     #expect(last == answer(.pingRequest(sequence: now, subject: OriginIndex(7))).first)
   }

@@ -173,8 +173,10 @@ package struct SilenceWatch: Sendable {
     let silent = members.count {
       $0.state != .gone && $0.refusedSinceMicroseconds == nil && $0.silence(at: now) >= Self.unusualMicroseconds
     }
-    // If many are silent at once, the fault is more likely on this side.
-    let timeout = silent > max(1, members.count / 8) ? min(2 * usual, Self.timeoutMicrosecondsMax) : usual
+    // If many are silent at once, the fault is more likely on this side. Without a majority, a verdict could only drop
+    // a healthy member once the network is back.
+    let factor: UInt64 = silent <= max(1, members.count / 8) ? 1 : 2 * silent < members.count ? 2 : 4
+    let timeout = min(factor * usual, Self.timeoutMicrosecondsMax)
     var due: (place: Int, rank: UInt64)?
     for place in members.indices {
       judge(place, timeout: timeout, now: now, &actions)
