@@ -10,6 +10,7 @@ final class StandInNode: Sendable {
     var isSilent = false
     /// It ends every connection at its next request, and admits no new one.
     var isDead = false
+    var changeStatus: @Sendable (inout NodeStatus) -> Void = { _ in }
   }
 
   final class Shared: Sendable { let state = Mutex(State()) }
@@ -58,6 +59,7 @@ final class StandInNode: Sendable {
       tentative: 0, finalStamp: 0, lagMilliseconds: 0, bookHash: "", tradesHash: "", vector: [], peers: [],
       uptimeSeconds: 0, version: "")
     (status.ready, status.obstacle) = (state.obstacle == nil, state.obstacle)
+    state.changeStatus(&status)
     link.send(.answer(request: number, ClientAnswer.status(status)!))
     return true
   }

@@ -116,8 +116,18 @@ actor ConnectionSupervisor {
       },
       connect: { [nodes] address throws(ClientError) in try await nodes.connect(to: address) })
     await search.wait { $0.best != nil }
-    let findings = await search.wait(milliseconds: silenceMilliseconds) { $0.best?.condition.fitness == .ready }
-    return connection.latestLink == nil ? await search.waitForEarlier() : findings
+    var findings = await search.wait(milliseconds: silenceMilliseconds) { $0.best?.condition.fitness == .ready }
+    if connection.latestLink == nil { findings = await search.waitForEarlier() }
+    guard let home = nodes.home else { return findings }
+    // A writer that takes no orders is no better than a stale home: it may just be too young to know that it is stale.
+    findings.candidates = findings.candidates.map { found in
+      var condition = found.condition
+      if found.client.address != home, condition.fitness == .reads, condition.status?.ready == false {
+        condition.fitness = .stale
+      }
+      return NodeSearch.Candidate(position: found.position, client: found.client, condition: condition)
+    }
+    return findings
   }
 
   private func move(to next: RialtoClient, from condition: NodeCondition) async {

@@ -65,9 +65,12 @@ actor KnownNodes {
       status = await NodeCondition.of(probe, timeoutMilliseconds: dialler.timeouts.connectMilliseconds).status
     }
     guard let status else { return nil }
+    // While a new cluster waits for a majority of its founders, no writer is worth asking.
+    let isFounding = status.entries == 0 && status.peers.count(where: \.connected) < status.members.count / 2
+    let searches = status.needsWriter && !isFounding
     // A node that has just started has no links yet.
     let peers = status.peers.filter {
-      status.needsWriter && status.writerNames.contains($0.name) && ($0.connected || status.uptimeSeconds == 0)
+      searches && status.writerNames.contains($0.name) && ($0.connected || status.uptimeSeconds == 0)
     }
     writers = peers.prefix(Self.writersMax).compactMap { peer in
       guard let key = peer.publicKey.flatMap(PublicKey.init(hex:)) else { return nil }
