@@ -27,7 +27,7 @@ extension ClusterCommand {
         end). Operations go to the nodes in turn. Without --rate they go as fast as the nodes answer, with up to 1,000 \
         in flight per node, and the order history falls behind. With --pace tables they go at the highest rate that \
         the history tables of all nodes can follow, and the summary also gives the time until an operation is final. \
-        Every second, a table shows what each node holds.
+        A table shows what each node holds: every second, or less often with ten nodes or more.
 
         At the end all nodes must have the same book and the same newest checkpoint, whose hash covers all orders and \
         fills. With a file, --chaos, --dir or --tables, their order history tables are compared instead. After a busy \

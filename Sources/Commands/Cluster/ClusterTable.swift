@@ -2,17 +2,21 @@ import Gateway
 import RialtoClient
 import Workloads
 
-/// Once a second, what every node of a local cluster holds.
+/// Shows at intervals what every node of a local cluster holds.
 struct ClusterTable: Sendable {
+  /// Each status hashes a book and lists all members. A large cluster is shown less often, to keep near this rate.
+  private static let statusesPerSecond = 5
+
   let cluster: LocalCluster
 
   /// Until it is cancelled. Uses connections of its own, so that it never waits behind the flow.
   func watch() async {
     let start = ContinuousClock.now
+    let interval = max(1, cluster.names.count / Self.statusesPerSecond)
     var second = 0
     while true {
       // A look at busy nodes takes time: what counts is the clock.
-      second = max(second + 1, Int(start.duration(to: .now).microseconds / 1_000_000) + 1)
+      second = max(second + interval, Int(start.duration(to: .now).microseconds / 1_000_000) + 1)
       do { try await Task.sleep(until: start + .seconds(second)) } catch { return }
       var readings: [NodeReading] = []
       for name in cluster.names {
