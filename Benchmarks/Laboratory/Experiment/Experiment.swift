@@ -37,9 +37,7 @@ struct Experiment: Sendable {
       if hasGateways { try cluster.directory.set(http: true) }
       // This process and its children then connect with the key of the first node.
       if isSecure { setenv(ClientKey.variable, cluster.directory.node("n1").keyPath, 1) }
-      for name in ClusterDirectory.names(nodes) {
-        try await cluster.start(name, further: further(name) + (isSecure ? ["--secure"] : []))
-      }
+      try await cluster.startAll(nodes) { further($0) + (isSecure ? ["--secure"] : []) }
       let running = BenchCluster(cluster)
       let value = try await work(running)
       if !hasFaults, try await running.statuses(isBrief: true).contains(where: { $0.writersDropped ?? 0 > 0 }) {

@@ -89,19 +89,24 @@ extension ClusterCommand {
 
     /// - Returns: those that do not start.
     private static func start(_ names: [String], _ directory: ClusterDirectory) async throws -> [Failure] {
-      var failed: [Failure] = []
-      for name in names {
+      let failed = Mutex<[Failure]>([])
+      try await ClusterStart.run(names) { name in
         do {
           let process = try await directory.start(name, attached: false)
           Output.note("\(name) listens on \(process.places)")
+          return true
         } catch is CancellationError {
           throw CancellationError()
         } catch {
-          Output.explain(error)
-          failed.append((name, "\(error)"))
+          // The lock keeps the lines of one error together.
+          failed.withLock { list in
+            Output.explain(error)
+            list.append((name, "\(error)"))
+          }
+          return false
         }
       }
-      return failed
+      return failed.withLock { $0 }.sorted(byName: \.name)
     }
 
     private func tell(_ running: [RunningNode], _ failed: [Failure], _ directory: ClusterDirectory) {

@@ -6,6 +6,7 @@ import Server
 extension ClusterDirectory {
   /// Time for a node to exit before it is killed. Killing loses nothing: acknowledged entries are on disk.
   private static let endSeconds = 10
+  private static let anyPort = "127.0.0.1:0"
 
   /// Starts one node and waits until it listens.
   /// - Parameters:
@@ -18,10 +19,17 @@ extension ClusterDirectory {
   ) async throws -> StartedNode {
     guard try settings().http == true else { return try await spawn(name, attached, further, spawned) }
     // Pages, monitors and trading programs find a restarted node where it was, unless that port is taken by now.
-    let address = try settings().httpAddresses?[name].flatMap { Self.isFree($0) ? $0 : nil } ?? "127.0.0.1:0"
+    let address = try settings().httpAddresses?[name].flatMap { Self.isFree($0) ? $0 : nil } ?? Self.anyPort
     // People watch a cluster that stays, and want to see damage found at once. One that runs a flow is for its figures.
-    let own = ["--http", address, "--cluster-dir", path] + (attached ? [] : ["--scrub-interval", "400ms"])
-    let process = try await spawn(name, attached, own + further, spawned)
+    let own = ["--cluster-dir", path] + (attached ? [] : ["--scrub-interval", "400ms"])
+    let process: StartedNode
+    do {
+      process = try await spawn(name, attached, ["--http", address] + own + further, spawned)
+    } catch {
+      // A node that starts at the same time may have got the port.
+      guard error is CommandError, address != Self.anyPort, !Self.isFree(address) else { throw error }
+      process = try await spawn(name, attached, ["--http", Self.anyPort] + own + further, spawned)
+    }
     if let http = process.http, http != address { try set(http: http, of: name) }
     return process
   }
@@ -52,7 +60,7 @@ extension ClusterDirectory {
     // Any one address would do; those of the others that run are all given, since some may be about to stop.
     let peers = try running().filter { $0.name != name }.map(\.address)
     var arguments = [
-      "node", "--data", files.path, "--genesis", genesisPath, "--listen", "127.0.0.1:0", "--fanout",
+      "node", "--data", files.path, "--genesis", genesisPath, "--listen", Self.anyPort, "--fanout",
       "\(settings.fanout)", "--log-level", settings.logLevel, "--name", name, "--demo",
     ]
     for peer in peers where !further.contains("--peer") { arguments += ["--peer", peer] }

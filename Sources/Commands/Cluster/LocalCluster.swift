@@ -11,8 +11,13 @@ package final class LocalCluster: Sendable {
 
   package var names: [String] { processes.withLock { $0.map(\.name) } }
 
-  package func startAll(_ count: Int, further: [String] = []) async throws {
-    for name in ClusterDirectory.names(count) { try await start(name, further: further) }
+  /// - Parameter further: more arguments for the node of each name.
+  package func startAll(_ count: Int, further: @escaping @Sendable (String) -> [String] = { _ in [] }) async throws {
+    try await ClusterStart.run(ClusterDirectory.names(count)) { name in
+      try await self.start(name, further: further(name))
+      return true
+    }
+    processes.withLock { list in list = list.sorted(byName: \.name) }
   }
 
   package func start(_ name: String, further: [String] = []) async throws {
@@ -72,7 +77,9 @@ package final class LocalCluster: Sendable {
   /// Returns even if the node never gets ready: it then gives the reason when it refuses an order.
   func connectWhenReady(_ name: String, account: AccountID) async throws -> RialtoClient {
     let client = try await connect(name, account: account)
-    _ = try await poll(seconds: 20) { try await client.briefStatus().ready ? true : nil }
+    // A status lists all members, so it costs more in a large cluster.
+    let pause = max(10, 3 * names.count)
+    _ = try await poll(seconds: 20, everyMilliseconds: pause) { try await client.briefStatus().ready ? true : nil }
     return client
   }
 
