@@ -15,7 +15,7 @@ final class TableKeeper {
   /// Commits and final entries wait this long for more, since every transaction rewrites the last page of each tree.
   private static let lingerMilliseconds: Int64 = 250
   /// Every member pays for each transaction. So in a large view, a few entries wait longer.
-  private static let trickle = (entriesMax: 100, lingerMilliseconds: Int64(750))
+  private static let trickle = (entriesMax: 1_000, lingerMilliseconds: Int64(750))
   /// After this long without a final entry, waiting for more gains nothing.
   private static let quietMilliseconds: Int64 = 20
   /// The interval of checks for changes by other programs.
