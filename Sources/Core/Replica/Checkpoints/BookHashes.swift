@@ -8,6 +8,8 @@ struct BookHashes: Sendable {
   static let recentMax = 32
   /// From one hash for a digest to the next.
   static let pauseMicroseconds: UInt64 = 100_000
+  /// The same in a large view, unless a peer has sent its own hash. There, many members begin comparisons.
+  static let longPauseMicroseconds: UInt64 = 500_000
 
   /// The book hashes of recent applied vectors, newest last.
   private(set) var recent: [(applied: Hash256, book: Hash256)] = []
@@ -45,9 +47,11 @@ struct BookHashes: Sendable {
   func known(_ vector: Hash256) -> Hash256? { recent.last { $0.applied == vector }?.book }
 
   /// Hash of the book at the present vector, remembered; nil if one was worked out a moment ago at another vector.
-  mutating func forDigest(_ vector: Hash256, of log: inout OrderedLog, nowMicroseconds now: UInt64) -> Hash256? {
+  mutating func forDigest(
+    _ vector: Hash256, of log: inout OrderedLog, canWait: Bool, nowMicroseconds now: UInt64
+  ) -> Hash256? {
     if let known = known(vector) { return known }
-    guard now >= lastMicroseconds + Self.pauseMicroseconds else { return nil }
+    guard now >= lastMicroseconds + (canWait ? Self.longPauseMicroseconds : Self.pauseMicroseconds) else { return nil }
     lastMicroseconds = now
     let hash = book(of: &log)
     recent.append((vector, hash))
@@ -128,8 +132,10 @@ extension Replica {
     }
     // It has applied exactly as much of this node's log as was applied here.
     if let speaker = peers.speaker(of: peer) { own.confirmation.confirm(speaker) }
+    let canWait = !isPrompt && digest.bookHash == nil
     guard health.state.serves,
-      let mine = health.books.forDigest(comparedHash(), of: &orderedLog, nowMicroseconds: now.monotonicMicroseconds)
+      let mine = health.books.forDigest(
+        digest.appliedHash, of: &orderedLog, canWait: canWait, nowMicroseconds: now.monotonicMicroseconds)
     else { return }
     if let theirs = digest.bookHash {
       // The same entries must give the same book. The side that disagrees with its own recomputation is wrong.
