@@ -14,6 +14,13 @@ import Testing
     #expect(helps.flatMap(\.faults) == [])
   }
 
+  @Test(arguments: ["README.md", "docs/convergence.md"]) func theBenchmarksOfAPageExist(_ page: String) throws {
+    let file = URL(fileURLWithPath: #filePath + "/../../../" + page).standardized
+    let commands = try String(contentsOf: file, encoding: .utf8).matches(of: /rialto (bench [^`#\n]+)/)
+    #expect(!commands.isEmpty)
+    for command in commands { _ = try RialtoLab.parseAsRoot(command.1.split(separator: " ").map(String.init)) }
+  }
+
   @Test func helpKnowsEveryCommand() async throws {
     let known = try await rialto(["help", "bench", "replicate"])
     #expect(known.code == 0 && known.output.contains("--window"), "\(known)")

@@ -24,15 +24,20 @@ import Testing
     return run.output
   }
 
-  @Test func aClusterSurvivesThePartitionOfTheReadme() async throws {
-    let output = try await example("partition")
+  /// Both mostly wait, so they run side by side.
+  @Test func theFaultsOfTheReadmeEndWell() async throws {
+    async let mismatch = example("corrupt")
+    expectSurvival(in: try await example("partition"))
+    try expectExplanation(in: await mismatch)
+  }
+
+  private func expectSurvival(in output: String) {
     let books = output.matches(of: /\nn[14], .* ([0-9a-f]{8})/).map(\.1)
     #expect(Set(books).count == 2 && !output.contains("writers dropped: 0"), "\(output)")
     #expect(output.contains("missing anywhere: 0") && output.contains("all 5 nodes hold the same book"), "\(output)")
   }
 
-  @Test func diffExplainsTheMismatchOfTheReadme() async throws {
-    let output = try await example("corrupt")
+  private func expectExplanation(in output: String) throws {
     let flipped = try #require(output.firstMatch(of: /filled quantity of order (\d+-\d+)/)?.1, "\(output)")
     #expect(output.firstMatch(of: /\norder +(\S+)/)?.1 == flipped, "\(output)")
     #expect(Set(output.matches(of: /n[12]  ([0-9a-f]{16})\n/).map(\.1)).count == 2, "\(output)")
