@@ -111,7 +111,7 @@ struct RealConvergenceTests {
   func options() throws {
     let plain = try BenchCommand.Converge.parse(["--real", "--nodes", "5,25", "--skip", "serf"])
     #expect(plain.includes(.cut) && !plain.includes(.serf))
-    #expect(try plain.plans().map(\.entries) == [100, 300])
+    #expect(try plain.plans().map(\.entries) == [300, 300])
     let short = try BenchCommand.Converge.parse([
       "--real", "--nodes", "5", "--partition-start", "20s", "--partition-length", "1s",
     ])

@@ -14,7 +14,7 @@ extension BenchCommand {
         Comma-separated lists are swept in every combination; a..b means a, twice that, and so on up to b. A point is \
         N nodes, of which --members write and the others follow; each entry is a batch of a few orders. Every node \
         runs the dissemination core, with its logs, announcements, requests and digests. There is no order book, and \
-        there are no heartbeats: only members exchange those, and a cluster has a few dozen members at most.
+        there are no heartbeats: only members exchange those, and bench scale measures them.
 
         A round is one gossip interval (--round-milliseconds). An announced payload takes three one-way trips, about a \
         round by default. Bytes are those of frames; the floor is one copy of each payload for every node but its \
@@ -62,8 +62,7 @@ extension BenchCommand {
     var rate: String?
     @Option(help: "Links: a list of full, ring, grid, random-K and tree-K.") var topology = "full"
     @Option(help: "Members among the nodes, at most; only they write.") var members = 25
-    @Option(help: "Batches to measure. (default: 300; 100 for fewer than 25 processes without --partition-length)")
-    var entries: Int?
+    @Option(help: "Batches to measure.") var entries = 300
     @Option(help: "Batches that each member writes before. (default: 8; with --real, 2)") var warmUp: Int?
     @Option(help: "Bytes of a batch as it travels, about.") var batchBytes = 256
     @Option(help: "Percent by which trips take longer or shorter.") var jitter: UInt64 = 0
@@ -195,7 +194,7 @@ extension BenchCommand {
       sweep(try Self.values("nodes", nodes ?? (real ? "25" : "25,100"), 2...most)) { plan, value in
         plan.nodes = value
         plan.members = min(members, value)
-        plan.entries = entries ?? (real && value < most && plan.partition == nil ? 100 : 300)
+        plan.entries = entries
         if real { plan.latencyMicroseconds = 0 }
       }
       sweep(try Self.values("fanout", fanout, 1...64)) { $0.gossip.fanout = $1 }
