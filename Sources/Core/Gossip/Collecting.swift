@@ -19,7 +19,7 @@ struct Collecting: Sendable {
   static let busyMicroseconds: UInt64 = 50_000
   static let idleMicroseconds: UInt64 = 200_000
   /// A writer waits for a tally three times as long as it lately had to, within these bounds.
-  static let patienceMicroseconds: ClosedRange<UInt64> = 150_000...1_000_000
+  static let patienceMicroseconds: ClosedRange<UInt64> = 100_000...1_000_000
   /// For each writer, the pause between two heartbeats or tallies. So a collector gets 5,000 frames a second at most.
   static let pauseMicrosecondsEach: UInt64 = 200
   /// Tallies carry no clocks. A writer whose time has jumped this far uses direct heartbeats for a while.

@@ -29,8 +29,6 @@ public enum DropReason: Hashable, Sendable, CustomStringConvertible {
 extension Replica {
   /// Writers that see the same link close propose one after the other.
   private static let dropStaggerMicroseconds: UInt64 = 10_000
-  /// A writer that the collector does not hear needs this long to fall back, or to be relayed.
-  private static let talliedPatienceMicroseconds: UInt64 = 350_000
 
   // MARK: Timing
 
@@ -81,8 +79,11 @@ extension Replica {
     writers.lag.patience(atLeast: leastPatience).map { seam(.patience, $0) }
   }
 
+  /// A writer that the collector does not hear needs time to fall back. And the more writers there are, the longer is
+  /// the longest pause of a healthy one.
   private var leastPatience: UInt64 {
-    max(configuration.writers.dropAfterMicroseconds, gossip.collector == nil ? 0 : Self.talliedPatienceMicroseconds)
+    let tallied = gossip.collector == nil ? 0 : min(100_000 + 10_000 * UInt64(view.writers.count), 350_000)
+    return max(configuration.writers.dropAfterMicroseconds, tallied)
   }
 
   /// The members that finality has been waiting for, for longer than a writer may make it wait.
