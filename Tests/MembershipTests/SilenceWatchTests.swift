@@ -156,7 +156,7 @@ final class SilenceWatchTests {
   }
 
   @Test func questionsDoNotGrowWithTheMembers() {
-    watch.enter(View(number: 5, members: (0..<128).map { OriginIndex($0) }))
+    watch.enter(View(number: 4, members: (0..<128).map { OriginIndex($0) }))
     pass(500)
     #expect(asked(pass(1_000)).count == 40)
     // Over a hundred are given up by then, and wait for their questions.

@@ -65,8 +65,9 @@ package struct SilenceWatch: Sendable {
     var silentSinceMicroseconds: UInt64?
     var graceMicroseconds: UInt64 = 0
     var refusal: Refusal?
-    /// The member whose answer to the last question was news.
+    /// The member that last had news of it, and whether the next question goes there.
     var source: OriginIndex?
+    var asksSource = false
     var askAtMicroseconds: UInt64 = 0
 
     var refusedSinceMicroseconds: UInt64? { if case .since(let time) = refusal { time } else { nil } }
@@ -148,9 +149,10 @@ package struct SilenceWatch: Sendable {
     members[place].aliveMicroseconds = time
     members[place].silentSinceMicroseconds = max(time, members[place].silentSinceMicroseconds ?? 0)
     members[place].graceMicroseconds = 0
-    if let since = members[place].refusedSinceMicroseconds, time >= since + Self.refusedMicroseconds {
-      members[place].refusal = .disproved
-    }
+    guard let since = members[place].refusedSinceMicroseconds else { return }
+    // A node that stalls reads the last messages of a dead member late.
+    let delay = min(allowanceMicroseconds, Self.timeoutMicrosecondsMin)
+    if time >= since + Self.refusedMicroseconds + delay { members[place].refusal = .disproved }
   }
 
   private mutating func allow(_ microseconds: UInt64) {
@@ -232,15 +234,16 @@ package struct SilenceWatch: Sendable {
 
   // MARK: Questions
 
-  /// Asks the last source again, or else a random member that is heard. The question's number is its time.
+  /// Asks the source and a random member in turns, until one has news. The question's number is its time.
   private mutating func ask(
     about place: Int, me: OriginIndex, now: UInt64, isLinked: (OriginIndex) -> Bool, _ actions: inout [WatchAction]
   ) {
     let subject = members[place].origin
     let pause = members[place].state == .gone ? Self.goneMicroseconds : Self.repeatMicroseconds
     (askAtMicroseconds, members[place].askAtMicroseconds) = (now + Self.questionMicroseconds, now + pause)
-    guard let source = members[place].source.take() ?? drawSource(of: subject, me: me, now: now, isLinked: isLinked)
-    else { return }
+    let known = members[place].asksSource ? members[place].source : nil
+    members[place].asksSource.toggle()
+    guard let source = known ?? drawSource(of: subject, me: me, now: now, isLinked: isLinked) else { return }
     actions.append(.send(to: source, DetectorMessage(view: view, kind: .pingRequest(sequence: now, subject: subject))))
   }
 
@@ -274,7 +277,7 @@ package struct SilenceWatch: Sendable {
       let time = asked - min(asked, age * 1_000)
       guard time > members[place].aliveMicroseconds ?? 0 else { return }
       lived(place, atMicroseconds: time)
-      members[place].source = sender
+      (members[place].source, members[place].asksSource) = (sender, true)
     case .ping, .rumours: break
     }
   }
