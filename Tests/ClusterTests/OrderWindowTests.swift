@@ -5,14 +5,14 @@ import Testing
 
 @testable import Server
 
-/// One of 32 writers, whose smallest window is 128 commands.
+/// One of 48 writers, whose smallest window is 128 commands.
 @Suite struct OrderWindowTests {
   private var window = OrderWindow()
   private var round = RoundState()
   private var now = NIODeadline.uptimeNanoseconds(1)
 
   init() {
-    round.gossipingWriters = 32
+    round.gossipingWriters = 48
     window.note(round, at: now)
   }
 
@@ -29,11 +29,11 @@ import Testing
     window.note(round, at: now)
   }
 
-  /// The size of the tenth batch, while 2,000 commands wait.
+  /// The size of the tenth batch, while 1,000 commands wait.
   private mutating func settle(milliseconds: (Int) -> Int) -> Int {
     var count = 0
     for _ in 0..<10 {
-      count = send(of: 2_000)
+      count = send(of: 1_000)
       finalize(afterMilliseconds: milliseconds(count))
     }
     return count
@@ -41,12 +41,12 @@ import Testing
 
   @Test mutating func followsTheSpeedOfTheCluster() {
     let sizes = [settle { $0 }, settle { 2 * $0 }, settle { $0 / 10 }, settle { 100 * $0 }]
-    #expect(sizes == [400, 200, 2_000, 128])
+    #expect(sizes == [400, 200, 1_000, 128])
   }
 
   @Test mutating func distanceIsNoOverload() {
     let size = settle { _ in 600 }
-    #expect(size == 2_000)
+    #expect(size == 1_000)
   }
 
   @Test mutating func aWriterThatIsCutOffTakesOrdersAgain() {
@@ -57,7 +57,7 @@ import Testing
   }
 
   @Test mutating func aSmallClusterHasNoWindow() {
-    #expect(window.room(for: 16_000, at: now) == 1_000)
+    #expect(window.room(for: 16_000, at: now) == 2_000)
     window.note(RoundState(), at: now)
     #expect(window.room(for: 16_000, at: now) == 16_000)
   }

@@ -80,7 +80,7 @@ import Testing
           }
         }
         var round = RoundState()
-        round.gossipingWriters = 32
+        round.gossipingWriters = 48
         intake.note(round, at: .now())
         return [intake.takeBatch(at: .now()), intake.takeAll()].map { batch in
           batch.map { $0.firstRequest..<$0.firstRequest + UInt64($0.commands.count) }

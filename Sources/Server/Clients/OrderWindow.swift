@@ -7,14 +7,16 @@ import Replica
 ///
 /// Taking an order is cheap, and every node has to match it. So many writers together can take far more than the
 /// cluster gets through. As in TCP, a writer has a window of commands that are not final, sized by the time that they
-/// need. The others wait at the door, where they cost the other nodes nothing.
+/// need. The others wait at their node, where they cost the other nodes nothing.
 struct OrderWindow {
   /// The time to finality at a full load, unless the nodes are too far apart for it.
   static let target = TimeAmount.milliseconds(400)
   /// The windows of all writers together hold at least so many commands.
-  static let commandsMin = 4_096
+  static let commandsMin = 6_144
   /// A window holds at least this part of the waiting commands, which bounds their wait.
-  static let queueParts = 16
+  static let queueParts = 8
+  /// So many commands are worth a batch of their own.
+  static let worthwhileCommands = 256
   /// If finality stands still for so long, the node takes orders as they come: it may be cut off.
   static let stall = TimeAmount.seconds(2)
 
@@ -77,6 +79,6 @@ struct OrderWindow {
     // A batch costs the same however little room there was for it.
     guard room(for: waiting, at: now) >= min(waiting, size / 2) else { return progress.at + Self.stall }
     let end = last.left + queueing
-    return now < end && waiting < OrderIntake.gatheredCommandsMax ? end : nil
+    return now < end && waiting < Self.worthwhileCommands ? end : nil
   }
 }
