@@ -99,6 +99,14 @@ struct Publisher: Sendable {
 
   mutating func wrote(nowMicroseconds: UInt64) { restsUntilMicroseconds = nowMicroseconds + Self.restMicroseconds }
 
+  /// Whether a client's batch has taken attestations along in the last half round, and orders still flow. The next one
+  /// will probably do so, too.
+  func maySkipTurn(among members: Int, _ now: LogicalTime) -> Bool {
+    guard let newest = pending.last, newest.number + 1 >= now.wallMilliseconds / 1_000 else { return false }
+    let round = min(Self.turnMilliseconds * UInt64(members), Self.roundMillisecondsMax)
+    return now.monotonicMicroseconds < restsUntilMicroseconds + round * 1_000 / 2
+  }
+
   /// Whether it is this member's turn to write a batch that nobody waits for.
   static func isTurn(of place: Int, among members: Int, wallMilliseconds: UInt64) -> Bool {
     let turn = max(1, min(turnMilliseconds, roundMillisecondsMax / UInt64(members)))
@@ -135,6 +143,7 @@ extension Replica {
     guard !isPrompt else { return true }
     guard let me, let place = view.writers.firstIndex(of: me) else { return false }
     return Publisher.isTurn(of: place, among: view.writers.count, wallMilliseconds: now.wallMilliseconds + ahead)
+      && !(audit.publisher.maySkipTurn(among: view.writers.count, now) && unpublished == audit.publisher.pending.count)
   }
 
   /// Puts what is due into the open batch; what does not fit waits for the next turn. It never takes more than one
