@@ -76,7 +76,7 @@ struct PinnedPeerFormatTests {
       .digest(digests[1]), .vector(VersionVector([1, 0, 300])), .served(origin: two, through: 5), .prune([one, two]),
       .addresses([AddressRecord(origin: one, bootMilliseconds: 5, address: "h:80", signature: signature)]),
     ]
-    try check(messages, "bytes 2159488c9c3d, verdicts 023fe8bdfa21")
+    try check(messages, "bytes 2159488c9c3d, verdicts dc3a0da78268")
   }
 
   @Test func snapshotsAndFailureDetection() throws {

@@ -56,7 +56,11 @@ struct Collecting: Sendable {
   /// The newest tally was this writer's own.
   private(set) var hasOwnTally = false
 
-  init(view: View, me: OriginIndex) { (self.view, self.me) = (view, me) }
+  /// - Parameter before: that of the last view. A jump of the clock outlasts it.
+  init(view: View, me: OriginIndex, before: Collecting?) {
+    (self.view, self.me) = (view, me)
+    (clockOffsets, directUntil) = (before?.clockOffsets, before?.directUntil ?? 0)
+  }
 
   var collector: OriginIndex { view.writers[Int((view.number &+ turn) % UInt64(view.writers.count))] }
   var isCollector: Bool { collector == me }
@@ -68,7 +72,7 @@ struct Collecting: Sendable {
       servedMicroseconds = now
       return begin(turn, now)
     }
-    if now >= since + Self.turnMicrosecondsMax { begin(turn + 1, now) }
+    if now >= since + Self.turnMicrosecondsMax { begin(turn &+ 1, now) }
     watch(clock, now)
     busySince = isBusy ? busySince ?? now : nil
     let patience = min(max(3 * longestWait, Self.patienceMicroseconds.lowerBound), Self.patienceMicroseconds.upperBound)
@@ -120,7 +124,7 @@ struct Collecting: Sendable {
     if tally.turn > turn { begin(tally.turn, now) }
     (self.version, hasOwnTally) = (version, false)
     let promise = tally.beats.last { $0.writer == me }?.promise ?? .zero
-    if hearsMe, tally.beats.isEmpty || promise >= owed ?? .zero { noteServed(by: writer, now) }
+    if hearsMe, promise >= owed ?? .zero { noteServed(by: writer, now) }
     return true
   }
 
@@ -143,7 +147,7 @@ struct Collecting: Sendable {
     (told, version) = ((frontier.version, frontier.final, awaited), frontier.version)
     (toldMicroseconds, newsSince, isUrgent, hasOwnTally) = (now, nil, false, true)
     pause(now)
-    if let turnSince, now >= turnSince + Self.turnMicroseconds { begin(turn + 1, now) }
+    if let turnSince, now >= turnSince + Self.turnMicroseconds { begin(turn &+ 1, now) }
     if heard.count > view.writers.count / 2 { noteServed(by: me, now) }
   }
 }

@@ -7,9 +7,9 @@ extension Gossip {
   /// A tally names the members that its collector has heard within this time.
   static let heardMicroseconds: UInt64 = 300_000
 
-  static func collecting(in view: View, as me: OriginIndex?) -> Collecting? {
+  static func collecting(in view: View, as me: OriginIndex?, before: Collecting? = nil) -> Collecting? {
     guard let me, view.members.count > promptMembersMax, view.rules >= .shares, view.isWriter(me) else { return nil }
-    return Collecting(view: view, me: me)
+    return Collecting(view: view, me: me, before: before)
   }
 
   /// The writer that collects heartbeats now; nil if this node takes no part in tallies.
@@ -33,7 +33,7 @@ extension Gossip {
     collecting?.isUrgent = true
   }
 
-  /// - Parameter isSilent: this node has stopped to beat and ack, so it only says whom it hears.
+  /// - Parameter isSilent: this node has stopped to beat and ack, so it speaks only of the others.
   package mutating func tallyIfDue(
     isSilent: Bool, awaited: Stamp, nowMicroseconds now: UInt64, _ actions: inout [GossipAction]
   ) {
@@ -50,7 +50,11 @@ extension Gossip {
     for index in writers where now < peers[index].spokeMicroseconds + Self.heardMicroseconds {
       if let place = peers[index].writerPlace { tally.heard.formUnion(MemberSet(place: place)) }
     }
-    if !isSilent { (tally.beats, tally.acks) = (frontier.beats, frontier.acks(after: collecting?.told?.version ?? 0)) }
+    (tally.beats, tally.acks) = (frontier.beats, frontier.acks(after: collecting?.told?.version ?? 0))
+    if isSilent {
+      tally.beats.removeAll { $0.writer == me }
+      for index in tally.acks.indices { tally.acks[index].members.subtract(MemberSet(place: own)) }
+    }
     collecting?.noteTally(of: frontier, awaited: awaited, heard: tally.heard, nowMicroseconds: now)
     tally.turn = collecting?.turn ?? 0
     let message = PeerMessage.tally(tally)

@@ -87,7 +87,7 @@ public struct Gossip: Sendable {
     self.me = me
     frontier = Frontier(view: view, final: frontier.final, seam: seam)
     relay = Relay(view: view, before: relay)
-    collecting = Self.collecting(in: view, as: me)
+    collecting = Self.collecting(in: view, as: me, before: collecting)
     for index in peers.indices {
       peers[index].writerPlace = peers[index].speaker.flatMap(frontier.writerPlace)
       peers[index].relayed.removeAll()

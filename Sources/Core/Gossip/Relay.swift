@@ -76,7 +76,7 @@ struct Relay: Sendable {
     if isAsking, let place = place(origin) { stopAsking(place) }
   }
 
-  /// A tally names a member as heard. That does not mend a link which is known to be silent.
+  /// A tally names a member as heard. That does not repair a link which is known to be silent.
   mutating func heardOf(_ place: Int, nowMicroseconds now: UInt64) {
     if members[place].isUnheard { return watch.heard(members[place].origin, nowMicroseconds: now) }
     watch.heardHeartbeat(members[place].origin, nowMicroseconds: now)

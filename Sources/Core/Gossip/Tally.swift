@@ -77,7 +77,7 @@ public struct Tally: Hashable, Sendable, ByteRecord {
 
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(
-      view: field(\.view), turn: field.varint(\.turn, "turn", in: 0...UInt64.max >> 1), heard: field(\.heard),
+      view: field(\.view), turn: field(\.turn), heard: field(\.heard),
       awaited: field(\.awaited), beats: field.list(\.beats, "beat count", max: 2 * Limits.membersMax),
       acks: field.list(\.acks, "ack count", max: Self.acksMax))
   }

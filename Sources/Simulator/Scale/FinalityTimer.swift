@@ -7,10 +7,10 @@ final class FinalityTimer: Checker {
   let name = "timer"
   /// When each order was sent. Both are looked up only.
   private var unanswered: [ClientOrderID: UInt64] = [:]
-  private var tentative: [Dot: UInt64] = [:]
+  private var awaitedSince: [Dot: UInt64] = [:]
   private var finished: [(sentAt: UInt64, microseconds: UInt64)] = []
 
-  var waitingCount: Int { unanswered.count + tentative.count }
+  var waitingCount: Int { unanswered.count + awaitedSince.count }
 
   func start(_ id: ClientOrderID, at now: UInt64) { unanswered[id] = now }
 
@@ -22,13 +22,13 @@ final class FinalityTimer: Checker {
   func followed(_ entries: [Acknowledged], _ node: SimulatedNode, _ world: Simulation) {
     for entry in entries {
       guard case .order(let order) = entry.command else { continue }
-      tentative[entry.dot] = unanswered.removeValue(forKey: order.clientOrderID)
+      awaitedSince[entry.dot] = unanswered.removeValue(forKey: order.clientOrderID)
     }
   }
 
   func reported(_ reports: [OrderReport], _ node: SimulatedNode, _ world: Simulation) -> String? {
     for report in reports where report.isFinal {
-      if let sentAt = tentative.removeValue(forKey: report.entry) { finished.append((sentAt, world.now - sentAt)) }
+      if let sentAt = awaitedSince.removeValue(forKey: report.entry) { finished.append((sentAt, world.now - sentAt)) }
     }
     return nil
   }
