@@ -72,7 +72,8 @@ import Testing
       let clients = [try await cluster.connect("n1", account: 66), try await cluster.connect("n1", account: 7)]
       let server = try cluster.server("n1")
       let batches = try await server.loop.submit { () -> [[Range<UInt64>]] in
-        let intake = OrderIntake(gatherMicroseconds: 0) { server.sessions[$0]?.holder }
+        // As if the sessions had closed.
+        let intake = OrderIntake(gatherMicroseconds: 0) { _ in nil }
         for (account, first, count) in [(hostile, 0, 1_000), (hostile, 1_000, 1), (honest, 5_000, 28)] {
           let commands = Array(repeating: EngineCommand.limit(.none, .buy, 1, 1), count: count)
           for session in server.sessions.all where session.account == account {
@@ -82,11 +83,11 @@ import Testing
         var round = RoundState()
         round.gossipingWriters = 48
         intake.note(round, at: .now())
-        return [intake.takeBatch(at: .now()), intake.takeAll()].map { batch in
+        return [intake.takeBatch(at: .now()), intake.take(of: [honest]), intake.take(of: [hostile])].map { batch in
           batch.map { $0.firstRequest..<$0.firstRequest + UInt64($0.commands.count) }
         }
       }.get()
-      let expected: [[Range<UInt64>]] = [[0..<100, 5_000..<5_028], [100..<1_000, 1_000..<1_001]]
+      let expected: [[Range<UInt64>]] = [[0..<100, 5_000..<5_028], [], [100..<1_000, 1_000..<1_001]]
       #expect(batches == expected)
       withExtendedLifetime(clients) {}
     }

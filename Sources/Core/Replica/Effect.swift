@@ -92,6 +92,8 @@ public struct Submission: Sendable {
   public var wantsRejections: Bool
   /// A `TailReserve` lets it exceed the limit of tentative entries.
   package var usesReserve = false
+  /// For the host: the holder of the session, which may close while this waits.
+  package var account: AccountID?
 
   package init(
     session: SessionID, firstRequest: UInt64, after: Stamp = .zero, commands: [EngineCommand], wantsReports: Bool,

@@ -28,6 +28,9 @@ final class OrderIntake {
   private var holdDeadline: NIODeadline?
   private var pace: BatchPace
   private var window = OrderWindow()
+  /// The accounts that the last batch has left with many waiting commands, and whether another one waits behind them.
+  private var crowding: [AccountID?] = []
+  private var isCrowdedOut = false
   private(set) var accepted: UInt64 = 0
   private(set) var times = CommandTimes()
 
@@ -59,6 +62,10 @@ final class OrderIntake {
         session: session.id, firstRequest: first, after: submit.after,
         commands: run.count == submit.engineCommands.count ? submit.engineCommands : Array(submit.engineCommands[run]),
         wantsReports: session.wantsReports, wantsRejections: session.wantsRejections))
+    waiting[waiting.count - 1].account = session.holder
+    if !crowding.isEmpty, run.count <= Self.undividedCommandsMax, !crowding.contains(session.holder) {
+      isCrowdedOut = true
+    }
   }
 
   var isHolding: Bool { !held.isEmpty }
@@ -68,7 +75,8 @@ final class OrderIntake {
   /// Until when the submissions wait for their batch at most; nil if there are none, or they are due.
   func holdOrders(_ round: RoundState, at now: NIODeadline) -> NIODeadline? {
     guard !waiting.isEmpty, !isHolding else { return nil }
-    return window.hold(waitingCommands, at: now) ?? (isBatchFull ? nil : pace.holdOrders(round, at: now))
+    return window.hold(waitingCommands, isCrowdedOut: isCrowdedOut, at: now)
+      ?? (isBatchFull ? nil : pace.holdOrders(round, at: now))
   }
 
   func roundEnd(at now: NIODeadline) -> NIODeadline? { isBatchFull ? nil : pace.roundEnd(at: now) }
@@ -92,13 +100,14 @@ final class OrderIntake {
 
   /// Shares the room equally among the accounts, so that none waits behind another. Each keeps its own order.
   private func divide(_ submissions: [Submission], room: Int) -> (now: [Submission], later: [Submission]) {
-    let accounts = submissions.map { account($0.session) }
+    let accounts = submissions.map(\.account)
     var shares = Dictionary(zip(accounts, submissions.map(\.commands.count)), uniquingKeysWith: +)
     var left = room
     for (place, wish) in shares.sorted(by: { $0.value < $1.value }).enumerated() {
       let share = min(wish.value, max(1, left / (shares.count - place)))
       shares[wish.key] = share
       left -= share
+      if wish.value - share >= OrderWindow.worthwhileCommands { crowding.append(wish.key) }
     }
     var (now, later): ([Submission], [Submission]) = ([], [])
     for (account, var submission) in zip(accounts, submissions) {
@@ -122,6 +131,16 @@ final class OrderIntake {
     if !waiting.isEmpty { pace.noteBatch(requests: waiting.count, isFull: isBatchFull, at: .now()) }
     holdDeadline = nil
     return release()
+  }
+
+  /// Takes the submissions of these accounts that may wait long for the window. Nil stands for all accounts.
+  func take(of accounts: [AccountID?]) -> [Submission] {
+    guard window.isLimiting(at: .now()) else { return [] }
+    func isMeant(_ submission: Submission) -> Bool { accounts.contains { $0 == nil || $0 == submission.account } }
+    let taken = waiting.filter(isMeant)
+    waiting.removeAll(where: isMeant)
+    waitingCommands -= taken.reduce(0) { $0 + $1.commands.count }
+    return taken
   }
 
   /// Leaves as many submissions waiting as a hold would.
@@ -156,6 +175,7 @@ final class OrderIntake {
   private func release() -> [Submission] {
     if isHolding { (waiting, held) = (held + waiting, []) }
     heldPlaces.releaseAll()
+    (crowding, isCrowdedOut) = ([], false)
     waitingCommands = 0
     defer { waiting.removeAll(keepingCapacity: true) }
     return waiting

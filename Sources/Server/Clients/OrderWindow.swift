@@ -17,6 +17,10 @@ struct OrderWindow {
   static let queueParts = 8
   /// So many commands are worth a batch of their own.
   static let worthwhileCommands = 256
+  /// Beyond so many, commands do not wait. The limit of tentative entries then bounds them.
+  static let waitingMax = 16_384
+  /// Between two batches that exceed the window for accounts which have not filled it.
+  static let exceptionPause = TimeAmount.milliseconds(50)
   /// If finality stands still for so long, the node takes orders as they come: it may be cut off.
   static let stall = TimeAmount.seconds(2)
 
@@ -64,20 +68,26 @@ struct OrderWindow {
     size = time.nanoseconds > target ? min(size, fitting) : max(size, min(fitting, 2 * flight.total))
   }
 
-  private func isLimiting(at now: NIODeadline) -> Bool {
+  func isLimiting(at now: NIODeadline) -> Bool {
     size > 0 && (flights.isEmpty || now < progress.at + Self.stall)
   }
 
   /// How many of the waiting commands may leave now.
   func room(for waiting: Int, at now: NIODeadline) -> Int {
-    isLimiting(at: now) ? min(waiting, max(0, max(size, waiting / Self.queueParts) - underWay)) : waiting
+    guard isLimiting(at: now) else { return waiting }
+    let excess = waiting > Self.waitingMax ? waiting - Self.waitingMax / 2 : 0
+    return min(waiting, max(excess, max(size, waiting / Self.queueParts) - underWay))
   }
 
   /// Until when the waiting commands are held at most; nil if some leave now.
-  func hold(_ waiting: Int, at now: NIODeadline) -> NIODeadline? {
-    guard let last = flights.last, isLimiting(at: now) else { return nil }
+  /// - Parameter isCrowdedOut: a small request waits behind the many commands of another account.
+  func hold(_ waiting: Int, isCrowdedOut: Bool = false, at now: NIODeadline) -> NIODeadline? {
+    guard let last = flights.last, isLimiting(at: now), waiting <= Self.waitingMax else { return nil }
     // A batch costs the same however little room there was for it.
-    guard room(for: waiting, at: now) >= min(waiting, size / 2) else { return progress.at + Self.stall }
+    guard room(for: waiting, at: now) >= min(waiting, size / 2) else {
+      let end = isCrowdedOut ? last.left + Self.exceptionPause : progress.at + Self.stall
+      return now < end ? end : nil
+    }
     let end = last.left + queueing
     return now < end && waiting < Self.worthwhileCommands ? end : nil
   }

@@ -30,15 +30,14 @@ extension NodeServer {
     keyExchange.calls.answer(access.policy.shared, now: now) { progress(through: $0, keyExchange) }
   }
 
-  /// Keeps the commands of removed keys out of the book, if they are held or become void.
+  /// Keeps the commands of removed keys out of the book, if they wait or become void.
   private func reportRemovedKeys() {
     guard phase.isActive else { return }
     let accounts = access.takeRevoked()
     guard !accounts.isEmpty else { return }
     input(.keysRemoved(accounts))
-    guard orders.isHolding else { return }
     // A held command does not name its key, and its client may have gone.
-    for held in orders.takeUnheld(now: .now(), mayHold: nil) {
+    for held in orders.isHolding ? orders.takeUnheld(now: .now(), mayHold: nil) : orders.take(of: accounts) {
       refused(held.session, firstRequest: held.firstRequest, count: held.commands.count, .notReady)
     }
   }
