@@ -15,7 +15,7 @@ struct TallyChecker: Checker {
     var acks: [Ack: MemberSet] = [:]
   }
 
-  private var views: [UInt64: Sent] = [:]
+  private var sentByView: [UInt64: Sent] = [:]
   /// A message goes to many peers in a row, and one look is enough.
   private var last: (node: Int, message: PeerMessage)?
 
@@ -38,11 +38,11 @@ struct TallyChecker: Checker {
       let place = world.views.values[claims.view]?.members.firstIndex(where: { $0.origin == speaker })
     else { return }
     for (promise, sequence) in claims.beats {
-      views[claims.view, default: Sent()].beats.insert(
+      sentByView[claims.view, default: Sent()].beats.insert(
         WriterBeat(writer: speaker, promise: promise, sequence: sequence))
     }
     for ack in claims.acks {
-      views[claims.view, default: Sent()].acks[ack, default: []].formUnion(MemberSet(place: place))
+      sentByView[claims.view, default: Sent()].acks[ack, default: []].formUnion(MemberSet(place: place))
     }
   }
 
@@ -50,7 +50,7 @@ struct TallyChecker: Checker {
     guard let value = world.views.values[tally.view], value.rules >= .shares else {
       return "may reach programs that cannot read it"
     }
-    let sent = views[tally.view] ?? Sent()
+    let sent = sentByView[tally.view] ?? Sent()
     for beat in tally.beats where !sent.beats.contains(beat) {
       return "has a promise of \(beat.promise) after \(beat.writer)-\(beat.sequence), which that writer has not sent"
     }
