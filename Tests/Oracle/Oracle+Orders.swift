@@ -47,7 +47,9 @@ extension Oracle {
 
   /// A cancel that waited for a name of a repeat takes the first order out.
   private mutating func cancelRepeated(_ order: Order, _ first: Dot, isEntombed: Bool) {
-    let isCancelled = liftStones(of: order)
+    var names = order
+    if hasShares, order.voidAge != 0 { names.clientOrderID = .none }
+    let isCancelled = liftStones(of: names)
     guard isEntombed || isCancelled, let place = place(of: first), self[place].account == order.account else { return }
     events.append(.cancelled(order: first, reason: .tombstone, openLots: self[place].openLots))
     remove(place)

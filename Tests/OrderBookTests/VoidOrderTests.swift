@@ -77,6 +77,18 @@ import Testing
     #expect(books.engine.order(account: AccountID(1), named: Self.void) == rejected)
   }
 
+  /// Logs of earlier rules must still give the books that were attested.
+  @Test(arguments: [true, false]) func aCancelOfItsIDOutlastsASecondCopyUnderRules4(isAdopted: Bool) {
+    var books = Books()
+    if isAdopted { books.apply(.adoptRules) }
+    let stop = Self.order(id: "a") { ($0.type, $0.priceTicks, $0.stopPriceTicks) = (.stop, 0, 80) }
+    books.apply(.cancel(Cancel(account: stop.account, target: .client(stop.clientOrderID))))
+    #expect(books.copy(stop) == "sealed")
+    #expect(books.copy(stop) == "repeated")
+    books.apply(.order(stop))
+    #expect(books.engine.waitingStops == (isAdopted ? 0 : 1))
+  }
+
   @Test func anOrderPastItsDateExpires() {
     var books = Books()
     books.wait(seconds: 2)

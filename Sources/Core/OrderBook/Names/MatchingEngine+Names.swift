@@ -102,7 +102,7 @@ extension MatchingEngine {
     // The order itself is here: nobody has heard yet that it is void.
     guard order.firstDot.sequence <= index.applied(order.firstDot.origin) else { return false }
     tape.append(.rejected(entry: dot, reason: .repeated, order: order.firstDot))
-    let isCancelled = liftTombstones(of: order) || isEntombed
+    let isCancelled = liftTombstones(ofRepeat: order) || isEntombed
     if isCancelled { cancelEntombed(order.firstDot, order.account.value, &tape) }
     return true
   }
@@ -119,7 +119,7 @@ extension MatchingEngine {
       alias(order.firstDot, first, account)
     }
     alias(dot, first, account)
-    let isCancelled = liftTombstones(of: order) || isEntombed
+    let isCancelled = liftTombstones(ofRepeat: order) || isEntombed
     if isCancelled { cancelEntombed(original, account, &tape) }
   }
 
@@ -153,6 +153,14 @@ extension MatchingEngine {
     let slot = index.slot(of: dot)
     guard slot != noSlot, orders[slot].account == account else { return }
     cancel(slot, .tombstone, &tape)
+  }
+
+  /// The first copy of a void order may have left its id free. Under rules 4, a cancel of that id outlasts further
+  /// copies: it waits for the order that the client may place again.
+  private mutating func liftTombstones(ofRepeat order: Order) -> Bool {
+    var names = order
+    if hasShares, order.firstWord != 0, order.voidAge != 0 { names.clientOrderID = .none }
+    return liftTombstones(of: names)
   }
 
   /// A cancel that waited for one of the order's names, its own dot apart, has found it.
