@@ -116,7 +116,7 @@ import Testing
       profile: .membership, first: 20, checkers: ["shadow", "resubmission"]),
     Known(
       testDescription: "an order that comes again without its first dot", defect: .forgetsFirstDot,
-      profile: .membership, first: 10, checkers: ["resubmission", "reports"]),
+      profile: .membership, first: 11, checkers: ["resubmission", "reports"]),
     Known(
       testDescription: "a void tail that a restart forgets", defect: .forgetsVoidTail, profile: .calm,
       // It hears that it was dropped, and is killed before any writer hears it again.
