@@ -13,17 +13,32 @@ struct FinalityChecker: Checker {
   private static let readyMicroseconds: UInt64 = 5_000_000
   /// A member's time may be as far off.
   private static let strayMilliseconds: Int64 = 1_000
+  /// How long nodes keep a clock's highest reading: they cannot tell a corrected clock from a delayed heartbeat.
+  private static let readingMicroseconds: UInt64 = 2_000_000
 
   private var lateSince: UInt64?
   private var calmSince: UInt64?
   private var clocksOffset: Int64 = 0
-  /// Half of the clocks were wrong at some time: what they showed may be kept for long.
+  /// Half of the clocks were wrong at some time, or most seemed far ahead: what they showed may be kept for long.
   private var isMisled = false
   private var view: UInt64 = 0
   /// When each machine was last a writer, or anything was not well.
   private var excusedAt: [UInt64]
+  /// Until when the others may take each machine's clock to be ahead.
+  private var aheadUntil: [UInt64]
 
-  init(nodes: Int) { excusedAt = Array(repeating: 0, count: nodes) }
+  init(nodes: Int) {
+    excusedAt = Array(repeating: 0, count: nodes)
+    aheadUntil = excusedAt
+  }
+
+  mutating func step(_ node: SimulatedNode, _ world: Simulation) -> String? {
+    if isMisled || world.hasRightClock(node) || node.clock.offsetMilliseconds < Self.strayMilliseconds { return nil }
+    aheadUntil[node.index] = world.now + Self.readingMicroseconds
+    let members = world.views.newest.members
+    isMisled = 2 * members.count { world.now < aheadUntil[world.node(of: $0).index] } > members.count
+    return nil
+  }
 
   mutating func sample(_ world: Simulation) -> String? {
     isMisled = isMisled || 2 * wrongClocks(world) >= world.views.newest.members.count
