@@ -56,7 +56,7 @@ import Testing
   @Test func itShowsALocalClusterAndItsLoss() async throws {
     try await BackgroundCluster.with(nodes: 3) { cluster in
       let address = try cluster.address("n1").description
-      #expect(try await rialto("flow", "random", "--to", address, "--count", "200").code == 0)
+      #expect(try await rialto("flow", "random", "--to", address, "--count", "200", "--seed", "1").code == 0)
       let shown = try await eventually("all agree") { () -> String? in
         let output = try await rialto("top", "--dir", cluster.path).output
         return output.contains("all agree") && output.contains("3/3 write") && output.contains("BTC-USD") ? output : nil
