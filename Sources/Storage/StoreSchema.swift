@@ -31,8 +31,8 @@ enum StoreSchema {
     let keepsMoney = try hasMoneyTables(database)
     let exports = try hasExportIndexes(database)
     let marksHistory = try hasTable(spansTable, database)
-    let notesAdoptions = try hasTable(adoptionsTable, database)
-    if notesChanges && countsPrevented && keepsPresent && keepsMoney && exports && marksHistory && notesAdoptions {
+    let missing = try missingLaterTables(database)
+    if notesChanges && countsPrevented && keepsPresent && keepsMoney && exports && marksHistory && missing.isEmpty {
       return
     }
     try database.transaction {
@@ -49,11 +49,16 @@ enum StoreSchema {
       try database.execute(exportSQL)
       try database.execute(historySQL)
       try database.execute(spansSQL)
-      if !notesAdoptions { try database.execute(adoptionsSQL) }
+      for table in missing { try database.execute(table.sql) }
       if notesChanges && !countsPrevented { try database.execute(wideningChangedRowsSQL) }
       try database.execute(RowChanges.sql)
     }
   }
+
+  /// The derived tables that the files of 0.3.0 lack.
+  static let laterTables: [(name: String, sql: String)] = [
+    (adoptionsTable, adoptionsSQL)
+  ]
 
   static let preventedSQL = "prevented INTEGER NOT NULL DEFAULT 0"
 

@@ -1,6 +1,6 @@
 /// Serves the files of 0.1.0: they lack the tables for money and the indexes for exports, and those of commit 46244c0
-/// also lack the column `prevented`. They and the files of 0.3.0 lack `adoptions`. `complete` adds what is missing, and
-/// a reader does without it.
+/// also lack the column `prevented`. They and the files of 0.3.0 lack `laterTables`. `complete` adds what is missing,
+/// and a reader does without it.
 extension StoreSchema {
   /// Whether the table `orders` has the column `prevented`, which came later than the others.
   static func countsPrevented(_ database: SQLiteConnection) throws(StoreError) -> Bool {
@@ -27,9 +27,15 @@ extension StoreSchema {
     try hasTable("balances", database)
   }
 
+  static func missingLaterTables(_ database: SQLiteConnection) throws(StoreError) -> [(name: String, sql: String)] {
+    var missing: [(name: String, sql: String)] = []
+    for table in laterTables where try !hasTable(table.name, database) { missing.append(table) }
+    return missing
+  }
+
   /// Lets a reader of an earlier version's file find the tables, empty.
   static func shadowMissingTables(_ database: SQLiteConnection) throws(StoreError) {
-    for (table, sql) in [("balances", moneySQL), (adoptionsTable, adoptionsSQL)] where try !hasTable(table, database) {
+    for (table, sql) in [("balances", moneySQL)] + laterTables where try !hasTable(table, database) {
       try database.execute(sql.replacing("CREATE TABLE", with: "CREATE TEMP TABLE"))
     }
   }

@@ -201,15 +201,16 @@ extension Store {
   private func copyDerived(_ salvage: inout Salvage) throws(StoreError) {
     var unreadable: [String] = []
     // Files of earlier versions lack some tables.
-    let hasMoney = (try? database.integer("SELECT count(*) FROM pragma_table_info('balances', 'damaged')")) != 0
-    let hasAdoptions = (try? database.integer("SELECT count(*) FROM pragma_table_info('adoptions', 'damaged')")) != 0
-    let absent = (hasMoney ? [] : DerivedTable.ofMoney.map(\.name)) + (hasAdoptions ? [] : [StoreSchema.adoptionsTable])
+    func lacks(_ table: String) -> Bool {
+      (try? database.integer("SELECT count(*) FROM pragma_table_info('\(table)', 'damaged')")) == 0
+    }
+    var absent = StoreSchema.laterTables.map(\.name).filter(lacks)
+    if lacks("balances") { absent += DerivedTable.ofMoney.map(\.name) }
     for table in Self.derivedTables where !absent.contains(table) {
       if try !copy(table) { unreadable.append(table) }
     }
     let history = StoreSchema.historyTable
-    let hasStart = (try? database.integer("SELECT count(*) FROM pragma_table_info('\(history)', 'damaged')")) != 0
-    if hasStart, try !copy(history) { unreadable.append(history) }
+    if !lacks(history), try !copy(history) { unreadable.append(history) }
     guard !unreadable.isEmpty else {
       // Rows that another program has changed are put back from here.
       try copyIfThere(RowChanges.table)
