@@ -24,6 +24,8 @@
     case ownName, ownLosses
     // Money
     case funds, fee, feeRate, transferID, triggeredLock, deadline
+    // Controls
+    case freeze, thaw, frozenPayment, orderCap, rebate, fillBand
     // Health
     case selfRepair, scrub, storedRow, serving, accusation, rebuildBase, rebuiltBook, rebuildProof
   }

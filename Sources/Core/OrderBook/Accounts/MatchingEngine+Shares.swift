@@ -7,7 +7,7 @@ struct Adoption {
   var transfers: Int
 }
 
-/// Rules 4, under which each account has a share of every table: their adoption, and the terms of accounts.
+/// Rules 4, under which each account has a share of every table: their adoption, and each account's usage.
 extension MatchingEngine {
   /// Whether an entry has adopted rules 4. Entries before it follow the earlier rules, so old logs keep their hashes.
   package var hasShares: Bool { adoption != nil }
@@ -21,25 +21,9 @@ extension MatchingEngine {
     beginOwnLists()
   }
 
-  /// Only a cluster under rules 4 logs this entry, so it adopts them too. A lower cap ends no order.
-  @inline(never) mutating func applyAccountChange(_ change: AccountChange, _ dot: Dot, _ tape: inout EventTape) {
-    adoptRules()
-    let before = accountTable[change.account]
-    guard before != nil || accountTable.changed.count < AccountTable.countMax else {
-      return tape.refuse(dot, .tooManyAccounts)
-    }
-    undoLog.push(UndoRecord(.termsChanged, slot: formerTerms.insert(before), old: change.account.value))
-    set(change.applied(to: before ?? AccountTerms()), of: change.account)
-    tape.append(.done(entry: dot))
-  }
-
-  mutating func set(_ terms: AccountTerms?, of account: AccountID) {
-    accountTable[account] = terms
-    hasher.set(terms, of: account)
-  }
-
   // MARK: Usage
 
+  /// It leaves `openOrders` at 0: see `openOrderCount`.
   package func usage(of account: AccountID) -> AccountUsage { accountTable.usage(of: account) }
 
   @inline(never) func hasRoomForUnbackedOrder(of account: AccountID) -> Bool {
@@ -80,7 +64,7 @@ extension BookHasher {
     guard let terms else { return trie.update(account.value, nil, &termsRoot) }
     input.put(HashTag.accountTerms)
     input.put(account.value)
-    for cap in [terms.unbackedOrdersMax, terms.paymentsMax, terms.refusedPaymentsMax] { input.put(cap) }
+    input.put(record: terms)
     trie.update(account.value, input.hash(with: sha), &termsRoot)
   }
 

@@ -39,8 +39,10 @@ import Primitives
   package var needsShares: Bool {
     switch self {
     case .adoptRules, .account: true
-    case .change(let change): change.makesFeesExact
-    case .instrument, .order, .cancel, .amend, .cancelAll, .transfer, .cancelAfter, .tick, .rememberIDs: false
+    case .change(let change):
+      change.makesFeesExact || !change.terms.isEmpty || change.tradingStatus == .postOnly || change.hasNegativeRate
+    case .instrument(let instrument): instrument.funding?.hasNegativeRate == true
+    case .order, .cancel, .amend, .cancelAll, .transfer, .cancelAfter, .tick, .rememberIDs: false
     }
   }
 

@@ -101,7 +101,10 @@ extension ByteWriter {
       write(instrument)
       instrument.withExactFees(false).funding?.write(to: &self)
     case .transfer(let transfer): writeKind(EntryKind.transfer.rawValue << 4, transfer)
-    case .change(let change): writeKind(EntryKind.change.rawValue << 4 | (change.makesFeesExact ? 1 : 0), change)
+    case .change(let change):
+      let flags: UInt8 = (change.makesFeesExact ? 1 : 0) | (change.terms.isEmpty ? 0 : 2)
+      writeKind(EntryKind.change.rawValue << 4 | flags, change)
+      if !change.terms.isEmpty { change.terms.write(to: &self) }
     case .rememberIDs(let count): writeKind(EntryKind.rememberIDs.rawValue << 4, count)
     case .cancelAfter(let after): writeKind(EntryKind.cancelAfter.rawValue << 4, after)
     case .account(let change): writeKind(EntryKind.account.rawValue << 4, change)
@@ -174,8 +177,10 @@ extension ByteReader {
       return .instrument(instrument)
     case .transfer: return .transfer(try readRecord(head))
     case .change:
-      var change: InstrumentChange = try readRecord(head & ~1)
+      var change: InstrumentChange = try readRecord(head & ~3)
       change.makesFeesExact = head & 1 != 0
+      if head & 2 != 0 { change.terms = try TradingTermsChange(from: &self) }
+      guard change.terms.isEmpty == (head & 2 == 0) else { throw .invalid(field: "command flags") }
       return .change(change)
     case .cancelAfter: return .cancelAfter(try readRecord(head))
     case .rememberIDs: return .rememberIDs(atMost: try readRecord(head))

@@ -5,18 +5,25 @@ struct Book {
   var dot = Dot.none
   var instrument: Instrument
   var status = TradingStatus.trading
-  /// It is funded or not trading, so its orders must be admitted.
+  /// It is funded, has terms or is not trading, so its orders must be admitted.
   var hasRules = false
+  /// `terms` are not the default ones.
+  var hasTerms = false
   var money = BookMoney()
   /// Price of the last trade, or 0.
   var lastTradeTicks: Int64 = 0
+  var terms = TradingTerms()
   /// The kept price tries, by `BookQueue`.
   var tries = Self.noTries
   /// The hash of this book as of the last `bookHash`, unless dirty.
   var hash = Hash256.zero
   var isDirty = true
 
-  var listing: Listing { Listing(dot: dot, instrument: instrument, status: status) }
+  var listing: Listing {
+    var listing = Listing(dot: dot, instrument: instrument, status: status)
+    listing.terms = terms
+    return listing
+  }
 
   static var noTries: InlineArray<4, TrieRoot> { InlineArray(repeating: TrieRoot()) }
 }
@@ -31,7 +38,7 @@ struct TrieRoot {
 struct BookTable: ~Copyable {
   private var books: Slab<Book>
   private(set) var count: UInt32 = 0
-  /// Whether the book found last is funded or not trading. It lies in what would be padding.
+  /// Whether the book found last has rules. It lies in what would be padding.
   private(set) var recentHasRules = false
   private var byDot = Slab<UInt32>(capacity: 64)
   private var mask = 63
@@ -81,11 +88,13 @@ struct BookTable: ~Copyable {
     (0..<count).first { books[$0].instrument.symbol == symbol && books[$0].status != .delisted }
   }
 
-  /// Sets a book's status, fees and minimum.
+  /// Sets a book's status, terms, fees and minimum.
   mutating func relist(_ book: UInt32, as listing: Listing) {
     books[book].instrument = listing.instrument
     books[book].status = listing.tradingStatus
     books[book].hasRules = listing.hasRules
+    books[book].terms = listing.terms
+    books[book].hasTerms = !listing.terms.isDefault
     books[book].isDirty = true
     recentDot = .none
     guard let funding = listing.instrument.funding else { return }

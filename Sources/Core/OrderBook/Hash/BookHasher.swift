@@ -95,6 +95,7 @@ struct BookHasher: ~Copyable {
       input.put(funding.takerFee.word)
       input.put(funding.minNotional.units)
     }
+    if !book.terms.isDefault { input.put(record: book.terms) }
     return input.hash(with: sha)
   }
 

@@ -24,6 +24,13 @@ struct HashInput: ~Copyable {
     put(hash.word3.byteSwapped)
   }
 
+  /// A value in its canonical bytes.
+  mutating func put(record: some ByteEncodable) {
+    var writer = ByteWriter()
+    record.write(to: &writer)
+    for byte in writer.bytes { put(byte) }
+  }
+
   mutating func put(_ asset: Asset) {
     put(asset.name.low)
     put(asset.name.high)

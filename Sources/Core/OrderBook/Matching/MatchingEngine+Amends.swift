@@ -21,6 +21,10 @@ extension MatchingEngine {
     if open <= 0 {
       return cancel(slot, .requested, &tape)
     }
+    if let reason = books[book(of: slot)].terms.stepRefusal(ticks: amend.priceTicks ?? 0, lots: amend.quantityLots ?? 0)
+    {
+      return tape.refuse(dot, reason, order.dot)
+    }
     let ticksBefore = order.isWaiting ? orders.terms[order.terms].limitTicks : ladder.pages.price(of: order.level)
     let ticks = amend.priceTicks ?? ticksBefore
     if isNotionalTooLarge(ticks, open) { return tape.refuse(dot, .notionalOverflow, order.dot) }
@@ -34,7 +38,8 @@ extension MatchingEngine {
     if open < order.openLots, isReducedTooFar(book(of: slot), ticks: worthTicks, lots: open &+ order.filledLots) {
       return tape.refuse(dot, .belowMinimum, order.dot)
     }
-    if order.flags.isPostOnly, !keepsPlace, crosses(book(of: slot), order.side, ticks) {
+    let isPostOnly = order.flags.isPostOnly || books[book(of: slot)].status == .postOnly && !order.isWaiting
+    if isPostOnly, !keepsPlace, crosses(book(of: slot), order.side, ticks) {
       return tape.refuse(dot, .wouldTrade, order.dot)
     }
     tape.append(

@@ -9,13 +9,14 @@ extension MatchingEngine {
       openLots: incoming.openLots, filledLots: incoming.filledLots, flags: incoming.flags,
       clientRecord: incoming.clientRecord, balance: incoming.balance)
     index.set(incoming.dot, to: slot)
+    controls.add(openOrders: 1, of: incoming.account)
     undoLog.push(UndoRecord(.inserted, slot: slot))
     if UInt64(bitPattern: incoming.displayLots) | incoming.expiry != 0 {
       setTerms(slot, display: incoming.displayLots, expiry: incoming.expiry)
     }
   }
 
-  /// Puts an order at the tail of a level. Index and undo record are the caller's.
+  /// Puts an order at the tail of a level. The index, the account's count and the undo record are the caller's.
   @inline(__always) mutating func put(
     _ dot: Dot, account: UInt64, book: UInt32, ticks: Int64, openLots: Int64, filledLots: Int64, flags: OrderFlags,
     clientRecord: UInt32, balance: UInt32
@@ -74,6 +75,7 @@ extension MatchingEngine {
 
   @inline(__always) private mutating func unlink(_ slot: UInt32, indexedAt cell: Int) {
     let order = orders.address(slot)
+    controls.add(openOrders: -1, of: order.pointee.account)
     if order.pointee.terms != noSlot {
       if order.pointee.isWaiting { return unlinkWaiting(slot, indexedAt: cell) }
       leaveTerms(slot)
@@ -82,7 +84,7 @@ extension MatchingEngine {
     take(slot, order)
   }
 
-  /// Takes an order that does not wait out of its level. The index is the caller's.
+  /// Takes an order that does not wait out of its level. The index and the account's count are the caller's.
   @inline(__always) mutating func take(_ slot: UInt32, _ order: UnsafeMutablePointer<OrderSlot>) {
     restingOrders &-= 1
     let isUnfinished = ladder.leave(slot, order, order.pointee.side, orders)
@@ -200,6 +202,7 @@ extension MatchingEngine {
     if order.balance != noSlot { lock(orders.address(slot), lots: order.openLots) }
     hasher.blocks.join(slot, orders)
     index.set(order.dot, to: slot)
+    controls.add(openOrders: 1, of: order.account)
     if accounts.isKept { accounts.add(slot, order.account) }
   }
 

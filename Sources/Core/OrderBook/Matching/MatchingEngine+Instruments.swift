@@ -39,9 +39,11 @@ extension MatchingEngine {
     guard let book = books.search(change.instrument) else { return tape.refuse(dot, .unknownInstrument) }
     var listing = books[book].listing
     guard listing.tradingStatus != .delisted else { return tape.refuse(dot, .notTrading) }
-    let needsFunding = change != InstrumentChange(instrument: change.instrument, status: change.tradingStatus)
-    if needsFunding, listing.instrument.funding == nil { return tape.refuse(dot, .notFunded) }
+    if change.needsFunding, listing.instrument.funding == nil { return tape.refuse(dot, .notFunded) }
     guard change.minNotional ?? .zero <= .max else { return tape.refuse(dot, .invalidAmount) }
+    guard !change.hasNegativeRate, change.terms.applied(to: listing.terms).isValid else {
+      return tape.refuse(dot, .invalidTerms)
+    }
     undoLog.push(UndoRecord(.relisted, slot: formerListings.insert(listing), old: UInt64(book)))
     listing.apply(change)
     books.relist(book, as: listing)
@@ -50,6 +52,35 @@ extension MatchingEngine {
     var open: [(dot: Dot, slot: UInt32)] = []
     forEachOrder(of: book) { open.append((orders[$0].dot, $0)) }
     for (_, slot) in open.sorted(by: { $0.dot < $1.dot }) { cancel(slot, .delisted, &tape) }
+  }
+
+  /// Whether a limit price lies within the book's band.
+  @inline(__always) func isInBand(_ book: UInt32, _ side: Side, _ ticks: Int64) -> Bool {
+    books[book].terms.bands.limitPrices(of: side, lastTradeTicks: books[book].lastTradeTicks).contains(ticks)
+  }
+
+  /// Whether the book's steps and band allow a plain limit order.
+  @inline(never) func meetsTerms(_ book: UInt32, _ side: Side, _ ticks: Int64, _ lots: Int64) -> Bool {
+    books[book].terms.stepRefusal(ticks: ticks, lots: lots) == nil && isInBand(book, side, ticks)
+  }
+
+  /// The prices at which an order may trade if it starts to take now.
+  @inline(__always) func fillBand(of incoming: borrowing Incoming) -> ClosedRange<Int64> {
+    guard books[incoming.book].hasTerms, seam(.fillBand, true) else { return .min ... .max }
+    let last = books[incoming.book].lastTradeTicks
+    return books[incoming.book].terms.bands.fillPrices(of: incoming.side, lastTradeTicks: last)
+  }
+
+  /// Why the book's status or terms forbid a new order; nil if they allow it.
+  func refusal(of order: Order, in book: UInt32) -> RejectCause? {
+    guard books[book].status.takesOrders else { return .notTrading }
+    if books[book].hasTerms,
+      let cause = books[book].terms.refusal(of: order, lastTradeTicks: books[book].lastTradeTicks)
+    {
+      return cause
+    }
+    guard books[book].status == .postOnly, crosses(book, order.side, order.limitTicks) else { return nil }
+    return order.stopPriceTicks == 0 || isReached(order.stopPriceTicks, order.side, book) ? .wouldTrade : nil
   }
 
   /// Visits the slot of each open order of a book, stops included.

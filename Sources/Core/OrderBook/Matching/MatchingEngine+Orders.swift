@@ -22,6 +22,7 @@ extension MatchingEngine {
       tape.append(.cancelled(order: dot, reason: isCancelled ? .tombstone : .cancelAll, openLots: order.quantityLots))
       return
     }
+    guard controls.isEmpty || passesControls(order, dot, &tape) else { return }
     var incoming = Incoming(
       dot: dot, account: order.account.value, openLots: order.quantityLots, limitTicks: order.limitTicks, book: book,
       clientRecord: record, flags: OrderFlags(order), displayLots: order.displayLots, expiry: order.expiry.value)
@@ -49,7 +50,9 @@ extension MatchingEngine {
     _ incoming: inout Incoming, _ timeInForce: TimeInForce, _ tape: inout EventTape
   ) {
     if crosses(incoming.book, incoming.side, incoming.limitTicks) {
-      if timeInForce == .fillOrKill, let reason = obstacle(toFilling: incoming) { return kill(incoming, reason, &tape) }
+      if timeInForce == .fillOrKill, let reason = obstacle(toFilling: &incoming) {
+        return kill(incoming, reason, &tape)
+      }
       trade(&incoming, &tape)
       if incoming.openLots == 0 { return }
     } else if timeInForce == .fillOrKill {
@@ -65,10 +68,20 @@ extension MatchingEngine {
   }
 
   /// Why a fill-or-kill order cannot trade whole; nil if it can.
-  private mutating func obstacle(toFilling incoming: borrowing Incoming) -> CancelCause? {
+  private mutating func obstacle(toFilling incoming: inout Incoming) -> CancelCause? {
     guard canFill(incoming) else { return .fillOrKill }
+    if books[incoming.book].hasTerms, !canFillInBand(&incoming) { return .priceBand }
     guard spendsFreely(incoming) else { return nil }
     return lots(for: freeValue(incoming), incoming).lots < UInt128(incoming.openLots) ? .insufficientFunds : nil
+  }
+
+  /// - Precondition: the order crosses the book.
+  private mutating func canFillInBand(_ incoming: inout Incoming) -> Bool {
+    let (band, limit) = (fillBand(of: incoming), incoming.limitTicks)
+    incoming.limitTicks = incoming.side == .buy ? min(limit, band.upperBound) : max(limit, band.lowerBound)
+    defer { incoming.limitTicks = limit }
+    return band.contains(ladder.pages.price(of: ladder.best(incoming.book, incoming.side.opposite)))
+      && canFill(incoming)
   }
 
   private mutating func kill(_ incoming: borrowing Incoming, _ reason: CancelCause, _ tape: inout EventTape) {

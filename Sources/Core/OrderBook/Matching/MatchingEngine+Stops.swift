@@ -35,6 +35,7 @@ extension MatchingEngine {
       ticks: stop)
     index.set(incoming.dot, to: slot)
     count(stop: slot, 1)
+    controls.add(openOrders: 1, of: incoming.account)
     if accounts.isKept { accounts.add(slot, incoming.account) }
     if incoming.expiry != 0 { expiries.insert(slot, &orders) }
     undoLog.push(UndoRecord(.inserted, slot: slot))

@@ -7,11 +7,16 @@ extension MatchingEngine {
     var last: Int64 = 0
     let makers = incoming.side.opposite
     let limit = PriceLadder.key(incoming.limitTicks, makers)
+    let band = fillBand(of: incoming)
     while incoming.openLots > 0 {
       let best = ladder.address(incoming.book, makers)
       let key = best.pointee.bestKey
       if key < limit { break }
       let ticks = PriceLadder.key(key, makers)
+      guard band.contains(ticks) else {
+        end(&incoming, .priceBand, &tape)
+        break
+      }
       let filledBefore = incoming.filledLots
       sweep(best.pointee.best, ticks, &incoming, &tape)
       if incoming.filledLots == filledBefore { continue }
@@ -24,6 +29,12 @@ extension MatchingEngine {
       books[incoming.book].lastTradeTicks = last
       books[incoming.book].isDirty = true
     }
+  }
+
+  /// Cancels the rest of an incoming order.
+  @inline(never) private func end(_ incoming: inout Incoming, _ reason: CancelCause, _ tape: inout EventTape) {
+    tape.append(.cancelled(order: incoming.dot, reason: reason, openLots: incoming.openLots))
+    incoming.openLots = 0
   }
 
   /// Meets the orders of one level, first in the queue first, until either side is used up.
@@ -79,12 +90,7 @@ extension MatchingEngine {
     let affordable = spendsFreely(incoming) ? Int64(clamping: freeValue(incoming) / UInt128(ticks)) : lots
     let isLast = affordable < lots
     // The order ends even if this fill pays its own account. It would otherwise buy its own ask lot by lot.
-    defer {
-      if isLast {
-        tape.append(.cancelled(order: incoming.dot, reason: .insufficientFunds, openLots: incoming.openLots))
-        incoming.openLots = 0
-      }
-    }
+    defer { if isLast { end(&incoming, .insufficientFunds, &tape) } }
     lots = min(lots, affordable)
     if lots == 0 { return }
     incoming.openLots &-= lots
@@ -92,7 +98,7 @@ extension MatchingEngine {
     var trade = Fill(
       instrument: books[incoming.book].dot, maker: maker.dot, taker: incoming.dot, takerSide: incoming.side,
       priceTicks: ticks, quantityLots: lots, makerOpenLots: maker.openLots - lots, takerOpenLots: incoming.openLots)
-    trade.fees = books[incoming.book].money.fees
+    trade.fees = fees(in: incoming.book, maker: maker.account, taker: incoming.account)
     tape.append(.filled(trade))
     if lots == maker.openLots {
       remove(slot)
@@ -101,23 +107,19 @@ extension MatchingEngine {
       fill(slot, lots)
       if lots == visible { refresh(slot, &tape) }
     }
-    if maker.balance != noSlot { settle(lots, at: ticks, maker: orders.address(slot), taker: incoming) }
+    if maker.balance != noSlot { settle(lots, at: ticks, trade.fees, maker: orders.address(slot), taker: incoming) }
   }
 
   private mutating func preventSelfTrade(
     _ slot: UInt32, _ lots: Int64, _ incoming: inout Incoming, _ tape: inout EventTape
   ) {
-    func endIncoming() {
-      tape.append(.cancelled(order: incoming.dot, reason: .selfTrade, openLots: incoming.openLots))
-      incoming.openLots = 0
-    }
     switch incoming.flags.selfTradePrevention {
     case .none: preconditionFailure("without self-trade prevention, a self-trade is an ordinary trade")
-    case .cancelNewest: endIncoming()
+    case .cancelNewest: end(&incoming, .selfTrade, &tape)
     case .cancelOldest: cancel(slot, .selfTrade, &tape)
     case .cancelBoth:
       cancel(slot, .selfTrade, &tape)
-      endIncoming()
+      end(&incoming, .selfTrade, &tape)
     case .decrement: decrement(slot, lots, &incoming, &tape)
     }
   }
@@ -143,9 +145,7 @@ extension MatchingEngine {
     }
     let total = incoming.openLots &+ incoming.filledLots
     let isTooSmall = !incoming.isMarket && isReducedTooFar(incoming.book, ticks: incoming.limitTicks, lots: total)
-    guard incoming.openLots == 0 || isTooSmall else { return }
-    tape.append(.cancelled(order: incoming.dot, reason: .selfTrade, openLots: incoming.openLots))
-    incoming.openLots = 0
+    if incoming.openLots == 0 || isTooSmall { end(&incoming, .selfTrade, &tape) }
   }
 
   /// An iceberg's visible quantity is used up: it shows the next slice, last in its queue.

@@ -37,9 +37,16 @@ extension MatchingEngine {
     if flags.isPostOnly, !mayRest { return applyUnusual(entry, &tape) }
     var (balance, units): (UInt32, UInt128) = (noSlot, 0)
     if books.recentHasRules {
-      guard case .granted(let slot, let cost) = admit(books.recentBook, entry.pointee.account, flags.side, ticks, lots)
+      let recent = books.recentBook
+      guard books[recent].status == .trading, !books[recent].hasTerms || meetsTerms(recent, flags.side, ticks, lots),
+        case .granted(let slot, let cost) = admit(recent, entry.pointee.account, flags.side, ticks, lots)
       else { return applyUnusual(entry, &tape) }
       (balance, units) = (slot, cost)
+    }
+    var control = noSlot
+    if !controls.isEmpty {
+      control = controls.find(entry.pointee.account)
+      guard controls[control].hasRoom else { return applyUnusual(entry, &tape) }
     }
     var record = noSlot
     if !entry.pointee.name.isNone {
@@ -61,6 +68,7 @@ extension MatchingEngine {
     if record != noSlot { ids.retain(record) }
     if balance != noSlot { lock(order, units: units) }
     if accounts.isKept { accounts.add(slot, entry.pointee.account) }
+    controls.add(openOrders: 1, inRow: control)
     restingOrders &+= 1
     finishUsually(.placed, slot, entry)
     tape.put(.accepted(order: entry.pointee.dot))
@@ -135,6 +143,7 @@ extension MatchingEngine {
     finishUsually(.cancelled, slot, entry, hasExtras: order.pointee.clientRecord != noSlot)
     tape.put(.cancelled(order: target, reason: .requested, openLots: order.pointee.openLots))
     index.clear(cell, target, from: slot)
+    controls.add(openOrders: -1, of: entry.pointee.account)
     take(slot, order)
     return .plain
   }
@@ -176,6 +185,7 @@ extension MatchingEngine {
       entry.pointee.forfeits || open > openBefore || ticks != ladder.pages.price(of: order.pointee.level)
     let book = ladder.pages.row(of: order.pointee.level)
     guard open > 0, movesOn, !crosses(book, order.pointee.side, ticks),
+      !books[book].hasTerms || books[book].terms.stepRefusal(ticks: ticks, lots: entry.pointee.lots) == nil,
       !books[book].hasRules || refusal(ofReplacing: slot, ticks: ticks, open: open) == nil,
       let row = index.rowInPlace(for: entry.pointee.dot)
     else { return applyUnusual(entry, &tape) }

@@ -71,6 +71,7 @@ public struct MatchingEngine: ~Copyable {
   /// Nil before rules 4.
   var adoption: Adoption?
   var accountTable = AccountTable()
+  var controls = AccountControls()
   /// Terms of accounts from before the changes that may still be undone.
   var formerTerms = Pool<AccountTerms?>(capacity: 1)
   /// Scratch space for listing an account's orders.

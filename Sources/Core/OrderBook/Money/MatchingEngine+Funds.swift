@@ -19,11 +19,10 @@ extension MatchingEngine {
   /// True, unless a test has planted a defect.
   var checksFunds: Bool { @inline(never) get { seam(.funds, true) } }
 
-  /// Judges an order with a limit price.
+  /// Judges an order with a limit price by its money.
   @inline(__always) func admit(
     _ book: UInt32, _ account: UInt64, _ side: Side, _ ticks: Int64, _ lots: Int64
   ) -> Admission {
-    guard books[book].status == .trading else { return .refused(.notTrading) }
     guard books[book].money.isFunded else { return .granted(balance: noSlot) }
     guard notional(ticks, lots) >= books[book].money.valueMin else { return .refused(.belowMinimum) }
     return cover(book, account, side, ticks, lots)
@@ -47,7 +46,7 @@ extension MatchingEngine {
       tape.refuse(incoming.dot, reason)
       return false
     }
-    guard books[incoming.book].status == .trading else { return refuse(.notTrading) }
+    if let reason = refusal(of: order, in: incoming.book) { return refuse(reason) }
     if order.hasQuoteValue {
       guard let lots = quantity(for: order.quoteValue, incoming) else { return refuse(.belowMinimum) }
       incoming.openLots = lots
@@ -65,7 +64,7 @@ extension MatchingEngine {
     return false
   }
 
-  /// Judges an order of any type in a funded book that is trading.
+  /// Judges an order of any type in a funded book.
   /// - Parameter lots: its quantity, or the one that its quote value gives.
   private func admit(_ order: Order, _ book: UInt32, lots: Int64) -> Admission {
     let (account, side) = (order.account.value, order.side)
@@ -87,7 +86,8 @@ extension MatchingEngine {
   /// - Parameter ticks: 0 for a stop without a limit.
   @inline(never) func refusal(ofReplacing slot: UInt32, ticks: Int64, open: Int64) -> RejectCause? {
     let (order, book) = (orders.address(slot), book(of: slot))
-    guard books[book].status == .trading else { return .notTrading }
+    guard books[book].status.takesOrders else { return .notTrading }
+    if books[book].hasTerms, ticks != 0, !isInBand(book, order.pointee.side, ticks) { return .outsidePriceBand }
     guard books[book].money.isFunded else { return nil }
     let value = notional(ticks, open &+ order.pointee.filledLots)
     guard ticks == 0 || value >= books[book].money.valueMin else { return .belowMinimum }
@@ -204,25 +204,30 @@ extension MatchingEngine {
     balance.pointee.free = balance.pointee.free & ~(UInt128(UInt64.max) &<< shift) | UInt128(word) &<< shift
   }
 
-  /// Moves both assets of a fill, and its fees.
+  /// Moves both assets of a fill, its fees and its rebate.
   /// - Precondition: the maker's lots are unlocked.
   @inline(never) mutating func settle(
-    _ lots: Int64, at ticks: Int64, maker: UnsafeMutablePointer<OrderSlot>, taker: borrowing Incoming
+    _ lots: Int64, at ticks: Int64, _ fees: FillFees, maker: UnsafeMutablePointer<OrderSlot>, taker: borrowing Incoming
   ) {
-    let (book, side, fees) = (taker.book, taker.side, books[taker.book].money.fees)
+    let (book, side) = (taker.book, taker.side)
     let takerPays = taker.balance != noSlot ? taker.balance : ledger.open(taker.account, books.tender(book, side).asset)
     pay(maker.pointee.account, from: takerPays, books.tender(book, side), fees.maker, ticks, lots)
-    pay(taker.account, from: maker.pointee.balance, books.tender(book, side.opposite), fees.taker, ticks, lots)
+    pay(
+      taker.account, from: maker.pointee.balance, books.tender(book, side.opposite), fees.taker, ticks, lots,
+      payerRate: fees.maker)
   }
 
   /// Gives one side of a fill what the other side pays, less its fee.
+  /// - Parameter payerRate: if it is negative, the payer gets that part of the fee.
   @inline(__always) private mutating func pay(
-    _ account: UInt64, from payer: UInt32, _ tender: Tender, _ rate: FeeRate, _ ticks: Int64, _ lots: Int64
+    _ account: UInt64, from payer: UInt32, _ tender: Tender, _ rate: FeeRate, _ ticks: Int64, _ lots: Int64,
+    payerRate: FeeRate = .zero
   ) {
     let units = tender.units(ticks, lots)
     let fee = seam(.feeRate, rate).units(onSteps: tender.steps(ticks, lots), of: tender.stepUnits)
-    credit(payer, 0 &- units)
+    let rebate = payerRate.rebateUnits(onSteps: tender.steps(ticks, lots), of: tender.stepUnits)
+    credit(payer, rebate &- units)
     credit(ledger.open(account, tender.asset), units &- fee)
-    if fee != 0 { credit(tender.feeBalance, seam(.fee, fee)) }
+    if fee != rebate { credit(tender.feeBalance, seam(.fee, fee) &- rebate) }
   }
 }

@@ -27,6 +27,7 @@ extension MatchingEngine {
   package func refusal(of transfer: Transfer) -> RejectCause? {
     guard transfer.from != transfer.to else { return .invalidTransfer }
     guard transfer.amount > .zero, transfer.amount <= .max else { return .invalidAmount }
+    if let from = transfer.from, isFrozen(from), seam(.frozenPayment, true) { return .frozen }
     guard let asset = ledger.place(of: transfer.asset) else {
       if transfer.from != nil { return .insufficientFunds }
       return ledger.assets.count < Limits.assetsMax ? nil : .tooManyAssets

@@ -94,9 +94,11 @@ extension MatchingEngine {
   }
 
   private mutating func readBook(_ reader: inout ByteReader, withMoney: Bool) throws(CodecError) {
-    let dot = try readAppliedDot(&reader)
-    var listing = Listing(dot: dot, instrument: try reader.readInstrument())
-    if withMoney { (listing.tradingStatus, listing.instrument.funding) = try (reader.readField(), reader.readField()) }
+    let listing =
+      try withMoney
+      ? Listing(from: &reader) : Listing(dot: readAppliedDot(&reader), instrument: reader.readInstrument())
+    let dot = listing.dot
+    guard isApplied(dot) else { throw .invalid(field: "dot") }
     guard listing.tradingStatus.isKnown else { throw .invalid(field: "instrument status") }
     guard books.find(listing.instrument.symbol) == nil, books.find(dot) == nil else { throw .invalid(field: "symbol") }
     if let funding = listing.instrument.funding {

@@ -8,7 +8,7 @@ import Primitives
 /// `docs/internals/formats.md` says every byte.
 enum EngineFormat {
   static let version: UInt8 = 2
-  /// With a ledger, and with each book's status and funding. Only a state that needs them has this version.
+  /// With a ledger, and with each book's status, funding and terms. Only a state that needs them has this version.
   static let versionWithMoney: UInt8 = 3
   /// Added to either version if an operator has set the limit of client order ids.
   static let withSetLimit: UInt8 = 2
@@ -52,9 +52,12 @@ extension MatchingEngine {
     let hasMoney = hasMoney
     out.open.writeVarint(UInt64(books.count))
     for book in 0..<books.count {
-      out.open.write(books[book].dot)
-      out.open.write(books[book].instrument)
-      if hasMoney { out.open.writeFields(books[book].status, books[book].instrument.funding) }
+      if hasMoney {
+        books[book].listing.write(to: &out.open)
+      } else {
+        out.open.write(books[book].dot)
+        out.open.write(books[book].instrument)
+      }
       out.open.writeVarint(UInt64(bitPattern: books[book].lastTradeTicks))
       out.cut()
       writeSide(ladder, book, .buy, windowStart, &out)

@@ -15,7 +15,8 @@ public struct RejectCause: OpenEnum {
   public static let unknownOrder = Self(rawValue: 7)
   public static let notOwner = Self(rawValue: 8)
   public static let notOpen = Self(rawValue: 9)
-  /// Post-only, and it would have traded. Its client order id is taken all the same: a repeat gets this answer too.
+  /// The order or its instrument is post-only, and it would have traded. Its client order id is taken all the same: a
+  /// repeat gets this answer too.
   public static let wouldTrade = Self(rawValue: 10)
   public static let invalidExpiry = Self(rawValue: 11)
   public static let invalidDisplay = Self(rawValue: 12)
@@ -54,9 +55,22 @@ public struct RejectCause: OpenEnum {
   public static let tooManyOrders = Self(rawValue: 31)
   /// No further account can get terms of its own.
   public static let tooManyAccounts = Self(rawValue: 32)
+  /// An admin has frozen the account.
+  public static let frozen = Self(rawValue: 33)
+  /// A price is no multiple of the instrument's price step.
+  public static let offPriceStep = Self(rawValue: 34)
+  /// A quantity is no multiple of the instrument's quantity step.
+  public static let offQuantityStep = Self(rawValue: 35)
+  /// The limit price is further from the last trade than the instrument's band allows.
+  public static let outsidePriceBand = Self(rawValue: 36)
+  /// See `TradingTerms.isValid`. Also a negative rate other than an account's maker rate.
+  public static let invalidTerms = Self(rawValue: 37)
 
   public static let additions: [(value: Self, name: String, nearest: RejectReason)] = [
     (.tooManyOrders, "tooManyOrders", .insufficientFunds), (.tooManyAccounts, "tooManyAccounts", .unsupported),
+    (.frozen, "frozen", .notTrading), (.offPriceStep, "offPriceStep", .invalidPrice),
+    (.offQuantityStep, "offQuantityStep", .invalidQuantity), (.outsidePriceBand, "outsidePriceBand", .invalidPrice),
+    (.invalidTerms, "invalidTerms", .invalidInstrument),
   ]
   public static let fallback = RejectReason.unsupported
 }
@@ -82,7 +96,13 @@ public struct CancelCause: OpenEnum {
   public static let delisted = Self(rawValue: 9)
   /// The account did not renew its cancel-after in time.
   public static let cancelAfter = Self(rawValue: 10)
+  /// An admin has frozen the account.
+  public static let frozen = Self(rawValue: 11)
+  /// Remainder of an order whose next fill would lie outside the instrument's band.
+  public static let priceBand = Self(rawValue: 12)
 
-  public static let additions: [(value: Self, name: String, nearest: CancelReason)] = []
+  public static let additions: [(value: Self, name: String, nearest: CancelReason)] = [
+    (.frozen, "frozen", .cancelAll), (.priceBand, "priceBand", .market),
+  ]
   public static let fallback = CancelReason.cancelAll
 }

@@ -72,6 +72,6 @@ public enum EntryState: UInt8, Hashable, Sendable, CaseIterable {
   case instrumentDefined(entry: Dot, hasExactFees: Bool = false)
   /// The book has worked out the quantity of an order that names a quote value. `accepted` follows.
   case sized(order: Dot, quantityLots: Int64)
-  /// The entry's transfer, change of an instrument or cancel-after took effect.
+  /// The entry's transfer, change of terms or cancel-after took effect.
   case done(entry: Dot)
 }

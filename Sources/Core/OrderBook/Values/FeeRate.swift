@@ -2,6 +2,8 @@ import Primitives
 
 /// The share of a fill's proceeds that goes to the venue: 0 to 1, in billionths.
 ///
+/// An account's own maker rate may be negative, down to -1. Its fee is then 0, and the maker gets a `rebate`.
+///
 /// The rate of a listing or a trade also carries its rounding, so that `commission` gives what the ledger takes. Rates
 /// compare by their numbers alone: an instrument equals its definition, which names no rounding.
 public struct FeeRate: Hashable, Comparable, Sendable, CustomStringConvertible, ByteRecord {
@@ -9,16 +11,17 @@ public struct FeeRate: Hashable, Comparable, Sendable, CustomStringConvertible, 
   @inlinable public static var billionthsMax: UInt32 { 1_000_000_000 }
   @inlinable public static var zero: FeeRate { FeeRate(unchecked: 0) }
   package static var exactBit: UInt32 { 1 << 30 }
+  package static var negativeBit: UInt32 { 1 << 31 }
 
-  /// The form in hashes, wires and files: the billionths, with `exactBit` if the rate is exact.
+  /// The form in hashes, wires and files: the magnitude in billionths, with `exactBit` and `negativeBit`.
   @usableFromInline package let word: UInt32
 
   @inlinable init(unchecked word: UInt32) { self.word = word }
 
   /// - Returns: nil if no rate has this word.
   package init?(word: UInt32) {
-    guard word & ~Self.exactBit <= Self.billionthsMax else { return nil }
     self.word = word
+    guard isCanonical else { return nil }
   }
 
   /// - Returns: nil above 1.
@@ -32,24 +35,48 @@ public struct FeeRate: Hashable, Comparable, Sendable, CustomStringConvertible, 
     word = UInt32(try parseDecimal(text, decimals: Self.decimals, max: UInt128(Self.billionthsMax)))
   }
 
-  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
-    word = try field.varint(\.word, "fee rate", in: 0...(Self.exactBit | Self.billionthsMax))
-    try field.require(billionths <= Self.billionthsMax, "fee rate")
+  /// - Returns: nil outside -1 to 1.
+  public init?(signedBillionths: Int32) {
+    guard signedBillionths.magnitude <= Self.billionthsMax else { return nil }
+    word = signedBillionths.magnitude | (signedBillionths < 0 ? Self.negativeBit : 0)
   }
 
-  public var billionths: UInt32 { word & ~Self.exactBit }
+  /// As `init(decimal:)`, but it also reads a negative rate.
+  public init(signedDecimal text: some StringProtocol) throws(DecimalError) {
+    let hasSign = text.utf8.first == UInt8(ascii: "-")
+    guard !text.hasPrefix("--") else { throw .notANumber }
+    let magnitude = try FeeRate(decimal: text.dropFirst(hasSign ? 1 : 0)).word
+    word = magnitude | (hasSign && magnitude > 0 ? Self.negativeBit : 0)
+  }
+
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    word = try field.varint(\.word, "fee rate")
+    try field.require(isCanonical, "fee rate")
+  }
+
+  private var magnitude: UInt32 { word & (Self.exactBit - 1) }
+  private var isCanonical: Bool { magnitude <= Self.billionthsMax && (magnitude > 0 || !isNegative) }
+
+  /// The share that is charged: 0 if the rate is negative.
+  public var billionths: UInt32 { isNegative ? 0 : magnitude }
+  public var signedBillionths: Int32 { isNegative ? -Int32(magnitude) : Int32(magnitude) }
+  public var isNegative: Bool { word & Self.negativeBit != 0 }
 
   /// Whether a fee is rounded up only to 10^-18. Otherwise it is rounded up to a step: see `steps`.
   public var isExact: Bool { word & Self.exactBit != 0 }
 
   /// The same number with this rounding.
-  package func exact(_ isExact: Bool) -> FeeRate { FeeRate(unchecked: billionths | (isExact ? Self.exactBit : 0)) }
+  package func exact(_ isExact: Bool) -> FeeRate {
+    FeeRate(unchecked: word & ~Self.exactBit | (isExact ? Self.exactBit : 0))
+  }
 
-  public var description: String { trimmedDecimal(UInt128(billionths), decimals: Self.decimals) }
+  public var description: String {
+    (isNegative ? "-" : "") + trimmedDecimal(UInt128(magnitude), decimals: Self.decimals)
+  }
 
-  public static func == (left: FeeRate, right: FeeRate) -> Bool { left.billionths == right.billionths }
-  public static func < (left: FeeRate, right: FeeRate) -> Bool { left.billionths < right.billionths }
-  public func hash(into hasher: inout Hasher) { hasher.combine(billionths) }
+  public static func == (left: FeeRate, right: FeeRate) -> Bool { left.signedBillionths == right.signedBillionths }
+  public static func < (left: FeeRate, right: FeeRate) -> Bool { left.signedBillionths < right.signedBillionths }
+  public func hash(into hasher: inout Hasher) { hasher.combine(signedBillionths) }
 
   // MARK: Fees
 
@@ -96,6 +123,37 @@ public struct FeeRate: Hashable, Comparable, Sendable, CustomStringConvertible, 
     let amount = Amount(units: units(onSteps: steps, of: stepUnits))
     return amount <= .max ? (side == .buy ? funding.base : funding.quote, amount) : nil
   }
+
+  // MARK: Rebates
+
+  /// This maker rate, with its rebate cut to the rate of the taker who pays for it.
+  @inline(__always) package func covered(by taker: FeeRate) -> FeeRate {
+    guard isNegative, magnitude > taker.billionths else { return self }
+    return FeeRate(unchecked: word & Self.exactBit | (taker.billionths == 0 ? 0 : taker.billionths | Self.negativeBit))
+  }
+
+  /// The rebate for so many steps that the taker receives, rounded down to units of 10^-18.
+  @inline(__always) package func rebateUnits(onSteps steps: UInt128, of stepUnits: UInt128) -> UInt128 {
+    guard isNegative else { return 0 }
+    // Rounding the rest up rounds the rebate down.
+    let rest = FeeRate(unchecked: (Self.billionthsMax &- magnitude) | Self.exactBit)
+    return steps &* stepUnits &- rest.units(onSteps: steps, of: stepUnits)
+  }
+
+  /// The part of the taker's fee that a maker gets at this rate. It is in the asset that the taker receives.
+  /// - Parameter side: the maker's.
+  /// - Returns: nil unless the rate is negative, the instrument is funded, and a ledger can hold such a fill.
+  public func rebate(
+    for side: Side, priceTicks: Int64, quantityLots: Int64, in instrument: Instrument
+  ) -> (asset: Asset, amount: Amount)? {
+    let steps = side.opposite.stepsReceived(priceTicks: priceTicks, quantityLots: quantityLots)
+    guard isNegative, let funding = instrument.funding,
+      let stepUnits = side == .sell ? instrument.lot.units : instrument.valueUnits,
+      !steps.multipliedReportingOverflow(by: stepUnits).overflow
+    else { return nil }
+    let amount = Amount(units: rebateUnits(onSteps: steps, of: stepUnits))
+    return amount <= .max ? (side == .sell ? funding.base : funding.quote, amount) : nil
+  }
 }
 
 extension Side {
@@ -105,7 +163,8 @@ extension Side {
   }
 }
 
-/// The fee rates that held for a fill; zero in an instrument that is not funded.
+/// The fee rates that held for a fill; zero in an instrument that is not funded. A negative maker rate is already
+/// cut to the taker's.
 public struct FillFees: Hashable, Sendable {
   public var maker: FeeRate
   public var taker: FeeRate

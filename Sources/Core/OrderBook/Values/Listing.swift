@@ -29,6 +29,8 @@ public struct Funding: Hashable, Sendable, ByteRecord {
     get { makerFee.isExact || takerFee.isExact }
     set { (makerFee, takerFee) = (makerFee.exact(newValue), takerFee.exact(newValue)) }
   }
+
+  var hasNegativeRate: Bool { makerFee.isNegative || takerFee.isNegative }
 }
 
 /// Which commands an instrument accepts. The raw value is part of wires and files.
@@ -41,12 +43,18 @@ public struct TradingStatus: OpenEnum {
   public static let cancelOnly = Self(rawValue: 1)
   /// For good: its orders are cancelled, and its symbol is free.
   public static let delisted = Self(rawValue: 2)
+  /// Orders may rest, and one that would trade is rejected. So a book fills up before it reopens.
+  public static let postOnly = Self(rawValue: 3)
 
-  public static let additions: [(value: Self, name: String, nearest: InstrumentStatus)] = []
+  public static let additions: [(value: Self, name: String, nearest: InstrumentStatus)] = [
+    (.postOnly, "postOnly", .cancelOnly)
+  ]
   public static let fallback = InstrumentStatus.cancelOnly
+
+  public var takesOrders: Bool { self == .trading || self == .postOnly }
 }
 
-/// Changes an instrument's status, fees or minimum. Nil keeps a value. Fees and minimum need a funded one.
+/// Changes an instrument's status, fees, minimum or terms. Nil keeps a value. Fees and minimum need a funded one.
 public struct InstrumentChange: Hashable, Sendable, ByteRecord {
   /// Dot of the entry that defined the instrument.
   public var instrument: Dot
@@ -58,6 +66,8 @@ public struct InstrumentChange: Hashable, Sendable, ByteRecord {
   public var makesFeesExact = false
   /// Only for the public `Command`: a program of 0.3.0 that decodes `rememberIDs` can apply and write it again.
   @usableFromInline var idLimit: UInt64?
+  /// Steps and bands. The type's own bytes leave them out: a flag of the entry announces them.
+  public var terms = TradingTermsChange()
 
   package init(
     instrument: Dot, status: TradingStatus? = nil, makerFee: FeeRate? = nil, takerFee: FeeRate? = nil,
@@ -77,13 +87,17 @@ public struct InstrumentChange: Hashable, Sendable, ByteRecord {
     try field.require(makerFee?.isExact != true && takerFee?.isExact != true, "fee rate")
     try field.require(tradingStatus?.isKnown ?? true, "kind")
   }
+
+  var needsFunding: Bool { makerFee != nil || takerFee != nil || minNotional != nil || makesFeesExact }
+  var hasNegativeRate: Bool { makerFee?.isNegative == true || takerFee?.isNegative == true }
 }
 
-/// An instrument as it is now: with its status, and with the fees and minimum of its last change.
+/// An instrument as it is now: with its status and terms, and with the fees and minimum of its last change.
 public struct Listing: Hashable, Sendable, ByteRecord {
   public var dot: Dot
   public var instrument: Instrument
   public var tradingStatus: TradingStatus
+  public var terms = TradingTerms()
 
   package init(dot: Dot, instrument: Instrument, status: TradingStatus = .trading) {
     (self.dot, self.instrument, tradingStatus) = (dot, instrument, status)
@@ -91,7 +105,13 @@ public struct Listing: Hashable, Sendable, ByteRecord {
 
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(dot: field(\.dot), instrument: field(\.instrument), status: field(\.tradingStatus))
-    instrument.funding = try field(\.instrument.funding)
+    let parts = try field.flags("presence flag", known: 3) {
+      ($0.instrument.funding == nil ? 0 : 1) | ($0.terms.isDefault ? 0 : 2)
+    }
+    instrument.funding = try field.optional(\.instrument.funding, if: parts & 1 != 0)
+    guard parts & 2 != 0 else { return }
+    terms = try field(\.terms)
+    try field.require(!terms.isDefault, "trading terms")
   }
 
   /// As `==`, but the rounding of fees counts too.
@@ -99,12 +119,13 @@ public struct Listing: Hashable, Sendable, ByteRecord {
     self == other && instrument.hasExactFees == other.instrument.hasExactFees
   }
 
-  var hasRules: Bool { instrument.funding != nil || tradingStatus != .trading }
+  var hasRules: Bool { instrument.funding != nil || tradingStatus != .trading || !terms.isDefault }
 
   /// Takes the values that a change names.
   package mutating func apply(_ change: InstrumentChange) {
     let isExact = instrument.hasExactFees || change.makesFeesExact
     tradingStatus = change.tradingStatus ?? tradingStatus
+    terms = change.terms.applied(to: terms)
     if let fee = change.makerFee { instrument.funding?.makerFee = fee }
     if let fee = change.takerFee { instrument.funding?.takerFee = fee }
     instrument.funding?.hasExactFees = isExact
@@ -134,7 +155,7 @@ extension Instrument {
   /// Whether the book can keep its accounts exactly. Otherwise the definition is rejected as `invalidInstrument`.
   public var isValid: Bool {
     guard let funding else { return true }
-    return funding.base != funding.quote && funding.minNotional <= .max && valueUnits != nil
+    return funding.base != funding.quote && funding.minNotional <= .max && valueUnits != nil && !funding.hasNegativeRate
   }
 
   /// A value in ticks × lots as an amount of the quote asset; nil if no amount is exactly that.

@@ -1,0 +1,81 @@
+import Primitives
+
+/// An operator's controls of an account: its freeze, its cap on open orders and its own fees.
+/// - Source: `docs/controls.md`.
+extension MatchingEngine {
+  /// Only a cluster under rules 4 logs this entry, so it adopts them too. A lower cap ends no order.
+  @inline(never) mutating func applyAccountChange(_ change: AccountChange, _ dot: Dot, _ tape: inout EventTape) {
+    adoptRules()
+    let (account, before) = (change.account, accountTable[change.account])
+    let terms = change.applied(to: before ?? AccountTerms())
+    guard terms.isValid else { return tape.refuse(dot, .invalidTerms) }
+    guard before != nil || accountTable.changed.count < AccountTable.countMax else {
+      return tape.refuse(dot, .tooManyAccounts)
+    }
+    undoLog.push(UndoRecord(.termsChanged, slot: formerTerms.insert(before), old: account.value))
+    set(terms, of: account)
+    if before == nil { controls.add(openOrders: Int32(clamping: openOrderCount(of: account)), of: account.value) }
+    tape.append(.done(entry: dot))
+    if terms.isFrozen, seam(.freeze, true) {
+      for (_, slot) in slots(of: account.value, in: nil) { cancel(slot, .frozen, &tape) }
+    } else if !terms.isFrozen, before?.isFrozen == true, seam(.thaw, true) {
+      // A cut-off node may still hold orders from before the freeze, or from during it.
+      var all = CancelAll(account: account)
+      all.firstStamp = lastKey.stamp
+      remember(all, dot)
+    }
+  }
+
+  mutating func set(_ terms: AccountTerms?, of account: AccountID) {
+    accountTable[account] = terms
+    controls.set(terms, of: account.value)
+    hasher.set(terms, of: account)
+  }
+
+  /// The accounts whose terms an admin has ever changed, in that order.
+  /// - Complexity: O(such accounts).
+  package var allAccountTerms: [(account: AccountID, terms: AccountTerms)] {
+    accountTable.changed.map { ($0, accountTable[$0] ?? AccountTerms()) }
+  }
+
+  /// Resting orders and waiting stops, in all instruments.
+  /// - Complexity: as `AccountIndex.read`.
+  package mutating func openOrderCount(of account: AccountID) -> Int {
+    if restingOrders + waitingStops == 0 { return 0 }
+    accounts.read(account.value, orders, index, into: &owned)
+    return owned.count
+  }
+
+  func isFrozen(_ account: AccountID) -> Bool { controls[controls.find(account.value)].isFrozen }
+
+  /// Judges a new order by its account's terms.
+  /// - Returns: false if the order has ended, which the tape then says.
+  @inline(never) func passesControls(_ order: Order, _ dot: Dot, _ tape: inout EventTape) -> Bool {
+    let row = controls[controls.find(order.account.value)]
+    if row.isFrozen, order.firstWord != 0 {
+      tape.append(.accepted(order: dot))
+      tape.append(.cancelled(order: dot, reason: .frozen, openLots: order.quantityLots))
+    } else if row.isFrozen {
+      tape.refuse(dot, .frozen)
+    } else if order.mayStayOpen, !seam(.orderCap, row.hasRoom) {
+      tape.refuse(dot, .tooManyOrders)
+    } else {
+      return true
+    }
+    return false
+  }
+
+  /// The rates of a fill between two accounts.
+  @inline(__always) func fees(in book: UInt32, maker: UInt64, taker: UInt64) -> FillFees {
+    let usual = books[book].money.fees
+    guard !controls.isEmpty, books[book].money.isFunded else { return usual }
+    let takerFee = (controls[controls.find(taker)].takerFee ?? usual.taker).exact(usual.taker.isExact)
+    let makerFee = (controls[controls.find(maker)].makerFee ?? usual.maker).exact(usual.maker.isExact)
+    return FillFees(maker: seam(.rebate, true) ? makerFee.covered(by: takerFee) : makerFee, taker: takerFee)
+  }
+}
+
+extension Order {
+  /// Whether it can rest or wait, and so needs room under its account's cap.
+  package var mayStayOpen: Bool { type == .stop || type == .stopLimit || isResubmittable }
+}
