@@ -9,12 +9,16 @@ package enum LoadFlow: String, CaseIterable, Sendable {
   case market
   /// The same with money.
   case funded
+  /// The same with price bands, and with a rebate, a taker rate and a cap for every account.
+  case terms
   /// `PairedFlow`.
   case paired
 
   private static let accountsMax = 1_000
   /// Each account has a connection, and a node takes fewer than `Limits.connectionsMax` of them.
   private static let accountsPerNodeMax = 800
+
+  package var isFunded: Bool { self == .funded || self == .terms }
 
   package func accounts(nodes: Int) -> [AccountID] {
     let count = self == .paired ? 1 : min(Self.accountsMax, Self.accountsPerNodeMax * nodes)

@@ -24,6 +24,8 @@ extension BenchCommand {
                    44 % cancels, a gateway in each node; but 1,000 accounts,
                    each with a connection of its own
           funded   the same with money: every account has deposits
+          terms    funded, with price bands; every account has a rebate, a taker
+                   fee and a cap on open orders of its own
           paired   the simplest orders: one account, no ids, no cancels, no
                    gateway; half of them rest, and half trade with those
 

@@ -16,7 +16,7 @@ extension ReplicateReport {
       return natsGoal(run, limit: 1_000)
         + goal("audit_lag_ms_max", limit: Run.tablesMillisecondsMax, run.tablesBehindMilliseconds) + drops
     }
-    return (run.rate == 0 ? natsGoal(run, limit: plan.workload == .funded ? 400 : 333) : latencyGoals(run)) + drops
+    return (run.rate == 0 ? natsGoal(run, limit: plan.workload.isFunded ? 400 : 333) : latencyGoals(run)) + drops
   }
 
   /// Holds a rate against the peak of NATS JetStream with its default settings.

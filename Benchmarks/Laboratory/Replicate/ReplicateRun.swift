@@ -20,7 +20,7 @@ struct ReplicateRun: Sendable {
 
   func run() async throws -> ReplicateReport {
     var report = ReplicateReport(plan: plan)
-    let record = try await plan.workload == .funded ? fundedInstrument() : cluster.instrument()
+    let record = try await plan.workload.isFunded ? fundedInstrument() : cluster.instrument()
     if plan.searchTables {
       var run = try await measure(record.dot, rate: nil, plan.seconds)
       run.rate = run.ordersPerSecond
@@ -63,8 +63,20 @@ struct ReplicateRun: Sendable {
       RandomFlow.Configuration().deposits(for: record.instrument, besides: $0).compactMap(\.transfer)
     }
     try await cluster.ask("n1") { try await $0.submitAll(deposits.map(EngineCommand.transfer)) }
+    if plan.workload == .terms { try await cluster.ask("n1") { try await $0.submitAll(terms(of: record.dot)) } }
     if let failure = try await cluster.disagreement().first { throw BenchFailure(failure) }
     return record
+  }
+
+  /// Every order is checked against these terms, and passes.
+  private func terms(of instrument: Dot) throws -> [EngineCommand] {
+    var change = InstrumentChange(instrument: instrument)
+    change.terms.setBands(width: try Multiplier(decimal: "0.5"))
+    let (maker, taker) = try (FeeRate(signedDecimal: "-0.0001"), FeeRate(decimal: "0.001"))
+    let accounts = plan.workload.accounts(nodes: plan.nodes).map {
+      AccountChange(account: $0, makerFee: .set(maker), takerFee: .set(taker), openOrdersMax: .set(100_000))
+    }
+    return [.change(change)] + accounts.map(EngineCommand.account)
   }
 
   /// Halves the interval in which the highest rate lies.
