@@ -73,7 +73,8 @@ public struct AccountTrade: Hashable, Sendable, ByteRecord {
   public var isMaker: Bool
   public var priceTicks: Int64
   public var quantityLots: Int64
-  /// The rate that this side paid. `FeeRate.commission` gives the asset and the amount.
+  /// The rate that held for this side: the account's own, or else the instrument's. `FeeRate.commission` gives the fee.
+  /// A maker's rate may be negative: then the fee is 0, and there is a `rebate`.
   public var feeRate = FeeRate.zero
 
   public init(
@@ -106,6 +107,11 @@ public struct AccountTrade: Hashable, Sendable, ByteRecord {
       feeRate = try field(\.feeRate)
       try field.require(feeRate != .zero, "fee rate")
     }
+  }
+
+  /// The part of the taker's fee that this side got, in the asset that it paid with; nil unless its rate is negative.
+  public func rebate(in instrument: Instrument) -> (asset: Asset, amount: Amount)? {
+    feeRate.rebate(for: side, priceTicks: priceTicks, quantityLots: quantityLots, in: instrument)
   }
 }
 

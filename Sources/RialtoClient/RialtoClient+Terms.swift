@@ -1,6 +1,9 @@
 /// The terms of accounts.
 extension RialtoClient {
   /// Changes an account's terms, and waits until that is final. It needs the scope `admin`, and rules 4.
+  ///
+  /// A reconnecting client never repeats a change whose outcome is unknown, because the copy could undo a later change.
+  /// Look at `usage` before you send it again.
   /// - Throws: as `execute`.
   public func changeTerms(
     _ change: AccountChange, timeoutMilliseconds: UInt64 = 10_000
@@ -19,5 +22,16 @@ extension RialtoClient {
 extension RequestRefusal {
   package static var hasNoTerms: RequestRefusal {
     RequestRefusal(.unsupported, "accounts have terms only once every node runs version 0.4.0; see `rialto status`")
+  }
+}
+
+extension PriceBands {
+  /// The width from which `setBands` makes exactly these bounds; nil if there is none.
+  package var width: Multiplier? {
+    guard let upper = self[.limitBidUp], upper >= .one else { return nil }
+    let width = Multiplier(millionths: upper.millionths - Multiplier.one.millionths)
+    var change = TradingTermsChange()
+    change.setBands(width: width)
+    return change.applied(to: TradingTerms()).bands == self ? width : nil
   }
 }

@@ -39,8 +39,10 @@ import Testing
     let (asset, most, rate) = (Asset(name)!, Amount(units: .max), FeeRate(billionths: FeeRate.billionthsMax)!)
     let step = try #require(Increment(mantissa: 999_999_999, scale: 18))
     let funding = Funding(base: asset, quote: asset, makerFee: rate, takerFee: rate, minNotional: most)
-    let listing = Listing(
+    var listing = Listing(
       dot: last, instrument: Instrument(symbol: Symbol(name)!, tick: step, lot: step, funding: funding))
+    (listing.terms.priceStepTicks, listing.terms.quantityStepLots) = (Limits.priceTicksMax, Limits.quantityLotsMax)
+    for bound in PriceBound.allCases { listing.terms.bands[bound] = bound.isUpper ? Multiplier.max : .one }
     var audit = AssetAudit(asset: asset)
     (audit.supply, audit.free, audit.locked, audit.needed) = (most, most, most, most)
     (audit.accounts, audit.wrongAccounts) = (.max, .max)
@@ -48,13 +50,15 @@ import Testing
     let record = TransferRecord(
       Transfer(.payment(to: AccountID(.max)), most, asset, account: AccountID(.max), id: id), entry: last,
       stamp: Stamp(.max), rejection: .invalidTransfer)
-    func rows<Row>(_ row: Row) -> [Row] { Array(repeating: row, count: MoneyAnswer.rowsMax) }
+    func rows<Row>(_ row: Row, _ count: Int = MoneyAnswer.rowsMax) -> [Row] { Array(repeating: row, count: count) }
+    let part = CatalogUpdate.rowsMax
     var random = RandomMessages(seed: 1)
     var order = random.accountOrder()
     (order.detail.quoteValue, order.detail.instrument) = (.min, last)
     #expect(try HistoryAnswer(bytes: HistoryAnswer.orders([order]).bytes) == .orders([order]))
     for bytes in [
-      CatalogUpdate(listings: rows(listing), assets: rows(asset), isTruncated: true).bytes,
+      CatalogUpdate(listings: rows(listing, part), assets: rows(asset, part), isTruncated: true).bytes,
+      MoneyAnswer.listings(rows(listing)).bytes,
       MoneyAnswer.audit(FundsAudit(stamp: Stamp(.max), assets: rows(audit))).bytes,
       MoneyAnswer.transfers(TransferPage(records: Array(repeating: record, count: TransferPage.countMax), next: .max))
         .bytes,

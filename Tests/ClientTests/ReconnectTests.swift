@@ -100,6 +100,18 @@ struct ReconnectTests {
     #expect(second.commands == [named(1), transfer, named(3)] && client.address == second.address)
   }
 
+  /// A copy could undo what another admin has changed since.
+  @Test func aChangeOfTermsIsNotSentAgain() async throws {
+    let (first, second) = (try await StandInNode(script: StandInNode.diesAtCommand), try await StandInNode())
+    let client = try await reconnectingClient(first, second)
+    let commands: [EngineCommand] = [
+      .account(AccountChange(account: AccountID(7), isFrozen: false)),
+      .change(InstrumentChange(instrument: Dot("0-1")!, status: TradingStatus.postOnly)), named(1),
+    ]
+    #expect(try await outcomes(commands, client) == ["unknown", "unknown", "accepted"])
+    #expect(second.commands == [named(1)])
+  }
+
   @Test func anAwaitedCallThrowsIfAnOutcomeIsUnknown() async throws {
     for isExecuted in [false, true] {
       let (first, second) = (try await StandInNode(script: StandInNode.diesAtCommand), try await StandInNode())

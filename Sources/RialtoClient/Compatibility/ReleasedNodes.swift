@@ -20,7 +20,9 @@ extension NodeDialler {
 extension RialtoClient {
   /// The refusal of a command that the node cannot decode.
   var tooOldForCommand: RequestRefusal {
-    let text = "this node's version has no exact fees or terms of accounts; upgrade every member"
+    let text =
+      "this node's version has no exact fees, terms of accounts, steps, price bands or status post-only; "
+      + "upgrade every member"
     return keepsMoney ? RequestRefusal(.unsupported, text) : .keepsNoMoney
   }
 }

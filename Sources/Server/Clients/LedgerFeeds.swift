@@ -52,7 +52,7 @@ struct CatalogFeed {
     let changed = listings.filter { sentListings?[$0.dot]?.isIdentical(to: $0) != true }
     let added = assets.filter { !sentAssets.contains($0) }
     guard sentListings == nil || !changed.isEmpty || !added.isEmpty else { return [] }
-    return parts(changed, added, rowsMax: MoneyAnswer.rowsMax, CatalogUpdate.init(listings:assets:isTruncated:))
+    return parts(changed, added, rowsMax: CatalogUpdate.rowsMax, CatalogUpdate.init(listings:assets:isTruncated:))
   }
 }
 

@@ -20,14 +20,17 @@ extension NodeServer {
       guard replica.healthState.serves else { return RequestRefusal.rebuilding.text }
       // A repeat moves nothing.
       if replica.withBook({ $0.transfer(transfer.id, owner: nil) != nil }) { continue }
-      if session.booksPaidOut, let shortfall = shortfall(of: transfer) { return shortfall }
+      if session.booksPaidOut, let obstacle = obstacle(to: transfer) { return obstacle }
       if !session.booksPaidOut, awaitsReconciliation { return Reconciliation.refusalText }
     }
     return nil
   }
 
   /// A rejection would stand for ever, and the money that was paid out would stay in the account.
-  private func shortfall(of withdrawal: Transfer) -> String? {
+  private func obstacle(to withdrawal: Transfer) -> String? {
+    if replica.withBook({ $0.refusal(of: withdrawal) }) == .frozen {
+      return "the account is frozen; unfreeze it for this booking with `rialto account set`. The id stays unused"
+    }
     let balances = withdrawal.from.map { account in replica.withBook { $0.balances(of: account) } } ?? []
     let balance = balances.first { $0.asset == withdrawal.asset }
     guard balance?.free ?? .zero < withdrawal.amount else { return nil }

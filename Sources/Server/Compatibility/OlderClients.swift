@@ -7,7 +7,7 @@ import RialtoClient
 // They get the nearest reason that they know, and 0.1.0 gets no field of money.
 //
 // Of an exact rate 0.3.0 gets the number. A fee that it computes from that is too high by less than a step, so it never
-// counts on money that the account lacks.
+// counts on money that the account lacks. For the same reason it gets a negative rate as 0. It sees no steps or bands.
 
 extension RejectReason {
   var withoutMoney: RejectReason {
@@ -77,7 +77,7 @@ extension AccountOrder {
 extension AccountTrade {
   fileprivate func known(to features: Features) -> AccountTrade {
     var trade = self
-    trade.feeRate = features.contains(.money) ? feeRate.exact(false) : .zero
+    trade.feeRate = features.contains(.money) ? feeRate.released : .zero
     return trade
   }
 }
@@ -134,9 +134,13 @@ extension ClientCall {
 
 // MARK: Money
 
+extension FeeRate {
+  fileprivate var released: FeeRate { isNegative ? .zero : exact(false) }
+}
+
 extension Listing {
-  fileprivate var withPlainRates: Listing {
-    Listing(dot: dot, instrument: instrument.withExactFees(false), status: tradingStatus)
+  fileprivate var released: Listing {
+    Listing(dot: dot, instrument: instrument.withExactFees(false), status: TradingStatus(status))
   }
 }
 
@@ -150,7 +154,7 @@ extension MoneyAnswer {
   func known(to features: Features) -> MoneyAnswer {
     guard !features.isCurrent else { return self }
     switch self {
-    case .listings(let listings): return .listings(listings.map(\.withPlainRates))
+    case .listings(let listings): return .listings(listings.map(\.released))
     case .transfer(let record): return .transfer(record?.known(to: features))
     case .transfers(var page):
       page.records = page.records.map { $0.known(to: features) }
@@ -172,7 +176,7 @@ extension FundsUpdate {
 extension CatalogUpdate {
   func known(to features: Features) -> CatalogUpdate {
     guard !features.isCurrent else { return self }
-    return CatalogUpdate(listings: listings.map(\.withPlainRates), assets: assets, isTruncated: isTruncated)
+    return CatalogUpdate(listings: listings.map(\.released), assets: assets, isTruncated: isTruncated)
   }
 }
 
@@ -187,7 +191,7 @@ extension Answer {
       outcome.reason = features.reason(rejection, CancelCause(rawValue: outcome.reason)) ?? 0
       return .fate(outcome)
     case .effect(var effect):
-      (effect.listing, effect.rates) = (effect.listing?.withPlainRates, effect.rates.map { $0.exact(false) })
+      (effect.listing, effect.rates) = (effect.listing?.released, effect.rates.map(\.released))
       effect.rejection = features.known(effect.rejection)
       return .effect(effect)
     case .items(var items):
@@ -201,7 +205,7 @@ extension Answer {
 extension LedgerItem {
   fileprivate func known(to features: Features) -> LedgerItem {
     switch self {
-    case .listing(let listing): .listing(listing.withPlainRates)
+    case .listing(let listing): .listing(listing.released)
     case .transfer(let number, let record): .transfer(number: number, record?.known(to: features))
     case .balance, .deadline, .supply: self
     }

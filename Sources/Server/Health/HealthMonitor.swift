@@ -205,7 +205,7 @@ extension RefusalReason {
       RequestRefusal(
         .tooMany, limitOf: account,
         "it has used its transfer ids for refused payments, and the book would refuse this one; pay another account "
-          + "no more than the free balance")
+          + "no more than the free balance, and nothing while frozen")
     case .olderProgram:
       RequestRefusal(
         .unsupported,

@@ -13,6 +13,8 @@ extension NodeServer {
   /// Answers a question that shares no look at the final book.
   func answer(_ question: MoneyQuestion, _ call: ClientCall, isFinal: Bool) {
     if case .audit(let after) = question { return audit(after: after, call) }
+    // Only a look can count open orders.
+    if case .usage = question { return lookAtLedger([(question, call)]) }
     let reader = ledgerReader(at: isFinal ? replica.finalThrough : replica.clockStamp)
     call.send(replica.withBook { reader.answer(question, for: call.session.confinement, from: $0) })
   }
@@ -38,8 +40,15 @@ extension NodeServer {
     let answers = replica.withFinalBook { [followers] book in
       followers.look(at: book, stamp: stamp)
       var answers: [Result<MoneyAnswer, RequestRefusal>] = []
+      // Counting visits all orders of an account, so its questions share one count.
+      var openOrders: [AccountID: Int] = [:]
       for (question, call) in questions {
-        answers.append(reader.answer(question, for: call.session.confinement, from: book))
+        var answer = reader.answer(question, for: call.session.confinement, from: book)
+        if case .usage(let account) = question, case .success(.usage(var usage)) = answer {
+          usage.openOrders = openOrders[account] ?? book.openOrderCount(of: account)
+          (openOrders[account], answer) = (usage.openOrders, .success(.usage(usage)))
+        }
+        answers.append(answer)
       }
       return answers
     }
