@@ -17,6 +17,7 @@ public actor Gateway {
   nonisolated let trading: Trading
   nonisolated let access: Access
   nonisolated let cluster: ClusterReporter
+  nonisolated let statements: StatementDownloads
   let origins: OriginPolicy
   private(set) var listener: HTTPListener?
 
@@ -36,6 +37,7 @@ public actor Gateway {
     access = Access(configuration, upstream)
     trading = Trading(configuration, upstream, marketData, access, on: executor)
     cluster = ClusterReporter(configuration, upstream, marketData, on: executor)
+    statements = StatementDownloads(trading, on: executor)
     origins = OriginPolicy(trusted: configuration.origins, listenHost: configuration.listen.host, access: access)
   }
 
@@ -73,6 +75,7 @@ public actor Gateway {
   private func close() async {
     await listener?.close()
     listener = nil
+    await statements.stop()
     await trading.stop()
     await marketData.stop()
     await cluster.stop()
@@ -180,6 +183,9 @@ public actor Gateway {
     case .accountTrades: Answer(try await trading.accountTrades(call))
     case .commission: Answer(try await marketData.market(call).commissions)
     case .orderLimit: Answer(access.limits.json(of: try call.signer()))
+    case .deposits, .withdrawals: Answer(try await trading.capitalHistory(call))
+    case .fiatOrders: Answer(try await trading.fiatOrders(call))
+    case .statement: preconditionFailure("only HTTP has statements, and StatementDownloads serves them")
     case .createListenKey, .renewListenKey, .endListenKey: Answer(try access.listenKey(call))
     case .transfer: Answer(try await trading.transfer(call))
     case .transfers: Answer(try await trading.transfers(call))

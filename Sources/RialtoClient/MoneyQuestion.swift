@@ -8,6 +8,9 @@
 /// | 4 | an account's transfers, newest first | account · [number to end before] · count |
 /// | 5 | the audit | [asset to start after] |
 /// | 6 | an account's terms and usage | account |
+/// | 7 | an account's totals, once a majority confirms that they are current | account |
+/// | 8 | a page of an account's movements | `MovementRange` |
+/// | 9 | an account's deposits or withdrawals | `ExternalTransferSearch` |
 package enum MoneyQuestion: Hashable, Sendable, ByteMessage {
   case listings(after: Dot, ReadLevel)
   case funds(AccountID, after: Asset?, ReadLevel)
@@ -15,11 +18,14 @@ package enum MoneyQuestion: Hashable, Sendable, ByteMessage {
   case transfers(AccountID, before: UInt64?, count: Int)
   case audit(after: Asset?)
   case usage(AccountID)
+  case totals(AccountID)
+  case movements(MovementRange)
+  case externalTransfers(ExternalTransferSearch)
 
   package var level: ReadLevel {
     switch self {
     case .listings(_, let level), .funds(_, _, let level): level
-    case .transfer, .transfers, .audit, .usage: .final
+    case .transfer, .transfers, .audit, .usage, .totals, .movements, .externalTransfers: .final
     }
   }
 
@@ -31,6 +37,9 @@ package enum MoneyQuestion: Hashable, Sendable, ByteMessage {
     case .transfers(let account, let before, let count): writer.writeKind(4, account, before, count)
     case .audit(let after): writer.writeKind(5, after)
     case .usage(let account): writer.writeKind(6, account)
+    case .totals(let account): writer.writeKind(7, account)
+    case .movements(let range): writer.writeKind(8, range)
+    case .externalTransfers(let search): writer.writeKind(9, search)
     }
   }
 
@@ -45,6 +54,9 @@ package enum MoneyQuestion: Hashable, Sendable, ByteMessage {
         count: reader.readVarint("count", in: 1...TransferPage.countMax))
     case 5: self = .audit(after: try reader.readField())
     case 6: self = .usage(try reader.readField())
+    case 7: self = .totals(try reader.readField())
+    case 8: self = .movements(try reader.readField())
+    case 9: self = .externalTransfers(try reader.readField())
     case let kind: throw .unknown(field: "money question", value: UInt64(kind))
     }
   }
@@ -62,6 +74,11 @@ package enum MoneyAnswer: Hashable, Sendable, ByteMessage {
   case transfers(TransferPage)
   case audit(FundsAudit)
   case usage(AccountUsage)
+  case totals(LedgerTotals)
+  case movements(MovementPage)
+  case externalTransfers([TransferRecord], total: UInt64)
+  /// Tells a member that this node has only the movements after a stamp. Those after `lasting` stay for a while.
+  case historyBegins(Stamp, lasting: Stamp)
 
   package func write(to writer: inout ByteWriter) {
     switch self {
@@ -71,6 +88,10 @@ package enum MoneyAnswer: Hashable, Sendable, ByteMessage {
     case .transfers(let page): writer.writeKind(4, page)
     case .audit(let audit): writer.writeKind(5, audit)
     case .usage(let usage): writer.writeKind(6, usage)
+    case .totals(let totals): writer.writeKind(7, totals)
+    case .movements(let page): writer.writeKind(8, page)
+    case .externalTransfers(let records, let total): writer.writeKind(9, records, total)
+    case .historyBegins(let stamp, let lasting): writer.writeKind(10, stamp, lasting)
     }
   }
 
@@ -82,6 +103,11 @@ package enum MoneyAnswer: Hashable, Sendable, ByteMessage {
     case 4: self = .transfers(try reader.readField())
     case 5: self = .audit(try reader.readField())
     case 6: self = .usage(try reader.readField())
+    case 7: self = .totals(try reader.readField())
+    case 8: self = .movements(try reader.readField())
+    case 9:
+      self = try .externalTransfers(reader.readList("transfers", max: TransferPage.countMax), total: reader.readField())
+    case 10: self = try .historyBegins(reader.readField(), lasting: reader.readField())
     case let kind: throw .unknown(field: "money answer", value: UInt64(kind))
     }
   }

@@ -29,10 +29,10 @@ enum StoreSchema {
     let countsPrevented = try countsPrevented(database)
     let keepsPresent = try hasTable("present_pieces", database)
     let keepsMoney = try hasMoneyTables(database)
-    let exports = try hasExportIndexes(database)
+    let hasIndexes = try hasExportIndexes(database) ? hasTransferLists(database) : false
     let marksHistory = try hasTable(spansTable, database)
     let missing = try missingLaterTables(database)
-    if notesChanges && countsPrevented && keepsPresent && keepsMoney && exports && marksHistory && missing.isEmpty {
+    if notesChanges && countsPrevented && keepsPresent && keepsMoney && hasIndexes && marksHistory && missing.isEmpty {
       return
     }
     try database.transaction {
@@ -47,6 +47,7 @@ enum StoreSchema {
         try database.execute(moneySQL)
       }
       try database.execute(exportSQL)
+      try database.execute(transferListsSQL)
       try database.execute(historySQL)
       try database.execute(spansSQL)
       for table in missing { try database.execute(table.sql) }

@@ -17,7 +17,8 @@ import Testing
       book.apply(.transfer(transfer), at: dot, stamp: Stamp(number), into: &tape)
     }
     for attested in UInt64(0)...3 {
-      let reader = LedgerReader(stamp: Stamp(3), finalKey: book.newestKey, attestedThrough: Stamp(attested))
+      let point = LedgerPoint(key: book.newestKey, entries: 0, fills: 0)
+      let reader = LedgerReader(stamp: Stamp(3), point: point, attestedThrough: Stamp(attested))
       var told: [UInt64] = []
       for number in UInt64(1)...3 {
         let answer = reader.answer(.transfer(TransferID(number), owner: nil), for: nil, from: book)

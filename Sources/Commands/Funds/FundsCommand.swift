@@ -5,7 +5,9 @@ import RialtoClient
 struct FundsCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "funds", abstract: "Move money, show balances and audit the ledger.",
-    subcommands: [Deposit.self, Withdraw.self, Pay.self, Show.self, History.self, Audit.self, Reconcile.self])
+    subcommands: [
+      Deposit.self, Withdraw.self, Pay.self, Show.self, History.self, Statement.self, Audit.self, Reconcile.self,
+    ])
 
   struct Show: AsyncParsableCommand, ReviewsOptions {
     static let configuration = CommandConfiguration(

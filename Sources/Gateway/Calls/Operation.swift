@@ -7,6 +7,7 @@ enum Operation: Int, CaseIterable, Sendable {
   case tradeFee, systemStatus, delistSchedule, accountStatus, keyRestrictions
   case placeOrder, testOrder, order, cancelOrder, openOrders, cancelOpenOrders, allOrders, cancelReplace, amendOrder
   case account, accountTrades, commission, orderLimit
+  case deposits, withdrawals, fiatOrders, statement
   case createListenKey, renewListenKey, endListenKey
   case transfer, transfers, audit, instruments, defineInstrument, changeInstrument, cancelAfter
 
@@ -35,6 +36,7 @@ enum Operation: Int, CaseIterable, Sendable {
     static let common: Set = ["apiKey", "signature", "timestamp", "recvWindow", "returnRateLimits"]
     static let markets = ["symbol", "symbols", "symbolStatus"]
     static let rows = ["symbol", "startTime", "endTime", "limit"]
+    static let capital = ["coin", "status", "startTime", "endTime", "offset", "limit"]
     static let namedOrder = ["symbol", "orderId", "origClientOrderId"]
     static let terms = ["symbol", "makerFee", "takerFee", "minNotional"]
     static let newOrder = [
@@ -48,7 +50,7 @@ enum Operation: Int, CaseIterable, Sendable {
     let parameters: Set<String>
 
     /// Whether only Rialto has it.
-    var isOwn: Bool { name?.hasPrefix("rialto.") == true }
+    var isOwn: Bool { request.contains(" /rialto/") }
 
     /// - Parameters:
     ///   - request: method and path.
@@ -110,6 +112,11 @@ enum Operation: Int, CaseIterable, Sendable {
     case .accountTrades: Route("GET /api/v3/myTrades", "myTrades", .read, Route.rows + ["orderId", "fromId"])
     case .commission: Route("GET /api/v3/account/commission", "account.commission", .read, ["symbol"])
     case .orderLimit: Route("GET /api/v3/rateLimit/order", "account.rateLimits.orders", .read)
+    case .deposits: Route("GET /sapi/v1/capital/deposit/hisrec", nil, .read, Route.capital + ["txId"])
+    case .withdrawals: Route("GET /sapi/v1/capital/withdraw/history", nil, .read, Route.capital + ["withdrawOrderId"])
+    case .fiatOrders:
+      Route("GET /sapi/v1/fiat/orders", nil, .read, ["transactionType", "beginTime", "endTime", "page", "rows"])
+    case .statement: Route("GET /rialto/v1/statement", nil, .read, ["account", "since", "until", "format"])
     case .createListenKey: Route("POST /api/v3/userDataStream", nil, .key)
     case .renewListenKey: Route("PUT /api/v3/userDataStream", nil, .key, ["listenKey"])
     case .endListenKey: Route("DELETE /api/v3/userDataStream", nil, .key, ["listenKey"])
@@ -133,7 +140,7 @@ enum Operation: Int, CaseIterable, Sendable {
 
   private static let routes = allCases.map(\.route)
   private static let parameterNames = routes.map { Form.Names($0.parameters) }
-  private static let apiParameters = Set(routes.filter { !$0.isOwn }.flatMap(\.parameters))
+  private static let apiParameters = Set(routes.filter { $0.request.contains(" /api/") }.flatMap(\.parameters))
   static let commonParameters = Route.common
 
   /// The operations of one path.

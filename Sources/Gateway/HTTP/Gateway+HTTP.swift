@@ -59,6 +59,9 @@ extension Gateway {
   private func serve(_ call: Call, _ responder: Responder) {
     let tell: AnswerHandler = { self.finish(with: $0, responder) }
     if call.operation == .placeOrder, trading.assumeIsolated({ $0.placeOrderDirectly(call, tell: tell) }) { return }
+    if call.operation == .statement {
+      return statements.assumeIsolated { downloads in downloads.start(call, responder) { tell(.failure($0)) } }
+    }
     // The rest asks other nodes and starts processes, which must not hold up the loop.
     let preferred = responder.path.hasPrefix("/api/") ? executor : nil
     Task(executorPreference: preferred) { await self.answer(call, tell: tell) }

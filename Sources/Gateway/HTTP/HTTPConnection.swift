@@ -25,7 +25,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
     case receiving
     /// Can transition to: `idle`, `receiving`, `streaming`, `draining`.
     case answering
-    /// The last answer continues until one side closes.
+    /// The last answer comes in pieces. Can transition to: `draining`.
     case streaming
     /// The system has not taken all of the last answer yet. Can transition to: `ending`.
     case draining
@@ -219,6 +219,16 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
     return context.channel
   }
 
+  /// The same for a long body that does end. Call `end` after it.
+  /// - Returns: nil also if the request wants no body.
+  func beginDownload(_ response: consuming HTTPResponse) -> DownloadBody? {
+    if !framing.isHTTP10 { response["Transfer-Encoding"] = "chunked" }
+    guard let channel = beginStream(response) else { return nil }
+    if framing.hasBody { return DownloadBody(channel: channel, isChunked: !framing.isHTTP10) }
+    end()
+    return nil
+  }
+
   private func write(_ buffer: ByteBuffer) { context?.writeAndFlush(Self.wrapOutboundOut(buffer), promise: nil) }
 
   // MARK: Ending
@@ -247,7 +257,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
     }
   }
 
-  private func end() {
+  func end() {
     isLast = true
     waiting = []
     state = .draining

@@ -70,12 +70,13 @@ final class HTTPRequest: @unchecked Sendable {
 struct HTTPResponse: Sendable {
   /// How a request's method and version shape its answer.
   struct Framing {
-    fileprivate let hasBody: Bool
-    fileprivate let namesKeepAlive: Bool
+    let hasBody: Bool
+    /// Such a client needs to be told of keep-alive, and knows no chunks.
+    let isHTTP10: Bool
 
     /// - Parameter request: nil if it could not be read.
     init(_ request: HTTPRequestHead?) {
-      (hasBody, namesKeepAlive) = (request?.method != .HEAD, request?.version == .http1_0)
+      (hasBody, isHTTP10) = (request?.method != .HEAD, request?.version == .http1_0)
     }
   }
 
@@ -145,7 +146,7 @@ struct HTTPResponse: Sendable {
       cursor.write(header: "Date", date)
       if isLast {
         cursor.write(header: "Connection", "close")
-      } else if framing.namesKeepAlive {
+      } else if framing.isHTTP10 {
         cursor.write(header: "Connection", "keep-alive")
       }
       if status != 204 {

@@ -122,14 +122,14 @@ extension Call {
   var isAdmin: Bool { account?.scopes.contains(.admin) == true }
 
   /// Only an admin could have meant another account.
-  fileprivate func warnOfDefaultAccount() {
+  func warnOfDefaultAccount() {
     guard isAdmin, let own = account?.account, parameters["account"] == nil else { return }
     parameters.warn("Parameter 'account' was not sent, so the key's own account \(own) was assumed.")
   }
 
   /// The account that the parameter `account` names, or else the signer's.
   /// - Throws: -2015 if it is another one, and the key is no admin's.
-  fileprivate func subject() throws(APIError) -> AccountID {
+  func subject() throws(APIError) -> AccountID {
     let own = try signer()
     guard let named = try parameters.account("account"), named != own else { return own }
     guard isAdmin else { throw .permission }

@@ -6,13 +6,13 @@ import RialtoClient
 struct LedgerReader {
   /// The stamp that answers carry.
   private let stamp: Stamp
-  /// Transfers with a later key are not final.
-  private let finalKey: OrderKey
+  /// Later entries are not final.
+  private let point: LedgerPoint
   /// A majority of the members has attested this node's book up to here.
   private let attestedThrough: Stamp
 
-  init(stamp: Stamp, finalKey: OrderKey, attestedThrough: Stamp) {
-    (self.stamp, self.finalKey, self.attestedThrough) = (stamp, finalKey, attestedThrough)
+  init(stamp: Stamp, point: LedgerPoint, attestedThrough: Stamp) {
+    (self.stamp, self.point, self.attestedThrough) = (stamp, point, attestedThrough)
   }
 
   /// - Parameter account: the only account whose transfers may be found by their id; nil for all.
@@ -38,7 +38,13 @@ struct LedgerReader {
     case .transfers(let account, let before, let count):
       return transfers(of: account, before: before, count: count, book).map(MoneyAnswer.transfers)
     case .usage(let account): return book.hasShares ? .success(.usage(book.usage(of: account))) : .failure(.hasNoTerms)
+    case .totals(let account):
+      let totals = book.balances(of: account).map {
+        AccountStatement.Total($0.asset, Amount(units: $0.free.units &+ $0.locked.units))
+      }
+      return .success(.totals(LedgerTotals(point: point, finalThrough: stamp, totals: totals)))
     case .audit: preconditionFailure("FundsAuditor answers audits")
+    case .movements, .externalTransfers: preconditionFailure("the tables answer these")
     }
   }
 
@@ -65,7 +71,7 @@ struct LedgerReader {
   }
 
   private func isFinal(_ record: TransferRecord) -> Bool {
-    OrderKey(stamp: record.stamp, origin: record.entry.origin) <= finalKey
+    OrderKey(stamp: record.stamp, origin: record.entry.origin) <= point.key
   }
 
   private static func page<Row>(_ rows: [Row], _ isAfter: (Row) -> Bool) -> [Row] {

@@ -42,6 +42,8 @@ extension NodeServer {
     case .freshness(let asksMajority): currentMilliseconds == nil || asksMajority && !decidesAlone
     // Operators pay out on "no such transfer".
     case .money(.transfer(let id, let owner)): !decidesAlone && lacksTransfer(id, owner: owner, for: read.call)
+    // Even the only member waits: while it is idle, its final stamp is far behind the present.
+    case .money(.totals): true
     default: false
     }
   }
@@ -54,6 +56,9 @@ extension NodeServer {
 
   func endWithoutMajority(_ read: WaitingReads.Read) {
     guard needsMajority(read) else { return answerFinal(read) }
+    if case .money(.totals) = read.query {
+      return read.call.refuse(.notReady, "a statement from here may be out of date; ask another node (\(causeOfDoubt))")
+    }
     guard case .freshness = read.query else { return read.call.refuse(.unconfirmedAbsence(because: causeOfDoubt)) }
     read.call.answer(.record(FreshnessAnswer.stale(causeOfDoubt).bytes))
   }

@@ -79,15 +79,18 @@ extension NodeServer {
 
   private func ledgerReader(at stamp: Stamp) -> LedgerReader {
     let attested = replica.newestAttestedByMajority
+    let point = LedgerPoint(key: replica.finalKey, entries: replica.finalEntries, fills: replica.finalFills)
     return LedgerReader(
-      stamp: stamp, finalKey: replica.finalKey, attestedThrough: attested == 0 ? .zero : Checkpoint.lastStamp(attested))
+      stamp: stamp, point: point, attestedThrough: attested == 0 ? .zero : Checkpoint.lastStamp(attested))
   }
 }
 
 extension ClientCall {
   fileprivate func send(_ result: Result<MoneyAnswer, RequestRefusal>) {
     switch result {
-    case .success(let found): answer(.record(found.known(to: session.features).bytes))
+    case .success(let found):
+      let bytes = found.known(to: session.features).bytes
+      answerIfFits(bytes.count <= ClientLimits.inspectionBytesMax ? .record(bytes) : nil)
     case .failure(let refusal): refuse(refusal)
     }
   }

@@ -102,6 +102,8 @@ extension NodeServer {
       case .briefStatus:
         call.answerIfFits(QueryAnswer.status(briefStatus(isOnSameHost: call.session.connection.isOnSameHost)))
       case .history(let question): answer(question, call)
+      case .money(.movements(let range)): answer(range, call)
+      case .money(.externalTransfers(let search)): answer(search, call)
       case .money(let question): answer(question, call, isFinal: isFinal)
       case .present(let question): answer(question, call)
       case .leave: leave(call)
@@ -199,7 +201,7 @@ extension NodeServer {
 // MARK: - History
 
 /// A read of orders or trades, which may need the tables or another member.
-private struct HistoryRead {
+struct HistoryRead {
   let call: ClientCall
   /// Begins the refusal if no member knows better.
   var missing: String?
@@ -252,7 +254,7 @@ extension NodeServer {
     }
   }
 
-  private func readTables<Value: Sendable>(
+  func readTables<Value: Sendable>(
     _ kind: BackgroundReader.Kind, _ read: HistoryRead, mayWait: Bool = true,
     _ body: @escaping @Sendable (Store) throws -> Value, then: @escaping (Value) -> Void
   ) {
@@ -380,7 +382,7 @@ extension Query {
   fileprivate func needsLook(hasTentative: Bool) -> Bool {
     switch self {
     case .money(.audit): true
-    case .book, .money(.listings), .money(.funds), .money(.usage): hasTentative
+    case .book, .money(.listings), .money(.funds), .money(.usage), .money(.totals): hasTentative
     default: false
     }
   }

@@ -49,6 +49,9 @@ extension Query {
     case .money(.listings), .unreadable: []
     case .money(.funds(let account, _, _)), .money(.transfers(let account, _, _)), .money(.usage(let account)):
       account == acting ? .read : .admin
+    case .money(.totals(let account)): account == acting ? .read : .admin
+    case .money(.movements(let range)): range.account == acting ? .read : .admin
+    case .money(.externalTransfers(let search)): search.account == acting ? .read : .admin
     // A repeated payment ends with a look at the first one.
     case .money(.transfer(_, let owner)): owner ?? acting != acting ? .admin : key.scopes == .trade ? .trade : .read
     case .history(.order), .history(.orders), .history(.accountTrades), .history(.holdings): .read

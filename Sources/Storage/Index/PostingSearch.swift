@@ -7,9 +7,14 @@ struct PostingSearch {
   /// Rows are sorted by stamp or by number, and then by their primary key.
   var isByNumber = false
   var isFromEnd = false
+  /// The only ones of `keys` that are meant, ascending; nil for all.
+  private var chosen: [UInt64]?
 
   /// Searches all groups of a key.
   init(key: UInt64) { keys = key...key | (1 << Posting.groupBits - 1) }
+
+  /// Searches several keys that have no groups, in one pass.
+  init(among some: [UInt64]) { (keys, chosen) = ((some.min() ?? 0)...(some.max() ?? 0), some.sorted()) }
 
   private struct Hit: Comparable {
     let rank: UInt64
@@ -77,5 +82,16 @@ struct PostingSearch {
   private func overlaps(low: Posting, high: Posting) -> Bool {
     low.key <= keys.upperBound && high.key >= keys.lowerBound && low.stamp <= stamps.upperBound
       && high.stamp >= stamps.lowerBound && low.number <= numbers.upperBound && high.number >= numbers.lowerBound
+      && hasChosenKey(from: low.key, through: high.key)
+  }
+
+  private func hasChosenKey(from low: UInt64, through high: UInt64) -> Bool {
+    guard let chosen else { return true }
+    var (first, end) = (0, chosen.count)
+    while first < end {
+      let middle = (first + end) / 2
+      if chosen[middle] < low { first = middle + 1 } else { end = middle }
+    }
+    return first < chosen.count && chosen[first] <= high
   }
 }

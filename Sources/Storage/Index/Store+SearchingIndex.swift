@@ -36,13 +36,14 @@ extension Store {
   }
 
   func indexedFills(
-    of account: AccountID, in instrument: Dot, _ numbers: ClosedRange<UInt64>, count: Int, fromEnd: Bool
+    of account: AccountID, in instruments: [Dot], _ numbers: ClosedRange<UInt64>, count: Int, fromEnd: Bool
   ) throws(StoreError) -> [OwnedFill]? {
     try withIndex { state in
-      var search = PostingSearch(key: state.keys.key(account, instrument))
+      let wanted = Set(instruments)
+      var search = PostingSearch(among: instruments.map { state.keys.key(account, $0) })
       (search.numbers, search.isByNumber, search.isFromEnd) = (numbers, true, fromEnd)
       return try search.rows(in: chunks(.fills), count: count) { number, _ in
-        guard let found = try ownedFill(number), found.fill.instrument == instrument else { return nil }
+        guard let found = try ownedFill(number), wanted.contains(found.fill.instrument) else { return nil }
         return found.maker.account == account || found.taker.account == account ? found : nil
       }
     }

@@ -99,7 +99,7 @@ extension Store {
   ) throws(StoreError) -> [OwnedFill] {
     let hasBegun = try beginReadingIfNeeded()
     defer { if hasBegun { endReading() } }
-    let indexed = try indexedFills(of: account, in: instrument, numbers, count: count, fromEnd: fromEnd)
+    let indexed = try indexedFills(of: account, in: [instrument], numbers, count: count, fromEnd: fromEnd)
     if let indexed { return indexed }
     let (tables, number) = try accountFills?.source() ?? ("fills f", "f.number")
     let found = try database.rows(
@@ -161,15 +161,15 @@ extension Store {
 
   private static let feeColumns =
     StoredFill.columns.split(separator: ", ").map { "f.\($0), " }.joined() + "r.maker_rate, r.taker_rate"
-  private static let ownedColumns = feeColumns + ", m.account, m.first_dot, t.account, t.first_dot"
-  private static let owners = """
+  static let ownedColumns = feeColumns + ", m.account, m.first_dot, t.account, t.first_dot"
+  static let owners = """
     CROSS JOIN orders m ON m.dot = f.maker CROSS JOIN orders t ON t.dot = f.taker
     LEFT JOIN fill_fees r ON r.number = f.number
     """
 }
 
 extension OwnedFill {
-  fileprivate init(_ row: SQLiteStatement) throws(StoreError) {
+  init(_ row: SQLiteStatement) throws(StoreError) {
     let fill = try StoredFill(row)
     func owner(_ column: CInt, _ dot: Dot) throws(StoreError) -> Owner {
       let first = try row.firstDot(column + 1)

@@ -101,6 +101,7 @@ extension Replica {
 
   /// Key of the newest final entry.
   public var finalKey: OrderKey { orderedLog.finalKey }
+  package var finalFills: UInt64 { orderedLog.finalFills }
 
   /// The size of the run that `takeFinalRun` would give; not 0 if that run rewinds.
   public var finalRunCount: Int { orderedLog.finalRun.items.count + (orderedLog.finalRun.rewind == nil ? 0 : 1) }

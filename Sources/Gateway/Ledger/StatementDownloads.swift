@@ -1,0 +1,100 @@
+import NIOCore
+import RialtoClient
+
+/// Serves `/rialto/v1/statement`. A download holds one page at a time, and sums and formats it off the event loop.
+actor StatementDownloads {
+  private static let downloadsMax = 256
+  /// Of one account.
+  private static let share = 4
+
+  private let trading: Trading
+  private let executor: LoopExecutor
+  private var places = SharedLimit<AccountID>(0, share: share, reserve: downloadsMax)
+  private var tasks: [UInt64: Task<Void, Never>] = [:]
+  private var lastNumber: UInt64 = 0
+
+  nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
+
+  init(_ trading: Trading, on executor: LoopExecutor) {
+    self.trading = trading
+    self.executor = executor
+  }
+
+  /// - Parameter refuse: gets an error that comes before the first byte. A later one cuts the connection.
+  func start(_ call: Call, _ responder: Responder, refuse: @escaping @Sendable (APIError) -> Void) {
+    let request: StatementRequest
+    do { request = try StatementRequest(call) } catch { return refuse(error) }
+    guard places.take(for: request.signer) else {
+      return refuse(APIError(429, -1003, "Too many statements are under way; wait until one has ended.", retryAfter: 1))
+    }
+    lastNumber += 1
+    let number = lastNumber
+    tasks[number] = Task {
+      do throws(ClientError) { try await send(request, responder) } catch { refuse(APIError(ofStatement: error)) }
+      places.release(request.signer)
+      tasks[number] = nil
+    }
+  }
+
+  /// Returns once no download runs any more.
+  func stop() async {
+    for task in tasks.values { task.cancel() }
+    for task in tasks.values { await task.value }
+  }
+
+  private func send(_ request: StatementRequest, _ responder: Responder) async throws(ClientError) {
+    let statement = try await AccountStatement(of: request.account, since: request.since, until: request.until) {
+      [trading] (question) async throws(ClientError) in try await trading.askForStatement(question, as: request.signer)
+    }
+    for text in statement.caveats(askedUntil: request.until) { responder.parameters.warn(text) }
+    if responder.unit != .millisecond {
+      responder.parameters.warn(ignoring: TimeUnit.header, because: "a statement has its times as text")
+    }
+    var response = HTTPResponse(type: request.format == .csv ? "text/csv; charset=utf-8" : "application/json", [])
+    response["Content-Disposition"] = "attachment; filename=\"statement-\(request.account).\(request.format)\""
+    response["Cache-Control"] = "no-store"
+    responder.readers.allow(&response)
+    response.add(warningsOf: responder.parameters)
+    guard let body = responder.connection.beginDownload(response) else { return }
+    do {
+      try await StatementText.write(statement, as: request.format) { @Sendable in try await body.write($0) }
+      try await body.write([])
+      responder.connection.end()
+    } catch {
+      body.channel.close(promise: nil)
+    }
+  }
+}
+
+private struct StatementRequest: Sendable {
+  let signer: AccountID
+  let account: AccountID
+  let since: UInt64
+  let until: UInt64?
+  let format: StatementText.Format
+
+  init(_ call: Call) throws(APIError) {
+    let parameters = call.parameters
+    func time(_ name: String) throws(APIError) -> UInt64? {
+      guard let text = parameters[name] else { return nil }
+      if UInt64(text) != nil { return try parameters.time(name, roundsUp: true) }
+      guard let time = UTCTime(text) else { throw .invalid(name, because: "Send milliseconds, or \(UTCTime.forms).") }
+      return time.milliseconds
+    }
+    try call.operation.check(parameters)
+    (signer, account) = (try call.signer(), try call.subject())
+    call.warnOfDefaultAccount()
+    (since, until) = (try time("since") ?? 0, try time("until"))
+    let formats: [String: StatementText.Format] = ["csv": .csv, "json": .json]
+    format = try parameters.word("format", formats, else: .invalid("format", because: "Send csv or json.")) ?? .json
+    guard since < until ?? .max else { throw .invalid("until", because: "It must be later than 'since'.") }
+  }
+}
+
+extension APIError {
+  fileprivate init(ofStatement error: ClientError) {
+    let isOfPeriod = error.refusalCode == .notFound || error.refusalCode == .malformed
+    let sentence = error.cause.prefix(1).uppercased() + error.cause.dropFirst()
+    self = isOfPeriod ? .invalid("since", because: sentence) : APIError(reading: error)
+  }
+}

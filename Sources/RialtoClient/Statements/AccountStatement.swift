@@ -1,0 +1,212 @@
+/// An account's opening balances, its movements in a period, and its closing balances.
+///
+/// Iterate over it for the movements, oldest first. They come in pages, so memory does not grow with their number. The
+/// iteration ends without an error only if they have led from `opening` to `closing`.
+public struct AccountStatement: AsyncSequence, Sendable {
+  /// Asks a node. Each question may go to another one.
+  package typealias Source = @Sendable (MoneyQuestion) async throws(ClientError) -> MoneyAnswer
+
+  /// The check of the opening balances gives up beyond so many earlier movements.
+  package static let checkedMovementsMax = 2_000_000
+
+  public let account: AccountID
+  /// The period's first millisecond since 1970.
+  public let sinceMilliseconds: UInt64
+  /// The first millisecond after the period: as it was asked for, or else the present.
+  public let untilMilliseconds: UInt64
+  /// Both list the same assets, alphabetically: those that the account had at the start, or has moved.
+  public let opening: [Total]
+  public let closing: [Total]
+  /// Whether all the account's movements, from its very first one, were found to add up to the ledger.
+  ///
+  /// It is false if those before the period are no longer kept, or number more than two million. The opening balances
+  /// are then the ledger's balances less all later movements, and nothing else confirms them.
+  public let isVerified: Bool
+  private let pages: MovementPages
+
+  /// Takes the balances from the book, and adds up the movements from the tables.
+  package init(
+    of account: AccountID, since: UInt64, until: UInt64?, from source: @escaping Source
+  )
+    async throws(ClientError)
+  {
+    guard since < until ?? .max else {
+      throw .requestRefused(RequestRefusal(.malformed, "the period is empty: its end must come after its start"))
+    }
+    guard case .totals(let ledger) = try await source(.totals(account)) else { throw .mismatchedAnswer }
+    let last = Swift.min(until ?? .max, ledger.finalThrough.milliseconds)
+    guard since <= last else {
+      throw .requestRefused(RequestRefusal(.malformed, "the period starts in the future; give an earlier time, in UTC"))
+    }
+    func pages(from first: Stamp, before: Stamp) -> MovementPages {
+      let range = MovementRange(account: account, after: MovementPlace(first), before: before, point: ledger.point)
+      return MovementPages(rest: first < before ? range : nil, source: source)
+    }
+    let (start, end) = (Stamp(milliseconds: since), Stamp(milliseconds: last))
+    let within = try await pages(from: start, before: end).sums()
+    let closing = try await AssetSums(ledger.totals).less(pages(from: end, before: Stamp(.max)).sums())
+    let opening = closing.less(within)
+    let earlier = try await pages(from: .zero, before: start).sumsIfKept(countMax: Self.checkedMovementsMax)
+    if let asset = earlier?.less(opening).held.first ?? opening.overdrawn ?? closing.overdrawn {
+      throw .unbalanced(asset)
+    }
+    let assets = Set(opening.held).union(within.units.keys).sorted()
+    (self.account, sinceMilliseconds, untilMilliseconds, isVerified) = (account, since, last, earlier != nil)
+    (self.opening, self.closing) = (assets.map(opening.total), assets.map(closing.total))
+    self.pages = pages(from: start, before: end)
+  }
+
+  public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(self) }
+
+  public struct AsyncIterator: AsyncIteratorProtocol {
+    private var pages: MovementPages
+    private var balances: AssetSums
+    private let closing: AssetSums
+    private var unread: ArraySlice<Movement> = []
+
+    fileprivate init(_ statement: AccountStatement) {
+      (pages, balances, closing) = (statement.pages, AssetSums(statement.opening), AssetSums(statement.closing))
+    }
+
+    /// - Throws: `ClientError`.
+    public mutating func next() async throws -> Movement? {
+      while unread.isEmpty {
+        guard let page = try await nextPage() else { return nil }
+        unread = page[...]
+      }
+      return unread.popFirst()
+    }
+
+    /// Use it instead of `next`. A page may be empty.
+    package mutating func nextPage() async throws(ClientError) -> [Movement]? {
+      if let page = try await pages.next() { return try withBalances(page) }
+      if let asset = balances.less(closing).held.first { throw .unbalanced(asset) }
+      return nil
+    }
+
+    private mutating func withBalances(_ page: [Movement]) throws(ClientError) -> [Movement] {
+      var page = page
+      for place in page.indices {
+        let (asset, before) = (page[place].asset, balances.units[page[place].asset] ?? 0)
+        let after = before &+ page[place].change
+        guard (after > before) == page[place].isCredit else { throw .unbalanced(asset) }
+        (balances.units[asset], page[place].balance) = (after, Amount(units: after))
+      }
+      return page
+    }
+  }
+}
+
+/// Reads a range page by page.
+private struct MovementPages: Sendable {
+  /// How long to keep asking a node whose tables are behind, or whose queue is full.
+  private static let patience = Duration.seconds(20)
+  private static let pause = Duration.milliseconds(250)
+
+  /// Nil after the last page.
+  var rest: MovementRange?
+  let source: AccountStatement.Source
+
+  mutating func next() async throws(ClientError) -> [AccountStatement.Movement]? {
+    guard let range = rest else { return nil }
+    guard case .movements(let page) = try await answer(to: range) else { throw .mismatchedAnswer }
+    if let next = page.next {
+      guard range.after < next else { throw .protocolViolation("a page of movements does not advance") }
+      rest?.after = next
+    } else {
+      rest = nil
+    }
+    return page.movements
+  }
+
+  private func answer(to range: MovementRange) async throws(ClientError) -> MoneyAnswer {
+    let deadline = ContinuousClock.now + Self.patience
+    while true {
+      do throws(ClientError) {
+        return try await source(.movements(range))
+      } catch {
+        guard case .requestRefused(let refusal) = error, refusal.code == .busy, .now < deadline else { throw error }
+        guard (try? await Task.sleep(for: Self.pause)) != nil else { throw .cancelled }
+      }
+    }
+  }
+
+  /// - Parameter countMax: it stops after the page that exceeds so many movements.
+  func sums(countMax: Int = .max) async throws(ClientError) -> AssetSums {
+    var (pages, sums) = (self, AssetSums([]))
+    while sums.count <= countMax, let page = try await pages.next() { sums.add(page) }
+    return sums
+  }
+
+  /// Nil if no member has all the movements, or there are too many.
+  func sumsIfKept(countMax: Int) async throws(ClientError) -> AssetSums? {
+    do throws(ClientError) {
+      let sums = try await sums(countMax: countMax)
+      return sums.count <= countMax ? sums : nil
+    } catch {
+      guard case .requestRefused(let refusal) = error, refusal.code == .notFound else { throw error }
+      return nil
+    }
+  }
+}
+
+/// Units of 10^-18 for each asset. They wrap, so a sum below 0 lies above `Amount.max`.
+private struct AssetSums {
+  var units: [Asset: UInt128] = [:]
+  /// Of the movements that were added.
+  private(set) var count = 0
+
+  init(_ totals: [AccountStatement.Total]) { for total in totals { units[total.asset] = total.amount.units } }
+
+  /// The assets whose sum is not 0, alphabetically.
+  var held: [Asset] { units.filter { $0.value != 0 }.keys.sorted() }
+  var overdrawn: Asset? { held.first { total($0).amount > .max } }
+
+  func total(_ asset: Asset) -> AccountStatement.Total { .init(asset, Amount(units: units[asset] ?? 0)) }
+
+  mutating func add(_ movements: [AccountStatement.Movement]) {
+    for movement in movements { units[movement.asset, default: 0] &+= movement.change }
+    count += movements.count
+  }
+
+  func less(_ other: AssetSums) -> AssetSums {
+    var result = self
+    for (asset, sum) in other.units { result.units[asset, default: 0] &-= sum }
+    return result
+  }
+}
+
+extension ClientError {
+  fileprivate static func unbalanced(_ asset: Asset) -> ClientError {
+    let text = "the stored movements of \(asset) do not add up to the ledger; ask another node, and run `rialto verify`"
+    return .requestRefused(RequestRefusal(.storage, text))
+  }
+}
+
+extension RialtoClient {
+  /// An account's statement. It covers everything in the period that was final anywhere when you asked.
+  ///
+  /// It returns once it has added up the account's movements, which takes time in proportion to their number.
+  /// - Parameters:
+  ///   - account: nil for this connection's. Another one needs the scope `admin`.
+  ///   - sinceMilliseconds: the period's first millisecond since 1970.
+  ///   - untilMilliseconds: the first one after it. Nil, or a time in the future, stands for the present.
+  /// - Throws: `requestRefused`: with `notFound` and the first time that works, if no member keeps the period; with
+  ///   `storage` if the movements contradict the ledger; with `notReady` if the node reaches no majority.
+  public func statement(
+    of account: AccountID? = nil, sinceMilliseconds: UInt64 = 0, untilMilliseconds: UInt64? = nil
+  ) async throws(ClientError) -> AccountStatement {
+    try await AccountStatement(of: account ?? self.account, since: sinceMilliseconds, until: untilMilliseconds) {
+      (question) async throws(ClientError) in try await self.askAboutMovements(question)
+    }
+  }
+
+  /// For the questions `totals`, `movements` and `externalTransfers`.
+  package func askAboutMovements(_ question: MoneyQuestion) async throws(ClientError) -> MoneyAnswer {
+    guard features.contains(.shares) else {
+      throw .requestRefused(
+        RequestRefusal(.unsupported, "this needs a node of version 0.4.0; upgrade it, or ask another"))
+    }
+    return try await ask(question) { $0 }
+  }
+}

@@ -1,0 +1,116 @@
+/// A point in the final history. It means the same at every node.
+package struct LedgerPoint: Hashable, Sendable, ByteRecord {
+  /// Of the last entry.
+  package var key: OrderKey
+  package var entries: UInt64
+  package var fills: UInt64
+
+  package init(key: OrderKey, entries: UInt64, fills: UInt64) {
+    (self.key, self.entries, self.fills) = (key, entries, fills)
+  }
+
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    let key = try OrderKey(stamp: field(\.key.stamp), origin: field(\.key.origin))
+    try self.init(key: key, entries: field(\.entries), fills: field(\.fills))
+  }
+}
+
+/// An account's totals in the book's own ledger, at an exact point.
+package struct LedgerTotals: Hashable, Sendable, ByteRecord {
+  package var point: LedgerPoint
+  /// No entry up to this stamp comes after the point.
+  package var finalThrough: Stamp
+  package var totals: [AccountStatement.Total]
+
+  package init(point: LedgerPoint, finalThrough: Stamp, totals: [AccountStatement.Total]) {
+    (self.point, self.finalThrough, self.totals) = (point, finalThrough, totals)
+  }
+
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(
+      point: field(\.point), finalThrough: field(\.finalThrough),
+      totals: field.list(\.totals, "totals", max: Limits.assetsMax))
+  }
+}
+
+/// The place of a transfer or a fill in a statement.
+package struct MovementPlace: Hashable, Comparable, Sendable, ByteRecord {
+  /// Entries of several nodes can share a stamp, and a fill does not name the entry that caused it. So within a stamp
+  /// money comes in first and leaves last, which keeps every running balance at or above 0.
+  package enum Rank: UInt8, Sendable, ByteCodable {
+    case deposit, paymentIn, fill, paymentOut, withdrawal
+  }
+
+  package var stamp: Stamp
+  package var rank: Rank
+  /// The row's primary key.
+  package var row: UInt64
+
+  /// With the defaults, it precedes every movement of the stamp.
+  package init(_ stamp: Stamp, _ rank: Rank = .deposit, row: UInt64 = 0) {
+    (self.stamp, self.rank, self.row) = (stamp, rank, row)
+  }
+
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(field(\.stamp), field(\.rank), row: field(\.row))
+  }
+
+  package static func < (left: Self, right: Self) -> Bool {
+    (left.stamp, left.rank.rawValue, left.row) < (right.stamp, right.rank.rawValue, right.row)
+  }
+}
+
+/// Asks for an account's next movements: after a place, before a stamp, and not beyond a point.
+package struct MovementRange: Hashable, Sendable, ByteRecord {
+  package var account: AccountID
+  package var after: MovementPlace
+  package var before: Stamp
+  package var point: LedgerPoint
+
+  package init(account: AccountID, after: MovementPlace, before: Stamp, point: LedgerPoint) {
+    (self.account, self.after, self.before, self.point) = (account, after, before, point)
+  }
+
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(account: field(\.account), after: field(\.after), before: field(\.before), point: field(\.point))
+  }
+}
+
+package struct MovementPage: Hashable, Sendable, ByteRecord {
+  /// So many fit a frame: each takes less than 128 bytes.
+  package static let countMax = 2_000
+
+  package var movements: [AccountStatement.Movement] = []
+  /// Where the range continues; nil at its end. A node bounds its work for a page, so even an empty one may have it.
+  package var next: MovementPlace?
+
+  package init() {}
+
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    movements = try field.list(\.movements, "movements", max: Self.countMax)
+    next = try field(\.next)
+  }
+}
+
+/// Asks for an account's deposits or withdrawals that took effect, newest first.
+package struct ExternalTransferSearch: Hashable, Sendable, ByteRecord {
+  package var account: AccountID
+  package var isDeposit: Bool
+  /// Milliseconds since 1970, both inclusive.
+  package var since: UInt64 = 0
+  package var until = HistoryWindow.timeMax
+  package var asset: Asset?
+  package var id: TransferID?
+  package var offset: UInt64 = 0
+  package var count = TransferPage.countMax
+
+  package init(account: AccountID, isDeposit: Bool) { (self.account, self.isDeposit) = (account, isDeposit) }
+
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(account: field(\.account), isDeposit: field(\.isDeposit))
+    since = try field.varint(\.since, "since", in: 0...HistoryWindow.timeMax)
+    until = try field.varint(\.until, "until", in: 0...HistoryWindow.timeMax)
+    (asset, id, offset) = try (field(\.asset), field(\.id), field(\.offset))
+    count = try field.varint(\.count, "count", in: 1...TransferPage.countMax)
+  }
+}
