@@ -58,7 +58,8 @@ enum StoreSchema {
 
   /// The derived tables that the files of 0.3.0 lack.
   static let laterTables: [(name: String, sql: String)] = [
-    (adoptionsTable, adoptionsSQL)
+    (DerivedTable.accountTerms.name, accountTermsSQL), (DerivedTable.instrumentTerms.name, instrumentTermsSQL),
+    (adoptionsTable, adoptionsSQL),
   ]
 
   static let preventedSQL = "prevented INTEGER NOT NULL DEFAULT 0"

@@ -139,6 +139,107 @@ import Testing
     #expect(try lines(store, "symbol fees", "instrument_changes_readable") == ["OLD exact"])
   }
 
+  /// Account 8 rests a sell and a buy with a rebate, and account 7 takes both.
+  private static func rebated(tick: Increment, lot: Increment, ticks: Int64, lots: Int64, rate: Int32) throws -> Market
+  {
+    var market = Market()
+    let funding = try Funding(base: Asset("BTC")!, quote: Asset("USD")!, takerFee: FeeRate(decimal: "0.9"))
+    market.apply(.account(AccountChange(account: AccountID(8), makerFee: .set(FeeRate(signedBillionths: rate)!))))
+    let dot = market.apply(.instrument(Instrument(symbol: Symbol("X")!, tick: tick, lot: lot, funding: funding)))
+    for (account, asset) in [(7, "USD"), (7, "BTC"), (8, "USD"), (8, "BTC")] as [(UInt64, String)] {
+      try market.transfer(.deposit, "40000000000000000000", asset, account, id: "\(asset)\(account)")
+    }
+    for (account, side) in [(8, .sell), (7, .buy), (8, .buy), (7, .sell)] as [(UInt64, Side)] {
+      market.apply(
+        .order(Order(instrument: dot, account: AccountID(account), side: side, priceTicks: ticks, quantityLots: lots)))
+    }
+    return market
+  }
+
+  @Test func aRebateIsNoFee() throws {
+    let store = try TemporaryDirectory().open()
+    try store.writeAudit(Self.rebated(tick: .one, lot: .one, ticks: 500, lots: 20, rate: -1_000_000).whole)
+    #expect(try lines(store, "maker_fee maker_fee_asset taker_fee", "fills_readable") == ["0 USD 18", "0 BTC 9000"])
+    #expect(
+      try lines(store, "fill symbol maker account rate amount asset", "rebates_readable") == [
+        "1 X 0-7 8 -0.001 0.02 BTC", "2 X 0-9 8 -0.001 10 USD",
+      ])
+  }
+
+  @Test func rebatesAreExactAtAnySize() throws {
+    let store = try TemporaryDirectory().open()
+    var (generator, compared) = (SeededGenerator(seed: 1), 0)
+    func number() -> Int64 { 1 + Int64(generator.below(1 << 62) >> generator.below(62)) }
+    func increment() -> Increment {
+      let mantissa = generator.chance(1, of: 4) ? 1_000_000_000_000_000_000 : 1 + UInt64(number()) / 8
+      return Increment(mantissa: mantissa, scale: UInt8(generator.below(19)))!
+    }
+    while compared < 60 {
+      let market = try Self.rebated(
+        tick: increment(), lot: increment(), ticks: number(), lots: number(), rate: -1 - Int32(number() % 1_000_000_000)
+      )
+      let balances = market.engine.allBalances
+      guard balances.contains(where: { $0.account == .fees }), let listing = market.engine.listings.first else {
+        continue
+      }
+      try store.eraseAudit()
+      try store.writeAudit(market.whole)
+      let rebates = try store.fills(from: 1, count: 9).compactMap {
+        $0.fees.maker.rebate(
+          for: $0.takerSide.opposite, priceTicks: $0.priceTicks, quantityLots: $0.quantityLots, in: listing.instrument)
+      }
+      #expect(try !rebates.isEmpty && Set(store.balances()) == Set(balances))
+      #expect(try lines(store, "amount asset", "rebates_readable") == rebates.map { "\($0.amount) \($0.asset)" })
+      compared += 1
+    }
+  }
+
+  @Test func termsFollowTheirChangesAndTravel() throws {
+    var market = Market()
+    let rebate = TermChange.set(try FeeRate(signedDecimal: "-0.0001"))
+    // The book rejects it, and adopts rules 4 all the same.
+    market.apply(.account(AccountChange(account: AccountID(6), takerFee: rebate)))
+    let dot = market.apply(
+      .instrument(Instrument(symbol: Symbol("A")!, tick: Increment(mantissa: 1, scale: 2)!, lot: .one)))
+    var change = InstrumentChange(instrument: dot)
+    change.terms.priceStepTicks = 50
+    change.terms.setBands(width: try Multiplier(decimal: "0.05"))
+    market.apply(.change(change))
+    change = InstrumentChange(instrument: dot)
+    change.terms[.fillAskUp] = .remove
+    market.apply(.change(change))
+    let other = market.apply(.instrument(Instrument(symbol: Symbol("B")!, tick: .one, lot: .one)))
+    market.apply(.change(InstrumentChange(instrument: other, status: .postOnly)))
+    market.apply(.account(AccountChange(account: AccountID(.max), makerFee: rebate, openOrdersMax: .set(.max))))
+    market.apply(.account(AccountChange(account: AccountID(7), takerFee: .set(.zero), openOrdersMax: .set(5))))
+    market.apply(.order(Order(instrument: dot, account: AccountID(7), side: .buy, priceTicks: 50, quantityLots: 1)))
+    market.apply(.account(AccountChange(account: AccountID(7), isFrozen: true, openOrdersMax: .remove)))
+    let (listings, since) = (market.engine.listings, market.engine.sharesSince)
+    func check(_ store: Store) throws {
+      #expect(try store.listings() == listings && store.sharesSince() == since)
+      #expect(try lines(store, "status", "instruments_readable") == ["trading", "post-only"])
+      #expect(
+        try lines(store, "account frozen maker_fee taker_fee open_orders_max", "account_terms_readable") == [
+          "\(UInt64.max) no -0.0001 - \(UInt64.max)", "7 yes - 0 -",
+        ])
+      let columns = "symbol price_step quantity_step limit_bid_up fill_ask_down fill_ask_up"
+      #expect(try lines(store, columns, "instrument_terms_readable") == ["A 0.50 1 1.05 0.95 -", "B 1 1 - - -"])
+    }
+    let directory = try TemporaryDirectory()
+    let (store, seeded) = (try directory.open(), try TemporaryDirectory().open())
+    try store.writeAudit(market.whole)
+    #expect(try lines(store, "status reason changed_by", "orders_readable") == ["cancelled frozen 0-10"])
+    try directory.tamper("UPDATE account_terms SET frozen = 0; DELETE FROM instrument_terms")
+    #expect(try store.restoreChangedRows() == 3)
+    try check(store)
+    let base = LogBase(head: Head(sequence: 10, hash: .zero), stamp: Stamp(milliseconds: 10_000))
+    try seeded.resumeAudit(from: AuditSeed(bases: [base], counts: store.counts(), book: market.engine))
+    try check(seeded)
+    store.close()
+    _ = try Store.salvage(directory: directory.path, identity: .ours) { _, _ in }
+    try check(directory.open())
+  }
+
   @Test func everyReadHasTheFeesAndTheQuoteValue() throws {
     let market = try Self.market()
     let store = try TemporaryDirectory().open()

@@ -61,10 +61,18 @@ struct ExportText {
       (fill.taker, owned.taker, fill.takerSide, fill.fees.taker),
     ] {
       let fee = rate.commission(for: side, priceTicks: fill.priceTicks, quantityLots: fill.quantityLots, in: instrument)
+      let rebate = rate.rebate(for: side, priceTicks: fill.priceTicks, quantityLots: fill.quantityLots, in: instrument)
       put(order.description)
       put(bare: owner.account.description)
-      put(fee?.amount.description)
-      put(text: fee?.asset.description)
+      // A reader books each fee from its account to account 0. So the sign keeps its balances right, whereas it would
+      // miss a further column.
+      if let rebate, rebate.amount > .zero {
+        put("-\(rebate.amount)")
+        put(text: rebate.asset.description)
+      } else {
+        put(fee?.amount.description)
+        put(text: fee?.asset.description)
+      }
     }
     end()
   }

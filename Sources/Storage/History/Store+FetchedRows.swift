@@ -223,12 +223,3 @@ extension SQLiteStatement {
     reset()
   }
 }
-
-extension DerivedTable {
-  fileprivate func insertSQL(_ onConflict: String = "") -> String {
-    let all = [key] + columns
-    let places = all.map { _ in "?" }
-    return
-      "INSERT \(onConflict) INTO \(name) (\(all.joined(separator: ", "))) VALUES (\(places.joined(separator: ", ")))"
-  }
-}

@@ -61,7 +61,7 @@ public struct TableDifference: Hashable, Sendable {
   public var dot: Dot?
   /// Set for a fill.
   public var number: UInt64?
-  /// Set for a balance: `asset:account`.
+  /// Set for a balance: `asset:account`; and for the terms of an account.
   public var name: String?
   /// The columns that differ, as they are and as they should be.
   public var columns: [Column]
@@ -143,6 +143,7 @@ extension Store {
       var difference = TableDifference(
         table: table.name, kind: kind, dot: key == "dot" ? AuditDot.decode(name) : nil,
         number: key == "number" ? UInt64(clamping: name) : nil, name: key == "name" ? row.string(0) : nil, columns: [])
+      if key == "account" { difference.name = "\(row.bits(0))" }
       detailed += 1
       guard detailed <= 1_000 else { return difference }
       for (place, column) in columns.enumerated() {

@@ -55,11 +55,12 @@ public struct AuditSeed: Sendable {
   let instruments: [(dot: Dot, instrument: Instrument)]
   let open: [RestingOrder]
   var money = Money()
+  var accounts: [(account: AccountID, terms: AccountTerms)] = []
   var sharesSince: Stamp?
 
   /// A snapshot has all of these, so their tables are whole on a node that joined from it.
   struct Money {
-    /// Those that are funded or not trading.
+    /// Those that are funded, have terms or are not trading.
     var listings: [Listing] = []
     var transfers: [TransferRecord] = []
     var balances: [Balance] = []
@@ -74,7 +75,8 @@ public struct AuditSeed: Sendable {
     self.init(
       bases: bases, counts: counts, instruments: listings.map { ($0.dot, $0.instrument) }, open: book.openOrders)
     sharesSince = book.sharesSince
-    money.listings = listings.filter { $0.instrument.funding != nil || $0.tradingStatus != .trading }
+    accounts = book.allAccountTerms
+    money.listings = listings.filter(\.hasRules)
     money.transfers.reserveCapacity(book.transferCount)
     for number in 0..<book.transferCount {
       if let record = book.transfer(number: number) { money.transfers.append(record) }

@@ -23,7 +23,14 @@ struct DerivedTable {
   /// The column that says when a row changed last. Without one, the table is compared only with a whole replay.
   var changed: String? = "stamp"
 
-  static let all = ofOrders + ofMoney + [adoptions]
+  func insertSQL(_ onConflict: String = "") -> String {
+    let all = [key] + columns
+    let places = all.map { _ in "?" }
+    return
+      "INSERT \(onConflict) INTO \(name) (\(all.joined(separator: ", "))) VALUES (\(places.joined(separator: ", ")))"
+  }
+
+  static let all = ofOrders + ofMoney + [accountTerms, instrumentTerms, adoptions]
 
   private static let adoptions = DerivedTable(
     name: StoreSchema.adoptionsTable, key: "name", columns: ["stamp"], scope: .state)

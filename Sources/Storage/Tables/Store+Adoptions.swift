@@ -16,9 +16,10 @@ extension Store {
     try database.first("SELECT stamp FROM adoptions WHERE name = 'rules 4'") { $0.stamp(0) }
   }
 
-  /// Only the first entry counts.
+  /// Only the earliest entry counts.
   /// - Precondition: in a transaction.
   func insert(sharesSince stamp: Stamp) throws(StoreError) {
-    try database.run("INSERT OR IGNORE INTO adoptions VALUES ('rules 4', ?)", [stamp])
+    try database.run(
+      "INSERT INTO adoptions VALUES ('rules 4', ?1) ON CONFLICT (name) DO UPDATE SET stamp = min(stamp, ?1)", [stamp])
   }
 }

@@ -26,8 +26,8 @@ extension Store {
 
   private static let listingsSQL = """
     SELECT dot, symbol, tick_mantissa, tick_scale, lot_mantissa, lot_scale, status, base, quote, maker_rate, taker_rate,
-      min_notional, stamp
-    FROM instruments i LEFT JOIN listings USING (dot)
+      min_notional, stamp, \(DerivedTable.instrumentTerms.columns.joined(separator: ", "))
+    FROM instruments i LEFT JOIN listings USING (dot) LEFT JOIN instrument_terms USING (dot)
     """
 
   /// All balances that are not empty, in no particular order.
@@ -74,6 +74,7 @@ extension Listing {
   fileprivate init(_ row: SQLiteStatement) throws(StoreError) {
     try self.init(
       dot: row.dot(0, "instruments.dot"), instrument: Instrument(row), status: row.value(6, "listings.status"))
+    terms = try TradingTerms(row, from: 13)
     if row.isNull(7) { return }
     guard let base = Asset(row.string(7)), let quote = Asset(row.string(8)), let minimum = row.amount(11) else {
       throw .damagedAudit(table: "listings", column: "base")

@@ -45,9 +45,7 @@ extension Store {
       WHEN reason IN (\(RejectCause.repeated.rawValue), \(RejectCause.duplicateID.rawValue)) THEN 2 ELSE 1 END
     """
 
-  /// The book finds these after an order has taken its names.
-  private static let reasonsAfterNames = [RejectCause.wouldTrade, .notTrading, .belowMinimum, .insufficientFunds]
-    .map { "\($0.rawValue)" }.joined(separator: ", ")
+  private static let reasonsAfterNames = RejectCause.afterNames.map { "\($0.rawValue)" }.joined(separator: ", ")
 
   /// Every fill of an order, as maker or taker, in the order of execution.
   /// - Complexity: O(log fills + fills of that order).
@@ -92,14 +90,19 @@ extension Store {
   }
 }
 
+extension RejectCause {
+  /// The book finds these after an order has taken its names.
+  fileprivate static let afterNames: [RejectCause] = [
+    .wouldTrade, .notTrading, .belowMinimum, .insufficientFunds, .tooManyOrders, .frozen, .offPriceStep,
+    .offQuantityStep, .outsidePriceBand,
+  ]
+}
+
 extension OrderState {
   /// Ranks the orders of one name: 0 has taken it, 1 was rejected before that, 2 found it taken.
   package var namesakeRank: Int {
-    switch rejectCause {
-    case nil, .wouldTrade?, .notTrading?, .belowMinimum?, .insufficientFunds?: 0
-    case .repeated?, .duplicateID?: 2
-    default: 1
-    }
+    guard let rejectCause, !RejectCause.afterNames.contains(rejectCause) else { return 0 }
+    return rejectCause == .repeated || rejectCause == .duplicateID ? 2 : 1
   }
 
   fileprivate init(_ row: SQLiteStatement) throws(StoreError) {

@@ -16,6 +16,7 @@ extension Store {
     }
     for item in tally.done { try writeDone(item, &changes) }
     for (item, reason, _) in tally.rejections {
+      if case .command(.account) = item.entry.payload { try insert(sharesSince: item.entry.stamp) }
       guard case .command(.transfer(let transfer)) = item.entry.payload, transfer.takesID(rejectedAs: reason) else {
         continue
       }
@@ -56,7 +57,10 @@ extension Store {
     case .cancelAfter(let after):
       let deadline = after.milliseconds == 0 ? 0 : stamp.value &+ Stamp(milliseconds: after.milliseconds).value
       try insertCancelAfter(item.dot, stamp, after.account, deadline: Stamp(deadline))
-    case .adoptRules, .account: try insert(sharesSince: stamp)
+    case .adoptRules: try insert(sharesSince: stamp)
+    case .account(let change):
+      try insert(sharesSince: stamp)
+      try writeTerms(change)
     case .instrument, .order, .cancel, .amend, .cancelAll, .tick, .rememberIDs: break
     }
   }
@@ -77,6 +81,7 @@ extension Store {
   }
 
   private func put(_ listing: Listing) throws(StoreError) {
+    try put(listing.terms, of: listing.dot)
     let funding = listing.instrument.funding
     guard funding != nil || listing.tradingStatus != .trading else {
       return try database.run("DELETE FROM listings WHERE dot = ?", [listing.dot])
@@ -132,15 +137,21 @@ extension Store {
     for place in tally.fills.indices {
       let fill = tally.fills[place].fill
       guard let terms = try funded.terms(of: fill.instrument) else { continue }
+      func steps(_ side: Side) -> UInt128 {
+        side.stepsReceived(priceTicks: fill.priceTicks, quantityLots: fill.quantityLots)
+      }
+      // It lowers what the maker pays, and what account 0 keeps of the taker's fee.
+      let rebate = fill.fees.maker.rebateUnits(onSteps: steps(fill.takerSide), of: terms.step(fill.takerSide))
       func settle(_ order: Dot, _ side: Side, _ rate: FeeRate) -> Amount {
-        let steps = side.stepsReceived(priceTicks: fill.priceTicks, quantityLots: fill.quantityLots)
-        let fee = rate.units(onSteps: steps, of: side == .buy ? terms.lotUnits : terms.valueUnits)
+        let isTaker = side == fill.takerSide
+        let fee = rate.units(onSteps: steps(side), of: terms.step(side))
+        let paid = terms.cost(side, fill.priceTicks, fill.quantityLots)
         let received = terms.cost(side.opposite, fill.priceTicks, fill.quantityLots)
         if let account = tally.account(of: order) {
-          changes[account, terms.asset(paidBy: side)].total &-= terms.cost(side, fill.priceTicks, fill.quantityLots)
+          changes[account, terms.asset(paidBy: side)].total &-= isTaker ? paid : paid &- rebate
           changes[account, terms.asset(paidBy: side.opposite)].total &+= received &- fee
         }
-        changes[.fees, terms.asset(paidBy: side.opposite)].total &+= fee
+        changes[.fees, terms.asset(paidBy: side.opposite)].total &+= isTaker ? fee &- rebate : fee
         return Amount(units: fee)
       }
       let makerFee = settle(fill.maker, fill.takerSide.opposite, fill.fees.maker)
@@ -259,6 +270,9 @@ private struct FundedInstruments {
     let valueUnits: UInt128
 
     func asset(paidBy side: Side) -> Asset { side == .buy ? funding.quote : funding.base }
+
+    /// The units in one of `Side.stepsReceived`.
+    func step(_ side: Side) -> UInt128 { side == .buy ? lotUnits : valueUnits }
 
     func cost(_ side: Side, _ ticks: Int64, _ lots: Int64) -> UInt128 {
       UInt128(lots.magnitude) &* (side == .buy ? UInt128(ticks.magnitude) &* valueUnits : lotUnits)

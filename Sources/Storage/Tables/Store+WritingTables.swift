@@ -71,6 +71,7 @@ extension Store {
     try Self.newOrders.run(seed.open.count, in: database) { $1.put(OrderState(seed.open[$0], at: stamp)) }
     try index(orders: seed.open.lazy.map { OrderState($0, at: stamp) })
     try insert(seed.money)
+    for (account, terms) in seed.accounts { try put(terms, of: account) }
     if let stamp = seed.sharesSince { try insert(sharesSince: stamp) }
     try writeState(seed.state)
   }

@@ -10,7 +10,7 @@ extension StoreSchema {
   static let moneySQL = """
     CREATE TABLE listings (             -- each instrument that is funded or not trading, as it is now
       dot INTEGER PRIMARY KEY,
-      status INTEGER NOT NULL,          -- 0 trading, 1 cancel-only, 2 delisted
+      status INTEGER NOT NULL,          -- 0 trading, 1 cancel-only, 2 delisted, 3 post-only
       base TEXT, quote TEXT,            -- nothing, like the rest, if it is not funded
       maker_rate INTEGER,               -- billionths, plus 2^30 if fees are exact
       taker_rate INTEGER,
@@ -30,7 +30,7 @@ extension StoreSchema {
     );
     CREATE TABLE fill_fees (            -- each fill of a funded instrument
       number INTEGER PRIMARY KEY,
-      maker_rate INTEGER NOT NULL,      -- billionths, plus 2^30 if the fee is exact
+      maker_rate INTEGER NOT NULL,      -- billionths, plus 2^30 if the fee is exact, plus 2^31 for a rebate
       taker_rate INTEGER NOT NULL,
       maker_fee TEXT NOT NULL,          -- a buyer's in the base asset, a seller's in the quote asset
       taker_fee TEXT NOT NULL

@@ -59,15 +59,24 @@ extension StoreSchema {
     """
 
   private static func listed(_ column: String) -> String {
-    "CASE \(column) WHEN 0 THEN 'trading' WHEN 1 THEN 'cancel-only' WHEN 2 THEN 'delisted' END"
+    "CASE \(column) WHEN 0 THEN 'trading' WHEN 1 THEN 'cancel-only' WHEN 2 THEN 'delisted' WHEN 3 THEN 'post-only' END"
   }
 
   private static let isExact = "maker_rate & \(FeeRate.exactBit)"
 
   /// A stored rate as a decimal.
-  private static func rate(_ column: String) -> String {
-    let billionths = "(\(column) & ~\(FeeRate.exactBit))"
-    let text = "printf('%d.%09d', \(billionths) / 1000000000, \(billionths) % 1000000000)"
-    return "CASE WHEN \(column) NOT NULL THEN rtrim(rtrim(\(text), '0'), '.') END"
+  static func rate(_ column: String) -> String {
+    "CASE WHEN \(column) & \(FeeRate.negativeBit) THEN '-' ELSE '' END || "
+      + trimmed(billionths(column), FeeRate.decimals)
+  }
+
+  /// The magnitude of a stored rate.
+  static func billionths(_ column: String) -> String { "(\(column) & \(FeeRate.exactBit - 1))" }
+
+  /// A number of units of 10^-`decimals`, as a decimal without trailing zeros.
+  static func trimmed(_ units: String, _ decimals: Int) -> String {
+    let one = "1" + String(repeating: "0", count: decimals)
+    let text = "printf('%d.%0\(decimals)d', \(units) / \(one), \(units) % \(one))"
+    return "CASE WHEN \(units) NOT NULL THEN rtrim(rtrim(\(text), '0'), '.') END"
   }
 }

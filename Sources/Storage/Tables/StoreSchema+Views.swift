@@ -7,7 +7,7 @@ extension StoreSchema {
   /// Makes the views that the file lacks, and replaces those of another version.
   static func refreshViews(_ database: SQLiteConnection) throws(StoreError) {
     var changes: [String] = []
-    for (name, select) in views + moneyViews {
+    for (name, select) in views + moneyViews + termViews {
       let sql = "CREATE VIEW \(name) AS \(select)"
       guard try database.string("SELECT sql FROM sqlite_master WHERE name = ?", [name]) != sql else { continue }
       changes += ["DROP VIEW IF EXISTS \(name)", sql]

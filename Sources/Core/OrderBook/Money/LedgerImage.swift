@@ -11,7 +11,7 @@ public enum LedgerItem: Hashable, Sendable {
   case supply(Asset, Amount)
 }
 
-/// A frozen copy of a book's ledger and of its instruments' terms, for comparison with another copy.
+/// A frozen copy of a book's ledger and of its terms, for comparison with another copy.
 #if RIALTO_DEPENDENCY
   @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
 #endif
@@ -40,11 +40,14 @@ public struct LedgerImage: Sendable {
   /// The records' bytes, and the offset after each.
   private let transferBytes: [UInt8]
   private let transferEnds: [UInt32]
+  /// They are no `Part`, because that enum cannot grow.
+  package var accounts: [(account: AccountID, terms: AccountTerms)] = []
 
-  /// - Parameter isWhole: false leaves out balances and transfers, of which there may be millions.
+  /// - Parameter isWhole: false leaves out balances, transfers and accounts' terms, of which there may be millions.
   /// - Complexity: O(balances + transfers) if whole.
   init(_ engine: borrowing MatchingEngine, isWhole: Bool) {
     listings = engine.listings
+    if isWhole { accounts = engine.allAccountTerms }
     deadlines = engine.allDeadlines
     supplies = engine.ledger.assets.map { ($0.name, Amount(units: $0.supply)) }
     var balances: [Balance] = []
@@ -114,6 +117,8 @@ public struct LedgerImage: Sendable {
     }
   }
 
+  package var accountMarks: [Mark] { accounts.map { Self.mark(key: mixed($0.account.value), record: $0.terms) } }
+
   private func bytes(ofTransfer number: Int) -> ArraySlice<UInt8> {
     let end = min(Int(transferEnds[number]), transferBytes.count)
     return transferBytes[min(end, number == 0 ? 0 : Int(transferEnds[number - 1]))..<end]
@@ -144,8 +149,8 @@ extension Amount {
 }
 
 extension MatchingEngine {
-  /// At least the number of balances and transfers: the work of a whole `LedgerImage`.
-  public var ledgerSize: Int { Int(ledger.end) + transfers.count }
+  /// At least the number of balances, transfers and accounts with terms: the work of a whole `LedgerImage`.
+  public var ledgerSize: Int { Int(ledger.end) + transfers.count + accountTable.changed.count }
 
   /// A balance of a book that may be damaged; nil if it is empty or names no asset.
   func soundBalance(_ slot: UInt32) -> Balance? {

@@ -119,7 +119,7 @@ public struct Listing: Hashable, Sendable, ByteRecord {
     self == other && instrument.hasExactFees == other.instrument.hasExactFees
   }
 
-  var hasRules: Bool { instrument.funding != nil || tradingStatus != .trading || !terms.isDefault }
+  package var hasRules: Bool { instrument.funding != nil || tradingStatus != .trading || !terms.isDefault }
 
   /// Takes the values that a change names.
   package mutating func apply(_ change: InstrumentChange) {
