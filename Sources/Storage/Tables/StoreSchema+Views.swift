@@ -8,11 +8,17 @@ extension StoreSchema {
   static func refreshViews(_ database: SQLiteConnection) throws(StoreError) {
     var changes: [String] = []
     for (name, select) in views + moneyViews + termViews {
-      let sql = "CREATE VIEW \(name) AS \(select)"
+      let sql = "CREATE VIEW \(name) AS \(compact(select))"
       guard try database.string("SELECT sql FROM sqlite_master WHERE name = ?", [name]) != sql else { continue }
       changes += ["DROP VIEW IF EXISTS \(name)", sql]
     }
     if !changes.isEmpty { try database.transaction { try database.execute(changes.joined(separator: ";")) } }
+  }
+
+  /// Without indentation, and without spaces around operators. No quoted text of a view has either.
+  private static func compact(_ sql: String) -> String {
+    let lines = sql.split(separator: "\n").map { $0.drop { $0 == " " } }.joined(separator: "\n")
+    return ["||", "*", "/", "%"].reduce(lines) { $0.replacing(" \($1) ", with: $1) }
   }
 
   private static let views = [
