@@ -55,6 +55,8 @@ public struct FlowColumns: OptionSet, Hashable, Sendable {
   public static let ledger = FlowColumns(rawValue: 1)
   /// One more of them, which only the rows that turn on exact fees need.
   package static let feeRounding = FlowColumns(rawValue: 2)
+  /// Those of an operator's controls.
+  package static let controls = FlowColumns(rawValue: 4)
 
   public var columns: [FlowColumn] { FlowColumn.allCases.filter { !$0.isRequired && contains(FlowColumns($0)) } }
 }
@@ -67,6 +69,7 @@ extension FlowOperation {
     if !hasDefaultTimeInForce { columns.insert(FlowColumns(.timeInForce)) }
     if kind.hasTerms { columns.insert(.ledger) }
     if case .change(let change)? = terms, change.makesFeesExact { columns.insert(.feeRounding) }
+    if setsControls { columns.insert(.controls) }
     if lifetimeMilliseconds != 0 || kind == .cancelAfter { columns.insert(FlowColumns(.expire)) }
     if displayLots != 0 { columns.insert(FlowColumns(.display)) }
     if stopPriceTicks != 0 { columns.insert(FlowColumns(.stop)) }

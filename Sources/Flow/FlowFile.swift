@@ -101,7 +101,7 @@ public enum FlowFile {
       }
       for column in columns.contains(.ledger) ? columns.ledgerColumns : [] {
         out.append(comma)
-        out.append(contentsOf: (operation.terms?.text(of: column) ?? "").utf8)
+        out.append(contentsOf: (operation.terms?.text(of: column, units) ?? "").utf8)
       }
     }
     out.append(UInt8(ascii: "\n"))
@@ -119,7 +119,7 @@ public enum FlowFile {
 }
 
 extension FlowOperation.Terms {
-  fileprivate func text(of column: LedgerColumn) -> String? {
+  fileprivate func text(of column: LedgerColumn, _ units: FlowUnits) -> String? {
     switch (self, column) {
     case (.transfer(let transfer), .asset): transfer.asset.description
     case (.transfer(let transfer), .amount): transfer.amount.description
@@ -129,6 +129,13 @@ extension FlowOperation.Terms {
     case (.change(let change), .takerFee): change.takerFee?.description
     case (.change(let change), .minNotional): change.minNotional?.description
     case (.change(let change), .feeRounding): change.makesFeesExact ? "exact" : nil
+    case (.change(let change), .priceStep): change.terms.priceStepTicks.map { (units.tick ?? .one).decimal($0) }
+    case (.change(let change), .quantityStep): change.terms.quantityStepLots.map { (units.lot ?? .one).decimal($0) }
+    case (.change(let change), _): column.bound.flatMap { change.terms[$0].fileText }
+    case (.account(let change), .frozen): change.isFrozen.map { $0 ? "yes" : "no" }
+    case (.account(let change), .makerFee): change.makerFee.fileText
+    case (.account(let change), .takerFee): change.takerFee.fileText
+    case (.account(let change), .maxOpenOrders): change.openOrdersMax.fileText
     case (.quote(let amount, _), .amount): amount.description
     default: nil
     }
@@ -143,13 +150,17 @@ extension Funding {
     case .makerFee: makerFee.description
     case .takerFee: takerFee.description
     case .minNotional: minNotional.description
-    case .asset, .amount, .toAccount, .status, .feeRounding: nil
+    default: nil
     }
   }
 }
 
+extension TermChange {
+  fileprivate var fileText: String? { self == .remove ? LedgerColumn.off : applied(to: nil).map { "\($0)" } }
+}
+
 extension TradingStatus {
-  var fileName: String { self == .cancelOnly ? "cancel_only" : description }
+  var fileName: String { self == .cancelOnly ? "cancel_only" : self == .postOnly ? "post_only" : description }
 }
 
 extension FlowOperation {

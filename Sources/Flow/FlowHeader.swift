@@ -120,21 +120,20 @@ struct FlowHeader {
     }
   }
 
-  /// The error for a column of rows about money that the header has twice; nil if there is none.
-  var repeatedLedgerColumn: FlowFileError? {
+  /// The error for a column that is read, and that the header has twice; nil if there is none.
+  func repeatedLedgerColumn(_ isRead: (LedgerColumn) -> Bool) -> FlowFileError? {
     ledgerPositions.first { later in
-      ledgerPositions.contains { $0.column == later.column && $0.position < later.position }
+      isRead(later.column) && ledgerPositions.contains { $0.column == later.column && $0.position < later.position }
     }
     .map { FlowFileError(line: line, column: names[$0.position], value: names[$0.position], .repeatedColumn) }
   }
 
-  /// - Parameter hasLedgerRows: the file has rows about money, so their columns were read.
-  func notes(hasLedgerRows: Bool) -> [String] {
+  func notes(_ isRead: (LedgerColumn) -> Bool) -> [String] {
     var notes: [String] = []
     if linesAbove > 0 {
       notes.append("skipped \(linesAbove.counted("line")) above the header")
     }
-    let read = hasLedgerRows ? ledgerPositions.map(\.position) : []
+    let read = ledgerPositions.filter { isRead($0.column) }.map(\.position)
     let unknown = columns.indices.filter { columns[$0] == nil && !read.contains($0) }
     if !unknown.isEmpty {
       let listed = unknown.prefix(Self.listedMax)

@@ -39,8 +39,10 @@ public struct FlowOperation: Hashable, Sendable {
     case withdrawal = 87
     /// `Y`: pay it to another account.
     case payment = 89
-    /// `U`: update the instrument's status, fees or minimum.
+    /// `U`: update the instrument's status, fees, minimum, steps or price bands.
     case change = 85
+    /// `N`: new terms for the account: frozen or not, its own fees, its cap on open orders.
+    case accountChange = 78
   }
 
   /// The content of an operation whose kind `hasTerms`.
@@ -48,6 +50,7 @@ public struct FlowOperation: Hashable, Sendable {
     case transfer(Transfer)
     /// Its instrument is none.
     case change(InstrumentChange)
+    case account(AccountChange)
     /// The amount, and the same in ticks × lots.
     case quote(Amount, value: Int64)
   }
@@ -98,6 +101,12 @@ public struct FlowOperation: Hashable, Sendable {
   public var terms: Terms? { rare?.terms }
   public var transfer: Transfer? { if case .transfer(let transfer)? = terms { transfer } else { nil } }
 
+  /// Whether it sets an account's terms, a step, a band or the status post-only. Those need rules 4.
+  package var setsControls: Bool {
+    guard kind == .change, case .change(let change)? = terms else { return kind == .accountChange }
+    return !change.terms.isEmpty || change.tradingStatus == .postOnly
+  }
+
   public init(_ transfer: Transfer, line: Int = 0) {
     let kind: Kind = transfer.from == nil ? .deposit : transfer.to == nil ? .withdrawal : .payment
     self.init(kind, id: 0, account: transfer.account, terms: .transfer(transfer), line: line)
@@ -140,7 +149,8 @@ extension FlowOperation.Kind {
   public var isOrder: Bool {
     switch self {
     case .limit, .market, .immediateOrCancel, .fillOrKill, .quoteOrder: true
-    case .cancel, .replace, .amend, .partialCancel, .cancelAll, .cancelAfter, .deposit, .withdrawal, .payment, .change:
+    case .cancel, .replace, .amend, .partialCancel, .cancelAll, .cancelAfter, .deposit, .withdrawal, .payment, .change,
+      .accountChange:
       false
     }
   }
@@ -151,7 +161,10 @@ extension FlowOperation.Kind {
 
   public var isTransfer: Bool { self == .deposit || self == .withdrawal || self == .payment }
 
-  public var hasTerms: Bool { isTransfer || self == .change || self == .quoteOrder }
+  /// Whether it changes the terms of the instrument or of an account.
+  public var isChange: Bool { self == .change || self == .accountChange }
+
+  public var hasTerms: Bool { isTransfer || isChange || self == .quoteOrder }
 
   /// Whether a word in small letters stands for an operation.
   static func isLetter(_ word: String) -> Bool { allCases.contains { $0.letter.lowercased() == word } }
@@ -189,7 +202,7 @@ extension FlowOperation.Kind {
   func timeInForce(isStop: Bool) -> TimeInForce {
     switch self {
     case .limit, .cancel, .replace, .amend, .partialCancel, .cancelAll, .cancelAfter, .deposit, .withdrawal, .payment,
-      .change:
+      .change, .accountChange:
       .goodTillCancel
     case .market, .quoteOrder: isStop ? .goodTillCancel : .immediateOrCancel
     case .immediateOrCancel: .immediateOrCancel
@@ -238,7 +251,7 @@ extension FlowOperation {
     case .cancelAll: return .cancelAll(CancelAll(account: account, instrument: instrument))
     case .cancelAfter:
       return .cancelAfter(CancelAfter(account: account, milliseconds: UInt64(clamping: lifetimeMilliseconds)))
-    case .deposit, .withdrawal, .payment, .change: return ledgerCommand(instrument: instrument)
+    case .deposit, .withdrawal, .payment, .change, .accountChange: return ledgerCommand(instrument: instrument)
     case .limit, .market, .immediateOrCancel, .fillOrKill, .quoteOrder:
       var order = Order(
         instrument: instrument, account: account, side: side, type: type, timeInForce: timeInForce,
@@ -258,6 +271,7 @@ extension FlowOperation {
     case .change(var change):
       change.instrument = instrument
       return .change(change)
+    case .account(let change): return .account(change)
     case .quote, nil: preconditionFailure("the terms are those of another kind")
     }
   }

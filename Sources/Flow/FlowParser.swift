@@ -18,8 +18,9 @@ struct FlowParser {
   /// By column that names instruments: the first name in it.
   private var instruments: [Field?]
   private var hasLedgerRows = false
-  /// The first value in a `LedgerColumn` that its row does not use. It is an error only if the file has such rows.
-  private var stray: FlowFileError?
+  private var hasControlRows = false
+  /// Each `LedgerColumn`'s first value that its row does not use. It is an error only if the column is read.
+  private var strays: [(column: LedgerColumn, error: FlowFileError)] = []
   /// About the first transfer of an asset that the file's instrument does not trade: it may be misspelt.
   private var assetNote: String?
   /// About the row `T`.
@@ -47,7 +48,7 @@ struct FlowParser {
   }
 
   var notes: [String] {
-    header.notes(hasLedgerRows: hasLedgerRows) + unitNotes + [assetNote, numbers.note].compactMap(\.self)
+    header.notes(isRead) + unitNotes + [assetNote, numbers.note].compactMap(\.self)
       + skipped.enumerated().filter { $0.element.columns != 0 }.map { letter, found in
         let names = FlowColumn.allCases.filter { found.columns & 1 << $0.index != 0 }.map(\.rawValue)
         return
@@ -87,7 +88,9 @@ struct FlowParser {
       let isPlain = !hasFurther && !kind.hasTerms && kind != .cancelAfter
       operations.append(isPlain ? try operation(kind, fields) : try furtherOperation(kind, fields))
     }
-    if hasLedgerRows, let error = header.repeatedLedgerColumn ?? stray { throw error }
+    if let error = header.repeatedLedgerColumn(isRead) ?? strays.first(where: { isRead($0.column) })?.error {
+      throw error
+    }
     try numbers.finish()
     return operations
   }
@@ -138,7 +141,7 @@ struct FlowParser {
     if !hasGivenUnits { units = found }
     let ledger = ledgerRow(fields)
     units.funding = try ledger.funding(&numbers)
-    stray = ledger.stray(besides: LedgerColumn.ofDefinition, op: "T")
+    strays = ledger.strays(besides: LedgerColumn.ofDefinition, op: "T")
     guard units.funding != nil else { return }
     hasLedgerRows = true
     if row.count < header.columns.count {
@@ -245,13 +248,15 @@ struct FlowParser {
 extension FlowParser {
   private var firstLedgerSlot: Int { Self.columnCount + 1 + instruments.count }
 
+  private func isRead(_ column: LedgerColumn) -> Bool { column.isControl ? hasControlRows : hasLedgerRows }
+
   private func ledgerRow(_ fields: Fields) -> LedgerRow {
     LedgerRow(rows: rows, fields: zip(header.ledgerPositions, fields[firstLedgerSlot...]).map { ($0.column, $1) })
   }
 
   @inline(never) private mutating func checkLedgerColumns(_ kind: FlowOperation.Kind, _ fields: Fields) {
-    guard stray == nil, !fields[firstLedgerSlot...].allSatisfy(\.isEmpty) else { return }
-    stray = ledgerRow(fields).stray(besides: kind.ledgerColumns, op: kind.letter)
+    guard strays.allSatisfy(\.column.isControl), !fields[firstLedgerSlot...].allSatisfy(\.isEmpty) else { return }
+    strays += ledgerRow(fields).strays(besides: kind.ledgerColumns + strays.map(\.column), op: kind.letter)
   }
 
   private mutating func ledgerOperation(
@@ -260,8 +265,17 @@ extension FlowParser {
     hasLedgerRows = true
     try checkUnused(kind, fields)
     let row = ledgerRow(fields)
-    if kind == .change, account != nil { skip(.account, of: kind.rawValue) }
-    if kind == .change { return FlowOperation(kind, id: 0, terms: .change(try row.change(&numbers))) }
+    if kind == .change {
+      if account != nil { skip(.account, of: kind.rawValue) }
+      let operation = FlowOperation(kind, id: 0, terms: .change(try row.change(in: units, &numbers)))
+      hasControlRows = hasControlRows || operation.setsControls
+      return operation
+    }
+    if kind == .accountChange {
+      hasControlRows = true
+      guard let account else { throw lacking(.account, fields, expected: "the account whose terms change") }
+      return FlowOperation(kind, id: 0, terms: .account(try row.change(of: account, &numbers)))
+    }
     if kind == .quoteOrder {
       let terms = try row.quote(in: units, &numbers)
       return FlowOperation(kind, id: try id(fields), side: try side(fields), terms: terms)
@@ -393,11 +407,8 @@ extension FlowParser {
 
   private func postOnly(_ fields: Fields) throws(FlowFileError) -> Bool {
     if isMissing(fields, .postOnly) { return false }
-    switch rows.word(fields[FlowColumn.postOnly.index]) {
-    case "0", "false", "no", "0.0": return false
-    case "1", "true", "yes", "1.0": return true
-    default: throw invalid(.postOnly, fields, expected: "0, 1, false or true")
-    }
+    if let flag = rows.flag(fields[FlowColumn.postOnly.index]) { return flag }
+    throw invalid(.postOnly, fields, expected: "0, 1, false or true")
   }
 
   /// Whether a field is empty, or holds what some tools write for nothing.

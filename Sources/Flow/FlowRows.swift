@@ -226,6 +226,15 @@ struct FlowRows {
   /// Whether a field is blank, or holds what some tools write for nothing.
   @inline(never) func isMissing(_ field: Field) -> Bool { isBlank(field) || Self.missingWords.contains(word(field)) }
 
+  /// Nil unless the field says yes or no.
+  func flag(_ field: Field) -> Bool? {
+    switch word(field) {
+    case "0", "false", "no", "0.0": false
+    case "1", "true", "yes", "1.0": true
+    default: nil
+    }
+  }
+
   /// For people: printable, and cut if it is long.
   func text(_ field: Field) -> String { printable(UnsafeBufferPointer(rebasing: bytes[field])) }
 

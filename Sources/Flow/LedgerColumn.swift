@@ -1,4 +1,6 @@
-/// The columns of rows about money, by header name.
+import OrderBook
+
+/// The columns of rows about money and terms, by header name.
 ///
 /// Exports of orders have columns such as `amount` and `status`, too. So a file without such rows skips them.
 enum LedgerColumn: String, CaseIterable {
@@ -12,14 +14,47 @@ enum LedgerColumn: String, CaseIterable {
   case takerFee = "taker_fee"
   case minNotional = "min_notional"
   case feeRounding = "fee_rounding"
+  case frozen
+  case maxOpenOrders = "max_open_orders"
+  case priceStep = "price_step"
+  case quantityStep = "quantity_step"
+  case priceBand = "price_band"
+  case limitBidDown = "limit_bid_down"
+  case limitBidUp = "limit_bid_up"
+  case limitAskDown = "limit_ask_down"
+  case limitAskUp = "limit_ask_up"
+  case fillBidDown = "fill_bid_down"
+  case fillBidUp = "fill_bid_up"
+  case fillAskDown = "fill_ask_down"
+  case fillAskUp = "fill_ask_up"
 
+  /// The word that removes a term. Some tools write `none` for an empty field.
+  static let off = "off"
+  /// In the order of `PriceBound.allCases`.
+  static let ofBounds: [LedgerColumn] = [
+    .limitBidDown, .limitBidUp, .limitAskDown, .limitAskUp, .fillBidDown, .fillBidUp, .fillAskDown, .fillAskUp,
+  ]
+  static let ofTradingTerms = [.priceStep, .quantityStep, .priceBand] + ofBounds
   /// Those of the row `T`.
   static let ofDefinition: [LedgerColumn] = [.base, .quote, .makerFee, .takerFee, .minNotional]
+
+  /// A file skips such a column unless one of its rows sets a control.
+  var isControl: Bool {
+    switch self {
+    case .asset, .amount, .toAccount, .status, .base, .quote, .makerFee, .takerFee, .minNotional, .feeRounding: false
+    default: true
+    }
+  }
+
+  var bound: PriceBound? { Self.ofBounds.firstIndex(of: self).map { PriceBound.allCases[$0] } }
 }
 
 extension FlowColumns {
+  /// The columns to write. A band is written as its bounds.
   var ledgerColumns: [LedgerColumn] {
-    LedgerColumn.allCases.filter { contains($0 == .feeRounding ? .feeRounding : .ledger) }
+    LedgerColumn.allCases.filter {
+      $0 != .priceBand && contains($0.isControl ? .controls : $0 == .feeRounding ? .feeRounding : .ledger)
+    }
   }
 }
 
@@ -28,7 +63,8 @@ extension FlowOperation.Kind {
     switch self {
     case .deposit, .withdrawal: [.asset, .amount]
     case .payment: [.asset, .amount, .toAccount]
-    case .change: [.status, .makerFee, .takerFee, .minNotional, .feeRounding]
+    case .change: [.status, .makerFee, .takerFee, .minNotional, .feeRounding] + LedgerColumn.ofTradingTerms
+    case .accountChange: [.frozen, .makerFee, .takerFee, .maxOpenOrders]
     case .quoteOrder: [.amount]
     case .limit, .market, .immediateOrCancel, .fillOrKill, .cancel, .replace, .amend, .partialCancel, .cancelAll,
       .cancelAfter:

@@ -10,14 +10,14 @@ struct LedgerRow {
   private static let idMarks = Array("-_.:/".utf8)
 
   /// Nil if the field has no value.
-  private subscript(column: LedgerColumn) -> FlowRows.Field? {
+  subscript(column: LedgerColumn) -> FlowRows.Field? {
     fields.first { $0.column == column && !rows.isMissing($0.field) }.map { rows.trimmed($0.field) }
   }
 
-  /// The error for a value in a column other than these; nil if there is none.
-  func stray(besides used: [LedgerColumn], op: Character) -> FlowFileError? {
-    fields.first { !used.contains($0.column) && !rows.isMissing($0.field) }.map {
-      failure($0.column, .conflict("means nothing for op \(op); leave this field empty"))
+  /// The errors for values in columns other than these.
+  func strays(besides used: [LedgerColumn], op: Character) -> [(column: LedgerColumn, error: FlowFileError)] {
+    fields.filter { !used.contains($0.column) && !rows.isMissing($0.field) }.map {
+      ($0.column, failure($0.column, .conflict("means nothing for op \(op); leave this field empty")))
     }
   }
 
@@ -49,7 +49,7 @@ struct LedgerRow {
     return Transfer(way, try positiveAmount(&numbers), asset, account: account, id: id)
   }
 
-  func change(_ numbers: inout FlowNumbers) throws(FlowFileError) -> InstrumentChange {
+  func change(in units: FlowUnits, _ numbers: inout FlowNumbers) throws(FlowFileError) -> InstrumentChange {
     var change = InstrumentChange(
       instrument: .none, makerFee: try rate(.makerFee, &numbers), takerFee: try rate(.takerFee, &numbers),
       minNotional: try amount(.minNotional, &numbers))
@@ -62,8 +62,9 @@ struct LedgerRow {
       guard rows.word(field) == "exact" else { throw failure(.feeRounding, .invalid(expected: "exact")) }
       change.makesFeesExact = true
     }
+    change.terms = try tradingTerms(in: units, &numbers)
     guard change != InstrumentChange(instrument: .none) else {
-      throw failure(.status, .invalid(expected: "one of \(names), or a maker_fee, taker_fee or min_notional"))
+      throw failure(.status, .invalid(expected: "one of \(names), or a fee, min_notional, step or band"))
     }
     return change
   }
@@ -133,7 +134,7 @@ struct LedgerRow {
     throw failure(column, fields.contains { $0.column == column } ? .invalid(expected: expected) : .absentColumn)
   }
 
-  private func failure(_ column: LedgerColumn, _ problem: FlowFileError.Problem) -> FlowFileError {
+  func failure(_ column: LedgerColumn, _ problem: FlowFileError.Problem) -> FlowFileError {
     FlowFileError(line: rows.line, column: column.rawValue, value: self[column].map(rows.text) ?? "", problem)
   }
 }

@@ -2,11 +2,11 @@ import Flow
 import RialtoClient
 
 extension FlowOperation.Kind {
-  /// Whether the rows below it may depend on it through any node: a transfer, or a change of the instrument.
-  var mustBeFinal: Bool { isTransfer || self == .change }
+  /// Whether the rows below it may depend on it through any node: a transfer, or a change of terms.
+  var mustBeFinal: Bool { isTransfer || isChange }
 
   /// An admin's connection may send it, whichever account that connection acts for.
-  var isAdministrative: Bool { self == .deposit || self == .withdrawal || self == .change }
+  var isAdministrative: Bool { self == .deposit || self == .withdrawal || isChange }
 }
 
 /// Transfers and changes go out in windows, and each window is final before the flow continues.
@@ -85,6 +85,10 @@ extension FlowDriver {
       }
       window.replaceSubrange(sent.indices, with: again)
       if window.isEmpty, refused == nil { return nil }
+      // The first copy may still arrive, and would then undo a later row or another admin's change.
+      if sent[0].operation.setsControls, case .unknown(let error)? = outcomes.first {
+        guard case .void = error else { break }
+      }
       if now > deadline { break }
     }
     if let failure = refused ?? window.first, failure.isUncertain || !mustStop {

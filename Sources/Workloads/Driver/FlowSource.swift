@@ -59,7 +59,7 @@ package struct FlowSource: @unchecked Sendable, IteratorProtocol {
     if case .random(let flow) = kind, flow.configuration.mix == .basic { return columns }
     var probe = self
     probe.opening = []
-    let most = isRandom ? FlowColumns.all : [.all, .ledger, .feeRounding]
+    let most = isRandom ? FlowColumns.all : [.all, .ledger, .feeRounding, .controls]
     var seen = 0
     while seen < count, !columns.isSuperset(of: most), let operation = probe.next() {
       columns.formUnion(operation.columns)

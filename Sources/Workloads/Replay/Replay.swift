@@ -74,12 +74,14 @@ package struct Replay: ~Copyable {
   package private(set) var rejections = ReplayRejections()
 
   /// Whether a funded flow follows rules 4, as in a new cluster. They decide no trade of a flow without funds, so that
-  /// one never adopts them, and has the same book hash in every version.
+  /// one adopts them only with a row `N`, and otherwise has the same book hash in every version.
   package var adoptsRules = true
 
   private var engine = MatchingEngine()
   private let hasher = SHA256()
   private var tape = EventTape()
+  /// As of the event that was read last. The engine is up to a round ahead.
+  private var market = ReplayRejections.Market()
   private var lines: [UInt8] = []
   private var eventEnds: [UInt64] = []
   private let reusesIDs: Bool
@@ -244,9 +246,15 @@ package struct Replay: ~Copyable {
     for event in tape.run(from: tape.start, to: tape.end) {
       counts.add(event)
       if case .rejected(let entry, let reason, _) = event, entry.sequence >= Self.firstSequence {
-        rejections.add(reason, operations[Int(entry.sequence - Self.firstSequence)])
+        rejections.add(reason, operations[Int(entry.sequence - Self.firstSequence)], in: market)
+      } else if case .done(let entry) = event,
+        case .change(let change)? = operations[Int(entry.sequence - Self.firstSequence)].terms
+      {
+        market.terms = change.terms.applied(to: market.terms)
+        market.status = change.tradingStatus ?? market.status
       }
       guard case .filled(let fill) = event else { continue }
+      market.lastTradeTicks = fill.priceTicks
       lines.appendDecimal(fileID(fill.maker), then: ",")
       lines.appendDecimal(fileID(fill.taker), then: ",")
       lines.appendDecimal(fill.priceTicks, then: ",")
@@ -259,7 +267,7 @@ package struct Replay: ~Copyable {
     func fileID(_ dot: Dot) -> String? {
       guard dot.sequence >= Self.firstSequence else { return nil }
       let operation = operations[Int(dot.sequence - Self.firstSequence)]
-      if operation.kind == .change || operation.kind == .cancelAfter { return nil }
+      if operation.kind.isChange || operation.kind == .cancelAfter { return nil }
       return operation.transfer?.id.description ?? "\(operation.id)"
     }
     var text = ""

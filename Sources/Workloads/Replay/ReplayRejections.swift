@@ -4,23 +4,34 @@ import Primitives
 
 /// Why operations of a flow had no effect: the first one for each reason that its row explains.
 package struct ReplayRejections: Sendable {
-  /// By twice the raw value of the reason; one more for a transfer.
-  private var first: [FlowOperation?]
+  /// The instrument when the book judged a row.
+  package struct Market: Sendable {
+    var status = TradingStatus.trading
+    var terms = TradingTerms()
+    var lastTradeTicks: Int64 = 0
 
-  package init() {
-    first = [FlowOperation?](repeating: nil, count: 2 + 2 * Int(RejectCause.allCases.map(\.rawValue).max() ?? 0))
+    package init() {}
   }
 
-  package mutating func add(_ reason: RejectCause, _ operation: FlowOperation) {
+  /// By twice the raw value of the reason; one more for a transfer.
+  private var first: [(operation: FlowOperation, market: Market)?]
+
+  package init() {
+    first = Array(repeating: nil, count: 2 + 2 * Int(RejectCause.allCases.map(\.rawValue).max() ?? 0))
+  }
+
+  package mutating func add(_ reason: RejectCause, _ operation: FlowOperation, in market: Market = Market()) {
     let place = 2 * Int(reason.rawValue) + (operation.kind.isTransfer ? 1 : 0)
-    if first[place] == nil { first[place] = operation }
+    if first[place] == nil { first[place] = (operation, market) }
   }
 
   /// A sentence for each reason, with the line of the file.
   package func notes(reusesIDs: Bool) -> [String] {
-    first.enumerated().compactMap { place, operation in
-      guard let operation, let reason = RejectCause(known: UInt8(place / 2)) else { return nil }
-      let text = operation.transfer.map { Self.text(reason, $0) } ?? Self.text(reason, operation, reusesIDs)
+    first.enumerated().compactMap { place, found in
+      guard let (operation, market) = found, let reason = RejectCause(known: UInt8(place / 2)) else { return nil }
+      let text =
+        operation.transfer.map { Self.text(reason, $0) } ?? Self.text(reason, operation, in: market)
+        ?? Self.text(reason, operation, reusesIDs)
       return text.map { "\(operation.line): \($0)" }
     }
   }
@@ -36,10 +47,28 @@ package struct ReplayRejections: Sendable {
     case .duplicateID: "id \(transfer.id) belongs to another transfer, for ever; give this one a new id"
     case .insufficientFunds:
       "transfer \(transfer.id) is rejected for ever: account \(transfer.account) did not have \(money) free"
+    case .frozen: "transfer \(transfer.id) is rejected for ever: account \(transfer.account) was frozen"
     case .invalidAmount: "transfer \(transfer.id) would take the supply of \(transfer.asset) above 10^20"
     case .tooManyAssets: "\(transfer.asset) is one more than the limit of \(Limits.assetsMax.grouped) assets"
     case .tooManyTransfers: "the ledger has reached its limit of transfer ids"
     default: "transfer \(transfer.id) is rejected: \(reason)"
+    }
+  }
+
+  /// Nil unless the instrument's controls explain the reason.
+  private static func text(_ reason: RejectCause, _ operation: FlowOperation, in market: Market) -> String? {
+    switch reason {
+    case .offPriceStep: return "a price is not a multiple of price_step, \(market.terms.priceStepTicks) ticks"
+    case .offQuantityStep: return "a quantity is not a multiple of quantity_step, \(market.terms.quantityStepLots) lots"
+    case .outsidePriceBand:
+      let band = market.terms.bands.limitPrices(of: operation.side, lastTradeTicks: market.lastTradeTicks)
+      let bound = operation.priceTicks < band.lowerBound ? "starts at \(band.lowerBound)" : "ends at \(band.upperBound)"
+      // An amend's row has no side.
+      return "the price is outside the band around the last trade, \(market.lastTradeTicks) ticks"
+        + (operation.kind.isOrder ? "; the band \(bound)" : "")
+    case .wouldTrade where market.status == .postOnly:
+      return "order \(operation.id) would trade, and the instrument is post-only by a row U above"
+    default: return nil
     }
   }
 
@@ -73,7 +102,10 @@ package struct ReplayRejections: Sendable {
     case .belowMinimum: return "order \(operation.id) is worth less than min_notional, or than one lot"
     case .notTrading: return "the instrument is cancel-only or delisted, by a row U above"
     case .notFunded: return "only a funded instrument has fees and a minimum; name base and quote in a first row T"
-    case .tooManyOrders: return "its account has \(AccountTerms().unbackedOrdersMax) stop buys that lock no money"
+    case .frozen: return "its account is frozen, by a row N above"
+    case .tooManyOrders:
+      return "its account has reached its max_open_orders, or has \(AccountTerms().unbackedOrdersMax) stop buys that "
+        + "lock no money"
     case .tooManyCancelAfters: return "more than \(Limits.cancelAftersMax.grouped) accounts have a cancel-after"
     default: return nil
     }
