@@ -22,7 +22,7 @@ struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
       The column 'account' names the account of an operation; the default is --account. Each account gets \
       its own connection to each node. An order with an 'expire' expires that many milliseconds after it was sent.
 
-      A transfer or a change of the instrument waits for the rows above it, and must be final before the flow \
+      A transfer or a change of terms waits for the rows above it, and must be final before the flow \
       continues. Consecutive transfers go out together, in their order. If a node refuses one, or it does not become \
       final, the flow stops. A secure cluster asks for an admin key.
 
@@ -205,7 +205,8 @@ struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
     let clients = nodes.prefix(addresses.addresses.count).map(\.client)
     var settings = FlowDriver.Settings(instrument: .none, account: account)
     let rows = content?.operations.prefix(count ?? .max) ?? []
-    let needsNoBook = !rows.isEmpty && rows.allSatisfy { $0.kind.isTransfer || $0.kind == .cancelAfter }
+    let needsNoBook =
+      !rows.isEmpty && rows.allSatisfy { $0.kind.isTransfer || [.cancelAfter, .accountChange].contains($0.kind) }
     if !needsNoBook || symbol != nil || units != FlowUnits() {
       let record = try await instrument(units, at: clients)
       if funded { source.fund(record.instrument, besides: account) }
@@ -226,6 +227,7 @@ struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
     signals.cancel()
     Output.progress("")
     let report = await driver.verdicts(on: taken)
+    await noteTerms(of: settings.instrument, after: report, at: addresses.addresses)
     report.tell(file: flow, json: json)
     if !report.isGood || report.failures > 0 { throw ExitCode.notGood }
   }
@@ -242,6 +244,17 @@ struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
       throw CommandError("\(wanted.symbol) is not funded", advice: "name another --symbol; nothing was sent")
     }
     return record
+  }
+
+  /// Names the instrument's steps and bands, if they have caused a rejection.
+  private func noteTerms(of instrument: Dot, after report: FlowReport, at addresses: [Address]) async {
+    guard RejectCause.allCases.contains(where: { $0.isOfTradingTerms && report.total.rejections.reasons[$0] > 0 }),
+      let client = try? await NodeConnector.connect(toAny: addresses, account: AccountID(account))
+    else { return }
+    let listing = try? await client.listings(level: .tentative).first { $0.dot == instrument }
+    await client.close()
+    guard let listing, !listing.terms.isDefault else { return }
+    Output.note("\(listing.instrument.symbol) now has: \(listing.stepsAndBands.joined(separator: ", "))")
   }
 
   private func warnOfAccount(in rows: ArraySlice<FlowOperation>) {

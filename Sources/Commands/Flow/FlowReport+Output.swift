@@ -34,7 +34,7 @@ extension FlowReport {
       + "final after \(p50.short) (p50), \(p99.short) (p99)"
   }
 
-  /// Explains on stderr the rejections that have to do with money.
+  /// Explains on stderr the rejections that have to do with money or terms.
   func noteMoney(file: String) {
     for note in lineNotes {
       // The deposits of a random flow have no line.
@@ -43,6 +43,13 @@ extension FlowReport {
     if total.rejections.reasons[.insufficientFunds] > 0 {
       let remedy = isRandom ? "--funded deposits enough first" : "`rialto replay` names the first line"
       Output.note("insufficientFunds: an account's free money did not cover an operation; \(remedy)")
+    }
+    for reason in RejectCause.allCases where total.rejections.reasons[reason] > 0 {
+      if reason == .frozen || reason == .tooManyOrders {
+        Output.note("\(reason): an account's terms forbade an operation; see `rialto account show`")
+      } else if reason.isOfTradingTerms, let why = reason.explanation(account: .fees) {
+        Output.note("\(reason): \(why.message)")
+      }
     }
   }
 

@@ -27,8 +27,13 @@ struct ReplayCommand: ParsableCommand, ReviewsOptions {
         Q  market order for an 'amount' of the quote asset
         D  deposit an 'amount' of an 'asset' to the 'account'; W withdraws it,
            and Y pays it to 'to_account'. The id may be a word
-        U  update the instrument: 'status' (trading, cancel_only, delisted),
-           'maker_fee', 'taker_fee', 'min_notional' or 'fee_rounding'
+        U  update the instrument: 'status' (trading, post_only, cancel_only,
+           delisted), 'maker_fee', 'taker_fee', 'min_notional', 'fee_rounding',
+           'price_step', 'quantity_step', 'price_band', or one bound of it such
+           as 'fill_ask_down'; see `rialto instrument set --help`
+        N  new terms for the 'account': 'frozen' (yes, no), 'maker_fee',
+           'taker_fee' or 'max_open_orders'. The word off removes an account's
+           fee or cap, a step or a bound
       Side is B or S. Prices and quantities are integers, in ticks and lots, from 1 to 2^62. With --tick and --lot \
       they are decimals; a first row T says the same in the file: T,,,0.01,0.00000001. Output files always use ticks \
       and lots. A cancel or replace of an order that is not open is rejected and counted. The whole file is checked \
@@ -122,6 +127,9 @@ struct ReplayCommand: ParsableCommand, ReviewsOptions {
     try outputs.check(inputs: [file])
     let content = try flowFile.read(file)
     let operations = content.operations
+    if oldRules, let row = operations.first(where: \.setsControls) {
+      throw CommandError("line \(row.line) sets terms that version 0.3.0 lacks", advice: "leave --old-rules out")
+    }
     let memory = try ReplayMemory(operations, file: file, reusesIDs: flowFile.reuseIds)
     let files = try outputs.opened()
     var replay = Replay(reusesIDs: flowFile.reuseIds, units: content.units)

@@ -23,7 +23,23 @@ func parseAmount(_ text: String, _ name: String, mayBeZero: Bool) throws -> Amou
 func parseFeeRate(_ text: String, _ name: String) throws -> FeeRate {
   let text = withPlainMinus(text)
   do { return try FeeRate(decimal: text) } catch {
-    throw CommandError("\(name): '\(text)' \(error)", advice: "a fee is a rate from 0 to 1: 0.001 is 0.1 %")
+    let rebates = error == .negative ? "; only --maker-fee of `rialto account set` may be negative" : ""
+    throw CommandError("\(name): '\(text)' \(error)", advice: "a fee is a rate from 0 to 1: 0.001 is 0.1 %" + rebates)
+  }
+}
+
+/// An account's maker rate.
+func parseSignedFeeRate(_ text: String, _ name: String) throws -> FeeRate {
+  do { return try FeeRate(signedDecimal: withPlainMinus(text)) } catch {
+    let flaw = if case .tooLarge = error { "is out of range" } else { "\(error)" }
+    throw CommandError("\(name): '\(text)' \(flaw)", advice: "give a rate from -1 to 1: -0.0001 is a rebate of 0.01 %")
+  }
+}
+
+extension TermChange {
+  /// An option that is absent keeps its term, and `none` removes it.
+  init(option text: String?, _ parse: (String) throws -> Value) rethrows {
+    self = try text.map { $0.lowercased() == "none" ? .remove : .set(try parse($0)) } ?? .keep
   }
 }
 

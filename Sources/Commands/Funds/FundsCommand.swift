@@ -32,6 +32,9 @@ struct FundsCommand: AsyncParsableCommand {
     func run() async throws {
       let client = try await nodes.connectToRead()
       let funds = try await client.funds(level: read.level(usual: .final))
+      if (try? await client.ownTerms())?.isFrozen == true {
+        Output.note("account \(funds.account) is frozen: it cannot trade, pay or withdraw")
+      }
       await client.close()
       let deadline = funds.deadline.map(EntryText.time)
       if json {

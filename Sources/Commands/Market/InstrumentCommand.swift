@@ -12,7 +12,7 @@ struct InstrumentCommand: AsyncParsableCommand {
       discussion: """
         The orders of a --funded instrument must be covered by the account's balance; see `rialto funds`. Its fees \
         and its minimum are 0 unless you give them. A fee is taken from what an order receives: the rate times that \
-        amount, to 18 decimals.
+        amount, to 18 decimals. `rialto instrument set` adds price bands, and steps above tick and lot.
 
         Examples:
           rialto instrument define ETH-USD --tick 0.01 --lot 0.0001
@@ -22,14 +22,15 @@ struct InstrumentCommand: AsyncParsableCommand {
         Exit codes: 0 it is defined like this, now or before; 1 it is defined differently; 2 error.
         """)
     @Argument(help: "1 to 16 of A-Z 0-9 - . _ /") var symbol: String
-    @Option(help: "Size of one price step, in the quote currency.") var tick = "0.01"
-    @Option(help: "Size of one quantity step, in the base currency.") var lot = "0.00000001"
+    @Option(help: "Unit of all prices, in the quote currency.") var tick = "0.01"
+    @Option(help: "Unit of all quantities, in the base currency.") var lot = "0.00000001"
     @Flag(help: "Check and settle its orders in the ledger.") var funded = false
     @Option(help: ArgumentHelp("The asset that is traded. (default: BTC for BTC-USD)", valueName: "asset"))
     var base: String?
     @Option(help: ArgumentHelp("The asset that pays for it. (default: USD for BTC-USD)", valueName: "asset"))
     var quote: String?
     @OptionGroup var terms: TermsOptions
+    @OptionGroup(visibility: .private) var trading: TradingTermsOptions
     @OptionGroup var nodes: NodeOptions<AllAccounts>
     @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
@@ -40,6 +41,11 @@ struct InstrumentCommand: AsyncParsableCommand {
     }
 
     func instrument() throws -> Instrument {
+      guard trading.isEmpty else {
+        throw CommandError(
+          "a definition has no status, steps or price bands",
+          advice: "define \(symbol) without them, then give them to `rialto instrument set \(symbol)`")
+      }
       var instrument = Instrument(
         symbol: try parseSymbol(symbol), tick: try InstrumentCommand.increment(tick, "--tick"),
         lot: try InstrumentCommand.increment(lot, "--lot"))
@@ -70,11 +76,16 @@ struct InstrumentCommand: AsyncParsableCommand {
 
   struct Change: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      commandName: "set", abstract: "Change the status, fees or minimum of an instrument.",
+      commandName: "set", abstract: "Change an instrument's status, fees, steps or bands.",
       discussion: """
-        While it is cancel-only, orders can be cancelled or reduced, and nothing trades. Delisting cannot be undone: \
-        it cancels all orders and frees the symbol. New fees apply to all later fills, of open orders too. The \
-        command waits until the change is final.
+        While it is cancel-only, orders can be cancelled or reduced, and nothing trades. While it is post-only, \
+        orders may rest, and one that would trade is rejected. Delisting cannot be undone: it cancels all orders and \
+        frees the symbol. New fees apply to all later fills, of open orders too. The command waits until the change \
+        is final.
+
+        A step is a multiple of the tick or lot. A band's bound is a factor of the last trade's price, or none; before \
+        the first trade it binds nothing. The book rejects a limit price outside its band, and cancels an incoming \
+        order before it fills outside. Resting orders stay as they are.
 
         An instrument that was defined before all nodes had exact fees rounds each fee up: a buyer's to a lot, a \
         seller's to tick × lot. --fees exact ends that, and cannot be undone.
@@ -83,24 +94,28 @@ struct InstrumentCommand: AsyncParsableCommand {
           rialto instrument set BTC-USD --status cancel-only
           rialto instrument set BTC-USD --taker-fee 0.0015 --min-notional 10
           rialto instrument set BTC-USD --fees exact
+          rialto instrument set BTC-USD --price-band 0.05 --limit-bid-down none
+          rialto instrument set BTC-USD --price-step 0.5 --quantity-step 0.001
 
         Exit codes: 0 changed; 1 rejected, refused, or the outcome is not known; 2 error.
         """)
     @Argument(help: "The instrument.") var symbol: String
-    @Option(help: "The new status.") var status: TradingStatus?
+    @OptionGroup var trading: TradingTermsOptions
     @Option(help: "Round fees only to 18 decimals from now on.") var fees: FeeRounding?
     @OptionGroup var terms: TermsOptions
     @OptionGroup var final: FinalOptions<AllAccounts>
 
     func validate() throws {
-      guard status != nil || fees != nil || !terms.isEmpty else {
-        throw ValidationError("Give a new --status, --maker-fee, --taker-fee, --fees or --min-notional.")
+      guard !trading.isEmpty || fees != nil || !terms.isEmpty else {
+        throw ValidationError(
+          "Give a new --status, --maker-fee, --taker-fee, --fees or --min-notional, a step or a band.")
       }
       guard terms.makerFee != nil || terms.takerFee != nil else { return }
       // The admin's own account, or the venue's, may only say who acts.
       if let account = final.nodes.givenAccount, ![.fees, NodeConnector.ownAccount].contains(AccountID(account)) {
         throw ValidationError(
-          "This would change \(symbol) for all accounts, not only for \(account): leave --account out.")
+          "This would change \(symbol) for all accounts, not only for \(account): leave --account out. "
+            + "`rialto account set` gives one account its own fees.")
       }
     }
 
@@ -108,7 +123,8 @@ struct InstrumentCommand: AsyncParsableCommand {
       var change = try terms.parsed()
       let client = try await final.nodes.connectToAny()
       var listing = try await Instruments.listing(symbol, at: client)
-      (change.instrument, change.tradingStatus, change.makesFeesExact) = (listing.dot, status, fees == .exact)
+      (change.instrument, change.tradingStatus, change.makesFeesExact) = (listing.dot, trading.status, fees == .exact)
+      change.terms = try trading.parsed(for: listing.instrument)
       let outcome: FinalOutcome
       do throws(ClientError) {
         outcome = try await client.execute(.change(change), timeoutMilliseconds: final.timeout.milliseconds)

@@ -66,7 +66,19 @@ extension RialtoClient {
 }
 
 extension Listing {
-  /// An instrument that trades without money has neither status nor terms in it.
+  var priceStep: String { instrument.tick.decimal(terms.priceStepTicks) }
+  var quantityStep: String { instrument.lot.decimal(terms.quantityStepLots) }
+
+  /// The steps and bounds that bind something.
+  var stepsAndBands: [String] {
+    var parts: [String] = []
+    if terms.priceStepTicks > 1 { parts.append("price step \(priceStep)") }
+    if terms.quantityStepLots > 1 { parts.append("quantity step \(quantityStep)") }
+    if let width = terms.bands.width { return parts + ["price band \(width)"] }
+    return parts + PriceBound.allCases.compactMap { bound in terms.bands[bound].map { "\(bound.word) \($0)" } }
+  }
+
+  /// An instrument that trades without money has neither status nor fees in it.
   var line: String {
     var parts = [
       "\(instrument.symbol)", "tick \(instrument.tick.decimal(Int64(1)))", "lot \(instrument.lot.decimal(Int64(1)))",
@@ -75,18 +87,21 @@ extension Listing {
     if status != .trading || instrument.funding != nil { parts.append(tradingStatus.word) }
     if let funding = instrument.funding { parts += ["funded: \(funding.base) for \(funding.quote)"] + funding.terms }
     if instrument.roundsFees { parts.append("fees rounded up") }
-    return parts.joined(separator: "  ")
+    return (parts + stepsAndBands).joined(separator: "  ")
   }
 
   var json: JSONLine {
     let funding = instrument.funding
     let rounding: String? = funding.map { $0.hasExactFees ? "exact" : "rounded" }
-    return JSONLine([
+    var line = JSONLine([
       "symbol": instrument.symbol.description, "tick": instrument.tick.decimal(Int64(1)),
       "lot": instrument.lot.decimal(Int64(1)), "dot": dot.description, "status": tradingStatus.word,
       "funded": funding != nil, "base": funding?.base.description, "quote": funding?.quote.description,
       "maker_fee": funding?.makerFee.description, "taker_fee": funding?.takerFee.description,
-      "min_notional": funding?.minNotional.description, "fees": rounding,
+      "min_notional": funding?.minNotional.description, "fees": rounding, "price_step": priceStep,
+      "quantity_step": quantityStep, "price_band": terms.bands.width?.description,
     ])
+    for bound in PriceBound.allCases { line.add(bound.word.replacing("-", with: "_"), terms.bands[bound]?.description) }
+    return line
   }
 }

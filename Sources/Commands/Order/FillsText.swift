@@ -1,81 +1,114 @@
 import RialtoClient
 
-/// The fills of an order, with their fees if the instrument is funded.
+/// The fills of an order, with their fees and rebates if the instrument is funded.
 struct FillsText {
+  private struct Charge {
+    var fee: Amount
+    /// Nil while the fill is tentative: the taker's rate may cut it, and only a final trade tells that.
+    var rebate: Amount?
+  }
+
   private let fills: [OrderFill]
   private let side: Side
   private let instrument: Instrument?
-  /// One for each fill; nil if the instrument has no fees, or the node cannot tell them now.
-  private var fees: [Amount]?
+  /// One for each fill; nil if the instrument has no fees, or the node has not told the rates.
+  private var charges: [Charge]?
 
-  /// For fills at the instrument's present rates.
   init(_ fills: [OrderFill], side: Side, instrument: Instrument?) {
     (self.fills, self.side, self.instrument) = (fills, side, instrument)
-    charge(finalRates: [])
+    if fills.isEmpty { charges = [] }
   }
 
-  /// Asks for the rates of the fills that are final, since the instrument's may have changed.
-  mutating func lookUpRates(of order: Dot, in instrument: Dot, at client: RialtoClient) async {
-    guard fees?.isEmpty == false else { return }
+  /// A final fill has its own rate. A tentative one has the account's present rate, or else the instrument's.
+  /// - Parameter order: nil if no fill is final.
+  mutating func lookUpRates(of order: Dot?, in market: Dot, at client: RialtoClient) async {
+    guard !fills.isEmpty, let instrument, let funding = instrument.funding else { return }
     do throws(ClientError) {
-      var trades = try await client.finalOrder(.dot(order))?.trades ?? []
-      if trades.count < fills.count {
-        let window = HistoryWindow(first: 1, count: HistoryWindow.countMax)
-        trades = try await client.finalTrades(of: instrument, order: order, window)
+      let final = try await finalRates(of: order, in: market, at: client)
+      if final.count == HistoryWindow.countMax, fills.count > final.count {
+        return Output.note("fees are not shown for an order of more than \(final.count.grouped) fills")
       }
-      if trades.count == HistoryWindow.countMax, fills.count > trades.count {
-        Output.note("fees are not shown for an order of more than \(trades.count.grouped) fills")
-        fees = nil
-        return
+      let own = final.count < fills.count ? try await client.ownTerms() : AccountTerms()
+      let (maker, taker) = (own.makerFee ?? funding.makerFee, own.takerFee ?? funding.takerFee)
+      charges = fills.enumerated().map { [side] place, fill in
+        let (isFinal, ticks, lots) = (place < final.count, fill.priceTicks, fill.quantityLots)
+        let rate = isFinal ? final[place] : (fill.isMaker ? maker : taker).exact(funding.hasExactFees)
+        let fee = rate.commission(for: side, priceTicks: ticks, quantityLots: lots, in: instrument)?.amount ?? .zero
+        let rebate = rate.rebate(for: side, priceTicks: ticks, quantityLots: lots, in: instrument)?.amount ?? .zero
+        return Charge(fee: fee, rebate: isFinal || !rate.isNegative ? rebate : nil)
       }
-      charge(finalRates: trades.map(\.feeRate))
     } catch {
       Output.note("fees are not shown: \(error)")
-      fees = nil
     }
   }
 
-  private mutating func charge(finalRates: [FeeRate]) {
-    guard let instrument, let funding = instrument.funding else { return }
-    fees = fills.enumerated().map { place, fill in
-      let rate = place < finalRates.count ? finalRates[place] : fill.isMaker ? funding.makerFee : funding.takerFee
-      return rate.commission(for: side, priceTicks: fill.priceTicks, quantityLots: fill.quantityLots, in: instrument)?
-        .amount ?? .zero
+  private func finalRates(
+    of order: Dot?, in market: Dot, at client: RialtoClient
+  ) async throws(ClientError) -> [FeeRate] {
+    guard let order else { return [] }
+    var trades = try await client.finalOrder(.dot(order))?.trades ?? []
+    if trades.count < fills.count {
+      let window = HistoryWindow(first: 1, count: HistoryWindow.countMax)
+      trades = try await client.finalTrades(of: market, order: order, window)
     }
+    return trades.map(\.feeRate)
   }
 
-  /// The asset that the order receives, and pays its fees in.
-  private var asset: Asset? { instrument?.funding.map { side == .buy ? $0.base : $0.quote } }
+  /// The order pays its fees in the asset that it receives, and gets its rebates in the other one.
+  private var assets: (fee: Asset, rebate: Asset)? {
+    instrument?.funding.map { side == .buy ? ($0.base, $0.quote) : ($0.quote, $0.base) }
+  }
 
-  private var total: Amount? { fees.map { Amount(units: $0.reduce(0) { $0 &+ $1.units }) } }
+  private var total: Charge? {
+    guard let charges else { return nil }
+    func sum(_ amounts: [Amount]) -> Amount { Amount(units: amounts.reduce(0) { $0 &+ $1.units }) }
+    let rebates = charges.compactMap(\.rebate)
+    return Charge(fee: sum(charges.map(\.fee)), rebate: rebates.count == charges.count ? sum(rebates) : nil)
+  }
 
   /// `0.002 BTC`; nil without fills or fees.
-  var totalText: String? { fills.isEmpty ? nil : total.flatMap(text) }
+  var totalText: String? { fills.isEmpty ? nil : fee(of: total) }
+  /// Nil without a rebate.
+  var rebateText: String? { rebate(of: total) }
 
-  private func text(_ fee: Amount) -> String? { asset.map { "\(fee) \($0)" } }
+  private func fee(of charge: Charge?) -> String? {
+    guard let charge, let assets else { return nil }
+    return "\(charge.fee) \(assets.fee)"
+  }
+
+  private func rebate(of charge: Charge?) -> String? {
+    guard let charge, let assets, charge.rebate != .zero else { return nil }
+    return charge.rebate.map { "\($0) \(assets.rebate)" } ?? "not known until final"
+  }
 
   func lines(namesRoles: Bool) -> [String] {
     fills.enumerated().map { place, fill in
       let role = namesRoles ? " as \(fill.isMaker ? "maker" : "taker")" : ""
-      let fee = fees.flatMap { text($0[place]) }.map { ", fee \($0)" } ?? ""
+      let fee = fee(of: charges?[place]).map { ", fee \($0)" } ?? ""
+      let rebate = rebate(of: charges?[place]).map { ", rebate \($0)" } ?? ""
       return "  \(instrument.quantity(fill.quantityLots)) at \(instrument.price(fill.priceTicks)) "
-        + "with \(fill.counterparty)\(role)\(fee)"
+        + "with \(fill.counterparty)\(role)\(fee)\(rebate)"
     }
   }
 
-  /// - Parameter filledLots: of the order. Its fee is known only if these fills add up to that.
+  /// - Parameter filledLots: of the order. Its fee and rebate are known only if these fills add up to that.
   func add(to line: inout JSONLine, filledLots: Int64) {
     let lines = fills.enumerated().map { place, fill -> JSONLine in
       var line = JSONLine([
         "price": instrument.price(fill.priceTicks), "quantity": instrument.quantity(fill.quantityLots),
         "counterparty": fill.counterparty.description, "maker": fill.isMaker,
       ])
-      if asset != nil { line.add("fee", fees?[place].description) }
+      guard assets != nil else { return line }
+      line.add("fee", charges?[place].fee.description)
+      line.add("rebate", charges?[place].rebate?.description)
       return line
     }
     line.add("fills", lines)
-    guard let asset else { return }
-    line.add("fee", fills.reduce(0) { $0 &+ $1.quantityLots } == filledLots ? total?.description : nil)
-    line.add("fee_asset", asset.description)
+    guard let assets else { return }
+    let whole = fills.reduce(0) { $0 &+ $1.quantityLots } == filledLots ? total : nil
+    line.add("fee", whole?.fee.description)
+    line.add("fee_asset", assets.fee.description)
+    line.add("rebate", whole?.rebate?.description)
+    line.add("rebate_asset", assets.rebate.description)
   }
 }

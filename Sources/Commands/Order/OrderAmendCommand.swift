@@ -38,13 +38,20 @@ struct OrderAmendCommand: AsyncParsableCommand, ReviewsOptions {
     let client = try await submission.nodes.connectToAny()
     let answer = try await ask(for: reference, at: client)
     guard let order = answer.order else { throw answer.explained() }
-    let instrument = try await Instruments.find("\(order.symbol)", at: client).instrument
+    let listing = try await Instruments.listing("\(order.symbol)", at: client)
+    let instrument = listing.instrument
     // With its stamp, so that the change comes after the order everywhere.
     let amend = Amend(
       account: client.account, target: reference, targetStamp: order.stamp,
       priceTicks: try instrument.ticks(price, "price"), quantityLots: try instrument.lots(quantity, "quantity"))
-    try await submission.submit(.amend(amend), to: client) { told in
+    let advice = OrderAdvice(listing: listing, side: order.side, account: client.account, client: client)
+    try await submission.submit(.amend(amend), to: client, advice: advice) { told in
       told.tell("amend", of: order.dot.description, json: submission.json)
+      // The amend is done even if the band has then ended the order.
+      guard told.isGood, !listing.terms.bands.isEmpty, let amended = try? await client.order(.dot(order.dot)),
+        amended.cancelCause == .priceBand, let text = await advice.explanation(of: amended)
+      else { return }
+      Output.note("cancelled: \(text)")
     }
   }
 }

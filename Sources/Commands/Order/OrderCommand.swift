@@ -188,10 +188,13 @@ struct OrderShowCommand: AsyncParsableCommand, ReviewsOptions {
         answer = try await ask(for: reference, at: client, level)
       }
       guard let detail = answer.order else { throw answer.explained() }
-      let instrument = try await client.listings(level: .tentative)[detail]
+      let listing = try await client.listings(level: .tentative)[detail]
+      let instrument = listing?.instrument
       var fills = FillsText(detail.fills, side: detail.side, instrument: instrument)
       await fills.lookUpRates(of: detail.dot, in: detail.instrument, at: client)
-      Output.result(asJSON: json, Self.json(detail, instrument, fills), Self.lines(detail, instrument, fills))
+      let advice = listing.map { OrderAdvice(listing: $0, side: detail.side, account: detail.account, client: client) }
+      let why = json ? nil : await advice?.explanation(of: detail)
+      Output.result(asJSON: json, Self.json(detail, instrument, fills), Self.lines(detail, instrument, fills, why: why))
     } else {
       let orders = try await client.openOrders(level: level)
       list(orders, try await client.listings(level: .tentative))
@@ -202,7 +205,7 @@ struct OrderShowCommand: AsyncParsableCommand, ReviewsOptions {
   private func list(_ orders: [OrderDetail], _ instruments: [Listing]) {
     if json {
       let lines = orders.map { order -> JSONLine in
-        let instrument = instruments[order]
+        let instrument = instruments[order]?.instrument
         return Self.json(order, instrument, FillsText(order.fills, side: order.side, instrument: instrument))
       }
       return Output.result(json: ["orders": lines])
@@ -215,7 +218,7 @@ struct OrderShowCommand: AsyncParsableCommand, ReviewsOptions {
         ("filled", .right),
       ] + (hasStops ? [("waits for", .right)] : []))
     for order in orders {
-      let instrument = instruments[order]
+      let instrument = instruments[order]?.instrument
       table.add(
         [
           order.dot.description, order.clientOrderID.description, order.symbol.description, order.side.word,
@@ -258,7 +261,9 @@ struct OrderShowCommand: AsyncParsableCommand, ReviewsOptions {
     return line
   }
 
-  private static func lines(_ order: OrderDetail, _ instrument: Instrument?, _ fills: FillsText) -> [String] {
+  private static func lines(
+    _ order: OrderDetail, _ instrument: Instrument?, _ fills: FillsText, why: String?
+  ) -> [String] {
     let finality = order.isFinal ? "final" : "tentative"
     let status = "\(order.status)" + (reason(order).map { " (\($0))" } ?? "") + ", " + finality
     var lines = [
@@ -269,7 +274,8 @@ struct OrderShowCommand: AsyncParsableCommand, ReviewsOptions {
       "filled  \(instrument.quantity(order.filledLots))",
     ]
     if order.fillsOmitted == 0, let fee = fills.totalText { lines.append("fee     \(fee)") }
-    if let text = order.cancelCause?.explanation { lines.append("reason  \(text)") }
+    if order.fillsOmitted == 0, let rebate = fills.rebateText { lines.append("rebate  \(rebate)") }
+    if let why { lines.append("reason  \(why)") }
     if !order.clientOrderID.isNone { lines.append("client  \(order.clientOrderID)") }
     lines += fills.lines(namesRoles: true)
     if order.fillsOmitted > 0 { lines.append("  and \(order.fillsOmitted.counted("more fill"))") }

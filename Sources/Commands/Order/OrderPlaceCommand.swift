@@ -7,7 +7,8 @@ struct OrderPlaceCommand: AsyncParsableCommand, ReviewsOptions {
   static let configuration = CommandConfiguration(
     commandName: "place", abstract: "Place an order and print its immediate result.",
     discussion: """
-      Prices and quantities are decimals and must be multiples of the instrument's tick and lot; nothing is rounded.
+      Prices and quantities are decimals and must be multiples of the instrument's tick and lot, and of its steps; \
+      nothing is rounded.
 
       A --stop order stays hidden until a trade reaches its stop price. It then enters as a market order (--market) or \
       a limit order (--price). --display shows only part of the quantity at a time. --expire takes a duration (500ms, \
@@ -101,7 +102,8 @@ struct OrderPlaceCommand: AsyncParsableCommand, ReviewsOptions {
   func run() async throws {
     let id = try clientID.map(parseClientID) ?? .none
     let client = try await submission.nodes.connectToAny()
-    let record = try await Instruments.find(symbol, at: client)
+    let listing = try await Instruments.listing(symbol, at: client)
+    let record = listing.record
     if record.instrument.funding != nil, let assumption = submission.nodes.assumption { Output.warning(assumption) }
     // This machine's clock may show anything.
     let clock = expire == nil && id.isNone ? NodeClock.machine : try await client.clock()
@@ -121,9 +123,10 @@ struct OrderPlaceCommand: AsyncParsableCommand, ReviewsOptions {
         order.expiry = first.expiry
       }
     }
-    try await submission.submit(.order(order), to: client) { told in
+    let advice = OrderAdvice(listing: listing, side: side, account: client.account, client: client)
+    try await submission.submit(.order(order), to: client, advice: advice) { told in
       var fills = FillsText(told.fills, side: side, instrument: record.instrument)
-      if told.isFinal { await fills.lookUpRates(of: told.dot, in: record.dot, at: client) }
+      await fills.lookUpRates(of: told.isFinal ? told.dot : nil, in: record.dot, at: client)
       tell(told, fills, lot: record.instrument.lot)
     }
   }
@@ -167,6 +170,7 @@ struct OrderPlaceCommand: AsyncParsableCommand, ReviewsOptions {
         }
       }
       if let fee = fills.totalText { line += "  fee \(fee)" }
+      if let rebate = fills.rebateText { line += "  rebate \(rebate)" }
       line += ", \(told.finalityWord)"
       Output.result(line)
       fills.lines(namesRoles: false).forEach(Output.result)

@@ -13,21 +13,29 @@ struct SubmissionOptions: ParsableArguments {
   func validate() throws { try ReadOptions.check(waitFinal, "--wait-final") }
 
   /// Submits a command, and closes the connection once `tell` has printed the result.
+  /// - Parameter advice: for an order or an amend.
   /// - Throws: `ExitCode.notGood` if it was rejected or refused, or is not final in time.
   func submit(
-    _ command: EngineCommand, to client: RialtoClient, _ tell: (Submission) async throws -> Void
+    _ command: EngineCommand, to client: RialtoClient, advice: OrderAdvice? = nil,
+    _ tell: (Submission) async throws -> Void
   ) async throws {
     let told = try await Submission.submit(command, to: client, waitingFor: waitFinal)
     try await tell(told)
-    await client.close()
     told.explainIfTentative(waitFinal)
     if case .order(let order) = command, let reason = told.update?.rejectCause,
       let cause = ClockDifference.words(reason, of: order, stamp: told.stamp)
     {
       Output.errorLine("rejected: \(cause)")
     }
-    if let error = told.update?.rejectCause?.explanation(account: client.account) { Output.errorLine(error) }
-    if let text = told.update?.cancelCause?.explanation { Output.note("cancelled: \(text)") }
+    if let cause = told.update?.rejectCause,
+      let error = await advice?.explanation(of: cause) ?? cause.explanation(account: client.account)
+    {
+      Output.errorLine(error)
+    }
+    if let cause = told.update?.cancelCause, let text = await advice?.explanation(of: cause) {
+      Output.note("cancelled: \(text)")
+    }
+    await client.close()
     if !told.isGood || told.isLate(waitFinal) { throw ExitCode.notGood }
   }
 }

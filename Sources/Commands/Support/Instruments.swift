@@ -108,5 +108,5 @@ package enum Instruments {
 }
 
 extension Listing {
-  fileprivate var record: InstrumentRecord { InstrumentRecord(dot: dot, instrument: instrument) }
+  var record: InstrumentRecord { InstrumentRecord(dot: dot, instrument: instrument) }
 }

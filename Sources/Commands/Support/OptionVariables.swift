@@ -35,6 +35,8 @@ struct OptionVariables {
   private static let common = ["json", "log-level", "cluster-secret"]
   /// Options whose name says too little without their command.
   private static let ambiguous = ["from", "out", "force", "max"]
+  /// By command, its options that mean something else in other commands.
+  private static let homonyms = [["log"]: ["to"], ["account", "set"]: ["maker-fee", "taker-fee"]]
   /// Options that exclude each other, within one command or, with nil, in all. One on the command line turns off the
   /// other's variable.
   private static let rivals: [(command: String?, options: [String])] = [
@@ -62,7 +64,7 @@ struct OptionVariables {
     // A shell that holds a node's settings must not give its name to `invite`, or its directory to `restore`.
     let isServer = path == ["node"] || path == ["gateway"]
     let ofNodes = isServer ? [] : Self.ofNodes.filter { !Self.common.contains($0) }
-    qualified = Self.taken + Self.ambiguous + ofNodes + (path == ["log"] ? ["to"] : [])
+    qualified = Self.taken + Self.ambiguous + ofNodes + Self.homonyms[path, default: []]
   }
 
   func variable(of option: String) -> String { Self.variable(qualified.contains(option) ? path + [option] : [option]) }

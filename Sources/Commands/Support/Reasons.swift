@@ -2,7 +2,12 @@ import OrderBook
 import Primitives
 
 extension RejectCause {
-  /// The cause and the next step, for the rejections that have to do with money; nil for the others.
+  private static let seeListing = "See `rialto instrument list`."
+
+  /// Whether an instrument's steps or bands have caused it.
+  var isOfTradingTerms: Bool { self == .offPriceStep || self == .offQuantityStep || self == .outsidePriceBand }
+
+  /// The cause and the next step, for the rejections that have to do with money or terms; nil for the others.
   func explanation(account: AccountID) -> CommandError? {
     switch self {
     case .insufficientFunds:
@@ -39,8 +44,16 @@ extension RejectCause {
           + "deposits and withdrawals at \(Limits.transfersMax.grouped)", advice: "Trading continues.")
     case .tooManyOrders:
       CommandError(
-        "the account has as many orders that lock no money as its terms allow",
-        advice: "Cancel one, give the stop a limit with --price, or ask an admin for `rialto account set`.")
+        "the account has reached its cap on open orders, or on orders that lock no money",
+        advice: "Cancel one, or ask an admin for `rialto account set`.")
+    case .frozen:
+      CommandError(
+        "account \(account) is frozen",
+        advice: "An admin ends that with `rialto account set --account \(account) --frozen no`.")
+    case .offPriceStep: CommandError("a price is not a multiple of the price step", advice: Self.seeListing)
+    case .offQuantityStep: CommandError("a quantity is not a multiple of the quantity step", advice: Self.seeListing)
+    case .outsidePriceBand: CommandError("the limit price is outside the price band", advice: Self.seeListing)
+    case .invalidTerms: CommandError("a step, a band's factor or a fee rate is out of range")
     case .tooManyAccounts:
       CommandError("no further account can get terms of its own", advice: "The account keeps the usual terms.")
     case .tooManyCancelAfters:
@@ -59,6 +72,8 @@ extension CancelCause {
     case .insufficientFunds: "the account's free money did not pay for the rest"
     case .delisted: "the instrument was delisted"
     case .cancelAfter: "the account did not renew its cancel-after in time"
+    case .frozen: "an admin froze the account"
+    case .priceBand: "its next fill would have been outside the price band"
     default: nil
     }
   }

@@ -32,7 +32,7 @@ extension Instruments {
 
 extension [Listing] {
   /// The instrument of an order. A node that keeps no money names it by its symbol only.
-  subscript(order: OrderDetail) -> Instrument? {
-    first { order.instrument.isNone ? $0.instrument.symbol == order.symbol : $0.dot == order.instrument }?.instrument
+  subscript(order: OrderDetail) -> Listing? {
+    first { order.instrument.isNone ? $0.instrument.symbol == order.symbol : $0.dot == order.instrument }
   }
 }
