@@ -11,9 +11,11 @@
 /// | 7 | an account's totals, once a majority confirms that they are current | account |
 /// | 8 | a page of an account's movements | `MovementRange` |
 /// | 9 | an account's deposits or withdrawals | `ExternalTransferSearch` |
+/// | 12 | `OrderConditions` | [account] · instrument, or none · `ReadLevel` |
 package enum MoneyQuestion: Hashable, Sendable, ByteMessage {
   case listings(after: Dot, ReadLevel)
   case funds(AccountID, after: Asset?, ReadLevel)
+  case conditions(AccountID?, instrument: Dot, ReadLevel)
   case transfer(TransferID, owner: AccountID?)
   case transfers(AccountID, before: UInt64?, count: Int)
   case audit(after: Asset?)
@@ -24,7 +26,7 @@ package enum MoneyQuestion: Hashable, Sendable, ByteMessage {
 
   package var level: ReadLevel {
     switch self {
-    case .listings(_, let level), .funds(_, _, let level): level
+    case .listings(_, let level), .funds(_, _, let level), .conditions(_, _, let level): level
     case .transfer, .transfers, .audit, .usage, .totals, .movements, .externalTransfers: .final
     }
   }
@@ -33,6 +35,7 @@ package enum MoneyQuestion: Hashable, Sendable, ByteMessage {
     switch self {
     case .listings(let after, let level): writer.writeKind(1, after, level)
     case .funds(let account, let after, let level): writer.writeKind(2, account, after, level)
+    case .conditions(let account, let instrument, let level): writer.writeKind(12, account, instrument, level)
     case .transfer(let id, let owner): writer.writeKind(3, id, owner)
     case .transfers(let account, let before, let count): writer.writeKind(4, account, before, count)
     case .audit(let after): writer.writeKind(5, after)
@@ -57,6 +60,7 @@ package enum MoneyQuestion: Hashable, Sendable, ByteMessage {
     case 7: self = .totals(try reader.readField())
     case 8: self = .movements(try reader.readField())
     case 9: self = .externalTransfers(try reader.readField())
+    case 12: self = try .conditions(reader.readField(), instrument: reader.readEntry("instrument"), reader.readField())
     case let kind: throw .unknown(field: "money question", value: UInt64(kind))
     }
   }
@@ -69,6 +73,7 @@ package enum MoneyAnswer: Hashable, Sendable, ByteMessage {
 
   case listings([Listing])
   case funds(AccountFunds)
+  case conditions(OrderConditions)
   case transfer(TransferRecord?)
   /// A node searches only part of all transfers for one answer, so a page may be short and have a `next`.
   case transfers(TransferPage)
@@ -84,6 +89,7 @@ package enum MoneyAnswer: Hashable, Sendable, ByteMessage {
     switch self {
     case .listings(let listings): writer.writeKind(1, listings)
     case .funds(let funds): writer.writeKind(2, funds)
+    case .conditions(let conditions): writer.writeKind(12, conditions)
     case .transfer(let record): writer.writeKind(3, record)
     case .transfers(let page): writer.writeKind(4, page)
     case .audit(let audit): writer.writeKind(5, audit)
@@ -108,6 +114,7 @@ package enum MoneyAnswer: Hashable, Sendable, ByteMessage {
     case 9:
       self = try .externalTransfers(reader.readList("transfers", max: TransferPage.countMax), total: reader.readField())
     case 10: self = try .historyBegins(reader.readField(), lasting: reader.readField())
+    case 12: self = .conditions(try reader.readField())
     case let kind: throw .unknown(field: "money answer", value: UInt64(kind))
     }
   }

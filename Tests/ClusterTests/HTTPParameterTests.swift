@@ -53,11 +53,11 @@ import Testing
     case .trades, .historicalTrades: return ["symbol=AB&fromId=1&limit=5"]
     case .aggregateTrades: return [rows, "symbol=AB&fromId=1"]
     case .klines, .chartKlines: return [rows + "&interval=1d&timeZone=8"]
-    case .averagePrice, .tradeFee, .openOrders, .commission: return ["symbol=AB"]
+    case .averagePrice, .tradeFee, .openOrders, .commission, .referencePrice, .accountFilters: return ["symbol=AB"]
     case .ticker24Hours: return markets + ["type=MINI"]
     case .tickerWindow: return markets + ["type=MINI&windowSize=1h"]
     case .tickerTradingDay: return markets + ["type=MINI&timeZone=8"]
-    case .tickerPrice, .tickerBook: return markets
+    case .tickerPrice, .tickerBook, .executionRules: return markets
     case .placeOrder: return orders
     case .testOrder: return orders.map { $0 + "&computeCommissionRates=true" }
     case .cancelReplace: return orders.map { $0 + cancel }
@@ -72,11 +72,17 @@ import Testing
     case .withdrawals: return ["coin=A&status=6&startTime=1&endTime=9999999999999&offset=0&limit=5&withdrawOrderId=A"]
     case .fiatOrders: return ["transactionType=0&beginTime=1&endTime=9999999999999&page=1&rows=5"]
     case .statement: return ["account=0&since=2020-01-01&until=2020-02-01&format=csv"]
+    case .customer: return ["account=8"]
+    case .customerOrders: return ["account=8&symbol=AB"]
+    case .changeCustomer:
+      return ["account=8&frozen=false" + AccountChange.parameters.dropFirst().map { "&\($0)=1" }.joined()]
     case .renewListenKey, .endListenKey: return ["listenKey=KEY"]
     case .transfer: return ["type=PAYMENT&id=p&asset=B&amount=1&account=0&toAccount=8"]
     case .transfers: return ["type=DEPOSIT&id=A&account=0", "account=0&before=2&limit=5"]
     case .defineInstrument: return ["symbol=C-D&tick=1&lot=1&funded=true&base=C&quote=D&" + fees]
-    case .changeInstrument: return ["symbol=CD&status=TRADING&fees=EXACT&" + fees]
+    case .changeInstrument:
+      let bounds = PriceBound.allCases.map { "&\($0.apiName)=1" }.joined()
+      return ["symbol=CD&status=TRADING&fees=EXACT&priceStep=2&quantityStep=2&priceBand=0.1&" + fees + bounds]
     case .cancelAfter: return ["timeout=0"]
     default: return [""]
     }
@@ -84,6 +90,10 @@ import Testing
 
   @Test func everyOperationReadsAllItsParametersAndNamesOthers() async throws {
     try await withMarket { http in
+      // The reference price needs a trade.
+      for side in ["SELL", "BUY"] {
+        try await done(http, "POST", "order", Self.limit + "&side=\(side)&price=6&quantity=1")
+      }
       let key = try await http.ask("POST", "userDataStream", as: 0)["listenKey"]
       for operation in Operation.allCases {
         let examples = Self.examples(of: operation)

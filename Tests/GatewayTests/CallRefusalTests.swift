@@ -46,7 +46,7 @@ struct CallRefusalTests {
   }
 
   @Test(arguments: [
-    ("/ws/btcusd@referencePrice", "No such stream: btcusd@referencePrice"),
+    ("/ws/btcusd@blockTrade", "No such stream: btcusd@blockTrade"),
     ("/stream?streams=btcusd@kline_1d@+08:00/BTCUSD@trade", "No such stream: BTCUSD@trade"),
     ("/ws?timeUnit=SECOND", "'timeUnit'"), ("/ws-api/v3?responseFormat=sbe", "no binary encoding"),
     ("/ws-api/v3?sbeSchemaId=3", "'sbeSchemaId'"),

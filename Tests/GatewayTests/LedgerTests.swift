@@ -43,14 +43,14 @@ struct LedgerTests {
     var listing = try Self.funded()
     let catalog = MarketCatalog()
     catalog.take([listing])
-    listing.apply(try InstrumentChange(Self.parameters("fees=EXACT"), of: listing.dot))
+    listing.apply(try InstrumentChange(Self.parameters("fees=EXACT"), of: catalog.markets.all[0]))
     catalog.take([listing])
     let market = catalog.markets.all[0]
     var trade = AccountOrder.limit("0-7", .buy, priceTicks: 1_000, lots: 1_001).trade(1, lots: 1_001, priceTicks: 1_000)
     trade.feeRate = market.makerFee
     #expect(trade.commission(market) == "0.00000001001")
     #expect(market.description(showsPermissionSets: true).text.contains(#""baseCommissionPrecision":17"#))
-    #expect(throws: APIError.self) { try InstrumentChange(Self.parameters("fees=ROUNDED"), of: market.dot) }
+    #expect(throws: APIError.self) { try InstrumentChange(Self.parameters("fees=ROUNDED"), of: market) }
   }
 
   @Test func exchangeInfoHasTheTerms() throws {

@@ -81,8 +81,10 @@ extension RejectCause {
   var apiError: APIError {
     switch self {
     case .unknownInstrument: .symbol
-    case .invalidPrice, .invalidStop: .priceFilter
-    case .invalidQuantity: .lotSize
+    case .invalidPrice, .invalidStop, .offPriceStep: .priceFilter
+    case .invalidQuantity, .offQuantityStep: .lotSize
+    case .outsidePriceBand: .priceBand
+    case .frozen: .frozen
     case .notionalOverflow: .notional
     case .invalidDisplay: .icebergParts
     case .invalidCombination: .combination
@@ -106,7 +108,7 @@ extension RejectCause {
     case .tooManyInstruments: .rejected("The cluster has reached its limit of instruments.")
     case .tooManyAssets: .rejected("The cluster has reached its limit of assets.")
     case .tooManyTransfers: .rejected("The cluster has reached its limit of transfers.")
-    case .tooManyOrders: .rejected("Filter failure: EXCHANGE_MAX_NUM_ALGO_ORDERS")
+    case .tooManyOrders: .orderCap
     case .tooManyAccounts: .rejected("No further account can get terms of its own.")
     case .tooManyCancelAfters: .rejected("Too many accounts have a cancel-after. Retry later.")
     case .unsupported: .unavailable("The book rejected it: \(self).")

@@ -71,6 +71,8 @@ extension AccountOrder {
     case .filled: ("FILLED", nil)
     case .expired: ("EXPIRED", "GOOD_TILL_DATE")
     case .rejected: ("REJECTED", nil)
+    case .cancelled where detail.cancelCause == .frozen: ("EXPIRED", "EXCHANGE_CANCELED")
+    case .cancelled where detail.cancelCause == .priceBand: ("EXPIRED", "EXECUTION_RULE_PRICE_RANGE_EXCEEDED")
     case .cancelled:
       switch detail.cancelCause?.nearest {
       case .immediateOrCancel: ("EXPIRED", "UNFILLED_IOC_QUANTITY_EXPIRED")

@@ -60,6 +60,7 @@ extension Trading {
       return change.order.amended(market, by: entry.entry)
     }
     if entry.rejectCause == .belowMinimum { throw .notional }
+    if entry.rejectCause == .offQuantityStep { throw wasSentBefore ? .timeout : .lotSize }
     // The amend that was lost may have had its effect, and the order ended since.
     throw wasSentBefore ? .timeout : .notAmended("Unknown order sent.")
   }

@@ -51,7 +51,7 @@ extension Trading {
     // Parse the order first, so that a malformed request cancels nothing.
     let order = try orderRequest(call, market)
     // A replacement that the book is bound to reject must not cost the old order.
-    try await checkTerms(of: order, in: market)
+    if let refusal = try await preview(order.order, in: market).refusalAsReplacement { throw refusal }
     let cancelsAtLimit = try parameters.word("orderRateLimitExceededMode", ["DO_NOTHING": false, "CANCEL_ONLY": true])
     // The new order counts before the cancel is sent, whatever becomes of it.
     let count = Result { () throws(APIError) in try access.countOrder(of: account) }

@@ -69,6 +69,7 @@ struct ExecutionReport: Sendable {
           event.kind == .prevented ? event.lots : order.preventedLotsInAll - order.preventedLots)
       }
       if let reason = order.ending.expiryReason { json["eR"] = reason }
+      event.trade?.writeRebate(market, to: &json)
     }
   }
 }

@@ -60,19 +60,6 @@ struct OrderRequest: Sendable {
     guard let value = instrument.quoteValue(of: quoteAmount), value > 0 else { throw .notional }
     order.quoteValue = value
   }
-
-  /// Why the instrument's status or minimum would make the book reject it. A new order leaves that to the book, since
-  /// it may repeat one that was taken under earlier terms.
-  /// - Parameter bestTicks: for a market order, the best price of the other side; 0 if that is empty.
-  func refusal(in market: Market, bestTicks: Int64) -> APIError? {
-    guard market.status == .trading else { return .marketClosed }
-    // The amount is less than one lot.
-    if order.quoteValue > 0, order.quoteValue < bestTicks { return .notional }
-    let price = order.type == .market ? bestTicks : order.type == .stop ? order.stopPriceTicks : order.priceTicks
-    let value = UInt128(price) * UInt128(order.quantityLots) + UInt128(order.quoteValue)
-    guard value > 0, let amount = market.instrument.amount(ofValue: value) else { return nil }
-    return amount < market.minNotional ? .notional : nil
-  }
 }
 
 extension Parameters {

@@ -12,6 +12,7 @@ extension Trading {
     let funds = try await ask(account) { (client) throws(ClientError) in
       client.keepsMoney ? try await client.funds() : nil
     }
+    let terms = try await conditions(of: account).usage.terms
     catalog.take(ledgerAssets: funds?.balances.map(\.asset) ?? [])
     let session = catalog.assets.onCredit.isEmpty ? try await session(account) : try await sessionWithBalances(account)
     let balances = balances(funds?.balances ?? [], session).filter {
@@ -21,9 +22,9 @@ extension Trading {
     let changed = funds.flatMap { $0.balances.isEmpty ? nil : $0.stamp } ?? session.changed
     let scopes = call.account?.scopes ?? []
     return JSON.object { json in
-      catalog.markets.writeHighestCommissions(to: &json)
-      json["canTrade"] = scopes.contains(.trade)
-      json["canWithdraw"] = scopes.contains(.admin)
+      catalog.markets.writeHighestCommissions(under: terms, to: &json)
+      json["canTrade"] = !terms.isFrozen && scopes.contains(.trade)
+      json["canWithdraw"] = !terms.isFrozen && scopes.contains(.admin)
       json["canDeposit"] = scopes.contains(.admin)
       json["brokered"] = false
       json["requireSelfTradePrevention"] = false
@@ -38,6 +39,7 @@ extension Trading {
       json.object("rialto") { json in
         json.array("ledgerAssets") { for name in catalog.assets.inLedger.sorted() { $0.element(name) } }
         json.write(cancelTime: funds?.deadline?.milliseconds)
+        terms.writeControls(to: &json)
       }
     }
   }
@@ -194,6 +196,7 @@ extension AccountTrade {
       json["isBuyer"] = side == .buy
       json["isMaker"] = isMaker
       json["isBestMatch"] = true
+      writeRebate(market, to: &json)
     }
   }
 }

@@ -4,10 +4,10 @@ import RialtoClient
 extension Trading {
   private static let ordersPerStep = 128
 
-  func openOrders(_ call: Call) async throws(APIError) -> JSON {
+  func openOrders(_ call: Call, of account: AccountID) async throws(APIError) -> JSON {
     let only = call.parameters["symbol"] == nil ? nil : try await marketData.market(call)
-    let due = try await awaitOrders(of: try call.signer())
-    let session = try await session(try call.signer())
+    let due = try await awaitOrders(of: account)
+    let session = try await session(account)
     if let json = try await list(session, only: only, due: due) { return json }
     try await marketData.synchronize(withInstruments: true)
     guard let json = try await list(session, only: only, due: due) else { throw .symbol }

@@ -99,6 +99,7 @@ extension AccountOrder {
   /// Why it ended, unless it was filled or its account cancelled it.
   private var reason: String? {
     if detail.cancelCause == .delisted { return "DELISTED" }
+    if detail.cancelCause == .frozen { return "FROZEN" }
     if detail.cancelCause == .cancelAfter { return "CANCEL_AFTER" }
     return detail.rejectCause?.word ?? ending.expiryReason
   }

@@ -46,23 +46,6 @@ extension Trading {
     }
   }
 
-  /// Checks an order against its instrument's terms. It does not look at the account's money.
-  func testOrder(_ call: Call) async throws(APIError) -> JSON {
-    let market = try await marketData.market(call)
-    try await checkTerms(of: try orderRequest(call, market), in: market)
-    guard try call.parameters.flag("computeCommissionRates") == true else { return .raw("{}") }
-    try await requireCurrent()
-    return market.commissionsOfOrder
-  }
-
-  /// - Throws: what the book would answer now, because of the instrument's status, lot or minimum.
-  func checkTerms(of request: OrderRequest, in market: Market) async throws(APIError) {
-    let order = request.order
-    let needsPrice = order.type == .market && (market.minNotional > .zero || order.quoteValue > 0)
-    let best = needsPrice ? try await marketData.bestTicks(of: market, for: order.side) : 0
-    if let refusal = request.refusal(in: market, bestTicks: best) { throw refusal }
-  }
-
   func orderRequest(_ call: Call, _ market: Market) throws(APIError) -> OrderRequest {
     var request = try OrderRequest(
       call.parameters, market, account: try call.signer(), nowMilliseconds: catalog.clock.nowMilliseconds)
@@ -172,7 +155,7 @@ extension Trading {
     repeatedBy entry: AccountEntry, _ account: AccountID
   ) async throws(APIError) -> (AccountOrder, [AccountTrade]) {
     guard let order = entry.ownOrder, let reason = order.detail.rejectCause else { throw .timeout }
-    guard reason == .repeated else { throw reason.apiError }
+    guard reason == .repeated else { throw await error(for: reason, of: order.detail) }
     // The order exists, so no error may say that nothing has happened.
     let first = try? await ask(account) { (client) throws(ClientError) in
       try await client.finalOrder(.dot(order.refersTo))
@@ -185,7 +168,7 @@ extension Trading {
       guard let lack = found?.lack else { throw .timeout }
       throw .duplicate(of: order.refersTo, because: lack)
     }
-    if let reason = first.order.detail.rejectCause { throw reason.apiError }
+    if let reason = first.order.detail.rejectCause { throw await error(for: reason, of: first.order.detail) }
     return first
   }
 

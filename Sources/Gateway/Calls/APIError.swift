@@ -48,6 +48,9 @@ extension APIError {
   static let priceFilter = APIError(400, -1013, "Filter failure: PRICE_FILTER")
   static let lotSize = APIError(400, -1013, "Filter failure: LOT_SIZE")
   static let notional = APIError(400, -1013, "Filter failure: NOTIONAL")
+  static let priceBand = APIError(400, -1013, "Filter failure: PERCENT_PRICE_BY_SIDE")
+  static let orderCap = APIError(400, -1013, "Filter failure: EXCHANGE_MAX_NUM_ORDERS")
+  static let unbackedOrders = APIError(400, -1013, "Filter failure: EXCHANGE_MAX_NUM_ALGO_ORDERS")
   static let icebergParts = APIError(400, -1013, "Filter failure: ICEBERG_PARTS")
   static let selfTradeMode = APIError(
     400, -1013, "This symbol does not allow the specified self-trade prevention mode.")
@@ -56,6 +59,7 @@ extension APIError {
   static let wouldTrade = APIError(400, -2010, "Order would immediately match and take.")
   static let icebergQuantity = APIError(400, -2010, "IcebergQty exceeds QTY.")
   static let funds = APIError(400, -2010, "Account has insufficient balance for requested action.")
+  static let frozen = APIError(400, -2010, "This action is disabled on this account.")
   static let marketClosed = APIError(400, -2010, "Market is closed.")
   static let unknownToCancel = APIError(400, -2011, "Unknown order sent.")
   static let cancelRestricted = APIError(400, -2011, "Order was not canceled due to cancel restrictions.")

@@ -25,6 +25,24 @@ enum Decimal {
     do { return try FeeRate(decimal: text) } catch { throw .invalid(name, because: "It \(error).") }
   }
 
+  /// The same, and down to -1.
+  static func signedFeeRate(_ text: String, _ name: String) throws(APIError) -> FeeRate {
+    let digits = String(text.trimmingPrefix("-"))
+    guard try number(digits, name).decimals <= FeeRate.decimals else { throw .tooPrecise(name) }
+    do { return try FeeRate(signedDecimal: text) } catch { throw .invalid(name, because: "Send -1 to 1.") }
+  }
+
+  /// - Throws: as `amount`; -1130 with the range, unless the value is allowed.
+  static func multiplier(
+    _ text: String, _ name: String, range: String, isAllowed: (Multiplier) -> Bool
+  ) throws(APIError) -> Multiplier {
+    guard try number(text, name).decimals <= Multiplier.decimals else { throw .tooPrecise(name) }
+    guard let multiplier = try? Multiplier(decimal: text), isAllowed(multiplier) else {
+      throw .invalid(name, because: "Send NONE, or a number \(range).")
+    }
+    return multiplier
+  }
+
   /// A tick or a lot, with as many decimals as the text has.
   static func increment(_ text: String, _ name: String) throws(APIError) -> Increment {
     let number = try number(text, name)

@@ -16,11 +16,10 @@ struct MissingFeature: Sendable {
     MissingFeature("smart order routing", paths: ["sor/", "myAllocations"], methods: ["sor.", "myAllocations"]),
     MissingFeature("block trades", paths: ["historicalBlockTrades"], methods: ["blockTrades."]),
     MissingFeature(
-      "reference prices or execution rules", paths: ["referencePrice", "executionRules"],
-      methods: ["referencePrice", "executionRules"]),
+      "calculated reference price, since it uses the last trade", paths: ["referencePrice/"],
+      methods: ["referencePrice."]),
     MissingFeature("list of prevented matches", paths: ["myPreventedMatches"], methods: ["myPreventedMatches"]),
     MissingFeature("list of amendments", paths: ["order/amendments"], methods: ["order.amendments"]),
-    MissingFeature("filters for single accounts", paths: ["myFilters"], methods: ["myFilters"]),
     MissingFeature("wallet, margin or sub-accounts", paths: ["/sapi/"]),
     MissingFeature("futures or options", paths: ["/fapi/", "/dapi/", "/eapi/", "/papi/"]),
   ]

@@ -4,9 +4,10 @@ import RialtoClient
 enum Operation: Int, CaseIterable, Sendable {
   case ping, time, exchangeInfo, depth, trades, historicalTrades, aggregateTrades, klines, chartKlines
   case averagePrice, ticker24Hours, tickerWindow, tickerTradingDay, tickerPrice, tickerBook
+  case executionRules, referencePrice
   case tradeFee, systemStatus, delistSchedule, accountStatus, keyRestrictions
   case placeOrder, testOrder, order, cancelOrder, openOrders, cancelOpenOrders, allOrders, cancelReplace, amendOrder
-  case account, accountTrades, commission, orderLimit
+  case account, accountTrades, commission, orderLimit, accountFilters, customer, changeCustomer, customerOrders
   case deposits, withdrawals, fiatOrders, statement
   case createListenKey, renewListenKey, endListenKey
   case transfer, transfers, audit, instruments, defineInstrument, changeInstrument, cancelAfter
@@ -39,6 +40,7 @@ enum Operation: Int, CaseIterable, Sendable {
     static let capital = ["coin", "status", "startTime", "endTime", "offset", "limit"]
     static let namedOrder = ["symbol", "orderId", "origClientOrderId"]
     static let terms = ["symbol", "makerFee", "takerFee", "minNotional"]
+    static let tradingTerms = ["priceStep", "quantityStep", "priceBand"] + PriceBound.allCases.map { "\($0.apiName)" }
     static let newOrder = [
       "symbol", "side", "type", "timeInForce", "quantity", "quoteOrderQty", "price", "stopPrice", "icebergQty",
       "newClientOrderId", "newOrderRespType", "selfTradePreventionMode", "goodTillDate", "finalWithin",
@@ -81,6 +83,8 @@ enum Operation: Int, CaseIterable, Sendable {
       Route("GET /api/v3/ticker/tradingDay", "ticker.tradingDay", .anybody, Route.markets + ["type", "timeZone"])
     case .tickerPrice: Route("GET /api/v3/ticker/price", "ticker.price", .anybody, Route.markets)
     case .tickerBook: Route("GET /api/v3/ticker/bookTicker", "ticker.book", .anybody, Route.markets)
+    case .executionRules: Route("GET /api/v3/executionRules", "executionRules", .anybody, Route.markets)
+    case .referencePrice: Route("GET /api/v3/referencePrice", "referencePrice", .anybody, ["symbol"])
     case .tradeFee: Route("GET /sapi/v1/asset/tradeFee", nil, .read, ["symbol"])
     case .systemStatus: Route("GET /sapi/v1/system/status", nil, .anybody)
     case .delistSchedule: Route("GET /sapi/v1/spot/delist-schedule", nil, .anybody)
@@ -117,6 +121,12 @@ enum Operation: Int, CaseIterable, Sendable {
     case .fiatOrders:
       Route("GET /sapi/v1/fiat/orders", nil, .read, ["transactionType", "beginTime", "endTime", "page", "rows"])
     case .statement: Route("GET /rialto/v1/statement", nil, .read, ["account", "since", "until", "format"])
+    case .accountFilters: Route("GET /api/v3/myFilters", "myFilters", .read, ["symbol"])
+    case .customer: Route("GET /rialto/v1/account", "rialto.account", .read, ["account"])
+    case .changeCustomer:
+      Route("PUT /rialto/v1/account", "rialto.account.set", .admin, ["account"] + AccountChange.parameters)
+    case .customerOrders:
+      Route("GET /rialto/v1/account/openOrders", "rialto.account.openOrders", .read, ["account", "symbol"])
     case .createListenKey: Route("POST /api/v3/userDataStream", nil, .key)
     case .renewListenKey: Route("PUT /api/v3/userDataStream", nil, .key, ["listenKey"])
     case .endListenKey: Route("DELETE /api/v3/userDataStream", nil, .key, ["listenKey"])
@@ -133,7 +143,9 @@ enum Operation: Int, CaseIterable, Sendable {
         "POST /rialto/v1/instruments", "rialto.instrument.define", .admin,
         Route.terms + ["tick", "lot", "funded", "base", "quote"])
     case .changeInstrument:
-      Route("PUT /rialto/v1/instruments", "rialto.instrument.set", .admin, Route.terms + ["status", "fees"])
+      Route(
+        "PUT /rialto/v1/instruments", "rialto.instrument.set", .admin,
+        Route.terms + Route.tradingTerms + ["status", "fees"])
     case .cancelAfter: Route("POST /rialto/v1/cancelAfter", "rialto.cancelAfter", .trade, ["timeout"])
     }
   }

@@ -106,6 +106,14 @@ final class Parameters: @unchecked Sendable {
     return value
   }
 
+  /// A new value of a term, or `NONE` in either case, which removes the term.
+  func term<Value>(
+    _ name: String, _ value: (_ text: String, _ name: String) throws(APIError) -> Value?
+  ) throws(APIError) -> TermChange<Value> {
+    guard let text = self[name] else { return .keep }
+    return text.uppercased() == "NONE" ? .remove : TermChange(to: try value(text, name))
+  }
+
   /// How many rows are wanted; more than `max` are taken as `max`, with a warning.
   /// - Throws: -1130 for 0.
   func limit(default usual: Int = 500, max: Int = HistoryWindow.countMax) throws(APIError) -> Int {

@@ -2,7 +2,8 @@
 extension Parameters {
   /// Turns empty values into warnings, before `Operation.check` would refuse them.
   func forgiveEmptyValues(in operation: Operation) {
-    if emptyNames.isEmpty { return }
+    // That version lacked the route, and half a change of terms must not pass for the whole.
+    if emptyNames.isEmpty || operation == .changeCustomer { return }
     for name in takeEmptyNames(where: { _ in true }) {
       if operation.parameters.contains(name), let assumption = operation.assumption(without: name), self[name] == nil {
         warn(ignoring: name, because: "it has no value, so \(assumption)")

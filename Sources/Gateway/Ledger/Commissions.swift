@@ -1,6 +1,6 @@
 import RialtoClient
 
-/// Fee rates as the API shows them. Rialto has only standard commissions, the same for every account.
+/// Fee rates as the API shows them. Rialto has only standard commissions.
 extension Market {
   /// The most decimals of a fee on an amount with so many.
   func commissionDecimals(_ decimals: Int) -> Int {
@@ -10,11 +10,16 @@ extension Market {
   /// Nil if it is not funded.
   var feeRounding: String? { instrument.funding.map { $0.hasExactFees ? "EXACT" : "ROUNDED" } }
 
+  /// The rates of an account's next fill here. Past fills carry their own.
+  func fees(under terms: AccountTerms) -> FillFees {
+    isFunded ? FillFees(maker: terms.makerFee ?? makerFee, taker: terms.takerFee ?? takerFee) : .none
+  }
+
   /// The answer of `account/commission`.
-  var commissions: JSON {
+  func commissions(under terms: AccountTerms) -> JSON {
     JSON.object { json in
       json["symbol"] = name
-      json.member("standardCommission", .rates(maker: makerFee, taker: takerFee))
+      json.member("standardCommission", .rates(fees(under: terms)))
       json.member("specialCommission", .rates())
       json.member("taxCommission", .rates())
       json.member("discount", .noDiscount)
@@ -22,9 +27,9 @@ extension Market {
   }
 
   /// The answer of `order/test` with `computeCommissionRates`.
-  var commissionsOfOrder: JSON {
+  func commissionsOfOrder(under terms: AccountTerms) -> JSON {
     JSON.object { json in
-      json.member("standardCommissionForOrder", .rates(maker: makerFee, taker: takerFee, hasSides: false))
+      json.member("standardCommissionForOrder", .rates(fees(under: terms), hasSides: false))
       json.member("specialCommissionForOrder", .rates(hasSides: false))
       json.member("taxCommissionForOrder", .rates(hasSides: false))
       json.member("discount", .noDiscount)
@@ -34,14 +39,15 @@ extension Market {
 
 extension Markets {
   /// The API gives an account one pair of rates. With the highest of all instruments, no client expects too low a fee.
-  func writeHighestCommissions(to json: inout JSON) {
-    let (maker, taker) = (all.map(\.makerFee).max() ?? .zero, all.map(\.takerFee).max() ?? .zero)
+  func writeHighestCommissions(under terms: AccountTerms, to json: inout JSON) {
+    let maker = terms.makerFee ?? all.map(\.makerFee).max() ?? .zero
+    let taker = terms.takerFee ?? all.map(\.takerFee).max() ?? .zero
     // In basis points, rounded up.
-    json["makerCommission"] = Int(maker.fee(on: 10_000))
+    json["makerCommission"] = maker.isNegative ? Int(maker.signedBillionths) / 100_000 : Int(maker.fee(on: 10_000))
     json["takerCommission"] = Int(taker.fee(on: 10_000))
     json["buyerCommission"] = 0
     json["sellerCommission"] = 0
-    json.member("commissionRates", .rates(maker: maker, taker: taker))
+    json.member("commissionRates", .rates(FillFees(maker: maker, taker: taker)))
   }
 }
 
@@ -55,6 +61,14 @@ extension AccountTrade {
 
   func commissionAsset(_ market: Market) -> String { paysInBase(market) ? market.base : market.quote }
 
+  /// Only a maker with a negative rate gets these members.
+  func writeRebate(_ market: Market, to json: inout JSON) {
+    guard let (asset, amount) = rebate(in: market.instrument) else { return }
+    let decimals = side == .sell ? market.quantityDecimals : market.moneyDecimals
+    json["rebate"] = Decimal.padded(amount.description, to: decimals)
+    json["rebateAsset"] = asset.description
+  }
+
   private func paysInBase(_ market: Market) -> Bool { side == .buy && market.isFunded }
 }
 
@@ -62,11 +76,11 @@ extension JSON {
   fileprivate static let noDiscount = raw(
     #"{"enabledForAccount":false,"enabledForSymbol":false,"discountAsset":null,"discount":"0.00000000"}"#)
 
-  fileprivate static func rates(maker: FeeRate = .zero, taker: FeeRate = .zero, hasSides: Bool = true) -> JSON {
+  fileprivate static func rates(_ fees: FillFees = .none, hasSides: Bool = true) -> JSON {
     func text(_ rate: FeeRate) -> String { Decimal.padded(rate.description, to: 8) }
     return JSON.object { json in
-      json["maker"] = text(maker)
-      json["taker"] = text(taker)
+      json["maker"] = text(fees.maker)
+      json["taker"] = text(fees.taker)
       guard hasSides else { return }
       json["buyer"] = text(.zero)
       json["seller"] = text(.zero)

@@ -22,7 +22,7 @@ extension Trading {
   }
 
   func changeInstrument(_ call: Call) async throws(APIError) -> JSON {
-    let change = try InstrumentChange(call.parameters, of: try await marketData.market(call).dot)
+    let change = try InstrumentChange(call.parameters, of: try await marketData.market(call))
     try access.refuseReplay(call.parameters, of: try call.signer())
     if let rejection = try await execute(.change(change), as: try call.signer()).rejectCause {
       throw rejection.apiError
@@ -66,22 +66,55 @@ extension Instrument {
 }
 
 extension InstrumentChange {
-  init(_ parameters: Parameters, of instrument: Dot) throws(APIError) {
+  init(_ parameters: Parameters, of market: Market) throws(APIError) {
     let statuses = Dictionary(uniqueKeysWithValues: TradingStatus.allCases.map { ($0.ownWord, $0) })
-    let badStatus = APIError.invalid("status", because: "Send TRADING, CANCEL_ONLY or DELISTED.")
+    let badStatus = APIError.invalid("status", because: "Send TRADING, POST_ONLY, CANCEL_ONLY or DELISTED.")
     try self.init(
-      instrument: instrument, status: parameters.word("status", statuses, else: badStatus),
+      instrument: market.dot, status: parameters.word("status", statuses, else: badStatus),
       makerFee: parameters.feeRate("makerFee"), takerFee: parameters.feeRate("takerFee"),
       minNotional: parameters.minNotional())
     let badFees = APIError.invalid("fees", because: "Send EXACT. Exact fees cannot be turned off.")
     makesFeesExact = try parameters.word("fees", ["EXACT": true], else: badFees) ?? false
-    guard self != InstrumentChange(instrument: instrument) else {
-      throw APIError(400, -1102, "Send at least one of 'status', 'makerFee', 'takerFee', 'fees' and 'minNotional'.")
+    terms = try TradingTermsChange(parameters, of: market.instrument)
+    guard self != InstrumentChange(instrument: market.dot) else {
+      throw APIError(
+        400, -1102,
+        "Send at least one of 'status', 'makerFee', 'takerFee', 'fees' and 'minNotional', or a step or band.")
+    }
+  }
+}
+
+extension TradingTermsChange {
+  /// A single multiplier overrides `priceBand`.
+  fileprivate init(_ parameters: Parameters, of instrument: Instrument) throws(APIError) {
+    self.init()
+    priceStepTicks = try parameters.step("priceStep", of: instrument.tick, called: "tick")
+    quantityStepLots = try parameters.step("quantityStep", of: instrument.lot, called: "lot")
+    let width = try parameters.term("priceBand") { (text, name) throws(APIError) in
+      try Decimal.multiplier(text, name, range: "above 0 and below 1") { $0.millionths > 0 && $0 < .one }
+    }
+    if width != .keep { setBands(width: width.applied(to: nil)) }
+    for bound in PriceBound.allCases {
+      let range = bound.isUpper ? "from 1 to \(Multiplier.max)" : "above 0 and at most 1"
+      let change = try parameters.term("\(bound.apiName)") { (text, name) throws(APIError) in
+        try Decimal.multiplier(text, name, range: range, isAllowed: bound.allows)
+      }
+      if change != .keep { self[bound] = change }
     }
   }
 }
 
 extension Parameters {
+  /// In ticks or lots; nil if the step stays.
+  fileprivate func step(_ name: String, of unit: Increment, called word: String) throws(APIError) -> Int64? {
+    let change: TermChange<Int64> = try term(name) { (_, name) throws(APIError) in
+      if let step = try count(name, of: unit, isNeeded: true) { return step }
+      let size = Increment.decimal(1, times: UInt128(unit.mantissa), decimals: Int(unit.scale))
+      throw .invalid(name, because: "Send NONE, or 1 to 2^62 whole \(word)s of \(size).")
+    }
+    return change == .keep ? nil : change.applied(to: nil) ?? 1
+  }
+
   fileprivate func feeRate(_ name: String) throws(APIError) -> FeeRate? {
     guard let text = self[name] else { return nil }
     return try Decimal.feeRate(text, name)
@@ -95,7 +128,9 @@ extension Parameters {
 
 extension TradingStatus {
   /// As Rialto's own routes call it.
-  fileprivate var ownWord: String { self == .cancelOnly ? "CANCEL_ONLY" : description.uppercased() }
+  fileprivate var ownWord: String {
+    self == .cancelOnly ? "CANCEL_ONLY" : self == .postOnly ? "POST_ONLY" : description.uppercased()
+  }
 }
 
 extension Market {
@@ -114,6 +149,10 @@ extension Market {
       json["takerFee"] = takerFee.description
       json["minNotional"] = minNotional.description
       json["fees"] = feeRounding
+      json["priceStep"] = price(terms.priceStepTicks)
+      json["quantityStep"] = quantity(terms.quantityStepLots)
+      json["priceBand"] = terms.bands.width?.description
+      for bound in PriceBound.allCases { json[bound.apiName] = terms.bands[bound]?.description }
     }
   }
 }

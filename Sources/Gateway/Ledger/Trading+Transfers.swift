@@ -146,7 +146,7 @@ extension Parameters {
   }
 
   /// Unlike `integer`, it takes all 64 bits.
-  fileprivate func account(_ name: String) throws(APIError) -> AccountID? {
+  func account(_ name: String) throws(APIError) -> AccountID? {
     guard let text = self[name] else { return nil }
     guard text.first?.isNumber == true, let number = UInt64(text) else {
       throw .illegal(name, range: Self.integerRange)

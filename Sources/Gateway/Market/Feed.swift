@@ -12,6 +12,8 @@ final class Feed {
   let stream: Stream
   /// Only streams of all instruments use this.
   var tickers = TickerChanges()
+  /// Whether the node has been asked for the next event, and has not answered yet.
+  var isAsking = false
   private var followers: [ObjectIdentifier: Follower] = [:]
   /// No follower is left to tell up to here.
   private var sent: UInt64 = 0

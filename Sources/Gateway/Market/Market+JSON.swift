@@ -6,7 +6,7 @@ extension Market {
   func description(showsPermissionSets: Bool) -> JSON {
     JSON.object { json in
       json["symbol"] = name
-      json["status"] = APINames.word(status)
+      json["status"] = APINames.word(shownStatus)
       json["baseAsset"] = base
       json["baseAssetPrecision"] = quantityDecimals
       json["quoteAsset"] = quote
@@ -38,22 +38,26 @@ extension Market {
         json["funded"] = isFunded
         json["makerFee"] = makerFee.description
         json["takerFee"] = takerFee.description
+        json["postOnly"] = status == .postOnly
+        json["tick"] = price(1)
+        json["lot"] = quantity(1 as Int64)
       }
     }
   }
 
-  private func filters(_ json: inout JSON) {
+  func filters(_ json: inout JSON) {
+    let (ticks, lots) = (terms.priceStepTicks, terms.quantityStepLots)
     json.element {
       $0["filterType"] = "PRICE_FILTER"
-      $0["minPrice"] = price(1)
-      $0["maxPrice"] = price(1 << 62)
-      $0["tickSize"] = price(1)
+      $0["minPrice"] = price(ticks)
+      $0["maxPrice"] = price(Limits.priceTicksMax / ticks * ticks)
+      $0["tickSize"] = price(ticks)
     }
     json.element {
       $0["filterType"] = "LOT_SIZE"
-      $0["minQty"] = quantity(1 as Int64)
-      $0["maxQty"] = Self.announced(quantity(1 << 62 as Int64))
-      $0["stepSize"] = quantity(1 as Int64)
+      $0["minQty"] = quantity(lots)
+      $0["maxQty"] = Self.announced(quantity(Limits.quantityLotsMax / lots * lots))
+      $0["stepSize"] = quantity(lots)
     }
     json.element {
       $0["filterType"] = "NOTIONAL"
@@ -67,6 +71,7 @@ extension Market {
       $0["filterType"] = "ICEBERG_PARTS"
       $0["limit"] = 1_000
     }
+    terms.bands.writeFilter(to: &json)
   }
 
   /// Lowers a maximum to 10^13. Some bots drop an instrument whose maxima overflow their fixed-point numbers.

@@ -4,12 +4,21 @@ import RialtoClient
 /// An instrument as this interface names and counts it.
 struct Market: Hashable, Sendable {
   let dot: Dot
-  let instrument: Instrument
+  private(set) var instrument: Instrument
   /// `BTCUSD` for `BTC-USD`.
   let name: String
   let base: String
   let quote: String
   var status = TradingStatus.trading
+  var terms = TradingTerms()
+
+  /// The API has no post-only status, and bots quote only in an instrument that is trading.
+  var shownStatus: TradingStatus { status == .postOnly ? .trading : status }
+
+  /// Takes a newer listing of the same instrument.
+  mutating func update(_ listing: Listing) {
+    (instrument, status, terms) = (listing.instrument, listing.tradingStatus, listing.terms)
+  }
 
   /// Changes of prices may be below zero.
   func price(_ ticks: Int64) -> String {
@@ -98,7 +107,8 @@ struct Markets: Sendable {
         Market(
           dot: listing.dot, instrument: instrument, name: name,
           base: instrument.funding?.base.description ?? pair?.base ?? symbol,
-          quote: instrument.funding?.quote.description ?? pair?.quote ?? "XXX", status: listing.tradingStatus))
+          quote: instrument.funding?.quote.description ?? pair?.quote ?? "XXX", status: listing.tradingStatus,
+          terms: listing.terms))
     }
     all = includingDelisted.filter { $0.status != .delisted }
   }

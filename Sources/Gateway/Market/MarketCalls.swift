@@ -30,12 +30,20 @@ extension MarketData {
       if status == .delisted, call.parameters["symbols"] == nil {
         named = catalog.markets.includingDelisted.filter { !catalog.markets.isReplaced($0.dot) }
       }
-      return (status == nil ? named : named.filter { $0.status == status }, false)
+      return (status == nil ? named : named.filter { $0.shownStatus == status }, false)
     }
     guard call.parameters["symbols"] == nil else { throw .exclusive("symbol", "symbols") }
     let one = try await market(call)
-    guard status ?? one.status == one.status else { throw .otherStatus }
+    guard status ?? one.shownStatus == one.shownStatus else { throw .otherStatus }
     return ([one], true)
+  }
+
+  /// The same with the terms that the node has now. If no node answers, named instruments keep the last known ones.
+  func currentMarkets(_ call: Call) async throws(APIError) -> [Market] {
+    if client != nil, call.parameters["symbol"] ?? call.parameters["symbols"] != nil {
+      try? await synchronize(withInstruments: true)
+    }
+    return try await markets(call).markets
   }
 
   /// - Parameter text: a list of names in JSON; nil for all instruments.
@@ -59,7 +67,7 @@ extension MarketData {
     let (wantsSpot, showsSets) = (
       try call.parameters.wantsSpot(), try call.parameters.flag("showPermissionSets") ?? true
     )
-    let named = try await markets(call).markets
+    let named = try await currentMarkets(call)
     let asked = wantsSpot ? named : []
     let descriptions =
       showsSets && asked == catalog.markets.all
@@ -73,19 +81,6 @@ extension MarketData {
     }
   }
 
-  func tradeFees(_ call: Call) async throws(APIError) -> JSON {
-    let (asked, _) = try await markets(call)
-    return JSON.array { json in
-      for one in asked {
-        json.element {
-          $0["symbol"] = one.name
-          $0["makerCommission"] = one.makerFee.description
-          $0["takerCommission"] = one.takerFee.description
-        }
-      }
-    }
-  }
-
   /// The first price that a taker meets; 0 if there is none.
   func bestTicks(of market: Market, for taker: Side) async throws(APIError) -> Int64 {
     try await synchronizeBooks()
@@ -95,7 +90,7 @@ extension MarketData {
 
   func depth(_ call: Call) async throws(APIError) -> JSON {
     let asked = try await market(call)
-    guard try call.parameters.symbolStatus() ?? asked.status == asked.status else { throw .otherStatus }
+    guard try call.parameters.symbolStatus() ?? asked.shownStatus == asked.shownStatus else { throw .otherStatus }
     let limit = try call.parameters.limit(default: 100, max: ClientLimits.levelsPerSideMax)
     try await synchronizeBooks()
     return asked.depth(of: book(of: asked), limit: limit)

@@ -20,7 +20,7 @@ final class MarketCatalog: @unchecked Sendable {
 
   private func knows(_ listings: [Listing]) -> Bool {
     listings.elementsEqual(markets.includingDelisted) {
-      $0.dot == $1.dot && $0.instrument == $1.instrument && $0.tradingStatus == $1.status
+      $0.dot == $1.dot && $0.instrument == $1.instrument && $0.tradingStatus == $1.status && $0.terms == $1.terms
         && $0.instrument.hasExactFees == $1.instrument.hasExactFees
     }
   }

@@ -87,6 +87,7 @@ extension MarketData {
     case .bookTicker: feed.publish(book.bestUpdate) { _ in [asked.bookTicker(of: book)] }
     case .ticker(let kind): publishTicker(kind, to: feed, asked, now)
     case .averagePrice: publishAveragePrice(to: feed, asked, now)
+    case .referencePrice: publishReferencePrice(to: feed, asked)
     // Trades are told as they come, candles by `publishCandles`, all tickers by `publishAllTickers`.
     case .trades, .aggregateTrades, .candles, .allTickers: break
     }

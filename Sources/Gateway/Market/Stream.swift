@@ -14,6 +14,7 @@ struct Stream: Hashable, Sendable {
     /// The tickers that have changed, of all instruments.
     case allTickers(TickerKind)
     case averagePrice
+    case referencePrice
     case candles(CandleGrid)
 
     var grid: CandleGrid? { if case .candles(let grid) = self { grid } else { nil } }
@@ -88,7 +89,7 @@ struct Stream: Hashable, Sendable {
     guard option == nil, let content = others[kind] ?? TickerKind(rawValue: String(kind)).map(Content.ticker) else {
       return nil
     }
-    return (symbol, content, true)
+    return (symbol, content, content != .referencePrice)
   }
 
   private static let books: [Substring: Content] = [
@@ -96,6 +97,7 @@ struct Stream: Hashable, Sendable {
   ]
   private static let others: [Substring: Content] = [
     "bookTicker": .bookTicker, "trade": .trades, "aggTrade": .aggregateTrades, "avgPrice": .averagePrice,
+    "referencePrice": .referencePrice,
   ]
   /// Whether a stream of the book is fast.
   private static let speeds: [Substring?: Bool] = [nil: false, "1000ms": false, "100ms": true]

@@ -26,6 +26,8 @@ struct LedgerReader {
       let balances = Self.page(book.balances(of: account)) { Self.follows($0.asset, after) }
       let deadline = book.deadline(of: account)?.stamp
       return .success(.funds(AccountFunds(account: account, stamp: stamp, balances: balances, deadline: deadline)))
+    case .conditions(let account, let instrument, _):
+      return .success(.conditions(OrderConditions(of: account, in: instrument, book)))
     case .transfer(let id, let owner):
       guard let record = book.transfer(id, owner: owner), isFinal(record), account.map(record.concerns) ?? true else {
         return .success(.transfer(nil))

@@ -382,7 +382,7 @@ extension Query {
   fileprivate func needsLook(hasTentative: Bool) -> Bool {
     switch self {
     case .money(.audit): true
-    case .book, .money(.listings), .money(.funds), .money(.usage), .money(.totals): hasTentative
+    case .book, .money(.listings), .money(.funds), .money(.conditions), .money(.usage), .money(.totals): hasTentative
     default: false
     }
   }

@@ -55,6 +55,7 @@ extension Query {
     // A repeated payment ends with a look at the first one.
     case .money(.transfer(_, let owner)): owner ?? acting != acting ? .admin : key.scopes == .trade ? .trade : .read
     case .history(.order), .history(.orders), .history(.accountTrades), .history(.holdings): .read
+    case .money(.conditions(let account, _, _)): account == nil ? [] : account == acting ? .read : .admin
     case .backup, .export, .keys, .money(.audit), .paidOut, .olderHistory, .present(.piece), .candidate: .admin
     case .leave, .fault, .damage, .slowSyncs, .comparison, .members: .admin
     }

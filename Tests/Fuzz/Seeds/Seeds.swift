@@ -355,10 +355,12 @@ extension Seeds {
     let records = (0..<engine.transferCount).compactMap { engine.transfer(number: $0) }
     let questions: [MoneyQuestion] = [
       .listings(after: .none, .final), .funds(account, after: Asset("BTC"), .tentative),
+      .conditions(account, instrument: .none, .final),
       .transfer(TransferID(1), owner: account), .transfers(account, before: 9, count: 5), .audit(after: nil),
     ]
     let answers: [MoneyAnswer] = [
       .listings(engine.listings), .funds(AccountFunds(account: account, stamp: stamp, balances: balances)),
+      .conditions(OrderConditions(of: account, in: engine.listings.first?.dot ?? .none, engine)),
       .transfer(records.last), .transfers(TransferPage(records: records, next: 3)),
       .audit(FundsAudit(stamp: stamp, assets: engine.auditFunds())),
     ]

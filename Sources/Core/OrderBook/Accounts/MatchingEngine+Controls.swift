@@ -46,6 +46,9 @@ extension MatchingEngine {
     return owned.count
   }
 
+  /// The same in O(1), but 0 for an account that has no terms of its own, and so no cap.
+  package func ordersUnderCap(of account: AccountID) -> Int { Int(controls[controls.find(account.value)].openOrders) }
+
   func isFrozen(_ account: AccountID) -> Bool { controls[controls.find(account.value)].isFrozen }
 
   /// Judges a new order by its account's terms.

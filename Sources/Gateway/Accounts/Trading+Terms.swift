@@ -1,0 +1,62 @@
+import RialtoClient
+
+/// An account's terms in the shapes of the trading API. The gateway keeps no copy of them.
+extension Trading {
+  /// Tentative, as listings are: a change may be final at another node already, and the next order will meet it.
+  func conditions(of account: AccountID, in instrument: Dot = .none) async throws(APIError) -> OrderConditions {
+    try await ask(account) { (client) throws(ClientError) in
+      try await client.conditions(of: account, in: instrument, level: .tentative)
+    }
+  }
+
+  /// The signer's terms, once the node has every change that is final anywhere. Bots ask once, and keep the answer.
+  private func confirmedTerms(_ call: Call) async throws(APIError) -> AccountTerms {
+    let account = try call.signer()
+    if try await client(of: account).features.contains(.shares) { try await requireMajority(for: account) }
+    return try await conditions(of: account).usage.terms
+  }
+
+  func accountStatus(_ call: Call) async throws(APIError) -> JSON {
+    let terms = try await confirmedTerms(call)
+    return JSON.object { $0["data"] = terms.isFrozen ? "Frozen" : "Normal" }
+  }
+
+  func commissions(_ call: Call) async throws(APIError) -> JSON {
+    let terms = try await confirmedTerms(call)
+    try await marketData.synchronize(withInstruments: true)
+    return try await marketData.market(call).commissions(under: terms)
+  }
+
+  func tradeFees(_ call: Call) async throws(APIError) -> JSON {
+    let terms = try await confirmedTerms(call)
+    let asked = try await marketData.currentMarkets(call)
+    return JSON.array { json in
+      for market in asked {
+        let fees = market.fees(under: terms)
+        json.element {
+          $0["symbol"] = market.name
+          $0["makerCommission"] = fees.maker.description
+          $0["takerCommission"] = fees.taker.description
+        }
+      }
+    }
+  }
+
+  /// `myFilters`.
+  func accountFilters(_ call: Call) async throws(APIError) -> JSON {
+    let terms = try await confirmedTerms(call)
+    try await marketData.synchronize(withInstruments: true)
+    let market = try await marketData.market(call)
+    return JSON.object { json in
+      json.array("exchangeFilters") { json in
+        guard let cap = terms.openOrdersMax else { return }
+        json.element {
+          $0["filterType"] = "EXCHANGE_MAX_NUM_ORDERS"
+          $0["maxNumOrders"] = cap
+        }
+      }
+      json.array("symbolFilters", market.filters)
+      json.array("assetFilters") { _ in }
+    }
+  }
+}

@@ -1,0 +1,95 @@
+import RialtoClient
+
+/// Price bands and their reference. It comes from the book, since history may have dropped the last trade.
+extension MarketData {
+  func executionRules(_ call: Call) async throws(APIError) -> JSON {
+    let asked = try await currentMarkets(call)
+    return JSON.object { json in
+      json.array("symbolRules") { json in
+        for market in asked {
+          json.element {
+            $0["symbol"] = market.name
+            $0.array("rules", market.terms.bands.writeRule)
+          }
+        }
+      }
+    }
+  }
+
+  func referencePrice(_ call: Call) async throws(APIError) -> JSON {
+    let asked = try await market(call)
+    guard let price = try await referencePrice(of: asked) else {
+      throw APIError(400, -2043, "This symbol doesn't have a reference price.")
+    }
+    return JSON.object { json in
+      json["symbol"] = asked.name
+      json["referencePrice"] = price
+      json[time: "timestamp"] = catalog.milliseconds
+    }
+  }
+
+  func publishReferencePrice(to feed: Feed, _ asked: Market) {
+    if exchange(&feed.isAsking, with: true) { return }
+    Task {
+      defer { feed.isAsking = false }
+      let price = try await referencePrice(of: asked)
+      let event = JSON.object { json in
+        json["e"] = "referencePrice"
+        json["s"] = asked.name
+        json["r"] = price
+        json[time: "t"] = catalog.milliseconds
+      }
+      feed.publish(followers.second) { _ in [event] }
+    }
+  }
+
+  /// - Returns: nil before the first final trade.
+  private func referencePrice(of market: Market) async throws(APIError) -> String? {
+    let client = try await connectedClient()
+    do throws(ClientError) {
+      let ticks = try await client.conditions(of: nil, in: market.dot, level: .final).lastTradeTicks
+      return ticks == 0 ? nil : market.price(ticks)
+    } catch {
+      throw APIError(reading: error)
+    }
+  }
+}
+
+extension PriceBands {
+  /// `PERCENT_PRICE_BY_SIDE`, if any bound of limit prices is set. Libraries need all four multipliers, so a missing
+  /// one gets a value that hinders no order.
+  func writeFilter(to json: inout JSON) {
+    let bounds = PriceBound.allCases.filter { !$0.isOfFills }
+    guard bounds.contains(where: { self[$0] != nil }) else { return }
+    json.element { json in
+      json["filterType"] = "PERCENT_PRICE_BY_SIDE"
+      for bound in bounds { json[bound.apiName] = self[bound]?.description ?? (bound.isUpper ? "1000000" : "0") }
+      json["avgPriceMins"] = 0
+    }
+  }
+
+  /// `PRICE_RANGE`, with the bounds of fills that are set, if there are any.
+  func writeRule(to json: inout JSON) {
+    let bounds = PriceBound.allCases.filter { $0.isOfFills && self[$0] != nil }
+    if bounds.isEmpty { return }
+    json.element { json in
+      json["ruleType"] = "PRICE_RANGE"
+      for bound in bounds { json[bound.apiName] = self[bound]?.description }
+    }
+  }
+}
+
+extension PriceBound {
+  var apiName: StaticString {
+    switch self {
+    case .limitBidDown: "bidMultiplierDown"
+    case .limitBidUp: "bidMultiplierUp"
+    case .limitAskDown: "askMultiplierDown"
+    case .limitAskUp: "askMultiplierUp"
+    case .fillBidDown: "bidLimitMultDown"
+    case .fillBidUp: "bidLimitMultUp"
+    case .fillAskDown: "askLimitMultDown"
+    case .fillAskUp: "askLimitMultUp"
+    }
+  }
+}
