@@ -196,6 +196,7 @@ public actor Gateway {
     case .transfer: Answer(try await trading.transfer(call))
     case .transfers: Answer(try await trading.transfers(call))
     case .audit: Answer(try await trading.audit(call))
+    case .changes: Answer(try await trading.changes(call))
     case .instruments: Answer(try await trading.instruments())
     case .defineInstrument: Answer(try await trading.defineInstrument(call))
     case .changeInstrument: Answer(try await trading.changeInstrument(call))

@@ -51,6 +51,7 @@ public enum ReadLevel: Hashable, Sendable, ByteCodable {
 /// | 14 | what the node has found to be wrong | | 14 |
 /// | 16 | whether the node is current | whether a majority must confirm it | 12: `FreshnessAnswer` |
 /// | 17 | how far the log and the tables have come | | 12: `NodeProgress` |
+/// | 18 | admin entries, newest first | [number to end before] · count (1 … `AdminPage.countMax`) | 12: `AdminPage` |
 ///
 /// Refused with `unknownSymbol` or `notFound` where that applies (an order of another account is not found; at a final
 /// level, neither is one that is not final yet; a log that is not kept from there on any more).
@@ -69,6 +70,7 @@ package enum Query: Equatable, Sendable, ByteMessage {
   case findings
   case freshness(asksMajority: Bool)
   case progress
+  case adminEntries(before: UInt64?, count: Int)
   /// The status without the hash of the trades. Answered by `status`.
   case briefStatus
   case history(HistoryQuestion)
@@ -125,6 +127,7 @@ package enum Query: Equatable, Sendable, ByteMessage {
     case .findings: writer.write(14)
     case .freshness(let asksMajority): writer.writeKind(16, asksMajority)
     case .progress: writer.write(17)
+    case .adminEntries(let before, let count): writer.writeKind(18, before, count)
     case .briefStatus, .history, .money, .present, .leave, .damage, .slowSyncs, .paidOut, .backup, .candidate,
       .comparison, .olderHistory, .export, .keys, .members, .unreadable:
       writer.writeKind(12, enveloped ?? [])
@@ -157,6 +160,9 @@ package enum Query: Equatable, Sendable, ByteMessage {
     case 14: self = .findings
     case 16: self = .freshness(asksMajority: try reader.readFlag("asks majority"))
     case 17: self = .progress
+    case 18:
+      self = try .adminEntries(
+        before: reader.readField(), count: reader.readVarint("count", in: 1...AdminPage.countMax))
     case let kind: throw .unknown(field: "query kind", value: UInt64(kind))
     }
   }

@@ -1,7 +1,8 @@
 /// Commands to take into the node's log. Frame `0x20`, client to node.
 ///
 /// ```
-/// first request number · after-stamp · count (1 … Limits.requestsPerFrameMax) · that many commands
+/// first request number · after-stamp · count (1 … Limits.requestsPerFrameMax) · that many commands ·
+/// the caller's key name, if there is one
 /// ```
 ///
 /// Commands are in the log's own codec, with one `CommandContext` for the frame; the n-th (from 0) has request number
@@ -15,6 +16,8 @@ public struct SubmitRequest: Equatable, Sendable {
   public var firstRequest: UInt64
   public var after: Stamp
   package var engineCommands: [EngineCommand]
+  /// The admin for whom a gateway sends the commands. Only a node with `Features.shares` can read it.
+  package var caller: KeyName?
 
   package init(firstRequest: UInt64, after: Stamp = .zero, commands: [EngineCommand]) {
     self.firstRequest = firstRequest
@@ -29,6 +32,7 @@ public struct SubmitRequest: Equatable, Sendable {
     writer.writeVarint(UInt64(engineCommands.count))
     var context = CommandContext()
     for command in engineCommands { writer.write(command: command, &context) }
+    caller?.write(to: &writer)
   }
 
   init(_ reader: inout ByteReader) throws(CodecError) {
@@ -47,6 +51,7 @@ public struct SubmitRequest: Equatable, Sendable {
       if case .cancelAll(let all) = command, all.firstStamp != .zero { throw .invalid(field: "cancel-all flags") }
       engineCommands.append(command)
     }
+    if reader.remaining > 0, engineCommands.allSatisfy(\.takesAuthor) { caller = try KeyName(from: &reader) }
   }
 }
 
@@ -54,21 +59,26 @@ public struct SubmitRequest: Equatable, Sendable {
 struct SubmitFrameBuilder {
   /// Longest encoding of one command: every field of an order at its widest.
   static let commandBytesMax = 160
+  /// The numbers before the commands, and the caller after them.
+  private static let otherBytesMax = 160
 
   let firstRequest: UInt64
   let after: Stamp
+  let caller: KeyName?
   private(set) var count = 0
   private var commands = ByteWriter(reserving: 2 * commandBytesMax)
   private var context = CommandContext()
 
-  init(firstRequest: UInt64, after: Stamp) {
+  init(firstRequest: UInt64, after: Stamp, caller: KeyName?) {
+    self.caller = caller
     self.firstRequest = firstRequest
     self.after = after
   }
 
   var isEmpty: Bool { count == 0 }
   var isFull: Bool {
-    count == Limits.requestsPerFrameMax || commands.count > Limits.clientFrameBytesMax - Self.commandBytesMax - 64
+    count == Limits.requestsPerFrameMax
+      || commands.count > Limits.clientFrameBytesMax - Self.commandBytesMax - Self.otherBytesMax
   }
 
   /// - Precondition: not `isFull`.
@@ -84,6 +94,7 @@ struct SubmitFrameBuilder {
       writer.writeVarint(after.value)
       writer.writeVarint(UInt64(count))
       writer.write(commands.bytes)
+      caller?.write(to: &writer)
     }
   }
 }

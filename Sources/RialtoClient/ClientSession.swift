@@ -119,11 +119,12 @@ extension ClientSession {
       case .submit(let commands, let after, let sink):
         waiting.append(
           .batch(SubmitBatch(commands: commands, after: after, deadlineMilliseconds: deadline, sink: sink)))
-      case .execute(let command, let after, let timeout, let reply):
+      case .execute(let command, let after, let caller, let timeout, let reply):
         let sink = executions.add(reply, timeoutMilliseconds: timeout, nowMilliseconds: now)
         adjustUpdates()
         waiting.append(
-          .batch(SubmitBatch(commands: [command], after: after, deadlineMilliseconds: deadline, sink: sink)))
+          .batch(
+            SubmitBatch(commands: [command], after: after, caller: caller, deadlineMilliseconds: deadline, sink: sink)))
       case .query(let query, let reply):
         // One that waits at the node has that long more.
         var patience: UInt64 = 0
@@ -205,8 +206,8 @@ extension ClientSession {
         questions[number] = question
         write(.query(request: number, query))
       case .batch(let batch):
-        if let open = builder, open.isFull || open.after != batch.after { close() }
-        var open = builder ?? SubmitFrameBuilder(firstRequest: nextRequest, after: batch.after)
+        if let open = builder, open.isFull || open.after != batch.after || open.caller != batch.caller { close() }
+        var open = builder ?? SubmitFrameBuilder(firstRequest: nextRequest, after: batch.after, caller: batch.caller)
         builder = nil
         let offset = batch.sent
         let room = Limits.clientRequestsInFlightMax - inFlight

@@ -4,7 +4,7 @@ import Synchronization
 /// A call from any thread to the connection's event loop.
 enum ClientCall: Sendable {
   case submit(commands: [EngineCommand], after: Stamp, sink: SubmitBatch.Sink)
-  case execute(EngineCommand, after: Stamp = .zero, timeoutMilliseconds: UInt64, Reply<FinalOutcome>)
+  case execute(EngineCommand, after: Stamp = .zero, caller: KeyName?, timeoutMilliseconds: UInt64, Reply<FinalOutcome>)
   case query(Query, Reply<QueryAnswer>)
   case subscribe(id: UInt64, symbol: Symbol?, content: SubscribeRequest.Content, mailbox: MarketMailbox, Reply<Void>)
   /// The reader of this subscription was too slow, and is back.

@@ -9,12 +9,7 @@ package enum Reconciliation {
     "the cluster was restored and may lack withdrawals that were paid out; new ones wait for `rialto funds reconcile`"
 
   /// - Parameter cluster: the id of the restored cluster.
-  package static func record(of cluster: Hash256) -> Transfer {
-    guard let id = TransferID("reconciled-" + cluster.prefix(16)), let asset = Asset("NONE") else {
-      preconditionFailure("both names are valid")
-    }
-    return Transfer(.deposit, .zero, asset, account: AccountID(0), id: id)
-  }
+  package static func record(of cluster: Hash256) -> Transfer { Transfer(reconciling: cluster) }
 }
 
 extension RialtoClient {

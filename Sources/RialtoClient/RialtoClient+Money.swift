@@ -64,8 +64,15 @@ extension RialtoClient {
   public func transfer(
     _ transfer: Transfer, timeoutMilliseconds: UInt64 = 10_000
   ) async throws(ClientError) -> TransferOutcome {
+    try await self.transfer(transfer, for: nil, timeoutMilliseconds: timeoutMilliseconds)
+  }
+
+  /// - Parameter caller: the admin for whom a gateway sends it.
+  package func transfer(
+    _ transfer: Transfer, for caller: KeyName?, timeoutMilliseconds: UInt64 = 10_000
+  ) async throws(ClientError) -> TransferOutcome {
     let deadline = ContinuousClock.now + .milliseconds(min(timeoutMilliseconds, ClientLimits.waitMillisecondsMax))
-    let outcome = try await execute(.transfer(transfer), timeoutMilliseconds: timeoutMilliseconds)
+    let outcome = try await execute(.transfer(transfer), for: caller, timeoutMilliseconds: timeoutMilliseconds)
     let (entry, rejection) = (outcome.acceptance, outcome.rejectCause)
     if transfer.id.isNone || rejection == .tooManyTransfers {
       return TransferOutcome(record: nil, isRepeat: false, rejection: rejection)

@@ -143,14 +143,17 @@ extension RialtoClient {
   }
 
   /// As the public method, for any command.
+  /// - Parameter caller: the admin for whom a gateway sends it.
   package func execute(
-    _ command: EngineCommand, timeoutMilliseconds: UInt64 = 10_000
+    _ command: EngineCommand, for caller: KeyName? = nil, timeoutMilliseconds: UInt64 = 10_000
   ) async throws(ClientError) -> FinalOutcome {
     if case .order = command {
       throw .requestRefused(RequestRefusal(.malformed, "an order has no single outcome; use `submit`"))
     }
     guard isKnownToNode([command]) else { throw .requestRefused(tooOldForCommand) }
-    return try await call { .execute(command, timeoutMilliseconds: timeoutMilliseconds, $0) }
+    var named = command.takesAuthor ? caller : nil
+    if case .direct = route { named = features.readable(named) }
+    return try await call { .execute(command, caller: named, timeoutMilliseconds: timeoutMilliseconds, $0) }
   }
 
   /// A node ends the connection if it cannot decode a command.

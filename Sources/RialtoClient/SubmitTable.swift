@@ -10,6 +10,7 @@ final class SubmitBatch {
   }
 
   let after: Stamp
+  let caller: KeyName?
   let count: Int
   let deadlineMilliseconds: UInt64
   private(set) var commands: [EngineCommand]
@@ -26,7 +27,8 @@ final class SubmitBatch {
     didSet { if sent == count { commands = [] } }
   }
 
-  init(commands: [EngineCommand], after: Stamp, deadlineMilliseconds: UInt64, sink: Sink) {
+  init(commands: [EngineCommand], after: Stamp, caller: KeyName? = nil, deadlineMilliseconds: UInt64, sink: Sink) {
+    self.caller = caller
     self.commands = commands
     self.after = after
     self.deadlineMilliseconds = deadlineMilliseconds

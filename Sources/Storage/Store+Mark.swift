@@ -16,7 +16,7 @@ extension FileMark {
 
   /// The mark that a file needs before it takes these batches.
   package init(_ batches: [Batch]) {
-    self = .plain
+    self = batches.contains { $0.entries.author != nil } ? .shares : .plain
     for entries in batches.lazy.map(\.entries) where !entries.isOfFirstRules {
       let mark = entries.withPacked { packed, count in
         (0..<count).reduce(FileMark.money) { mark, place in

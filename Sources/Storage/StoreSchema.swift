@@ -59,6 +59,7 @@ enum StoreSchema {
   /// The derived tables that the files of 0.3.0 lack.
   static let laterTables: [(name: String, sql: String)] = [
     (DerivedTable.accountTerms.name, accountTermsSQL), (DerivedTable.instrumentTerms.name, instrumentTermsSQL),
+    (DerivedTable.adminEntries.name, adminEntriesSQL), (DerivedTable.adminCount.name, adminCountSQL),
     (adoptionsTable, adoptionsSQL),
   ]
 

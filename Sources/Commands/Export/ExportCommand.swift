@@ -4,7 +4,8 @@ import Server
 
 struct ExportCommand: AsyncParsableCommand, ReviewsOptions {
   static let configuration = CommandConfiguration(
-    commandName: "export", abstract: "Write final fills, ended orders or transfers as JSON Lines or CSV.",
+    commandName: "export",
+    abstract: "Write final fills, ended orders, transfers or admin entries as JSON Lines or CSV.",
     discussion: """
       Rows are numbered from 1 in the order in which they happened, and never change. Every node gives the same \
       bytes. To resume at any node, give the last row's cursor to --after. A cursor is the row's number and its \
@@ -17,12 +18,17 @@ struct ExportCommand: AsyncParsableCommand, ReviewsOptions {
       ended. Each side of a fill pays its fee from what it receives, to account 0. In CSV, an id that looks like a \
       formula gets an apostrophe in front; JSON keeps it as it is.
 
+      `admin` says who changed what: instruments, terms of accounts, and the transfers of admins, rejected ones too. \
+      `author` is the label of the sender's key, and `via` names the gateway that passed the command on. \
+      `rialto account list` shows each key's fingerprint.
+
       \(columns)
 
       Examples:
         rialto export fills --format csv > fills.csv
         rialto export orders --after 1200@9f3c01ab --follow --to a:7001,b:7001,c:7001
         rialto export transfers --data rialto-cluster/n1
+        rialto export admin --follow
 
       Exit codes: 0 exported, or the reader closed the pipe; 1 the newest rows may be missing; 2 error.
       """)

@@ -15,6 +15,7 @@ final class ExportSink {
   private(set) var hasBegun = false
   private let writesHeader: Bool
   private let first: UInt64
+  private var omission = ""
   private let showsProgress = Output.isTerminal && isatty(STDOUT_FILENO) == 0
 
   init(_ question: ExportQuestion, writesHeader: Bool) {
@@ -31,10 +32,13 @@ final class ExportSink {
         "warning: --after \(question.after) names no cluster, and is taken for \(page.last). If it comes from another "
           + "cluster, this export skips rows; give the last row's whole cursor")
     }
+    if !page.omission.isEmpty, exchange(&omission, with: page.omission) != page.omission {
+      note("warning: \(page.omission)")
+    }
     try write(page.text)
     (question.after, question.mark) = (page.last, page.mark)
     if showsProgress, page.last.number > first {
-      Output.progress("exported \((page.last.number - first).grouped) \(question.table), up to \(page.last)")
+      Output.progress("exported \((page.last.number - first).grouped) \(question.table.rows), up to \(page.last)")
     }
   }
 
@@ -71,7 +75,7 @@ final class ExportSink {
 
   /// Why a source gives no rows; nil for a page or a search.
   func problem(_ answer: ExportAnswer, at source: String) -> CommandError? {
-    let (table, after) = (question.table, question.after)
+    let (table, after) = (question.table.rows, question.after)
     switch answer {
     case .page, .searching: return nil
     case .behind:
@@ -100,4 +104,8 @@ final class ExportSink {
         advice: "It comes from another cluster, or from another restore of this one.")
     }
   }
+}
+
+extension ExportTable {
+  fileprivate var rows: String { self == .admin ? "admin entries" : "\(self)" }
 }

@@ -103,6 +103,9 @@ final class NodeExport {
         "\(name) belongs to another cluster than \(first.address) did; the export stopped at \(sink.question.after)",
         advice: "Give --to the nodes of one cluster only. After a restore, run the export again with --after.")
     }
+    guard sink.question.table != .admin || client.features.contains(.shares) else {
+      throw Failure(kind: .lasting, error: CommandError("\(name): \(RequestRefusal.listsNoAdminEntries.text)"))
+    }
     let arrival = ContinuousClock.now
     while true {
       let page = try await nextPage(client, name)

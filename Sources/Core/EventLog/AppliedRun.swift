@@ -9,7 +9,8 @@ public struct AppliedRun: Sendable {
   /// A payload that does not fit a `PackedEntry`.
   @usableFromInline final class Other: Sendable {
     let payload: Payload
-    init(_ payload: Payload) { self.payload = payload }
+    let author: Author?
+    init(_ payload: Payload, _ author: Author?) { (self.payload, self.author) = (payload, author) }
   }
 
   public struct Item: Hashable, Sendable {
@@ -22,7 +23,7 @@ public struct AppliedRun: Sendable {
     public init(dot: Dot, entry: Entry, eventsEnd: Int) {
       let whole = PackedEntry(entry.payload, at: dot, stamp: entry.stamp)
       packed = whole ?? PackedEntry(otherAt: dot, stamp: entry.stamp, place: 0)
-      other = whole == nil ? Other(entry.payload) : nil
+      other = whole == nil ? Other(entry.payload, entry.author) : nil
       self.eventsEnd = eventsEnd
     }
 
@@ -32,7 +33,9 @@ public struct AppliedRun: Sendable {
 
     @inlinable public var dot: Dot { packed.entryDot }
     @inlinable public var key: OrderKey { packed.key }
-    public var entry: Entry { Entry(stamp: packed.entryStamp, payload: other?.payload ?? Payload(packed)) }
+    public var entry: Entry {
+      Entry(stamp: packed.entryStamp, payload: other?.payload ?? Payload(packed), author: other?.author)
+    }
 
     /// The order that it places. Most other entries are not unpacked for this.
     package var order: Order? {
@@ -93,7 +96,7 @@ public struct AppliedRun: Sendable {
     words.append(contentsOf: tape.words)
     items.append(addingCapacity: places.count) { room in
       for place in places {
-        let other = entries.packed[place].otherPlace.map { Other(entries.others[$0]) }
+        let other = entries.packed[place].otherPlace.map { Other(entries.others[$0], entries.author) }
         room.append(Item(entries.packed[place], other, eventsEnd: start &+ ends[place &- places.lowerBound]))
       }
     }

@@ -98,8 +98,13 @@ public enum HashChain {
 
   private static let linkTag = Array("rialto.batch.1".utf8)
 
-  /// `SHA-256("rialto.batch.1" ‖ previous hash ‖ canonical bytes)`.
+  /// `SHA-256("rialto.batch.1" ‖ previous hash ‖ canonical bytes)`. An `AuthorPrefix` is linked first, by itself.
   public static func link(previous: Hash256, bytes: [UInt8], _ sha: SHA256) -> Hash256 {
+    guard let (prefix, rest) = AuthorPrefix.split(bytes) else { return link(previous, bytes, sha) }
+    return link(link(previous, prefix, sha), rest, sha)
+  }
+
+  private static func link(_ previous: Hash256, _ bytes: [UInt8], _ sha: SHA256) -> Hash256 {
     sha.begin()
     sha.update(linkTag)
     sha.update(previous)

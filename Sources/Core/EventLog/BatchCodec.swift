@@ -7,6 +7,7 @@ public struct BatchHeader: Hashable, Sendable {
   public let firstSequence: UInt64
   public let count: Int
   public let firstStamp: Stamp
+  var author: Author?
   public var lastSequence: UInt64 { firstSequence + UInt64(count) - 1 }
 }
 
@@ -20,6 +21,7 @@ public struct BatchBuilder: Sendable {
   public let firstSequence: UInt64
   public private(set) var entries = EntryList()
   private var body = ByteWriter(reserving: 4096)
+  private var prefix: [UInt8] = []
   private var context = PayloadContext()
   /// The last entry's stamp, and the second in which all entries lie.
   private var lastStamp = Stamp.zero
@@ -41,13 +43,16 @@ public struct BatchBuilder: Sendable {
 
   public func canTake(stamp: Stamp) -> Bool {
     guard !entries.isEmpty else { return true }
-    return entries.count < Limits.batchEntriesMax && body.count + Self.entryBytesMax <= Limits.batchBytesMax - 64
-      && second == stamp.second
+    return entries.count < Limits.batchEntriesMax && second == stamp.second
+      && prefix.count + body.count + Self.entryBytesMax <= Limits.batchBytesMax - 64
   }
 
   /// Takes the entry in its canonical form: `entries` holds exactly what a reader of the bytes gets.
-  /// - Precondition: `canTake(stamp:)`, and the stamp is later than the entry's before it.
+  /// - Precondition: `canTake(stamp:)`, and the stamp is later than the entry's before it. All entries have the same
+  ///   author, and if there is one, their commands take it.
   public mutating func append(_ entry: Entry) {
+    if isEmpty, let author = entry.author { (entries.author, prefix) = (author, AuthorPrefix.bytes(of: author)) }
+    precondition(entry.author == entries.author && (entry.author == nil || entry.payload.takesAuthor))
     switch entry.payload {
     case .command(let command): append(command, stamp: entry.stamp)
     case .fill(let fill): append(fill, stamp: entry.stamp)
@@ -100,7 +105,8 @@ public struct BatchBuilder: Sendable {
   /// - Precondition: not empty.
   public func canonicalBytes() -> [UInt8] {
     precondition(!isEmpty)
-    var writer = ByteWriter(reserving: body.count + 32)
+    var writer = ByteWriter(reserving: prefix.count + body.count + 32)
+    writer.write(prefix)
     writer.write(Self.formatVersion)
     writer.writeVarint(UInt64(origin.value))
     writer.writeVarint(firstSequence)
@@ -187,7 +193,9 @@ extension ByteReader {
   }
 
   mutating func readBatchHeader() throws(CodecError) -> BatchHeader {
-    let version = try readByte("batch version")
+    var version = try readByte("batch version")
+    var author: Author?
+    if version == AuthorPrefix.mark { (author, version) = try (readAuthor(), readByte("batch version")) }
     guard version == BatchBuilder.formatVersion else { throw .unknown(field: "batch version", value: UInt64(version)) }
     let origin = try readVarint("batch origin", max: UInt64(Limits.originsMax - 1))
     let first = try readVarint("batch sequence", max: UInt64.max >> 1)
@@ -196,7 +204,7 @@ extension ByteReader {
     guard count > 0 else { throw .invalid(field: "batch count") }
     return BatchHeader(
       origin: OriginIndex(UInt32(origin)), firstSequence: first, count: Int(count),
-      firstStamp: Stamp(try readVarint("batch stamp")))
+      firstStamp: Stamp(try readVarint("batch stamp")), author: author)
   }
 }
 
@@ -241,7 +249,12 @@ extension ByteReader {
     guard packed[header.count - 1].entryStamp.second == header.firstStamp.second else {
       throw .invalid(field: "batch stamps (two seconds)")
     }
-    return (header, EntryList(packed: packed, others: others, attestations: attestations))
+    guard header.author == nil || others.count(where: \.takesAuthor) == header.count else {
+      throw .invalid(field: "author")
+    }
+    var entries = EntryList(packed: packed, others: others, attestations: attestations)
+    entries.author = header.author
+    return (header, entries)
   }
 
   /// - Returns: how many are no commands.

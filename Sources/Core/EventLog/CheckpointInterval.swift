@@ -42,6 +42,7 @@ public struct CheckpointInterval: ~Copyable {
     if case .command = entry.payload { holdsCommands = true }
     let start = takeStart(dot, entry.stamp)
     logBuffer.write(atMost: EntryStart.bytesMax) { $0.write(start) }
+    if let author = entry.author { logBuffer.write(AuthorPrefix.bytes(of: author)) }
     logBuffer.write(payload: entry.payload, &context)
     if logBuffer.count >= Self.bufferBytes { Self.drain(&logBuffer, into: log) }
   }

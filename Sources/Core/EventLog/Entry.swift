@@ -7,9 +7,24 @@ import Primitives
 public struct Entry: Hashable, Sendable {
   public var stamp: Stamp
   @usableFromInline package var payload: Payload
+  /// The admin who has sent its command. All entries of a batch have the same one.
+  package var author: Author?
+
   @usableFromInline package init(stamp: Stamp, payload: Payload) {
     self.stamp = stamp
     self.payload = payload
+  }
+
+  package init(stamp: Stamp, payload: Payload, author: Author?) {
+    (self.stamp, self.payload, self.author) = (stamp, payload, author)
+  }
+
+  /// Whether it gets a number as an `AdminEntry`. A payment without an author is its account's own.
+  /// - Parameter adoption: `MatchingEngine.sharesSince`.
+  package func isOfAdmin(after adoption: Stamp?) -> Bool {
+    guard let adoption, adoption < stamp, payload.takesAuthor else { return false }
+    guard case .command(.transfer(let transfer)) = payload else { return true }
+    return author != nil || transfer.idOwner == nil
   }
 }
 

@@ -10,6 +10,7 @@ public struct EntryList: RandomAccessCollection, Sendable {
   @usableFromInline var others: ContiguousArray<Payload> = []
   /// Entries that are no commands.
   public private(set) var attestations = 0
+  package internal(set) var author: Author?
 
   public init(reserving count: Int = 0) {
     packed = []
@@ -25,6 +26,7 @@ public struct EntryList: RandomAccessCollection, Sendable {
     self.init()
     for (place, entry) in entries.enumerated() {
       append(entry.payload, at: Dot(origin: origin, sequence: first + UInt64(place)), entry.stamp)
+      author = entry.author
     }
   }
 
@@ -37,7 +39,9 @@ public struct EntryList: RandomAccessCollection, Sendable {
   @inlinable public var startIndex: Int { 0 }
   @inlinable public var endIndex: Int { packed.count }
 
-  public subscript(index: Int) -> Entry { Entry(stamp: packed[index].entryStamp, payload: payload(of: packed[index])) }
+  public subscript(index: Int) -> Entry {
+    Entry(stamp: packed[index].entryStamp, payload: payload(of: packed[index]), author: author)
+  }
 
   @inline(__always) @inlinable public func stamp(at index: Int) -> Stamp { packed[index].entryStamp }
 

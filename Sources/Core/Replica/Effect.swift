@@ -94,6 +94,8 @@ public struct Submission: Sendable {
   package var usesReserve = false
   /// For the host: the holder of the session, which may close while this waits.
   package var account: AccountID?
+  /// The admin who sends the commands. Under rules 4, the entries that take an author name this one.
+  package var author: Author?
 
   package init(
     session: SessionID, firstRequest: UInt64, after: Stamp = .zero, commands: [EngineCommand], wantsReports: Bool,

@@ -73,7 +73,7 @@ extension Trading {
 
 extension Operation {
   /// Whether it only asks about accounts. The order count is the gateway's own, and so always current.
-  var readsAccounts: Bool { permission == .read && self != .orderLimit || self == .audit }
+  var readsAccounts: Bool { permission == .read && self != .orderLimit || self == .audit || self == .changes }
 }
 
 extension APIError {

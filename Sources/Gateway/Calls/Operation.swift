@@ -10,7 +10,7 @@ enum Operation: Int, CaseIterable, Sendable {
   case account, accountTrades, commission, orderLimit, accountFilters, customer, changeCustomer, customerOrders
   case deposits, withdrawals, fiatOrders, statement
   case createListenKey, renewListenKey, endListenKey
-  case transfer, transfers, audit, instruments, defineInstrument, changeInstrument, cancelAfter
+  case transfer, transfers, audit, changes, instruments, defineInstrument, changeInstrument, cancelAfter
 
   enum Permission: Sendable {
     /// Needs neither key nor signature.
@@ -137,6 +137,7 @@ enum Operation: Int, CaseIterable, Sendable {
     case .transfers:
       Route("GET /rialto/v1/transfers", "rialto.transfers", .read, ["type", "id", "account", "before", "limit"])
     case .audit: Route("GET /rialto/v1/audit", "rialto.audit", .admin)
+    case .changes: Route("GET /rialto/v1/changes", "rialto.changes", .admin, ["before", "limit"])
     case .instruments: Route("GET /rialto/v1/instruments", "rialto.instruments", .anybody)
     case .defineInstrument:
       Route(

@@ -10,7 +10,7 @@ extension Trading {
     }
     let account = try call.signer()
     try access.refuseReplay(call.parameters, of: account)
-    let outcome = try await execute(.cancelAfter(CancelAfter(account: account, milliseconds: timeout)), as: account)
+    let outcome = try await execute(.cancelAfter(CancelAfter(account: account, milliseconds: timeout)), for: call)
     if let rejection = outcome.rejectCause { throw rejection.apiError }
     let start = outcome.acceptance.stamp.milliseconds
     return JSON.object { json in
@@ -19,8 +19,10 @@ extension Trading {
     }
   }
 
-  func execute(_ command: EngineCommand, as account: AccountID) async throws(APIError) -> FinalOutcome {
-    try await execute(as: account) { (client) throws(ClientError) in try await client.execute(command) }
+  func execute(_ command: EngineCommand, for call: Call) async throws(APIError) -> FinalOutcome {
+    try await execute(as: try call.signer()) { (client) throws(ClientError) in
+      try await client.execute(command, for: call.caller)
+    }
   }
 
   /// Sends a command on an account's lane.
@@ -31,6 +33,11 @@ extension Trading {
     let client = try await client(of: account)
     do { return try await send(client) } catch { throw APIError(executing: error) }
   }
+}
+
+extension Call {
+  /// The name of its key, if that is an admin's. The node logs it with the command.
+  var caller: KeyName? { isAdmin ? account?.name : nil }
 }
 
 extension APIError {

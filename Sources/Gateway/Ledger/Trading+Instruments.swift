@@ -11,7 +11,7 @@ extension Trading {
   func defineInstrument(_ call: Call) async throws(APIError) -> JSON {
     let instrument = try Instrument(call.parameters)
     try access.refuseReplay(call.parameters, of: try call.signer())
-    let outcome = try await execute(.instrument(instrument), as: try call.signer())
+    let outcome = try await execute(.instrument(instrument), for: call)
     if let rejection = outcome.rejectCause, rejection != .instrumentExists { throw rejection.apiError }
     try? await marketData.synchronize(withInstruments: true)
     guard outcome.rejectCause != nil else { return try listing(of: outcome.acceptance.dot) }
@@ -24,7 +24,7 @@ extension Trading {
   func changeInstrument(_ call: Call) async throws(APIError) -> JSON {
     let change = try InstrumentChange(call.parameters, of: try await marketData.market(call))
     try access.refuseReplay(call.parameters, of: try call.signer())
-    if let rejection = try await execute(.change(change), as: try call.signer()).rejectCause {
+    if let rejection = try await execute(.change(change), for: call).rejectCause {
       throw rejection.apiError
     }
     // The change has happened, so no error may say that nothing has.

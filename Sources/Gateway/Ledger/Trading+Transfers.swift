@@ -8,7 +8,7 @@ extension Trading {
     let transfer = try Transfer(call)
     call.warnOfDefaultAccount()
     let outcome = try await execute(as: try call.signer()) { (client) throws(ClientError) in
-      try await client.transfer(transfer)
+      try await client.transfer(transfer, for: call.caller)
     }
     if transfer.kind == .deposit, outcome.rejectCause == nil, let text = await warning(depositing: transfer.asset) {
       call.parameters.warn(text)

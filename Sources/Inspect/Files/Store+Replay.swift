@@ -27,6 +27,6 @@ extension Store {
 extension SnapshotContents {
   package var auditSeed: AuditSeed {
     let counts = AuditCounts(entries: info.entries, orders: finalOrders, fills: finalFills)
-    return AuditSeed(bases: bases, counts: counts, book: engine)
+    return AuditSeed(bases: bases, counts: counts, adminEntries: adminEntries, book: engine)
   }
 }

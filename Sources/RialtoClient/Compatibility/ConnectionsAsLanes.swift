@@ -33,7 +33,7 @@ extension ClientCall {
   fileprivate var needsMoney: Bool {
     switch self {
     case .submit(let commands, _, _): !commands.allSatisfy(\.isOfFirstRules)
-    case .execute(let command, _, _, _): !command.isOfFirstRules
+    case .execute(let command, _, _, _, _): !command.isOfFirstRules
     case .follow(_, let request, _, _):
       if case .subscribe(let asked) = request(0) { !asked.content.isDisjoint(with: [.funds, .catalog]) } else { false }
     case .query, .subscribe, .restart, .unsubscribe, .unfollow, .ping, .ownUpdates, .ownRejections: false

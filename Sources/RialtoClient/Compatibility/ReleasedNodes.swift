@@ -33,3 +33,8 @@ extension RequestRefusal {
     "this node's version has no balances, funded instruments, instrument changes, quote orders or cancel-after; "
       + "upgrade every member")
 }
+
+extension Features {
+  /// Nil for a released node: it logs no authors, and would end the connection at a caller's name.
+  func readable(_ caller: KeyName?) -> KeyName? { contains(.shares) ? caller : nil }
+}

@@ -77,6 +77,7 @@ final class RoutedExecution: RoutedCall, @unchecked Sendable {
   var isCommand: Bool { true }
 
   private let command: EngineCommand
+  private let caller: KeyName?
   private let timeoutMilliseconds: UInt64
   private let reply: Reply<FinalOutcome>
   private let router: CallRouter
@@ -84,9 +85,12 @@ final class RoutedExecution: RoutedCall, @unchecked Sendable {
   /// Set once an attempt may have taken effect. A later refusal must not claim that the command had none.
   private var doubt: ClientError?
 
-  init(_ command: EngineCommand, timeoutMilliseconds: UInt64, _ reply: Reply<FinalOutcome>, _ router: CallRouter) {
+  init(
+    _ command: EngineCommand, for caller: KeyName?, timeoutMilliseconds: UInt64, _ reply: Reply<FinalOutcome>,
+    _ router: CallRouter
+  ) {
     (self.command, self.timeoutMilliseconds, self.reply, self.router) = (command, timeoutMilliseconds, reply, router)
-    (ticket, deadline) = (router.takeTickets(1), router.deadline)
+    (self.caller, ticket, deadline) = (caller, router.takeTickets(1), router.deadline)
   }
 
   func send(on link: NodeLink) {
@@ -95,7 +99,9 @@ final class RoutedExecution: RoutedCall, @unchecked Sendable {
     // A move need not wait for a command that can be sent again.
     if !command.isIdempotent { router.commandsInFlight += 1 }
     let attempt = Reply<FinalOutcome> { self.take($0) }
-    let call = ClientCall.execute(command, after: router.stampFloor, timeoutMilliseconds: timeoutMilliseconds, attempt)
+    let call = ClientCall.execute(
+      command, after: router.stampFloor, caller: link.features.readable(caller),
+      timeoutMilliseconds: timeoutMilliseconds, attempt)
     if let error = link.putIfKnown(call) { attempt.resolve(.failure(error)) }
   }
 

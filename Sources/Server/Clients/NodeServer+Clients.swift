@@ -96,7 +96,8 @@ extension NodeServer {
       replica.openOrders(of: account, asOf: replica.viewStamp).count + orders.count(of: account)
     }
     if let refusal = memory.refusal { runs = refuseOrders(in: runs, of: submit, session, with: refusal) }
-    for run in runs { orders.add(run, of: submit, from: session) }
+    let author = author(of: submit, session)
+    for run in runs { orders.add(run, of: submit, from: session, author: author) }
   }
 
   /// Whether the request has only added orders that wait for more. If so, a turn is set for them.

@@ -53,7 +53,7 @@ final class OrderIntake {
   }
 
   /// Queues some consecutive commands of a request.
-  func add(_ run: Range<Int>, of submit: SubmitRequest, from session: ClientSession) {
+  func add(_ run: Range<Int>, of submit: SubmitRequest, from session: ClientSession, author: Author? = nil) {
     let first = submit.firstRequest + UInt64(run.lowerBound)
     session.noteArrival(of: first..<first + UInt64(run.count))
     waitingCommands += run.count
@@ -63,6 +63,7 @@ final class OrderIntake {
         commands: run.count == submit.engineCommands.count ? submit.engineCommands : Array(submit.engineCommands[run]),
         wantsReports: session.wantsReports, wantsRejections: session.wantsRejections))
     waiting[waiting.count - 1].account = session.holder
+    if let author { waiting[waiting.count - 1].author = author }
     if !crowding.isEmpty, run.count <= Self.undividedCommandsMax, !crowding.contains(session.holder) {
       isCrowdedOut = true
     }

@@ -194,6 +194,11 @@ extension Answer {
       (effect.listing, effect.rates) = (effect.listing?.released, effect.rates.map(\.released))
       effect.rejection = features.known(effect.rejection)
       return .effect(effect)
+    case .batch(let batch?): return .batch(batch.withoutAuthor)
+    case .damaged(let batch?): return .damaged(batch.withoutAuthor)
+    case .past(var entry?):
+      entry.batch = entry.batch?.withoutAuthor
+      return .past(entry)
     case .items(var items):
       for place in items.indices { items[place].item = items[place].item.known(to: features) }
       return .items(items)

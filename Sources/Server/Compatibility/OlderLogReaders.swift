@@ -29,6 +29,9 @@ extension SealedBatch {
   /// The batch with the entries that 0.3.0 has in place of those of rules 4. If it changes, its signature fails.
   /// - Returns: nil if 0.1.0 should skip it: it only adopts the rules, and that version has no entry without effect.
   func nearest(for features: Features) -> SealedBatch? {
+    if !features.contains(.shares), let (_, rest) = AuthorPrefix.split(bytes) {
+      return SealedBatch(bytes: rest, view: view, signature: signature).nearest(for: features)
+    }
     guard !features.contains(.shares), let batch = try? Batch.decode(self, previous: .zero, SHA256()),
       !batch.entries.isOfFirstRules
     else { return self }
@@ -59,6 +62,17 @@ extension SealedBatch {
       "this client is too old to read entry \(Dot(origin: batch.origin, sequence: batch.firstSequence + UInt64($0))); "
         + "upgrade this client to version \(NodeConfiguration.version) or later"
     }
+  }
+}
+
+extension StoredBatch {
+  /// The author's prefix joins the chain before the batch, so its hash and its signature stay valid.
+  var withoutAuthor: StoredBatch {
+    guard let (prefix, rest) = AuthorPrefix.split(sealed.bytes) else { return self }
+    var batch = self
+    batch.previous = HashChain.link(previous: previous, bytes: prefix, SHA256())
+    batch.sealed = SealedBatch(bytes: rest, view: sealed.view, signature: sealed.signature)
+    return batch
   }
 }
 

@@ -5,6 +5,7 @@ package enum ExportTable: UInt8, CaseIterable, Sendable, ByteCodable {
   case fills = 1
   case orders = 2
   case transfers = 3
+  case admin = 4
 }
 
 /// The raw value also stands for a set of columns. Other columns need a new value, so that an export gets the same
@@ -102,6 +103,8 @@ package struct ExportPage: Hashable, Sendable, ByteRecord {
   package var finalStamp = Stamp.zero
   /// Why the cluster may be ahead of this node for long; empty if the node keeps up.
   package var stall = ""
+  /// Says which admin entries come before row 1, and so have no row. Pages of other tables end without this field.
+  package var omission = ""
 
   init(last: ExportCursor, mark: ExportMark?) { (self.last, self.mark) = (last, mark) }
 
@@ -111,6 +114,11 @@ package struct ExportPage: Hashable, Sendable, ByteRecord {
     stall = try field.text(\.stall, "stall", max: Limits.reasonBytesMax)
     text = try field.text(\.text, "rows", max: ClientLimits.inspectionBytesMax)
     try field.require(Self.isLines(text), "rows")
+    guard field.isReading ? field.reader.remaining > 0 : !field.write(\.omission, using: { _, _ in }).isEmpty else {
+      return
+    }
+    omission = try field.text(\.omission, "omission", max: Limits.reasonBytesMax)
+    try field.require(!omission.isEmpty, "omission")
   }
 
   /// The text goes to a terminal as it is.

@@ -1,11 +1,12 @@
 import OrderBook
 import Primitives
+import RialtoClient
 import Storage
 
 /// Answers an `ExportQuestion` from the tables, with a bounded amount of work.
 ///
-/// Fills have stored numbers. Ended orders and transfers are numbered by their place in the order of entries. The
-/// reader finds such a number by counting back from the last row, so it needs no older history.
+/// Fills and admin entries have stored numbers. Ended orders and transfers are numbered by their place in the order of
+/// entries. The reader finds such a number by counting back from the last row, so it needs no older history.
 package struct ExportReader: Sendable {
   /// Rows that one answer reads, and index entries that it steps over in search of a cursor.
   var rowsMax = 512
@@ -41,6 +42,7 @@ package struct ExportReader: Sendable {
       case .fills: return .page(try reader.fills(question, store))
       case .orders: return .page(try reader.orders(question, store))
       case .transfers: return .page(try reader.transfers(question, store))
+      case .admin: return .page(try reader.adminEntries(question, store))
       }
     } catch let detour as Detour {
       return detour.answer
@@ -98,6 +100,39 @@ package struct ExportReader: Sendable {
       text.add(row, cursor)
       return RowKey(row)
     }
+  }
+
+  private func adminEntries(_ question: ExportQuestion, _ store: Store) throws -> ExportPage {
+    let (after, total) = (question.after.number, try store.adminCount())
+    try checkEnd(question.after, total: total, store)
+    let found = try store.adminEntries(from: after + 1, count: rowsMax)
+    let rows = found.enumerated().prefix { $1.number == after + UInt64($0) + 1 }.map(\.element)
+    let nextStamp = found.first?.stamp ?? store.auditPosition.stamp
+    guard !rows.isEmpty || after == total else {
+      let lacked = found.first.map { $0.number - 1 } ?? total
+      throw Detour(.begins(after: lineage.cursor(lacked, at: nextStamp), nextStamp))
+    }
+    let own = try store.adminEntries(downFrom: after, count: 1).first
+    try checkLineage(question.after, at: own?.stamp ?? nextStamp, isExact: own != nil)
+    var page = try page(of: rows, question, mark: nil, store, stamp: \.stamp) { text, row, cursor in
+      text.add(row, cursor)
+      return nil
+    }
+    if let last = rows.last, page.last.number == last.number, last.number < total {
+      // If a gap follows, the next answer names it.
+      (page.completeThrough, page.hasMore) = (last.stamp.previous, true)
+    }
+    if after == 0 { page.omission = try omittedAdminEntries(store) }
+    return page
+  }
+
+  private func omittedAdminEntries(_ store: Store) throws -> String {
+    guard let adoption = try store.sharesSince() else {
+      return isComplete(store) ? RequestRefusal.listsNoAdminEntries.text : ""
+    }
+    guard try store.hasUnlistedAdminEntries(before: adoption) else { return "" }
+    return "admin entries before the upgrade at \(adoption.utcText) name no key and are not listed; "
+      + "see `rialto export transfers` and `rialto log`"
   }
 
   /// - Parameter add: writes a row, and returns its key if it has one. A `Detour` ends the page before that row.

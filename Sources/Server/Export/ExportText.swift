@@ -19,6 +19,11 @@ extension ExportTable {
         post_only stp placed triggered filled status reason
         """
       case .transfers: "entry id type from_account to_account asset amount status reason"
+      case .admin:
+        """
+        entry author author_fingerprint via via_fingerprint action account to_account symbol asset amount id terms \
+        status reason
+        """
       }
     return ["number", "cursor", "time"] + own.split(separator: " ").map(String.init)
   }
@@ -118,6 +123,26 @@ struct ExportText {
     put(transfer.amount.description)
     put(record.rejectCause == nil ? "done" : "rejected")
     put(record.rejectCause.map { "\($0)" })
+    end()
+  }
+
+  mutating func add(_ row: AdminEntry, _ cursor: ExportCursor) {
+    begin(cursor, row.stamp)
+    put(row.entry.description)
+    for name in [row.author, row.via] {
+      put(text: name?.label)
+      put(name?.fingerprint)
+    }
+    put(text: row.action)
+    put(bare: row.account?.description)
+    put(bare: row.toAccount?.description)
+    put(text: row.symbol?.description)
+    put(text: row.asset?.description)
+    put(row.amount?.description)
+    put(text: row.id?.description)
+    put(text: row.terms)
+    put(row.rejectCause == nil ? "done" : "rejected")
+    put(row.rejectCause.map { "\($0)" })
     end()
   }
 

@@ -16,6 +16,7 @@ extension NodeServer {
     let hasJoined = replica.member != nil || !configuration.wantsMembership
     // First, because its steps are rarer: the thread takes one step at a time.
     if configuration.fetchesHistory, hasJoined {
+      adminFetcher.tend(isNodeIdle: isIdle, at: time) { reachablePeers }
       fetcher.tend(since: wantedSince, isNodeIdle: isIdle, at: time) { reachablePeers }
     }
     // A clock that jumps ahead of the cluster must not drop history early.

@@ -85,6 +85,7 @@ extension NodeServer: Host {
     tables.reset()
     pruner.reset()
     fetcher.reset()
+    adminFetcher.reset()
     if present.load(restoredEntries: replica.restoredEntries, tableReader, logger: logger) { return }
     present.reset(to: PresentState(finalBookOf: &replica), needsSaving: false)
   }

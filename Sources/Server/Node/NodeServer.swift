@@ -48,6 +48,7 @@ public final class NodeServer: @unchecked Sendable {
   let present = NodePresent()
   let pruner: HistoryPruner
   let fetcher: HistoryFetcher
+  let adminFetcher: AdminFetcher
 
   let addresses: NodeAddresses
   let outbox = Outbox()
@@ -104,6 +105,7 @@ public final class NodeServer: @unchecked Sendable {
     followers = FinalSubscriptions(present: present)
     peerQueries = PeerQueries(configuration, group: group)
     pruner = HistoryPruner(disk, configuration)
+    adminFetcher = AdminFetcher(disk, peerQueries, logger: logger)
     fetcher = HistoryFetcher(disk, peerQueries, logger: logger)
     runtime.host = self
     links.isHeardByOthers = { [unowned self] in runtime.isHeardByOthers($0, inLast: $1) }

@@ -94,6 +94,7 @@ extension NodeServer {
       case .finality: call.answer(.finality(replica.viewStamp))
       case .freshness: answerCurrent(call)
       case .progress: call.answer(.record(progress.bytes))
+      case .adminEntries(let before, let count): sendAdminEntries(before: before, count: count, call)
       case .findings:
         call.answerIfFits(QueryAnswer.findings(replica.findings.findings.map(FindingFormatter(replica, disk).report)))
       case .log(let origin, let from, let through):
@@ -394,7 +395,7 @@ extension Query {
       .paidOut, .backup, .candidate, .comparison, .olderHistory, .export, .keys, .members, .unreadable, .freshness,
       .progress:
       false
-    case .book, .order, .openOrders, .trades, .instruments, .finality, .money: true
+    case .book, .order, .openOrders, .trades, .instruments, .finality, .money, .adminEntries: true
     }
   }
 }

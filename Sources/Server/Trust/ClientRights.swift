@@ -27,7 +27,7 @@ extension Request {
 }
 
 extension EngineCommand {
-  fileprivate func needsAdmin(for acting: AccountID) -> Bool {
+  func needsAdmin(for acting: AccountID) -> Bool {
     switch self {
     case .order, .cancel, .amend, .cancelAll, .cancelAfter: false
     case .transfer(let transfer): transfer.idOwner != acting
@@ -57,7 +57,7 @@ extension Query {
     case .history(.order), .history(.orders), .history(.accountTrades), .history(.holdings): .read
     case .money(.conditions(let account, _, _)): account == nil ? [] : account == acting ? .read : .admin
     case .backup, .export, .keys, .money(.audit), .paidOut, .olderHistory, .present(.piece), .candidate: .admin
-    case .leave, .fault, .damage, .slowSyncs, .comparison, .members: .admin
+    case .leave, .fault, .damage, .slowSyncs, .comparison, .members, .adminEntries: .admin
     }
   }
 }

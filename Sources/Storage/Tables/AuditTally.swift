@@ -17,6 +17,8 @@ struct AuditTally {
   private(set) var rejections: [(item: AppliedRun.Item, reason: RejectCause, target: Dot)] = []
   /// Items whose transfer, change or cancel-after took effect.
   private(set) var done: [AppliedRun.Item] = []
+  /// Items that are admin entries if they follow the adoption of rules 4.
+  private(set) var adminCandidates: [(item: AppliedRun.Item, rejection: RejectCause?)] = []
   /// Places in `orders` of those that name a quote value.
   private(set) var quoteOrders: [Int] = []
   /// The older orders as they were before the run, by their place in `orders`.
@@ -74,6 +76,9 @@ struct AuditTally {
         .sized:
         if let order = event.subjects.first { try apply(event, to: order, cause, stored) }
       }
+    }
+    if !isOrder, item.packed.otherPlace != nil, item.entry.isOfAdmin(after: .zero) {
+      adminCandidates.append((item, rejections.last.flatMap { $0.item.dot == item.dot ? $0.reason : nil }))
     }
   }
 

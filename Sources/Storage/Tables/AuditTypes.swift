@@ -57,6 +57,7 @@ public struct AuditSeed: Sendable {
   var money = Money()
   var accounts: [(account: AccountID, terms: AccountTerms)] = []
   var sharesSince: Stamp?
+  var adminEntries: UInt64 = 0
 
   /// A snapshot has all of these, so their tables are whole on a node that joined from it.
   struct Money {
@@ -70,13 +71,13 @@ public struct AuditSeed: Sendable {
   }
 
   /// - Complexity: O(n log n) for n orders and balances, and O(transfers).
-  package init(bases: [LogBase], counts: AuditCounts, book: borrowing MatchingEngine) {
+  package init(bases: [LogBase], counts: AuditCounts, adminEntries: UInt64 = 0, book: borrowing MatchingEngine) {
     let listings = book.listings
     self.init(
       bases: bases, counts: counts, instruments: listings.map { ($0.dot, $0.instrument) }, open: book.openOrders)
-    sharesSince = book.sharesSince
     accounts = book.allAccountTerms
     money.listings = listings.filter(\.hasRules)
+    (sharesSince, self.adminEntries) = (book.sharesSince, adminEntries)
     money.transfers.reserveCapacity(book.transferCount)
     for number in 0..<book.transferCount {
       if let record = book.transfer(number: number) { money.transfers.append(record) }

@@ -30,7 +30,7 @@ struct DerivedTable {
       "INSERT \(onConflict) INTO \(name) (\(all.joined(separator: ", "))) VALUES (\(places.joined(separator: ", ")))"
   }
 
-  static let all = ofOrders + ofMoney + [accountTerms, instrumentTerms, adoptions]
+  static let all = ofOrders + ofMoney + [accountTerms, instrumentTerms, adminEntries, adminCount, adoptions]
 
   private static let adoptions = DerivedTable(
     name: StoreSchema.adoptionsTable, key: "name", columns: ["stamp"], scope: .state)

@@ -119,7 +119,7 @@ extension Store {
   }
 
   /// Nil also for a damaged row: the node keeps running, and `verify` reports the consequences.
-  fileprivate func soundListing(_ dot: Dot) throws(StoreError) -> Listing? {
+  func soundListing(_ dot: Dot) throws(StoreError) -> Listing? {
     do {
       return try listing(dot)
     } catch {

@@ -34,6 +34,7 @@ extension Store {
       try index(tally, afterFill: audit.counts.fills)
       try writeRejections(tally)
       try writeMoney(tally, after: audit.counts.fills)
+      try writeAdminEntries(tally)
       try writeState(next)
     }
     audit = next
@@ -73,6 +74,7 @@ extension Store {
     try insert(seed.money)
     for (account, terms) in seed.accounts { try put(terms, of: account) }
     if let stamp = seed.sharesSince { try insert(sharesSince: stamp) }
+    try save(adminCount: seed.adminEntries)
     try writeState(seed.state)
   }
 

@@ -1,7 +1,7 @@
 /// The tables of money. They lie beside the others, so a row without money takes no byte more. Amounts are exact
 /// decimal text, because SQLite's integers have only 64 bits. A rate is a `FeeRate.word`.
 extension StoreSchema {
-  private static let dotSQL = """
+  static let dotSQL = """
     dot INTEGER PRIMARY KEY,
       origin INTEGER GENERATED ALWAYS AS (dot / \(AuditDot.originFactor)) VIRTUAL,
       sequence INTEGER GENERATED ALWAYS AS (dot % \(AuditDot.originFactor)) VIRTUAL

@@ -23,7 +23,7 @@ extension StoreSchema {
 
   private static let views = [
     ("orders_readable", ordersSQL), ("fills_readable", fillsSQL), ("rejections_readable", rejectionsSQL),
-    ("log_readable", batchesSQL), ("checkpoints_readable", keptCheckpointsSQL),
+    ("log_readable", batchesSQL), ("checkpoints_readable", keptCheckpointsSQL), ("admin_readable", readableAdminSQL),
   ]
 
   private static let ordersSQL = """

@@ -32,7 +32,8 @@ extension Replica {
       writer: book.writer, out: book.out)
     var rest = PieceWriter(pieceBytes: Limits.snapshotPieceBytes)
     SnapshotContents.writeRest(
-      finalOrders: orderedLog.finalOrders, audit.checkpoints, bases: making.bases, audit.fills, to: &rest)
+      finalOrders: orderedLog.finalOrders, adminEntries: orderedLog.finalAdminEntries, audit.checkpoints,
+      bases: making.bases, audit.fills, to: &rest)
     making.writer.append(rest)
     making.sha.begin()
     // One that is not hashed yet is too old already.
@@ -316,8 +317,7 @@ extension Replica {
     audit.checkpoints.restore(state)
     if seam(.snapshotFills, true) { audit.fills.restore(state.homes) }
     clock.merge(state.engine.newestKey.stamp)
-    let (bases, fills, orders) = (state.bases, audit.checkpoints.fills, state.finalOrders)
-    orderedLog.restore(state.takeEngine(), bases: bases, fills: fills, orders: orders)
+    orderedLog.restore(state, fills: audit.checkpoints.fills)
     if let me {
       audit.publisher.restart(audit.newestAttested, attestedThrough: audit.checkpoints.attested(by: me))
       own.begin(me, after: orderedLog[me].held.sequence)

@@ -9,7 +9,8 @@ import Primitives
 /// snapshot  "rialto.snapshot.1", cluster id 32, book as `EngineFormat` has it, final orders, newest attested number,
 ///           checkpoints as `CheckpointList` has them; logs, each: sequence, [hash 32, last stamp]; the last not 0;
 ///           members, each: agrees through, has-early u8, [number, fills, book hash 32, checkpoint hash 32];
-///           homes, each: is-trimmed u8, fills that wait, fills compared last; the last is not empty
+///           homes, each: is-trimmed u8, fills that wait, fills compared last; the last is not empty;
+///           admin entries, unless there are none
 /// fill      maker, taker: origin, sequence; price, quantity
 /// ```
 /// Numbers are varints. Logs are by place in the register, each up to the last batch below the boundary; a sequence of
@@ -30,6 +31,8 @@ public struct SnapshotContents: ~Copyable {
   public let checkpoints: CheckpointList
   let newestAttested: UInt64
   public let finalOrders: UInt64
+  /// The number of the last `AdminEntry` below the boundary.
+  package let adminEntries: UInt64
   let members: [CheckpointKeeper.Member]
   package let homes: [FillLedger.Home]
 
@@ -85,12 +88,14 @@ public struct SnapshotContents: ~Copyable {
     guard stamp == engine.newestKey.stamp, Checkpoint.number(closing: stamp) == newest.number,
       entries == info.entries, Replica.bookHash(at: Checkpoint.boundary(newest.number), of: &engine) == newest.bookHash
     else { throw .invalid(field: "book") }
+    guard rest.adminEntries <= (engine.hasShares ? entries : 0) else { throw .invalid(field: "admin entries") }
     self.info = info
     bases = rest.bases
     self.engine = engine
     checkpoints = rest.checkpoints
     newestAttested = rest.newestAttested
     finalOrders = rest.finalOrders
+    adminEntries = rest.adminEntries
     members = rest.members
     homes = rest.homes
   }
@@ -100,6 +105,7 @@ public struct SnapshotContents: ~Copyable {
     var checkpoints: CheckpointList
     var newestAttested: UInt64
     var finalOrders: UInt64
+    var adminEntries: UInt64 = 0
     var bases: [LogBase] = []
     var members: [CheckpointKeeper.Member] = []
     var homes: [FillLedger.Home] = []
@@ -135,6 +141,7 @@ public struct SnapshotContents: ~Copyable {
         waiting += home.derived.count
         homes.append(home)
       }
+      if reader.remaining > 0 { adminEntries = try reader.readVarint("admin entries", in: 1...UInt64.max >> 2) }
       try reader.expectEnd()
       guard bases.last?.head.sequence != 0, members.last != CheckpointKeeper.Member(), homes.last?.isEmpty != true
       else { throw .invalid(field: "snapshot") }
@@ -189,8 +196,8 @@ extension SnapshotContents {
   /// The rest of a snapshot.
   /// - Precondition: the newest checkpoint has just been closed, and nothing beyond it is final.
   package static func writeRest(
-    finalOrders: UInt64, _ keeper: borrowing CheckpointKeeper, bases: [LogBase], _ ledger: FillLedger,
-    to out: inout PieceWriter
+    finalOrders: UInt64, adminEntries: UInt64, _ keeper: borrowing CheckpointKeeper, bases: [LogBase],
+    _ ledger: FillLedger, to out: inout PieceWriter
   ) {
     out.open.writeVarint(finalOrders)
     out.open.writeVarint(keeper.newestAttested)
@@ -222,6 +229,7 @@ extension SnapshotContents {
       write(ledger.homes[home].derived, to: &out)
       write(ledger.homes[home].compared, to: &out)
     }
+    if adminEntries > 0 { out.open.writeVarint(adminEntries) }
   }
 
   private static func write(_ fills: Deque<FillAttestation>, to out: inout PieceWriter) {

@@ -61,6 +61,9 @@ extension Replica {
   /// How many more entries may be tentative; negative beyond the limit.
   package var roomForCommands: Int { tentativeRoom - own.openCount }
 
+  /// The number of the last final `AdminEntry`.
+  package var finalAdminEntries: UInt64 { orderedLog.finalAdminEntries }
+
   mutating func submit(_ submission: Submission) {
     let count = submission.commands.count
     guard count > 0 else { return }
@@ -94,11 +97,19 @@ extension Replica {
     var stamps: [Stamp] = []
     stamps.reserveCapacity(commands.count)
     if own.open.isEmpty { own.open.reserve(commands.count) }
+    // A restored log may follow rules 4 before its view does.
+    let author =
+      submission.author != nil && (view.rules >= .shares || orderedLog.engine.hasShares) ? submission.author : nil
+    var isAuthored = false
     for command in commands {
       let stamp = clock.next()
       if case .transfer(let transfer) = command {
         refusal = clients.payments.admit(transfer, at: stamp, orderedLog.engine)
         if refusal != nil { break }
+      }
+      if author != nil, command.takesAuthor != isAuthored {
+        sealOpenBatch()
+        isAuthored.toggle()
       }
       if !own.open.canTake(stamp: stamp) { sealOpenBatch() }
       if submission.wantsReports {
@@ -108,6 +119,8 @@ extension Replica {
       if case .cancelAll(var all) = command, view.rules >= .writers {
         all.firstStamp = stamp
         own.open.append(.cancelAll(all), stamp: stamp)
+      } else if isAuthored {
+        own.open.append(Entry(stamp: stamp, payload: .command(command), author: author))
       } else {
         own.open.append(command, stamp: stamp)
       }
@@ -115,6 +128,8 @@ extension Replica {
     }
     let count = stamps.count
     own.openCount += count
+    // An author speaks for a whole batch, so no other entry may join it.
+    if isAuthored { sealOpenBatch() }
     if count > 0 {
       if submission.wantsRejections, !submission.wantsReports {
         clients.rejections.follow(first, count: count, session: submission.session)

@@ -36,6 +36,7 @@ package struct HistoryReplay: ~Copyable {
   /// Applied entries; with a snapshot, those that it stands for as well.
   package private(set) var entries: UInt64
   package private(set) var orders: UInt64
+  private var adminEntries: UInt64 = 0
   package var fills: UInt64 { history.fills + tentativeFills }
   /// Key of the last applied entry, of the snapshot's newest before there is one.
   package private(set) var lastKey: OrderKey
@@ -61,7 +62,7 @@ package struct HistoryReplay: ~Copyable {
     }
     history.restore(state)
     bases = state.bases
-    (entries, orders) = (state.info.entries, state.finalOrders)
+    (entries, orders, adminEntries) = (state.info.entries, state.finalOrders, state.adminEntries)
     engine = state.takeEngine()
     lastKey = engine.newestKey
     isDone = until.map { $0 <= lastKey } ?? false
@@ -117,6 +118,7 @@ package struct HistoryReplay: ~Copyable {
     case .command(let command):
       engine.apply(command, at: dot, stamp: entry.stamp, into: &tape)
       if case .order = command { orders += 1 }
+      if command.takesAuthor, entry.isOfAdmin(after: engine.sharesSince) { adminEntries += 1 }
     case .fill, .checkpoint: engine.apply(nil, at: dot, stamp: entry.stamp, into: &tape)
     }
     entries += 1
@@ -159,7 +161,8 @@ package struct HistoryReplay: ~Copyable {
 
   private func finished(_ book: PieceWriter, of checkpoint: Checkpoint) -> Snapshot {
     var out = book
-    SnapshotContents.writeRest(finalOrders: orders, history.keeper, bases: bases, history.ledger, to: &out)
+    SnapshotContents.writeRest(
+      finalOrders: orders, adminEntries: adminEntries, history.keeper, bases: bases, history.ledger, to: &out)
     let byteCount = UInt64(out.count)
     let pieces = out.finish()
     sha.begin()

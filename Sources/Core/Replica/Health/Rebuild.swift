@@ -69,12 +69,11 @@ final class Rebuild {
     if let state = consume state {
       history.restore(state)
       let info = state.info
-      let (bases, orders, fills) = (state.bases, state.finalOrders, history.keeper.fills)
       baseNumber = info.number
       equalThrough = info.number
       equalEntries = info.entries
       floor = info.lastStamp
-      orderedLog.restore(state.takeEngine(), bases: bases, fills: fills, orders: orders)
+      orderedLog.restore(state, fills: history.keeper.fills)
     }
   }
 

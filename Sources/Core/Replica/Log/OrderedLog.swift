@@ -36,6 +36,7 @@ struct OrderedLog: ~Copyable {
   var keepsFinalRun = true
   var finalFills: UInt64 = 0
   private(set) var finalOrders: UInt64 = 0
+  private(set) var finalAdminEntries: UInt64 = 0
   /// Changes with every application and rollback.
   private(set) var version: UInt64 = 0
 
@@ -60,14 +61,14 @@ struct OrderedLog: ~Copyable {
 
   /// Starts with what a snapshot stands for.
   /// - Precondition: nothing was appended.
-  mutating func restore(_ restored: consuming MatchingEngine, bases: [LogBase], fills: UInt64, orders: UInt64) {
-    let seam = engine.seam
-    engine = restored
+  mutating func restore(_ state: consuming SnapshotContents, fills: UInt64) {
+    let (seam, bases) = (engine.seam, state.bases)
+    (finalOrders, finalAdminEntries) = (state.finalOrders, state.adminEntries)
+    engine = state.takeEngine()
     engine.seam = seam
     for (place, base) in bases.enumerated() where base.head.sequence > 0 { logs[place].begin(at: base) }
     finalKey = engine.newestKey
     finalFills = fills
-    finalOrders = orders
     version += 1
   }
 
@@ -296,6 +297,7 @@ struct OrderedLog: ~Copyable {
     engine.tracksChangedLevels = tracks
     finalFills = other.finalFills
     finalOrders = other.finalOrders
+    finalAdminEntries = other.finalAdminEntries
     finalRun.removeAll()
     version += 1
   }
@@ -376,7 +378,12 @@ struct OrderedLog: ~Copyable {
       }
     }
     if next == index {
-      if case .command(.order) = batch.entries[first].payload { orders = 1 }
+      let entry = batch.entries[first]
+      if case .command(.order) = entry.payload {
+        orders = 1
+      } else if entry.isOfAdmin(after: engine.sharesSince) {
+        finalAdminEntries += 1
+      }
       next += 1
     }
     finalOrders += orders

@@ -1,0 +1,34 @@
+/// Consecutive admin entries, newest first.
+public struct AdminPage: Hashable, Sendable, ByteRecord, ByteMessage {
+  /// So many of the longest entries fit a frame.
+  public static let countMax = 200
+
+  public var entries: [AdminEntry]
+
+  /// The `before` of the next page; nil if there are no older entries.
+  public var next: UInt64? { entries.last.flatMap { $0.number > 1 ? $0.number : nil } }
+
+  package init(entries: [AdminEntry]) { self.entries = entries }
+
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    entries = try field.list(\.entries, "admin entries", max: Self.countMax)
+  }
+}
+
+extension RialtoClient {
+  /// Who changed what: the final commands of admins since rules 4, rejected ones too. It needs the scope `admin`.
+  /// - Parameters:
+  ///   - before: the `next` of an earlier page, from any node; nil begins with the newest entry.
+  ///   - count: `1...AdminPage.countMax`.
+  /// - Throws: `requestRefused` with `notFound` while a node that joined late lacks the page's first entry.
+  public func adminEntries(before: UInt64? = nil, count: Int = 100) async throws(ClientError) -> AdminPage {
+    guard features.contains(.shares) else { throw .requestRefused(.listsNoAdminEntries) }
+    return try await AdminPage(
+      received: record(.adminEntries(before: before, count: min(max(count, 1), AdminPage.countMax))))
+  }
+}
+
+extension RequestRefusal {
+  package static let listsNoAdminEntries = RequestRefusal(
+    .unsupported, "admin entries are listed only once every node runs version 0.4.0; see `rialto status`")
+}
