@@ -139,8 +139,8 @@ import Testing
         + #""reason":null}"#)
   }
 
-  @Test(arguments: ExportTable.allCases) func everyCursorResumesAndFollowingGivesTheSameRows(table: ExportTable) throws
-  {
+  @Test(arguments: [ExportTable.fills, .orders, .transfers])
+  func everyCursorResumesAndFollowingGivesTheSameRows(table: ExportTable) throws {
     let (runs, ended) = Self.runs(seed: UInt64(table.rawValue))
     let growing = try Tables([])
     var question = ExportQuestion(table, .csv, after: ExportCursor(number: 0))
@@ -206,7 +206,8 @@ import Testing
     #expect(try early + tables.read(&question).lines == tables.read(.fills).lines)
   }
 
-  @Test(arguments: ExportTable.allCases) func cursorsOfALostHistoryAreRefused(table: ExportTable) throws {
+  @Test(arguments: [ExportTable.fills, .orders, .transfers])
+  func cursorsOfALostHistoryAreRefused(table: ExportTable) throws {
     let (runs, _) = Self.runs(seed: 5)
     let kept = try Tables(runs.prefix(62)).read(table).lines
     let (tables, stamp) = (try Tables(runs), runs[60].items[0].entry.stamp)
@@ -221,7 +222,8 @@ import Testing
     #expect(try tables.read(table, after: "\(next)@11111111").last == .diverged(nil))
   }
 
-  @Test(arguments: ExportTable.allCases) func rowsNameTheirClusterFromTheNewRulesOn(table: ExportTable) throws {
+  @Test(arguments: [ExportTable.fills, .orders, .transfers])
+  func rowsNameTheirClusterFromTheNewRulesOn(table: ExportTable) throws {
     let (runs, _) = Self.runs(seed: 5)
     let (tables, stamp) = (try Tables(runs), runs[60].items[0].entry.stamp)
     let old = try Tables(runs.prefix(62)).read(table).lines

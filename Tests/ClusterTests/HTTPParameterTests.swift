@@ -67,6 +67,7 @@ import Testing
     case .amendOrder: return [order + "&newQty=1&newClientOrderId=NAME&finalWithin=10000"]
     case .allOrders: return [rows + "&orderId=NUMBER"]
     case .accountTrades: return [rows + "&orderId=NUMBER&fromId=1"]
+    case .changes: return ["before=3&limit=5"]
     case .account: return ["omitZeroBalances=true"]
     case .deposits: return ["coin=A&status=1&startTime=1&endTime=9999999999999&offset=0&limit=5&txId=A"]
     case .withdrawals: return ["coin=A&status=6&startTime=1&endTime=9999999999999&offset=0&limit=5&withdrawOrderId=A"]

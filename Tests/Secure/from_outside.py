@@ -8,6 +8,7 @@ import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from authors import who_changed_what
 from cluster import FOUNDERS, PATIENCE_SECONDS, TLS, Cluster, make_certificate, relay, run, wait_for
 
 ORDER = {"symbol": "BTCUSD", "side": "BUY", "type": "LIMIT", "timeInForce": "GTC", "quantity": "1", "price": "1"}
@@ -204,6 +205,7 @@ def main(program):
                 somebody_in_between,
                 commands_with_and_without_keys,
                 signed_requests,
+                who_changed_what,
                 limits_and_removal,
                 the_file_of_keys,
                 joining_and_expelling,
