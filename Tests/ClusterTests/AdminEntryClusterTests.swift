@@ -13,7 +13,8 @@ import Testing
     let (written, trader) = (AccountKey.test("by-hand", account: 1, .admin), AccountKey.test("t", account: 1, .trade))
     try await withSecureCluster(1, keys: [alice, written, trader]) { cluster in
       func connect(_ key: AccountKey) async throws -> RialtoClient {
-        try await cluster.connect("n1", with: Credential(key: key.key, secret: key.secret))
+        try await cluster.connect(
+          "n1", with: Credential(key: key.key, secret: String(decoding: key.secret, as: UTF8.self)))
       }
       func payment(_ id: String) -> EngineCommand { .transfer(Transfer(.payment(to: AccountID(2)), 1, of: 1, id: id)) }
       let (first, second, customer) = try await (connect(alice), connect(written), connect(trader))
@@ -41,7 +42,7 @@ import Testing
 
   @Test func rowsOutliveKeepAndReachANodeThatJoinsFromASnapshot() async throws {
     try await withCluster(1) { cluster in
-      func export(_ name: String, _ more: String...) async throws -> CommandResult {
+      func export(_ name: String, _ more: String...) async throws -> CommandOutcome {
         try await rialto(["export", "admin", "--to", cluster.address(name).description] + more)
       }
       try await cluster.start("n1", snapshotSeconds: 1, configure: { $0.keepMilliseconds = 2_000 })

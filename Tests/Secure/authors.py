@@ -10,7 +10,7 @@ def who_changed_what(cluster):
     alice, bob = (cluster.add_http_key(label, 0, "--scopes", "admin") for label in ("alice", "bob"))
     payer = cluster.add_http_key("payer", 70)
     first = ("--to", cluster.address("n1"))
-    cluster.start("apart", "gateway", *first, "--listen", "127.0.0.1:0", "--keys", "keys", *TLS, key="admin.key")
+    cluster.start("apart", "gateway", *first, "--secure", "--http=127.0.0.1:0", "--keys=keys", *TLS, key="admin.key")
 
     def ask(method, path, key, at="n1", **parameters):
         query = cluster.sign(key, **parameters)

@@ -86,3 +86,13 @@ extension EntryText {
     return "\(symbol(level.queue.instrument)), \(kind), \(price(level.priceTicks, of: level.queue.instrument))"
   }
 }
+
+extension Author {
+  /// With the names of the columns of `rialto export admin`.
+  var json: JSONLine {
+    JSONLine([
+      "author": key.label, "author_fingerprint": key.fingerprint, "via": via?.label,
+      "via_fingerprint": via?.fingerprint,
+    ])
+  }
+}

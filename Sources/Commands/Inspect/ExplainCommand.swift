@@ -203,6 +203,7 @@ struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
     lines.append("\(lifecycle.title) \(lifecycle.dot)   \(text.text(lifecycle.entry))")
     lines.append(
       "entered        at \(stored.name), stamped \(EntryText.time(lifecycle.entry.stamp)) (\(lifecycle.entry.stamp))")
+    if let author = lifecycle.entry.author { lines.append("sent by        \(author)") }
     let state = lifecycle.batch.isSigned ? "signed by \(stored.name), checked" : "NOT what \(stored.name) has signed"
     let hash = stored.hash.description.prefix(16)
     lines.append("batch          \(stored.firstSequence)…\(stored.lastSequence), hash \(hash), \(state)")
@@ -278,6 +279,7 @@ struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
       "status": status,
     ])
     line.add(present: lifecycle.moneyMembers)
+    line.add(present: ["sent_by": lifecycle.entry.author?.json])
     guard let outcome = lifecycle.outcome else { return line }
     let fills = outcome.fills.enumerated().map { place, attested -> JSONLine in
       var fill = json(attested)

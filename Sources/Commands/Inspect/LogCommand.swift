@@ -226,7 +226,8 @@ private struct LogPrinter {
     let named = named(item.entry.payload)
     let words = text.describe(item.entry.payload, instrument: named)
     guard isJSON else {
-      return try out.write("\(item.key)  \(item.dot)  \(text.name(item.dot.origin))  \(words)")
+      let sender = item.entry.author.map { "  by \($0)" } ?? ""
+      return try out.write("\(item.key)  \(item.dot)  \(text.name(item.dot.origin))  \(words)\(sender)")
     }
     var line = JSONLine([
       "stamp": item.entry.stamp.description, "origin": item.dot.origin.value, "node": text.name(item.dot.origin),
@@ -234,6 +235,7 @@ private struct LogPrinter {
     ])
     line.add(present: members(item.entry.payload, named))
     line.add("text", words)
+    line.add(present: ["sent_by": item.entry.author?.json])
     try out.write(line.text)
   }
 

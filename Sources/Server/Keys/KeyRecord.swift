@@ -111,8 +111,6 @@ package struct LimitChange: Hashable, Sendable, ByteCodable {
 }
 
 extension AccountKey {
-  /// A key alone is enough for a listen key, so nobody must be able to guess it.
-  private static let randomByteCount = 12
   static let labelBytesMax = 64
 
   package static func isLabel(_ text: String) -> Bool {
@@ -125,12 +123,6 @@ extension AccountKey {
     func digits(_ bytes: Int) -> String { (0..<bytes).map { _ in UInt8.random(in: .min ... .max) }.hex }
     self.init(
       key: label + "-" + digits(Self.randomByteCount), secret: Array(digits(32).utf8), account: account, scopes: scopes)
-  }
-
-  /// Nil if the key was not made from a label.
-  package var label: String? {
-    let end = key.suffix(2 * Self.randomByteCount + 1)
-    return end.first == "-" && end.dropFirst().allSatisfy(\.isHexDigit) ? String(key.dropLast(end.count)) : nil
   }
 }
 
