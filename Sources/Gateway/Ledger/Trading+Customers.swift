@@ -19,7 +19,7 @@ extension Trading {
     let (signer, change) = (try call.signer(), try AccountChange(call.parameters))
     try access.refuseReplay(call.parameters, of: signer)
     guard try await client(of: signer).features.contains(.shares) else { throw .refused(.hasNoTerms) }
-    if let rejection = try await execute(.account(change), as: signer).rejectCause { throw rejection.apiError }
+    if let rejection = try await execute(.account(change), for: call).rejectCause { throw rejection.apiError }
     // The change has happened, so no error may say that nothing has.
     do { return try await describe(change.account, to: signer) } catch { throw .timeout }
   }

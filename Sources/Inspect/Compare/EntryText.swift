@@ -79,7 +79,7 @@ public struct EntryText: Sendable {
 
   /// The same things in the same order for all entries of a kind.
   private static func unwritten(_ entry: Entry) -> [String] {
-    let stamp = "stamp \(entry.stamp)"
+    let (stamp, sender) = ("stamp \(entry.stamp)", "sent by \(entry.author?.description ?? "no key")")
     return switch entry.payload {
     case .command(.order(let order)):
       [stamp, "client time \(order.clientTimeMilliseconds)", "instrument \(order.instrument)"]
@@ -88,10 +88,10 @@ public struct EntryText: Sendable {
     case .command(.cancelAll(let all)): [stamp, "instrument \(all.instrument)"]
     case .checkpoint(let attestation):
       [stamp, "checkpoint hash \(attestation.checkpointHash)", "book hash \(attestation.bookHash)"]
-    case .command(.change(let change)): [stamp, "instrument \(change.instrument)"]
+    case .command(.change(let change)): [stamp, "instrument \(change.instrument)", sender]
     case .command(.instrument), .command(.transfer), .command(.cancelAfter), .command(.tick), .command(.rememberIDs),
       .command(.adoptRules), .command(.account), .fill:
-      [stamp]
+      [stamp, sender]
     }
   }
 
