@@ -190,6 +190,60 @@ def inspect_newer_rules(cluster, new, old):
     cluster.rialto(new, "verify", "backup")
 
 
+def meet_controls(cluster, new, old):
+    """Released commands and their gateway meet a rebate, steps, a band, post-only and a freeze."""
+    has_money = "0.1.0" not in cluster.rialto(old, "--version")
+
+    def admin(line):
+        cluster.rialto(new, *line.split(), at="n3")
+
+    def place(account, line):
+        options = ("SOL-EUR", "--account", account, "--wait-final", "60s", "--json")
+        return json.loads(cluster.run(old, "order", "place", *line.split(), *options, at="n3").stdout)
+
+    admin("instrument define SOL-EUR --funded --taker-fee 0.002")
+    admin("funds deposit 1000 EUR --account 3 --id euros")
+    admin("funds deposit 10 SOL --account 4 --id sols")
+    admin("account set --account 3 --maker-fee -0.001")
+    http = cluster.start_gateway(old, "controlled", ["n3"])
+
+    def call(method, path, **parameters):
+        return succeed(http, cluster.request(3, method, path, **{**parameters, "symbol": "SOLEUR"}))
+
+    for quantity, price in ((2, 100), (1, 1)):
+        call("POST", "order", **{**ORDER, "quantity": quantity}, side="BUY", price=price, newClientOrderId=f"at{price}")
+    admin("instrument set SOL-EUR --price-band 0.05 --price-step 0.5")
+    assert place(4, "sell 1 --market")["state"] == "filled"
+    assert place(4, "sell 2 --market")["reason"] == "market"
+    assert place(4, "sell 1 --price 200")["reason"] == place(4, "sell 1 --price 100.25")["reason"] == "invalidPrice"
+    assert [float(trade["commission"]) for trade in call("GET", "myTrades")] == [0, 0]
+    admin("instrument set SOL-EUR --status post-only")
+    assert place(4, "sell 1 --market")["reason"] == "wouldTrade"
+    assert call("POST", "order", **ORDER, side="BUY", price=99)["status"] == "NEW"
+    assert ("cancel-only" if has_money else "SOL-EUR") in cluster.rialto(old, "instrument", "list", at="n3")
+    admin("account set --account 3 --frozen yes")
+    assert place(3, "buy 1 --price 99")["reason"] == ("notTrading" if has_money else "unknownInstrument")
+    wait_for("the gateway sees the freeze", lambda: call("GET", "openOrders") == [])
+    for name, reason in (("at100", None), ("at1", "cancelAll")):
+        order = json.loads(cluster.rialto(old, "order", "show", "--client-id", name, "--account", 3, "--json", at="n3"))
+        assert order["reason"] == reason, order
+        if has_money:
+            cluster.rialto(old, "explain", order["id"], at="n3")
+    if has_money:
+        done = cluster.run(old, "funds", "withdraw", 1, "EUR", "--account", 3, "--id", "out", at="n3")
+        assert done.returncode == 1 and "notTrading" in done.stdout, done
+        assert "800.2" in cluster.rialto(old, "funds", "show", "--account", 3, at="n3")
+        cluster.rialto(old, "log", cluster.addresses["n3"])
+    cluster.rialto(old, "diff", cluster.addresses["n1"], cluster.addresses["n3"])
+
+
+def refuse_controls(cluster, new):
+    """The cluster has a released node, which could not read these entries."""
+    for line in ("account set --account 1 --frozen yes", "instrument set BTC-USD --price-band 0.05"):
+        done = cluster.run(new, *line.split(), at="n1")
+        assert done.returncode == 1 and "version" in done.stderr and "no effect" in done.stderr, done
+
+
 def place_orders(cluster, http, account, placed, is_over):
     """Repeats each order under its client order id until the gateway says that it is final."""
     while not is_over.is_set():
@@ -219,6 +273,7 @@ def upgrade(cluster, new, old):
         try:
             for name in NODES:
                 wait_for_orders()
+                refuse_controls(cluster, new)
                 cluster.stop(name)
                 cluster.start_node(new, name)
                 cluster.wait_until_ready(new)
@@ -252,6 +307,7 @@ def main(new, *released):
             print("  its commands and its gateway trade at new nodes")
             inspect_newer_rules(cluster, new, old)
             read_newer_entries(cluster, new, old)
+            meet_controls(cluster, new, old)
         with cluster_of(old, is_secure) as cluster:
             trade_by_commands(cluster, new)
             trade_by_gateway(cluster, new)

@@ -75,7 +75,7 @@ extension AccountOrder {
 }
 
 extension AccountTrade {
-  fileprivate func known(to features: Features) -> AccountTrade {
+  func known(to features: Features) -> AccountTrade {
     var trade = self
     trade.feeRate = features.contains(.money) ? feeRate.released : .zero
     return trade
