@@ -43,11 +43,12 @@ extension MarketData {
     }
   }
 
-  /// - Returns: nil before the first final trade.
+  /// Tentative, as the levels are: the next order meets it, and a final read would cost the node a rollback.
+  /// - Returns: nil before the first trade.
   private func referencePrice(of market: Market) async throws(APIError) -> String? {
     let client = try await connectedClient()
     do throws(ClientError) {
-      let ticks = try await client.conditions(of: nil, in: market.dot, level: .final).lastTradeTicks
+      let ticks = try await client.conditions(of: nil, in: market.dot, level: .tentative).lastTradeTicks
       return ticks == 0 ? nil : market.price(ticks)
     } catch {
       throw APIError(reading: error)
