@@ -30,6 +30,8 @@ public struct BuiltHistory: Sendable {
     public var lateSeconds: UInt64 = 0
     /// The first instrument is funded, and the history has transfers, changes, cancel-afters and quote orders.
     public var isFunded = false
+    /// A funded history also changes the terms of accounts and instruments, and so needs rules 4.
+    public var hasTerms = false
 
     public init(
       entries: Int = 5_000, entriesPerSecond: Int = 250, snapshotSeconds: UInt64 = 5, seed: UInt64 = 1,
@@ -262,6 +264,7 @@ private struct HistoryWriter: HistoryObserver {
   ) -> [Batch] {
     var payloads: [Payload] = fills.map { .fill($0) } + attestations.map { .checkpoint($0) }
     if milliseconds == BuiltHistory.start, origin == 0 {
+      if shape.hasTerms { payloads.append(.command(.adoptRules)) }
       var defined = BuiltHistory.instruments
       if shape.isFunded { defined[0].funding = RandomMoney.funding }
       payloads += defined.map { .command(.instrument($0)) }
@@ -304,6 +307,7 @@ private struct HistoryWriter: HistoryObserver {
 
   private mutating func command(_ dot: Dot, _ stamp: Stamp) -> EngineCommand {
     if shape.isFunded, generator.chance(1, of: 5) { return money.command(dot, instruments, &generator) }
+    if shape.hasTerms, generator.chance(1, of: 20) { return RandomMoney.terms(instruments, &generator) }
     let choice = generator.below(100)
     if choice < 35, !placed.isEmpty {
       let place = Int(generator.below(UInt64(placed.count)))

@@ -32,6 +32,25 @@ struct RandomMoney {
     }
   }
 
+  /// A change of an account's or an instrument's terms. Most of them bind little, so that trading continues.
+  static func terms(_ instruments: [Dot], _ generator: inout SeededGenerator) -> EngineCommand {
+    guard generator.chance(1, of: 2) else {
+      var change = InstrumentChange(
+        instrument: instruments[Int(generator.below(2))], status: generator.chance(1, of: 6) ? .postOnly : .trading)
+      change.terms.priceStepTicks = generator.chance(1, of: 4) ? 2 : 1
+      change.terms.quantityStepLots = generator.chance(1, of: 4) ? 2 : 1
+      change.terms.setBands(width: Multiplier(millionths: UInt32(4_000 + generator.below(20_000))))
+      change.terms[PriceBound.allCases[Int(generator.below(8))]] = .remove
+      return .change(change)
+    }
+    var change = AccountChange(account: AccountID(1 + generator.below(9)), isFrozen: generator.chance(1, of: 6))
+    change.makerFee = TermChange(to: FeeRate(signedBillionths: Int32(generator.below(4_000_000)) - 3_000_000))
+    let takerFee = FeeRate(billionths: UInt32(generator.below(3) * 1_000_000))
+    change.takerFee = TermChange(to: generator.chance(1, of: 2) ? takerFee : nil)
+    change.openOrdersMax = generator.chance(1, of: 5) ? .set(generator.below(4)) : .remove
+    return .account(change)
+  }
+
   private func transfer(_ dot: Dot, _ account: AccountID, _ generator: inout SeededGenerator) -> Transfer {
     let kinds: [Transfer.Kind] = [.deposit, .deposit, .withdrawal, .payment(to: AccountID(1 + generator.below(9)))]
     let isBase = generator.chance(1, of: 2)

@@ -53,7 +53,7 @@ import Testing
     let scratch = try TemporaryDirectory()
     let (node, file) = (scratch.path + "/n1", scratch.path + "/backup")
     var shape = BuiltHistory.Shape(entries: 3_000, snapshotSeconds: 3, isCompacted: isCompacted)
-    shape.isFunded = true
+    (shape.isFunded, shape.hasTerms) = (true, isCompacted)
     let history = try build(shape, in: node)
     let made = try await rialto("backup", file, "--data", node, "--json")
     try #require(made.code == 0, "\(made)")

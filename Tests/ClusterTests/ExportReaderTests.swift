@@ -115,6 +115,15 @@ import Testing
     return (market.runs, market.ended)
   }
 
+  @Test func aRebateIsANegativeFeeInItsOwnAsset() throws {
+    var market = Market()
+    market.apply(.account(AccountChange(account: AccountID(2), makerFee: .set(try FeeRate(signedDecimal: "-0.0005")))))
+    market.place(.sell, 10_000, 10_000)
+    market.place(.buy, 10_000, 10_000)
+    let line = try #require(try Tables(market.runs).read(.fills).lines.first)
+    #expect(line.hasSuffix(",2,-0.0005,BTC,1-3,1,0.002,BTC"))
+  }
+
   @Test func rowsAreExactAndTextStaysText() throws {
     var market = Market()
     market.place(.sell, 10_000, 15_000)

@@ -110,6 +110,14 @@ struct LedgerSearchTests {
     #expect(found.count == 1 && listing.instrument.funding?.makerFee.billionths == 1)
   }
 
+  @Test func anAccountsTermsAreNamed() async throws {
+    let changes = [false, true].map { EngineCommand.account(AccountChange(account: AccountID(7), isFrozen: $0)) }
+    let found = try await Self.differences(changes[0], changes[1])
+    guard case .account(let account, let terms)? = found.first?.items.right else { return #expect(Bool(false)) }
+    #expect(found.count == 1 && account == AccountID(7) && terms.isFrozen)
+    #expect(try await Self.differences(.adoptRules, changes[1]).map(\.part) == [.accounts])
+  }
+
   @Test func anOlderNodeIsEqualOnlyWithoutMoney() async throws {
     var plain = Self.book(of: [.instrument(Instrument(symbol: Symbol("A")!))])
     let (new, old) = (Node(&plain), Node(&plain, knowsLedgers: false))

@@ -203,7 +203,8 @@ struct History {
     add(&run, .command(.cancel(isByDot ? byDot : byClient))) { history, dot in
       history.pending.append(.rejected(entry: dot, reason: .unknownOrder, order: .none))
       history.rejections[dot] = AuditRejection(
-        dot: dot, stamp: Stamp(history.stamp), reason: .unknownOrder, target: isByDot ? target : .none)
+        dot: dot, stamp: Stamp(history.stamp), reason: .unknownOrder, target: isByDot ? target : .none,
+        account: AccountID(3))
     }
   }
 

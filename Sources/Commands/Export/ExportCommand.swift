@@ -15,7 +15,8 @@ struct ExportCommand: AsyncParsableCommand, ReviewsOptions {
       rows, the export continues at the next one of --to. A secure cluster asks for an admin key.
 
       Prices and amounts are exact decimal text. Times are UTC. An order appears once, and its `time` says when it \
-      ended. Each side of a fill pays its fee from what it receives, to account 0. In CSV, an id that looks like a \
+      ended. Each side of a fill pays its fee from what it receives, to account 0. A negative maker_fee is a rebate \
+      from account 0, in the asset of the taker's fee; maker_fee_asset names it. In CSV, an id that looks like a \
       formula gets an apostrophe in front; JSON keeps it as it is.
 
       `admin` says who changed what: instruments, terms of accounts, and the transfers of admins, rejected ones too. \

@@ -4,7 +4,7 @@ import OrderBook
 import Primitives
 import RialtoClient
 
-/// An order's locks and fees, and the outcome of a command that is no order.
+/// An order's locks, fees and rebates, the reason for its end, and the outcome of a command that is no order.
 extension ExplainCommand.Lifecycle {
   private var order: Order? {
     if case .command(.order(let order)) = entry.payload { order } else { nil }
@@ -24,16 +24,15 @@ extension ExplainCommand.Lifecycle {
     if let commandStatus { return ["now            \(commandStatus)"] + reasonLines }
     switch command {
     case .order: return ["not final yet: nothing is in the tables"]
-    case .account: return ["a setting, so the tables have no status for it; see `rialto account show`"]
     case .rememberIDs:
       return ["a setting, so the tables have no status for it; see `rialto client-ids`"]
-    case .instrument, .transfer, .change, .cancelAfter:
+    case .instrument, .transfer, .change, .cancelAfter, .account:
       return ["not in the tables: it is not final yet, or older than the snapshot that they began with"]
     case .cancel, .amend, .cancelAll, .tick, .adoptRules: return ["not an order, so the tables have no status for it"]
     }
   }
 
-  /// Explains the reasons that concern money.
+  /// Explains the reasons that concern money or an operator's controls.
   var reasonLines: [String] {
     var words: String?
     if let outcome, outcome.status == .cancelled {
@@ -41,7 +40,18 @@ extension ExplainCommand.Lifecycle {
     } else if let reason = outcome.flatMap({ RejectCause(known: $0.reason) }) ?? effect?.rejection {
       words = self.words(reason)
     }
-    return words.map { ["because        \($0)"] } ?? []
+    var lines = words.map { ["because        \($0)"] } ?? []
+    for change in effect?.controls?.changes ?? [] {
+      let author = change.author.map { " by \($0)" } ?? ""
+      lines.append(
+        "terms          \(change.terms ?? ""); set\(author) in entry \(change.entry), \(EntryText.time(change.stamp))")
+    }
+    if let lastTrade { lines.append("last trade     \(lastTrade)") }
+    return lines
+  }
+
+  private var lastTrade: String? {
+    effect?.controls?.lastTradeTicks.map { (effect?.listing?.instrument).price($0) }
   }
 
   private static func words(_ reason: CancelCause) -> String? {
@@ -49,6 +59,8 @@ extension ExplainCommand.Lifecycle {
     case .insufficientFunds: "the account's free balance did not pay for the rest"
     case .delisted: "its instrument was delisted"
     case .cancelAfter: "the account did not renew its cancel-after in time"
+    case .frozen: "an admin froze its account"
+    case .priceBand: "its next fill was further from the last trade than the instrument's band allowed"
     default: nil
     }
   }
@@ -69,7 +81,14 @@ extension ExplainCommand.Lifecycle {
     case .notFunded: return "only a funded instrument has fees and a minimum"
     case .tooManyAssets: return "the ledger holds \(Limits.assetsMax.grouped) assets at most"
     case .tooManyTransfers: return "the ledger holds \(Limits.transfersMax.grouped) transfer ids at most"
-    case .tooManyOrders: return "the account had as many orders that lock nothing as its terms allow"
+    case .tooManyOrders: return "the account had as many open orders, or orders that lock nothing, as its terms allow"
+    case .tooManyAccounts: return "no further account can get terms of its own"
+    case .frozen: return "an admin had frozen the account"
+    case .offPriceStep: return "its price or stop price was no multiple of the instrument's price step"
+    case .offQuantityStep: return "its quantity or display was no multiple of the instrument's quantity step"
+    case .outsidePriceBand: return "its limit price was further from the last trade than the instrument's band allowed"
+    case .wouldTrade: return "it would have traded at once, and the order or its instrument was post-only"
+    case .invalidTerms: return "a step or bound is out of range, or a rate is negative and no account's maker rate"
     case .tooManyCancelAfters: return "\(Limits.cancelAftersMax.grouped) accounts at most can have a cancel-after"
     default: return nil
     }
@@ -84,10 +103,12 @@ extension ExplainCommand.Lifecycle {
     return ": it needed \(amount) \(asset)"
   }
 
+  private var funding: Funding? { order == nil ? nil : effect?.listing?.instrument.funding }
+  /// A rebate is in this asset, too.
   private var lockedAsset: Asset? {
-    effect?.listing?.instrument.funding.map { order?.side == .buy ? $0.quote : $0.base }
+    funding.map { order?.side == .buy ? $0.quote : $0.base }
   }
-  private var feeAsset: Asset? { effect?.listing?.instrument.funding.map { order?.side == .buy ? $0.base : $0.quote } }
+  private var feeAsset: Asset? { funding.map { order?.side == .buy ? $0.base : $0.quote } }
 
   var moneyLines: [String] {
     var lines: [String] = []
@@ -97,14 +118,23 @@ extension ExplainCommand.Lifecycle {
     if let fees = effect?.fees, let asset = feeAsset, outcome?.fillsTotal ?? 0 > 0 {
       lines.append("fees           \(fees) \(asset)")
     }
+    if let rebates = effect?.controls?.rebates, let asset = lockedAsset {
+      lines.append("rebates        \(rebates) \(asset)")
+    }
     return lines
   }
 
   var moneyMembers: KeyValuePairs<String, (any JSONMember)?> {
-    [
+    let rebates = effect?.controls?.rebates
+    let changes = (effect?.controls?.changes ?? []).map {
+      JSONLine(["entry": "\($0.entry)", "stamp": "\($0.stamp)", "author": $0.author?.label, "terms": $0.terms])
+    }
+    return [
       "locked": effect?.locked?.description, "locked_asset": lockedAsset?.description,
       "fees": effect?.fees?.description, "fee_asset": feeAsset?.description,
       "refers_to": effect?.target.isNone == false ? effect?.target.description : nil,
+      "rebates": rebates?.description, "rebate_asset": rebates == nil ? nil : lockedAsset?.description,
+      "changes": changes.isEmpty ? nil : changes, "last_trade": lastTrade,
     ]
   }
 
@@ -117,5 +147,10 @@ extension ExplainCommand.Lifecycle {
     return rate.commission(
       for: order.side, priceTicks: fill.priceTicks, quantityLots: fill.quantityLots, in: instrument
     ).map { (rate, $0.asset, $0.amount) }
+  }
+
+  func rebate(of fill: StoredFill, at rate: FeeRate) -> (asset: Asset, amount: Amount)? {
+    guard let order, let instrument = effect?.listing?.instrument else { return nil }
+    return rate.rebate(for: order.side, priceTicks: fill.priceTicks, quantityLots: fill.quantityLots, in: instrument)
   }
 }

@@ -10,7 +10,8 @@ struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
     discussion: """
       ORDER is an order id (2-1234), or a client order id with --account. Every reachable node is asked when it \
       received the order. Nodes remember this for an hour, and forget it at a restart. In a funded instrument, \
-      the report shows the order's lock and fees. The entry of a transfer or another command works as ORDER too.
+      the report shows the order's lock, fees and rebates. If a freeze, cap, step or band stopped the order, the \
+      report names the change that set it. The entry of a transfer or another command works as ORDER too.
 
       If a view change cut the order off its node's log, the report shows the void entry, followed by the resubmitted \
       entry or the reason for the rejection.
@@ -243,7 +244,9 @@ struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
       lines.append("fill \("\(attested.fill.number)".padded(9)) \(text.text(attested.fill))")
       if let fee = lifecycle.fee(of: attested.fill, at: place) {
         let role = attested.fill.maker == lifecycle.dot ? "maker" : "taker"
-        lines.append("               fee \(fee.amount) \(fee.asset), at the \(role) rate of \(fee.rate)")
+        let rebate = lifecycle.rebate(of: attested.fill, at: fee.rate)
+        let money = rebate.map { "rebate \($0.amount) \($0.asset)" } ?? "fee \(fee.amount) \(fee.asset)"
+        lines.append("               \(money), at the \(role) rate of \(fee.rate)")
       }
       lines.append(
         "               "
@@ -284,7 +287,10 @@ struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
     let fills = outcome.fills.enumerated().map { place, attested -> JSONLine in
       var fill = json(attested)
       let fee = lifecycle.fee(of: attested.fill, at: place)
-      fill.add(present: ["fee": fee?.amount.description, "fee_rate": fee?.rate.description])
+      let rebate = fee.flatMap { lifecycle.rebate(of: attested.fill, at: $0.rate) }
+      fill.add(present: [
+        "fee": fee?.amount.description, "fee_rate": fee?.rate.description, "rebate": rebate?.amount.description,
+      ])
       return fill
     }
     line.add(present: [

@@ -3,6 +3,7 @@ import EventLog
 import Glibc
 import Inspect
 import RialtoClient
+import Storage
 
 struct LogCommand: AsyncParsableCommand, ReviewsOptions {
   static let configuration = CommandConfiguration(
@@ -234,6 +235,7 @@ private struct LogPrinter {
       "entry": item.dot.description, "kind": EntryText.kind(item.entry.payload),
     ])
     line.add(present: members(item.entry.payload, named))
+    if case .command(let command) = item.entry.payload { line.addRemovableTerms(of: command) }
     line.add("text", words)
     line.add(present: ["sent_by": item.entry.author?.json])
     try out.write(line.text)
@@ -295,7 +297,7 @@ private struct LogPrinter {
     case .command(.adoptRules): return ["rules": 4]
     case .command(.account(let change)):
       return [
-        "account": change.account.value, "unbacked_orders_max": change.unbackedOrdersMax,
+        "account": change.account.value, "frozen": change.isFrozen, "unbacked_orders_max": change.unbackedOrdersMax,
         "payments_max": change.paymentsMax, "refused_payments_max": change.refusedPaymentsMax,
       ]
     case .command(.rememberIDs(let count)): return ["client_order_ids_max": count]
@@ -326,6 +328,8 @@ private struct LogPrinter {
       "symbol": text.symbol(change.instrument), "status": status, "maker_fee": change.makerFee?.description,
       "taker_fee": change.takerFee?.description, "min_notional": change.minNotional?.description,
       "fees": change.makesFeesExact ? "exact" : nil,
+      "price_step": change.terms.priceStepTicks.map { text.price($0, of: change.instrument) },
+      "quantity_step": change.terms.quantityStepLots.map { text.quantity($0, of: change.instrument) },
     ]
   }
 
@@ -335,6 +339,22 @@ private struct LogPrinter {
     switch target {
     case .dot(let dot): ["account": account.value, "order": dot.description]
     case .client(let id): ["account": account.value, "client_order_id": id.description]
+    }
+  }
+}
+
+extension JSONLine {
+  /// A term that the command removes is null, and one that it keeps is left out.
+  fileprivate mutating func addRemovableTerms(of command: EngineCommand) {
+    func addText(_ key: String, _ term: TermChange<some CustomStringConvertible>) {
+      if term != .keep { add(key, term.applied(to: nil)?.description) }
+    }
+    if case .account(let change) = command {
+      addText("maker_fee", change.makerFee)
+      addText("taker_fee", change.takerFee)
+      if change.openOrdersMax != .keep { add("open_orders_max", change.openOrdersMax.applied(to: nil)) }
+    } else if case .change(let change) = command {
+      for bound in PriceBound.allCases { addText(bound.column, change.terms[bound]) }
     }
   }
 }

@@ -132,9 +132,9 @@ public struct Divergence: Sendable {
 
   /// The first item in which a part of two ledgers differs.
   public struct LedgerDifference: Sendable {
-    public var part: LedgerImage.Part
+    public var part: LedgerPart
     /// Nil on a side that lacks it; on both if the search did not reach it.
-    public var items = Pair<LedgerItem>(nil, nil)
+    public var items = Pair<LedgerFact>(nil, nil)
     /// At least so many more differ.
     public var others = 0
   }

@@ -256,6 +256,6 @@ extension DivergenceSearch {
     }
     if pair.left.ids != pair.right.ids { return "the remembered client order ids" }
     if pair.left.stones != pair.right.stones { return "the cancels that wait for their orders, or older ids" }
-    return "the terms of accounts or the cached hashes; the orders and balances themselves are the same"
+    return "the rules or the cached hashes; the orders, balances and terms themselves are the same"
   }
 }

@@ -5,12 +5,14 @@ extension DivergenceSearch {
   enum LedgerVerdict {
     /// Empty if they are equal, or cannot be compared.
     case differences([Divergence.LedgerDifference])
-    /// The kept hashes differ, and a side has not copied its balances and transfers.
+    /// The kept hashes differ, and a side has not copied its large parts.
     case needsWholeLedgers
   }
 
   mutating func compareLedgers(_ pair: Pair) async throws -> LedgerVerdict {
-    if pair.left.hasMoney == false, pair.right.hasMoney == false { return .differences([]) }
+    // Only the root has the hash of the accounts' terms.
+    let mayTermsDiffer = pair.left.root != pair.right.root && pair.left.books == pair.right.books
+    if !mayTermsDiffer, pair.left.hasMoney == false, pair.right.hasMoney == false { return .differences([]) }
     let (first, second) = try await ask(pair) { .ledger(book: $0) }
     guard case .ledger(let mine) = first, case .ledger(let theirs) = second else {
       // A node of 0.1.0 has no ledger, and does not know the question.
@@ -21,11 +23,10 @@ extension DivergenceSearch {
       return .differences([])
     }
     let areWhole = mine.isWhole && theirs.isWhole
-    if !areWhole, mine.hashes != theirs.hashes, !copiesLedgers { return .needsWholeLedgers }
+    if !areWhole, mine.hashes != theirs.hashes || mayTermsDiffer, !copiesLedgers { return .needsWholeLedgers }
     var found: [Divergence.LedgerDifference] = []
-    for (part, (one, other)) in zip(LedgerImage.Part.allCases, zip(mine.parts, theirs.parts)) where one != other {
-      guard areWhole || part != .balances && part != .transfers else { continue }
-      found.append(try await narrow(LedgerBranch(part), max(one.count, other.count), pair))
+    for part in LedgerPart.causal where mine[part] != theirs[part] && (areWhole || !part.mayBeLarge) {
+      found.append(try await narrow(LedgerBranch(part), max(mine[part].count, theirs[part].count), pair))
     }
     return .differences(found)
   }

@@ -9,7 +9,7 @@ public struct EntryEffect: Hashable, Sendable, ByteRecord {
   public var rejection: RejectCause?
   /// With `rejection`: the order, instrument or first transfer concerned, if one is known.
   public var target = Dot.none
-  /// An order's instrument, with its present terms.
+  /// The instrument of an order, or of an amend outside its band, with its present terms.
   public var listing: Listing?
   /// The money that an order locks now; nil if its instrument is not funded.
   public var locked: Amount?
@@ -17,6 +17,25 @@ public struct EntryEffect: Hashable, Sendable, ByteRecord {
   public var rates: [FeeRate] = []
   /// Its fees in all its fills; nil if its instrument is not funded.
   public var fees: Amount?
+  /// Nil if it would be empty. Version 0.3.0 neither sends nor reads it.
+  public var controls: Controls?
+
+  /// The part that an operator's controls have played.
+  public struct Controls: Hashable, Sendable, ByteRecord {
+    /// An order's rebates in all its fills.
+    public var rebates: Amount?
+    /// The changes whose terms rejected or cancelled it, oldest first. A band may have one for each end.
+    public var changes: [AdminEntry] = []
+    /// The price around which that band lay.
+    public var lastTradeTicks: Int64?
+
+    init() {}
+
+    public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+      (rebates, lastTradeTicks) = try (field(\.rebates), field(\.lastTradeTicks))
+      changes = try field.list(\.changes, "changes", max: Question.partsMax)
+    }
+  }
 
   init() {}
 
@@ -24,6 +43,7 @@ public struct EntryEffect: Hashable, Sendable, ByteRecord {
     (isDone, rejection, target) = try (field(\.isDone), field(\.rejection), field(\.target))
     (listing, locked, fees) = try (field(\.listing), field(\.locked), field(\.fees))
     rates = try field.list(\.rates, "rates", max: OrderOutcome.fillsMax)
+    controls = try field.optional(\.controls, if: field.reader.remaining > 0)
   }
 }
 

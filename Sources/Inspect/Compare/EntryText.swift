@@ -121,7 +121,12 @@ public struct EntryText: Sendable {
       (change.unbackedOrdersMax, "unbacked orders"), (change.paymentsMax, "payments"),
       (change.refusedPaymentsMax, "refused payments"),
     ]
-    let parts = caps.compactMap { cap, name in cap.map { "at most \($0.grouped) \(name)" } }
+    let controls: [String?] = [
+      change.isFrozen.map { $0 ? "frozen" : "not frozen" }, change.makerFee.word.map { "own maker fee \($0)" },
+      change.takerFee.word.map { "own taker fee \($0)" }, change.openOrdersMax.word.map { "cap on open orders \($0)" },
+    ]
+    let parts =
+      controls.compactMap { $0 } + caps.compactMap { cap, name in cap.map { "at most \($0.grouped) \(name)" } }
     return (["terms of account \(change.account)"] + parts).joined(separator: ", ")
   }
 
@@ -135,15 +140,20 @@ public struct EntryText: Sendable {
 
   public func describe(_ transfer: Transfer) -> String { "\(transfer.text), id \(transfer.id)" }
 
-  public static func word(_ status: TradingStatus) -> String { status == .cancelOnly ? "cancel-only" : "\(status)" }
+  public static func word(_ status: TradingStatus) -> String {
+    status == .cancelOnly ? "cancel-only" : status == .postOnly ? "post-only" : "\(status)"
+  }
 
   private func describe(_ change: InstrumentChange) -> String {
     let parts: [String?] = [
       change.tradingStatus.map(Self.word), change.makerFee.map { "maker fee \($0)" },
       change.takerFee.map { "taker fee \($0)" },
       change.minNotional.map { "minimum \($0)" }, change.makesFeesExact ? "exact fees" : nil,
+      change.terms.priceStepTicks.map { "price step \(price($0, of: change.instrument))" },
+      change.terms.quantityStepLots.map { "quantity step \(quantity($0, of: change.instrument))" },
     ]
-    let named = parts.compactMap { $0 }
+    let bounds = PriceBound.allCases.compactMap { bound in change.terms[bound].word.map { "\(bound.word) \($0)" } }
+    let named = parts.compactMap { $0 } + bounds
     return "change \(symbol(change.instrument)): " + (named.isEmpty ? "nothing" : named.joined(separator: ", "))
   }
 
@@ -197,6 +207,11 @@ public struct EntryText: Sendable {
     case .client(let id): "client order id \(id)"
     }
   }
+}
+
+extension TermChange where Value: CustomStringConvertible {
+  /// The new value, or `none`; nil if the term is kept.
+  fileprivate var word: String? { self == .keep ? nil : applied(to: nil)?.description ?? "none" }
 }
 
 extension Transfer.Kind {

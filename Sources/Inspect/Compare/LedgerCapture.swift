@@ -11,9 +11,10 @@ struct LedgerCapture: Sendable {
   /// - Complexity: O(items); so is each answer.
   init(_ image: LedgerImage, hashes: LedgerHashes?, isWhole: Bool) {
     self.image = image
-    marks = LedgerImage.Part.allCases.map { image.marks(of: $0) }
+    marks = LedgerPart.allCases.map { image.marks(in: $0) }
+    let parts = marks.dropLast(image.accounts.isEmpty ? 1 : 0)
     summary = LedgerSummary(
-      hashes: hashes, isWhole: isWhole, parts: marks.map { $0.reduce(into: LedgerDigest()) { $0.add($1) } })
+      hashes: hashes, isWhole: isWhole, parts: parts.map { $0.reduce(into: LedgerDigest()) { $0.add($1) } })
   }
 
   /// Whether it holds more than instruments that trade without money.
@@ -21,7 +22,7 @@ struct LedgerCapture: Sendable {
     summary.hashes != nil || summary.items > image.count(of: .listings)
       || (0..<image.count(of: .listings)).contains { place in
         guard case .listing(let listing) = image.item(of: .listings, at: place) else { return false }
-        return listing.tradingStatus != .trading || listing.instrument.funding != nil
+        return listing.hasRules
       }
   }
 
@@ -38,7 +39,7 @@ struct LedgerCapture: Sendable {
     var items: [KeyedItem] = []
     for (place, mark) in marks[Int(branch.part.rawValue)].enumerated() where branch.contains(mark.key) {
       guard items.count < Answer.itemsMax else { break }
-      items.append(KeyedItem(key: mark.key, item: image.item(of: branch.part, at: place)))
+      items.append(KeyedItem(key: mark.key, item: image.fact(in: branch.part, at: place)))
     }
     return items
   }
@@ -48,10 +49,12 @@ struct LedgerCapture: Sendable {
 public struct LedgerSummary: Hashable, Sendable, ByteRecord {
   /// The kept hashes; nil without a ledger, and for tables.
   public var hashes: LedgerHashes?
-  /// False if the balances and transfers were too many to copy unasked.
+  /// False if the balances, transfers and accounts' terms were too many to copy unasked.
   public var isWhole: Bool
-  /// By `LedgerImage.Part`.
+  /// By `LedgerPart`. The accounts are left out if none has terms, so it equals the summary of a node of 0.3.0.
   public var parts: [LedgerDigest]
+
+  subscript(part: LedgerPart) -> LedgerDigest { parts.dropFirst(Int(part.rawValue)).first ?? LedgerDigest() }
 
   var items: Int { parts.reduce(0) { $0 &+ Int(clamping: $1.count) } }
 
@@ -85,12 +88,12 @@ public struct LedgerBranch: Hashable, Sendable, ByteRecord {
   static let children = 16
   static let depthMax: UInt8 = 16
 
-  public var part: LedgerImage.Part
+  public var part: LedgerPart
   /// How many digits `prefix` has.
   public var depth: UInt8 = 0
   public var prefix: UInt64 = 0
 
-  init(_ part: LedgerImage.Part) { self.part = part }
+  init(_ part: LedgerPart) { self.part = part }
 
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     part = try field(\.part)
@@ -112,9 +115,9 @@ public struct LedgerBranch: Hashable, Sendable, ByteRecord {
 /// An item with the key by which two sides match it.
 public struct KeyedItem: Hashable, Sendable, ByteCodable {
   public var key: UInt64
-  public var item: LedgerItem
+  public var item: LedgerFact
 
-  init(key: UInt64, item: LedgerItem) { (self.key, self.item) = (key, item) }
+  init(key: UInt64, item: LedgerFact) { (self.key, self.item) = (key, item) }
 
   public static func == (left: KeyedItem, right: KeyedItem) -> Bool {
     if case .listing(let one) = left.item, case .listing(let other) = right.item, !one.isIdentical(to: other) {
@@ -130,17 +133,19 @@ public struct KeyedItem: Hashable, Sendable, ByteCodable {
     case .balance(let balance): writer.writeKind(2, balance)
     case .deadline(let deadline): writer.writeKind(3, deadline)
     case .supply(let asset, let amount): writer.writeKind(4, asset, amount)
+    case .account(let account, let terms): writer.writeKind(5, account, terms)
     }
     writer.writeFields(key)
   }
 
   public init(from reader: inout ByteReader) throws(CodecError) {
     switch try reader.readByte("ledger item") {
-    case 0: item = try reader.readFields(LedgerItem.listing)
-    case 1: item = try reader.readFields(LedgerItem.transfer)
-    case 2: item = try reader.readFields(LedgerItem.balance)
-    case 3: item = try reader.readFields(LedgerItem.deadline)
-    case 4: item = try reader.readFields(LedgerItem.supply)
+    case 0: item = try reader.readFields(LedgerFact.listing)
+    case 1: item = try reader.readFields(LedgerFact.transfer)
+    case 2: item = try reader.readFields(LedgerFact.balance)
+    case 3: item = try reader.readFields(LedgerFact.deadline)
+    case 4: item = try reader.readFields(LedgerFact.supply)
+    case 5: item = try reader.readFields(LedgerFact.account)
     case let kind: throw .unknown(field: "ledger item", value: UInt64(kind))
     }
     key = try reader.readField()

@@ -168,10 +168,11 @@ public actor DirectorySource: ReplicaSource {
     return try history.replay(through: position) { replay, _ in
       replay.withBook { engine in
         let transfers = (0..<engine.transferCount).compactMap { engine.transfer(number: $0) }
+        var ledger = LedgerImage(listings: engine.listings, balances: engine.allBalances, transfers: transfers)
+        ledger.accounts = engine.allAccountTerms
         return BookCapture(
           orders: engine.openOrders.map { ComparedOrder($0, asTabled: rows[$0.dot]) },
-          ledger: LedgerImage(listings: engine.listings, balances: engine.allBalances, transfers: transfers),
-          id: newestCapture, position: position)
+          ledger: ledger, id: newestCapture, position: position)
       }
     }
   }

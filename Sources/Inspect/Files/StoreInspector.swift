@@ -56,7 +56,7 @@ public struct StoreInspector {
           return NamedInstrument(dot: dot, instrument: instrument)
         })
     case .fate(let dot): return .fate(try fate(of: dot))
-    case .effect(let dot): return .effect(try effect(of: dot))
+    case .effect(let dot): return .effect(try EntryEffect(of: dot, in: store))
     case .damaged(let origin, let sequence): return try damaged(origin, sequence)
     case .rowStamps(let origin, let sequence):
       let row = try store.storedBatch(of: origin, at: sequence)?.row
@@ -86,30 +86,6 @@ public struct StoreInspector {
       openLots: order.openLots, filledLots: order.filledLots, changedBy: order.changedBy,
       changedStamp: order.changedStamp, triggeredStamp: order.triggeredStamp, fills: attested,
       fillsTotal: UInt64(fills.count))
-  }
-
-  private func effect(of dot: Dot) throws(StoreError) -> EntryEffect {
-    var effect = EntryEffect()
-    guard let state = try store.order(dot) else {
-      effect.isDone = try store.hasTakenEffect(dot)
-      if let rejection = try store.rejection(dot) {
-        (effect.rejection, effect.target) = (rejection.reason, rejection.target)
-      }
-      return effect
-    }
-    effect.listing = try store.listing(state.order.instrument)
-    guard let instrument = effect.listing?.instrument, instrument.funding != nil else { return effect }
-    let side = state.order.side
-    effect.locked = instrument.lock(side, priceTicks: state.order.priceTicks, lots: state.openLots)
-    var units: UInt128 = 0
-    for fill in try store.fills(of: dot) {
-      let rate = fill.maker == dot ? fill.fees.maker : fill.fees.taker
-      if effect.rates.count < OrderOutcome.fillsMax { effect.rates.append(rate) }
-      let fee = rate.commission(for: side, priceTicks: fill.priceTicks, quantityLots: fill.quantityLots, in: instrument)
-      units &+= fee?.amount.units ?? 0
-    }
-    effect.fees = Amount(units: units)
-    return effect
   }
 
   /// The entry with which the taker's home node published a fill: it lies behind the taker in the same log.
@@ -179,7 +155,8 @@ public struct StoreInspector {
 
   /// The open orders and the ledger as the audit tables have them.
   public func tablesCapture(id: UInt64) throws(StoreError) -> BookCapture {
-    let ledger = try LedgerImage(listings: store.listings(), balances: store.balances(), transfers: store.transfers())
+    var ledger = try LedgerImage(listings: store.listings(), balances: store.balances(), transfers: store.transfers())
+    ledger.accounts = try store.accountTerms()
     return BookCapture(orders: try tabledOrders(), ledger: ledger, id: id, position: store.auditPosition)
   }
 

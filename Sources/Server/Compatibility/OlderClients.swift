@@ -193,6 +193,7 @@ extension Answer {
     case .effect(var effect):
       (effect.listing, effect.rates) = (effect.listing?.released, effect.rates.map(\.released))
       effect.rejection = features.known(effect.rejection)
+      effect.controls = nil
       return .effect(effect)
     case .batch(let batch?): return .batch(batch.withoutAuthor)
     case .damaged(let batch?): return .damaged(batch.withoutAuthor)
@@ -207,12 +208,12 @@ extension Answer {
   }
 }
 
-extension LedgerItem {
-  fileprivate func known(to features: Features) -> LedgerItem {
+extension LedgerFact {
+  fileprivate func known(to features: Features) -> LedgerFact {
     switch self {
     case .listing(let listing): .listing(listing.released)
     case .transfer(let number, let record): .transfer(number: number, record?.known(to: features))
-    case .balance, .deadline, .supply: self
+    case .balance, .deadline, .supply, .account: self
     }
   }
 }

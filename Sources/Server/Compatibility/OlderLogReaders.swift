@@ -10,14 +10,16 @@ import RialtoClient
 extension EngineCommand {
   fileprivate var withoutShares: EngineCommand {
     guard case .change(var change) = self else { return needsShares ? .tick : self }
-    change.makesFeesExact = false
-    return .change(change)
+    (change.makesFeesExact, change.terms) = (false, TradingTermsChange())
+    change.tradingStatus = change.tradingStatus.map { TradingStatus($0.nearest) }
+    // Only a negative rate is left, and the book rejects it.
+    return EngineCommand.change(change).needsShares ? .tick : .change(change)
   }
 
   /// The features that a client needs to decode it in a batch. A new command or field needs a new feature.
   var featuresToRead: Features {
     switch self {
-    case .instrument, .cancel, .amend: isOfFirstRules ? [] : .money
+    case .instrument, .cancel, .amend: needsShares ? .shares : isOfFirstRules ? [] : .money
     case .order(let order): isOfFirstRules && order.voidAge == 0 ? [] : .money
     case .cancelAll(let all): all.firstStamp == .zero ? [] : .money
     case .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account: needsShares ? .shares : .money

@@ -31,6 +31,7 @@ public struct AuditRejection: Equatable, Sendable {
   public var reason: RejectCause
   /// The order, instrument or first transfer concerned, if it is known.
   public var target: Dot
+  public var account: AccountID
 }
 
 /// How much the audit tables hold.

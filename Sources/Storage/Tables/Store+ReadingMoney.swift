@@ -55,7 +55,11 @@ extension Store {
   public func hasTakenEffect(_ dot: Dot) throws(StoreError) -> Bool {
     let tables = ["instruments", "instrument_changes", "cancel_afters"]
     let selects = tables.map { "SELECT 1 FROM \($0) WHERE dot = ?1 UNION ALL " }.joined()
-    return try database.integer(selects + "SELECT 1 FROM transfers WHERE dot = ?1 AND reason = 0", [dot]) != nil
+    let others = """
+      SELECT 1 FROM transfers WHERE dot = ?1 AND reason = 0
+      UNION ALL SELECT 1 FROM admin_entries WHERE dot = ?1 AND reason = 0 AND action = 'set-account'
+      """
+    return try database.integer(selects + others, [dot]) != nil
   }
 }
 

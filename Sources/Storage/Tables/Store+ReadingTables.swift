@@ -56,10 +56,10 @@ extension Store {
 
   /// Why a command other than an order had no effect; nil if it had, or is not final yet.
   public func rejection(_ dot: Dot) throws(StoreError) -> AuditRejection? {
-    try database.first("SELECT stamp, reason, target FROM rejections WHERE dot = ?", [dot]) { row in
+    try database.first("SELECT stamp, reason, target, account FROM rejections WHERE dot = ?", [dot]) { row in
       AuditRejection(
         dot: dot, stamp: row.stamp(0), reason: try row.value(1, "rejections.reason"),
-        target: try row.dot(2, "rejections.target"))
+        target: try row.dot(2, "rejections.target"), account: AccountID(row.bits(3)))
     }
   }
 

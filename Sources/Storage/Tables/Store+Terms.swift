@@ -41,7 +41,8 @@ extension DerivedTable {
 }
 
 extension PriceBound {
-  var column: String { word.replacing("-", with: "_") }
+  /// Its name in SQL and JSON.
+  package var column: String { word.replacing("-", with: "_") }
 }
 
 extension Store {
