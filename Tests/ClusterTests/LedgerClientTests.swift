@@ -242,7 +242,16 @@ import Testing
         #expect(try await refusalCode { _ = try await trader.execute(command) } == .wrongAccount, "\(command)")
       }
       let impostor = try await cluster.connect("n1", with: Credential(keys[0]), account: 2)
+      let range = MovementRange(
+        account: AccountID(2), after: MovementPlace(.zero), before: Stamp(.max),
+        point: LedgerPoint(key: .zero, entries: 0, fills: 0))
+      let search = ExternalTransferSearch(account: AccountID(2), isDeposit: true)
+      for question in [MoneyQuestion.totals(AccountID(2)), .movements(range), .externalTransfers(search)] {
+        #expect(try await refusalCode { _ = try await trader.askAboutMovements(question) } == .wrongAccount)
+      }
+      #expect(try await reader.statement().isVerified)
       let denied: [() async throws -> Void] = [
+        { _ = try await blind.statement() },
         { _ = try await trader.funds(of: AccountID(2)) }, { _ = try await trader.transfers(of: AccountID(2)) },
         { _ = try await trader.transfer(id: others.id, owner: AccountID(2)) }, { _ = try await trader.auditFunds() },
         { _ = try await reader.transfer(payment) }, { _ = try await blind.funds() },

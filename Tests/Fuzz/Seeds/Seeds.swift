@@ -353,12 +353,19 @@ extension Seeds {
     let engine = LedgerChecks.engine(after: Self.trading)
     let (account, stamp, balances) = (AccountID(7), Stamp(1 << 50), engine.allBalances)
     let records = (0..<engine.transferCount).compactMap { engine.transfer(number: $0) }
+    let point = LedgerPoint(key: engine.newestKey, entries: 9, fills: 2)
+    var page = MovementPage()
+    page.movements = balances.map { AccountStatement.Movement(stamp, .fee, $0.asset, $0.free, isCredit: true) }
     let questions: [MoneyQuestion] = [
+      .movements(MovementRange(account: account, after: MovementPlace(stamp), before: stamp, point: point)),
+      .totals(account), .externalTransfers(ExternalTransferSearch(account: account, isDeposit: true)),
       .listings(after: .none, .final), .funds(account, after: Asset("BTC"), .tentative),
       .conditions(account, instrument: .none, .final),
       .transfer(TransferID(1), owner: account), .transfers(account, before: 9, count: 5), .audit(after: nil),
     ]
     let answers: [MoneyAnswer] = [
+      .totals(LedgerTotals(point: point, finalThrough: stamp, totals: balances.map { .init($0.asset, $0.free) })),
+      .movements(page), .externalTransfers(records, total: 9), .historyBegins(stamp, lasting: stamp),
       .listings(engine.listings), .funds(AccountFunds(account: account, stamp: stamp, balances: balances)),
       .conditions(OrderConditions(of: account, in: engine.listings.first?.dot ?? .none, engine)),
       .transfer(records.last), .transfers(TransferPage(records: records, next: 3)),

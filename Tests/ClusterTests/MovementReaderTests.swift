@@ -1,0 +1,181 @@
+import EventLog
+import Foundation
+import OrderBook
+import Primitives
+import Reports
+import RialtoClient
+import Testing
+
+@testable import Server
+@testable import Storage
+
+/// Statements from tables that a real engine has filled.
+@Suite struct MovementReaderTests {
+  /// Four origins write in turn with the same stamp, so each millisecond has four entries.
+  private final class Venue: @unchecked Sendable {
+    let folder: TemporaryDirectory
+    let store: Store
+    var engine = MatchingEngine()
+    var instruments: [Dot] = []
+    var rowsMax = 3
+    private var entries: UInt64 = 0
+    private var run = AppliedRun()
+
+    /// Of the next entry.
+    var milliseconds: UInt64 { 1_000 + entries / 4 }
+
+    init(isIndexed: Bool = true) throws {
+      folder = try TemporaryDirectory()
+      store = try Store.open(directory: folder.path, identity: StoreIdentity(cluster: .zero, node: NodeID(.zero)))
+      if isIndexed { try store.raiseMark(to: .shares) }
+      apply(.adoptRules)
+      apply(FundedFlow.rebate)
+      for name in ["A", "B", "FREE"] {
+        var instrument = Instrument(symbol: Symbol(name)!, tick: .one, lot: .one)
+        if name != "FREE" { instrument.funding = Instrument.funded.funding }
+        instruments.append(apply(.instrument(instrument)))
+      }
+    }
+
+    @discardableResult func apply(_ command: EngineCommand) -> Dot {
+      let dot = Dot(origin: OriginIndex(UInt32(entries % 4)), sequence: entries / 4 + 1)
+      let stamp = Stamp(milliseconds: milliseconds)
+      var tape = EventTape()
+      engine.apply(command, at: dot, stamp: stamp, into: &tape)
+      run.append(dot: dot, entry: Entry(stamp: stamp, payload: .command(command)), events: tape.all)
+      entries += 1
+      return dot
+    }
+
+    /// Stops when there are so many entries.
+    func trade(until count: UInt64, seed: UInt64) {
+      var flow = FundedFlow(generator: SeededGenerator(seed: seed << 32 | count), instruments: instruments)
+      while entries < count {
+        let account = AccountID(flow.generator.below(4))
+        apply(flow.command(of: account))
+      }
+    }
+
+    func ledger(of account: AccountID) throws -> LedgerTotals {
+      if !run.items.isEmpty { try store.writeAudit(exchange(&run, with: AppliedRun())) }
+      return LedgerTotals(
+        point: LedgerPoint(key: engine.newestKey, entries: entries, fills: store.counts().fills),
+        finalThrough: Stamp(milliseconds: milliseconds), totals: .init(of: engine.balances(of: account)))
+    }
+
+    func statement(
+      of account: AccountID, since: UInt64 = 0, until: UInt64? = nil, at earlier: LedgerTotals? = nil
+    ) async throws -> AccountStatement {
+      let now = try ledger(of: account)
+      return try await AccountStatement(of: account, since: since, until: until) { (question) throws(ClientError) in
+        do {
+          return try self.answer(MoneyQuestion(bytes: question.bytes), earlier ?? now)
+        } catch {
+          throw ClientError.protocolViolation("\(error)")
+        }
+      }
+    }
+
+    private func answer(_ question: MoneyQuestion, _ ledger: LedgerTotals) throws -> MoneyAnswer {
+      guard case .movements(let range) = question else { return .totals(ledger) }
+      let reader = MovementReader(store: store, range: range, rowsMax: rowsMax)
+      return try MoneyAnswer(bytes: store.withTables(reader.answer).bytes)
+    }
+  }
+
+  @Test(arguments: 1...4 as ClosedRange<UInt64>) func everyPeriodLeadsFromTheLedgerToTheLedger(
+    seed: UInt64
+  ) async throws {
+    let venue = try Venue(isIndexed: seed % 2 == 0)
+    var moments: [[LedgerTotals]] = []
+    // The third one lies within a stamp, and the tables then move on.
+    for count: UInt64 in [200, 400, 502, 600] {
+      venue.trade(until: count, seed: seed)
+      moments.append(try FundedFlow.accounts.map(venue.ledger))
+    }
+    var kinds: Set<String> = []
+    for (place, account) in FundedFlow.accounts.enumerated() {
+      let part = try await venue.statement(of: account, since: 1_050, until: 1_100, at: moments[2][place])
+      #expect(part.isVerified && part.opening.held == moments[0][place].totals)
+      #expect(part.closing.held == moments[1][place].totals)
+      let all = try await venue.statement(of: account).movements()
+      #expect(try await part.movements() == all.filter { (1_050..<1_100).contains($0.stamp.milliseconds) })
+      #expect(all.allSatisfy { $0.trade == nil || $0.otherAccount == nil })
+      kinds.formUnion(all.map { "\($0.kind) \($0.isCredit)" })
+    }
+    #expect(kinds.count == 12, "\(kinds)")
+  }
+
+  @Test func longRunsOfOwnAndOtherFillsTakeSeveralPages() async throws {
+    let venue = try Venue(isIndexed: false)
+    venue.rowsMax = 600
+    for (account, count): (UInt64, Int64) in [(1, 400), (2, 10_100), (1, 9)] {
+      for asset in [usd, btc] {
+        venue.apply(.transfer(Transfer(.deposit, 99_999, asset, of: account, id: "\(asset)\(count)")))
+      }
+      venue.apply(.limit(venue.instruments[0], .sell, 1, count, account: account))
+      for _ in 0..<count { venue.apply(.limit(venue.instruments[0], .buy, 1, 1, account: account)) }
+    }
+    for _ in 0..<4 { venue.apply(FundedFlow.rebate) }
+    #expect(try await venue.statement(of: AccountID(1)).movements().count == 4 + 409 * 6)
+  }
+
+  @Test func aLostRowIsNoticedBeforeAndWhileTheStatementIsWritten() async throws {
+    let venue = try Venue()
+    venue.trade(until: 400, seed: 1)
+    let begun = try await venue.statement(of: .fees)
+    try venue.store.database.execute("DELETE FROM fills WHERE number = (SELECT min(number) FROM fill_fees)")
+    for since: UInt64 in [0, 1_099] {
+      #expect(try await refusalCode { _ = try await venue.statement(of: .fees, since: since) } == .storage)
+    }
+    var text = ""
+    let code = try await refusalCode {
+      try await StatementText.write(begun, as: .csv) { text += String(decoding: $0, as: UTF8.self) }
+    }
+    #expect(code == .storage && text.contains(",opening,") && !text.contains(",closing,") && !text.contains(",end,"))
+  }
+
+  @Test func aSelfTradeAndAHostileIDInEachFormat() async throws {
+    let venue = try Venue()
+    let id = "=1,\"\u{1b}"
+    venue.apply(.transfer(Transfer(.deposit, 100, of: 1, id: id)))
+    venue.apply(.transfer(Transfer(.deposit, 1, btc, of: 2, id: "d")))
+    venue.apply(.transfer(Transfer(.payment(to: AccountID(1)), 1, btc, of: 2, id: "p")))
+    for side in [Side.sell, .buy] { venue.apply(.limit(venue.instruments[0], side, 100, 1)) }
+    for amount: UInt128 in [101, 40] { venue.apply(.transfer(Transfer(.withdrawal, amount, of: 1, id: "w\(amount)"))) }
+    let statement = try await venue.statement(of: AccountID(1), since: 1_000, until: 9_000)
+    let expected = #"""
+      time,account,type,asset,amount,balance,entry,id,other_account,trade,symbol
+      0Z,1,start,,,,,,,,
+      0Z,1,opening,BTC,,0,,,,,
+      0Z,1,opening,USD,,0,,,,,
+      1Z,1,deposit,USD,100,100,1-2,"'=1,""\u001b",,,
+      1Z,1,payment,BTC,1,1,3-2,p,2,,
+      2Z,1,buy,BTC,1,2,1-3,,,1,A
+      2Z,1,buy,USD,-100,0,1-3,,,1,A
+      2Z,1,fee,BTC,-0.02,1.98,1-3,,,1,A
+      2Z,1,sell,USD,100,100,0-3,,,1,A
+      2Z,1,sell,BTC,-1,0.98,0-3,,,1,A
+      2Z,1,rebate,BTC,0.005,0.985,0-3,,,1,A
+      2Z,1,withdrawal,USD,-40,60,3-3,w40,,,
+      3Z,1,closing,BTC,,0.985,,,,,
+      3Z,1,closing,USD,,60,,,,,
+      3Z,1,end,,,,,,,,
+
+      """#
+    #expect(try await statement.text().replacing("1970-01-01T00:00:01.00", with: "") == expected)
+    #expect(statement.caveats(askedUntil: 9_000).joined().hasSuffix("ends at 1970-01-01T00:00:01.003Z."))
+    #expect(try await statement.text(.text).contains(#"id =1,"\u001b"#))
+    let json = try await statement.text(.json).jsonLines().first
+    #expect((json?["movements"] as? [[String: Any]])?.first?["id"] as? String == id)
+  }
+
+  @Test func timesAreReadExactlyOrRefused() {
+    for text in ["1970-01-02", "1970-01-02T00:00", "1970-01-02 00:00:00", "1970-01-02T00:00:00.000Z"] {
+      #expect(UTCTime(text)?.milliseconds == 86_400_000, "\(text)")
+    }
+    for text in ["", "2026-02-29", "1969-12-31", "2026-1-1", "2026-01-01T24:00", "2026-01-01T12:00+01", "yesterdays"] {
+      #expect(UTCTime(text) == nil, "\(text)")
+    }
+  }
+}
