@@ -8,7 +8,7 @@ struct PartitionDrill: Sendable {
     let names: [String]
     let accepted: Int
     let finalOrders: UInt64
-    /// Of its first node, at the end of the cut.
+    /// The hash at its first node when the cut ends.
     let bookHash: String
 
     var label: String { names.count > 3 ? "\(names[0]) to \(names[names.count - 1])" : names.joined(separator: ", ") }

@@ -62,7 +62,7 @@ public struct Tally: Hashable, Sendable, ByteRecord {
   public var heard: MemberSet
   /// As in `Heartbeat`.
   public var awaited: Stamp
-  /// Of each writer, the newest beat that a majority has acked, and then the newest of all.
+  /// Each writer's newest beat that a majority has acked, and then its newest of all.
   public var beats: [WriterBeat]
   /// Those of the logs with new acks; of all logs in the first tally of a turn.
   public var acks: [SharedAck]
