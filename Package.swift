@@ -113,7 +113,8 @@ let package = Package(
       name: "Transport", dependencies: ["Primitives", "Wire", nioCore, nioPosix], path: "Sources/Protocol/Transport",
       swiftSettings: strict),
     .target(
-      name: "RialtoClient", dependencies: ["Primitives", "OrderBook", "Wire", deque, nioCore, nioPosix],
+      name: "RialtoClient",
+      dependencies: ["Primitives", "OrderBook", "Wire", "COpenSSL", "CSodium", deque, nioCore, nioPosix],
       swiftSettings: strict),
     .target(name: "Client", dependencies: ["RialtoClient"], swiftSettings: strict),
     // Writes JSON and CSV, also for every order over HTTP.

@@ -16,6 +16,7 @@ public actor Gateway {
   nonisolated let marketData: MarketData
   nonisolated let trading: Trading
   nonisolated let access: Access
+  nonisolated let verifier: SignatureVerifier
   nonisolated let cluster: ClusterReporter
   nonisolated let statements: StatementDownloads
   let origins: OriginPolicy
@@ -35,6 +36,7 @@ public actor Gateway {
     upstream = Upstream(configuration, loop: loop)
     marketData = MarketData(configuration, upstream, on: executor)
     access = Access(configuration, upstream)
+    verifier = SignatureVerifier(on: loop)
     trading = Trading(configuration, upstream, marketData, access, on: executor)
     cluster = ClusterReporter(configuration, upstream, marketData, on: executor)
     statements = StatementDownloads(trading, on: executor)
@@ -73,6 +75,7 @@ public actor Gateway {
   }
 
   private func close() async {
+    verifier.stop()
     await listener?.close()
     listener = nil
     await statements.stop()
@@ -84,8 +87,15 @@ public actor Gateway {
   /// Replaces the keys. Sockets and listen keys of one that is gone or has changed end.
   public func setKeys(_ new: [AccountKey]) { setKeys(table: GatewayKeyTable(new)) }
 
-  package func setKeys(table: GatewayKeyTable) {
-    let revoked = access.setKeys(table)
+  package func setKeys(table: GatewayKeyTable) { revoke(access.setKeys(table)) }
+
+  /// Changes some keys and limits, in a time that does not grow with the number of the others.
+  /// - Parameter changes: by name; nil removes a key.
+  package func changeKeys(_ changes: [String: AccountKey?], limits: [AccountID: AccountLimits]) {
+    revoke(access.changeKeys(changes, limits: limits))
+  }
+
+  private func revoke(_ revoked: Set<AccountID>) {
     if !revoked.isEmpty { trading.assumeIsolated { $0.withdrawCommands(of: revoked) } }
   }
 
@@ -193,6 +203,9 @@ public actor Gateway {
     case .fiatOrders: Answer(try await trading.fiatOrders(call))
     case .statement: preconditionFailure("only HTTP has statements, and StatementDownloads serves them")
     case .createListenKey, .renewListenKey, .endListenKey: Answer(try access.listenKey(call))
+    case .keys: Answer(try await listKeys(call))
+    case .addKey: Answer(try await addKey(call))
+    case .removeKey: Answer(try await removeKey(call))
     case .transfer: Answer(try await trading.transfer(call))
     case .transfers: Answer(try await trading.transfers(call))
     case .audit: Answer(try await trading.audit(call))

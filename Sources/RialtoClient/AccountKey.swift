@@ -5,16 +5,21 @@ public struct AccountKey: Hashable, Sendable {
     public init(rawValue: UInt8) { self.rawValue = rawValue }
     /// The account's orders, trades and balances. Any key may see the market and the node's status.
     public static let read = Scopes(rawValue: 1)
-    /// Place, amend and cancel the account's orders.
+    /// Place, amend and cancel the account's orders, and pay other accounts.
     public static let trade = Scopes(rawValue: 2)
     /// The two above for every account; and instruments, the log, invitations and members.
     public static let admin = Scopes(rawValue: 7)
+    /// As `trade`, without payments.
+    public static let orders = Scopes(rawValue: 8)
   }
 
   public static let nameBytesMax = 128
 
   public var key: String
+  /// Empty if it has a public key.
   public var secret: [UInt8]
+  /// With it, the key signs only over HTTP and WebSocket.
+  public private(set) var publicKey: AccountPublicKey?
   public var account: AccountID
   public var scopes: Scopes
   /// They apply to the account, whichever key is used.
@@ -28,13 +33,53 @@ public struct AccountKey: Hashable, Sendable {
     self.limits = limits
   }
 
+  package init(key: String, publicKey: AccountPublicKey, account: AccountID, scopes: Scopes) {
+    self.init(key: key, secret: [], account: account, scopes: scopes)
+    self.publicKey = publicKey
+  }
+
+  /// Whether an HMAC proves this key. Anybody can compute one with an empty secret.
+  package var hasSecret: Bool { !secret.isEmpty }
+
+  package var secretText: String? { hasSecret ? String(decoding: secret, as: UTF8.self) : nil }
+
   /// Nil for an admin's key, which acts for any account.
   package var onlyAccount: AccountID? { scopes.isSuperset(of: .admin) ? nil : account }
 
   /// Whether a session that proved the other key may continue under this one.
   package func grantsSame(as other: AccountKey) -> Bool {
     key == other.key && secret == other.secret && account == other.account && scopes == other.scopes
+      && publicKey == other.publicKey
   }
+}
+
+extension AccountKey.Scopes {
+  private static let all: [(word: String, scopes: Self)] = [
+    ("read", .read), ("orders", .orders), ("trade", .trade), ("admin", .admin),
+  ]
+
+  /// Reads words that are separated by commas.
+  package init?(words: some StringProtocol) {
+    var scopes: Self = []
+    for word in words.lowercased().split(separator: ",", omittingEmptySubsequences: false) {
+      guard let found = Self.all.first(where: { $0.word == word }) else { return nil }
+      scopes.formUnion(found.scopes)
+    }
+    self = scopes.canonical
+  }
+
+  package var words: [String] {
+    isSuperset(of: .admin) ? ["admin"] : Self.all.filter { isSuperset(of: $0.scopes) }.map(\.word)
+  }
+
+  /// Use this instead of `contains`: `trade` includes `orders` without having its bit.
+  package func allows(_ needed: Self) -> Bool { (contains(.trade) ? union(.orders) : self).isSuperset(of: needed) }
+
+  /// The same rights with the fewest bits.
+  package var canonical: Self { contains(.trade) ? subtracting(.orders) : self }
+
+  /// Whether a cluster's key may have them.
+  var isValid: Bool { self == .admin || !isEmpty && self == canonical && isSubset(of: [.read, .orders, .trade]) }
 }
 
 /// However it is printed, its name and secret are not.

@@ -77,6 +77,10 @@ import Testing
     case .customerOrders: return ["account=8&symbol=AB"]
     case .changeCustomer:
       return ["account=8&frozen=false" + AccountChange.parameters.dropFirst().map { "&\($0)=1" }.joined()]
+    case .keys: return ["account=7"]
+    case .addKey:
+      return ["label=b&account=7&scopes=read&publicKey=p&comment=c&ordersPerSecond=1&openOrders=1&sockets=1"]
+    case .removeKey: return ["key=k"]
     case .renewListenKey, .endListenKey: return ["listenKey=KEY"]
     case .transfer: return ["type=PAYMENT&id=p&asset=B&amount=1&account=0&toAccount=8"]
     case .transfers: return ["type=DEPOSIT&id=A&account=0", "account=0&before=2&limit=5"]
@@ -102,6 +106,11 @@ import Testing
         #expect(Operation.commonParameters.union(sent) == operation.parameters, "\(operation) needs an example")
         let request = operation.request.split(separator: " ").map(String.init)
         let account = operation.permission == .anybody ? nil : 0
+        // Only a secure cluster keeps keys, so Tests/Secure sends these parameters.
+        if operation.managesKeys {
+          #expect(try await http.ask(request[0], request[1], examples[0], as: account)["code"] == "-1020")
+          continue
+        }
         for (place, var query) in examples.enumerated() {
           if query.contains("NAME") || query.contains("NUMBER") {
             let name = "\(operation)\(place)"

@@ -13,6 +13,14 @@ extension AccountKey {
   }
 }
 
+extension AccountPublicKey {
+  /// RSA with 4,096 bits, all of them set.
+  static func longest() throws -> AccountPublicKey {
+    let der = [UInt8](hex: "3082020a0282020100" + String(repeating: "ff", count: 512) + "0203010001") ?? []
+    return try AccountPublicKey(pem: "-----BEGIN RSA PUBLIC KEY-----\n\(der.base64)\n-----END RSA PUBLIC KEY-----")
+  }
+}
+
 /// Shows the same to everybody, and believes everybody.
 struct ShownEvidence: HandshakeGate {
   var bytes: [UInt8] = []

@@ -1,7 +1,7 @@
 import Primitives
-import RialtoClient
 import Testing
 
+@testable import RialtoClient
 @testable import Server
 
 /// The merge of the keys that members share, and their file.
@@ -82,13 +82,35 @@ import Testing
     }
   }
 
-  @Test func theLongestRecordsFitFrameAndFile() {
+  @Test func releasedProgramsGetOnlyWhatTheyCanRead() throws {
+    let old: [KeyRecord] = [.key(.test("t", account: 1, .trade), comment: "", version: 1), .removal(key: "r")]
+    let signer = AccountKey(key: "p", publicKey: try .longest(), account: AccountID(1), scopes: .read)
+    let new = [signer, .test("o", account: 1, .orders)].map { KeyRecord.key($0, comment: "", version: 1) }
+    let page = KeyPage(through: 9, isLast: true, records: new + old)
+    #expect(page.known(to: .money) == KeyPage(through: 9, isLast: true, records: old))
+    #expect(page.known(to: .client) == page)
+    #expect(KeyRequest.remove(key: "t", caller: signer.name).known(to: .money)?.bytes == [2, 1, 116])
+    #expect(KeyRequest.add(label: "o", AccountID(1), .orders, comment: "", []).known(to: .money) == nil)
+  }
+
+  @Test func theLongestRequestFitsAQuestion() throws {
+    let label = String(repeating: "k", count: AccountKey.labelBytesMax)
+    let request = KeyRequest.add(
+      label: label, AccountID(.max), .admin, comment: String(repeating: "c", count: KeyRecord.commentBytesMax),
+      LimitChange.Kind.allCases.map { LimitChange($0, LimitChange.valueMax) }, publicKey: try .longest(),
+      caller: AccountKey(label: label, account: AccountID(0), scopes: .admin).name)
+    #expect(try KeyRequest(bytes: request.bytes) == request)
+    #expect(request.bytes.count < ClientLimits.questionBytesMax)
+  }
+
+  @Test func theLongestRecordsFitFrameFileAndBackup() throws {
     let key = AccountKey(
       key: String(repeating: "k", count: AccountKey.nameBytesMax),
-      secret: Array(repeating: 97, count: KeyRecord.secretBytesMax), account: AccountID(.max), scopes: .admin)
+      publicKey: try .longest(), account: AccountID(.max), scopes: .admin)
     let record = KeyRecord.key(key, comment: String(repeating: "c", count: KeyRecord.commentBytesMax), version: .max)
     let page = KeyPage(through: .max, isLast: true, records: Array(repeating: record, count: KeyPage.recordsMax))
     #expect(page.bytes.count <= ClientLimits.inspectionBytesMax)
     #expect(record.bytes.count * SharedKeys.mergedRecordsMax + 1_000 <= SharedKeyFile.bytesMax)
+    #expect(SharedKeyFile.bytesMax < BackupPiece.bytesMax)
   }
 }

@@ -187,6 +187,33 @@ import Wire
     }
   }
 
+  @Test func theLibraryManagesKeysOfAllKinds() async throws {
+    try await withSecureCluster(1) { cluster in
+      let (admin, account) = (try await cluster.administrator(), AccountID(1))
+      let instrument = try await admin.accepted(.instrument(Instrument(symbol: TestCluster.symbol))).dot
+      let bot = try await admin.addKey(label: "bot", account: account, scopes: .orders, limits: .init(sockets: 9))
+      let web = try await admin.addKey(label: "web", account: account, scopes: .read, publicKey: .longest()).key
+      #expect(bot.receipt.storedBy == ["n1"] && web.secret.isEmpty && web.limits.sockets == 9)
+      await #expect(throws: ClientError.self) { try await admin.addKey(label: "a b", account: account, scopes: .read) }
+      #expect(try await refusal(of: web, at: "n1", cluster) == Denial.publicKey.refusal)
+
+      let (client, order) = (
+        try await cluster.connect("n1", with: Credential(bot.key)), EngineCommand.limit(instrument, .buy, 100, 1)
+      )
+      try await client.order(client.accepted(order).dot, is: .open)
+      let payment = Transfer(.payment(to: AccountID(2)), .zero, Asset("USD")!, account: account, id: TransferID("p")!)
+      let denial = Outcome.refused(RequestRefusal(.wrongAccount, "this needs a key with the scope trade"))
+      #expect(try await client.submit([order, .transfer(payment)]).last == denial)
+
+      let listed = try await admin.keys()
+      #expect(listed.map(\.kind) == ["hmac", "rsa"] && listed.map(\.scopes) == [.orders, .read])
+      #expect(try await admin.removeKey(bot.key.key).isStoredByMajority)
+      try await cluster.stop("n1")
+      try await cluster.startSecure("n1")
+      try await eventually("the public key is back") { (try? await cluster.administrator().keys()) == [listed[1]] }
+    }
+  }
+
   @Test func gatewaysFollowTheCommands() async throws {
     /// The status of a request for a listen key.
     func status(of key: String, at process: RialtoProcess) async throws -> Int? {

@@ -35,6 +35,18 @@ final class AccountKeyFileTests {
     }
   }
 
+  private static let publicKey = "MCowBQYDK2VwAyEA5Mx4grNRpo7qcRxeKilLYkHHFc5KXe7gsOVDfS25IZ4="
+
+  @Test func aPublicKeyIsWrittenSoThatNoVersionTakesItForASecret() throws {
+    let line = "bot ed25519 \(Self.publicKey) 7 read orders orders=5"
+    let keys = try AccountKeyFile.parse(line + "\nold rsa 7 orders trade", path: "")
+    #expect(keys[0].publicKey?.algorithm == .ed25519 && !keys[0].hasSecret && keys[0].scopes == [.read, .orders])
+    #expect(keys.map(AccountKeyFile.line) == [line, "old rsa 7 trade"])
+    for wrong in ["bot \(Self.publicKey) 7 read", "bot rsa \(Self.publicKey) 7 read", "bot ed25519 MCow 7 read"] {
+      #expect(throws: CommandError.self) { try AccountKeyFile.parse(wrong, path: "") }
+    }
+  }
+
   @Test(arguments: [
     ("bot hidden", "line 2: 2 words"), ("bot hidden read", "line 2: 3 words"),
     ("bot 7 hidden read", "line 2: the third word is not an account number"),

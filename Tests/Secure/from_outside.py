@@ -10,6 +10,7 @@ from pathlib import Path
 
 from authors import who_changed_what
 from cluster import FOUNDERS, PATIENCE_SECONDS, TLS, Cluster, make_certificate, relay, run, wait_for
+from shared_keys import a_public_key, a_thousand_keys, keys_over_https
 
 ORDER = {"symbol": "BTCUSD", "side": "BUY", "type": "LIMIT", "timeInForce": "GTC", "quantity": "1", "price": "1"}
 
@@ -208,6 +209,9 @@ def main(program):
                 who_changed_what,
                 limits_and_removal,
                 the_file_of_keys,
+                keys_over_https,
+                a_public_key,
+                a_thousand_keys,
                 joining_and_expelling,
                 a_forgotten_flag,
                 no_secret_in_a_log,

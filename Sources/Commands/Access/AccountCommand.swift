@@ -1,5 +1,4 @@
 import ArgumentParser
-import Glibc
 import RialtoClient
 import Server
 
@@ -14,12 +13,15 @@ struct AccountCommand: ParsableCommand {
       cluster's keys, and reload it within a second of a change. Every host needs a copy. If a key is in both places, \
       the cluster decides, also after a removal. Of two limits the lower applies.
 
-      Each line of the file has a key, its secret, an account, scopes and limits. `#` begins a comment.
+      Each line of the file has a key, its secret, an account, scopes and limits. `#` begins a comment. In place of \
+      the secret, `ed25519` or `rsa` and the base64 of a public key may stand.
 
         bot-3f9a1c… 5c1e07… 7 read trade orders=100 open=1000 sockets=4
+        web-70b2e4… ed25519 MCowBQ… 7 read orders
 
-      `read` shows the account's orders; `trade` places and cancels them. `admin` does both for every account, and may \
-      also define instruments, read the log, invite, expel, and read and change the cluster's keys.
+      `read` shows the account's orders; `orders` places and cancels them; `trade` may also pay other accounts. \
+      `admin` does all this for every account, and may also define instruments, read the log, invite, expel, and read \
+      and change the cluster's keys.
 
       Commands connect with the key in the file that RIALTO_KEY_FILE names. It holds one such line, or a node's own \
       key.
@@ -49,108 +51,6 @@ struct AccountCommand: ParsableCommand {
     }
   }
 
-  struct Add: AsyncParsableCommand, ReviewsOptions {
-    static let configuration = CommandConfiguration(
-      commandName: "add", abstract: "Create a key and its secret.",
-      discussion: """
-        Limits apply to the account, and each node enforces them separately. A new key inherits the account's limits \
-        unless you give others. In a cluster, those replace the account's. In a file, the lowest among the account's \
-        keys applies; to lift one, delete it from the file.
-
-        Example:
-          rialto account add bot --account 7 --orders-per-second 100 --data n1
-        """)
-
-    @Argument(help: "A name for the key's purpose. The key is this label plus random digits.")
-    var label: String
-    @Option(help: "The account that the key acts for.") var account: UInt64
-    @Option(help: "Any of read, trade and admin, separated by commas.") var scopes = "read,trade"
-    @Option(help: "New orders per second. (default: the account's limit, if any)") var ordersPerSecond: Int?
-    @Option(help: "Orders that rest in the book. (default: the account's limit, if any)") var openOrders: Int?
-    @Option(help: "Connections and WebSockets. (default: the account's limit, if any)") var sockets: Int?
-    @Option(help: "A comment to keep with the key.") var comment: String?
-    @Option(help: ArgumentHelp("Write the key to this new file instead of printing its secret.", valueName: "file"))
-    var out: String?
-    @OptionGroup var common: Common
-
-    func validate() throws {
-      guard AccountKey.isLabel(label) else {
-        throw ValidationError("The label must be 1 to 64 of the characters A-Z a-z 0-9 - _ .")
-      }
-      guard [ordersPerSecond, openOrders, sockets].allSatisfy({ (1...LimitChange.valueMax).contains($0 ?? 1) }) else {
-        throw ValidationError("A limit must be between 1 and \(LimitChange.valueMax.grouped).")
-      }
-      guard comment?.contains(where: \.isNewline) != true else { throw ValidationError("--comment must be one line.") }
-      guard common.keys != nil || comment?.utf8.count ?? 0 <= KeyRecord.commentBytesMax else {
-        throw ValidationError("--comment may have \(KeyRecord.commentBytesMax) bytes at most.")
-      }
-    }
-
-    private var limits: AccountLimits {
-      AccountLimits(ordersPerSecond: ordersPerSecond, openOrders: openOrders, sockets: sockets)
-    }
-
-    private var done: String { "added a key for account \(account)" + (out.map { "; its user needs \($0)" } ?? "") }
-
-    func review(_ options: inout OptionReview) {
-      if !options.isGiven("scopes") { options.warn("no --scopes were given, so the key may read, trade and pay") }
-    }
-
-    func run() async throws {
-      var granted: AccountKey.Scopes = []
-      for word in scopes.lowercased().split(separator: ",", omittingEmptySubsequences: false) {
-        guard let scope = AccountKey.Scopes(word: word) else {
-          throw CommandError("--scopes \(scopes) may contain only read, trade and admin")
-        }
-        granted.formUnion(scope)
-      }
-      if let path = common.keys { try add(granted, toFile: path) } else { try await addToCluster(granted) }
-    }
-
-    private func add(_ scopes: AccountKey.Scopes, toFile path: String) throws {
-      var key = AccountKey(label: label, account: AccountID(account), scopes: scopes)
-      key.limits = limits
-      try AccountKeyFile.edit(path) { lines, keys in
-        key = AccountKeyFile.add(key, comment: comment, to: &lines, keys)
-        try create(AccountKeyFile.line(key) + "\n")
-      }
-      Output.note("\(path): \(done)")
-      Output.result(asJSON: common.json, json(key), lines(key))
-    }
-
-    private func addToCluster(_ scopes: AccountKey.Scopes) async throws {
-      let cluster = try await ClusterKeys(common.member)
-      // Find out before the cluster has a key whose secret nobody got.
-      try create("")
-      if let out { unlink(out) }
-      let outcome = try await cluster.change(
-        .add(label: label, AccountID(account), scopes, comment: comment ?? "", LimitChange.setting(limits)))
-      guard var key = outcome.key else { throw CommandError("the node's answer has no key") }
-      key.limits = outcome.limits
-      do { try create(AccountKeyFile.line(key) + "\n") } catch {
-        _ = try? await cluster.change(.remove(key: key.key))
-        throw error
-      }
-      try outcome.report(done, asJSON: common.json, json(key), lines(key))
-    }
-
-    /// Writes the file of `--out`, if that is given.
-    private func create(_ text: String) throws {
-      guard let out, try !SecretFile.create(out, text) else { return }
-      throw CommandError("\(out) exists, and may hold another key", advice: "Choose another --out, or remove it.")
-    }
-
-    private func json(_ key: AccountKey) -> JSONLine {
-      var line = key.json
-      if out == nil { line.add("secret", String(decoding: key.secret, as: UTF8.self)) }
-      return line
-    }
-
-    private func lines(_ key: AccountKey) -> [String] {
-      ["key     " + key.key] + (out == nil ? ["secret  " + String(decoding: key.secret, as: UTF8.self)] : [])
-    }
-  }
-
   struct List: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "list", abstract: "List the keys of a cluster or of a file, without their secrets.",
@@ -165,20 +65,24 @@ struct AccountCommand: ParsableCommand {
 
     func run() async throws {
       let file = try common.keys.map(AccountKeyFile.load)
-      let shared = file == nil ? try await ClusterKeys(common.member).read() : SharedKeys()
-      var keys = shared.keys(andOfFile: file ?? [])
-      if file == nil { keys.sort { ($0.account, $0.key) < ($1.account, $1.key) } }
-      var comments: [String: String] = [:]
-      for case .key(let key, let comment, _) in shared.all where !comment.isEmpty { comments[key.key] = comment }
+      let keys: [ListedKey] =
+        if let file { SharedKeys().keys(andOfFile: file).map { ListedKey($0) } } else {
+          try await ClusterKeys(common.member).read().listed
+        }
+      let hasComments = keys.contains { $0.comment != nil }
       var table = TextTable(
-        [("key", .left), ("account", .right), ("scopes", .left), ("limits", .left)]
-          + (comments.isEmpty ? [] : [("comment", .left)]))
+        [
+          ("key", .left), ("account", .right), ("scopes", .left), ("limits", .left), ("kind", .left),
+          ("fingerprint", .left),
+        ]
+          + (hasComments ? [("comment", .left)] : []))
       var objects: [JSONLine] = []
       for key in keys {
-        let cells = [key.key, "\(key.account)", key.scopes.words.joined(separator: " "), key.limits.text ?? "-"]
-        table.add(cells + (comments.isEmpty ? [] : [comments[key.key] ?? ""]))
+        let scopes = key.scopes.words.joined(separator: " ")
+        let cells = [key.key, "\(key.account)", scopes, key.limits.text ?? "-", key.kind, key.fingerprint]
+        table.add(cells + (hasComments ? [key.comment ?? ""] : []))
         var object = key.json
-        if file == nil { object.add("comment", comments[key.key]) }
+        if file == nil { object.add("comment", key.comment) }
         objects.append(object)
       }
       Output.result(asJSON: common.json, JSONLine(["keys": objects]), keys.isEmpty ? ["no keys"] : table.lines)
@@ -271,9 +175,12 @@ struct AccountCommand: ParsableCommand {
   }
 }
 
-extension AccountKey {
-  fileprivate var json: JSONLine {
-    limits.json(after: JSONLine(["key": key, "account": account.value, "scopes": scopes.words]))
+extension ListedKey {
+  var json: JSONLine {
+    var line = limits.json(after: JSONLine(["key": key, "account": account.value, "scopes": scopes.words]))
+    line.add("kind", kind)
+    line.add("fingerprint", fingerprint)
+    return line
   }
 }
 

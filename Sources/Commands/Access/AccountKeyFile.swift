@@ -7,10 +7,13 @@ import Server
 /// ```
 /// # key        secret            account  scopes
 /// market-bot   9f2c41d07b5e88a3  7        read trade  orders=100 open=1000 sockets=4
+/// signer       ed25519 MCowBQ…   7        read orders
 /// ```
+///
+/// A public key takes two words. So earlier versions find no account in the third, and never take it for a secret.
 package enum AccountKeyFile {
   private static let form =
-    "Each line has a key, its secret, an account, `read`, `trade` or `admin`, and limits such as orders=100."
+    "Each line has a key, its secret, an account, `read`, `orders`, `trade` or `admin`, and limits such as orders=100."
   private static let limitMax = LimitChange.valueMax
 
   /// - Throws: `CommandError` if the file cannot be read, if other users can read it, or if a line is wrong.
@@ -42,12 +45,11 @@ package enum AccountKeyFile {
         throw flaw("the key has characters that are invalid in an HTTP header")
       }
       if let first = lines.updateValue(index + 1, forKey: name) { throw flaw("the same key as on line \(first)") }
-      guard let account = UInt64(words[2]) else { throw flaw("the third word is not an account number") }
-      var key = AccountKey(key: name, secret: Array(words[1].utf8), account: AccountID(account), scopes: [])
-      for word in words[3...].joined(separator: ",").lowercased().split(separator: ",") {
+      var key = try key(from: words.prefix(4).map(String.init), flaw)
+      for word in words.dropFirst(key.hasSecret ? 3 : 4).joined(separator: ",").lowercased().split(separator: ",") {
         let parts = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-        if let scope = AccountKey.Scopes(word: word) {
-          key.scopes.formUnion(scope)
+        if let scope = AccountKey.Scopes(words: word) {
+          key.scopes = key.scopes.union(scope).canonical
         } else if parts.count == 2, let limit = AccountLimits.words.first(where: { $0.word == parts[0] }) {
           guard let value = Int(parts[1]), (1...limitMax).contains(value) else {
             throw flaw("\(limit.word)= needs a number from 1 to \(limitMax.grouped)")
@@ -63,24 +65,48 @@ package enum AccountKeyFile {
     return keys
   }
 
-  package static func line(_ key: AccountKey) -> String {
-    ([key.key, String(decoding: key.secret, as: UTF8.self), "\(key.account)"] + key.scopes.words + key.limits.words)
-      .joined(separator: " ")
+  /// Reads the first four words of a line, up to the account.
+  private static func key(from words: [String], _ flaw: (String) -> CommandError) throws -> AccountKey {
+    func publicKey(_ word: String) -> AccountPublicKey? {
+      // Every DER sequence begins so in base64.
+      word.hasPrefix("M") ? [UInt8](base64: word).flatMap(AccountPublicKey.init(der:)) : nil
+    }
+    if let account = UInt64(words[2]) {
+      if let key = publicKey(words[1]) { throw flaw("a public key is no secret; put `\(key.algorithm)` before it") }
+      return AccountKey(key: words[0], secret: Array(words[1].utf8), account: AccountID(account), scopes: [])
+    }
+    guard let algorithm = AccountPublicKey.Algorithm(rawValue: words[1].lowercased()) else {
+      throw flaw("the third word is not an account number")
+    }
+    guard let key = publicKey(words[2]), key.algorithm == algorithm else {
+      throw flaw("the third word is not a public key of that kind; `rialto account add --public-key` writes one")
+    }
+    guard let account = UInt64(words[3]) else { throw flaw("the word after the public key is not an account number") }
+    return AccountKey(key: words[0], publicKey: key, account: AccountID(account), scopes: [])
   }
 
-  /// Adds a key. It gets those limits of its account that it does not name itself.
-  /// - Returns: the key as it is in the file.
-  static func add(_ key: AccountKey, comment: String?, to lines: inout [String], _ keys: [AccountKey]) -> AccountKey {
-    var key = key
-    key.limits = key.limits.completed(by: AccountLimits.of(keys)[key.account])
-    let note = limitsNote(of: key.account)
-    for line in lines where line.hasPrefix(note) {
-      let noted = try? parse("key secret 0 read " + line.dropFirst(note.count), path: "")
-      key.limits = key.limits.completed(by: noted?.first?.limits)
+  package static func line(_ key: AccountKey) -> String {
+    let proof = key.publicKey.map { "\($0.algorithm) \($0.der.base64)" } ?? String(decoding: key.secret, as: UTF8.self)
+    return ([key.key, proof, "\(key.account)"] + key.scopes.words + key.limits.words).joined(separator: " ")
+  }
+
+  /// Adds keys of different accounts. Each gets those limits of its account that it does not name itself.
+  /// - Returns: the keys as they are in the file.
+  static func add(_ new: [AccountKey], comment: String?, to lines: inout [String], _ keys: [AccountKey]) -> [AccountKey]
+  {
+    let (limits, notes) = (AccountLimits.of(keys), lines.filter { $0.hasPrefix("# limits ") })
+    return new.map { key in
+      var key = key
+      key.limits = key.limits.completed(by: limits[key.account])
+      let start = limitsNote(of: key.account)
+      for note in notes where note.hasPrefix(start) {
+        let noted = try? parse("key secret 0 read " + note.dropFirst(start.count), path: "")
+        key.limits = key.limits.completed(by: noted?.first?.limits)
+        lines.removeAll { $0 == note }
+      }
+      lines.append(line(key) + (comment.map { "  # " + $0 } ?? ""))
+      return key
     }
-    lines.removeAll { $0.hasPrefix(note) }
-    lines.append(line(key) + (comment.map { "  # " + $0 } ?? ""))
-    return key
   }
 
   /// Removes a key. Limits that only it names pass to the account's other keys, or wait in a comment for its next one.
@@ -121,17 +147,6 @@ package enum AccountKeyFile {
       throw Files.failure("cannot restore the owner of \(path)")
     }
   }
-}
-
-extension AccountKey.Scopes {
-  private static let all: [(word: String, scopes: Self)] = [("read", .read), ("trade", .trade), ("admin", .admin)]
-
-  init?(word: some StringProtocol) {
-    guard let found = Self.all.first(where: { $0.word == word }) else { return nil }
-    self = found.scopes
-  }
-
-  var words: [String] { isSuperset(of: .admin) ? ["admin"] : Self.all.filter { isSuperset(of: $0.scopes) }.map(\.word) }
 }
 
 extension AccountLimits {

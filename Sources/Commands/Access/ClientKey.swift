@@ -42,6 +42,7 @@ package struct ClientKey: Sendable {
 
   private init(path: String) throws {
     let text = try AccountKeyFile.read(path)
+    guard !text.hasPrefix("-----BEGIN ") else { throw Self.needsSecret(path) }
     guard text.split(whereSeparator: \.isWhitespace).count > 1 else {
       (credential, account) = (Credential(node: try KeyFile.load(path)), nil)
       checksNodes = false
@@ -51,8 +52,15 @@ package struct ClientKey: Sendable {
     guard keys.count == 1 else {
       throw CommandError("\(path) has \(keys.count) keys", advice: "`rialto account add --out` writes a file with one.")
     }
+    guard keys[0].hasSecret else { throw Self.needsSecret(path) }
     (credential, account) = (Credential(keys[0]), keys[0].account)
     isAdmin = keys[0].scopes == .admin
+  }
+
+  private static func needsSecret(_ path: String) -> CommandError {
+    CommandError(
+      "\(path) has a public or private key, and such keys work only over HTTP and WebSocket",
+      advice: "Commands need a key with a secret: `rialto account add --out FILE`, without --public-key.")
   }
 }
 

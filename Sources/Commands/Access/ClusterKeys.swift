@@ -6,6 +6,7 @@ import Server
 struct ClusterKeys {
   /// Members that have just started need a moment to find each other.
   private static let readySeconds = 5
+  private static let changesAtOnce = 32
 
   private let client: RialtoClient
 
@@ -13,23 +14,33 @@ struct ClusterKeys {
 
   func read() async throws -> SharedKeys {
     try await client.warnIfStale()
-    var (keys, serial): (SharedKeys, UInt64) = (SharedKeys(), 0)
-    while true {
-      let page = try KeyPage(bytes: try await ask(.changes(after: serial, waits: false)))
-      keys.merge(page.records)
-      if page.isLast { return keys }
-      serial = page.through
+    return try await ask { try await client.sharedKeys() }
+  }
+
+  func change(_ request: KeyRequest) async throws -> KeyOutcome {
+    try await ask { try await client.changeKeys(request) }
+  }
+
+  /// Makes many changes, several at a time, so that they share the members' writes. It starts none after a failure.
+  func change(_ requests: [KeyRequest]) async -> (outcomes: [KeyOutcome], failure: (any Error)?) {
+    await withThrowingTaskGroup(of: KeyOutcome.self) { group in
+      var (outcomes, failure): ([KeyOutcome], (any Error)?) = ([], nil)
+      var rest = requests.dropFirst(Self.changesAtOnce)
+      for request in requests.prefix(Self.changesAtOnce) { group.addTask { try await change(request) } }
+      while let result = await group.nextResult() {
+        do { outcomes.append(try result.get()) } catch { failure = failure ?? error }
+        if failure == nil, let request = rest.popFirst() { group.addTask { try await change(request) } }
+      }
+      return (outcomes, failure)
     }
   }
 
-  func change(_ request: KeyRequest) async throws -> KeyOutcome { try KeyOutcome(bytes: try await ask(request)) }
-
-  private func ask(_ request: KeyRequest) async throws -> [UInt8] {
+  private func ask<Answer>(_ question: () async throws -> Answer) async throws -> Answer {
     let (name, deadline) = (client.welcome.nodeName, ContinuousClock.now + .seconds(Self.readySeconds))
     while true {
       let refusal: RequestRefusal
-      do { return try await client.record(.keys(request.bytes)) } catch {
-        guard case .requestRefused(let given) = error else { throw error }
+      do { return try await question() } catch {
+        guard case ClientError.requestRefused(let given) = error else { throw error }
         refusal = given
       }
       if refusal.code == .unsupported {
@@ -48,7 +59,7 @@ struct ClusterKeys {
 }
 
 extension KeyOutcome {
-  private var lacking: [Member] { members.filter { $0.progress != .stored } }
+  var lacking: [Member] { members.filter { $0.progress != .stored } }
 
   /// Prints a change's result, and says which members lack it.
   /// - Parameter done: what was done, such as "removed the key".

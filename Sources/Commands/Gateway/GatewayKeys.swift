@@ -1,7 +1,6 @@
 import Gateway
 import Logging
 import RialtoClient
-import Server
 
 /// Gives a gateway its keys: those that the members of a secure cluster share, and those of `--keys`.
 actor GatewayKeys {
@@ -12,17 +11,21 @@ actor GatewayKeys {
   private let gateway: Gateway
   private let logger: Logger
   private var file: [AccountKey]
+  private var fileLimits: [AccountID: AccountLimits]
   /// Merged from every node that was followed, so a node that is behind cannot bring a removed key back.
   private var shared = SharedKeys()
+  private var undelivered: Set<KeyRecord.Subject> = []
   private var delivery: Task<Void, Never>?
 
   init(for gateway: Gateway, _ configuration: GatewayConfiguration) {
     (self.gateway, logger, file) = (gateway, configuration.logger, configuration.keys ?? [])
+    fileLimits = AccountLimits.of(configuration.keys ?? [])
   }
 
   func setFile(_ keys: [AccountKey]) async {
-    file = keys
-    await deliver()
+    (file, fileLimits) = (keys, AccountLimits.of(keys))
+    let table = GatewayKeyTable(shared.keys(andOfFile: file))
+    await deliver { await $0.setKeys(table: table) }
   }
 
   /// Follows the keys of a node, and connects again whenever the connection ends.
@@ -44,22 +47,20 @@ actor GatewayKeys {
 
   private func follow(_ client: RialtoClient) async {
     // Serial numbers belong to one process, so each connection starts from the beginning.
-    var (serial, isComplete, hasNews): (UInt64, Bool, Bool) = (0, false, false)
+    var (serial, isComplete): (UInt64, Bool) = (0, false)
     while client.isConnected, !Task.isCancelled {
       do {
         let page = try await client.keyChanges(after: serial, waits: isComplete)
         serial = page.through
-        if !shared.merge(page.records).isEmpty { hasNews = true }
-        guard page.isLast, hasNews || !isComplete else { continue }
-        await deliver()
-        await gateway.noteKeysArrived()
-        (isComplete, hasNews) = (true, false)
-      } catch ClientError.requestRefused(let refusal) where refusal.code == .unsupported {
-        return await stay(with: client)
-      } catch ClientError.requestRefused {
-        try? await Task.sleep(for: .milliseconds(Self.retryMilliseconds))
+        undelivered.formUnion(shared.merge(page.records).map(\.subject))
+        guard page.isLast, !undelivered.isEmpty || !isComplete else { continue }
+        await deliverChanges()
+        if !isComplete { await gateway.noteKeysArrived() }
+        isComplete = true
       } catch {
-        return
+        guard case .requestRefused(let refusal) = error else { return }
+        if refusal.code == .unsupported { return await stay(with: client) }
+        try? await Task.sleep(for: .milliseconds(Self.retryMilliseconds))
       }
     }
   }
@@ -67,7 +68,7 @@ actor GatewayKeys {
   /// Takes the keys of the gateway's next node. The last one may have been cut off, and have missed a removal.
   /// - Returns: the serial number that it has reached; nil if the node has not told all.
   func catchUp(with client: RialtoClient, after start: UInt64) async -> UInt64? {
-    var (serial, isComplete, hasNews) = (start, false, false)
+    var (serial, isComplete) = (start, false)
     while !isComplete {
       let question = Task { [serial] in try await client.keyChanges(after: serial, waits: false) }
       let timer = Task {
@@ -78,14 +79,14 @@ actor GatewayKeys {
       do {
         let page = try await question.value
         (serial, isComplete) = (page.through, page.isLast)
-        if !shared.merge(page.records).isEmpty { hasNews = true }
+        undelivered.formUnion(shared.merge(page.records).map(\.subject))
       } catch ClientError.requestRefused(let refusal) where refusal.code == .unsupported {
         isComplete = true
       } catch {
         break
       }
     }
-    if hasNews { await deliver() }
+    await deliverChanges()
     return isComplete ? serial : nil
   }
 
@@ -109,19 +110,30 @@ actor GatewayKeys {
     while client.isConnected, (try? await Task.sleep(for: .milliseconds(Self.retryMilliseconds))) != nil {}
   }
 
-  /// Deliveries keep their order, so that an older list never replaces a newer one.
-  private func deliver() async {
-    let task = Task { [before = delivery, table = GatewayKeyTable(shared.keys(andOfFile: file)), gateway] in
+  /// Delivers only the changed keys and limits, so that adding a key does not get slower with their number.
+  private func deliverChanges() async {
+    var (keys, accounts): ([String: AccountKey?], Set<AccountID>) = ([:], [])
+    for subject in exchange(&undelivered, with: []) {
+      switch subject {
+      case .key(let name):
+        let key = shared.key(name, orOfFile: nil)
+        keys.updateValue(key, forKey: name)
+        if let key { accounts.insert(key.account) }
+      case .limit(let account, _): accounts.insert(account)
+      }
+    }
+    let limits = Dictionary(
+      uniqueKeysWithValues: accounts.map { ($0, shared.limits(of: $0, andOfFile: fileLimits[$0])) })
+    await deliver { [keys] in await $0.changeKeys(keys, limits: limits) }
+  }
+
+  /// Deliveries keep their order, so that an older one never undoes a newer one.
+  private func deliver(_ change: @escaping @Sendable (Gateway) async -> Void) async {
+    let task = Task { [before = delivery, gateway] in
       await before?.value
-      await gateway.setKeys(table: table)
+      await change(gateway)
     }
     delivery = task
     await task.value
-  }
-}
-
-extension RialtoClient {
-  func keyChanges(after serial: UInt64, waits: Bool) async throws -> KeyPage {
-    try KeyPage(bytes: try await record(.keys(KeyRequest.changes(after: serial, waits: waits).bytes)))
   }
 }

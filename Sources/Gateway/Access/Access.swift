@@ -58,9 +58,21 @@ final class Access: @unchecked Sendable {
   func setKeys(_ table: GatewayKeyTable) -> Set<AccountID> {
     let old = keys
     (keys, accountLimits) = (KeyRing(table: table), table.limits)
+    endUsesOfInvalidKeys()
+    return old.accounts(revokedBy: keys)
+  }
+
+  /// As `setKeys`, for the named keys and accounts only.
+  func changeKeys(_ changes: [String: AccountKey?], limits: [AccountID: AccountLimits]) -> Set<AccountID> {
+    accountLimits.merge(limits) { $1 }
+    let ended = keys.apply(changes)
+    if !ended.isEmpty { endUsesOfInvalidKeys() }
+    return ended.tradedAccounts
+  }
+
+  private func endUsesOfInvalidKeys() {
     listenKeys.keep(where: keys.isValid)
     for socket in sockets.values where !socket.keys.allSatisfy(keys.isValid) { socket.close() }
-    return old.accounts(revokedBy: keys)
   }
 
   func noteKeysArrived() { awaitsKeys = false }
@@ -74,6 +86,22 @@ final class Access: @unchecked Sendable {
   func key(_ name: String?, for scopes: AccountKey.Scopes) throws(APIError) -> AccountKey {
     if let keysObstacle, keys.isEmpty, name?.isEmpty == false { throw .notReady(keysObstacle) }
     return try keys.key(name, for: scopes)
+  }
+
+  /// The key for which the `SignatureVerifier` must see a request first; nil if it need not.
+  func publicKey(_ name: String?, signing parameters: Parameters) -> (key: AccountPublicKey, account: AccountID)? {
+    guard let name, let key = keys[name], let publicKey = key.publicKey, parameters.peek("signature") != nil else {
+      return nil
+    }
+    return (publicKey, key.account)
+  }
+
+  /// - Throws: -1102 without a signature, -1022 if it is not that of the payload.
+  func checkSignature(in parameters: Parameters, of payload: [ArraySlice<UInt8>], by key: AccountKey) throws(APIError) {
+    guard let publicKey = key.publicKey else { return try keys.check(parameters.signature, of: payload, by: key) }
+    guard parameters.signature != nil else { throw .missing("signature") }
+    guard let verdict = parameters.verdict, verdict.key == publicKey else { throw .signature }
+    _ = try verdict.result.get()
   }
 
   /// Demo keys trade for everybody, so only this machine may reach them.
@@ -104,7 +132,7 @@ final class Access: @unchecked Sendable {
     let scopes = call.account?.scopes ?? []
     return JSON.object { json in
       json["enableReading"] = true
-      json["enableSpotAndMarginTrading"] = scopes.contains(.trade)
+      json["enableSpotAndMarginTrading"] = scopes.allows(.orders)
       json["enableInternalTransfer"] = scopes.contains(.trade)
       json["enableWithdrawals"] = scopes.contains(.admin)
       for name in lacking { json[name] = false }
@@ -138,7 +166,8 @@ final class Access: @unchecked Sendable {
 
   /// The signature of a request; nil with demo keys.
   func signature(_ parameters: Parameters) -> Hash256? {
-    keys.takesDemoKeys ? nil : parameters.signature.flatMap { Hash256(signature: $0) }
+    if case .success(let hash)? = parameters.verdict?.result { return hash }
+    return keys.takesDemoKeys ? nil : parameters.signature.flatMap { Hash256(signature: $0) }
   }
 
   /// For requests that would do harm a second time, and name no order.

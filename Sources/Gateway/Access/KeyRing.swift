@@ -3,10 +3,12 @@ import RialtoClient
 /// Keys and limits, ready for lookups. Many keys take long to index, so any thread may do that.
 package struct GatewayKeyTable: Sendable {
   fileprivate let keys: [String: AccountKey]
+  fileprivate let hasPublicKeys: Bool
   let limits: [AccountID: AccountLimits]
 
   package init(_ keys: [AccountKey]) {
     self.keys = Dictionary(keys.map { ($0.key, $0) }, uniquingKeysWith: { first, _ in first })
+    hasPublicKeys = keys.contains { $0.publicKey != nil }
     limits = AccountLimits.of(keys)
   }
 }
@@ -14,13 +16,27 @@ package struct GatewayKeyTable: Sendable {
 /// Keys that may sign, and whether they have. Belongs to one thread.
 struct KeyRing {
   /// Nil while demo keys are taken.
-  private let keys: [String: AccountKey]?
+  private var keys: [String: AccountKey]?
+  /// While false, requests need not look for one.
+  private(set) var mayHavePublicKeys = false
   private let hmac = HMAC()
 
   /// - Parameter keys: nil takes the keys `demo-N`, each its own secret, for account N. `demo-0` is the admin.
-  init(_ keys: [AccountKey]?) { self.keys = keys.map { GatewayKeyTable($0).keys } }
+  init(_ keys: [AccountKey]?) { self.init(table: keys.map(GatewayKeyTable.init)) }
 
-  init(table: GatewayKeyTable) { keys = table.keys }
+  init(table: GatewayKeyTable?) { (keys, mayHavePublicKeys) = (table?.keys, table?.hasPublicKeys == true) }
+
+  /// - Parameter changes: by name; nil removes a key.
+  /// - Returns: the keys that are no longer valid.
+  mutating func apply(_ changes: [String: AccountKey?]) -> [AccountKey] {
+    if takesDemoKeys { keys = [:] }
+    let held = changes.keys.compactMap { keys?[$0] }
+    for (name, key) in changes {
+      keys?[name] = key
+      if key?.publicKey != nil { mayHavePublicKeys = true }
+    }
+    return held.filter { !isValid($0) }
+  }
 
   var takesDemoKeys: Bool { keys == nil }
   var isEmpty: Bool { keys?.isEmpty == true }
@@ -35,25 +51,30 @@ struct KeyRing {
   /// Whether a key is still what it was when somebody signed with it.
   func isValid(_ key: AccountKey) -> Bool { self[key.key]?.grantsSame(as: key) == true }
 
-  /// The accounts for which a key could trade that a newer ring lacks. Even an admin's uses only its own lane.
+  /// The accounts for which a key could trade that a newer ring lacks.
   func accounts(revokedBy newer: KeyRing) -> Set<AccountID> {
-    Set((keys ?? [:]).values.lazy.filter { $0.scopes.contains(.trade) && !newer.isValid($0) }.map(\.account))
+    (keys ?? [:]).values.filter { !newer.isValid($0) }.tradedAccounts
   }
 
   /// - Throws: -2014 without a key; -2015 if it is unknown, or not good for this.
   func key(_ name: String?, for scopes: AccountKey.Scopes) throws(APIError) -> AccountKey {
     guard let name, !name.isEmpty else { throw .noKey }
-    guard let key = self[name], key.scopes.isSuperset(of: scopes) else { throw .permission }
+    guard let key = self[name], key.scopes.allows(scopes) else { throw .permission }
     return key
   }
 
-  /// - Throws: -1102 without a signature, -1022 if it is not that of the payload.
+  /// - Throws: -1102 without a signature, -1022 if it is not the HMAC of the payload.
   func check(_ signature: String?, of payload: [ArraySlice<UInt8>], by key: AccountKey) throws(APIError) {
     guard let signature else { throw .missing("signature") }
-    guard let given = Hash256(signature: signature),
+    guard key.hasSecret, let given = Hash256(signature: signature),
       given.equalsInConstantTime(hmac.code(of: payload, secret: key.secret))
     else { throw .signature }
   }
+}
+
+extension [AccountKey] {
+  /// The accounts for which they can trade at a gateway. Even an admin's key uses only its own lane.
+  var tradedAccounts: Set<AccountID> { Set(filter { $0.scopes.allows(.orders) }.map(\.account)) }
 }
 
 extension Hash256 {

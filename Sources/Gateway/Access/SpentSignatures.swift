@@ -16,6 +16,9 @@ struct SpentSignatures {
 
   /// - Throws: -1022 if it is spent already; -1001 if the account is at its limit.
   mutating func spend(_ signature: Hash256, of account: AccountID, now: NIODeadline) throws(APIError) {
+    // Accounts that share a key pair sign equal requests alike.
+    var signature = signature
+    signature.word3 ^= account.value
     guard !signatures.contains(signature) else { throw .signature }
     guard counts[account, default: 0] < Self.perAccountMax else {
       throw .unavailable("This account has sent too many logon, cancel-all and cancel-after requests in a minute.")

@@ -23,7 +23,7 @@ extension Trading {
     let scopes = call.account?.scopes ?? []
     return JSON.object { json in
       catalog.markets.writeHighestCommissions(under: terms, to: &json)
-      json["canTrade"] = !terms.isFrozen && scopes.contains(.trade)
+      json["canTrade"] = !terms.isFrozen && scopes.allows(.orders)
       json["canWithdraw"] = !terms.isFrozen && scopes.contains(.admin)
       json["canDeposit"] = scopes.contains(.admin)
       json["brokered"] = false

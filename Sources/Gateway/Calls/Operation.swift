@@ -9,7 +9,7 @@ enum Operation: Int, CaseIterable, Sendable {
   case placeOrder, testOrder, order, cancelOrder, openOrders, cancelOpenOrders, allOrders, cancelReplace, amendOrder
   case account, accountTrades, commission, orderLimit, accountFilters, customer, changeCustomer, customerOrders
   case deposits, withdrawals, fiatOrders, statement
-  case createListenKey, renewListenKey, endListenKey
+  case createListenKey, renewListenKey, endListenKey, keys, addKey, removeKey
   case transfer, transfers, audit, changes, instruments, defineInstrument, changeInstrument, cancelAfter
 
   enum Permission: Sendable {
@@ -18,6 +18,7 @@ enum Operation: Int, CaseIterable, Sendable {
     /// The key alone, without a signature.
     case key
     case read
+    case orders
     case trade
     case admin
 
@@ -26,6 +27,7 @@ enum Operation: Int, CaseIterable, Sendable {
       switch self {
       case .anybody: []
       case .key, .read: .read
+      case .orders: .orders
       case .trade: .trade
       case .admin: .admin
       }
@@ -90,27 +92,28 @@ enum Operation: Int, CaseIterable, Sendable {
     case .delistSchedule: Route("GET /sapi/v1/spot/delist-schedule", nil, .anybody)
     case .accountStatus: Route("GET /sapi/v1/account/status", nil, .read)
     case .keyRestrictions: Route("GET /sapi/v1/account/apiRestrictions", nil, .read)
-    case .placeOrder: Route("POST /api/v3/order", "order.place", .trade, Route.newOrder)
-    case .testOrder: Route("POST /api/v3/order/test", "order.test", .trade, Route.newOrder + ["computeCommissionRates"])
+    case .placeOrder: Route("POST /api/v3/order", "order.place", .orders, Route.newOrder)
+    case .testOrder:
+      Route("POST /api/v3/order/test", "order.test", .orders, Route.newOrder + ["computeCommissionRates"])
     case .order: Route("GET /api/v3/order", "order.status", .read, Route.namedOrder)
     case .cancelOrder:
       Route(
-        "DELETE /api/v3/order", "order.cancel", .trade,
+        "DELETE /api/v3/order", "order.cancel", .orders,
         Route.namedOrder + ["newClientOrderId", "cancelRestrictions", "finalWithin"])
     case .openOrders: Route("GET /api/v3/openOrders", "openOrders.status", .read, ["symbol"])
     case .cancelOpenOrders:
-      Route("DELETE /api/v3/openOrders", "openOrders.cancelAll", .trade, ["symbol", "finalWithin"])
+      Route("DELETE /api/v3/openOrders", "openOrders.cancelAll", .orders, ["symbol", "finalWithin"])
     case .allOrders: Route("GET /api/v3/allOrders", "allOrders", .read, Route.rows + ["orderId"])
     case .cancelReplace:
       Route(
-        "POST /api/v3/order/cancelReplace", "order.cancelReplace", .trade,
+        "POST /api/v3/order/cancelReplace", "order.cancelReplace", .orders,
         Route.newOrder + [
           "cancelReplaceMode", "cancelOrderId", "cancelOrigClientOrderId", "cancelNewClientOrderId",
           "cancelRestrictions", "orderRateLimitExceededMode",
         ])
     case .amendOrder:
       Route(
-        "PUT /api/v3/order/amend/keepPriority", "order.amend.keepPriority", .trade,
+        "PUT /api/v3/order/amend/keepPriority", "order.amend.keepPriority", .orders,
         Route.namedOrder + ["newQty", "newClientOrderId", "finalWithin"])
     case .account: Route("GET /api/v3/account", "account.status", .read, ["omitZeroBalances"])
     case .accountTrades: Route("GET /api/v3/myTrades", "myTrades", .read, Route.rows + ["orderId", "fromId"])
@@ -130,6 +133,12 @@ enum Operation: Int, CaseIterable, Sendable {
     case .createListenKey: Route("POST /api/v3/userDataStream", nil, .key)
     case .renewListenKey: Route("PUT /api/v3/userDataStream", nil, .key, ["listenKey"])
     case .endListenKey: Route("DELETE /api/v3/userDataStream", nil, .key, ["listenKey"])
+    case .keys: Route("GET /rialto/v1/keys", nil, .admin, ["account"])
+    case .addKey:
+      Route(
+        "POST /rialto/v1/keys", nil, .admin,
+        ["label", "account", "scopes", "publicKey", "comment", "ordersPerSecond", "openOrders", "sockets"])
+    case .removeKey: Route("DELETE /rialto/v1/keys", nil, .admin, ["key"])
     case .transfer:
       Route(
         "POST /rialto/v1/transfers", "rialto.transfer", .trade,
@@ -147,7 +156,7 @@ enum Operation: Int, CaseIterable, Sendable {
       Route(
         "PUT /rialto/v1/instruments", "rialto.instrument.set", .admin,
         Route.terms + Route.tradingTerms + ["status", "fees"])
-    case .cancelAfter: Route("POST /rialto/v1/cancelAfter", "rialto.cancelAfter", .trade, ["timeout"])
+    case .cancelAfter: Route("POST /rialto/v1/cancelAfter", "rialto.cancelAfter", .orders, ["timeout"])
     }
   }
 
@@ -188,7 +197,7 @@ enum Operation: Int, CaseIterable, Sendable {
       throw .empty(name)
     }
     for name in parameters.form.names(otherThan: Self.parameterNames[rawValue])
-    where permission == .trade || Self.routes[rawValue].isOwn || Self.apiParameters.contains(name) {
+    where permission == .orders || Self.routes[rawValue].isOwn || Self.apiParameters.contains(name) {
       throw .superfluous(name)
     }
   }

@@ -9,6 +9,8 @@ final class Parameters: @unchecked Sendable {
   @exclusivity(unchecked) private(set) var form: Form
   /// What the route has assumed or left out.
   private var remarks = Warnings()
+  /// Set before the request is served, if it is signed and names a public key.
+  var verdict: SignatureVerifier.Verdict?
 
   /// Where a name comes twice, the first counts.
   init(_ form: consuming Form) {
@@ -21,6 +23,9 @@ final class Parameters: @unchecked Sendable {
   convenience init(_ pairs: [(String, String)] = []) { self.init(Form(decoded: pairs)) }
 
   subscript(_ name: String) -> String? { form.read(name) }
+
+  /// The value does not count as read.
+  func peek(_ name: String) -> String? { form.place(of: name).map(form.value) }
 
   /// The names that came with an empty value.
   var emptyNames: [String] { form.emptyNames }

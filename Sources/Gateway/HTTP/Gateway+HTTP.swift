@@ -9,10 +9,12 @@ struct Responder {
   let parameters: Parameters
   let readers: OriginPolicy.Readers
   var unit = TimeUnit.millisecond
+  var isSecret = false
 
   func send(_ response: consuming HTTPResponse) {
     readers.allow(&response)
     response.add(warningsOf: parameters)
+    if isSecret { response["Cache-Control"] = "no-store" }
     if response.status == 405 { response["Allow"] = Gateway.methods(of: path) }
     connection.finish(response)
   }
@@ -33,6 +35,16 @@ extension Gateway {
 
   func serve(_ request: HTTPRequest, on connection: HTTPConnection) {
     if request.wantsWebSocket { return serveUpgrade(request, on: connection) }
+    guard access.keys.mayHavePublicKeys,
+      let (key, account) = access.publicKey(
+        request["X-MBX-APIKEY"] ?? request.parameters.peek("apiKey"), signing: request.parameters)
+    else { return route(request, on: connection) }
+    verifier.verify(request.parameters, request.parameters.form.signed, by: key, of: account) {
+      self.route(request, on: connection)
+    }
+  }
+
+  private func route(_ request: HTTPRequest, on connection: HTTPConnection) {
     let operations = Operation.byPath[request.path]
     guard request.method != .OPTIONS, operations != nil || request.path.hasPrefix("/api/v3/") else {
       Task { await answerOutsideAPI(request, on: connection) }
@@ -45,7 +57,12 @@ extension Gateway {
       guard let operation else { throw operations == nil ? MissingFeature.refusal(of: request.path) : .otherMethod }
       responder.unit = try request.timeUnit()
       let (key, parameters) = try caller(request, operation.permission)
-      parameters.forgiveEmptyValues(in: operation)
+      if operation.managesKeys {
+        responder.isSecret = true
+        try checkKeyRoute(request, isLocal: connection.isFromLoopback)
+      } else {
+        parameters.forgiveEmptyValues(in: operation)
+      }
       if let key {
         access.noteRequest(of: key.account)
         connection.holder = .account(key.account)
@@ -165,7 +182,7 @@ extension Gateway {
       let name = request["X-MBX-APIKEY"] ?? (request.path.hasPrefix(Self.ownPrefix) ? parameters["apiKey"] : nil)
       let key = try access.key(name, for: permission.scopes)
       if permission != .key {
-        try access.keys.check(parameters.signature, of: parameters.form.signed, by: key)
+        try access.checkSignature(in: parameters, of: parameters.form.signed, by: key)
         try parameters.checkTime(now: NodeClock.machineMilliseconds)
       }
       signer = key

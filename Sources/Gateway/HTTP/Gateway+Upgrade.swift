@@ -88,12 +88,3 @@ extension APIError {
   static let noUpgrade = APIError(
     400, unknownPath.code, "This path is a WebSocket. A proxy must forward the Upgrade and Connection headers.")
 }
-
-extension [UInt8] {
-  var base64: String {
-    // A zero follows the text.
-    var encoded = [UInt8](repeating: 0, count: (count + 2) / 3 * 4 + 1)
-    let length = EVP_EncodeBlock(&encoded, self, Int32(count))
-    return String(decoding: encoded.prefix(Int(length)), as: UTF8.self)
-  }
-}

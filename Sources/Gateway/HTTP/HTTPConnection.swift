@@ -70,6 +70,8 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
     decoder = ByteToMessageHandler(requests)
   }
 
+  var isFromLoopback: Bool { context?.remoteAddress?.isLoopback == true }
+
   func handlerAdded(context: ChannelHandlerContext) { self.context = context }
   func handlerRemoved(context: ChannelHandlerContext) { self.context = nil }
 

@@ -126,7 +126,7 @@ struct OriginPolicy {
 
 extension HTTPRequest {
   /// Whether a proxy says that it passes the request on for a client that is not on this machine, or that it hides.
-  fileprivate var isForOtherHost: Bool {
+  var isForOtherHost: Bool {
     var clients: [String] = []
     guard mayHave("Forwarded") || mayHave("X-Forwarded-For") || mayHave("X-Real-IP") else { return false }
     for (name, value) in head.headers where name.utf8.count >= "Forwarded".utf8.count {

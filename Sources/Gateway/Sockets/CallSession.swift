@@ -17,6 +17,8 @@ final class CallSession: SocketSession, @unchecked Sendable {
   private var subscriptions: [Int: (sink: AccountSink, belongsToLogon: Bool)] = [:]
   private var subscribed = 0
   private var inFlight = 0
+  /// The requests behind one whose signature is being verified; nil while none is.
+  private var held: CircularBuffer<CheckedContinuation<Void, Never>>?
   private(set) var holder: ConnectionHolder
 
   /// Side effects of a request that its answer reports, whether it succeeds or not.
@@ -63,6 +65,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
     var (status, result) = (200, JSON())
     var (showsLimits, outcome) = (returnsLimits, Outcome())
     let signed = SignedParameters(request["params"])
+    if held != nil || gateway.access.keys.mayHavePublicKeys { await verifyInOrder(signed, gateway) }
     do throws(APIError) {
       showsLimits = (try? signed.parameters.flag("returnRateLimits")) ?? returnsLimits
       let method = (request["method"]?.text).map { $0.hasPrefix("v3/") ? String($0.dropFirst(3)) : $0 }
@@ -91,6 +94,19 @@ final class CallSession: SocketSession, @unchecked Sendable {
     }
     inFlight -= 1
     if inFlight == Self.inFlightMax - 1 { socket?.isBusy = false }
+  }
+
+  /// Waits for the verdict on a public key's signature. No later request overtakes this one, such as an order its logon.
+  private func verifyInOrder(_ signed: SignedParameters, _ gateway: isolated Gateway) async {
+    if held != nil { await withCheckedContinuation { held?.append($0) } }
+    let name = signed.parameters.peek("apiKey") ?? logon?.key.key
+    if let (key, account) = gateway.access.publicKey(name, signing: signed.parameters) {
+      if held == nil { held = [] }
+      await withCheckedContinuation { (turn: CheckedContinuation<Void, Never>) in
+        gateway.verifier.verify(signed.parameters, [signed.payload[...]], by: key, of: account) { turn.resume() }
+      }
+    }
+    if let next = held?.popFirst() { next.resume() } else { held = nil }
   }
 
   private func answer(_ id: JSON, _ status: Int, _ result: JSON, limits: JSON?, _ warnings: Warnings = Warnings()) {
@@ -152,7 +168,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
     if let logon, !gateway.access.keys.isValid(logon.key) { throw .permission }
     let key = try gateway.access.key(name ?? logon?.key.key, for: scopes)
     if signature != nil || key.key != logon?.key.key {
-      try gateway.access.keys.check(signature, of: [signed.payload[...]], by: key)
+      try gateway.access.checkSignature(in: signed.parameters, of: [signed.payload[...]], by: key)
     }
     try signed.parameters.checkTime(now: NodeClock.machineMilliseconds)
     if socket != nil { try gateway.access.attach(key, to: self) { self.revoke() } }

@@ -56,6 +56,9 @@ extension Denial {
   package static let plainClient = Denial(.plain, .version, "this node is secure, and needs TLS and a key: \(key)")
   package static let noKey = Denial(.noKey, .badProof, "this node needs a key: \(key)")
   package static let wrongKey = Denial(.wrongKey, .badProof, "this node does not know the key, or the secret is wrong")
+  package static let publicKey = Denial(
+    .wrongKey, .badProof,
+    "this is a public key, which works only over HTTP and WebSocket; the native protocol needs a key with a secret")
   package static let wrongSecret = Denial(.wrongKey, .badProof, "this node has another cluster secret")
   package static let noSecret = Denial(.wrongKey, .badProof, "this node runs without --cluster-secret")
   package static let staleKeys = Denial(

@@ -13,7 +13,18 @@ extension NodeServer {
   /// Whether this node has the cluster's keys. Any thread may ask.
   package var sharesKeys: Bool { keyExchange != nil }
 
-  /// Called at every tick, and after each message or request about keys.
+  func beginSharingKeys() {
+    keyExchange?.file.onWritten = { [weak self, loop] in
+      loop.execute { [weak self] in
+        guard let self, phase.isServing else { return }
+        shareKeys()
+        scheduleTurn()
+      }
+    }
+    shareKeys()
+  }
+
+  /// Called at every tick, and after each message, request or write about keys.
   func shareKeys() {
     reportRemovedKeys()
     guard let keyExchange else { return }
@@ -89,7 +100,8 @@ extension NodeServer {
         let pending: KeyOutcome.Progress = exchange.file.isIntact ? .unconfirmed : .notIntact
         progress = exchange.file.stored >= serial ? .stored : exchange.file.hasFailed ? .cannotStore : pending
       } else if let (peer, link) = linked.first(where: { $0.link.established?.publicKey == node.publicKey }) {
-        if exchange.isShared(over: link) {
+        let getsAll = view.rules < .shares || link.established?.features.readsAllKeys == true
+        if exchange.isShared(over: link), getsAll {
           let pending: KeyOutcome.Progress = exchange.isIntact(over: link) ? .unconfirmed : .notIntact
           progress = exchange.isStored(serial, over: link) ? .stored : pending
         } else {
@@ -113,22 +125,24 @@ extension NodeServer {
     let records: [KeyRecord]
     var added: KeyRecord?
     let account: AccountID?
+    var news: (verb: String, key: AccountKey, caller: KeyName?)?
     switch request {
     case .changes(let serial, let waits):
       if waits, serial == access.policy.shared.serial { return try exchange.calls.follow(call, after: serial) }
-      return call.answer(.record(access.policy.shared.page(after: serial).bytes))
-    case .add(let label, let owner, let scopes, let comment, let limits):
-      let key = KeyRecord.key(
-        AccountKey(label: label, account: owner, scopes: scopes), comment: comment, version: timeOfDay)
+      return call.answer(.record(access.policy.shared.page(after: serial).known(to: call.session.features).bytes))
+    case .add(let label, let owner, let scopes, let comment, let limits, let publicKey, let caller):
+      let new = AccountKey(label: label, account: owner, scopes: scopes, publicKey: publicKey)
+      guard new.isKnownToReleased || replica.viewValue.rules >= .shares else { throw .hasOnlyReleasedKeys }
+      let key = KeyRecord.key(new, comment: comment, version: timeOfDay)
       // A key must not work anywhere before its limits do.
       records = access.policy.shared.records(changing: limits, of: owner, now: timeOfDay) + [key]
-      (added, account) = (key, owner)
+      (added, account, news) = (key, owner, ("added", new, caller))
       try checkAddition(records, exchange)
     case .limit(let owner, let limits):
       (records, account) = (access.policy.shared.records(changing: limits, of: owner, now: timeOfDay), owner)
       try checkAddition(records, exchange)
     // A removal needs no majority to begin: it is better in force at some members than at none.
-    case .remove(let key):
+    case .remove(let key, let caller):
       guard access.policy.shared[.key(key)] != nil else {
         throw RequestRefusal(.notFound, "the cluster has no such key")
       }
@@ -136,8 +150,18 @@ extension NodeServer {
         throw RequestRefusal(.malformed, "a key cannot remove itself: connect with another admin key")
       }
       (records, account) = ([.removal(key: key)], nil)
+      news = access.policy.key(key).map { ("removed", $0, caller) }
     }
     try exchange.calls.checkRoomForChange()
+    if let (verb, key, caller) = news {
+      // This is the only record of the change's author, so the default level must show it.
+      logger.warning(
+        "key \(verb)",
+        metadata: [
+          "key": "\(key.name)", "account": "\(key.account)", "scopes": "\(key.scopes.words.joined(separator: ","))",
+          "by": "\(author(of: call.session, naming: caller)?.description ?? "unknown")",
+        ])
+    }
     if access.merge(records) { reviewConnections() }
     let limits = account.map { LimitChange.setting(access.policy.shared.limits(of: $0)) } ?? []
     exchange.calls.add(KeyCalls.Change(call: call, serial: access.policy.shared.serial, added: added, limits: limits))

@@ -3,6 +3,7 @@ import Logging
 import Membership
 import NIOCore
 import Primitives
+import RialtoClient
 import Transport
 import Wire
 
@@ -132,7 +133,7 @@ final class SharedKeyExchange {
       guard peer.sent < access.policy.shared.serial || peer.sentIsCurrent != isCurrent, peer.link.isWritable else {
         return
       }
-      let page = access.policy.shared.page(after: peer.sent)
+      let page = access.policy.shared.page(after: peer.sent).known(to: peer.link.established?.features ?? [])
       peer.sent = page.through
       if page.isLast { peer.sentIsCurrent = isCurrent }
       peer.send(.page(isCurrent: isCurrent, page))

@@ -2,6 +2,7 @@ import Foundation
 import Logging
 import NIOCore
 import Primitives
+import RialtoClient
 import Synchronization
 
 /// The file `accounts` in a member's directory: `"rialto.accounts.1\n" · records · SHA-256 of all before`.
@@ -11,7 +12,7 @@ import Synchronization
 final class SharedKeyFile {
   static let name = SecretFile.accountsName
   private static let magic = Array("rialto.accounts.1\n".utf8)
-  static let bytesMax = 32 << 20
+  static let bytesMax = 56 << 20
   private static let retrySeconds: Int64 = 1
 
   private final class Slot: Sendable { let result = Mutex<Result<UInt64, StartError>?>(nil) }
@@ -30,6 +31,9 @@ final class SharedKeyFile {
   private var isWritten = false
   /// Why the last read or write has failed.
   private var fault: String?
+
+  /// Called on another thread when a write has ended, so that `save` need not wait for a tick.
+  var onWritten: @Sendable () -> Void = {}
 
   var hasFailed: Bool { fault != nil }
 
@@ -90,13 +94,14 @@ final class SharedKeyFile {
     }
     guard isIntact, !isWriting, stored < keys.serial || hasFailed || !isWritten, now >= nextTry else { return }
     isWriting = true
-    queue.async { [slot, path, mayReplace] in
+    queue.async { [slot, path, mayReplace, onWritten] in
       let result = Result { () throws(StartError) -> UInt64 in
         guard mayReplace || !FileManager.default.fileExists(atPath: path) else { throw Self.unreadable(path) }
         try SecretFile.replace(path, bytes: Self.encode(keys.all))
         return keys.serial
       }
       slot.result.withLock { $0 = result }
+      onWritten()
     }
   }
 

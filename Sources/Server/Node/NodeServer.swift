@@ -193,7 +193,7 @@ public final class NodeServer: @unchecked Sendable {
       server.savedAddresses = AddressFile.load(from: configuration.dataDirectory) ?? AddressFile(port: 0)
       server.rememberAddresses()
     }
-    server.shareKeys()
+    server.beginSharingKeys()
     server.scheduleTick(milliseconds: 0)
     return server
   }

@@ -54,7 +54,7 @@ final class AccessControl {
   }
 
   private func noteRemovals(among held: [AccountKey]) {
-    for key in held where key.scopes.contains(.trade) && policy.key(key.key)?.grantsSame(as: key) != true {
+    for key in held where key.scopes.allows(.orders) && policy.key(key.key)?.grantsSame(as: key) != true {
       revoked.insert(key.onlyAccount)
     }
   }

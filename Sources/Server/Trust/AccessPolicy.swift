@@ -168,6 +168,7 @@ struct AccessPolicy {
     case .account(let name, let code):
       guard keys != nil || sharesKeys else { throw .noKeys }
       if awaitsKeys, keys == nil { throw .staleKeys }
+      guard key(name)?.hasSecret != false else { throw .publicKey }
       // An unknown name takes as long as a wrong secret.
       let secret = key(name)?.secret ?? []
       guard code.equalsInConstantTime(ClientEvidence.code(of: .client, secret, binding)), let key = key(name) else {

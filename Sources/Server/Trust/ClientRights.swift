@@ -7,7 +7,7 @@ extension Request {
   /// - Parameter acting: the account of the connection.
   func scopes(of key: AccountKey, for acting: AccountID) -> AccountKey.Scopes {
     switch self {
-    case .submit(let submit): submit.engineCommands.contains { $0.needsAdmin(for: acting) } ? .admin : .trade
+    case .submit(let submit): submit.engineCommands.reduce(.orders) { $0.union($1.scopes(for: acting)) }
     case .query(_, let query): query.scopes(of: key, for: acting)
     case .subscribe(let subscribe): subscribe.content.isDisjoint(with: [.accountOrders, .funds]) ? [] : .read
     case .features, .unsubscribe, .ping, .ownUpdates, .lane, .closeLane: []
@@ -27,11 +27,13 @@ extension Request {
 }
 
 extension EngineCommand {
-  func needsAdmin(for acting: AccountID) -> Bool {
+  func needsAdmin(for acting: AccountID) -> Bool { scopes(for: acting) == .admin }
+
+  fileprivate func scopes(for acting: AccountID) -> AccountKey.Scopes {
     switch self {
-    case .order, .cancel, .amend, .cancelAll, .cancelAfter: false
-    case .transfer(let transfer): transfer.idOwner != acting
-    case .instrument, .change, .tick, .rememberIDs, .adoptRules, .account: true
+    case .order, .cancel, .amend, .cancelAll, .cancelAfter: .orders
+    case .transfer(let transfer): transfer.idOwner == acting ? .trade : .admin
+    case .instrument, .change, .tick, .rememberIDs, .adoptRules, .account: .admin
     }
   }
 }
@@ -41,17 +43,19 @@ extension Query {
     switch self {
     case .book, .trades, .status, .instruments, .peers, .finality, .findings, .freshness, .progress: []
     // A cancel or an amend begins with a look at its order.
-    case .order: key.scopes == .trade ? .trade : .read
+    case .order: key.scopes.allows(.orders) ? .orders : .read
     case .openOrders: .read
     // Beyond every entry it tells only how long the log is: so a client learns whether its order is void.
     case .log(_, let from, _): from == .max >> 1 ? [] : .admin
     case .briefStatus, .present(.candles), .present(.logs), .history(.trades), .history(.checkpoints): []
     case .money(.listings), .unreadable: []
-    case .money(.funds(let account, _, _)), .money(.transfers(let account, _, _)), .money(.usage(let account)):
+    case .money(.funds(let account, _, _)), .money(.transfers(let account, _, _)):
       account == acting ? .read : .admin
     case .money(.totals(let account)): account == acting ? .read : .admin
     case .money(.movements(let range)): range.account == acting ? .read : .admin
     case .money(.externalTransfers(let search)): search.account == acting ? .read : .admin
+    // An order's fees depend on its account's own rates.
+    case .money(.usage(let account)): account != acting ? .admin : key.scopes.allows(.orders) ? .orders : .read
     // A repeated payment ends with a look at the first one.
     case .money(.transfer(_, let owner)): owner ?? acting != acting ? .admin : key.scopes == .trade ? .trade : .read
     case .history(.order), .history(.orders), .history(.accountTrades), .history(.holdings): .read
@@ -66,8 +70,9 @@ extension AccountKey {
   /// Why the key does not allow these scopes on a connection that acts for an account; nil if it does.
   func lack(of needed: Scopes, for acting: AccountID) -> String? {
     if needed.isEmpty || scopes.isSuperset(of: .admin) { return nil }
-    guard scopes.isSuperset(of: needed) else {
-      return "this needs a key with the scope \(needed == .read ? "read" : needed == .trade ? "trade" : "admin")"
+    guard scopes.allows(needed) else {
+      let words = needed == .orders ? ["trade", "orders"] : needed.canonical.words
+      return "this needs a key with the scope \(words.joined(separator: " or "))"
     }
     return account == acting ? nil : "the key is of account \(account), and this connection acts for account \(acting)"
   }

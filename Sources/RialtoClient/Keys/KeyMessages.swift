@@ -1,11 +1,7 @@
-import OrderBook
-import Primitives
-import RialtoClient
-
 /// The records that have changed at one process after a serial number: `through · is last u8 · records`.
 package struct KeyPage: Hashable, Sendable, ByteMessage {
   /// So many of the longest records fit a client's frame.
-  static let recordsMax = 512
+  package static let recordsMax = 256
 
   /// The serial number to continue from. It means nothing to another process.
   package let through: UInt64
@@ -13,53 +9,30 @@ package struct KeyPage: Hashable, Sendable, ByteMessage {
   package let isLast: Bool
   package let records: [KeyRecord]
 
+  package init(through: UInt64, isLast: Bool, records: [KeyRecord]) {
+    (self.through, self.isLast, self.records) = (through, isLast, records)
+  }
+
   package func write(to writer: inout ByteWriter) { writer.writeFields(through, isLast, records) }
 }
 
 extension KeyPage {
   package init(from reader: inout ByteReader) throws(CodecError) {
     (through, isLast) = (try reader.readField(), try reader.readField())
-    records = try reader.readList("records", max: Self.recordsMax)
-  }
-}
-
-/// From member to member, in a frame of the type `SharedKeyExchange.frameType`.
-enum KeyMessage: Hashable, Sendable, ByteMessage {
-  /// 1: the sender trusts the receiver, and wants its records.
-  case follow
-  /// 2: `is current u8 · page`.
-  case page(isCurrent: Bool, KeyPage)
-  /// 3: the sender has on disk all that a last page has covered.
-  case stored(through: UInt64)
-  /// 4: the pages so far were of an intact copy.
-  case intact
-
-  func write(to writer: inout ByteWriter) {
-    switch self {
-    case .follow: writer.write(UInt8(1))
-    case .page(let isCurrent, let page): writer.writeKind(2, isCurrent, page)
-    case .stored(let through): writer.writeKind(3, through)
-    case .intact: writer.write(UInt8(4))
-    }
-  }
-
-  init(from reader: inout ByteReader) throws(CodecError) {
-    switch try reader.readByte("kind") {
-    case 1: self = .follow
-    case 2: self = try .page(isCurrent: reader.readField(), reader.readField())
-    case 3: self = .stored(through: try reader.readField())
-    case 4: self = .intact
-    default: throw .invalid(field: "kind")
-    }
+    records = try reader.readList("records", max: Self.releasedRecordsMax)
   }
 }
 
 /// An administrator's or a gateway's request: `kind u8 · …`.
+///
+/// A gateway appends the `caller`, the admin for whom it asks.
 package enum KeyRequest: Hashable, Sendable, ByteMessage {
-  /// 1. The node makes key and secret, so a client that has reached a false node gives nothing away.
-  case add(label: String, AccountID, AccountKey.Scopes, comment: String, [LimitChange])
+  /// 1, or 5 with a public key. The node makes key and secret, so a client gives nothing away to a false node.
+  case add(
+    label: String, AccountID, AccountKey.Scopes, comment: String, [LimitChange], publicKey: AccountPublicKey? = nil,
+    caller: KeyName? = nil)
   /// 2.
-  case remove(key: String)
+  case remove(key: String, caller: KeyName? = nil)
   /// 3.
   case limit(AccountID, [LimitChange])
   /// 4. The answer is a `KeyPage`; that of the others is a `KeyOutcome`.
@@ -71,9 +44,13 @@ package enum KeyRequest: Hashable, Sendable, ByteMessage {
 
   package func write(to writer: inout ByteWriter) {
     switch self {
-    case .add(let label, let account, let scopes, let comment, let limits):
-      writer.writeKind(1, label, account.value, scopes.rawValue, comment, limits)
-    case .remove(let key): writer.writeKind(2, key)
+    case .add(let label, let account, let scopes, let comment, let limits, let publicKey, let caller):
+      writer.writeKind(publicKey == nil ? 1 : 5, label, account.value, scopes.rawValue, comment, limits)
+      if let publicKey { writer.writePrefixed(publicKey.der) }
+      caller?.write(to: &writer)
+    case .remove(let key, let caller):
+      writer.writeKind(2, key)
+      caller?.write(to: &writer)
     case .limit(let account, let limits): writer.writeKind(3, account.value, limits)
     case .changes(let serial, let waits): writer.writeKind(4, serial, waits)
     }
@@ -81,17 +58,41 @@ package enum KeyRequest: Hashable, Sendable, ByteMessage {
 
   package init(from reader: inout ByteReader) throws(CodecError) {
     let limitsMax = LimitChange.Kind.allCases.count
-    switch try reader.readByte("kind") {
-    case 1:
+    let kind = try reader.readByte("kind")
+    switch kind {
+    case 1, 5:
       let label = try reader.readWord("label", max: AccountKey.labelBytesMax)
       guard AccountKey.isLabel(label) else { throw .invalid(field: "label") }
       self = try .add(
         label: label, AccountID(reader.readVarint("account")), reader.readScopes(),
-        comment: reader.readText("comment", max: KeyRecord.commentBytesMax), reader.readList("limits", max: limitsMax))
-    case 2: self = .remove(key: try reader.readWord("key", max: AccountKey.nameBytesMax))
+        comment: reader.readText("comment", max: KeyRecord.commentBytesMax), reader.readList("limits", max: limitsMax),
+        publicKey: kind == 5 ? reader.readAccountPublicKey() : nil,
+        caller: reader.remaining > 0 ? KeyName(from: &reader) : nil)
+    case 2:
+      self = try .remove(
+        key: reader.readWord("key", max: AccountKey.nameBytesMax),
+        caller: reader.remaining > 0 ? KeyName(from: &reader) : nil)
     case 3: self = try .limit(AccountID(reader.readVarint("account")), reader.readList("limits", max: limitsMax))
     case 4: self = try .changes(after: reader.readField(), waits: reader.readField())
     default: throw .invalid(field: "kind")
+    }
+  }
+
+  /// The first value of an addition or removal that no node would take, and the rule that it breaks.
+  package var flaw: (field: String, rule: String)? {
+    switch self {
+    case .add(let label, _, let scopes, let comment, let limits, _, _):
+      guard AccountKey.isLabel(label) else { return ("label", "must be 1 to 64 of the characters A-Z a-z 0-9 - _ .") }
+      guard scopes.isValid else { return ("scopes", "must be one or more of read, orders, trade and admin") }
+      guard comment.utf8.count <= KeyRecord.commentBytesMax, !comment.contains(where: \.isNewline) else {
+        return ("comment", "must be one line of at most \(KeyRecord.commentBytesMax) bytes")
+      }
+      let wrong = limits.first { !(1...LimitChange.valueMax).contains($0.value ?? 1) }
+      return wrong.map { ("\($0.kind)", "must be between 1 and \(LimitChange.valueMax.grouped)") }
+    case .remove(let key, _):
+      let isWord = (1...AccountKey.nameBytesMax).contains(key.utf8.count) && key.utf8.allSatisfy((33...126).contains)
+      return isWord ? nil : ("key", "must be a key as the list of keys shows it")
+    case .limit, .changes: return nil
     }
   }
 }
@@ -116,6 +117,8 @@ package struct KeyOutcome: Hashable, Sendable, ByteMessage {
     package let name: String
     package let progress: Progress
 
+    package init(name: String, progress: Progress) { (self.name, self.progress) = (name, progress) }
+
     package func write(to writer: inout ByteWriter) { writer.writeFields(name, progress) }
   }
 
@@ -126,7 +129,18 @@ package struct KeyOutcome: Hashable, Sendable, ByteMessage {
   /// All members of the view.
   package let members: [Member]
 
-  package var key: AccountKey? { if case .key(let key, _, _)? = record { key } else { nil } }
+  package init(record: KeyRecord?, changes: [LimitChange], members: [Member]) {
+    (self.record, self.changes, self.members) = (record, changes, members)
+  }
+
+  /// With the limits of its account.
+  package var key: AccountKey? {
+    guard case .key(var key, _, _)? = record else { return nil }
+    key.limits = limits
+    return key
+  }
+
+  package var listed: ListedKey? { record.flatMap { ListedKey($0) { _ in limits } } }
 
   package var limits: AccountLimits {
     changes.reduce(into: AccountLimits()) { $0[keyPath: $1.kind.path] = $1.value }

@@ -1,31 +1,33 @@
-import OrderBook
-import Primitives
-import RialtoClient
-
 /// The account keys and limits that the members of a secure cluster share.
 ///
 /// For each subject it keeps the record that beats all others. So copies that have merged the same records are equal,
 /// whatever the order. Each change gets a serial number, by which a follower asks for what it lacks.
 package struct SharedKeys: Sendable {
   /// Keys, removed keys and limits from which a node refuses to add more.
-  static let recordsMax = 50_000
+  package static let recordsMax = 50_000
   /// Members that add keys at the same time may pass `recordsMax` together. No copy grows beyond this.
-  static let mergedRecordsMax = 60_000
+  package static let mergedRecordsMax = 60_000
 
   private var records: [KeyRecord.Subject: (record: KeyRecord, serial: UInt64)] = [:]
   /// By ascending serial number. An entry is stale if its subject has changed again.
   private var history: [(serial: UInt64, subject: KeyRecord.Subject)] = []
   /// The number of the latest change.
-  private(set) var serial: UInt64 = 0
+  package private(set) var serial: UInt64 = 0
 
   package init() {}
 
-  var count: Int { records.count }
+  package var count: Int { records.count }
 
   /// In the order of their latest change.
   package var all: [KeyRecord] { history.compactMap(record) }
 
-  subscript(subject: KeyRecord.Subject) -> KeyRecord? { records[subject]?.record }
+  /// The valid keys, ascending by account and name.
+  package var listed: [ListedKey] {
+    all.compactMap { record in ListedKey(record) { limits(of: $0) } }
+      .sorted { ($0.account, $0.key) < ($1.account, $1.key) }
+  }
+
+  package subscript(subject: KeyRecord.Subject) -> KeyRecord? { records[subject]?.record }
 
   private func record(_ entry: (serial: UInt64, subject: KeyRecord.Subject)) -> KeyRecord? {
     records[entry.subject].flatMap { $0.serial == entry.serial ? $0.record : nil }
@@ -50,14 +52,14 @@ package struct SharedKeys: Sendable {
   }
 
   /// Records that change limits. They beat the known ones even if those came from a clock that is ahead.
-  func records(changing limits: [LimitChange], of account: AccountID, now: UInt64) -> [KeyRecord] {
+  package func records(changing limits: [LimitChange], of account: AccountID, now: UInt64) -> [KeyRecord] {
     limits.map { change in
       let known = self[.limit(account, change.kind)]?.version ?? 0
       return .limit(account, change, version: max(now, known < .max ? known + 1 : known))
     }
   }
 
-  func page(after start: UInt64) -> KeyPage {
+  package func page(after start: UInt64) -> KeyPage {
     let entries = history[history.leadingCount { $0.serial <= start }...].prefix(KeyPage.recordsMax)
     let through = entries.last?.serial ?? serial
     return KeyPage(through: through, isLast: through == serial, records: entries.compactMap(record))
@@ -66,7 +68,7 @@ package struct SharedKeys: Sendable {
   // MARK: Together with a key file
 
   /// The key of this name. A shared record decides, also a removal; a key file only adds other names.
-  func key(_ name: String, orOfFile file: [String: AccountKey]?) -> AccountKey? {
+  package func key(_ name: String, orOfFile file: [String: AccountKey]?) -> AccountKey? {
     guard let record = self[.key(name)] else { return file?[name] }
     return if case .key(let key, _, _) = record { key } else { nil }
   }

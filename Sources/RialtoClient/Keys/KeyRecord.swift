@@ -1,13 +1,10 @@
-import OrderBook
-import Primitives
-import RialtoClient
-
 /// One fact about the account keys that members share.
 ///
 /// ```
 /// 1 · key · secret · account · scopes u8 · comment · version
 /// 2 · key
 /// 3 · account · limit u8 · value, or 0 for none · version
+/// 4 · key · public key in DER · account · scopes u8 · comment · version
 /// ```
 package enum KeyRecord: Hashable, Sendable, ByteMessage {
   /// The key has no limits: they belong to its account.
@@ -16,15 +13,15 @@ package enum KeyRecord: Hashable, Sendable, ByteMessage {
   case limit(AccountID, LimitChange, version: UInt64)
 
   package static let commentBytesMax = 200
-  static let secretBytesMax = 64
+  package static let secretBytesMax = 64
 
   /// Two records with the same subject compete.
-  enum Subject: Hashable {
+  package enum Subject: Hashable, Sendable {
     case key(String)
     case limit(AccountID, LimitChange.Kind)
   }
 
-  var subject: Subject {
+  package var subject: Subject {
     switch self {
     case .key(let key, _, _): .key(key.key)
     case .removal(let name): .key(name)
@@ -32,10 +29,10 @@ package enum KeyRecord: Hashable, Sendable, ByteMessage {
     }
   }
 
-  var isRemoval: Bool { if case .removal = self { true } else { false } }
+  package var isRemoval: Bool { if case .removal = self { true } else { false } }
 
   /// Milliseconds since 1970, or later if the record replaces one from the future.
-  var version: UInt64 {
+  package var version: UInt64 {
     switch self {
     case .key(_, _, let version), .limit(_, _, let version): version
     case .removal: .max
@@ -51,7 +48,10 @@ package enum KeyRecord: Hashable, Sendable, ByteMessage {
   package func write(to writer: inout ByteWriter) {
     switch self {
     case .key(let key, let comment, let version):
-      writer.writeKind(1, key.key, key.secret, key.account.value, key.scopes.rawValue, comment, version)
+      writer.write(UInt8(key.publicKey == nil ? 1 : 4))
+      writer.writeText(key.key)
+      writer.writePrefixed(key.publicKey?.der ?? key.secret)
+      writer.writeFields(key.account.value, key.scopes.rawValue, comment, version)
     case .removal(let name): writer.writeKind(2, name)
     case .limit(let account, let change, let version): writer.writeKind(3, account.value, change, version)
     }
@@ -67,6 +67,11 @@ package enum KeyRecord: Hashable, Sendable, ByteMessage {
       self = try .key(key, comment: reader.readText("comment", max: Self.commentBytesMax), version: reader.readField())
     case 2: self = .removal(key: try reader.readWord("key", max: AccountKey.nameBytesMax))
     case 3: self = try .limit(AccountID(reader.readVarint("account")), reader.readField(), version: reader.readField())
+    case 4:
+      let key = try AccountKey(
+        key: reader.readWord("key", max: AccountKey.nameBytesMax), publicKey: reader.readAccountPublicKey(),
+        account: AccountID(reader.readVarint("account")), scopes: reader.readScopes())
+      self = try .key(key, comment: reader.readText("comment", max: Self.commentBytesMax), version: reader.readField())
     default: throw .invalid(field: "kind of record")
     }
   }
@@ -118,11 +123,15 @@ extension AccountKey {
       && text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_.".contains($0)) }
   }
 
-  /// A new key: its label with random digits, and a secret of 256 bits.
-  package init(label: String, account: AccountID, scopes: Scopes) {
+  /// A new key: its label with random digits, and a secret of 256 bits unless it has a public key.
+  package init(label: String, account: AccountID, scopes: Scopes, publicKey: AccountPublicKey? = nil) {
     func digits(_ bytes: Int) -> String { (0..<bytes).map { _ in UInt8.random(in: .min ... .max) }.hex }
-    self.init(
-      key: label + "-" + digits(Self.randomByteCount), secret: Array(digits(32).utf8), account: account, scopes: scopes)
+    let name = label + "-" + digits(Self.randomByteCount)
+    if let publicKey {
+      self.init(key: name, publicKey: publicKey, account: account, scopes: scopes)
+    } else {
+      self.init(key: name, secret: Array(digits(32).utf8), account: account, scopes: scopes)
+    }
   }
 }
 
@@ -136,9 +145,13 @@ extension ByteReader {
 
   mutating func readScopes() throws(CodecError) -> AccountKey.Scopes {
     let scopes = AccountKey.Scopes(rawValue: try readByte("scopes"))
-    guard scopes == .admin || !scopes.isEmpty && scopes.isSubset(of: [.read, .trade]) else {
-      throw .invalid(field: "scopes")
-    }
+    guard scopes.isValid else { throw .invalid(field: "scopes") }
     return scopes
+  }
+
+  mutating func readAccountPublicKey() throws(CodecError) -> AccountPublicKey {
+    let der = try readPrefixed("public key", max: AccountPublicKey.bytesMax)
+    guard let key = AccountPublicKey(der: der) else { throw .invalid(field: "public key") }
+    return key
   }
 }

@@ -1,0 +1,96 @@
+/// An account key as a list shows it: without its secret.
+public struct ListedKey: Hashable, Sendable {
+  public let key: String
+  /// Nil for a key whose name somebody has written into a key file.
+  public let label: String?
+  /// Identifies the key in logs and in the record of admins' changes.
+  public let fingerprint: String
+  public let account: AccountID
+  public let scopes: AccountKey.Scopes
+  /// `hmac`, `ed25519` or `rsa`.
+  public let kind: String
+  /// Those of its account.
+  public let limits: AccountLimits
+  public let comment: String?
+  /// Since 1970.
+  public let addedMilliseconds: UInt64
+
+  package init(_ whole: AccountKey, comment: String = "", addedMilliseconds: UInt64 = 0) {
+    (key, label, fingerprint) = (whole.key, whole.label, whole.fingerprint)
+    (account, scopes, limits) = (whole.account, whole.scopes, whole.limits)
+    kind = whole.publicKey?.algorithm.rawValue ?? "hmac"
+    (self.comment, self.addedMilliseconds) = (comment.isEmpty ? nil : comment, addedMilliseconds)
+  }
+
+  init?(_ record: KeyRecord, limits: (AccountID) -> AccountLimits) {
+    guard case .key(var key, let comment, let version) = record else { return nil }
+    key.limits = limits(key.account)
+    self.init(key, comment: comment, addedMilliseconds: version)
+  }
+}
+
+/// How far a change of keys has spread. It is in force at the members that have it, and they pass it on.
+public struct KeyReceipt: Hashable, Sendable {
+  /// The names of the members that have the change on disk.
+  public let storedBy: [String]
+  public let lacking: [String]
+  /// If not, the loss of a minority can undo the change.
+  public let isStoredByMajority: Bool
+
+  package init(_ outcome: KeyOutcome) {
+    storedBy = outcome.members.filter { $0.progress == .stored }.map(\.name)
+    lacking = outcome.members.filter { $0.progress != .stored }.map(\.name)
+    isStoredByMajority = outcome.isStoredByMajority
+  }
+}
+
+/// The account keys that a secure cluster keeps. These calls need the scope `admin`, and a member of such a cluster.
+extension RialtoClient {
+  /// Adds a key. Each call makes another one, so look at `keys()` after a lost connection.
+  /// - Parameters:
+  ///   - label: the key is this label plus random digits.
+  ///   - publicKey: nil for a key with a secret, which the node makes.
+  ///   - limits: those that are not nil replace the account's.
+  /// - Throws: `requestRefused`: with `malformed` for a bad value, with `notReady` if no majority could store the key.
+  public func addKey(
+    label: String, account: AccountID, scopes: AccountKey.Scopes, publicKey: AccountPublicKey? = nil,
+    comment: String = "", limits: AccountLimits = AccountLimits()
+  ) async throws(ClientError) -> (key: AccountKey, receipt: KeyReceipt) {
+    let outcome = try await changeKeys(
+      .add(label: label, account, scopes.canonical, comment: comment, LimitChange.setting(limits), publicKey: publicKey)
+    )
+    guard let key = outcome.key else { throw .mismatchedAnswer }
+    return (key, KeyReceipt(outcome))
+  }
+
+  /// Removes a key, also without a majority. A second call shows how far the removal has spread.
+  /// - Throws: `requestRefused` with `notFound`, among others.
+  public func removeKey(_ key: String) async throws(ClientError) -> KeyReceipt {
+    KeyReceipt(try await changeKeys(.remove(key: key)))
+  }
+
+  /// The cluster's keys as this member knows them, ascending by account and name. Keys of key files are left out.
+  public func keys() async throws(ClientError) -> [ListedKey] { try await sharedKeys().listed }
+
+  package func changeKeys(_ request: KeyRequest) async throws(ClientError) -> KeyOutcome {
+    if let (field, rule) = request.flaw { throw .requestRefused(RequestRefusal(.malformed, "\(field) \(rule)")) }
+    guard let known = request.known(to: features) else { throw .requestRefused(.hasOnlyReleasedKeys) }
+    return try KeyOutcome(received: try await record(.keys(known.bytes)))
+  }
+
+  package func keyChanges(after serial: UInt64, waits: Bool) async throws(ClientError) -> KeyPage {
+    try KeyPage(received: try await record(.keys(KeyRequest.changes(after: serial, waits: waits).bytes)))
+  }
+
+  package func sharedKeys() async throws(ClientError) -> SharedKeys {
+    var (keys, serial, node): (SharedKeys, UInt64, Welcome) = (SharedKeys(), 0, welcome)
+    while true {
+      let page = try await keyChanges(after: serial, waits: false)
+      keys.merge(page.records)
+      // After a reconnect, the serial number may be that of another process.
+      let hasMoved = exchange(&node, with: welcome) != node
+      if page.isLast, !hasMoved { return keys }
+      serial = hasMoved ? 0 : page.through
+    }
+  }
+}
