@@ -41,7 +41,7 @@ class Session:
 def keys_over_https(cluster):
     session = Session(cluster)
     terms = {"label": "bot", "account": 70, "comment": "für Zoë", "ordersPerSecond": 9, "openOrders": 8, "sockets": 7}
-    wrong = {"label": "a b", "account": -1, "scopes": "pay", "sockets": 0, "comment": "c" * 201, "publicKey": "", "x": 1}
+    wrong = {"label": "?", "account": -1, "scopes": "pay", "sockets": 0, "comment": "c" * 201, "publicKey": "", "x": 1}
     for name, value in wrong.items():
         assert f"'{name}'" in session.ask("POST", **{**terms, "scopes": "read", name: value})["msg"], name
     signed = cluster.sign(session.admin, scopes="read,orders", **terms)

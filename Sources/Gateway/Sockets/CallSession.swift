@@ -96,7 +96,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
     if inFlight == Self.inFlightMax - 1 { socket?.isBusy = false }
   }
 
-  /// Waits for the verdict on a public key's signature. No later request overtakes this one, such as an order its logon.
+  /// Waits for the verdict on a public key's signature. Later requests wait too: no order overtakes its logon.
   private func verifyInOrder(_ signed: SignedParameters, _ gateway: isolated Gateway) async {
     if held != nil { await withCheckedContinuation { held?.append($0) } }
     let name = signed.parameters.peek("apiKey") ?? logon?.key.key

@@ -123,7 +123,7 @@ package struct KeyOutcome: Hashable, Sendable, ByteMessage {
   }
 
   /// The key that was added.
-  let record: KeyRecord?
+  package let record: KeyRecord?
   /// The account's limits after the change.
   let changes: [LimitChange]
   /// All members of the view.
