@@ -26,6 +26,8 @@ import Testing
     }
     #expect(try await demo.paste(demo.command("funds", 0)).contains("BTC"))
 
+    try await checkControls(in: demo, client)
+
     // The page's node fails. Its maker's quotes go, and come back with it.
     _ = try await demo.paste("rialto cluster kill n1")
     let maker = try await demo.connect("n2", account: 101)
@@ -73,6 +75,29 @@ import Testing
     #expect(try first.nodes().allSatisfy(isAlive))
     first.process.signal(SIGTERM)
     #expect(try await first.process.exitCode() == 0)
+  }
+
+  /// A user pushes the price far away, and an operator pins it there with a band, steps and a freeze.
+  private func checkControls(in demo: Demo, _ client: RialtoClient) async throws {
+    let symbol = try #require(Symbol("BTC-USD"))
+    #expect(try await client.listings().allSatisfy { $0.terms.bands[.fillAskDown]?.description == "0.95" })
+    let freeze = "for n in 101 102 103 201 202 203; do rialto account set --account $n --frozen"
+    let steps = [
+      "\(freeze) yes || exit; done", "rialto order place sell 0.01 BTC-USD --price 30000 --account 8",
+      "rialto order place buy 0.01 BTC-USD --price 30000 --account 9",
+      "rialto instrument set BTC-USD --price-band 0.2 --price-step 7 --quantity-step 0.0003 --status post-only",
+      "\(freeze) no || exit; done",
+    ]
+    _ = try await demo.paste(steps.joined(separator: " && "))
+    try await eventually("the makers quote inside the band") {
+      let book = try await client.book(symbol: symbol, depth: 10)
+      return book.bids.count == 10 && book.asks.count == 10
+    }
+    _ = try await demo.paste("rialto instrument set BTC-USD --status trading")
+    try await eventually("the price leaves the first band on its way back") {
+      try await client.trades(symbol: symbol, count: 1).contains { $0.priceTicks > 3_600_000 }
+    }
+    _ = try await demo.paste("rialto instrument set BTC-USD --price-band none")
   }
 
   /// A zombie has no command line.

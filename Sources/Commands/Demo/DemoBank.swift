@@ -22,6 +22,13 @@ struct DemoBank: Sendable {
         throw CommandError("\(market.instrument.symbol) was rejected: \(rejection)")
       }
     }
+    for listing in try await client.listings(level: .tentative) where listing.terms.bands.isEmpty {
+      var change = InstrumentChange(instrument: listing.dot)
+      change.terms = DemoMarket.band
+      if let rejection = try await client.execute(.change(change)).rejectCause {
+        throw CommandError("the band of \(listing.instrument.symbol) was rejected: \(rejection)")
+      }
+    }
     _ = try await Array(Self.accounts).mapAtOnce { account in
       for (amount, asset) in Self.allowance {
         try await deposit(Amount(whole: amount), asset, AccountID(account), id: "start", at: client)

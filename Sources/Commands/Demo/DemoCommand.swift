@@ -10,7 +10,8 @@ struct DemoCommand: AsyncParsableCommand {
 
       Accounts 1 to 9 are yours; key and secret demo-7 trade for account 7. Each node has a market maker (accounts 101 \
       to 103) and a taker (201 to 203). A maker's quotes are cancelled \(DemoTraders.cancelAfterSeconds) seconds after \
-      its node fails. Account 0 receives the fees, and its key demo-0 may deposit.
+      its node fails. Account 0 receives the fees, and its key demo-0 is the admin. An order fills at most \
+      \(DemoMarket.bandPercent) % worse than the last trade.
 
       Commands find the demo without --to or --dir, unless their directory has a rialto-cluster. Of several demos they \
       take the oldest, or the one whose directory is in RIALTO_CLUSTER.

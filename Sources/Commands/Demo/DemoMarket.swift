@@ -8,6 +8,16 @@ struct DemoMarket: Sendable {
   static let makerFee = FeeRate(billionths: 1_000_000)!
   static let takerFee = FeeRate(billionths: 2_000_000)!
   static let minNotional = Amount(whole: 5)
+  static let bandPercent: UInt32 = 5
+
+  /// An order fills at most `bandPercent` worse than the last trade. Limit prices are free, since bots test with
+  /// far-away orders. So are better fills: a bound on those would let one stray order block a side of the book.
+  static let band: TradingTermsChange = {
+    var change = TradingTermsChange()
+    change[.fillBidUp] = .set(Multiplier(millionths: (100 + bandPercent) * 10_000)!)
+    change[.fillAskDown] = .set(Multiplier(millionths: (100 - bandPercent) * 10_000)!)
+    return change
+  }()
 
   static let all = [
     DemoMarket("BTC", lotDecimals: 8, price: 60_000, allowance: 2),
@@ -32,10 +42,10 @@ struct DemoMarket: Sendable {
     (self.price, self.allowance) = (price, allowance)
   }
 
-  /// The market as it is now, since the user may change, delist and define it; nil while it cannot be traded.
+  /// The market as it is now, since the user may change, delist and define it; nil while it takes no orders.
   func listing(among listings: [Listing]) -> Listing? {
     listings.first {
-      $0.status == .trading && $0.instrument.symbol == instrument.symbol && $0.instrument.funding?.base == base
+      $0.tradingStatus.takesOrders && $0.instrument.symbol == instrument.symbol && $0.instrument.funding?.base == base
         && $0.instrument.funding?.quote == Self.quote
     }
   }
@@ -80,16 +90,17 @@ extension Amount {
   init(whole: UInt64) { self.init(units: UInt128(whole) * 1_000_000_000_000_000_000) }
 }
 
-extension Instrument {
-  /// The nearest price on the grid.
-  func ticks(near price: Double) -> Int64 { Int64(min(price / tick.size, 1e15).rounded()) }
+extension Listing {
+  /// The nearest price in ticks.
+  func ticks(near price: Double) -> Int64 { Int64(min(price / instrument.tick.size, 1e15).rounded()) }
 
-  /// A round quantity that is worth about `value` at a price, and more than the minimum.
+  /// A round quantity on the step that is worth about `value` at a price, and more than the minimum.
   func lots(worth value: Double, at priceTicks: Int64) -> Int64 {
-    let least = Double(funding?.minNotional.units ?? 0) / 1e18
-    let lots = min(max(value, 1.1 * least) / (Double(priceTicks) * tick.size * lot.size), 1e15)
-    let step = max(1, pow(10, log10(lots).rounded(.down) - 2))
-    return Int64((lots / step).rounded(.up) * step)
+    let least = Double(instrument.funding?.minNotional.units ?? 0) / 1e18
+    let lots = min(max(value, 1.1 * least) / (Double(priceTicks) * instrument.tick.size * instrument.lot.size), 1e15)
+    let round = max(1, pow(10, log10(lots).rounded(.down) - 2))
+    let step = terms.quantityStepLots
+    return ((Int64((lots / round).rounded(.up) * round) - 1) / step + 1) * step
   }
 }
 

@@ -43,6 +43,7 @@ struct DemoTraders: Sendable {
       _ = try await making.finalStamp(level: .atLeast(last, waitMilliseconds: 2_000))
       let listings = try await making.listings(level: .tentative)
       let open = try await making.openOrders()
+      let isFrozen = open.isEmpty ? try await making.usage(of: maker).terms.isFrozen : false
       // The deadline comes first, so that no quote is ever without one.
       var quotes = [
         EngineCommand.cancelAfter(CancelAfter(account: maker, milliseconds: Self.cancelAfterSeconds * 1_000))
@@ -50,11 +51,13 @@ struct DemoTraders: Sendable {
       var orders: [EngineCommand] = []
       for (market, (price, chance)) in zip(DemoMarket.all, zip(prices.all, Self.takerChances)) {
         guard let listing = market.listing(among: listings) else { continue }
-        let midTicks = listing.instrument.ticks(near: price)
-        guard midTicks > 0 else { continue }
-        quotes += self.quotes(listing, around: midTicks, open: open)
+        let quoting = DemoQuoting(
+          listing, believedTicks: listing.ticks(near: price), lastTradeTicks: try await reference(of: listing, making))
+        guard quoting.midTicks > 0 else { continue }
+        if !isFrozen { quotes += self.quotes(quoting, open: open) }
+        guard listing.tradingStatus == .trading else { continue }
         // The first round gives every market a last price.
-        if last == .zero || .random(in: 0..<1) < chance { orders.append(.order(order(listing, around: midTicks))) }
+        if last == .zero || .random(in: 0..<1) < chance { orders.append(.order(order(quoting))) }
       }
       for case .accepted(let entry) in try await making.submit(quotes) { last = max(last, entry.stamp) }
       _ = try await taking.submit(orders)
@@ -62,24 +65,28 @@ struct DemoTraders: Sendable {
     }
   }
 
-  private func quotes(_ listing: Listing, around midTicks: Int64, open: [OrderDetail]) -> [EngineCommand] {
-    let own = open.filter { $0.symbol == listing.instrument.symbol }
+  /// The last trade, if a user has changed the bands; else 0. The demo's own band never bars the way back.
+  private func reference(of listing: Listing, _ client: RialtoClient) async throws -> Int64 {
+    guard listing.terms.bands != DemoMarket.band.applied(to: TradingTerms()).bands else { return 0 }
+    return try await client.conditions(of: nil, in: listing.dot, level: .tentative).lastTradeTicks
+  }
+
+  private func quotes(_ quoting: DemoQuoting, open: [OrderDetail]) -> [EngineCommand] {
+    let own = open.filter { $0.symbol == quoting.listing.instrument.symbol }
     // The side that the price runs into moves first, or the maker would meet its own orders.
-    let isRising = own.contains { $0.side == .sell && $0.priceTicks <= midTicks }
+    let isRising = own.contains { $0.side == .sell && $0.priceTicks <= quoting.midTicks }
     return (isRising ? [Side.sell, .buy] : [.buy, .sell]).flatMap { side in
-      QuoteLadder(listing: listing, account: maker, side: side, midTicks: midTicks)
-        .commands(for: own.filter { $0.side == side })
+      QuoteLadder(quoting: quoting, account: maker, side: side).commands(for: own.filter { $0.side == side })
     }
   }
 
-  /// Mostly small, sometimes several levels deep, and never more than 0.5 % away from the price.
-  private func order(_ listing: Listing, around midTicks: Int64) -> Order {
+  /// Mostly small, and sometimes several levels deep.
+  private func order(_ quoting: DemoQuoting) -> Order {
     let side: Side = .random() ? .buy : .sell
     let value = min(400 * exp(1.3 * .normal()), 50_000)
     return Order(
-      instrument: listing.dot, account: taker, side: side, timeInForce: .immediateOrCancel,
-      priceTicks: midTicks + (side == .buy ? 1 : -1) * (midTicks / 200),
-      quantityLots: listing.instrument.lots(worth: value, at: midTicks))
+      instrument: quoting.listing.dot, account: taker, side: side, timeInForce: .immediateOrCancel,
+      priceTicks: quoting.takerTicks(of: side), quantityLots: quoting.listing.lots(worth: value, at: quoting.midTicks))
   }
 }
 

@@ -49,8 +49,10 @@ struct DemoWelcome {
     let allowance = DemoBank.allowance.map { "\($0.amount.grouped) \($0.asset)" }.joined(separator: ", ")
     let facts: [[StyledText]] = [
       ["Page", StyledText("http://\(http)/", .bold)],
+      ["Operator", "http://\(http)/#operator to freeze accounts, set fees and bands"],
       ["API", "Binance Spot at that address; key and secret demo-7 for account 7"],
       ["Markets", "\(markets); fees \(DemoMarket.makerFee) maker, \(DemoMarket.takerFee) taker"],
+      ["Band", "an order fills at most \(DemoMarket.bandPercent) % worse than the last trade"],
       ["Accounts", "\(DemoBank.accounts.lowerBound) to \(DemoBank.accounts.upperBound), each with \(allowance)"],
     ]
     return [StyledText("An exchange on three nodes is running.", .bold) + " Ctrl-C ends it and deletes its files."]

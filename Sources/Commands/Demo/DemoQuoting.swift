@@ -1,0 +1,39 @@
+import RialtoClient
+
+/// Where the demo's traders may order in one round, under a market's steps and bands.
+struct DemoQuoting {
+  let listing: Listing
+  /// A multiple of the price step; 0 if the step is far above the price.
+  let midTicks: Int64
+  private let lastTradeTicks: Int64
+
+  /// The middle stays in the inner half of every band. So a price that a user has pushed away returns trade by trade.
+  /// - Parameter lastTradeTicks: 0 ignores the bands.
+  init(_ listing: Listing, believedTicks: Int64, lastTradeTicks last: Int64) {
+    (self.listing, lastTradeTicks) = (listing, last)
+    let (bands, step) = (listing.terms.bands, listing.terms.priceStepTicks)
+    var mid = believedTicks
+    for side in [Side.buy, .sell] where last > 0 {
+      for band in [bands.limitPrices(of: side, lastTradeTicks: last), bands.fillPrices(of: side, lastTradeTicks: last)]
+      {
+        mid = max(mid, last - (last - band.lowerBound) / 2)
+        mid = min(mid, last + (band.upperBound - last) / 2)
+      }
+    }
+    midTicks = (mid + step / 2) / step * step
+  }
+
+  var stepTicks: Int64 { listing.terms.priceStepTicks }
+
+  func limitPrices(of side: Side) -> ClosedRange<Int64> {
+    listing.terms.bands.limitPrices(of: side, lastTradeTicks: lastTradeTicks)
+  }
+
+  /// A taker's limit: 0.5 % or three steps beyond the middle, as far as the band allows.
+  func takerTicks(of side: Side) -> Int64 {
+    let band = limitPrices(of: side)
+    let room = side == .buy ? band.upperBound - midTicks : midTicks - band.lowerBound
+    let steps = min(max(midTicks / 200 / stepTicks, 3), room / stepTicks)
+    return midTicks + (side == .buy ? steps : -steps) * stepTicks
+  }
+}
