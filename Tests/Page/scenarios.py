@@ -4,11 +4,12 @@ import re
 import sys
 import time
 
+import controls
 import money
 from playwright.sync_api import expect
 from support import Screen, chromium, flow, get, node, rialto, running
 
-PAGE_BYTES_MAX = 100_000
+PAGE_BYTES_MAX = 350_000
 REFUSED = r"status of 40[01]"
 DISCONNECTED = r"net::ERR_|WebSocket connection"
 HOSTILE_IDS = ["<script>alert(1)</script>", "<img src=x onerror=alert(1)>", "\"'`&amp;%41+ =", "🦊" * 9]
@@ -38,7 +39,7 @@ def empty_cluster(screen):
     expect(screen("#no-market")).to_contain_text(f"rialto flow random --to {node('n1')['address']} --rate 50")
 
 
-scenarios += money.SCENARIOS
+scenarios += money.SCENARIOS + controls.SCENARIOS
 
 
 @scenario
@@ -74,6 +75,7 @@ def trade_and_cancel(screen):
     expect(screen("#trades .row")).to_contain_text(["▲ 101.50"])
     expect(screen("#no-market")).to_be_hidden()
     for canvas in ["#candles", "#depth", "#timeline"]:
+        screen(canvas).scroll_into_view_if_needed()
         screen.until(f"{canvas} is painted", lambda: is_painted(screen, canvas))
     screen.load()
     screen("#instrument").select_option(label="ETH-USD")

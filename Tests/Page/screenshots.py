@@ -9,13 +9,15 @@ from playwright.sync_api import Browser, expect
 from support import RIALTO, Screen, chromium, flow
 
 # Long enough to fill the chart with candles of one second.
-FLOW_SECONDS = 60
+FLOW_SECONDS = 66
 
 
 def save(screen, directory, name):
     for width in [380, 1600]:
         for theme in ["dark", "light"]:
             screen.page.set_viewport_size({"width": width, "height": 1000})
+            # A chart is drawn only while it is in sight.
+            screen.page.set_viewport_size({"width": width, "height": screen("body").evaluate("b => b.scrollHeight")})
             screen.page.emulate_media(color_scheme=theme)
             screen.page.wait_for_timeout(400)
             screen.page.screenshot(path=directory / f"{name}-{width}-{theme}.png", full_page=True)
@@ -25,7 +27,7 @@ def demo(browser: Browser, directory: pathlib.Path) -> None:
     """page.png is the picture in the README."""
     with subprocess.Popen([RIALTO, "demo", "--port", "0", "--json"], stdout=subprocess.PIPE) as process:
         try:
-            screen = Screen(browser, height=1010, http=json.loads(process.stdout.readline())["http"])
+            screen = Screen(browser, height=1202, http=json.loads(process.stdout.readline())["http"])
             screen.page.wait_for_timeout(FLOW_SECONDS * 1000)
             price = float(screen("#bids button span").first.text_content())
             for order in [("Buy", "0.02", None, "take-1"), ("Sell", "0.01", None, "take-2"),
@@ -36,6 +38,12 @@ def demo(browser: Browser, directory: pathlib.Path) -> None:
             screen.button("Audit the ledger").click()
             expect(screen("#audit-verdict")).to_have_text("all money is accounted for")
             save(screen, directory, "demo")
+            screen.page.set_viewport_size({"width": 390, "height": 664})
+            screen.page.wait_for_timeout(400)
+            screen.page.screenshot(path=directory / "phone.png")
+            screen("nav a", has_text="Operator").click()
+            expect(screen("#subject")).to_be_visible()
+            save(screen, directory, "operator")
             screen.page.close()
         finally:
             process.terminate()

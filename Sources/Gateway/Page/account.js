@@ -63,7 +63,8 @@ function takeAccountEvent(state, event) {
     if (!state.facts?.rialto.ledgerAssets.includes(event.a)) loadBalances();
   } else if (event.x === "TRADE" && event.s === market.instrument?.symbol) {
     const { t: id, T: time, L: price, l: qty, n: commission, N: commissionAsset, m: isMaker, S } = event;
-    takeOwnTrades(state, [{ id, time, price, qty, commission, commissionAsset, isMaker, isBuyer: S === "BUY" }]);
+    const fees = { commission, commissionAsset, rebate: event.rebate, rebateAsset: event.rebateAsset };
+    takeOwnTrades(state, [{ id, time, price, qty, ...fees, isMaker, isBuyer: S === "BUY" }]);
   }
 }
 
@@ -121,14 +122,19 @@ function takeOwnTrades(state, trades) {
 
 const cells = count => element("li", "", ...Array.from({ length: count }, () => element("span")));
 
-function drawBalances() {
-  const balances = [...account.balances.values()];
-  show(byId("account-name"), account.facts ? `account ${account.facts.uid}` : "");
-  showList(byId("balances"), balances, ({ asset }) => asset, () => cells(3), (row, balance) => {
+function showBalances(list, balances) {
+  showList(list, balances, ({ asset }) => asset, () => cells(3), (row, balance) => {
     show(row.children[0], balance.asset + (balance.isCredit ? "*" : ""));
     showAligned(row.children[1], balance.free, balances.map(({ free }) => free));
     showAligned(row.children[2], balance.locked, balances.map(({ locked }) => locked));
   });
+}
+
+function drawBalances() {
+  const balances = [...account.balances.values()];
+  show(byId("account-name"), account.facts ? `account ${account.facts.uid}${isFrozen() ? ", frozen" : ""}` : "");
+  set(byId("own-statement"), "hidden", !account.facts);
+  showBalances(byId("balances"), balances);
   const trouble = keyTrouble || account.troubles.balances;
   const hasOthers = balances.some(({ isCredit }) => isCredit);
   const remark = hasOthers ? "* No money: the gateway adds up your trades in markets that are not funded." : "";
@@ -148,7 +154,8 @@ function drawActivity() {
     show(children[1], `${trade.isBuyer ? "Bought" : "Sold"} ${trimZeros(trade.qty)} at ${trade.price}`,
       trade.isBuyer ? "good" : "bad");
     show(children[2], trade.isMaker ? "maker" : "taker");
-    show(children[3], isZero(trade.commission) ? "none" : formatMoney(trade.commission, trade.commissionAsset));
+    const fee = isZero(trade.commission) ? "none" : formatMoney(trade.commission, trade.commissionAsset);
+    show(children[3], ...trade.rebate ? [`rebate ${formatMoney(trade.rebate, trade.rebateAsset)}`, "good"] : [fee]);
   });
   showList(byId("own-transfers"), account.transfers, ({ entry }) => entry, () => cells(4),
     ({ children }, transfer) => {

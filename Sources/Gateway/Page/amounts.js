@@ -24,6 +24,12 @@ function difference(one, other) {
 
 const isLess = (one, other) => difference(one, other).startsWith("-");
 
+/** The next multiple of `step` at or below a decimal, or at or above it. It has the step's decimals. */
+function roundToStep(decimal, step, isUp = false) {
+  const decimals = Math.max(decimalsOf(decimal), decimalsOf(step)), size = unitsOf(step, decimals);
+  return product(String((unitsOf(decimal, decimals) + (isUp ? size - 1n : 0n)) / size), step);
+}
+
 /** With separators and without trailing zeros, and never rounded: 1,000.5. */
 const formatExact = decimal => trimZeros(decimal).replace(/\d+/, whole => wholeNumbers.format(BigInt(whole)));
 const formatMoney = (decimal, asset) => `${formatExact(decimal)} ${asset}`;

@@ -1,4 +1,4 @@
-// Shared by the other scripts: elements, throttled drawing, canvases, requests and formats.
+// Shared by the other scripts: elements, throttled drawing, requests and formats.
 // The server joins all scripts into one module, in the order that CPage.c gives.
 
 const frameGapMilliseconds = 500;
@@ -69,62 +69,6 @@ function drawNow(...views) {
   for (const view of due) view();
 }
 
-// Canvases
-
-const colours = {};
-const charts = [];
-
-function readColours() {
-  const style = getComputedStyle(document.documentElement);
-  for (const name of ["panel", "line", "text", "muted", "accent", "good", "bad", "warn"]) {
-    colours[name] = style.getPropertyValue(`--${name}`);
-    colours[`${name}Tint`] = style.getPropertyValue(`--${name}-tint`);
-  }
-}
-
-/** Returns a view that clears the canvas and calls `paint(pen, width, height)` in CSS pixels. */
-function chart(id, paint) {
-  const canvas = byId(id);
-  const pen = canvas.getContext("2d");
-  let width = 0, height = 0;
-  function view() {
-    if (!width || !height) return;
-    set(canvas, "width", Math.round(width * devicePixelRatio));
-    set(canvas, "height", Math.round(height * devicePixelRatio));
-    pen.setTransform(devicePixelRatio, 0, 0, devicePixelRatio, 0, 0);
-    pen.clearRect(0, 0, width, height);
-    pen.font = "11px system-ui, sans-serif";
-    pen.textBaseline = "middle";
-    paint(pen, width, height);
-  }
-  new ResizeObserver(([entry]) => {
-    ({ width, height } = entry.contentRect);
-    view();
-  }).observe(canvas);
-  charts.push(view);
-  return view;
-}
-
-function box(pen, colour, x, y, width, height) {
-  pen.fillStyle = colour;
-  pen.fillRect(Math.round(x), Math.round(y), Math.max(1, Math.round(width)), Math.max(1, Math.round(height)));
-}
-
-function label(pen, text, x, y, align = "left", colour = colours.muted) {
-  pen.fillStyle = colour;
-  pen.textAlign = align;
-  pen.fillText(text, x, y);
-}
-
-/** At most about `count` round values from `low` to `high`, at least `stepMin` apart. */
-function axisValues(low, high, count, stepMin = 0) {
-  const rough = Math.max((high - low) / Math.max(1, count), stepMin);
-  const power = 10 ** Math.floor(Math.log10(rough));
-  const step = power * [1, 2, 5, 10].find(factor => power * factor >= rough * 0.999);
-  const first = Math.ceil(low / step);
-  return Array.from({ length: Math.floor(high / step) - first + 1 }, (_, index) => (first + index) * step);
-}
-
 // Requests
 
 let clockOffsetMilliseconds = 0;
@@ -135,13 +79,14 @@ const keepLargeIntegers = (_, value, context) =>
   typeof value === "number" && value > Number.MAX_SAFE_INTEGER ? context?.source ?? value : value;
 
 /** Returns the JSON answer. Throws an error with the API's `code` and `data`, or without them if no answer came. */
-async function request(path, options = {}, timeoutMilliseconds = 20_000) {
+async function request(path, { isFile, ...options } = {}, timeoutMilliseconds = 20_000) {
   let response, body;
   try {
     response = await fetch(path, { ...options, cache: "no-store", signal: AbortSignal.timeout(timeoutMilliseconds) });
+    if (isFile && response.ok) return await response.blob();
     body = JSON.parse(await response.text(), path.includes("signature=") ? keepLargeIntegers : undefined);
   } catch {
-    throw new Error("The node did not answer.");
+    throw new Error(isFile && response?.ok ? "The download broke off. Try again." : "The node did not answer.");
   }
   if (!response.ok) throw Object.assign(new Error(body.msg), { code: body.code, data: body.data });
   return body;
@@ -165,6 +110,10 @@ const formatCount = count => count == null ? "–" : wholeNumbers.format(count);
 function formatTime(milliseconds) {
   const date = new Date(milliseconds);
   return [date.getHours(), date.getMinutes(), date.getSeconds()].map(part => String(part).padStart(2, "0")).join(":");
+}
+
+function formatDate(milliseconds) {
+  return new Date(milliseconds - new Date(milliseconds).getTimezoneOffset() * 60_000).toISOString().slice(0, 10);
 }
 
 function formatDuration(milliseconds) {

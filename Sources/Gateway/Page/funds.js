@@ -12,10 +12,14 @@ const noteTransfer = (text, tone = "") => show(byId("transfer-note"), text, `not
 
 /** The key for deposits, withdrawals and audits, or null. Demo keys are no secret, and `demo-0` is their admin. */
 function adminKey() {
-  const key = ownKey();
-  if (account.facts?.canDeposit) return key;
-  return account.facts && key.name === `demo-${account.facts.uid}` && key.secret === key.name ? demoAdminKey : null;
+  if (!account.facts && !operator.isAdmin) return null;
+  return isDemoKey() ? demoAdminKey : operator.isAdmin || account.facts.canDeposit ? ownKey() : null;
 }
+
+const isDemoKey = ({ name, secret } = ownKey()) => /^demo-\d+$/.test(name) && secret === name;
+
+/** The account of a deposit or withdrawal that names none. */
+const usualParty = () => String((isOperating() ? operator.subject?.account : account.facts?.uid) ?? "");
 
 // Transfers
 
@@ -43,14 +47,15 @@ function drawTransferForm() {
   for (const radio of transferForm.type) {
     set(radio, "disabled", radio.value === "PAYMENT" ? facts?.canTrade === false : Boolean(facts) && !admin);
   }
-  if (facts?.canTrade && !admin) transferForm.type.value = "PAYMENT";
+  if (facts && !admin && !isOperating()) transferForm.type.value = "PAYMENT";
   const type = transferForm.type.value, isPayment = type === "PAYMENT";
   show(byId("party"), isPayment ? "To account" : "Account");
-  set(transferForm.party, "required", isPayment);
-  set(transferForm.party, "placeholder", isPayment ? "" : String(facts?.uid ?? ""));
+  set(transferForm.party, "required", isPayment || !usualParty());
+  set(transferForm.party, "placeholder", isPayment ? "" : usualParty());
   show(byId("send"), transferVerbs[type]);
-  set(byId("send"), "ariaDisabled", String(!facts || !(isPayment ? facts.canTrade : admin)));
-  const signer = !facts ? "" : !admin ? "deposits need an admin key"
+  set(byId("send"), "ariaDisabled", String(!(isPayment ? facts?.canTrade : admin)));
+  const signer = !facts ? "" : isPayment && isOperating() ? `from your own account, ${facts.uid}`
+    : !admin ? "deposits need an admin key"
     : admin === demoAdminKey && !isPayment ? "as demo-0, the demo's admin" : "";
   show(byId("signer"), signer);
   set(byId("run-audit"), "hidden", !admin);
@@ -76,15 +81,17 @@ function transferFlaw({ type, amount, party, id }) {
 async function sendTransfer() {
   if (isTransferring) return;
   if (connection === "gone") return noteTransfer("The node is gone. Use the page of another node.", "bad");
-  if (byId("send").ariaDisabled === "true") return noteTransfer(keyTrouble || "This API key may not do that.", "bad");
+  const obstacle = keyTrouble || (isFrozen() ? frozenNotice : "This API key may not do that.");
+  if (byId("send").ariaDisabled === "true") return noteTransfer(obstacle, "bad");
   const fields = Object.fromEntries(["type", "amount", "asset", "party"].map(name =>
     [name, transferForm[name].value.trim()]));
   fields.id = transferForm.id.value;
+  fields.party ||= usualParty();
   const flaw = transferFlaw(fields);
   if (flaw) return noteTransfer(flaw, "bad");
 
   const { party, ...parameters } = fields, isPayment = fields.type === "PAYMENT";
-  parameters[isPayment ? "toAccount" : "account"] = party || account.facts.uid;
+  parameters[isPayment ? "toAccount" : "account"] = party;
   const state = account, name = unsettled.name();
   const wasUnsettled = Boolean(unsettled.use(storage => storage.getItem(name)));
   unsettled.use(storage => storage.setItem(name, JSON.stringify(fields)));
@@ -107,9 +114,11 @@ async function sendTransfer() {
   else if (!failure && record.warnings) noteTransfer([tellTransfer(record), ...record.warnings].join(" "), "warn");
   else noteTransfer(record ? tellTransfer(record, failure) : explainTransfer(failure), failure ? "bad" : "good");
   loadTransfers();
+  refreshOperator();
 }
 
 function explainTransfer(error) {
+  if (error.code === -2015 && transferForm.type.value === "PAYMENT") return "Only a key with the scope trade may pay.";
   if (error.message.includes("'asset'")) return "An asset has up to 16 capitals, digits and - . _ /, such as USD.";
   if (error.message.includes("'amount'")) return "The amount may be at most 10^20.";
   return /'(toA|a)ccount'/.test(error.message) ? "No account has so large a number." : explain(error);

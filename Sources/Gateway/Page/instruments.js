@@ -1,6 +1,9 @@
 // The instruments with their status, fees and minimum, and the advice for a cluster or market that is empty.
 
-const statusBadges = { CANCEL_ONLY: ["cancel-only", "badge warn"], DELISTED: ["delisted", "badge bad"] };
+const statusBadges = {
+  POST_ONLY: ["post-only", "badge warn"], CANCEL_ONLY: ["cancel-only", "badge warn"],
+  DELISTED: ["delisted", "badge bad"],
+};
 
 /** Every instrument, oldest first, with the delisted ones. `name` is `BTC-USD`, and `symbol` the API's `BTCUSD`. */
 let instruments = [];
@@ -8,6 +11,7 @@ let instruments = [];
 let marketTrouble = "";
 let isLoadingInstruments = false;
 
+const fromListing = ({ symbol, name, ...terms }) => ({ ...terms, name: symbol, symbol: name });
 const isListed = instrument => instrument.status !== "DELISTED";
 
 /** A symbol may be defined again after its delisting, so the newest instrument has it. */
@@ -26,7 +30,7 @@ async function loadInstruments() {
   isLoadingInstruments = false;
   marketTrouble = answer ? "" : "Market data is unavailable on this node. See its state under Cluster.";
   if (!answer || !isWatching) return;
-  instruments = answer.map(({ symbol, name, ...terms }) => ({ ...terms, name: symbol, symbol: name }));
+  instruments = answer.map(fromListing);
 
   const before = market.instrument;
   const listed = instruments.filter(isListed);
@@ -43,7 +47,7 @@ async function loadInstruments() {
     // A market that is still loading holds the same object.
     Object.assign(before, chosen);
   }
-  drawSoon(drawTerms, drawTicket, drawEmptyState);
+  drawSoon(drawInstrumentForm, drawTicket, drawEmptyState);
 }
 
 function chooseInstrument() {
@@ -52,7 +56,7 @@ function chooseInstrument() {
   resetTicket(market.instrument);
   noteOrder(keyTrouble, "warn");
   drawMarket();
-  drawNow(drawTerms, drawTicket);
+  drawNow(drawInstrumentForm);
   watchMarket();
   loadOwnTrades();
 }
@@ -66,16 +70,6 @@ function drawPicker(chosen) {
   showList(picker, offered, ({ id }) => id, ({ id, name }) => new Option(name, id));
   set(picker, "value", chosen.id);
   set(picker, "disabled", false);
-}
-
-function drawTerms() {
-  if (!market.instrument) return;
-  const { status, funded, makerFee, takerFee, minNotional, quote } = market.instrument;
-  const badge = statusBadges[status];
-  show(byId("status"), ...badge ?? ["trading", "badge good"]);
-  set(byId("status"), "hidden", false);
-  show(byId("fees"), funded ? `${formatRate(makerFee)} / ${formatRate(takerFee)}` : "none: not funded");
-  show(byId("minimum"), funded && !isZero(minNotional) ? formatMoney(minNotional, quote) : "none");
 }
 
 // Advice
@@ -97,6 +91,7 @@ function adviceFor({ instrument, top }) {
       ["In a source checkout, put the program on your path first:", "PATH=$PWD/.build/release:$PATH"],
     ];
   }
+  if (instrument.status === "POST_ONLY") return [[`${instrument.name} has no trades, and is post-only.`, ""]];
   if (instrument.status !== "TRADING") return [[`${instrument.name} has no trades, and takes no orders.`, ""]];
   const missing = top.bids.length + top.asks.length ? "trades" : "orders";
   const options = (instrument.name === "BTC-USD" ? "" : ` --symbol ${instrument.name}`)

@@ -7,7 +7,7 @@ const tradesShown = 21;
 const streamedTradesPerSecondMax = 12;
 /** On a busy market these streams cost too much, and the page asks once a second instead. */
 const fastStreams = ["depth10@100ms", "aggTrade"];
-const candlesKept = 160;
+const candlesKept = 400;
 const intervalMilliseconds = { "1s": 1000, "1m": 60_000, "15m": 900_000, "1h": 3_600_000 };
 
 let market = emptyMarket();
@@ -84,7 +84,7 @@ function takeTrades(state, trades) {
   const unseen = trades.filter(trade => !state.trades.some(known => known.a === trade.a));
   state.newTrades += unseen.length;
   state.trades = [...state.trades, ...unseen].sort((one, other) => one.a - other.a).slice(-tradesShown);
-  drawSoon(drawTrades, drawTicker);
+  drawSoon(drawTrades, drawTicker, drawTicket);
 }
 
 /** A candle is [time, open, high, low, close, quantity]. */
@@ -138,7 +138,7 @@ const formatPrice = price => price.toFixed(decimalsOf(market.instrument.tick));
 const formatAmount = amount => amount >= 1000 ? formatCount(Math.round(amount)) : String(+amount.toPrecision(4));
 
 function drawMarket() {
-  drawNow(drawTicker, drawEmptyState, drawLadder, drawTrades, drawCandles, drawDepth);
+  drawNow(drawTicker, drawEmptyState, drawLadder, drawTrades, drawCandles, drawDepth, drawTicket);
 }
 
 function drawTicker() {
@@ -193,85 +193,3 @@ function drawTrades() {
     show(row.children[2], formatTime(trade.T));
   });
 }
-
-// Charts
-
-const drawCandles = chart("candles", (pen, width, height) => {
-  if (!market.candles.length) return;
-  const [newest, , , , lastPrice] = market.candles.at(-1);
-  const right = width - pen.measureText(formatPrice(lastPrice)).width - 20, bottom = height - 24, pitch = 9;
-  const interval = intervalMilliseconds[market.interval];
-  const x = time => Math.round(right - pitch - (newest - time) / interval * pitch);
-  const candles = market.candles.filter(([time]) => x(time) > 12);
-  const tick = +market.instrument.tick;
-  const low = Math.min(...candles.map(candle => candle[3])) - tick;
-  const high = Math.max(...candles.map(candle => candle[2])) + tick;
-  const quantityMax = Math.max(...candles.map(candle => candle[5]));
-  const y = price => 14 + (high - price) / (high - low) * (bottom * 0.82 - 14);
-
-  for (const price of axisValues(low, high, height / 45, tick)) {
-    box(pen, colours.line, 12, y(price), right - 12, 1);
-    if (Math.abs(y(price) - y(lastPrice)) > 14) label(pen, formatPrice(price), right + 8, y(price));
-  }
-  for (let time = newest - newest % (15 * interval); x(time) > 36; time -= 15 * interval) {
-    label(pen, formatTime(time).slice(0, interval > 1000 ? 5 : 8), x(time), bottom + 12, "center");
-  }
-  for (const [time, open, top, base, close, quantity] of candles) {
-    const tone = !quantity ? "muted" : close < open ? "bad" : "good";
-    const bar = quantity / quantityMax * bottom * 0.15, body = Math.abs(y(open) - y(close));
-    if (quantity) box(pen, colours.line, x(time) - 3, bottom - bar, 7, bar);
-    box(pen, colours[tone], x(time), y(top), 1, y(base) - y(top));
-    box(pen, colours[tone], x(time) - 3, y(Math.max(open, close)), 7, body);
-    // Rising candles are hollow, so that colour is not the only signal.
-    if (close > open && body > 3) box(pen, colours.goodTint, x(time) - 2, y(close) + 1, 5, body - 2);
-  }
-  box(pen, colours.accent, right + 3, y(lastPrice) - 9, width - right - 9, 18);
-  label(pen, formatPrice(lastPrice), right + 8, y(lastPrice), "left", colours.panel);
-});
-
-const drawDepth = chart("depth", (pen, width, height) => {
-  const { bids, asks } = market.depth;
-  if (!bids.length && !asks.length) return;
-  const tick = +market.instrument.tick;
-  const middle = (+(bids[0] ?? asks[0])[0] + +(asks[0] ?? bids[0])[0]) / 2;
-  // The outermost tenth of the levels is left out, since one far order would squeeze all others.
-  const reachOf = levels => levels.length ? Math.abs(levels[Math.floor(levels.length * 0.9)][0] - middle) : 0;
-  const reach = Math.max(reachOf(bids), reachOf(asks)) * 1.05 + 2 * tick;
-  const [bidSteps, askSteps] = [bids, asks].map(levels => {
-    let sum = 0;
-    return levels.filter(([price]) => Math.abs(price - middle) <= reach).map(level => [+level[0], sum += +level[1]]);
-  });
-  const total = Math.max(bidSteps.at(-1)?.[1] ?? 0, askSteps.at(-1)?.[1] ?? 0);
-  const left = 12, right = width - 56, bottom = height - 24;
-  const x = price => left + (price - middle + reach) / (2 * reach) * (right - left);
-  const y = sum => bottom - sum / total * (bottom - 12);
-
-  for (const sum of axisValues(0, total, 4)) {
-    box(pen, colours.line, left, y(sum), right - left, 1);
-    label(pen, formatAmount(sum), right + 8, y(sum));
-  }
-  for (const price of axisValues(middle - reach, middle + reach, width / 85, tick)) {
-    if (x(price) > 36) label(pen, formatPrice(price), x(price), bottom + 12, "center");
-  }
-  for (const [steps, levels, tone, edge] of [[bidSteps, bids, "good", left], [askSteps, asks, "bad", right]]) {
-    if (!steps.length) continue;
-    // Beyond the last level of a full snapshot the book is unknown, not flat.
-    const end = steps.length === depthLevels ? x(levels.at(-1)[0]) : edge;
-    let previous = 0;
-    pen.beginPath();
-    for (const [price, sum] of steps) {
-      pen.lineTo(x(price), y(previous));
-      pen.lineTo(x(price), y(previous = sum));
-    }
-    pen.lineTo(end, y(previous));
-    pen.strokeStyle = colours[tone];
-    pen.lineWidth = 3;
-    pen.lineJoin = "round";
-    pen.stroke();
-    pen.lineTo(end, bottom);
-    pen.fillStyle = colours[`${tone}Tint`];
-    pen.fill();
-    if (edge === left) label(pen, "bids", end + 6, bottom - 10, "left", colours.good);
-    else label(pen, "asks", end - 6, bottom - 10, "right", colours.bad);
-  }
-});

@@ -15,7 +15,10 @@ const reasonWords = {
   INSUFFICIENT_LIQUIDITY: "the book ran out", DELISTED: "the instrument was delisted",
   CANCEL_AFTER: "cancel-after ran out", DUPLICATE_ID: "another order has this client id",
   INVALID_AMOUNT: "the amount is 0, or exceeds what the ledger can hold", INVALID_TRANSFER: "it pays its own account",
-  TOO_MANY_ASSETS: "the ledger can hold no more assets",
+  TOO_MANY_ASSETS: "the ledger can hold no more assets", FROZEN: "the account is frozen",
+  EXECUTION_RULE_PRICE_RANGE_EXCEEDED: "stopped at the price band", OUTSIDE_PRICE_BAND: "outside the price band",
+  OFF_PRICE_STEP: "not a multiple of the price step", OFF_QUANTITY_STEP: "not a multiple of the quantity step",
+  TOO_MANY_ORDERS: "the account has too many open orders", WOULD_MATCH_IMMEDIATELY: "post-only, but it would trade",
 };
 
 const ticket = byId("ticket").elements;
@@ -25,6 +28,8 @@ const orders = new Map();
 const sendTimes = new Map();
 /** The current attempt to follow the account. Answers to an older one are dropped. */
 let orderWatch = null;
+/** The client id of the newest order from the form. A phone shows that order below the button. */
+let lastClientId = "";
 let wantsPriceSuggestion = false;
 /** Why the key cannot be used; empty if it can. */
 let keyTrouble = "";
@@ -44,7 +49,7 @@ const ownKey = () => enteredKey;
 
 /** Browsers offer `crypto.subtle` only to HTTPS and localhost. */
 async function signatureOf(payload, { name, secret }) {
-  if (!crypto.subtle) throw new Error("Trading from this page needs HTTPS or localhost.");
+  if (!crypto.subtle) throw new Error("Signing a request needs HTTPS or localhost.");
   if (!/^[!-~]+$/.test(name) || !secret) {
     throw Object.assign(new Error("Enter an API key and its secret."), { code: -2014 });
   }
@@ -54,22 +59,28 @@ async function signatureOf(payload, { name, secret }) {
 }
 
 /** Returns the query with time and signature. */
-async function sign(parameters, key, prefix = "") {
+async function sign(parameters, key, prefix = "", body = "") {
   const query = prefix + new URLSearchParams({ ...parameters, recvWindow: 20_000, timestamp: serverNow() });
-  return `${query}&signature=${await signatureOf(query, key)}`;
+  return `${query}&signature=${await signatureOf(query + body, key)}`;
 }
 
-async function signedRequest(method, path, parameters, { key = ownKey(), onSend } = {}) {
-  const query = await sign(parameters, key);
+async function signedRequest(method, path, parameters, { key = ownKey(), onSend, body } = {}) {
+  body &&= new URLSearchParams(body);
+  const query = await sign(parameters, key, "", body);
   onSend?.();
-  return request(`${path}?${query}`, { method, headers: { "X-MBX-APIKEY": key.name } });
+  return request(`${path}?${query}`, { method, body, headers: { "X-MBX-APIKEY": key.name } });
 }
 
 /** The API's texts are fixed for client libraries. This rewords those that a user of the form can cause. */
 function explain({ code, message }) {
-  const { tick, lot, name } = market.instrument ?? {};
-  if (message.includes("PRICE_FILTER")) return `The price must be a positive multiple of ${tick}, and not too large.`;
-  if (message.includes("LOT_SIZE")) return `The quantity must be a positive multiple of ${lot}, and not too large.`;
+  const { tick, lot, name, priceStep, quantityStep } = market.instrument ?? {};
+  const multiple = (what, step) => `The ${what} must be a positive multiple of ${trimZeros(step)}, and not too large.`;
+  if (message.includes("PRICE_FILTER")) return multiple("price", priceStep);
+  if (message.includes("LOT_SIZE")) return multiple("quantity", quantityStep);
+  if (message.includes("PERCENT_PRICE")) return explainBand();
+  if (message.includes("immediately match")) return `${name} is post-only, and this order would trade at once.`;
+  if (message.includes("disabled on this account")) return frozenNotice;
+  if (message.includes("MAX_NUM_ORDERS")) return "The account has too many open orders. Cancel one first.";
   if (message.includes("NOTIONAL")) return explainValue();
   if (message.includes("insufficient balance")) return explainShortfall();
   if (message.includes("Market is closed")) return `${name} takes no orders now. You can still cancel.`;
@@ -106,6 +117,7 @@ function explainShortfall(side = ticket.side.value, { base, quote } = market.ins
 function explainRejection({ reason, side, symbol }) {
   const isChosen = symbol === market.instrument?.symbol;
   if (reason.startsWith("INSUFFICIENT_")) return explainShortfall(side, instrumentOf(symbol));
+  if (reason === "OUTSIDE_PRICE_BAND" && isChosen) return explainBand(side);
   return reason === "BELOW_MINIMUM" && isChosen ? explainValue() : `The order was rejected: ${reasonInWords(reason)}.`;
 }
 
@@ -173,6 +185,7 @@ function takeOrder(update, isCatchingUp = false) {
   sendTimes.delete(update.clientOrderId);
   orders.set(update.orderId, Object.assign(order, update, { heardAt: now }));
   if (["DELISTED", "NOT_TRADING", "BELOW_MINIMUM"].includes(order.reason)) loadInstruments();
+  if (order.reason === "FROZEN") loadBalances();
   if (order.sentAt === undefined) return drawSoon(drawOrders);
   // The user waits for this change.
   order.needsHold ||= order.heldFor !== order.sentAt;
@@ -196,23 +209,25 @@ function changeKey() {
   keyTrouble = "";
   noteOrder("");
   resetTransfer();
+  resetOperator();
   drawNow(drawOrders, drawBalances, drawActivity, drawTicket, drawTransferForm, drawCancelAfter);
   watchOrders();
 }
 
 // The form
 
-function resetTicket({ base, quote, lot }) {
+function resetTicket({ base, quote, lot, quantityStep }) {
   show(byId("base"), `(${base})`);
   for (const id of ["quote", "amount-asset"]) show(byId(id), `(${quote})`);
-  ticket.quantity.value = decimalsOf(lot) > 1 ? fromUnits(unitsOf(lot), 1) : lot;
+  const usual = decimalsOf(lot) > 1 ? fromUnits(unitsOf(lot), 1) : lot;
+  ticket.quantity.value = trimZeros(roundToStep(usual, quantityStep, true));
   ticket.price.value = ticket.amount.value = "";
   wantsPriceSuggestion = true;
 }
 
 function suggestPrice(price) {
   if (wantsPriceSuggestion && !ticket.price.value && document.activeElement !== ticket.price) {
-    ticket.price.value = price;
+    ticket.price.value = priceOnStep(price);
     drawTicket();
   }
   wantsPriceSuggestion = false;
@@ -220,7 +235,7 @@ function suggestPrice(price) {
 
 function takePrice(price) {
   ticket.type.value = "LIMIT";
-  ticket.price.value = price;
+  ticket.price.value = priceOnStep(price);
   drawTicket();
 }
 
@@ -250,21 +265,23 @@ function drawTicket() {
   set(ticket.quantity, "placeholder", isMarket ? "or an amount" : "");
   show(byId("place"), isBuy ? "Place buy order" : "Place sell order");
   if (!market.instrument) return;
-  const { base, quote, funded, status } = market.instrument;
+  const { base, quote, funded } = market.instrument;
   const value = ticketValue(), balance = funded && account.balances.get(isBuy ? quote : base);
   const facts = [
     value && `Value ${formatMoney(value, quote)}`, balance && `Free ${formatMoney(balance.free, balance.asset)}`,
   ];
-  const closure = { CANCEL_ONLY: "Cancel-only: no new orders for now.", DELISTED: "Delisted: no more orders." }[status];
-  show(byId("ticket-facts"), closure ?? facts.filter(Boolean).join(" · "), closure ? "warn" : "");
+  const closure = ticketClosure();
+  show(byId("ticket-facts"), facts.filter(Boolean).join(" · "));
+  show(byId("ticket-warning"), closure || ticketWarning());
+  drawTerms();
   set(byId("place"), "ariaDisabled", String(Boolean(closure)));
 }
 
 async function placeOrder() {
   if (connection === "gone") return noteOrder("The node is gone. Use the page of another node.", "bad");
   if (!market.instrument) return noteOrder(marketTrouble || "Define an instrument first.", "bad");
-  if (market.instrument.status !== "TRADING") return noteOrder(explain({ message: "Market is closed" }), "bad");
-  const clientId = ticket.client.value || randomId();
+  if (!takesOrders(market.instrument)) return noteOrder(explain({ message: "Market is closed" }), "bad");
+  const clientId = lastClientId = ticket.client.value || randomId();
   const parameters = {
     symbol: market.instrument.symbol, side: ticket.side.value, type: ticket.type.value,
     newClientOrderId: clientId, finalWithin: 0,
@@ -320,14 +337,15 @@ function drawOrders() {
   const all = [...orders.values()].reverse();
   const ended = all.filter(order => order.final && !isOpen(order)).sort((a, b) => b.heardAt - a.heardAt);
   for (const order of ended.slice(endedOrdersKept)) orders.delete(order.orderId);
-  const kept = all.filter(order => orders.has(order.orderId));
-  const cut = kept.length > ordersShown ? `; newest ${ordersShown} shown` : "";
+  const kept = [...all.filter(order => !order.final || isOpen(order)), ...ended.slice(0, endedOrdersKept)];
+  const cut = kept.length > ordersShown ? `; first ${ordersShown} shown` : "";
   show(byId("open-count"), `${formatCount(kept.filter(isOpen).length)} open${cut}`);
   const create = ({ orderId }) => {
     const row = fromTemplate("order");
     row.querySelector("button").onclick = () => cancelOrder(orderId);
     return row;
   };
+  show(byId("last-order"), "");
   showList(byId("orders"), kept.slice(0, ordersShown), order => order.orderId, create, drawOrder);
 }
 
@@ -356,8 +374,13 @@ function drawOrder(row, order) {
   const reason = order.reason && reasonInWords(order.reason);
   const facts = [statusWords[order.status], traded, reason, order.correction && "corrected", order.id];
   show(details, [...facts, order.clientOrderId].filter(Boolean).join(" · "));
+  if (order.clientOrderId === lastClientId) {
+    const fate = [...facts.slice(0, 3), looksFinal ? "final" : "tentative"];
+    show(byId("last-order"), `${title.textContent}: ${fate.filter(Boolean).join(", ")}`);
+  }
   set(row.dataset, "final", String(looksFinal));
   set(cancel, "ariaLabel", `Cancel order ${order.id}`);
+  set(row, "className", isOpen(order) ? "" : "ended");
   set(row.dataset, "status", order.status);
   if (!isOpen(order) && document.activeElement === cancel) byId("orders-title").focus();
   set(cancel, "hidden", !isOpen(order));

@@ -50,6 +50,7 @@ async function onSignOfLife() {
   // Signing needs the node's time.
   await Promise.all([loadClock(), loadInstruments()]);
   if (isWatching) watchOrders();
+  refreshOperator();
 }
 
 function onHeartbeat(event) {
@@ -64,6 +65,7 @@ function onHeartbeat(event) {
     refreshMarket();
     if (market.instrument?.status !== "TRADING" || heartbeats % 3 === 0) loadInstruments();
     if (heartbeats % 3 === 1) refreshAccount();
+    if (heartbeats % 3 === 0) refreshOperator();
     if (heartbeats % 3 === 2) loadClock();
     if (account.cancelTime) drawSoon(drawCancelAfter);
     if (heartbeats % 2 === 0) drawSoon(drawTimeline);
@@ -117,9 +119,14 @@ byId("ladder").onclick = ({ target }) => {
   if (level) takePrice(level.firstChild.textContent);
 };
 byId("ticket").oninput = onTicketInput;
+byId("ticket").onkeydown = stepTicket;
+byId("zoom-in").onclick = () => zoomCandles(1);
+byId("zoom-out").onclick = () => zoomCandles(-1);
 byId("transfer").onchange = drawTransferForm;
 const submissions = {
   ticket: placeOrder, transfer: sendTransfer, "cancel-after": () => setCancelAfter(byId("seconds").value.trim()),
+  lookup: () => lookUp(byId("lookup").elements.account.value.trim()), "subject-terms": saveSubject,
+  "instrument-terms": saveInstrument, "add-key": addKey,
 };
 for (const [id, submit] of Object.entries(submissions)) {
   byId(id).onsubmit = event => {
@@ -135,6 +142,29 @@ byId("close-audit").onclick = () => {
   byId("run-audit").focus();
 };
 byId("keys").onchange = changeKey;
+for (const form of [byId("subject-terms"), byId("instrument-terms")]) {
+  form.oninput = () => markEdits(form);
+  form.querySelector(".discard").onclick = () => {
+    discardEdits(form);
+    show(form.nextElementSibling, "");
+  };
+}
+for (const button of document.querySelectorAll(".close")) button.onclick = () => button.closest("dialog").close();
+byId("own-statement").onclick = () => offerStatement(account.facts.uid, ownKey());
+byId("subject-statement").onclick = () => offerStatement(operator.subject.account, adminKey());
+byId("freeze").onclick = toggleFreeze;
+byId("key-filter").oninput = drawKeys;
+byId("reload-keys").onclick = () => loadKeys();
+byId("forget-key").onclick = () => {
+  forgetNewKey();
+  byId("add-key").elements.label.focus();
+};
+// The fragment names the view, so this link must not change it.
+byId("connection").onclick = event => {
+  event.preventDefault();
+  byId("cluster").focus();
+};
+window.onhashchange = showView;
 byId("cluster").onclick = ({ target }) => {
   if (target.dataset.action) runDemoAction(target);
 };
@@ -148,5 +178,5 @@ document.onvisibilitychange = () => document.hidden ? disconnect() : connect();
 readColours();
 drawTicket();
 resetTransfer();
-drawTransferForm();
+showView();
 if (!document.hidden) connect();

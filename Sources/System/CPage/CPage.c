@@ -11,6 +11,7 @@ static const unsigned char style[] = {
     0};
 
 static const unsigned char script[] = {
+#embed "../../Gateway/Page/Chart.js/chart.min.js" suffix(,)
 #embed "../../Gateway/Page/base.js" suffix(,)
 #embed "../../Gateway/Page/amounts.js" suffix(,)
 #embed "../../Gateway/Page/instruments.js" suffix(,)
@@ -19,6 +20,11 @@ static const unsigned char script[] = {
 #embed "../../Gateway/Page/account.js" suffix(,)
 #embed "../../Gateway/Page/funds.js" suffix(,)
 #embed "../../Gateway/Page/cluster.js" suffix(,)
+#embed "../../Gateway/Page/charts.js" suffix(,)
+#embed "../../Gateway/Page/terms.js" suffix(,)
+#embed "../../Gateway/Page/dialogs.js" suffix(,)
+#embed "../../Gateway/Page/operator.js" suffix(,)
+#embed "../../Gateway/Page/keys.js" suffix(,)
 #embed "../../Gateway/Page/start.js" suffix(,)
     0};
 

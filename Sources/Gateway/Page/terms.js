@@ -1,0 +1,84 @@
+// The terms that bind the user's orders: fees, minimum, steps, price bands, status and a freeze.
+// The form only warns. The book decides, since the last trade may change before the order arrives.
+
+/** The API's names of a band's multipliers, without `Down` and `Up`. */
+const bandNames = {
+  limit: { BUY: "bidMultiplier", SELL: "askMultiplier" }, fill: { BUY: "bidLimitMult", SELL: "askLimitMult" },
+};
+const frozenNotice = "This account is frozen: it cannot order, pay or withdraw. Ask the operator.";
+
+const isFrozen = () => Boolean(account.facts?.rialto.frozen);
+const takesOrders = ({ status }) => status === "TRADING" || status === "POST_ONLY";
+
+/** The lowest and highest price of a band around the last trade. A missing end is null. */
+function bandOf(kind, side, { instrument, trades } = market) {
+  return ["Down", "Up"].map(end => {
+    const multiplier = instrument[bandNames[kind][side] + end], last = trades.at(-1)?.p;
+    return multiplier && last ? roundToStep(product(last, multiplier), instrument.tick, end === "Down") : null;
+  });
+}
+
+const formatBand = ([low, high]) => low && high ? `${low} to ${high}` : low ? `from ${low}` : high && `up to ${high}`;
+
+/** Why the form can place no order at all; empty if it can. */
+function ticketClosure() {
+  if (isFrozen()) return frozenNotice;
+  const closures = { CANCEL_ONLY: "Cancel-only: no new orders for now.", DELISTED: "Delisted: no more orders." };
+  return closures[market.instrument.status] ?? "";
+}
+
+/** Why the book is likely to reject the order in the form; empty if there is no such reason. */
+function ticketWarning() {
+  const { priceStep, quantityStep, status } = market.instrument;
+  const price = ticket.type.value === "LIMIT" ? ticket.price.value.trim() : "";
+  const isOff = (text, step) => isDecimal(text) && isLess(roundToStep(text, step), text);
+  if (isOff(price, priceStep)) return `The price must be a multiple of ${trimZeros(priceStep)}.`;
+  if (isOff(ticket.quantity.value.trim(), quantityStep)) {
+    return `The quantity must be a multiple of ${trimZeros(quantityStep)}.`;
+  }
+  const [low, high] = bandOf("limit", ticket.side.value);
+  if (isDecimal(price) && (low && isLess(price, low) || high && isLess(high, price))) return explainBand();
+  return status === "POST_ONLY" ? "Post-only: an order that would trade at once is rejected." : "";
+}
+
+function explainBand(side = ticket.side.value) {
+  return `The price is outside the band (${formatBand(bandOf("limit", side)) ?? "around the last trade"}).`;
+}
+
+/** A price of the book may be off the step. It is rounded in the user's favour. */
+function priceOnStep(price) {
+  const rounded = roundToStep(price, market.instrument.priceStep, ticket.side.value === "SELL");
+  return isZero(rounded) ? market.instrument.priceStep : rounded;
+}
+
+/** The arrow keys move the price or the quantity to the next step. */
+function stepTicket(event) {
+  const { target, key } = event, step = market.instrument?.[`${target.name}Step`];
+  if (!step || !["ArrowUp", "ArrowDown"].includes(key) || !isDecimal(target.value)) return;
+  event.preventDefault();
+  const isUp = key === "ArrowUp";
+  const next = difference(roundToStep(target.value, step, !isUp), isUp ? `-${step}` : step);
+  if (isLess("0", next)) target.value = next;
+  drawTicket();
+}
+
+function drawTerms() {
+  if (!market.instrument) return;
+  const { status, funded, makerFee, takerFee, minNotional, quote, priceStep, quantityStep } = market.instrument;
+  const own = account.facts?.rialto ?? {};
+  show(byId("status"), ...statusBadges[status] ?? ["trading", "badge good"]);
+  set(byId("status"), "hidden", false);
+  const rates = funded && `${formatRate(own.makerFee ?? makerFee)} / ${formatRate(own.takerFee ?? takerFee)}`;
+  const terms = {
+    fees: rates || "none: not funded",
+    minimum: funded && !isZero(minNotional) ? formatMoney(minNotional, quote) : "none",
+    steps: `${trimZeros(priceStep)} / ${trimZeros(quantityStep)}`,
+    "limit-band": formatBand(bandOf("limit", ticket.side.value)),
+    "fill-band": formatBand(bandOf("fill", ticket.side.value)),
+    cap: own.maxOpenOrders == null ? "" : `at most ${formatCount(own.maxOpenOrders)}`,
+  };
+  for (const [id, text] of Object.entries(terms)) {
+    show(byId(id), text ?? "");
+    set(byId(id).parentElement, "hidden", !text);
+  }
+}
