@@ -31,7 +31,8 @@ extension AccountCommand {
     @Option(help: ArgumentHelp("A public key in PEM: Ed25519, or RSA with 2048 or 4096 bits.", valueName: "file"))
     var publicKey: String?
     @Option(help: "New orders per second. (default: the account's limit, if any)") var ordersPerSecond: Int?
-    @Option(help: "Orders that rest in the book. (default: the account's limit, if any)") var openOrders: Int?
+    @Option(help: "Open orders, as each node estimates them. Prefer the exact `account set --max-open-orders`.")
+    var openOrders: Int?
     @Option(help: "Connections and WebSockets. (default: the account's limit, if any)") var sockets: Int?
     @Option(help: "A comment to keep with the key.") var comment: String?
     @Option(help: ArgumentHelp("Write the key to this new file instead of printing its secret.", valueName: "file"))

@@ -142,13 +142,3 @@ extension AccountCommand {
     Output.result(asJSON: asJSON, json, lines)
   }
 }
-
-extension RialtoClient {
-  /// The terms of this connection's account. Before rules 4, every account has the usual ones.
-  func ownTerms() async throws(ClientError) -> AccountTerms {
-    do { return try await usage(of: account).terms } catch {
-      guard case .requestRefused(let refusal) = error, refusal.cause == .unsupported else { throw error }
-      return AccountTerms()
-    }
-  }
-}

@@ -4,7 +4,7 @@ import Server
 
 struct AccountCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "account", abstract: "Add, list and remove account keys, and set limits and shares.",
+    commandName: "account", abstract: "Manage accounts: keys, limits, fees and freezes.",
     discussion: """
       A secure cluster keeps its keys itself. Change them at any member, as an admin; the other members and all \
       gateways follow within two seconds, and close the connections of removed keys.
@@ -136,8 +136,10 @@ struct AccountCommand: ParsableCommand {
       discussion: """
         Limits that you do not name stay as they are. They hold for all keys of the account, also for those in a file.
 
+        Each node enforces them by itself. To cap open orders exactly, use `rialto account set --max-open-orders`.
+
         Example:
-          rialto account limit --account 7 --sockets 8 --open-orders none --data n1
+          rialto account limit --account 7 --orders-per-second 100 --data n1
         """)
 
     struct Value: ExpressibleByArgument {
@@ -151,7 +153,7 @@ struct AccountCommand: ParsableCommand {
 
     @Option(help: "The account.") var account: UInt64
     @Option(help: "New orders per second: 1 to 1000000000, or none.") var ordersPerSecond: Value?
-    @Option(help: "Orders that rest in the book: 1 to 1000000000, or none.") var openOrders: Value?
+    @Option(help: "Open orders, as each node estimates them: 1 to 1000000000, or none.") var openOrders: Value?
     @Option(help: "Connections and WebSockets: 1 to 1000000000, or none.") var sockets: Value?
     @OptionGroup var member: MemberOptions
     @Flag(help: "Print the result as one JSON object on one line.") var json = false

@@ -32,7 +32,8 @@ struct FundsCommand: AsyncParsableCommand {
     func run() async throws {
       let client = try await nodes.connectToRead()
       let funds = try await client.funds(level: read.level(usual: .final))
-      if (try? await client.ownTerms())?.isFrozen == true {
+      let conditions = try? await client.conditions(of: funds.account, in: .none, level: read.level(usual: .final))
+      if conditions?.usage.terms.isFrozen == true {
         Output.note("account \(funds.account) is frozen: it cannot trade, pay or withdraw")
       }
       await client.close()

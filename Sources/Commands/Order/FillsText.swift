@@ -28,7 +28,10 @@ struct FillsText {
       if final.count == HistoryWindow.countMax, fills.count > final.count {
         return Output.note("fees are not shown for an order of more than \(final.count.grouped) fills")
       }
-      let own = final.count < fills.count ? try await client.ownTerms() : AccountTerms()
+      var own = AccountTerms()
+      if final.count < fills.count {
+        own = try await client.conditions(of: client.account, in: market, level: .tentative).usage.terms
+      }
       let (maker, taker) = (own.makerFee ?? funding.makerFee, own.takerFee ?? funding.takerFee)
       charges = fills.enumerated().map { [side] place, fill in
         let (isFinal, ticks, lots) = (place < final.count, fill.priceTicks, fill.quantityLots)

@@ -45,10 +45,12 @@ struct OrderAdvice {
     return [error.message, error.advice].compactMap(\.self).joined(separator: ". ")
   }
 
+  private func conditions() async -> OrderConditions? {
+    try? await client.conditions(of: account, in: listing.dot, level: .tentative)
+  }
+
   private func band(_ verb: String, _ prices: (Side, Int64) -> ClosedRange<Int64>) async -> String? {
-    guard let last = try? await client.trades(symbol: symbol, count: 1, level: .tentative).first?.priceTicks else {
-      return nil
-    }
+    guard let last = await conditions()?.lastTradeTicks, last > 0 else { return nil }
     let (band, tick) = (prices(side, last), listing.instrument.tick)
     let end = band.upperBound < Limits.priceTicksMax ? "to \(tick.decimal(band.upperBound))" : "up"
     return "The last trade is now \(tick.decimal(last)), so a \(side.word) \(verb) "
@@ -56,7 +58,7 @@ struct OrderAdvice {
   }
 
   private func caps() async -> String? {
-    guard let used = try? await client.usage(of: account) else { return nil }
+    guard let used = await conditions()?.usage else { return nil }
     let open = used.terms.openOrdersMax.map { "\(used.openOrders.grouped) of \($0.grouped) open orders, and " } ?? ""
     return "It now has \(open)\(used.unbackedOrders.grouped) of \(used.terms.unbackedOrdersMax.grouped) "
       + "stop buys without a --price."

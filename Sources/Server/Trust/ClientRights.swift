@@ -55,11 +55,12 @@ extension Query {
     case .money(.movements(let range)): range.account == acting ? .read : .admin
     case .money(.externalTransfers(let search)): search.account == acting ? .read : .admin
     // An order's fees depend on its account's own rates.
-    case .money(.usage(let account)): account != acting ? .admin : key.scopes.allows(.orders) ? .orders : .read
+    case .money(.usage(let account)), .money(.conditions(let account?, _, _)):
+      account != acting ? .admin : key.scopes.allows(.orders) ? .orders : .read
     // A repeated payment ends with a look at the first one.
     case .money(.transfer(_, let owner)): owner ?? acting != acting ? .admin : key.scopes == .trade ? .trade : .read
     case .history(.order), .history(.orders), .history(.accountTrades), .history(.holdings): .read
-    case .money(.conditions(let account, _, _)): account == nil ? [] : account == acting ? .read : .admin
+    case .money(.conditions(nil, _, _)): []
     case .backup, .export, .keys, .money(.audit), .paidOut, .olderHistory, .present(.piece), .candidate: .admin
     case .leave, .fault, .damage, .slowSyncs, .comparison, .members, .adminEntries: .admin
     }
