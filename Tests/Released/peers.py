@@ -184,6 +184,9 @@ def inspect_newer_rules(cluster, new, old):
     assert stop["reason"] == "insufficientFunds", stop
     assert "insufficientFunds" in cluster.rialto(old, "order", "show", stop["id"], "--account", 1, at="n1")
     cluster.rialto(old, "explain", stop["id"], at="n1")
+    deposit = cluster.rialto(old, "funds", "deposit", 1, "EUR", "--account", 1, "--id", "named", "--json", at="n1")
+    explained = cluster.rialto(old, "explain", json.loads(deposit)["entry"], "--json", at="n1")
+    assert json.loads(explained)["batch"]["signed"], explained
     cluster.rialto(old, "funds", "audit", at="n1")
     assert stop["id"] in cluster.rialto(old, "export", "orders", at="n1")
     cluster.rialto(old, "backup", "backup", at="n1")

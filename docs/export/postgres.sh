@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Keeps a table in PostgreSQL up to date with a cluster. Each row arrives once, whatever crashes.
-#   postgres.sh fills|orders|transfers --to a:7001,b:7001,c:7001
+#   postgres.sh fills|orders|transfers|admin --to a:7001,b:7001,c:7001
 # Options go to `rialto export`. PGHOST, PGUSER and PGDATABASE name the database, as for psql.
 set -uo pipefail
 
@@ -14,7 +14,10 @@ case $table in
     post_only boolean, stp text, placed timestamptz, triggered timestamptz, filled numeric, status text, reason text' ;;
   transfers) columns='entry text, id text, type text, from_account numeric, to_account numeric, asset text,
     amount numeric, status text, reason text' ;;
-  *) echo 'usage: postgres.sh fills|orders|transfers [options of rialto export]' >&2 && exit 2 ;;
+  admin) columns='entry text, author text, author_fingerprint text, via text, via_fingerprint text, action text,
+    account numeric, to_account numeric, symbol text, asset text, amount numeric, id text, terms text, status text,
+    reason text' ;;
+  *) echo 'usage: postgres.sh fills|orders|transfers|admin [options of rialto export]' >&2 && exit 2 ;;
 esac
 
 # Commits need not wait for the disk: rows that a crash loses are the last ones, and are exported again.

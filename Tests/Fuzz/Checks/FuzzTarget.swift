@@ -73,7 +73,7 @@ struct FuzzTarget: Sendable {
     FuzzTarget("request", input: "frame type u8, body of a client's frame", check: ClientChecks.request),
     FuzzTarget("message", input: "frame type u8, body of a frame to a client", check: ClientChecks.message),
     FuzzTarget(
-      "money", input: "which u8 (question, answer, funds update, catalog update), its bytes",
+      "money", input: "which u8 (question, answer, funds update, catalog update, admin page), its bytes",
       allocationBytesPerByte: 512, check: MoneyMessageChecks.message),
     FuzzTarget("history", input: "which u8 (question, page, hash, progress), its bytes", check: HistoryChecks.message),
     FuzzTarget("export", input: "which u8 (question, answer, cursor), its bytes", check: ExportChecks.message),

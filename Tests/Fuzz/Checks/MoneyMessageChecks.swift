@@ -8,6 +8,7 @@ enum MoneyMessageChecks {
   @Sendable static func message(_ input: [UInt8]) throws(Finding) -> Bool {
     guard let which = input.first else { return false }
     let bytes = Array(input.dropFirst())
+    if which == 4 { return try check(AdminPage.self, bytes) }
     return switch which % 4 {
     case 0: try check(MoneyQuestion.self, bytes)
     case 1: try check(MoneyAnswer.self, bytes)

@@ -374,7 +374,10 @@ extension Seeds {
     let funds: [UInt8] = [2] + FundsUpdate(stamp: stamp, balances: balances, transfers: records).bytes
     let catalog: [UInt8] =
       [3] + CatalogUpdate(listings: engine.listings, assets: engine.assets, isTruncated: true).bytes
-    return questions.map { [0] + $0.bytes } + answers.map { [1] + $0.bytes } + [funds, catalog]
+    var change = AdminEntry(number: 1, entry: .none, stamp: stamp, action: "set-account")
+    (change.author, change.terms) = (KeyName(label: "alice", fingerprint: "0123abcd"), "frozen=yes")
+    let changes: [UInt8] = [4] + AdminPage(entries: [change]).bytes
+    return questions.map { [0] + $0.bytes } + answers.map { [1] + $0.bytes } + [funds, catalog, changes]
   }
 
   /// Answers to what the session of the check has asked: see `ClientChecks`.
