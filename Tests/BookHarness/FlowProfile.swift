@@ -47,6 +47,8 @@ struct FlowProfile: Sendable, CustomTestStringConvertible {
 
   /// Rules 4 are adopted in most seeds, as they are in flows with money.
   var withShares = false
+  /// An operator changes the terms of accounts and instruments.
+  var withControls = false
 
   var testDescription: String { name }
 
@@ -126,4 +128,19 @@ struct FlowProfile: Sendable, CustomTestStringConvertible {
     amends: 10, cancelAlls: 2, pauses: 20, resubmitted: 300)
 
   static let funded = [money, poorStops, halts, extremeMoney, deadlines]
+
+  /// Funded orders of every kind, while an operator changes terms.
+  static let controls = FlowProfile(
+    name: "controls", withIDs: false, money: MoneyProfile(changes: 10, cancelAfters: 3, depositLots: 200), orders: 72,
+    cancels: 5, amends: 22, cancelAlls: 0, markets: 14, invalid: 10, pauses: 2, withControls: true)
+  /// The same without money, and with void orders that come again around freezes.
+  static let freezes = FlowProfile(
+    name: "freezes", withAges: true, orders: 74, cancels: 6, amends: 18, cancelAlls: 0, invalid: 10, pauses: 30,
+    resubmitted: 200, withControls: true)
+  /// Stops and amends in a book that is wider than its bands.
+  static let bands = FlowProfile(
+    name: "bands", prices: 16, withIDs: false, orders: 62, cancels: 1, amends: 36, cancelAlls: 0, stops: 22,
+    stopLimits: 10, tillDate: 30, invalid: 5, extreme: 0, pauses: 0, withControls: true)
+
+  static let controlled = [controls, freezes, bands]
 }

@@ -22,9 +22,11 @@ struct MarketFlow {
   /// The newest orders that may rest.
   private var placed: [(dot: Dot, account: AccountID, id: ClientOrderID)] = []
   private var money: MoneyFlow?
+  private var controls: ControlsFlow?
 
   /// - Parameter profile: nil for an instrument that is not funded.
-  init(seed: UInt64, _ profile: MoneyProfile? = nil) {
+  init(seed: UInt64, _ profile: MoneyProfile? = nil, withControls: Bool = false) {
+    controls = withControls ? ControlsFlow(seed: seed) : nil
     generator = SeededGenerator(seed: seed)
     money = profile.map { MoneyFlow(seed: seed, $0, markets: 1, entryMilliseconds: 2) }
   }
@@ -47,6 +49,7 @@ struct MarketFlow {
   }
 
   private mutating func command(_ dot: Dot) -> EngineCommand {
+    if let command = controls?.command(instruments: money?.instruments ?? [Self.instrument]) { return command }
     let ticks = middle + Int64(generator.below(24)) - 12
     let lots = Int64(1 + generator.below(20))
     let share = generator.below(8)

@@ -68,6 +68,10 @@ enum OracleComparison {
       if engine.usage(of: account) != oracle.usage(of: account) {
         return "account \(account) has used \(engine.usage(of: account))"
       }
+      let (row, open) = (engine.controls.find(account.value), oracle.orders(of: account).count)
+      if row != noSlot, engine.controls[row].openOrders != open {
+        return "account \(account) has \(open) open orders, and its cap counts \(engine.controls[row].openOrders)"
+      }
       if engine.deadline(of: account) != oracle.deadlines.first(where: { $0.account == account }) {
         return "account \(account) has another deadline"
       }

@@ -25,6 +25,7 @@ struct RandomFlow {
   private var defined: [Dot] = []
   private var money: MoneyFlow?
   private var shares: SharesFlow?
+  private var controls: ControlsFlow?
   /// The newest orders, and the newest that show less than they have or wait.
   private var placed: [(dot: Dot, order: Order)] = []
   private var special: [(dot: Dot, order: Order)] = []
@@ -34,6 +35,7 @@ struct RandomFlow {
     self.profile = profile
     money = profile.money.map { MoneyFlow(seed: seed, $0, markets: 2, entryMilliseconds: 200) }
     if profile.money != nil || profile.withShares { shares = SharesFlow(seed: seed) }
+    if profile.withControls { controls = ControlsFlow(seed: seed) }
   }
 
   mutating func entries(_ count: Int) -> [Entry] { (0..<count).map { _ in next() } }
@@ -64,6 +66,7 @@ struct RandomFlow {
 
   private mutating func command(_ dot: Dot) -> EngineCommand? {
     if let command = shares?.command() { return command }
+    if let command = controls?.command(instruments: defined) { return command }
     if let command = money?.command(dot, priceTicks: 1000) {
       defined = money?.instruments ?? []
       return command

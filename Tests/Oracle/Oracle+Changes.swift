@@ -125,6 +125,9 @@ extension Oracle {
       events.append(.cancelled(order: order.dot, reason: .requested, openLots: order.openLots))
       return
     }
+    if let cause = books[place.book].offStep(amend.priceTicks ?? 0, amend.quantityLots ?? 0) {
+      return reject(dot, cause, order.dot)
+    }
     let price = amend.priceTicks ?? order.priceTicks
     if hasLimit && Self.overflows(price, open) { return reject(dot, .notionalOverflow, order.dot) }
     if Self.showsTooLittle(open, order.displayLots) { return reject(dot, .invalidDisplay, order.dot) }
@@ -137,6 +140,7 @@ extension Oracle {
     }
     if open < openBefore && isReducedTooFar(order, place.book) { return reject(dot, .belowMinimum, order.dot) }
     if order.postOnly && !keepsPlace && wouldTrade(order, place.book) { return reject(dot, .wouldTrade, order.dot) }
+    if breaksPostOnly(order, place.book) { return reject(dot, .wouldTrade, order.dot) }
     events.append(
       .amended(order: order.dot, by: dot, priceTicks: price, openLots: open, reducedLots: openBefore - open))
     if keepsPlace {

@@ -22,7 +22,12 @@ extension Oracle {
     let leaves = ownTerms.map { account, terms in
       var leaf = Node(16)
       leaf.writer.writeFixed(account.value)
-      for cap in [terms.unbackedOrdersMax, terms.paymentsMax, terms.refusedPaymentsMax] { leaf.writer.writeFixed(cap) }
+      for cap in [terms.unbackedOrdersMax, terms.paymentsMax, terms.refusedPaymentsMax] { leaf.writer.writeVarint(cap) }
+      leaf.writer.write(UInt8(terms.isFrozen ? 1 : 0))
+      leaf.put(optional: terms.openOrdersMax)
+      for rate in [terms.makerFee?.signedBillionths, terms.takerFee?.signedBillionths] {
+        leaf.put(optional: rate.map { UInt64($0.magnitude) + ($0 < 0 ? 0x8000_0000 : 0) })
+      }
       return (price: account.value, hash: leaf.hash)
     }
     var node = Node(17)
@@ -49,13 +54,18 @@ extension Oracle {
       let stops = book.stops[side.int].map { ($0.order, $0.order.stopPriceTicks, $0.key as OrderKey?) }
       node.writer.write(stops.isEmpty ? .zero : sideNode(side.rawValue + 2, stops))
     }
-    if book.status != .trading || book.instrument.funding != nil { node.writer.write(book.status.rawValue) }
+    let hasTerms = book.terms != TradingTerms()
+    if book.status != .trading || book.instrument.funding != nil || hasTerms { node.writer.write(book.status.rawValue) }
     if let funding = book.instrument.funding {
       for asset in [funding.base, funding.quote] { node.put(padded: asset.description) }
       for fee in [funding.makerFee, funding.takerFee] {
         node.writer.writeFixed(fee.billionths + (funding.hasExactFees ? 1 << 30 : 0))
       }
       node.writer.writeFixed(funding.minNotional.units)
+    }
+    if hasTerms {
+      for step in [book.terms.priceStepTicks, book.terms.quantityStepLots] { node.writer.writeSigned(step) }
+      for bound in PriceBound.allCases { node.put(optional: book.terms.bands[bound].map { UInt64($0.millionths) }) }
     }
     return node.hash
   }
@@ -389,6 +399,11 @@ private struct Node {
     for hash in hashes { writer.write(hash) }
   }
 
+  mutating func put(optional number: UInt64?) {
+    writer.write(UInt8(number == nil ? 0 : 1))
+    if let number { writer.writeVarint(number) }
+  }
+
   /// A symbol or an asset.
   mutating func put(padded name: String) {
     writer.write(Array(name.utf8) + [UInt8](repeating: 0, count: 16 - name.utf8.count))
@@ -398,10 +413,7 @@ private struct Node {
   mutating func put(_ record: TransferRecord) {
     let transfer = record.transfer
     writer.writePrefixed(transfer.id.utf8)
-    for account in [transfer.ends.from, transfer.ends.to] {
-      writer.write(UInt8(account == nil ? 0 : 1))
-      if let account { writer.writeVarint(account.value) }
-    }
+    for account in [transfer.ends.from, transfer.ends.to] { put(optional: account?.value) }
     writer.writeVarint(UInt64(transfer.amount.units % (1 << 64)))
     writer.writeVarint(UInt64(transfer.amount.units / (1 << 64)))
     writer.writePrefixed(Array(transfer.asset.description.utf8))

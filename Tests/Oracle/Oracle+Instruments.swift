@@ -11,7 +11,7 @@ extension Oracle {
     if let funding = instrument.funding {
       let (step, rest) = instrument.step
       if funding.base == funding.quote || Wide(funding.minNotional) > Self.amountMax || rest != 0
-        || step > Self.amountMax
+        || step > Self.amountMax || funding.makerFee < .zero || funding.takerFee < .zero
       {
         return reject(dot, .invalidInstrument)
       }
@@ -28,17 +28,24 @@ extension Oracle {
   mutating func apply(_ change: InstrumentChange, _ dot: Dot) {
     guard let book = book(change.instrument) else { return reject(dot, .unknownInstrument) }
     if books[book].status == .delisted { return reject(dot, .notTrading) }
-    if var funding = books[book].instrument.funding {
+    var instrument = books[book].instrument
+    let rates = [change.makerFee, change.takerFee].compactMap { $0 }
+    if var funding = instrument.funding {
       let wereExact = funding.hasExactFees
       funding.makerFee = change.makerFee ?? funding.makerFee
       funding.takerFee = change.takerFee ?? funding.takerFee
       funding.hasExactFees = wereExact || change.makesFeesExact
       funding.minNotional = change.minNotional ?? funding.minNotional
       if Wide(funding.minNotional) > Self.amountMax { return reject(dot, .invalidAmount) }
-      books[book].instrument.funding = funding
-    } else if change != InstrumentChange(instrument: change.instrument, status: change.tradingStatus) {
+      instrument.funding = funding
+    } else if !rates.isEmpty || change.minNotional != nil || change.makesFeesExact {
       return reject(dot, .notFunded)
     }
+    guard rates.allSatisfy({ $0 >= .zero }), let terms = Self.terms(books[book].terms, after: change.terms) else {
+      return reject(dot, .invalidTerms)
+    }
+    books[book].instrument = instrument
+    books[book].terms = terms
     books[book].status = change.tradingStatus ?? books[book].status
     events.append(.done(entry: dot))
     if change.tradingStatus == .delisted { cancel(open.filter { $0.instrument == change.instrument }, .delisted) }
@@ -57,5 +64,11 @@ extension Oracle {
   func book(_ instrument: Dot) -> Int? { books.firstIndex { $0.dot == instrument } }
 
   /// Delisted ones too, in the order of their definitions.
-  package var listings: [Listing] { books.map { Listing(dot: $0.dot, instrument: $0.instrument, status: $0.status) } }
+  package var listings: [Listing] {
+    books.map { book in
+      var listing = Listing(dot: book.dot, instrument: book.instrument, status: book.status)
+      listing.terms = book.terms
+      return listing
+    }
+  }
 }

@@ -84,6 +84,7 @@ extension Oracle {
     let units = Wide(transfer.amount)
     if transfer.kind == .payment(to: transfer.account) { return .invalidTransfer }
     if units == .zero || units > Self.amountMax { return .invalidAmount }
+    if transfer.kind != .deposit && terms(of: transfer.account).isFrozen { return .frozen }
     if transfer.kind != .deposit { return units > free(transfer.account, transfer.asset) ? .insufficientFunds : nil }
     guard let vault = vault(transfer.asset) else { return vaults.count == Self.assetsMax ? .tooManyAssets : nil }
     return vaults[vault].supply + units > Self.amountMax ? .invalidAmount : nil
@@ -115,7 +116,8 @@ extension Oracle {
   /// Why an amend cannot make `order` of `old`, and enter it again.
   func refusal(of order: RestingOrder, replacing old: RestingOrder, _ book: Int) -> RejectCause? {
     let instrument = books[book].instrument
-    if books[book].status != .trading { return .notTrading }
+    if books[book].isHalted { return .notTrading }
+    if !books[book].allowsLimit(of: order) { return .outsidePriceBand }
     guard let funding = instrument.funding, let asset = instrument.asset(paidBy: order.side) else { return nil }
     let worth = instrument.worth(order.priceTicks, order.openLots + order.filledLots)
     if order.type != .stop && worth < Wide(funding.minNotional) { return .belowMinimum }
@@ -162,10 +164,11 @@ extension Oracle {
   }
 
   /// Buyer and seller exchange their assets, and each pays a fee from what it has received.
+  /// Account 0 then pays the maker's rebate, as a share of what the taker has received.
   mutating func settle(_ fill: Fill, maker: AccountID, taker: AccountID, _ book: Int) {
     let instrument = books[book].instrument
     guard let funding = instrument.funding else { return }
-    var (buyer, seller) = ((account: taker, fee: funding.takerFee), (account: maker, fee: funding.makerFee))
+    var (buyer, seller) = ((account: taker, fee: fill.fees.taker), (account: maker, fee: fill.fees.maker))
     if fill.takerSide == .sell { swap(&buyer, &seller) }
     func pay(_ steps: Wide, of step: UInt128, _ asset: Asset, from: AccountID, to: (account: AccountID, fee: FeeRate)) {
       move(steps.times(step), asset, from: from, to: to.account)
@@ -176,6 +179,13 @@ extension Oracle {
     let lots = Wide(fill.quantityLots)
     pay(lots, of: instrument.size(1).narrow, funding.base, from: seller.account, to: buyer)
     pay(lots.times(fill.priceTicks), of: instrument.worth(1, 1).narrow, funding.quote, from: buyer.account, to: seller)
+    guard fill.fees.maker < .zero else { return }
+    let (received, asset) =
+      fill.takerSide == .buy
+      ? (instrument.size(fill.quantityLots), funding.base)
+      : (instrument.worth(fill.priceTicks, fill.quantityLots), funding.quote)
+    let rebate = received.times(-fill.fees.maker.signedBillionths).divided(by: 1_000_000_000).quotient
+    move(rebate, asset, from: AccountID(0), to: maker)
   }
 
   // MARK: What it holds

@@ -21,12 +21,17 @@ extension Oracle {
       events.append(.cancelled(order: dot, reason: isCancelled ? .tombstone : .cancelAll, openLots: order.quantityLots))
       return
     }
+    if terms(of: order.account).isFrozen {
+      if order.firstDot.isNone { return reject(dot, .frozen) }
+      return events += [.accepted(order: dot), .cancelled(order: dot, reason: .frozen, openLots: order.quantityLots)]
+    }
     var open = RestingOrder(
       dot: dot, instrument: order.instrument, account: order.account, side: order.side, type: order.type,
       timeInForce: order.timeInForce, selfTradePrevention: order.selfTradePrevention, postOnly: order.postOnly,
       priceTicks: order.priceTicks, openLots: order.quantityLots, filledLots: 0, displayLots: order.displayLots,
       stopPriceTicks: order.stopPriceTicks, expiry: order.expiry, clientOrderID: order.clientOrderID)
-    if books[book].status != .trading { return reject(dot, .notTrading) }
+    if exceedsCap(open) { return reject(dot, .tooManyOrders) }
+    if let reason = breach(by: open, book) { return reject(dot, reason) }
     if order.quoteValue != 0 {
       guard let lots = quantity(of: order, book) else { return reject(dot, .belowMinimum) }
       open.openLots = lots
@@ -110,8 +115,10 @@ extension Oracle {
     var order = order
     if order.timeInForce == .fillOrKill && !wouldFill(order, book) {
       if order.selfTradePrevention != .none { tallyKilled(order, book) }
-      events.append(.cancelled(order: order.dot, reason: .fillOrKill, openLots: order.openLots))
-      return
+      var unbounded = self
+      unbounded.books[book].terms.bands = PriceBands()
+      let reason: CancelCause = unbounded.wouldFill(order, book) ? .priceBand : .fillOrKill
+      return events.append(.cancelled(order: order.dot, reason: reason, openLots: order.openLots))
     }
     if order.timeInForce == .fillOrKill, let budget = budget(of: order, book) {
       let instrument = books[book].instrument
@@ -177,12 +184,17 @@ extension Oracle {
   // MARK: Matching
 
   /// Trades `taker` against the other side while prices allow.
-  /// - Returns: true if self-trade prevention or a lack of money ended it.
+  /// - Returns: true if the band, self-trade prevention or a lack of money ended it.
   private mutating func match(_ taker: inout RestingOrder, _ book: Int, depth: Int) -> Bool {
     let side = taker.side.opposite.int
+    let reference = books[book].lastTrade
     var refreshes: [Dot] = []
     while taker.openLots > 0, var maker = books[book].resting[side].first {
       if !Self.isWithinLimit(taker, maker.priceTicks) { return false }
+      if !books[book].allowsFill(at: maker.priceTicks, by: taker.side, reference: reference) {
+        events.append(.cancelled(order: taker.dot, reason: .priceBand, openLots: taker.openLots))
+        return true
+      }
       let isSelfTrade = taker.selfTradePrevention != .none && maker.account == taker.account
       let isEnded = isSelfTrade ? prevent(&taker, &maker, book) : trade(&taker, &maker, book, depth: depth)
       if maker.openLots == 0 {
@@ -227,7 +239,7 @@ extension Oracle {
       instrument: taker.instrument, maker: maker.dot, taker: taker.dot, takerSide: taker.side,
       priceTicks: maker.priceTicks, quantityLots: lots, makerOpenLots: maker.openLots, takerOpenLots: taker.openLots)
     if let funding = books[book].instrument.funding {
-      fill.fees = FillFees(maker: funding.makerFee, taker: funding.takerFee)
+      fill.fees = fees(maker: maker.account, taker: taker.account, funding)
     }
     events.append(.filled(fill))
     settle(fill, maker: maker.account, taker: taker.account, book)

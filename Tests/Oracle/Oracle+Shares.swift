@@ -1,28 +1,16 @@
 import OrderBook
 import Primitives
 
-/// The adoption of rules 4, and the terms of accounts.
+/// The adoption of rules 4, and the shares of accounts.
 extension Oracle {
   package var hasShares: Bool { adoption != nil }
 
-  mutating func adoptRules(_ dot: Dot, _ stamp: Stamp) {
+  mutating func adoptRules(_ stamp: Stamp) {
     if !hasShares { beginOwnLists() }
     adoption = adoption ?? (stamp, transfers.count)
-    events.append(.done(entry: dot))
   }
 
-  mutating func apply(_ change: AccountChange, _ dot: Dot, _ stamp: Stamp) {
-    let others = ownTerms.filter { $0.account != change.account }
-    if others.count == 1_000_000 { return reject(dot, .tooManyAccounts) }
-    var terms = terms(of: change.account)
-    if let cap = change.unbackedOrdersMax { terms.unbackedOrdersMax = cap }
-    if let cap = change.paymentsMax { terms.paymentsMax = cap }
-    if let cap = change.refusedPaymentsMax { terms.refusedPaymentsMax = cap }
-    ownTerms = others + [(change.account, terms)]
-    adoptRules(dot, stamp)
-  }
-
-  private func terms(of account: AccountID) -> AccountTerms {
+  package func terms(of account: AccountID) -> AccountTerms {
     var usual = AccountTerms()
     (usual.unbackedOrdersMax, usual.paymentsMax, usual.refusedPaymentsMax) = (200, 600_000, 1_000)
     return ownTerms.first { $0.account == account }?.terms ?? usual

@@ -17,6 +17,7 @@ package struct Oracle: Sendable {
     package var dot: Dot
     package var instrument: Instrument
     package var status = TradingStatus.trading
+    package var terms = TradingTerms()
     package var lastTrade: Int64?
     /// By side. The order in which they trade: best price first, then the one that came first.
     package var resting: [[RestingOrder]] = [[], []]
@@ -108,7 +109,9 @@ package struct Oracle: Sendable {
     case .transfer(let transfer): apply(transfer, dot, stamp)
     case .change(let change): apply(change, dot)
     case .rememberIDs(let count): rememberIDs(atMost: count, dot)
-    case .adoptRules: adoptRules(dot, stamp)
+    case .adoptRules:
+      adoptRules(stamp)
+      events.append(.done(entry: dot))
     case .account(let change): apply(change, dot, stamp)
     case .cancelAfter(let after): apply(after, dot, stamp)
     }

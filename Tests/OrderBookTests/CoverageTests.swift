@@ -31,6 +31,9 @@ import Testing
     "stop that runs out of money", "fill-or-kill without the money", "buy starved by a triggered stop",
     "void order after a cancel-after", "deadline passed by an ignored entry", "symbol defined again",
     "exact fee", "rounded fee", "defined with exact fees", "fees made exact", "reduced below the minimum",
+    "rebate", "rebate cut to the taker's rate", "rebate of a self-trade", "rebate from a rounded fee",
+    "order at its cap", "order in a post-only book", "void order of a frozen account", "waiting stop frozen",
+    "fill-or-kill beyond the band", "stop beyond the band", "amend beyond the band",
   ]
   /// No flow is long enough for the last four: `LedgerLimitTests` reach them.
   private static let unreached: [RejectCause] = [
@@ -40,14 +43,16 @@ import Testing
     "transfer rejected: invalidTransfer", "transfer rejected: invalidAmount", "transfer rejected: insufficientFunds",
     "transfer rejected: repeated", "transfer rejected: duplicateID", "change rejected: unknownInstrument",
     "change rejected: notTrading", "change rejected: notFunded", "change rejected: invalidAmount",
-    "cancel-after rejected: invalidExpiry",
+    "cancel-after rejected: invalidExpiry", "transfer rejected: frozen", "change rejected: invalidTerms",
+    "account change rejected: invalidTerms",
   ]
   private static let required: [String] =
     events
     + RejectCause.allCases.filter { !unreached.contains($0) }.map { "rejected: \($0)" }
     + [
       RejectCause.invalidPrice, .invalidQuantity, .invalidDisplay, .unknownOrder, .notOwner, .notOpen, .wouldTrade,
-      .notionalOverflow, .insufficientFunds, .belowMinimum, .notTrading,
+      .notionalOverflow, .insufficientFunds, .belowMinimum, .notTrading, .offPriceStep, .offQuantityStep,
+      .outsidePriceBand,
     ].map { "amend rejected: \($0)" }
     + moneyRejections
     + CancelCause.allCases.map { "cancelled: \($0)" }
@@ -56,7 +61,7 @@ import Testing
 
   @Test func flowsReachEverything() {
     var counts = Counts()
-    for profile in FlowProfile.all + [.deep, .deepIcebergs] + FlowProfile.funded {
+    for profile in FlowProfile.all + [.deep, .deepIcebergs] + FlowProfile.funded + FlowProfile.controlled {
       for seed in 1...UInt64(30) {
         var flow = RandomFlow(seed: seed, profile)
         Self.run(flow.entries(400), &counts)
@@ -87,6 +92,7 @@ import Testing
       for event in events {
         see(event, entry, before, oracle, &counts)
         seeMoney(event, entry, before, &counts)
+        seeControls(event, entry, before, &counts)
       }
       seeTogether(events, before, &counts)
       if entry.stamp == last { counts.see("two entries of one stamp") }
@@ -177,6 +183,25 @@ import Testing
     }
   }
 
+  private static func seeControls(_ event: EngineEvent, _ entry: Entry, _ before: Oracle, _ counts: inout Counts) {
+    switch (event, entry.command) {
+    case (.filled(let fill), .order(let order)) where fill.fees.maker.isNegative && fill.taker == entry.dot:
+      guard let maker = before.order(fill.maker)?.account else { return }
+      counts.see(before.terms(of: maker).makerFee == fill.fees.maker ? "rebate" : "rebate cut to the taker's rate")
+      if maker == order.account { counts.see("rebate of a self-trade") }
+      if !fill.fees.taker.isExact { counts.see("rebate from a rounded fee") }
+    case (.rejected(_, .tooManyOrders, _), .order(let order)) where order.type != .stop: counts.see("order at its cap")
+    case (.rejected(_, .wouldTrade, _), .order(let order)) where !order.postOnly:
+      counts.see("order in a post-only book")
+    case (.rejected(_, let reason, _), .account): counts.see("account change rejected: \(reason)")
+    case (.cancelled(_, .frozen, _), .order): counts.see("void order of a frozen account")
+    case (.cancelled(entry.dot, .priceBand, _), .order(let order)) where order.timeInForce == .fillOrKill:
+      counts.see("fill-or-kill beyond the band")
+    case (.cancelled(_, .priceBand, _), .amend): counts.see("amend beyond the band")
+    default: break
+    }
+  }
+
   private static func seeCancelled(
     _ dot: Dot, _ reason: CancelCause, _ open: Int64, _ isAmend: Bool, _ entry: Entry, _ before: Oracle,
     _ counts: inout Counts
@@ -191,6 +216,8 @@ import Testing
       case .cancelAll: counts.see("waiting stop cancelled with all")
       case .fillOrKill: counts.see("fill-or-kill stop killed")
       case .selfTrade: counts.see("stop cut off by self-trade prevention")
+      case .frozen: counts.see("waiting stop frozen")
+      case .priceBand: counts.see("stop beyond the band")
       case .insufficientFunds: counts.see("stop that runs out of money")
       default: break
       }

@@ -5,11 +5,11 @@ import Testing
 
 /// The funded engine against the oracle, with rollbacks and restarts from snapshots.
 ///
-/// One seed is 2,400 entries over both tests. For a million:
+/// One seed is 4,000 entries over all tests. For a million:
 ///
-///     RIALTO_SEEDS=1-420 Scripts/test --filter MoneyOracleTests
+///     RIALTO_SEEDS=1-250 Scripts/test --filter MoneyOracleTests
 @Suite struct MoneyOracleTests {
-  @Test(arguments: FlowProfile.funded) func agrees(on profile: FlowProfile) {
+  @Test(arguments: FlowProfile.funded + FlowProfile.controlled) func agrees(on profile: FlowProfile) {
     var tally = RoughComparison.Tally()
     let failure = explore(profile, seeds: 1...20, entries: 400) { RoughComparison.difference($0, seed: $1, &tally) }
     #expect(failure == nil, "\(failure ?? "")")
@@ -30,5 +30,19 @@ import Testing
     #expect(tally.audits * 100 > tally.entries, "\(tally)")
     #expect(tally.short * 10 > tally.entries, "\(tally)")
     print("funded market: \(tally)")
+  }
+
+  @Test func agreesOnTheShortWayUnderControls() {
+    var tally = RoughComparison.Tally()
+    let money = MoneyProfile(transfers: 60, changes: 4, cancelAfters: 4, depositLots: 200)
+    let failure = explore(
+      "controlled market", seeds: 1...20, problem: { RoughComparison.difference($0, seed: $1, &tally) },
+      entries: { seed in
+        var flow = MarketFlow(seed: seed, seed % 4 == 0 ? nil : money, withControls: true)
+        return flow.entries(400)
+      })
+    #expect(failure == nil, "\(failure ?? "")")
+    #expect(tally.short * 25 > tally.entries, "\(tally)")
+    print("controlled market: \(tally)")
   }
 }

@@ -227,4 +227,6 @@ import Testing
   }
 
   @Test func anOrderTakesTwoCacheLines() { #expect(MemoryLayout<Order>.stride == 128) }
+
+  @Test func noCommandTakesMore() { #expect(MemoryLayout<EngineCommand>.stride <= 128) }
 }

@@ -20,6 +20,8 @@ import Testing
 /// alice cancel-all [of=1-1]
 /// define BTC-USD funded [maker=0.001] [taker=0.002] [min=5] [tick=0.01] [lot=0.001]
 /// set [of=1-1] [trading] [cancel-only] [delisted] [maker=…] [taker=…] [min=…] [exact]
+///   [post-only] [price-step=5] [quantity-step=2] [band=0.05] [fill-ask-down=0.9]      a band or bound may be `none`
+/// alice terms [frozen=yes] [maker=-0.001] [taker=0.002] [cap=5]                       so may the last three
 /// alice deposit 100 USD id=1   alice withdraw 5 USD id=2      alice pay 5 USD to=bob id=3
 /// alice buy 0 market value=500                                a quote value, in ticks × lots
 /// alice buy 5 @ 100 void=2-1 taken=3s                         comes again: its first dot, and how long ago
@@ -96,6 +98,12 @@ struct Transcript<Book: BookUnderTest & ~Copyable>: ~Copyable {
           account: account, target: options.target, targetStamp: stamp, priceTicks: options.number("price"),
           quantityLots: open ?? options.number("total"), quantityMeaning: open == nil ? .total : .open,
           forfeitsPriority: options.has("requeue")))
+    case "terms":
+      return .account(
+        AccountChange(
+          account: account, isFrozen: options.text("frozen").map { $0 == "yes" },
+          makerFee: options.term("maker") { Self.rate($0) }, takerFee: options.term("taker") { Self.rate($0) },
+          openOrdersMax: options.term("cap") { UInt64($0)! }))
     case "cancel-all": return .cancelAll(CancelAll(account: account, instrument: options.dot("of") ?? .none))
     case "cancel-after": return .cancelAfter(CancelAfter(account: account, milliseconds: Self.milliseconds(words[2])))
     case "deposit", "withdraw", "pay":
@@ -123,7 +131,8 @@ struct Transcript<Book: BookUnderTest & ~Copyable>: ~Copyable {
     (text.filter { $0 != "." }, text.drop { $0 != "." }.dropFirst().count)
   }
 
-  private static func rate(_ text: String) -> FeeRate { (try? FeeRate(decimal: text))! }
+  private static func rate(_ text: String) -> FeeRate { (try? FeeRate(signedDecimal: text))! }
+  private static func multiplier(_ text: String) -> Multiplier { (try? Multiplier(decimal: text))! }
 
   private static func increment(_ text: String) -> Increment {
     let (digits, decimals) = digits(text)
@@ -143,13 +152,17 @@ struct Transcript<Book: BookUnderTest & ~Copyable>: ~Copyable {
 
   private func change(_ options: Options) -> InstrumentChange {
     let statuses: [(Substring, TradingStatus)] = [
-      ("trading", .trading), ("cancel-only", .cancelOnly), ("delisted", .delisted),
+      ("trading", .trading), ("cancel-only", .cancelOnly), ("delisted", .delisted), ("post-only", .postOnly),
     ]
     var change = InstrumentChange(
       instrument: options.dot("of") ?? instrument, status: statuses.first { options.has($0.0) }?.1,
       makerFee: options.text("maker").map { Self.rate($0) }, takerFee: options.text("taker").map { Self.rate($0) },
       minNotional: options.text("min").map { Self.amount($0) })
     change.makesFeesExact = options.has("exact")
+    change.terms.priceStepTicks = options.number("price-step")
+    change.terms.quantityStepLots = options.number("quantity-step")
+    for bound in PriceBound.allCases { change.terms[bound] = options.term(bound.word) { Self.multiplier($0) } }
+    if let text = options.text("band") { change.terms.setBands(width: text == "none" ? nil : Self.multiplier(text)) }
     return change
   }
 
@@ -275,6 +288,9 @@ private struct Options {
   }
   func number(_ name: String) -> Int64? { text(name).map { Int64($0)! } }
   func dot(_ name: String) -> Dot? { text(name).map { Dot($0)! } }
+  func term<Value>(_ name: String, _ parse: (String) -> Value) -> TermChange<Value> {
+    text(name).map { $0 == "none" ? .remove : .set(parse($0)) } ?? .keep
+  }
   var target: OrderReference {
     text("id").map { .client(ClientOrderID($0)!) } ?? .dot(Dot(words.first!)!)
   }

@@ -87,7 +87,8 @@ import Testing
     #expect(failure == nil, "\(failure ?? "")")
   }
 
-  @Test(arguments: FlowProfile.all + FlowProfile.funded) func everythingCanBeRolledBack(on profile: FlowProfile) {
+  @Test(arguments: FlowProfile.all + FlowProfile.funded + FlowProfile.controlled)
+  func everythingCanBeRolledBack(on profile: FlowProfile) {
     var flow = RandomFlow(seed: 77, profile)
     var engine = MatchingEngine()
     var tape = EventTape()
