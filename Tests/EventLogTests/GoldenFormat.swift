@@ -16,13 +16,7 @@ enum GoldenFormat {
     case .command(.cancelAfter(let after)): "cancel-after account=\(after.account) milliseconds=\(after.milliseconds)"
     case .command(.tick): "tick"
     case .command(.adoptRules): "adopt-rules"
-    case .command(.account(let change)):
-      "account \(change.account)"
-        + zip(
-          ["unbacked", "payments", "refused"],
-          [change.unbackedOrdersMax, change.paymentsMax, change.refusedPaymentsMax]
-        )
-        .compactMap { name, cap in cap.map { " \(name)=\($0)" } }.joined()
+    case .command(.account(let change)): text(change)
     case .command(.rememberIDs(let count)): "remember-ids \(count)"
     case .command(.order(let order)): text(order)
     case .command(.cancel(let cancel)):
@@ -83,14 +77,34 @@ enum GoldenFormat {
     if let fee = change.makerFee { out += " maker=\(fee)" }
     if let fee = change.takerFee { out += " taker=\(fee)" }
     if let minimum = change.minNotional { out += " minimum=\(minimum)" }
+    if let step = change.terms.priceStepTicks { out += " price-step=\(step)" }
+    if let step = change.terms.quantityStepLots { out += " quantity-step=\(step)" }
+    for bound in PriceBound.allCases { out += term(bound.word, change.terms[bound]) }
     if change.makesFeesExact { out += " exact" }
     return out
+  }
+
+  private static func text(_ change: AccountChange) -> String {
+    var out = "account \(change.account)"
+    if let cap = change.unbackedOrdersMax { out += " unbacked=\(cap)" }
+    if let cap = change.paymentsMax { out += " payments=\(cap)" }
+    if let cap = change.refusedPaymentsMax { out += " refused=\(cap)" }
+    if let isFrozen = change.isFrozen { out += isFrozen ? " frozen" : " unfrozen" }
+    return out + term("open", change.openOrdersMax) + term("maker", change.makerFee) + term("taker", change.takerFee)
+  }
+
+  private static func term<Value>(_ name: String, _ change: TermChange<Value>) -> String {
+    switch change {
+    case .keep: ""
+    case .remove: " \(name)=none"
+    case .set(let value): " \(name)=\(value)"
+    }
   }
 
   private static func name(_ status: TradingStatus) -> String {
     switch status.nearest {
     case .trading: "trading"
-    case .cancelOnly: "cancel-only"
+    case .cancelOnly: status == .postOnly ? "post-only" : "cancel-only"
     case .delisted: "delisted"
     }
   }

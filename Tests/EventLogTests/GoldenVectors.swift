@@ -353,9 +353,18 @@ enum GoldenVectors {
   private static let shares: GoldenLog = {
     var exact = InstrumentChange(instrument: Dot(origin: OriginIndex(0), sequence: 1))
     exact.makesFeesExact = true
+    var banded = InstrumentChange(instrument: exact.instrument, status: .postOnly)
+    banded.terms.setBands(width: Multiplier(millionths: 50_000))
+    var stepped = InstrumentChange(instrument: exact.instrument)
+    (stepped.terms.priceStepTicks, stepped.terms.quantityStepLots) = (50, -1)
+    (stepped.terms[.limitBidUp], stepped.terms[.fillAskDown]) = (.set(.max), .remove)
+    let rebate = TermChange(to: FeeRate(signedBillionths: -100_000))
     let commands: [EngineCommand] = [
       .adoptRules, .change(exact), .account(AccountChange(account: AccountID(7), paymentsMax: 0)),
       .account(AccountChange(account: AccountID(.max), unbackedOrdersMax: 500, refusedPaymentsMax: .max)),
+      .change(banded), .change(stepped),
+      .account(AccountChange(account: AccountID(7), isFrozen: true, takerFee: .set(.zero), openOrdersMax: .remove)),
+      .account(AccountChange(account: AccountID(8), isFrozen: false, makerFee: rebate, openOrdersMax: .set(500))),
     ]
     return GoldenLog(
       name: "shares", incarnation: 3, register: 2, firstSequence: 1,

@@ -108,6 +108,14 @@ struct RandomPayloads {
 
   mutating func rate() -> FeeRate { FeeRate(billionths: UInt32(min(number(), 1_000_000_000))) ?? .zero }
 
+  mutating func signedRate() -> FeeRate {
+    FeeRate(signedBillionths: rate().signedBillionths * (generator.chance(1, of: 2) ? 1 : -1)) ?? .zero
+  }
+
+  mutating func term<Value>(_ value: Value) -> TermChange<Value> {
+    [.keep, .remove, .set(value)][generator.pick(0...2)]
+  }
+
   mutating func instrument() -> Instrument {
     let funding = Funding(base: asset(), quote: asset(), makerFee: rate(), takerFee: rate(), minNotional: amount())
     return Instrument(
@@ -121,11 +129,17 @@ struct RandomPayloads {
 
   mutating func change() -> InstrumentChange {
     var change = InstrumentChange(instrument: dot())
-    if generator.chance(1, of: 2) { change.tradingStatus = TradingStatus.allCases[generator.pick(0...2)] }
-    if generator.chance(1, of: 2) { change.makerFee = rate() }
+    if generator.chance(1, of: 2) { change.tradingStatus = TradingStatus.allCases[generator.pick(0...3)] }
+    if generator.chance(1, of: 2) { change.makerFee = signedRate() }
     if generator.chance(1, of: 2) { change.takerFee = rate() }
     if generator.chance(1, of: 2) { change.minNotional = amount() }
     change.makesFeesExact = generator.chance(1, of: 4)
+    guard generator.chance(1, of: 2) else { return change }
+    if generator.chance(1, of: 2) { change.terms.priceStepTicks = signed() }
+    if generator.chance(1, of: 2) { change.terms.quantityStepLots = signed() }
+    for bound in PriceBound.allCases {
+      change.terms[bound] = term(Multiplier(millionths: UInt32(clamping: number())) ?? .max)
+    }
     return change
   }
 
@@ -143,7 +157,9 @@ struct RandomPayloads {
     case .account:
       .account(
         AccountChange(
-          account: account(), unbackedOrdersMax: UInt32(exactly: number()).map(UInt64.init),
+          account: account(), isFrozen: [nil, false, true][generator.pick(0...2)], makerFee: term(signedRate()),
+          takerFee: term(signedRate()), openOrdersMax: term(number()),
+          unbackedOrdersMax: UInt32(exactly: number()).map(UInt64.init),
           paymentsMax: UInt32(exactly: number()).map(UInt64.init),
           refusedPaymentsMax: UInt32(exactly: number()).map(UInt64.init)))
     case .cancel: .cancel(Cancel(account: account(), target: target(), targetStamp: stamp()))

@@ -45,7 +45,7 @@ struct RefusalTests {
   /// All heads of known kinds: flags that the kind does not have are refused whatever follows.
   @Test func unusedFlagsAreRefused() {
     let used: [EntryKind: UInt8] = [
-      .instrument: 1, .order: 15, .cancel: 7, .amend: 7, .cancelAll: 7, .fill: 0, .checkpoint: 0, .change: 1,
+      .instrument: 1, .order: 15, .cancel: 7, .amend: 7, .cancelAll: 7, .fill: 0, .checkpoint: 0, .change: 3,
     ]
     for kind in EntryKind.allCases where kind.rawValue < 12 {
       for flags in UInt8.min...15 where flags & ~(used[kind] ?? 0) != 0 {

@@ -218,8 +218,22 @@ enum RefusedVectors {
       "fee-above-1", .invalid(field: "fee rate"), entry: [0x90, 0, 1, 0, 1, 0x81, 0x94, 0xeb, 0xdc, 3, 0, 0],
       accepted: [0x90, 0, 1, 0, 1, 0x80, 0x94, 0xeb, 0xdc, 3, 0, 0]),
     RefusedVector(
-      "status-3", .invalid(field: "kind"), entry: [0x90, 0, 1, 1, 3, 0, 0, 0],
-      accepted: [0x90, 0, 1, 1, 2, 0, 0, 0]),
+      "status-4", .invalid(field: "kind"), entry: [0x90, 0, 1, 1, 4, 0, 0, 0],
+      accepted: [0x90, 0, 1, 1, 3, 0, 0, 0]),
+    RefusedVector(
+      "terms-that-keep-all", .invalid(field: "command flags"),
+      entry: [0x92, 0, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0],
+      accepted: [0x92, 0, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 2]),
+    RefusedVector(
+      "multiplier-above-1000", .invalid(field: "multiplier"),
+      entry: [0x92, 0, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 0x81, 0x94, 0xeb, 0xdc, 3],
+      accepted: [0x92, 0, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 0x80, 0x94, 0xeb, 0xdc, 3]),
+    RefusedVector(
+      "term-3", .invalid(field: "change of a term"), entry: [0xe0, 7, 0, 0, 0, 0, 3, 0, 0],
+      accepted: [0xe0, 7, 0, 0, 0, 0, 2, 0, 0]),
+    RefusedVector(
+      "fee-of-minus-0", .invalid(field: "fee rate"), entry: [0xe0, 7, 0, 0, 0, 0, 0, 1, 0x80, 0x80, 0x80, 0x80, 8, 0],
+      accepted: [0xe0, 7, 0, 0, 0, 0, 0, 1, 0x81, 0x80, 0x80, 0x80, 8, 0]),
     RefusedVector(
       "transfer-of-nobody", .invalid(field: "transfer accounts"), entry: [0x80, 1, 65, 0, 0, 1, 0, 1, 65],
       accepted: [0x80, 1, 65, 0, 1, 7, 1, 0, 1, 65]),

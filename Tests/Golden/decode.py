@@ -12,6 +12,7 @@ import hashlib
 import os
 import struct
 import sys
+from collections.abc import Callable
 
 BATCH_BYTES_MAX = 256 * 1024
 BATCH_ENTRIES_MAX = 4096
@@ -20,7 +21,8 @@ U64 = (1 << 64) - 1
 TYPES = ["limit", "market", "stop", "stop-limit"]
 TIMES = ["GTC", "IOC", "FOK", "GTD"]
 PREVENTIONS = ["none", "cancel-newest", "cancel-oldest", "cancel-both", "decrement"]
-STATUSES = ["trading", "cancel-only", "delisted"]
+STATUSES = ["trading", "cancel-only", "delisted", "post-only"]
+BOUNDS = [f"{band}-{side}-{end}" for band in ("limit", "fill") for side in ("bid", "ask") for end in ("down", "up")]
 
 
 class Refused(Exception):
@@ -160,7 +162,29 @@ def read_amount(reader: Reader) -> str:
 
 
 def read_rate(reader: Reader) -> str:
-    return decimal_text(reader.varint("fee rate", high=10 ** 9), 9)
+    sign, size = divmod(reader.varint("fee rate", high=2 ** 32 - 1), 2 ** 31)
+    if not sign <= size <= 10 ** 9:
+        raise Refused("invalid", "fee rate")
+    return ("-" if sign else "") + decimal_text(size, 9)
+
+
+def read_multiplier(reader: Reader) -> str:
+    return decimal_text(reader.varint("multiplier", high=10 ** 9), 6)
+
+
+def read_term(reader: Reader, name: str, read: Callable[[Reader], object]) -> str:
+    change = reader.u8(name)
+    if change > 2:
+        raise Refused("invalid", name)
+    return f" {name}={read(reader) if change == 1 else 'none'}" if change else ""
+
+
+def read_trading_terms(reader: Reader) -> str:
+    out = "".join(f" {name}={reader.signed(name)}" for name in ("price-step", "quantity-step") if is_present(reader))
+    out += "".join(read_term(reader, name, read_multiplier) for name in BOUNDS)
+    if not out:
+        raise Refused("invalid", "command flags")
+    return out
 
 
 def read_status(reader: Reader) -> str:
@@ -193,6 +217,8 @@ def read_change(reader: Reader, state: State, flags: int) -> str:
     for name, read in (("status", read_status), ("maker", read_rate), ("taker", read_rate), ("minimum", read_amount)):
         if is_present(reader):
             out += f" {name}={read(reader)}"
+    if flags & 2:
+        out += read_trading_terms(reader)
     return out + (" exact" if flags & 1 else "")
 
 
@@ -213,7 +239,10 @@ def read_account_change(reader: Reader, state: State, flags: int) -> str:
     for name in ("unbacked", "payments", "refused"):
         if is_present(reader):
             out += f" {name}={reader.varint(name)}"
-    return out
+    if is_present(reader):
+        out += " frozen" if is_present(reader) else " unfrozen"
+    out += read_term(reader, "open", lambda source: source.varint("open orders"))
+    return out + read_term(reader, "maker", read_rate) + read_term(reader, "taker", read_rate)
 
 
 def read_remember_ids(reader: Reader, state: State, flags: int) -> str:
@@ -338,7 +367,7 @@ def read_checkpoint(reader, state, flags):
 # Kind: reader, and the flags that it has.
 PAYLOADS = {
     1: (read_instrument, 1), 2: (read_order, 15), 3: (read_cancel, 7), 4: (read_amend, 7), 5: (read_cancel_all, 7),
-    6: (read_fill, 0), 7: (read_checkpoint, 0), 8: (read_transfer, 0), 9: (read_change, 1),
+    6: (read_fill, 0), 7: (read_checkpoint, 0), 8: (read_transfer, 0), 9: (read_change, 3),
     10: (read_cancel_after, 0), 11: (read_tick, 0), 12: (read_adopt_rules, 0), 13: (read_remember_ids, 0),
     14: (read_account_change, 0),
 }
