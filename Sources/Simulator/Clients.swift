@@ -47,6 +47,8 @@ struct Clients {
   var instrument = Dot.none
   /// Nil in a run without money.
   var funds: ClientFunds?
+  /// Nil in a run without controls.
+  var venueOperator: VenueOperator?
   /// How often each command that is logged once has reached a node and was not refused. Looked up only.
   private(set) var requestsByCommand: [EngineCommand: Int] = [:]
   private var nextID: UInt64 = 1
@@ -121,6 +123,9 @@ struct Clients {
     var isRepeatable = true
     if let upkeep = funds?.upkeep(nowMilliseconds: clientTimeMilliseconds), !upkeep.isEmpty {
       extras.append(add(upkeep, client: client, node: home, isRepeatable: true))
+    }
+    if let change = venueOperator?.next(nowMilliseconds: clientTimeMilliseconds) {
+      extras.append(add([change], client: client, node: generator.pick(0...(nodes - 1)), isRepeatable: true))
     }
     for _ in 0..<profile.burstCommands {
       let account = AccountID(UInt64(client) + 1)

@@ -147,6 +147,20 @@ package enum Defect: Sendable {
   /// Takes a void order although its account's cancel-after has fired.
   case outlivesCancelAfter
 
+  // Controls
+  /// Leaves the orders of a frozen account in the book.
+  case keepsFrozenOrders
+  /// Takes a void order from before a freeze, once the freeze has ended.
+  case outlivesFreeze
+  /// Lets a frozen account pay and withdraw.
+  case paysWhileFrozen
+  /// Ignores an account's cap on open orders.
+  case exceedsCap
+  /// Pays a maker's whole rebate, even if the taker's fee is smaller.
+  case overpaysRebates
+  /// Fills at any price.
+  case ignoresFillBand
+
   // Shares
   /// Forgets every name that the shared room drops.
   case keepsNoOwnNames
@@ -303,6 +317,13 @@ package enum Defect: Sendable {
     case .keepsNoOwnNames: return [.ownName: no]
     case .sealsAfterAnyFlood: return [.ownLosses: no]
     case .keepsNoReserve: return [:]
+
+    case .keepsFrozenOrders: return [.freeze: no]
+    case .outlivesFreeze: return [.thaw: no]
+    case .paysWhileFrozen: return [.frozenPayment: no]
+    case .exceedsCap: return [.orderCap: yes]
+    case .overpaysRebates: return [.rebate: no]
+    case .ignoresFillBand: return [.fillBand: no]
 
     case .noScrub: return [.scrub: no]
     case .servesWhileRebuilding: return [.serving: yes]

@@ -80,6 +80,7 @@ package final class Simulation {
     network = SimulatedNetwork(count: count)
     clients = Clients(
       seed: generator.next(), accounts: profile.clients, nodes: profile.nodes, hasFunds: profile.hasFunds)
+    if profile.hasControls { clients.venueOperator = VenueOperator(seed: seed, accounts: profile.clients) }
     hostility = profile.isHostile ? Hostility(seed: seed) : nil
     acknowledged = Array(repeating: [], count: count)
     for index in 0..<count {
@@ -329,6 +330,7 @@ package final class Simulation {
     for entry in history.entries[known...] {
       check(node) { $0.finalised(entry, node, self) }
       clients.funds?.saw(entry)
+      clients.venueOperator?.saw(entry)
       hostility?.saw(entry)
     }
     if violation == nil { recorder?.finalised(run, node) }

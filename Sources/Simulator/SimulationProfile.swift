@@ -173,6 +173,8 @@ package struct SimulationProfile: Hashable, Sendable {
   package var hasFunds = false
   /// A customer floods the tables that accounts share. It needs funds.
   package var isHostile = false
+  /// An operator changes the terms of accounts and instruments. It needs funds.
+  package var hasControls = false
 
   // Limits of the nodes, small in some runs so that they are met
   package var retainedBatches = 512
@@ -239,6 +241,8 @@ package struct SimulationProfile: Hashable, Sendable {
     case liars
     /// One member attests books that it does not have, while nodes come and go.
     case attestations
+    /// An operator changes terms while nodes crash and the network splits. It always has funds.
+    case controls
 
     var kinds: [FaultKind] {
       switch self {
@@ -263,6 +267,7 @@ package struct SimulationProfile: Hashable, Sendable {
           .flippedBook, .flippedBook, .flippedBook, .skippedFill, .damagedRow, .damagedRow, .crash, .pause, .partition,
           .cutLink,
         ]
+      case .controls: [.partition, .partition, .oneWayPartition, .crash, .crash, .powerLoss, .pause]
       case .liars: [.equivocation, .equivocation, .crash, .pause, .partition, .cutLink, .reset]
       case .attestations: [.falseAttestation, .falseAttestation, .crash, .pause, .partition, .cutLink, .reset]
       }
@@ -278,6 +283,7 @@ package struct SimulationProfile: Hashable, Sendable {
     var profile = SimulationProfile()
     profile.nodes = nodes ?? (name == .majority ? 5 : generator.pick(name == .upgrade ? 2...5 : 3...7))
     profile.seconds = seconds
+    if name == .controls { (profile.hasFunds, profile.hasControls) = (true, true) }
     profile.fanout = [1, 2, 3, 3, 4][generator.pick(0...4)]
     let isCalm = name == .calm
     let hasNetwork = !isCalm && (name == .network || name == .swarm)
@@ -289,7 +295,7 @@ package struct SimulationProfile: Hashable, Sendable {
       if generator.chance(2, of: 3) { profile.lossPerMille = UInt64(generator.pick(0...300)) }
       if profile.transport == .datagram { profile.duplicatePerMille = UInt64(generator.pick(0...100)) }
     }
-    if [.clocks, .membership, .swarm].contains(name) {
+    if [.clocks, .membership, .swarm, .controls].contains(name) {
       profile.skewMilliseconds = [0, 5, 100, 400][generator.pick(0...3)]
       profile.driftPerMillion = [0, 50, 500][generator.pick(0...2)]
     }
@@ -398,7 +404,8 @@ package struct SimulationProfile: Hashable, Sendable {
       nodes.counted("node") + (spares > 0 ? " and \(spares) that join" : "")
         + ", \(seconds) s, fanout \(fanout), \(clients.counted("client")), "
         + "\(burstCommands.counted("command")) every \(burstMicroseconds / 1000) ms"
-        + (hasFunds ? ", with funds" : "") + (isHostile ? " and a hostile customer" : ""),
+        + (hasFunds ? ", with funds" : "") + (hasControls ? " and controls" : "")
+        + (isHostile ? " and a hostile customer" : ""),
       "\(transport.rawValue): latency \(latencyMin) to \(latencyMax) µs, \(tailPerMille) ‰ ten times that, loss "
         + "\(lossPerMille) ‰, duplicates \(duplicatePerMille) ‰; sync \(syncMin) to \(syncMax) µs",
       "memory: \(retainedBatches.counted("batch")) an origin, at most "

@@ -39,7 +39,7 @@ package struct SimulationRecipe: Hashable, Sendable {
     for setting in ProfileSetting.allCases {
       if let value = overrides[setting] { profile[setting] = value }
     }
-    profile.hasFunds = hasFunds
+    if hasFunds { profile.hasFunds = true }
     profile.isHostile = hasFunds && isHostile ?? (name == .swarm && seed % 3 == 0)
     if profile.isHostile { profile.tentativeEntriesMax = HostileCustomer.tentativeEntriesMax }
     profile.without = without

@@ -126,6 +126,8 @@ import Testing
       ("double-spend", .mintsFees), ("cancel-after", .outlivesCancelAfter),
       ("triggered-stop-keeps-its-money", .freesTriggeredStops), ("upgrade-to-rules-4", .adoptsRulesEarly),
       ("upgrade-to-rules-4", .neverAdoptsRules), ("upgrade-to-rules-4", .raisesRulesEarly),
+      ("freeze-across-a-partition", .keepsFrozenOrders), ("freeze-across-a-partition", .outlivesFreeze),
+      ("freeze-across-a-partition", .paysWhileFrozen), ("cap-across-a-partition", .exceedsCap),
     ])
   func brokenVariants(name: String, defect: Defect?) throws {
     #expect(try ScenarioRun.run(Self.text(name), defect: defect).failure != nil)
@@ -176,6 +178,7 @@ import Testing
       ("at 0 s n1 buy 1 @ 1 id 0-1", "line 1: expected an id of at most 36 bytes that is no dot, found ‘0-1’"),
       ("at 0 s n1 deposit -1 USD id d", "line 1: expected an amount such as 12.5, found ‘-1’"),
       ("at 0 s n1 pay 1 USD id p", "line 1: expected ‘to’, found ‘id’"),
+      ("at 0 s n1 cap account 7", "line 1: expected ‘at’, found the end of the line"),
       ("at 0 s n1 cancel a", "line 1: expected an account, or the id of an order of this script, found ‘a’"),
       ("at 0 s n1 repeats a", "line 1: expected the id of an order above, found ‘a’"),
       ("at 0 s partition n1 | n2", "line 1: expected each node on one side, found ‘n2’"),

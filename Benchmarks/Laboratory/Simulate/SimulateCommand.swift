@@ -35,6 +35,8 @@ struct SimulateCommand: ParsableCommand, ReviewsOptions {
         damage   bits flip in books, fills are skipped, stored rows are lost
         liars    a member signs two logs
         attestations  a member attests books that it does not have
+        controls an operator freezes accounts and sets fees, caps, steps and
+                 bands, among kills and partitions; always with funds
 
       With --funds, clients also deposit, withdraw, pay, set cancel-afters and trade two funded instruments with too \
       little money, through several nodes at once. A seed has the same faults with and without it.

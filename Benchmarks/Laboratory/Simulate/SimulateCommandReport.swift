@@ -18,6 +18,7 @@ struct SimulateSummary: Sendable {
   private(set) var faults = 0
   private var faultCounts: [FaultKind: Int] = [:]
   private var funds = FundsCounts()
+  private var controls: [ControlCount: Int] = [:]
   private var hostile: [HostileCount: Int] = [:]
   private(set) var orders = 0
   private(set) var acknowledged = 0
@@ -44,6 +45,7 @@ struct SimulateSummary: Sendable {
     faults += outcome.faults
     faultCounts.merge(outcome.faultCounts, uniquingKeysWith: +)
     funds += outcome.funds
+    controls.merge(outcome.controls, uniquingKeysWith: +)
     hostile.merge(outcome.hostile, uniquingKeysWith: +)
     orders += outcome.orders
     acknowledged += outcome.acknowledged
@@ -67,16 +69,26 @@ struct SimulateSummary: Sendable {
       if let count = faultCounts[kind] { kinds.add(kind.rawValue, count) }
     }
     line.add("faults_by_kind", kinds)
-    guard plan.first.hasFunds else { return line }
+    guard plan.first.profile.hasFunds else { return line }
     let counts = JSONLine([
       "transfers": funds.transfers, "repeated_transfers": funds.repeats, "insufficient_funds": funds.uncovered,
       "funded_fills": funds.fills, "cancelled_after": funds.overdue, "ticks": funds.ticks,
     ])
     line.add("funds", counts)
-    var floods = JSONLine()
-    for count in HostileCount.allCases { floods.add(count.rawValue, hostile[count, default: 0]) }
-    if !hostile.isEmpty { line.add("hostile", floods) }
+    if !hostile.isEmpty { line.add("hostile", Self.json(counts: hostile)) }
+    if !controls.isEmpty { line.add("controls", Self.json(counts: controls)) }
     return line
+  }
+
+  private static func json<Name: CaseIterable & RawRepresentable<String>>(counts: [Name: Int]) -> JSONLine {
+    var line = JSONLine()
+    for name in Name.allCases { line.add(name.rawValue, counts[name, default: 0]) }
+    return line
+  }
+
+  private static func text<Name: CaseIterable & RawRepresentable<String>>(counts: [Name: Int]) -> String {
+    Name.allCases.map { "\($0.rawValue.replacing("_", with: " ")) \(counts[$0, default: 0].grouped)" }
+      .joined(separator: ", ")
   }
 
   private func json(_ failure: SeedOutcome) -> JSONLine {
@@ -110,18 +122,14 @@ struct SimulateSummary: Sendable {
       "\(nodeSecondsPerCPUSecond.grouped) node-seconds a CPU second (\(cpuTime.short) of CPU time)",
       "run hash \(hash)",
     ]
-    if plan.first.hasFunds {
+    if plan.first.profile.hasFunds {
       lines.append(
         "final: \(funds.transfers.counted("transfer")) and \(funds.repeats.counted("repeat")), "
           + "\(funds.fills.counted("funded fill")), \(funds.uncovered.counted("command")) short of funds, "
           + "\(funds.overdue.counted("order")) cancelled by a cancel-after, \(funds.ticks.counted("tick"))")
     }
-    if !hostile.isEmpty {
-      let counts = HostileCount.allCases.map {
-        "\($0.rawValue.replacing("_", with: " ")) \(hostile[$0, default: 0].grouped)"
-      }
-      lines.append("hostile customer: " + counts.joined(separator: ", "))
-    }
+    if !hostile.isEmpty { lines.append("hostile customer: " + Self.text(counts: hostile)) }
+    if !controls.isEmpty { lines.append("controls: " + Self.text(counts: controls)) }
     if isGood {
       let agreed = plan.seeds == 1 ? last?.agreedAfterMicroseconds : nil
       let after = agreed.map { ", \(Duration.microseconds(Int64(clamping: $0)).short) after all was healed" } ?? ""

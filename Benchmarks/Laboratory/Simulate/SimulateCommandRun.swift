@@ -41,6 +41,7 @@ struct SeedOutcome: Sendable {
   /// The faults that happened, by kind. A planned one may find nothing to hit.
   var faultCounts: [FaultKind: Int] = [:]
   var funds = FundsCounts()
+  var controls: [ControlCount: Int] = [:]
   var hostile: [HostileCount: Int] = [:]
   /// For a person, if it failed or if it was asked for.
   var report: [String] = []
@@ -183,6 +184,7 @@ private final class SeedQueue: Sendable {
       acknowledged: simulation.acknowledgedCount, agreedAfterMicroseconds: simulation.agreedAfterMicroseconds,
       hash: simulation.runHash, faultCounts: simulation.faultCounts)
     if profile.hasFunds { outcome.funds = simulation.fundsCounts }
+    if profile.hasControls { outcome.controls = simulation.controlCounts }
     outcome.hostile = simulation.hostileCounts
     if outcome.violation != nil {
       outcome.report = simulation.failureReport(recipe, withProfile: plan.seeds > 1, withTimeline: true)

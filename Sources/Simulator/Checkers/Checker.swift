@@ -66,7 +66,7 @@ package enum Checkers {
   package static func all(nodes: Int) -> [any Checker] {
     [
       ConvergenceChecker(), DurabilityChecker(nodes: nodes), DoubleEntryChecker(),
-      ConservationChecker(), FundsChecker(), ShadowChecker(), ReportsChecker(nodes: nodes),
+      ConservationChecker(), FundsChecker(), ControlsChecker(), ShadowChecker(), ReportsChecker(nodes: nodes),
       CheckpointChecker(nodes: nodes), FillsChecker(), OwnLogChecker(), HeartbeatChecker(nodes: nodes),
       ViewsChecker(nodes: nodes), WritersChecker(), MembersChecker(nodes: nodes), VersionsChecker(nodes: nodes),
       ResubmissionChecker(nodes: nodes), OutcomesChecker(), ExtentChecker(), LimitsChecker(), StructureChecker(),

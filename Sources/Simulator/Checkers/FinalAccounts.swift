@@ -37,11 +37,13 @@ struct FinalAccounts {
   private var holdings: [Holding] = []
   /// Deposits less withdrawals.
   private var supplies: [(asset: Asset, units: Int128)] = []
-  /// Looked up only, like the three below.
+  /// Looked up only, like the five below.
   private var holdingByKey: [Key: Int] = [:]
   private var termsByInstrument: [Dot: Terms] = [:]
   private var openOrderByDot: [Dot: OpenOrder] = [:]
   private var openCountByAccount: [AccountID: Int] = [:]
+  private var makerFeeByAccount: [AccountID: FeeRate] = [:]
+  private var takerFeeByAccount: [AccountID: FeeRate] = [:]
   /// The holdings that have changed since the last look for an overdraft.
   private var touched: [Int] = []
   private var definesExactFees = false
@@ -93,6 +95,9 @@ struct FinalAccounts {
       if change.makesFeesExact { termsByInstrument[change.instrument]?.hasExactFees = true }
       if let fee = change.makerFee { termsByInstrument[change.instrument]?.funding.makerFee = fee }
       if let fee = change.takerFee { termsByInstrument[change.instrument]?.funding.takerFee = fee }
+    case .account(let change)?:
+      makerFeeByAccount[change.account] = change.makerFee.applied(to: makerFeeByAccount[change.account])
+      takerFeeByAccount[change.account] = change.takerFee.applied(to: takerFeeByAccount[change.account])
     case .transfer(let transfer)?:
       let units = Int128(transfer.amount.units)
       switch transfer.kind {
@@ -111,10 +116,8 @@ struct FinalAccounts {
     set(fill.maker, lots: fill.makerOpenLots)
     set(fill.taker, lots: fill.takerOpenLots)
     guard let terms = termsByInstrument[fill.instrument] else { return nil }
-    let rates = FillFees(
-      maker: terms.funding.makerFee.exact(terms.hasExactFees), taker: terms.funding.takerFee.exact(terms.hasExactFees))
-    guard fill.fees == rates else { return "\(fill) has other rates or rounding than those in force, \(rates)" }
-    for (order, other, rate) in [(maker, taker, rates.maker), (taker, maker, rates.taker)] {
+    let sides = [(maker, taker, fill.fees.maker, fill.fees.taker), (taker, maker, fill.fees.taker, fill.fees.maker)]
+    for (order, other, rate, otherRate) in sides {
       let isBuy = order.side == .buy
       let steps = Int128(fill.quantityLots) * Int128(isBuy ? 1 : fill.priceTicks)
       let (asset, step) = isBuy ? (terms.funding.base, terms.lotUnits) : (terms.funding.quote, terms.valueUnits)
@@ -122,8 +125,22 @@ struct FinalAccounts {
       let fee = (steps * step / grain * Int128(rate.billionths) + 999_999_999) / 1_000_000_000
       move(steps * step, asset, from: other.account, to: order.account)
       move(fee * grain, asset, from: order.account, to: .fees)
+      guard otherRate.isNegative else { continue }
+      let rebate = steps * step * Int128(-otherRate.signedBillionths) / 1_000_000_000
+      if rebate > fee * grain {
+        return "account 0 pays a rebate of \(Self.text(rebate)) \(asset) from a fee of \(Self.text(fee * grain))"
+      }
+      move(rebate, asset, from: .fees, to: other.account)
     }
-    return nil
+    let rates = rates(maker: maker.account, taker: taker.account, terms)
+    return fill.fees == rates ? nil : "\(fill) has other rates or rounding than those in force, \(rates)"
+  }
+
+  private func rates(maker: AccountID, taker: AccountID, _ terms: Terms) -> FillFees {
+    let takerFee = takerFeeByAccount[taker] ?? terms.funding.takerFee
+    let least = FeeRate(signedBillionths: -takerFee.signedBillionths) ?? .zero
+    let makerFee = max(least, makerFeeByAccount[maker] ?? terms.funding.makerFee)
+    return FillFees(maker: makerFee.exact(terms.hasExactFees), taker: takerFee.exact(terms.hasExactFees))
   }
 
   // MARK: Orders

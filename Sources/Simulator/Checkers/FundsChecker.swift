@@ -3,7 +3,7 @@ import Primitives
 import Replica
 
 /// Money is conserved: the nodes' final balances are those of `FinalAccounts`, and none is ever below 0.
-/// So every exact fee is its rate times the amount received, rounded up to 10^-18.
+/// So every exact fee is its rate times the amount received, rounded up to 10^-18, and no rebate exceeds its fee.
 ///
 /// A transfer's id takes effect once, and only clients send transfers. A cancel-after fires at its stamp, also in an
 /// idle cluster, and no void order of its account takes effect after it.

@@ -13,7 +13,8 @@ struct SharesChecker: Checker {
     var isWrong = [.tooManyCancelAfters, .tooManyTransfers].contains(reason)
     if case .order(let order)? = item.entry.command, !HostileCustomer.owns(order.account) {
       if reason == .sealed { isWrong = !maySeal(order, at: item.entry.stamp, usage) }
-      if reason == .tooManyOrders {
+      // An operator's cap gives the same reason.
+      if reason == .tooManyOrders, !world.profile.hasControls {
         let stops = sent(by: Int(order.account.value) - 1, world) {
           if case .order(let order) = $0 { order.type == .stop } else { false }
         }

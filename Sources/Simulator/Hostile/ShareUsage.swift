@@ -37,6 +37,7 @@ struct ShareUsage {
     // It leaves a name if it fires.
     case .cancelAfter(let after)?:
       nameStamps[after.account, default: []].append(stamp)
+    case .account(let change)? where change.isFrozen == false: nameStamps[change.account, default: []].append(stamp)
     case .rememberIDs?: limitSet = stamp
     default: break
     }

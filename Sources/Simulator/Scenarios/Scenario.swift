@@ -47,6 +47,7 @@ import Primitives
 /// n1 defines BTC-USD funded  [maker-fee 0.001] [taker-fee 0.002]
 /// n1 deposit 100 USD id d  [account 2] also `withdraw`, and `pay 100 USD to 3 id p`; named by its id, like an order
 /// n1 cancel-after 2 s  [account 2]
+/// n1 freeze account 7                  also `unfreeze account 7`, and `cap account 7 at 5`; they need `rules 4`
 /// ```
 /// An order is named by its id (the first order that had it) or by its dot, which transcripts show: `cancel 0-2`. A
 /// cancel or amend is of the account that placed the id, if none is said.
@@ -150,6 +151,7 @@ package struct Scenario: Equatable, Sendable {
     case cancelAll(AccountID, of: Symbol?)
     case transfer(Transfer)
     case cancelAfter(CancelAfter)
+    case account(AccountChange, verb: String)
   }
 
   struct OrderRequest: Equatable, Sendable {

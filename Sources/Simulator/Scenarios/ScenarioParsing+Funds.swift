@@ -1,6 +1,6 @@
 import OrderBook
 
-/// The words of a script that are about money.
+/// The words of a script that are about money and accounts.
 extension ScenarioWords {
   /// `BTC-USD`, or `BTC-USD funded` and its fees.
   mutating func instrument() throws(ScenarioError) -> Instrument {
@@ -33,6 +33,15 @@ extension ScenarioWords {
     var after = CancelAfter(account: own, milliseconds: try time() / 1_000)
     if take("account") { after.account = try account() }
     return after
+  }
+
+  /// `account 7` after `freeze` or `unfreeze`, and `account 7 at 5` after `cap`.
+  mutating func accountChange(_ verb: String) throws(ScenarioError) -> AccountChange {
+    try expect("account")
+    let account = try account()
+    guard verb == "cap" else { return AccountChange(account: account, isFrozen: verb == "freeze") }
+    try expect("at")
+    return AccountChange(account: account, openOrdersMax: .set(try number("a number of open orders")))
   }
 
   /// `400 USD locked 600 account 7`.

@@ -126,7 +126,7 @@ extension Scenario {
         guard owners.contains(where: { $0.id == id && $0.step < index }) else {
           throw ScenarioError(line: steps[index].line, expected: "the id of an order above", word: id)
         }
-      case .define, .order, .cancelAll, .transfer, .cancelAfter: break
+      case .define, .order, .cancelAll, .transfer, .cancelAfter, .account: break
       }
     }
   }
@@ -150,7 +150,9 @@ extension AccountID {
 extension Scenario.Request {
   fileprivate init(_ words: inout ScenarioWords, node: Int) throws(ScenarioError) {
     let own = AccountID(UInt64(node) + 1)
-    let expected = "defines, buy, sell, repeats, cancel, amend, cancel-all, cancel-after, deposit, withdraw or pay"
+    let expected =
+      "defines, buy, sell, repeats, cancel, amend, cancel-all, cancel-after, deposit, withdraw, pay, freeze, unfreeze "
+      + "or cap"
     switch try words.word(expected) {
     case "defines": self = .define(try words.instrument())
     case "buy": self = .order(try Scenario.OrderRequest(.buy, own, &words))
@@ -186,6 +188,8 @@ extension Scenario.Request {
     case "deposit": self = .transfer(try words.transfer(.deposit, own: own))
     case "withdraw": self = .transfer(try words.transfer(.withdrawal, own: own))
     case "pay": self = .transfer(try words.transfer(nil, own: own))
+    case let verb where ["freeze", "unfreeze", "cap"].contains(verb):
+      self = .account(try words.accountChange(verb), verb: verb)
     default: throw words.errorBefore(expected)
     }
   }

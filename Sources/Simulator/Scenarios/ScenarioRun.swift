@@ -247,6 +247,8 @@ package struct ScenarioRun {
     case .cancelAfter(let cancel):
       (text, label) = ("cancel-after \(cancel.milliseconds) ms of account \(cancel.account)", "cancel-after")
       command = .cancelAfter(cancel)
+    case .account(let change, let verb):
+      (text, label, command) = ("\(verb) account \(change.account)", verb, .account(change))
     case .repeats(let id):
       guard let first = sent.first(where: { $0.id == id }) else { return fail(step, "\(id) was not sent yet") }
       (text, label, command) = (first.text, id, first.command)

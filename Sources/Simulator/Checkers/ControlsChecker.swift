@@ -1,0 +1,107 @@
+import OrderBook
+import Primitives
+
+/// An operator's terms hold from their place in the order of entries. It reads final entries and events alone.
+///
+/// A frozen account has no open order, no fill and no outgoing transfer. No void order survives a freeze. No order
+/// exceeds its account's cap. No fill lies outside the band, or in a post-only book. `FundsChecker` checks rebates.
+struct ControlsChecker: Checker {
+  let name = "controls"
+
+  private struct Account {
+    var isFrozen = false
+    var unfrozenAt = Stamp.zero
+    var cap: UInt64?
+    var openOrders = 0
+  }
+
+  private struct Market {
+    var status = TradingStatus.trading
+    var terms = TradingTerms()
+    var lastTradeTicks: Int64?
+  }
+
+  /// Looked up only, like the next two.
+  private var accounts: [AccountID: Account] = [:]
+  private var markets: [Dot: Market] = [:]
+  private var ownerByOpenOrder: [Dot: AccountID] = [:]
+  /// The order that takes now, and the last trade before its first.
+  private var taker: (order: Dot, referenceTicks: Int64?)?
+
+  mutating func finalised(_ item: FinalEntry, _ node: SimulatedNode, _ world: Simulation) -> String? {
+    taker = nil
+    for event in item.events {
+      if let text = follow(event, of: item) { return "\(item.dot): \(text)" }
+    }
+    return item.rejection == nil ? carryOut(item).map { "\(item.dot): \($0)" } : nil
+  }
+
+  private mutating func carryOut(_ item: FinalEntry) -> String? {
+    switch item.entry.command {
+    case .account(let change)?:
+      var account = accounts[change.account] ?? Account()
+      if account.isFrozen, change.isFrozen == false { account.unfrozenAt = item.entry.stamp }
+      account.isFrozen = change.isFrozen ?? account.isFrozen
+      account.cap = change.openOrdersMax.applied(to: account.cap)
+      accounts[change.account] = account
+      if account.isFrozen, account.openOrders > 0 { return "the frozen account \(change.account) keeps open orders" }
+    case .change(let change)?:
+      var market = markets[change.instrument] ?? Market()
+      market.status = change.tradingStatus ?? market.status
+      market.terms = change.terms.applied(to: market.terms)
+      markets[change.instrument] = market
+    case .transfer(let transfer)? where transfer.kind != .deposit && accounts[transfer.account]?.isFrozen == true:
+      return "money leaves the frozen account \(transfer.account)"
+    default: break
+    }
+    return nil
+  }
+
+  private mutating func follow(_ event: EngineEvent, of item: FinalEntry) -> String? {
+    switch event {
+    case .rested(item.dot, _), .waiting(item.dot, _): return escapedFreeze(item) ?? open(item)
+    case .cancelled(let order, _, _), .expired(let order, _): close(order)
+    case .filled(let fill):
+      if fill.makerOpenLots == 0 { close(fill.maker) }
+      if fill.takerOpenLots == 0 { close(fill.taker) }
+      return escapedFreeze(item) ?? trade(fill)
+    default: break
+    }
+    return nil
+  }
+
+  /// Judges an entry whose order rests, waits or trades.
+  private func escapedFreeze(_ item: FinalEntry) -> String? {
+    guard case .order(let order)? = item.entry.command, let account = accounts[order.account] else { return nil }
+    if account.isFrozen { return "an order of the frozen account \(order.account) takes effect" }
+    guard order.voidAge != 0, order.firstStamp(at: item.entry.stamp) <= account.unfrozenAt else { return nil }
+    return "the void order \(order.firstDot) has outlived a freeze of account \(order.account)"
+  }
+
+  private mutating func open(_ item: FinalEntry) -> String? {
+    guard case .order(let order)? = item.entry.command else { return nil }
+    ownerByOpenOrder[item.dot] = order.account
+    accounts[order.account, default: Account()].openOrders += 1
+    guard let account = accounts[order.account], let cap = account.cap, account.openOrders > cap else { return nil }
+    return "account \(order.account) has \(account.openOrders) open orders, and a cap of \(cap)"
+  }
+
+  private mutating func close(_ order: Dot) {
+    if let owner = ownerByOpenOrder.removeValue(forKey: order) { accounts[owner]?.openOrders -= 1 }
+  }
+
+  private mutating func trade(_ fill: Fill) -> String? {
+    let market = markets[fill.instrument] ?? Market()
+    markets[fill.instrument, default: market].lastTradeTicks = fill.priceTicks
+    guard market.status == .trading else { return "\(fill) is in a book that is \(market.status)" }
+    if taker?.order != fill.taker { taker = (fill.taker, market.lastTradeTicks) }
+    guard let reference = taker?.referenceTicks else { return nil }
+    for bound in PriceBound.allCases where bound.isOfFills && bound.side == fill.takerSide {
+      guard let factor = market.terms.bands[bound] else { continue }
+      let excess = Int128(fill.priceTicks) * 1_000_000 - Int128(reference) * Int128(factor.millionths)
+      guard bound.isUpper ? excess > 0 : excess < 0 else { continue }
+      return "a fill at \(fill.priceTicks) is outside the band: \(bound.word) is \(factor) of \(reference)"
+    }
+    return nil
+  }
+}
