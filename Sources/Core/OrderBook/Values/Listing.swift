@@ -64,10 +64,11 @@ public struct InstrumentChange: Hashable, Sendable, ByteRecord {
   public var minNotional: Amount?
   /// Turns on `Funding.hasExactFees`, for good. The type's own bytes leave it out: it is a flag of the entry.
   public var makesFeesExact = false
-  /// Only for the public `Command`: a program of 0.3.0 that decodes `rememberIDs` can apply and write it again.
-  @usableFromInline var idLimit: UInt64?
   /// Steps and bands. The type's own bytes leave them out: a flag of the entry announces them.
   public var terms = TradingTermsChange()
+  /// Only for the public `Command`: a program of 0.3.0 that decodes `rememberIDs` can apply and write it again.
+  /// It comes last, so that the padding before it can hold the tag of `EngineCommand`.
+  @usableFromInline var idLimit: UInt64?
 
   package init(
     instrument: Dot, status: TradingStatus? = nil, makerFee: FeeRate? = nil, takerFee: FeeRate? = nil,
