@@ -17,8 +17,14 @@ extension StoreSchema {
 
   /// Without indentation, and without spaces around operators. No quoted text of a view has either.
   private static func compact(_ sql: String) -> String {
-    let lines = sql.split(separator: "\n").map { $0.drop { $0 == " " } }.joined(separator: "\n")
-    return ["||", "*", "/", "%"].reduce(lines) { $0.replacing(" \($1) ", with: $1) }
+    let (space, tight) = (UInt8(ascii: " "), Array("\n|*/%".utf8))
+    var bytes: [UInt8] = []
+    for byte in sql.utf8 {
+      if byte == space, let last = bytes.last, tight.contains(last) { continue }
+      if bytes.last == space, tight.contains(byte) { bytes.removeLast() }
+      bytes.append(byte)
+    }
+    return String(decoding: bytes, as: UTF8.self)
   }
 
   private static let views = [
