@@ -35,11 +35,11 @@ extension Simulation {
       clients.countRequest(submission, 1)
       let request = UInt64(submission) << 16 | UInt64(entry.attempts) << 8
       node.timeline.note(.submitted(submission: submission, commands: entry.commands.count), at: now)
-      give(
-        .submit(
-          Submission(
-            session: SessionID(UInt64(entry.client) + 1), firstRequest: request, after: entry.after,
-            commands: entry.commands, wantsReports: entry.wantsReports)), to: node, process)
+      var sent = Submission(
+        session: SessionID(UInt64(entry.client) + 1), firstRequest: request, after: entry.after,
+        commands: entry.commands, wantsReports: entry.wantsReports)
+      if profile.hasControls { sent.author = Author(KeyName(label: "client-\(entry.client)")) }
+      give(.submit(sent), to: node, process)
     }
   }
 
