@@ -90,7 +90,7 @@ package enum KeyRequest: Hashable, Sendable, ByteMessage {
       let wrong = limits.first { !(1...LimitChange.valueMax).contains($0.value ?? 1) }
       return wrong.map { ("\($0.kind)", "must be between 1 and \(LimitChange.valueMax.grouped)") }
     case .remove(let key, _):
-      let isWord = (1...AccountKey.nameBytesMax).contains(key.utf8.count) && key.utf8.allSatisfy((33...126).contains)
+      let isWord = (1...AccountKey.nameBytesMax).contains(key.utf8.count) && key.utf8.allSatisfy { $0 > 32 && $0 < 127 }
       return isWord ? nil : ("key", "must be a key as the list of keys shows it")
     case .limit, .changes: return nil
     }
