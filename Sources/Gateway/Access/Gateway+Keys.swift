@@ -1,6 +1,8 @@
 import RialtoClient
 
 /// `/rialto/v1/keys`: an admin lists, adds and removes the keys of a secure cluster.
+///
+/// These requests take the market's lane, which ends with its node. An account's lane moves, and so refuses them.
 extension Gateway {
   /// How long an answer waits until its change has reached this gateway.
   private static let arrivalMilliseconds: Int64 = 2_000
@@ -14,7 +16,7 @@ extension Gateway {
   func listKeys(_ call: Call) async throws(APIError) -> JSON {
     let account = try call.parameters.account("account")
     try await trading.requireCurrent()
-    let client = try await trading.client(of: try call.signer())
+    let client = try await marketData.connectedClient()
     do { return try await Self.list(of: account, from: client) } catch { throw APIError(aboutKeys: error) }
   }
 
@@ -50,7 +52,7 @@ extension Gateway {
       throw .invalid(field, because: "It \(rule)" + (rule.hasSuffix(".") ? "" : "."))
     }
     try access.refuseReplay(call.parameters, of: try call.signer())
-    let client = try await trading.client(of: try call.signer())
+    let client = try await marketData.connectedClient()
     // The admin's own key may have been removed while the gateway looked for a node.
     guard call.account.map(access.keys.isValid) == true else { throw .permission }
     do { return try await client.changeKeys(request) } catch { throw APIError(aboutKeys: error) }

@@ -44,7 +44,8 @@ public struct KeyReceipt: Hashable, Sendable {
   }
 }
 
-/// The account keys that a secure cluster keeps. These calls need the scope `admin`, and a member of such a cluster.
+/// The account keys that a secure cluster keeps. These calls need the scope `admin`, and a connection to one
+/// member, without a reconnect policy.
 extension RialtoClient {
   /// Adds a key. Each call makes another one, so look at `keys()` after a lost connection.
   /// - Parameters:
@@ -83,14 +84,12 @@ extension RialtoClient {
   }
 
   package func sharedKeys() async throws(ClientError) -> SharedKeys {
-    var (keys, serial, node): (SharedKeys, UInt64, Welcome) = (SharedKeys(), 0, welcome)
+    var (keys, serial): (SharedKeys, UInt64) = (SharedKeys(), 0)
     while true {
       let page = try await keyChanges(after: serial, waits: false)
       keys.merge(page.records)
-      // After a reconnect, the serial number may be that of another process.
-      let hasMoved = exchange(&node, with: welcome) != node
-      if page.isLast, !hasMoved { return keys }
-      serial = hasMoved ? 0 : page.through
+      if page.isLast { return keys }
+      serial = page.through
     }
   }
 }
