@@ -46,5 +46,5 @@ def who_changed_what(cluster):
     assert [alice[0] in line for line in listed if rows[0]["author_fingerprint"] in line] == [True], listed
     explained = json.loads(cluster.rialto("explain", rows[2]["entry"], *first, "--json", key="bob.key"))
     assert explained["sent_by"]["author"] == "bob" and explained["batch"]["signed"], explained
-    log = cluster.rialto("log", *first, key="bob.key")
+    log = cluster.rialto("log", cluster.address("n1"), key="bob.key")
     assert "by bob [" in log and not any(secret in log + text for secret in cluster.secrets), log
