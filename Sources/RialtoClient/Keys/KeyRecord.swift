@@ -51,7 +51,10 @@ package enum KeyRecord: Hashable, Sendable, ByteMessage {
       writer.write(UInt8(key.publicKey == nil ? 1 : 4))
       writer.writeText(key.key)
       writer.writePrefixed(key.publicKey?.der ?? key.secret)
-      writer.writeFields(key.account.value, key.scopes.rawValue, comment, version)
+      writer.writeVarint(key.account.value)
+      writer.write(key.scopes.rawValue)
+      writer.writeText(comment)
+      writer.writeVarint(version)
     case .removal(let name): writer.writeKind(2, name)
     case .limit(let account, let change, let version): writer.writeKind(3, account.value, change, version)
     }

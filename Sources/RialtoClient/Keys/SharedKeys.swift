@@ -9,8 +9,8 @@ package struct SharedKeys: Sendable {
   package static let mergedRecordsMax = 60_000
 
   private var records: [KeyRecord.Subject: (record: KeyRecord, serial: UInt64)] = [:]
-  /// By ascending serial number. An entry is stale if its subject has changed again.
-  private var history: [(serial: UInt64, subject: KeyRecord.Subject)] = []
+  /// By ascending serial number. An entry loses its record when the subject changes again.
+  private var history: [(serial: UInt64, record: KeyRecord?)] = []
   /// The number of the latest change.
   package private(set) var serial: UInt64 = 0
 
@@ -19,7 +19,7 @@ package struct SharedKeys: Sendable {
   package var count: Int { records.count }
 
   /// In the order of their latest change.
-  package var all: [KeyRecord] { history.compactMap(record) }
+  package var all: [KeyRecord] { history.compactMap(\.record) }
 
   /// The valid keys, ascending by account and name.
   package var listed: [ListedKey] {
@@ -28,10 +28,6 @@ package struct SharedKeys: Sendable {
   }
 
   package subscript(subject: KeyRecord.Subject) -> KeyRecord? { records[subject]?.record }
-
-  private func record(_ entry: (serial: UInt64, subject: KeyRecord.Subject)) -> KeyRecord? {
-    records[entry.subject].flatMap { $0.serial == entry.serial ? $0.record : nil }
-  }
 
   // MARK: Changes
 
@@ -43,11 +39,14 @@ package struct SharedKeys: Sendable {
       let subject = record.subject
       guard self[subject].map(record.beats) ?? (count < Self.mergedRecordsMax) else { continue }
       serial += 1
-      records[subject] = (record, serial)
-      history.append((serial, subject))
+      if let old = records.updateValue((record, serial), forKey: subject) {
+        let place = history.leadingCount { $0.serial < old.serial }
+        history[place].record = nil
+      }
+      history.append((serial, record))
       news.append(record)
     }
-    if history.count > 2 * count { history = history.filter { record($0) != nil } }
+    if history.count > 2 * count { history.removeAll { $0.record == nil } }
     return news
   }
 
@@ -62,7 +61,7 @@ package struct SharedKeys: Sendable {
   package func page(after start: UInt64) -> KeyPage {
     let entries = history[history.leadingCount { $0.serial <= start }...].prefix(KeyPage.recordsMax)
     let through = entries.last?.serial ?? serial
-    return KeyPage(through: through, isLast: through == serial, records: entries.compactMap(record))
+    return KeyPage(through: through, isLast: through == serial, records: entries.compactMap(\.record))
   }
 
   // MARK: Together with a key file
