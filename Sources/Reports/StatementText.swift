@@ -10,7 +10,7 @@ package struct StatementText {
 
   private static let columns = "time,account,type,asset,amount,balance,entry,id,other_account,trade,symbol"
   /// In the text for people. A longer number shifts the rest of its line.
-  private static let numberWidth = 20
+  private static let numberWidth = 26
 
   private let statement: AccountStatement
   private let format: Format
