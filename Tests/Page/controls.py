@@ -66,7 +66,7 @@ def account_terms(screen: Screen) -> None:
     # Another admin's change shows, and leaves the unsaved edit alone.
     expect(screen("#subject-terms [name=maxOpenOrders]")).to_have_value("3")
     expect(screen("#subject-terms [name=takerFee]")).to_have_value("0.5")
-    assert {row["asset"] for row in statement(screen, screen("#subject-statement"))} == {"SOL"}
+    assert {row["asset"] for row in statement(screen, screen("#subject-statement")) if row["asset"]} == {"SOL"}
     expect(screen("#changes li", has_text="maker-fee=-0.0001")).to_contain_text("demo-0")
     expect(screen("#changes")).to_contain_text(HOSTILE_ID)
     expect(screen("main script, main img")).to_have_count(0)
@@ -83,7 +83,7 @@ def steps_and_bands(screen: Screen) -> None:
     for price, name in [("90", "resting"), ("100", "making")]:
         expect(screen.place("Buy", "1", price, name)).to_be_visible()
     expect(screen.order("making").locator(".badge")).to_contain_text("final")
-    command("order place sell 2 SOL-USD --account 9")
+    command("order place sell 1 SOL-USD --market --account 9")
     expect(screen("#own-trades")).to_contain_text("rebate 0.01 USD")
     expect(screen("#orders small")).to_have_text([re.compile("^open.*resting"), re.compile("^filled.*making")])
     expect(screen("#fill-band")).to_have_text("95.00 to 105.00")

@@ -77,6 +77,9 @@ def trade_and_cancel(screen):
     for canvas in ["#candles", "#depth", "#timeline"]:
         screen(canvas).scroll_into_view_if_needed()
         screen.until(f"{canvas} is painted", lambda: is_painted(screen, canvas))
+    screen("#candles").hover()
+    tooltip = "Chart.getChart('candles').tooltip.body?.[0].lines ?? []"
+    screen.until("the pointer shows a candle's prices", lambda: "close 101.50" in screen.page.evaluate(tooltip))
     screen.load()
     screen("#instrument").select_option(label="ETH-USD")
     screen("#asks button").click()

@@ -2,7 +2,7 @@
 
 const transferVerbs = { DEPOSIT: "Deposit", WITHDRAWAL: "Withdraw", PAYMENT: "Transfer" };
 const unknownOutcome = "The outcome of this transfer is unknown. Send it again: its id takes effect once.";
-const demoAdminKey = { name: "demo-0", secret: "demo-0" };
+const demoAdminKey = { name: "demo-0", secret: "demo-0", fingerprint: "1d7c350f" };
 
 const transferForm = byId("transfer").elements;
 let isTransferring = false;

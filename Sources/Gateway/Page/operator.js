@@ -236,10 +236,14 @@ function drawChanges() {
   showList(byId("changes"), operator.changes, ({ entry }) => entry, change => {
     const { time, author, authorFingerprint, via, terms, id, status, reason } = change;
     const refusal = status === "DONE" ? "" : `; rejected: ${reasonInWords(reason)}`;
+    // A demo key has no label.
+    const name = authorFingerprint === demoAdminKey.fingerprint && author === "(no label)" ? demoAdminKey.name
+      : author ?? "(no key)";
+    const gateway = via === "(no key)" ? "a gateway without a key" : via;
     return element("li", "",
       element("small", "", `${formatDate(time)} ${formatTime(time)}`),
-      element("span", "", element("bdi", "", author ?? (authorFingerprint ? "" : "no key")), " ",
-        element("small", "", [authorFingerprint, via && `via ${via}`].filter(Boolean).join(" "))),
+      element("span", "", element("bdi", "", name), " ",
+        element("small", "", [authorFingerprint, via && `via ${gateway}`].filter(Boolean).join(" "))),
       element("span", refusal && "bad", describeChange(change) + refusal, " ", element("code", "", terms ?? id ?? "")));
   });
 }
