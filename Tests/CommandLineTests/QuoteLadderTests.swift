@@ -9,9 +9,10 @@ import Testing
   func aLadderFollowsThePriceWithoutGrowing(market: Int, side: Side) {
     let market = DemoMarket.all[market]
     let listing = Listing(dot: Dot(origin: OriginIndex(0), sequence: 1), instrument: market.instrument)
-    let start = market.instrument.ticks(near: Double(market.price))
+    let start = listing.ticks(near: Double(market.price))
     func commands(at midTicks: Int64, _ open: [OrderDetail]) -> [EngineCommand] {
-      QuoteLadder(listing: listing, account: AccountID(101), side: side, midTicks: midTicks).commands(for: open)
+      let quoting = DemoQuoting(listing, believedTicks: midTicks, lastTradeTicks: 0)
+      return QuoteLadder(quoting: quoting, account: AccountID(101), side: side).commands(for: open)
     }
     let open = commands(at: start, []).enumerated().compactMap { place, command -> OrderDetail? in
       guard case .order(let order) = command else { return nil }
