@@ -75,7 +75,7 @@ struct ControlsCommandTests {
     #expect(replayed.errors.contains("the band ends at 10500") && replayed.output.contains("\"900.1\""), "\(replayed)")
     #expect(try await rialto("replay", path, "--old-rules").errors.contains("line 5 sets terms"))
     try await BackgroundCluster.with(nodes: 1) { cluster in
-      let sent = try await cluster.command("flow \(path) --causal --json", code: 1)
+      let sent = try await cluster.command("flow \(path) --to \(cluster.address("n1")) --causal --json", code: 1)
       #expect(try sent.json()["rejected_by_reason"] as? [String: Int] == reasons)
       #expect(sent.errors.contains("price step 0.50, price band 0.05"), "\(sent)")
       #expect(try await cluster.command("funds show --account 8").output.contains("900.1"))
