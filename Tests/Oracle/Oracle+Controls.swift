@@ -102,6 +102,12 @@ extension Oracle.Book {
       : has(price, between: .fillAskDown, .fillAskUp, of: reference)
   }
 
+  /// Whether the order offers a better price than the last trade, and the other side may not fill at it.
+  func isTooGoodToTake(_ order: RestingOrder) -> Bool {
+    guard let lastTrade, (order.priceTicks > lastTrade) == (order.side == .buy) else { return false }
+    return !allowsFill(at: order.priceTicks, by: order.side.opposite, reference: lastTrade)
+  }
+
   /// Compares in millionths of a tick, so nothing is rounded.
   private func has(_ price: Int64, between down: PriceBound, _ up: PriceBound, of reference: Int64?) -> Bool {
     guard let reference else { return true }

@@ -132,6 +132,8 @@ extension Oracle {
       events.append(.cancelled(order: order.dot, reason: .market, openLots: order.openLots))
     } else if order.timeInForce == .immediateOrCancel {
       events.append(.cancelled(order: order.dot, reason: .immediateOrCancel, openLots: order.openLots))
+    } else if books[book].isTooGoodToTake(order) {
+      events.append(.cancelled(order: order.dot, reason: .priceBand, openLots: order.openLots))
     } else {
       order.visibleLots = Self.shown(order)
       insert(order, book)

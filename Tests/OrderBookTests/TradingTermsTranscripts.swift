@@ -82,6 +82,44 @@ import Testing
       """)
   }
 
+  @Test func noOrderRestsWhereItWouldBlockTheOtherSide() {
+    check(
+      """
+      define BTC-USD
+        defined 1-1
+      alice sell 1 @ 100
+        accepted 1-2
+        rested 1-2 with 1
+      bob buy 1 @ 100
+        accepted 1-3
+        filled 1 @ 100: maker 1-2 keeps 0, taker 1-3 keeps 0
+      set band=0.05
+        done 1-4
+      mallory buy 1 @ 105
+        accepted 1-5
+        rested 1-5 with 1
+      # After this trade, buys may fill from 99.75 on.
+      mallory sell 2 @ 95
+        accepted 1-6
+        filled 1 @ 105: maker 1-5 keeps 0, taker 1-6 keeps 1
+        cancelled 1-6 with 1: priceBand
+      set limit-ask-down=0.1 limit-bid-up=10
+        done 1-7
+      mallory buy 1 @ 111
+        accepted 1-8
+        cancelled 1-8 with 1: priceBand
+      alice sell 2 @ 100
+        accepted 1-9
+        rested 1-9 with 2
+      bob buy 1 market
+        accepted 1-10
+        filled 1 @ 100: maker 1-9 keeps 1, taker 1-10 keeps 0
+      alice amend 1-9 price=94 open=1
+        amended 1-9 by 1-11: 1 @ 94, reduced by 0
+        cancelled 1-9 with 1: priceBand
+      """)
+  }
+
   @Test func eachTakerKeepsTheBandOfItsStart() {
     check(
       """

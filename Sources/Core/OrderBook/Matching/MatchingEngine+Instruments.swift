@@ -59,9 +59,17 @@ extension MatchingEngine {
     books[book].terms.bands.limitPrices(of: side, lastTradeTicks: books[book].lastTradeTicks).contains(ticks)
   }
 
-  /// Whether the book's steps and band allow a plain limit order.
+  /// Whether a price is so good that the other side may not fill at it. An order that rested there would end all takers
+  /// before they reach another one, and no trade could move the band.
+  @inline(never) func blocksTakers(_ book: UInt32, _ side: Side, _ ticks: Int64) -> Bool {
+    let band = books[book].terms.bands.fillPrices(of: side.opposite, lastTradeTicks: books[book].lastTradeTicks)
+    return side == .buy ? ticks > band.upperBound : ticks < band.lowerBound
+  }
+
+  /// Whether the book's steps and bands let a plain limit order rest.
   @inline(never) func meetsTerms(_ book: UInt32, _ side: Side, _ ticks: Int64, _ lots: Int64) -> Bool {
     books[book].terms.stepRefusal(ticks: ticks, lots: lots) == nil && isInBand(book, side, ticks)
+      && !blocksTakers(book, side, ticks)
   }
 
   /// The prices at which an order may trade if it starts to take now.

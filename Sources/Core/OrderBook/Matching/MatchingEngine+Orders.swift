@@ -63,6 +63,9 @@ extension MatchingEngine {
       tape.append(.cancelled(order: incoming.dot, reason: reason, openLots: incoming.openLots))
       return
     }
+    if books[incoming.book].hasTerms, blocksTakers(incoming.book, incoming.side, incoming.limitTicks) {
+      return kill(incoming, .priceBand, &tape)
+    }
     rest(incoming)
     tape.append(.rested(order: incoming.dot, openLots: incoming.openLots))
   }

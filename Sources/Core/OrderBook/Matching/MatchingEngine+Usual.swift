@@ -185,7 +185,7 @@ extension MatchingEngine {
       entry.pointee.forfeits || open > openBefore || ticks != ladder.pages.price(of: order.pointee.level)
     let book = ladder.pages.row(of: order.pointee.level)
     guard open > 0, movesOn, !crosses(book, order.pointee.side, ticks),
-      !books[book].hasTerms || books[book].terms.stepRefusal(ticks: ticks, lots: entry.pointee.lots) == nil,
+      !books[book].hasTerms || meetsTerms(book, order.pointee.side, ticks, entry.pointee.lots),
       !books[book].hasRules || refusal(ofReplacing: slot, ticks: ticks, open: open) == nil,
       let row = index.rowInPlace(for: entry.pointee.dot)
     else { return applyUnusual(entry, &tape) }
