@@ -40,7 +40,7 @@ class Session:
 
 def keys_over_https(cluster):
     session = Session(cluster)
-    terms = {"label": "bot", "account": 70, "comment": "für Zoë", "ordersPerSecond": 9, "openOrders": 8, "sockets": 7}
+    terms = {"label": "bot", "account": 72, "comment": "für Zoë", "ordersPerSecond": 9, "openOrders": 8, "sockets": 7}
     wrong = {"label": "?", "account": -1, "scopes": "pay", "sockets": 0, "comment": "c" * 201, "publicKey": "", "x": 1}
     for name, value in wrong.items():
         assert f"'{name}'" in session.ask("POST", **{**terms, "scopes": "read", name: value})["msg"], name
@@ -50,7 +50,7 @@ def keys_over_https(cluster):
     assert session.send("POST", KEYS, session.admin[0], signed)["code"] == -1022
     bot = [added["key"], added["secret"]]
     cluster.secrets += bot
-    (listed,) = session.ask("GET", account=70)["keys"]
+    (listed,) = session.ask("GET", account=72)["keys"]
     assert listed.items() <= added.items() and "secret" not in listed
 
     assert session.ask("POST", "/api/v3/order", bot, finalWithin=10_000, **ORDER)["status"] == "NEW"
