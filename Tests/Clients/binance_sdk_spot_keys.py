@@ -17,10 +17,16 @@ SYMBOL = "ETHUSD"
 ORDER = {"symbol": SYMBOL, "side": "BUY", "type": "LIMIT", "time_in_force": "GTC", "quantity": 0.5, "price": 700}
 
 
-async def add_key(algorithm):
-    """The key, and its private half in PEM."""
+def make_pair(algorithm):
+    """Writes public.pem, and returns the private half."""
     private = subprocess.check_output(["openssl", "genpkey", "-quiet", "-algorithm", algorithm])
     Path("public.pem").write_bytes(subprocess.check_output(["openssl", "pkey", "-pubout"], input=private))
+    return private
+
+
+async def add_key(algorithm):
+    """The key, and its private half in PEM."""
+    private = await asyncio.to_thread(make_pair, algorithm)
     options = (f"--account={next(accounts)}", "--scopes=read,orders", "--public-key=public.pem", "--keys=public-keys")
     return json.loads(await rialto("account", "add", "bot", *options, "--json"))["key"], private.decode()
 
