@@ -69,7 +69,7 @@ extension FlowOperation {
     if !hasDefaultTimeInForce { columns.insert(FlowColumns(.timeInForce)) }
     if kind.hasTerms { columns.insert(.ledger) }
     if case .change(let change)? = terms, change.makesFeesExact { columns.insert(.feeRounding) }
-    if setsControls { columns.insert(.controls) }
+    if kind.hasControlColumns { columns.insert(.controls) }
     if lifetimeMilliseconds != 0 || kind == .cancelAfter { columns.insert(FlowColumns(.expire)) }
     if displayLots != 0 { columns.insert(FlowColumns(.display)) }
     if stopPriceTicks != 0 { columns.insert(FlowColumns(.stop)) }

@@ -39,10 +39,12 @@ public struct FlowOperation: Hashable, Sendable {
     case withdrawal = 87
     /// `Y`: pay it to another account.
     case payment = 89
-    /// `U`: update the instrument's status, fees, minimum, steps or price bands.
+    /// `U`: update the instrument's status, fees or minimum.
     case change = 85
     /// `N`: new terms for the account: frozen or not, its own fees, its cap on open orders.
     case accountChange = 78
+    /// `G`: the instrument's grid of steps, and its price bands.
+    case gridChange = 71
   }
 
   /// The content of an operation whose kind `hasTerms`.
@@ -103,8 +105,8 @@ public struct FlowOperation: Hashable, Sendable {
 
   /// Whether it sets an account's terms, a step, a band or the status post-only. Those need rules 4.
   package var setsControls: Bool {
-    guard kind == .change, case .change(let change)? = terms else { return kind == .accountChange }
-    return !change.terms.isEmpty || change.tradingStatus == .postOnly
+    guard kind == .change, case .change(let change)? = terms else { return kind.hasControlColumns }
+    return change.tradingStatus == .postOnly
   }
 
   public init(_ transfer: Transfer, line: Int = 0) {
@@ -150,7 +152,7 @@ extension FlowOperation.Kind {
     switch self {
     case .limit, .market, .immediateOrCancel, .fillOrKill, .quoteOrder: true
     case .cancel, .replace, .amend, .partialCancel, .cancelAll, .cancelAfter, .deposit, .withdrawal, .payment, .change,
-      .accountChange:
+      .accountChange, .gridChange:
       false
     }
   }
@@ -162,7 +164,9 @@ extension FlowOperation.Kind {
   public var isTransfer: Bool { self == .deposit || self == .withdrawal || self == .payment }
 
   /// Whether it changes the terms of the instrument or of an account.
-  public var isChange: Bool { self == .change || self == .accountChange }
+  public var isChange: Bool { self == .change || hasControlColumns }
+
+  var hasControlColumns: Bool { self == .accountChange || self == .gridChange }
 
   public var hasTerms: Bool { isTransfer || isChange || self == .quoteOrder }
 
@@ -202,7 +206,7 @@ extension FlowOperation.Kind {
   func timeInForce(isStop: Bool) -> TimeInForce {
     switch self {
     case .limit, .cancel, .replace, .amend, .partialCancel, .cancelAll, .cancelAfter, .deposit, .withdrawal, .payment,
-      .change, .accountChange:
+      .change, .accountChange, .gridChange:
       .goodTillCancel
     case .market, .quoteOrder: isStop ? .goodTillCancel : .immediateOrCancel
     case .immediateOrCancel: .immediateOrCancel
@@ -251,7 +255,8 @@ extension FlowOperation {
     case .cancelAll: return .cancelAll(CancelAll(account: account, instrument: instrument))
     case .cancelAfter:
       return .cancelAfter(CancelAfter(account: account, milliseconds: UInt64(clamping: lifetimeMilliseconds)))
-    case .deposit, .withdrawal, .payment, .change, .accountChange: return ledgerCommand(instrument: instrument)
+    case .deposit, .withdrawal, .payment, .change, .accountChange, .gridChange:
+      return ledgerCommand(instrument: instrument)
     case .limit, .market, .immediateOrCancel, .fillOrKill, .quoteOrder:
       var order = Order(
         instrument: instrument, account: account, side: side, type: type, timeInForce: timeInForce,

@@ -265,14 +265,13 @@ extension FlowParser {
     hasLedgerRows = true
     try checkUnused(kind, fields)
     let row = ledgerRow(fields)
-    if kind == .change {
+    if kind.hasControlColumns { hasControlRows = true }
+    if kind == .change || kind == .gridChange {
       if account != nil { skip(.account, of: kind.rawValue) }
-      let operation = FlowOperation(kind, id: 0, terms: .change(try row.change(in: units, &numbers)))
-      hasControlRows = hasControlRows || operation.setsControls
-      return operation
+      let change = kind == .change ? try row.change(&numbers) : try row.gridChange(in: units, &numbers)
+      return FlowOperation(kind, id: 0, terms: .change(change))
     }
     if kind == .accountChange {
-      hasControlRows = true
       guard let account else { throw lacking(.account, fields, expected: "the account whose terms change") }
       return FlowOperation(kind, id: 0, terms: .account(try row.change(of: account, &numbers)))
     }

@@ -34,11 +34,10 @@ enum LedgerColumn: String, CaseIterable {
   static let ofBounds: [LedgerColumn] = [
     .limitBidDown, .limitBidUp, .limitAskDown, .limitAskUp, .fillBidDown, .fillBidUp, .fillAskDown, .fillAskUp,
   ]
-  static let ofTradingTerms = [.priceStep, .quantityStep, .priceBand] + ofBounds
   /// Those of the row `T`.
   static let ofDefinition: [LedgerColumn] = [.base, .quote, .makerFee, .takerFee, .minNotional]
 
-  /// A file skips such a column unless one of its rows sets a control.
+  /// A file skips such a column unless it has a row `N` or `G`.
   var isControl: Bool {
     switch self {
     case .asset, .amount, .toAccount, .status, .base, .quote, .makerFee, .takerFee, .minNotional, .feeRounding: false
@@ -63,7 +62,8 @@ extension FlowOperation.Kind {
     switch self {
     case .deposit, .withdrawal: [.asset, .amount]
     case .payment: [.asset, .amount, .toAccount]
-    case .change: [.status, .makerFee, .takerFee, .minNotional, .feeRounding] + LedgerColumn.ofTradingTerms
+    case .change: [.status, .makerFee, .takerFee, .minNotional, .feeRounding]
+    case .gridChange: [.priceStep, .quantityStep, .priceBand] + LedgerColumn.ofBounds
     case .accountChange: [.frozen, .makerFee, .takerFee, .maxOpenOrders]
     case .quoteOrder: [.amount]
     case .limit, .market, .immediateOrCancel, .fillOrKill, .cancel, .replace, .amend, .partialCancel, .cancelAll,

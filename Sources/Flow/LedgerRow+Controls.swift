@@ -23,8 +23,19 @@ extension LedgerRow {
     return change
   }
 
+  func gridChange(in units: FlowUnits, _ numbers: inout FlowNumbers) throws(FlowFileError) -> InstrumentChange {
+    var change = InstrumentChange(instrument: .none)
+    change.terms = try tradingTerms(in: units, &numbers)
+    guard !change.terms.isEmpty else {
+      throw failure(.priceStep, .invalid(expected: "a step, or a quantity_step, price_band or bound"))
+    }
+    return change
+  }
+
   /// A single bound overrides that of `price_band`.
-  func tradingTerms(in units: FlowUnits, _ numbers: inout FlowNumbers) throws(FlowFileError) -> TradingTermsChange {
+  private func tradingTerms(
+    in units: FlowUnits, _ numbers: inout FlowNumbers
+  ) throws(FlowFileError) -> TradingTermsChange {
     var change = TradingTermsChange()
     change.priceStepTicks = try step(.priceStep, of: units.tick, "ticks", max: Limits.priceTicksMax, &numbers)
     change.quantityStepLots = try step(.quantityStep, of: units.lot, "lots", max: Limits.quantityLotsMax, &numbers)

@@ -49,7 +49,7 @@ struct LedgerRow {
     return Transfer(way, try positiveAmount(&numbers), asset, account: account, id: id)
   }
 
-  func change(in units: FlowUnits, _ numbers: inout FlowNumbers) throws(FlowFileError) -> InstrumentChange {
+  func change(_ numbers: inout FlowNumbers) throws(FlowFileError) -> InstrumentChange {
     var change = InstrumentChange(
       instrument: .none, makerFee: try rate(.makerFee, &numbers), takerFee: try rate(.takerFee, &numbers),
       minNotional: try amount(.minNotional, &numbers))
@@ -62,9 +62,8 @@ struct LedgerRow {
       guard rows.word(field) == "exact" else { throw failure(.feeRounding, .invalid(expected: "exact")) }
       change.makesFeesExact = true
     }
-    change.terms = try tradingTerms(in: units, &numbers)
     guard change != InstrumentChange(instrument: .none) else {
-      throw failure(.status, .invalid(expected: "one of \(names), or a fee, min_notional, step or band"))
+      throw failure(.status, .invalid(expected: "one of \(names), or a maker_fee, taker_fee or min_notional"))
     }
     return change
   }

@@ -15,18 +15,19 @@ private func read(_ text: String) throws(FlowFileError) -> FlowContent { try Flo
 @Suite("Flow file: rows of an operator's controls")
 struct ControlRowTests {
   @Test func rowsBecomeCommands() throws {
-    let content = try read(start + "N,,,,,7,yes,-0.0001,off,0,,,,\nU,,,,,,,,,,post-only,0.5,0.05,off\n")
+    let content = try read(start + "N,,,,,7,yes,-0.0001,off,0,,,,\nU,,,,,,,,,,post-only,,,\nG,,,,,,,,,,,0.5,0.05,off\n")
     let account = AccountChange(
       account: AccountID(7), isFrozen: true, makerFee: .set(try FeeRate(signedDecimal: "-0.0001")), takerFee: .remove,
       openOrdersMax: .set(0))
-    var market = InstrumentChange(instrument: Dot("0-1")!, status: .postOnly)
+    var market = InstrumentChange(instrument: Dot("0-1")!)
+    let status = InstrumentChange(instrument: market.instrument, status: .postOnly)
     market.terms.priceStepTicks = 50
     market.terms.setBands(width: Multiplier(millionths: 50_000))
     market.terms[.fillAskDown] = .remove
     let commands = content.operations.map {
       $0.command(instrument: market.instrument, account: AccountID(1), targetStamp: .zero, clientTimeMilliseconds: 1)
     }
-    #expect(commands == [.account(account), .change(market)] && content.notes.isEmpty)
+    #expect(commands == [.account(account), .change(status), .change(market)] && content.notes.isEmpty)
   }
 
   @Test func eachBoundHasTheColumnOfItsName() {
@@ -35,7 +36,7 @@ struct ControlRowTests {
 
   @Test(arguments: 1...40 as ClosedRange<UInt64>) func anySpellingOfAnyChangeReadsBack(seed: UInt64) throws {
     var random = SeededGenerator(seed: seed)
-    let operations = (0..<5).flatMap { _ in [accountRow(&random), instrumentRow(&random)] }
+    let operations = (0..<5).flatMap { _ in [accountRow(&random), statusRow(&random), gridRow(&random)] }
     let units = FlowUnits(tick: Increment(mantissa: 5, scale: 2), lot: Increment(mantissa: 1, scale: 8))
     var speller = Speller(seed: seed)
     for file in [FlowFile.write(operations, units: units), speller.file(operations)] {
@@ -49,10 +50,12 @@ struct ControlRowTests {
       ("N,,,,,7,maybe,,,,,,,", "frozen", "maybe"), ("N,,,,,7,,-1.5,,,,,,", "maker_fee", "-1 to 1"),
       ("N,,,,,7,,,-0.1,,,,,", "taker_fee", "0 to 1"), ("N,,,,,7,yes,none,,,,,,", "maker_fee", "write off"),
       ("N,,,,,7,,,,-1,,,,", "max_open_orders", "-1"), ("N,,,,,7,no,,,,,1,,", "price_step", "means nothing"),
-      ("U,,,,,,,-0.1,,,,,,", "maker_fee", "0 to 1"), ("U,,,,,,yes,,,,,1,,", "frozen", "means nothing"),
-      ("U,,,,,,,,,,,0.015,,", "price_step", "multiple of 0.01"), ("U,,,,,,,,,,,0,,", "price_step", "ticks"),
-      ("U,,,,,,,,,,,,0,", "price_band", "above 0"), ("U,,,,,,,,,,,,5,", "price_band", "below 1"),
-      ("U,,,,,,,,,,,,,1.05", "fill_ask_down", "up to 1"),
+      ("U,,,,,,,-0.1,,,,,,", "maker_fee", "0 to 1"), ("G,,,,,,yes,,,,,1,,", "frozen", "means nothing"),
+      ("G,,,,,,,,,,,0.015,,", "price_step", "multiple of 0.01"), ("G,,,,,,,,,,,0,,", "price_step", "ticks"),
+      ("G,,,,,,,,,,,,0,", "price_band", "above 0"), ("G,,,,,,,,,,,,5,", "price_band", "below 1"),
+      ("G,,,,,,,,,,,,,1.05", "fill_ask_down", "up to 1"), ("G,,,,,,,,,,,,,", "price_step", "is empty"),
+      ("G,,,,,,,,,,trading,1,,", "status", "means nothing"),
+      ("U,,,,,,,,,,trading,1,,\nG,,,,,,,,,,,1,,", "price_step", "means nothing"),
     ])
   func badRowsAreRefusedByLineAndColumn(row: String, column: String, words: String) {
     let error = #expect(throws: FlowFileError.self) { try read(start + row + "\n") }
@@ -64,6 +67,12 @@ struct ControlRowTests {
     #expect(try read(text).notes == ["skipped unknown columns: 'frozen', 'frozen'"])
     let error = #expect(throws: FlowFileError.self) { try read(text + "L,1,B,1,1,7,0,USD,,\n") }
     #expect(error?.column == "asset")
+  }
+
+  @Test(arguments: ["5", "0.01", "none"]) func anUpdateSkipsAColumnOfSteps(value: String) throws {
+    let content = try read("op,id,side,price,qty,status,price_step\nU,,,,,trading,\(value)\nL,1,B,1,1,,\(value)\n")
+    #expect(content.operations[0].terms == .change(InstrumentChange(instrument: .none, status: TradingStatus.trading)))
+    #expect(content.notes.count == 1 && content.notes[0].hasSuffix("'price_step'"))
   }
 
   private func term<Value>(
@@ -80,14 +89,19 @@ struct ControlRowTests {
     return FlowOperation(.accountChange, id: 0, account: change.account, terms: .account(change))
   }
 
-  private func instrumentRow(_ random: inout SeededGenerator) -> FlowOperation {
-    var change = InstrumentChange(instrument: .none, status: TradingStatus.allCases[random.pick(0...3)])
+  private func statusRow(_ random: inout SeededGenerator) -> FlowOperation {
+    let status = TradingStatus.allCases[random.pick(0...3)]
+    return FlowOperation(.change, id: 0, terms: .change(InstrumentChange(instrument: .none, status: status)))
+  }
+
+  private func gridRow(_ random: inout SeededGenerator) -> FlowOperation {
+    var change = InstrumentChange(instrument: .none)
     change.terms.priceStepTicks = term(1...5_000, &random) { Int64($0) }.applied(to: nil)
     change.terms.quantityStepLots = term(1...5_000, &random) { Int64($0) }.applied(to: nil)
     for bound in PriceBound.allCases {
       let range = bound.isUpper ? 1_000_000...1_000_000_000 : 1...1_000_000
       change.terms[bound] = term(range, &random) { Multiplier(millionths: UInt32($0)) }
     }
-    return FlowOperation(.change, id: 0, terms: .change(change))
+    return FlowOperation(.gridChange, id: 0, terms: .change(change))
   }
 }

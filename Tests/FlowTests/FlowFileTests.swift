@@ -96,9 +96,9 @@ struct FlowFileErrorTests {
   @Test(
     "each malformed field names line, column and value",
     arguments: [
-      ("Z,1,B,1,1", "op", "Z", "one of L, M, I, F, C, R, A, P, X, K, Q, D, W, Y, U, N"),
-      ("LL,1,B,1,1", "op", "LL", "one of L, M, I, F, C, R, A, P, X, K, Q, D, W, Y, U, N"),
-      (",1,B,1,1", "op", "", "one of L, M, I, F, C, R, A, P, X, K, Q, D, W, Y, U, N"),
+      ("Z,1,B,1,1", "op", "Z", "one of L, M, I, F, C, R, A, P, X, K, Q, D, W, Y, U, N, G"),
+      ("LL,1,B,1,1", "op", "LL", "one of L, M, I, F, C, R, A, P, X, K, Q, D, W, Y, U, N, G"),
+      (",1,B,1,1", "op", "", "one of L, M, I, F, C, R, A, P, X, K, Q, D, W, Y, U, N, G"),
       ("L,x,B,1,1", "id", "x", "an integer from 0 to 4611686018427387904"),
       ("L,-1,B,1,1", "id", "-1", "an integer from 0 to 4611686018427387904"),
       ("C,,,,", "id", "", "an integer from 0 to 4611686018427387904"),

@@ -258,7 +258,7 @@ struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
   }
 
   private func warnOfAccount(in rows: ArraySlice<FlowOperation>) {
-    switch (rows.first { $0.account == nil && $0.kind != .change }, givenAccount) {
+    switch (rows.first { $0.account == nil && !$0.kind.isChange }, givenAccount) {
     case (let row?, nil): Output.warning("line \(row.line) names no account, so account \(account) is assumed")
     case (nil, _?): Output.warning("--account has no effect on rows that name their account, as all of these do")
     case (nil, nil), (_?, _?): break

@@ -28,9 +28,9 @@ struct ReplayCommand: ParsableCommand, ReviewsOptions {
         D  deposit an 'amount' of an 'asset' to the 'account'; W withdraws it,
            and Y pays it to 'to_account'. The id may be a word
         U  update the instrument: 'status' (trading, post_only, cancel_only,
-           delisted), 'maker_fee', 'taker_fee', 'min_notional', 'fee_rounding',
-           'price_step', 'quantity_step', 'price_band', or one bound of it such
-           as 'fill_ask_down'; see `rialto instrument set --help`
+           delisted), 'maker_fee', 'taker_fee', 'min_notional' or 'fee_rounding'
+        G  the instrument's grid: 'price_step', 'quantity_step', 'price_band', or
+           one bound such as 'fill_ask_down'; see `rialto instrument set --help`
         N  new terms for the 'account': 'frozen' (yes, no), 'maker_fee',
            'taker_fee' or 'max_open_orders'. The word off removes an account's
            fee or cap, a step or a bound
