@@ -156,14 +156,19 @@ import Testing
     return market
   }
 
-  @Test func aRebateIsNoFee() throws {
+  @Test func aRebateIsANegativeFeeUnlessItRoundsToNothing() throws {
     let store = try TemporaryDirectory().open()
     try store.writeAudit(Self.rebated(tick: .one, lot: .one, ticks: 500, lots: 20, rate: -1_000_000).whole)
-    #expect(try lines(store, "maker_fee maker_fee_asset taker_fee", "fills_readable") == ["0 USD 18", "0 BTC 9000"])
+    #expect(
+      try lines(store, "maker_fee maker_fee_asset taker_fee", "fills_readable") == ["-0.02 BTC 18", "-10 USD 9000"])
     #expect(
       try lines(store, "fill symbol maker account rate amount asset", "rebates_readable") == [
         "1 X 0-7 8 -0.001 0.02 BTC", "2 X 0-9 8 -0.001 10 USD",
       ])
+    try store.eraseAudit()
+    let dust = Increment(mantissa: 1, scale: 18)!
+    try store.writeAudit(Self.rebated(tick: .one, lot: dust, ticks: 1, lots: 20, rate: -1_000_000).whole)
+    #expect(try lines(store, "maker_fee maker_fee_asset", "fills_readable") == ["0 USD", "0 BTC"])
   }
 
   @Test func rebatesAreExactAtAnySize() throws {
@@ -229,6 +234,7 @@ import Testing
     let (store, seeded) = (try directory.open(), try TemporaryDirectory().open())
     try store.writeAudit(market.whole)
     #expect(try lines(store, "status reason changed_by", "orders_readable") == ["cancelled frozen 0-10"])
+    #expect(try lines(store, "kind account reason", "rejections_readable") == ["change 6 invalidTerms"])
     try directory.tamper("UPDATE account_terms SET frozen = 0; DELETE FROM instrument_terms")
     #expect(try store.restoreChangedRows() == 3)
     try check(store)

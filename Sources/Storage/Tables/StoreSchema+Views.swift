@@ -82,13 +82,21 @@ extension StoreSchema {
       \(decimal("f.quantity", "i.lot")) AS quantity,
       \(dot("f.maker")) AS maker,
       \(dot("f.taker")) AS taker,
-      r.maker_fee AS maker_fee,
-      CASE f.taker_side WHEN 0 THEN l.quote ELSE l.base END AS maker_fee_asset,
+      coalesce('-' || \(paidRebate("amount")), r.maker_fee) AS maker_fee,
+      coalesce(\(paidRebate("asset")), CASE f.taker_side WHEN 0 THEN l.quote ELSE l.base END) AS maker_fee_asset,
       r.taker_fee AS taker_fee,
       CASE f.taker_side WHEN 0 THEN l.base ELSE l.quote END AS taker_fee_asset
     FROM fills f LEFT JOIN instruments i ON i.dot = f.instrument LEFT JOIN listings l ON l.dot = f.instrument
       LEFT JOIN fill_fees r ON r.number = f.number
     """
+
+  /// A column of the fill's rebate, or NULL if none was paid. Only a negative rate costs a search.
+  private static func paidRebate(_ column: String) -> String {
+    """
+    CASE WHEN r.maker_rate & \(FeeRate.negativeBit)
+      THEN (SELECT \(column) FROM rebates_readable WHERE fill = f.number AND amount <> '0') END
+    """
+  }
 
   private static let rejectionsSQL = """
     SELECT
