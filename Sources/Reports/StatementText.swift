@@ -67,8 +67,8 @@ package struct StatementText {
   }
 
   package static let unverified = """
-    The opening balances are the ledger's less all later movements: the earlier history is not kept, or too long to \
-    add up.
+    The opening balances are the ledger's less all later movements: no member that answered keeps the earlier \
+    history, or it is too long to add up.
     """
 
   private func balances(_ type: String, _ totals: [AccountStatement.Total], at time: String) -> String {

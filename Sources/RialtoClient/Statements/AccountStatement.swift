@@ -19,8 +19,8 @@ public struct AccountStatement: AsyncSequence, Sendable {
   public let closing: [Total]
   /// Whether all the account's movements, from its very first one, were found to add up to the ledger.
   ///
-  /// It is false if those before the period are no longer kept, or number more than two million. The opening balances
-  /// are then the ledger's balances less all later movements, and nothing else confirms them.
+  /// It is false if no member that answered keeps those before the period, or if they number more than two million.
+  /// The opening balances are then the ledger's balances less all later movements, and nothing else confirms them.
   public let isVerified: Bool
   private let pages: MovementPages
 

@@ -25,6 +25,8 @@ final class PeerQueries {
     /// The members that do not know the answer either.
     var unaware: [String] = []
     var unreachable: [String] = []
+    /// Whether one of `unreachable` refused with `busy`.
+    var wasAnyBusy = false
   }
 
   private let configuration: NodeConfiguration
@@ -75,6 +77,7 @@ final class PeerQueries {
         } catch ClientError.requestRefused(let refusal) where refusal.code == .notFound {
           outcome.unaware.append(peer.name)
         } catch {
+          if case ClientError.requestRefused(let refusal) = error, refusal.code == .busy { outcome.wasAnyBusy = true }
           outcome.unreachable.append("\(peer.name) at \(peer.address)")
         }
       }

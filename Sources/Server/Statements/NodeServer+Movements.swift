@@ -24,6 +24,8 @@ extension NodeServer {
   }
 
   /// Sends the page of the first member that has it, or else names the earliest time that any member has.
+  ///
+  /// A busy member may have the page, so the client is told to retry.
   private func forward(_ range: MovementRange, _ call: ClientCall, own: (begins: Stamp, lasting: Stamp)) {
     let earliest = Mutex(own)
     let isTaken = peerQueries.forward(to: reachablePeers, for: call.session) { client in
@@ -34,9 +36,13 @@ extension NodeServer {
     } then: { [self] outcome in
       scheduleTurn()
       if let answer = outcome.value { return call.answer(answer) }
+      guard !outcome.wasAnyBusy else {
+        return call.refuse(.busy, "a member that may have these trades is busy; retry in a moment")
+      }
       let (begins, lasting) = earliest.withLock { ($0.begins.utcText, $0.lasting.utcText) }
       var text = "the trades before \(begins) are not kept"
       if !outcome.unreachable.isEmpty {
+        text += " by the members that answered"
         text += " (\(outcome.unreachable.count.counted("member")) did not answer, and may have them)"
       }
       if lasting != begins { text += ", and --keep is about to drop more" }

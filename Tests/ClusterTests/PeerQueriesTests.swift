@@ -1,0 +1,29 @@
+import NIOCore
+import NIOPosix
+import RialtoClient
+import Testing
+
+@testable import Server
+
+@Suite(.endsIfItHangs) struct PeerQueriesTests {
+  @Test func aBusyMemberIsToldFromOneThatLacksTheAnswerOrFails() async throws {
+    try await withCluster(1) { cluster in
+      let configuration = try await cluster.start("n1").configuration
+      let peer: PeerQueries.Peer = ("n1", try cluster.address("n1"), configuration.key.publicKey)
+      let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+      for refusal in [RequestRefusal(.busy, ""), RequestRefusal(.notFound, ""), RequestRefusal(.storage, "")] {
+        let promise = group.next().makePromise(of: PeerQueries.Outcome<Int>.self)
+        group.next().execute {
+          PeerQueries(configuration, group: group).ask([peer], as: AccountID(0)) { _ -> Int? in
+            throw ClientError.requestRefused(refusal)
+          } then: {
+            promise.succeed($0)
+          }
+        }
+        let outcome = try await promise.futureResult.get()
+        #expect(outcome.wasAnyBusy == (refusal.code == .busy))
+      }
+      try await group.shutdownGracefully()
+    }
+  }
+}
