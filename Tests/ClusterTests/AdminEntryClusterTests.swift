@@ -50,18 +50,24 @@ import Testing
       let instrument = try await client.openMarket()
       let deposits = (0..<450).map { EngineCommand.transfer(Transfer(.deposit, 1, of: 1, id: "d\($0)")) }
       _ = try await client.submit(deposits)
-      let end = try await client.done(.rememberIDs(atMost: 1_000)).stamp.milliseconds
+      let end = try await client.done(.rememberIDs(atMost: 1_000))
       try await eventually("the entries are dropped from the log") {
         try await client.settled(.limit(instrument, .buy, 1, 1))
         try await Task.sleep(for: .milliseconds(100))
-        return try await client.status().historySinceMilliseconds ?? 0 > end
+        let status = try await client.status()
+        guard let since = status.historySinceMilliseconds, let base = status.logBase.first else { return false }
+        return since > end.stamp.milliseconds && base >= end.dot.sequence
       }
+      // It would still send the entries that it has in memory.
+      try await cluster.stop("n1")
+      try await cluster.start("n1", snapshotSeconds: 1, configure: { $0.keepMilliseconds = 2_000 })
       try await cluster.start("n2", peers: ["n1"], snapshotSeconds: 1, configure: { $0.fetchesHistory = false })
       try await cluster.connect("n2").done(.rememberIDs(atMost: 2_000))
       let whole = try await export("n1")
       let lines = whole.output.split(separator: "\n")
       try #require(lines.count == 455 && whole.errors.isEmpty, "\(whole.errors)")
-      #expect(try await export("n2").errors.contains("skip those rows with --after 454@"))
+      let refusal = try await export("n2").errors
+      #expect(refusal.contains("skip those rows with --after 454@"))
       #expect(try await export("n2", "--after", "454").output == lines[454] + "\n")
 
       try await cluster.stop("n2")

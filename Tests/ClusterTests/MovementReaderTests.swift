@@ -124,7 +124,12 @@ import Testing
     let venue = try Venue()
     venue.trade(until: 400, seed: 1)
     let begun = try await venue.statement(of: .fees)
-    try venue.store.database.execute("DELETE FROM fills WHERE number = (SELECT min(number) FROM fill_fees)")
+    // A trade of account 0 with itself changes no balance, so the sums would not miss it.
+    try venue.store.database.execute(
+      """
+      DELETE FROM fills WHERE number = (
+        SELECT min(number) FROM fill_fees JOIN fills USING (number) JOIN orders ON dot = taker WHERE account <> 0)
+      """)
     for since: UInt64 in [0, 1_099] {
       #expect(try await refusalCode { _ = try await venue.statement(of: .fees, since: since) } == .storage)
     }
