@@ -16,8 +16,8 @@ extension FundsCommand {
         Times are in UTC: 2026-01-31, or 2026-01-31T12:00:00Z. A whole CSV file ends with a row of the type `end`.
 
         Examples:
-          rialto funds statement --account 7
-          rialto funds statement --account 7 --since 2026-01-01 --until 2026-02-01 --format csv
+          rialto funds statement --account 7 --format csv
+          rialto funds statement --account 7 --since 2026-01-01 --until 2026-02-01
 
         Exit codes: 0 the statement is whole; 2 error.
         """)

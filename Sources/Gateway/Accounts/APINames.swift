@@ -102,6 +102,7 @@ extension RejectCause {
     case .instrumentExists: .rejected("An instrument with this symbol and other terms exists. Delist it first.")
     case .invalidInstrument:
       .rejected("Base and quote must differ, and tick times lot must be at most 10^20 with at most 18 decimals.")
+    case .invalidTerms: .rejected("A step, a band's factor or a fee rate is out of range.")
     case .notFunded: .rejected("Only a funded instrument has fees and a minimum.")
     case .invalidAmount: .rejected("The amount is 0, or takes the asset's supply above \(Amount.max).")
     case .invalidTransfer: .rejected("An account cannot pay itself.")

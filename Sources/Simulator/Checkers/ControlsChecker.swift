@@ -23,7 +23,7 @@ struct ControlsChecker: Checker {
 
   /// Looked up only, like the next two.
   private var accounts: [AccountID: Account] = [:]
-  private var markets: [Dot: Market] = [:]
+  private var marketsByDot: [Dot: Market] = [:]
   private var ownerByOpenOrder: [Dot: AccountID] = [:]
   /// The order that takes now, and the last trade before its first.
   private var taker: (order: Dot, referenceTicks: Int64?)?
@@ -46,10 +46,10 @@ struct ControlsChecker: Checker {
       accounts[change.account] = account
       if account.isFrozen, account.openOrders > 0 { return "the frozen account \(change.account) keeps open orders" }
     case .change(let change)?:
-      var market = markets[change.instrument] ?? Market()
+      var market = marketsByDot[change.instrument] ?? Market()
       market.status = change.tradingStatus ?? market.status
       market.terms = change.terms.applied(to: market.terms)
-      markets[change.instrument] = market
+      marketsByDot[change.instrument] = market
     case .transfer(let transfer)? where transfer.kind != .deposit && accounts[transfer.account]?.isFrozen == true:
       return "money leaves the frozen account \(transfer.account)"
     default: break
@@ -91,8 +91,8 @@ struct ControlsChecker: Checker {
   }
 
   private mutating func trade(_ fill: Fill) -> String? {
-    let market = markets[fill.instrument] ?? Market()
-    markets[fill.instrument, default: market].lastTradeTicks = fill.priceTicks
+    let market = marketsByDot[fill.instrument] ?? Market()
+    marketsByDot[fill.instrument, default: market].lastTradeTicks = fill.priceTicks
     guard market.status == .trading else { return "\(fill) is in a book that is \(market.status)" }
     if taker?.order != fill.taker { taker = (fill.taker, market.lastTradeTicks) }
     guard let reference = taker?.referenceTicks else { return nil }
