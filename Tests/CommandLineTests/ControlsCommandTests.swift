@@ -39,6 +39,7 @@ struct ControlsCommandTests {
         try await expect("\(command) \(option) \(value)", code: 2, says: "\(option): '\(value)'")
       }
       try await expect("\(set) --price-step 0.015", code: 2, says: "0.015 is not a multiple of 0.01")
+      try await expect("\(set) --fill-bid-up 2", says: "binds only after the first one")
 
       let (buy, sell) = ("order place --account 8 buy", "order place --account 7 sell")
       try await expect("\(terms) 8 --maker-fee -0.0001 --max-open-orders 2", says: "-0.0001, a rebate")

@@ -133,6 +133,7 @@ struct InstrumentCommand: AsyncParsableCommand {
           error, retry: "Look at `rialto instrument list --all`, and run the command again if needed.")
       }
       if outcome.rejectCause == nil { listing.apply(change) }
+      if !change.terms.isEmpty { await warnOfIdleBand(listing, at: client) }
       await client.close()
       var line = listing.json
       line.add("reason", outcome.rejectCause.map { "\($0)" })
@@ -144,6 +145,13 @@ struct InstrumentCommand: AsyncParsableCommand {
       if change.makerFee ?? change.takerFee != nil, let warning = listing.instrument.roundedFeesWarning {
         Output.note(warning)
       }
+    }
+
+    private func warnOfIdleBand(_ listing: Listing, at client: RialtoClient) async {
+      guard !listing.terms.bands.isEmpty,
+        (try? await client.conditions(of: nil, in: listing.dot, level: .final))?.lastTradeTicks == 0
+      else { return }
+      Output.note("warning: \(listing.instrument.symbol) has had no trade; its band binds only after the first one")
     }
   }
 
