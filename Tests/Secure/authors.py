@@ -42,7 +42,9 @@ def who_changed_what(cluster):
     assert [change["author"] for change in newest["changes"]] == ["alice", "bob"], newest
     assert ask("GET", "changes", payer)[1]["code"] == -2015
 
-    listed = cluster.rialto("account", "list", "--keys", "keys").splitlines()
+    heading = cluster.rialto("account", "list", "--keys", "keys").splitlines()[0]
+    assert heading.split() == ["key", "account", "scopes", "limits"], heading
+    listed = cluster.rialto("account", "list", "--long", "--keys", "keys").splitlines()
     assert [alice[0] in line for line in listed if rows[0]["author_fingerprint"] in line] == [True], listed
     explained = json.loads(cluster.rialto("explain", rows[2]["entry"], *first, "--json", key="bob.key"))
     assert explained["sent_by"]["author"] == "bob" and explained["batch"]["signed"], explained

@@ -62,6 +62,7 @@ struct AccountCommand: ParsableCommand {
         """)
 
     @OptionGroup var common: Common
+    @Flag(help: "Also show each key's kind and fingerprint, as --json always does.") var long = false
 
     func run() async throws {
       let file = try common.keys.map(AccountKeyFile.load)
@@ -70,16 +71,14 @@ struct AccountCommand: ParsableCommand {
           try await ClusterKeys(common.member).read().listed
         }
       let hasComments = keys.contains { $0.comment != nil }
+      let further: [String] = (long ? ["kind", "fingerprint"] : []) + (hasComments ? ["comment"] : [])
       var table = TextTable(
-        [
-          ("key", .left), ("account", .right), ("scopes", .left), ("limits", .left), ("kind", .left),
-          ("fingerprint", .left),
-        ]
-          + (hasComments ? [("comment", .left)] : []))
+        [("key", .left), ("account", .right), ("scopes", .left), ("limits", .left)] + further.map { ($0, .left) })
       var objects: [JSONLine] = []
       for key in keys {
         let scopes = key.scopes.words.joined(separator: " ")
-        let cells = [key.key, "\(key.account)", scopes, key.limits.text ?? "-", key.kind, key.fingerprint]
+        var cells = [key.key, "\(key.account)", scopes, key.limits.text ?? "-"]
+        if long { cells += [key.kind, key.fingerprint] }
         table.add(cells + (hasComments ? [key.comment ?? ""] : []))
         var object = key.json
         if file == nil { object.add("comment", key.comment) }

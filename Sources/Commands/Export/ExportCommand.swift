@@ -21,7 +21,7 @@ struct ExportCommand: AsyncParsableCommand, ReviewsOptions {
 
       `admin` says who changed what: instruments, terms of accounts, and the transfers of admins, rejected ones too. \
       `author` is the label of the sender's key, and `via` names the gateway that passed the command on. \
-      `rialto account list` shows each key's fingerprint.
+      `rialto account list --long` shows each key's fingerprint.
 
       \(columns)
 
