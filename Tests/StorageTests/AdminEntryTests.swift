@@ -76,6 +76,20 @@ import Testing
     }
   }
 
+  @Test func tablesWithoutOrdersKeepTheRowsThatASnapshotCovers() throws {
+    var market = try Market()
+    let base = LogBase(head: Head(sequence: 12, hash: .zero), stamp: Stamp(milliseconds: 12))
+    let seed = AuditSeed(bases: [base], counts: AuditCounts(entries: 12), adminEntries: 9, book: market.engine)
+    try market.transfer(.deposit, id: "later", by: "bob")
+    let run = market.run
+    try withStore { store in
+      try store.writeAudit(run)
+      try store.write { try store.skipTables(to: seed, CheckpointList()) }
+      #expect(try store.adminEntries(from: 1, count: 99).map(\.number) == Array(1...9))
+      #expect(try store.lackedAdminEntries() == nil)
+    }
+  }
+
   @Test func tablesFromASnapshotKeepTheNumbersAndTakeOnlyRowsThatFit() throws {
     var market = try Market()
     let base = LogBase(head: Head(sequence: 12, hash: .zero), stamp: Stamp(milliseconds: 12))

@@ -77,7 +77,7 @@ extension Store {
     let own = try historyStart()
     var spans = try spans(from: own.mark, through: end)
     guard audit.counts.orders > 0, seed.counts.orders > 0, let newest = spans.last else {
-      try deleteAuditRows()
+      try deleteAuditRows(keepingAdminEntriesThrough: min(seed.state.position.stamp, agreement(with: checkpoints)))
       try insert(seed)
       return try save(start)
     }

@@ -48,8 +48,14 @@ extension Store {
   }
 
   /// - Precondition: in a transaction.
-  func deleteAuditRows() throws(StoreError) {
-    for table in DerivedTable.all.map(\.name) + [RowChanges.table] { try database.run("DELETE FROM \(table)") }
+  func deleteAuditRows(keepingAdminEntriesThrough kept: Stamp? = nil) throws(StoreError) {
+    for table in DerivedTable.all.map(\.name) + [RowChanges.table] {
+      if let kept, table == DerivedTable.adminEntries.name {
+        try database.run("DELETE FROM \(table) WHERE stamp > ?", [kept])
+      } else {
+        try database.run("DELETE FROM \(table)")
+      }
+    }
     try accountFills?.forget()
     try restartIndex()
     try forgetHistoryStart()
