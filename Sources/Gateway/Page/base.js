@@ -75,8 +75,8 @@ let clockOffsetMilliseconds = 0;
 const serverNow = () => Date.now() + clockOffsetMilliseconds;
 
 /** Keeps an integer that no float holds, such as a large account, as its text. */
-const keepLargeIntegers = (_, value, context) =>
-  typeof value === "number" && value > Number.MAX_SAFE_INTEGER ? context?.source ?? value : value;
+const quoteLargeIntegers = json => json.replace(/"(?:[^"\\]|\\.)*"|[-\d][-+.\deE]*/g,
+  token => /^\d+$/.test(token) && Number(token) > Number.MAX_SAFE_INTEGER ? `"${token}"` : token);
 
 /** Returns the JSON answer. Throws an error with the API's `code` and `data`, or without them if no answer came. */
 async function request(path, { isFile, ...options } = {}, timeoutMilliseconds = 20_000) {
@@ -84,7 +84,8 @@ async function request(path, { isFile, ...options } = {}, timeoutMilliseconds = 
   try {
     response = await fetch(path, { ...options, cache: "no-store", signal: AbortSignal.timeout(timeoutMilliseconds) });
     if (isFile && response.ok) return await response.blob();
-    body = JSON.parse(await response.text(), path.includes("signature=") ? keepLargeIntegers : undefined);
+    const text = await response.text();
+    body = JSON.parse(path.includes("signature=") ? quoteLargeIntegers(text) : text);
   } catch {
     throw new Error(isFile && response?.ok ? "The download broke off. Try again." : "The node did not answer.");
   }

@@ -14,7 +14,18 @@ async function loadKeys(state = operator) {
   drawNow(drawKeys);
 }
 
-const tellLacking = ({ lacking }) => lacking?.length ? ` These nodes do not know it yet: ${lacking.join(", ")}.` : "";
+/** A change that no majority has stored is in force all the same. Its answer comes as the `data` of an error. */
+const changeKeys = (method, body) => sendChange(byId("add-key"), method, "keys", {}, { body }).catch(error => {
+  if (error.code !== -1007 || !error.data) throw error;
+  return { ...error.data, warning: error.message };
+}).finally(loadKeys);
+
+/** Throws the text if it has a warning, so that the note does not look like a success. */
+function tellKeyChange(done, { lacking, warning }) {
+  const text = done + (lacking?.length ? ` These nodes do not know it yet: ${lacking.join(", ")}.` : "");
+  if (warning) throw new Error(`${text} ${warning}`);
+  return text;
+}
 
 const addKey = (state = operator) => runTask("keys-note", async () => {
   const form = byId("add-key"), data = new FormData(form);
@@ -24,7 +35,7 @@ const addKey = (state = operator) => runTask("keys-note", async () => {
   if (body.publicKey?.includes("PRIVATE KEY")) {
     throw new Error("That is a private key, so it was not sent. Paste the output of `openssl pkey -pubout -in FILE`.");
   }
-  const added = await sendChange(form, "POST", "keys", {}, { body }).finally(loadKeys);
+  const added = await changeKeys("POST", body);
   if (state !== operator) return;
   form.reset();
   byId("new-key").hidden = false;
@@ -32,7 +43,7 @@ const addKey = (state = operator) => runTask("keys-note", async () => {
   byId("new-key-secret").value = added.secret ?? "";
   byId("new-key-secret").parentElement.hidden = !added.secret;
   byId("new-key-name").focus();
-  return `Added ${added.label} for account ${added.account}.${tellLacking(added)}`;
+  return tellKeyChange(`Added ${added.label} for account ${added.account}.`, added);
 });
 
 function forgetNewKey() {
@@ -45,10 +56,10 @@ async function removeKey({ key, label, account: number }) {
   const consequences = `It stops working for good. The open orders of account ${number} stay.${own}`;
   if (!await confirmed(`Remove the key ${name}?`, consequences, "Remove")) return;
   runTask("keys-note", async () => {
-    const answer = await sendChange(byId("add-key"), "DELETE", "keys", {}, { body: { key } }).finally(loadKeys);
+    const answer = await changeKeys("DELETE", { key });
     if (byId("new-key-name").value === key) forgetNewKey();
     byId("key-filter").focus();
-    return `Removed ${name}.${tellLacking(answer)}`;
+    return tellKeyChange(`Removed ${name}.`, answer);
   });
 }
 
