@@ -26,7 +26,7 @@ final class Access: @unchecked Sendable {
   private(set) var accountLimits: [AccountID: AccountLimits]
   /// Set near the memory limit. The gateway then takes no new sockets and orders, so that the kernel does not kill it.
   private(set) var memoryShortage: String?
-  private(set) var refusals = RefusalTally(reasons: APIError.reasons.values.sorted())
+  private(set) var refusals = RefusalTally(reasons: (APIError.reasons.values + [APIError.statementsReason]).sorted())
 
   private(set) var tls: TLSContext?
   /// The last fault of the certificate that was logged.
@@ -178,7 +178,7 @@ final class Access: @unchecked Sendable {
 
   /// Counts an error, if its cause is a missing permission or an exceeded limit.
   func note(_ error: APIError, from address: ClientAddress) {
-    if let reason = APIError.reasons[error.code] { refusals.count(reason, from: address.description) }
+    if let reason = error.reason { refusals.count(reason, from: address.description) }
   }
 
   func countRequest(of address: ClientAddress) throws(APIError) { try limits.countRequest(of: address) }
@@ -269,7 +269,13 @@ extension APIError {
     noKey.code: "no_key", permission.code: "permission", signature.code: "signature", late.code: "time",
     withoutTLS.code: "tls", -1003: "address_limit", -1015: "account_limit",
   ]
+  /// That refusal shares its code with the limit of an address.
+  fileprivate static let statementsReason = "statement_limit"
 
+  fileprivate var reason: String? { self == .tooManyStatements ? Self.statementsReason : Self.reasons[code] }
+
+  static let tooManyStatements = APIError(
+    429, -1003, "Too many statements are under way; wait until one has ended.", retryAfter: 1)
   static let crowded = unavailable("Too many requests are unanswered; wait for their answers.")
   static let withoutTLS = APIError(400, -1002, "This port speaks TLS: use https:// or wss://.")
 }

@@ -16,6 +16,13 @@ extension Trading {
     return try await conditions(of: account).usage.terms
   }
 
+  /// The market of `symbol`, with the terms that the signer's node has now.
+  private func currentMarket(_ call: Call) async throws(APIError) -> Market {
+    let known = try await marketData.market(call)
+    let listing = try await conditions(of: try call.signer(), in: known.dot).listing
+    return try await marketData.market(known, under: listing)
+  }
+
   func accountStatus(_ call: Call) async throws(APIError) -> JSON {
     let terms = try await confirmedTerms(call)
     return JSON.object { $0["data"] = terms.isFrozen ? "Frozen" : "Normal" }
@@ -23,13 +30,12 @@ extension Trading {
 
   func commissions(_ call: Call) async throws(APIError) -> JSON {
     let terms = try await confirmedTerms(call)
-    try await marketData.synchronize(withInstruments: true)
-    return try await marketData.market(call).commissions(under: terms)
+    return try await currentMarket(call).commissions(under: terms)
   }
 
   func tradeFees(_ call: Call) async throws(APIError) -> JSON {
     let terms = try await confirmedTerms(call)
-    let asked = try await marketData.currentMarkets(call)
+    let asked = try await call.parameters["symbol"] == nil ? marketData.currentMarkets(call) : [currentMarket(call)]
     return JSON.array { json in
       for market in asked {
         let fees = market.fees(under: terms)
@@ -45,8 +51,7 @@ extension Trading {
   /// `myFilters`.
   func accountFilters(_ call: Call) async throws(APIError) -> JSON {
     let terms = try await confirmedTerms(call)
-    try await marketData.synchronize(withInstruments: true)
-    let market = try await marketData.market(call)
+    let market = try await currentMarket(call)
     return JSON.object { json in
       json.array("exchangeFilters") { json in
         guard let cap = terms.openOrdersMax else { return }

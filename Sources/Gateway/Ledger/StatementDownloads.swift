@@ -25,7 +25,7 @@ actor StatementDownloads {
     let request: StatementRequest
     do { request = try StatementRequest(call) } catch { return refuse(error) }
     guard places.take(for: request.signer) else {
-      return refuse(APIError(429, -1003, "Too many statements are under way; wait until one has ended.", retryAfter: 1))
+      return refuse(.tooManyStatements)
     }
     lastNumber += 1
     let number = lastNumber

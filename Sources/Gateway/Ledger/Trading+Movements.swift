@@ -52,6 +52,8 @@ extension Trading {
       throw .invalid("rows", because: "Send 1 to \(Self.fiatRows.max).")
     }
     (search.offset, search.count) = (min(page - 1, UInt64(Limits.transfersMax)) * rows, Int(rows))
+    // ccxt picks one currency from the rows of all assets, and asks for no second page.
+    if parameters["rows"] == nil, parameters["page"] == nil { search.count = TransferPage.countMax }
     let found = try await find(search, call, size: "rows", paging: "page")
     return JSON.object { json in
       json["code"] = "000000"
@@ -73,7 +75,8 @@ extension Trading {
       throw .unavailable("The node's answer does not match the question.")
     }
     if total > records.count, call.parameters[size] == nil, call.parameters[paging] == nil {
-      call.parameters.warn("These are the newest \(records.count) of \(total) rows. Send '\(paging)' for older ones.")
+      call.parameters.warn(
+        "These are the newest \(records.count) of \(total) rows. Send '\(size)' and '\(paging)' for older ones.")
     }
     return (records, total)
   }

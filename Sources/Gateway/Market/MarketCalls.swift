@@ -2,6 +2,9 @@ import RialtoClient
 
 /// Instruments and their books.
 extension MarketData {
+  /// How long a call waits for an instrument's current terms, before it takes the last known ones.
+  private static let termsTimeoutMilliseconds = 500
+
   /// The market that a call's `symbol` names, once instruments are known.
   func market(_ call: Call) async throws(APIError) -> Market { try await market(try call.parameters.text("symbol")) }
 
@@ -40,10 +43,36 @@ extension MarketData {
 
   /// The same with the terms that the node has now. If no node answers, named instruments keep the last known ones.
   func currentMarkets(_ call: Call) async throws(APIError) -> [Market] {
-    if client != nil, call.parameters["symbol"] ?? call.parameters["symbols"] != nil {
-      try? await synchronize(withInstruments: true)
+    guard call.parameters["symbol"] != nil, call.parameters["symbols"] == nil else {
+      if client != nil, call.parameters["symbols"] != nil { try? await synchronize(withInstruments: true) }
+      return try await markets(call).markets
     }
-    return try await markets(call).markets
+    let status = try call.parameters.symbolStatus()
+    let known = try await market(call)
+    let one = try await market(known, under: await listingIfPrompt(of: known.dot))
+    guard status ?? one.shownStatus == one.shownStatus else { throw .otherStatus }
+    return [one]
+  }
+
+  /// A known market with the terms of a newer listing, if there is one.
+  func market(_ known: Market, under listing: Listing?) async throws(APIError) -> Market {
+    var current = known
+    if let listing { current.update(listing) }
+    guard current.status == .delisted, known.status != .delisted else { return current }
+    // Another instrument may have taken its name.
+    try await synchronize(withInstruments: true)
+    return catalog.markets[known.name] ?? current
+  }
+
+  private func listingIfPrompt(of instrument: Dot) async -> Listing? {
+    guard let client else { return nil }
+    let question = Task { try await client.conditions(of: nil, in: instrument, level: .tentative) }
+    let timeout = Task {
+      try await Task.sleep(for: .milliseconds(Self.termsTimeoutMilliseconds))
+      question.cancel()
+    }
+    defer { timeout.cancel() }
+    return try? await question.value.listing
   }
 
   /// - Parameter text: a list of names in JSON; nil for all instruments.

@@ -47,12 +47,17 @@ extension MarketData {
   /// - Returns: nil before the first trade.
   private func referencePrice(of market: Market) async throws(APIError) -> String? {
     let client = try await connectedClient()
+    let ticks: Int64
     do throws(ClientError) {
-      let ticks = try await client.conditions(of: nil, in: market.dot, level: .tentative).lastTradeTicks
-      return ticks == 0 ? nil : market.price(ticks)
+      ticks = try await client.conditions(of: nil, in: market.dot, level: .tentative).lastTradeTicks
     } catch {
       throw APIError(reading: error)
     }
+    // Checked last, since the client may have moved to an older node meanwhile.
+    guard client.features.contains(.shares) else {
+      throw .refused(RequestRefusal(.unsupported, "this node tells no reference price; upgrade it to version 0.4.0"))
+    }
+    return ticks == 0 ? nil : market.price(ticks)
   }
 }
 
