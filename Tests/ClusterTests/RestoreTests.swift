@@ -185,6 +185,7 @@ import Testing
     try await succeed("account set --account 7 --frozen yes", to: new.address)
     let frozen = try await run("funds withdraw 800 USD --account 7 --id w2 --paid-out", to: new.address)
     #expect(frozen.code == 1 && frozen.errors.contains("unfreeze it"), "\(frozen)")
+    #expect(frozen.errors.contains("first remove its keys"), "\(frozen)")
     try await succeed("account set --account 7 --frozen no", to: new.address)
     try await succeed("funds withdraw 800 USD --account 7 --id w2 --paid-out", to: new.address)
     #expect(try await run("funds withdraw 9 USD --account 7 --id w4", to: new.address).code == 1)

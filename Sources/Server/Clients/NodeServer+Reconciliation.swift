@@ -29,7 +29,8 @@ extension NodeServer {
   /// A rejection would stand for ever, and the money that was paid out would stay in the account.
   private func obstacle(to withdrawal: Transfer) -> String? {
     if replica.withBook({ $0.refusal(of: withdrawal) }) == .frozen {
-      return "the account is frozen; unfreeze it for this booking with `rialto account set`. The id stays unused"
+      return "the account is frozen; first remove its keys, so that it cannot trade or pay, then unfreeze it for "
+        + "this booking with `rialto account set`. The id stays unused"
     }
     let balances = withdrawal.from.map { account in replica.withBook { $0.balances(of: account) } } ?? []
     let balance = balances.first { $0.asset == withdrawal.asset }
