@@ -32,13 +32,13 @@ import Testing
   }
 
   /// Waits until an order is final.
-  /// - Returns: the states that its client may have been told in the end. It is told open twice, the second time for
-  ///   good, unless finality stood still until its date had come.
+  /// - Returns: the final states that its client may have been told in the end. Open is one, unless finality stood
+  ///   still until its date had come. An order that is applied and final in one turn gets no tentative report.
   private func lives(of order: Acceptance, until expiry: Stamp, at client: RialtoClient) async throws -> [[EntryState]]
   {
     let stamp = try await client.waitUntilFinal(order, timeoutMilliseconds: 60_000)
-    let usual: [EntryState] = [.open, .open, .expired]
-    return stamp < expiry ? [usual] : [usual, [.open, .expired]]
+    let usual: [EntryState] = [.open, .expired]
+    return stamp < expiry ? [usual] : [usual, [.expired]]
   }
 
   @Test func everyViewOfAnIdleClusterShowsWhatHasExpired() async throws {
@@ -103,7 +103,7 @@ import Testing
         let detail = try await client.order(.dot(alone.dot))
         #expect(detail.status == .expired && detail.openLots == 0 && detail.filledLots == 3 && detail.isFinal)
       }
-      #expect(possible.contains(told.all(of: some.dot).map(\.state)))
+      #expect(possible.contains(told.all(of: some.dot).filter { $0.flags.contains(.final) }.map(\.state)))
       #expect(
         told.all(of: alone.dot).last?.state == .expired
           && told.all(of: alone.dot).allSatisfy { !$0.flags.contains(.correction) })
@@ -121,7 +121,7 @@ import Testing
       let stop = placed[0]
       let possible = try await lives(of: stop, until: expiry, at: client)
       try await told.last(of: stop.dot, is: .expired)
-      #expect(possible.contains(told.all(of: stop.dot).map(\.state)))
+      #expect(possible.contains(told.all(of: stop.dot).filter { $0.flags.contains(.final) }.map(\.state)))
       let entries = try await [client].rested()[0].entries
       for _ in 0..<2 {
         let detail = try await client.order(stop.dot, is: .expired)
