@@ -62,6 +62,7 @@ import Testing
       try await cluster.stop("n1")
       try await cluster.start("n1", snapshotSeconds: 1, configure: { $0.keepMilliseconds = 2_000 })
       try await cluster.start("n2", peers: ["n1"], snapshotSeconds: 1, configure: { $0.fetchesHistory = false })
+      try await eventually("n2 is a member") { (try? await cluster.connect("n2").status().ready) == true }
       try await cluster.connect("n2").done(.rememberIDs(atMost: 2_000))
       let whole = try await export("n1")
       let lines = whole.output.split(separator: "\n")
