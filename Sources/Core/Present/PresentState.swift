@@ -53,8 +53,9 @@ package final class PresentState {
   /// By followed account; it has every one.
   @exclusivity(unchecked) var followedFills: [AccountID: RecentFills] = [:]
 
-  /// The steps of the run at hand, each with the place of its change. The memory is reused.
-  private var told: ContiguousArray<(change: Int, step: Change.Step)> = []
+  /// The steps of the run at hand, and the place of the change of each. The memory is reused.
+  private var told: [Change.Step] = []
+  private var toldChanges: [Int] = []
 
   /// Before the first entry.
   package init() {}
@@ -113,6 +114,7 @@ package final class PresentState {
     run.items.withUnsafeBufferPointer { items in
       guard let first = items.baseAddress else { return }
       run.withEvents(of: items.indices) { all in
+        if all.words.count > Self.longRunWords { reserve(for: all, &news) }
         var (rest, start) = (all, 0)
         for place in items.indices {
           let item = first + place
@@ -135,28 +137,48 @@ package final class PresentState {
     return news
   }
 
+  /// Prepares for a run with very many events, most of whose cost would be fresh memory.
+  @inline(never) private func reserve(for events: EngineEvents, _ news: inout News) {
+    var (events, count) = (events, 0)
+    while events.nextFill() != nil { count += 1 }
+    news.fills.reserveCapacity(count)
+    // A fill is a step of two orders, and often follows a trigger.
+    guard 2 * count >= news.room else { return }
+    news.room = 0
+    if !followedFills.isEmpty { told.reserveCapacity(4 * count) }
+  }
+
   private func handOutSteps(_ changes: inout [Change]) {
-    // A counting sort: the steps of an entry may alternate between accounts.
+    // A counting sort in place: the steps of an entry may alternate between accounts.
     var next = [Int](repeating: 0, count: changes.count + 1)
-    let steps = told.withUnsafeBufferPointer { told in
-      for index in told.indices { next[told[index].change + 1] += 1 }
-      for place in changes.indices { next[place + 1] += next[place] }
-      return [Change.Step](unsafeUninitializedCapacity: told.count) { room, count in
-        for index in told.indices {
-          room.initializeElement(at: next[told[index].change], to: told[index].step)
-          next[told[index].change] += 1
-        }
-        count = told.count
+    var (steps, targets) = (exchange(&told, with: []), exchange(&toldChanges, with: []))
+    for change in targets { next[change + 1] += 1 }
+    for change in changes.indices { next[change + 1] += next[change] }
+    for index in targets.indices {
+      let change = targets[index]
+      targets[index] = next[change]
+      next[change] += 1
+    }
+    for index in targets.indices {
+      while case let place = targets[index], place != index {
+        steps.swapAt(index, place)
+        targets.swapAt(index, place)
       }
     }
-    for place in changes.indices { changes[place].steps = steps[(place == 0 ? 0 : next[place - 1])..<next[place]] }
-    told.removeAll(keepingCapacity: steps.count <= Self.reusedStepsMax)
+    let isReused = steps.count <= Self.reusedStepsMax
+    let kept = isReused ? steps.withUnsafeBufferPointer { Array($0) } : steps
+    for place in changes.indices { changes[place].steps = kept[(place == 0 ? 0 : next[place - 1])..<next[place]] }
+    guard isReused else { return }
+    steps.removeAll(keepingCapacity: true)
+    targets.removeAll(keepingCapacity: true)
+    (told, toldChanges) = (steps, targets)
   }
 
   /// While an entry is taken, the order of the one this much later is asked for.
   private static var lookahead: Int { 8 }
   private static var lookaheadWords: Int { 128 }
   private static var reusedStepsMax: Int { 4_096 }
+  private static var longRunWords: Int { 131_072 }
   private static var entriesPerTrim: Int { 128 }
 
   /// An item is large, and is read where it lies.
@@ -298,7 +320,8 @@ package final class PresentState {
     order.state.refersTo = name(of: order.state.refersTo)
     let place = change(of: order.state.order.account, by: cause, &news)
     news.room -= 1
-    told.append((place, Change.Step(event: event, order: order, trade: trade)))
+    told.append(Change.Step(event: event, order: order, trade: trade))
+    toldChanges.append(place)
   }
 
   /// - Returns: the place of the account's change by the entry at hand, which is added if it is not there.

@@ -249,15 +249,17 @@ extension AccountUpdate {
     for var entry in entries {
       let size = max(entry.events.count, 1)
       if size > room { close() }
-      while entry.events.count > eventsMax {
+      var rest = entry.events[...]
+      while rest.count > eventsMax {
         var piece = entry
-        piece.events = Array(entry.events.prefix(eventsMax))
+        piece.events = Array(rest.prefix(eventsMax))
         piece.rejectCause = nil
         piece.target = .none
         piece.isTruncated = true
         updates.append(.entries([piece]))
-        entry.events.removeFirst(eventsMax)
+        rest = rest.dropFirst(eventsMax)
       }
+      if rest.count < entry.events.count { entry.events = Array(rest) }
       part.append(entry)
       room -= max(entry.events.count, 1)
       if room == 0 { close() }

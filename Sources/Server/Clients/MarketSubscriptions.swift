@@ -27,8 +27,8 @@ final class MarketSubscriptions {
   private static let idleMilliseconds: Int64 = 1_000
   /// A book hash is computed at most this often for subscribers.
   private static let bookHashMilliseconds: Int64 = 100
-  /// Trades kept for subscribers between two rounds; beyond it the oldest are dropped and sequences skip.
-  private static let tradesMax = 100_000
+  /// Trades kept for subscribers between two rounds; beyond it the oldest are dropped. One entry may bring them all.
+  private static let tradesMax = 1_000_000
 
   private(set) var subscriptions: [MarketSubscription] = []
   /// By session. Pings and unsubscribes take no slice, so they must not cost a pass over all subscriptions.
