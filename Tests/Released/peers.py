@@ -174,6 +174,10 @@ def inspect_newer_rules(cluster, new, old):
     order = ("order", "place", "buy", 1, "--account", 1, "--wait-final", "60s", "--json")
     placed = json.loads(cluster.rialto(new, *order, "--price", 1, at="n1"))
     cluster.rialto(old, "explain", placed["id"], at="n1")
+    deadline = time.monotonic() + 60
+    while "no common checkpoint yet" in cluster.run(new, "hash", "--cluster", "--to", nodes[0]).stdout:
+        assert time.monotonic() < deadline, "the cluster made no checkpoint"
+        time.sleep(0.1)
     cluster.rialto(old, "hash", "--cluster", at="n1")
     cluster.rialto(old, "diff", *nodes[:2])
     if "0.1.0" in cluster.rialto(old, "--version"):
