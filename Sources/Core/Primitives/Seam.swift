@@ -26,6 +26,8 @@
     case funds, fee, feeRate, transferID, triggeredLock, deadline
     // Controls
     case freeze, thaw, frozenPayment, orderCap, rebate, fillBand
+    // Lists and trailing stops
+    case otherLeg, legLock, listID, listCancel, extremeUndo, release
     // Health
     case selfRepair, scrub, storedRow, serving, accusation, rebuildBase, rebuiltBook, rebuildProof
   }

@@ -80,5 +80,5 @@ extension MatchingEngine {
 
 extension Order {
   /// Whether it can rest or wait, and so needs room under its account's cap.
-  package var mayStayOpen: Bool { type == .stop || type == .stopLimit || isResubmittable }
+  package var mayStayOpen: Bool { isStop || mayRest || protection.role?.isHeldAtFirst == true }
 }

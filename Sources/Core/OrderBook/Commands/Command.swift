@@ -19,6 +19,7 @@ import Primitives
   /// From here on the book follows rules 4. Writers log it; clients cannot.
   case adoptRules
   case account(AccountChange)
+  case list(ListEntry)
 
   /// Nil for a command that belongs to nobody.
   package var account: AccountID? {
@@ -30,6 +31,7 @@ import Primitives
     case .cancelAll(let all): all.account
     case .transfer(let transfer): transfer.account
     case .cancelAfter(let after): after.account
+    case .list(let list): list.account
     }
   }
 
@@ -38,11 +40,12 @@ import Primitives
   /// Whether only a cluster under rules 4 may log it: version 0.3.0 cannot read it.
   package var needsShares: Bool {
     switch self {
-    case .adoptRules, .account: true
+    case .adoptRules, .account, .list: true
+    case .order(let order): !order.protection.isNone
     case .change(let change):
       change.makesFeesExact || !change.terms.isEmpty || change.tradingStatus == .postOnly || change.hasNegativeRate
     case .instrument(let instrument): instrument.funding?.hasNegativeRate == true
-    case .order, .cancel, .amend, .cancelAll, .transfer, .cancelAfter, .tick, .rememberIDs: false
+    case .cancel, .amend, .cancelAll, .transfer, .cancelAfter, .tick, .rememberIDs: false
     }
   }
 
@@ -50,9 +53,9 @@ import Primitives
   package var isOfFirstRules: Bool {
     switch self {
     case .instrument(let instrument): instrument.funding == nil
-    case .order(let order): order.quoteValue == 0
+    case .order(let order): order.quoteValue == 0 && order.protection.isNone
     case .cancel, .amend, .cancelAll: true
-    case .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account: false
+    case .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account, .list: false
     }
   }
 }
@@ -84,6 +87,8 @@ public struct Order: Hashable, Sendable {
   public var instrument: Dot
   /// Says what `lotsOrValue` is. It lies in what would be padding.
   @usableFromInline var hasQuoteValue = false
+  /// Makes a stop a take-profit or a trailing stop. It lies in what would be padding too.
+  public var protection = Protection()
   public var account: AccountID
   public var side: Side
   public var type: OrderType
@@ -96,7 +101,7 @@ public struct Order: Hashable, Sendable {
   /// Limit price; 0 for `market` and `stop`.
   public var priceTicks: Int64
   public var quantityLots: Int64
-  /// Trigger price of `stop` and `stopLimit`; else 0.
+  /// Trigger price of `stop` and `stopLimit`; else 0. A trailing stop needs none.
   public var stopPriceTicks: Int64
   /// `displayLots` or `quoteValue`. No order has both, and above 128 bytes every copy of a command is a library call.
   @usableFromInline var lotsOrValue: Int64
@@ -197,11 +202,12 @@ public struct Order: Hashable, Sendable {
   /// When the order was first taken, if its entry has this stamp.
   package func firstStamp(at stamp: Stamp) -> Stamp { Stamp(stamp.value - min(stamp.value, voidAge)) }
 
-  /// Whether it can still take effect after its entry became void: a limit order that may rest. Any other order was
-  /// meant for the moment in which it was sent.
-  public var isResubmittable: Bool {
-    type == .limit && (timeInForce == .goodTillCancel || timeInForce == .goodTillDate)
-  }
+  /// Whether it can still take effect after its entry became void: a limit order that may rest, and is in no list.
+  /// Any other order was meant for the moment in which it was sent.
+  public var isResubmittable: Bool { mayRest && protection.isNone }
+
+  /// Whether it is a limit order whose remainder rests.
+  var mayRest: Bool { type == .limit && (timeInForce == .goodTillCancel || timeInForce == .goodTillDate) }
 }
 
 public struct Cancel: Hashable, Sendable {

@@ -17,6 +17,7 @@ import Primitives
   case adoptRules = 12
   case rememberIDs = 13
   case account = 14
+  case list = 15
 }
 
 /// The state after the last payload of a run; the next payload encodes only the differences.
@@ -39,11 +40,12 @@ public struct CommandContext: Sendable {
 }
 
 extension Order {
-  /// Type, time-in-force, self-trade prevention, post-only; client order id kind, display, first dot, age, quote value:
-  /// what two orders of one client usually share.
+  /// Type, time-in-force, self-trade prevention, post-only; client order id kind, display, first dot, age, quote value,
+  /// protection: what two orders of one client usually share.
   @usableFromInline var shape: UInt16 {
     OrderFlags(self).shape | UInt16(clientOrderID.kind.rawValue) << 8 | (displayLots != 0 ? 1 << 10 : 0)
       | (firstWord == 0 ? 0 : voidAge == 0 ? 1 << 11 : 3 << 11) | (quoteValue != 0 ? 1 << 13 : 0)
+      | (protection.isNone ? 0 : 1 << 14)
   }
 }
 
@@ -67,6 +69,10 @@ extension EngineCommand {
   package var canonical: EngineCommand {
     switch self {
     case .instrument, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account: return self
+    case .list(var list):
+      if list.clientID.isNone { list.clientTimeMilliseconds = 0 }
+      if list.firstDot.isNone { list.firstDot = .none }
+      return .list(list)
     case .order(var order):
       if order.type == .limit || order.type == .market { order.stopPriceTicks = 0 }
       if order.timeInForce != .goodTillDate { order.expiry = .zero }
@@ -108,6 +114,8 @@ extension ByteWriter {
     case .rememberIDs(let count): writeKind(EntryKind.rememberIDs.rawValue << 4, count)
     case .cancelAfter(let after): writeKind(EntryKind.cancelAfter.rawValue << 4, after)
     case .account(let change): writeKind(EntryKind.account.rawValue << 4, change)
+    case .list:
+      if case .list(let list) = command.canonical { writeKind(EntryKind.list.rawValue << 4, list) }
     case .tick: write(EntryKind.tick.rawValue << 4)
     case .adoptRules: write(EntryKind.adoptRules.rawValue << 4)
     case .order(let order): write(order, &context)
@@ -150,6 +158,7 @@ extension ByteWriter {
       if order.type == .stop || order.type == .stopLimit { out.writeSigned(order.stopPriceTicks &- order.priceTicks) }
       if order.displayLots != 0 { out.writeSigned(order.displayLots) }
       if order.quoteValue != 0 { out.writeSigned(order.quoteValue) }
+      if !order.protection.isNone { out.writeVarint(UInt64(order.protection.word)) }
       if order.timeInForce == .goodTillDate { out.writeVarint(order.expiry.value) }
       out.write(order.clientOrderID, madeAt: order.clientTimeMilliseconds, &context)
       guard order.firstWord != 0 else { return }
@@ -185,6 +194,10 @@ extension ByteReader {
     case .cancelAfter: return .cancelAfter(try readRecord(head))
     case .rememberIDs: return .rememberIDs(atMost: try readRecord(head))
     case .account: return .account(try readRecord(head))
+    case .list:
+      let list: ListEntry = try readRecord(head)
+      guard EngineCommand.list(list).canonical == .list(list) else { throw .invalid(field: "list") }
+      return .list(list)
     case .tick, .adoptRules:
       guard head & 15 == 0 else { throw .invalid(field: "command flags") }
       return kind == .tick ? .tick : .adoptRules
@@ -253,7 +266,7 @@ extension ByteReader {
   ) throws(CodecError) {
     if head & 8 != 0 { return }
     let shape: UInt16 = try readFixed("order shape")
-    guard shape != context.shape, shape >> 14 == 0, shape >> 11 & 3 != 2 else { throw .invalid(field: "order shape") }
+    guard shape != context.shape, shape >> 15 == 0, shape >> 11 & 3 != 2 else { throw .invalid(field: "order shape") }
     context.shape = shape
   }
 
@@ -291,6 +304,10 @@ extension ByteReader {
     if shape & (1 << 13) != 0 {
       order.quoteValue = try readSigned("quote value")
       guard order.quoteValue != 0, shape & (1 << 10) == 0 else { throw .invalid(field: "quote value") }
+    }
+    if shape & (1 << 14) != 0 {
+      order.protection = try Protection(from: &self)
+      guard !order.protection.isNone else { throw .invalid(field: "protection") }
     }
     if timeInForce == .goodTillDate { order.expiry = Stamp(try readVarint("expiry")) }
     order.clientOrderID = try readClientOrderID(idKind, &context)

@@ -4,8 +4,8 @@ import Primitives
 /// An entry of a log as the engine, the codec and the hashes read it fastest: plain words, which are used where they
 /// lie.
 ///
-/// Most entries fit in it: every cancel and amend, and every limit or market order that has no date, display or first
-/// dot. Any other data is kept beside it (`EntryBatch`).
+/// Most entries fit in it: every cancel and amend, and every limit or market order that has no date, display, list or
+/// first dot. Any other data is kept beside it (`EntryBatch`).
 #if RIALTO_DEPENDENCY
   @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
 #endif
@@ -233,7 +233,7 @@ public struct PackedEntry: Sendable {
 
 extension Order {
   @inline(__always) fileprivate var fitsPacked: Bool {
-    (type == .limit || type == .market) && timeInForce != .goodTillDate
+    (type == .limit || type == .market) && timeInForce != .goodTillDate && protection.isNone
       && UInt64(bitPattern: stopPriceTicks | lotsOrValue) | expiry.value | firstWord == 0
   }
 }

@@ -45,8 +45,10 @@ public enum OrderEvent: Hashable, Sendable {
 }
 
 extension EngineEvent {
-  fileprivate var nearest: OrderEvent {
+  /// Nil for an event that changes nothing that version 0.3.0 knows.
+  fileprivate var nearest: OrderEvent? {
     switch self {
+    case .tracking, .held, .released: nil
     case .accepted(let order): .accepted(order: order)
     case .waiting(let order, let open): .waiting(order: order, openLots: open)
     case .triggered(let order): .triggered(order: order)
@@ -70,13 +72,17 @@ extension EngineEvent {
 public struct EventRun: Sequence, IteratorProtocol {
   fileprivate var events: EngineEvents
 
-  public mutating func next() -> OrderEvent? { events.next()?.nearest }
+  public mutating func next() -> OrderEvent? {
+    while let event = events.next() { if let nearest = event.nearest { return nearest } }
+    return nil
+  }
+
   public mutating func nextFill() -> Fill? { events.nextFill() }
 }
 
 extension EventTape {
-  public var first: OrderEvent? { run(from: start, to: end).first { _ in true }?.nearest }
-  public var events: [OrderEvent] { all.map(\.nearest) }
+  public var first: OrderEvent? { EventRun(events: run(from: start, to: end)).first { _ in true } }
+  public var events: [OrderEvent] { all.compactMap(\.nearest) }
 
   @_disfavoredOverload public mutating func append(_ event: OrderEvent) { append(event.engineEvent) }
 

@@ -52,6 +52,9 @@ public struct EventTape: ~Copyable {
     case .accepted(let order): return put(at, .accepted, order)
     case .waiting(let order, let open): return put(at, .waiting, order, open)
     case .triggered(let order): return put(at, .triggered, order)
+    case .tracking(let order): return put(at, .tracking, order)
+    case .held(let order): return put(at, .held, order, UInt8(1))
+    case .released(let order): return put(at, .held, order)
     case .rested(let order, let open): return put(at, .rested, order, open)
     case .refreshed(let order, let visible): return put(at, .refreshed, order, visible)
     case .cancelled(let order, let reason, let open): return put(at, .cancelled, order, open, reason.rawValue)
@@ -189,6 +192,9 @@ public enum EntryOutcome: UInt8, Sendable {
   case instrumentDefined = 11
   case sized = 12
   case done = 13
+  case tracking = 14
+  /// Its detail is 1 for `held`, and 0 for `released`.
+  case held = 15
 }
 
 /// A stretch of an `EventTape`, for immediate use.
@@ -274,12 +280,14 @@ public enum EntryOutcome: UInt8, Sendable {
     case .instrumentDefined: .instrumentDefined(entry: dot, hasExactFees: detail != 0)
     case .sized: .sized(order: dot, quantityLots: lots(2))
     case .done: .done(entry: dot)
+    case .tracking: .tracking(order: dot)
+    case .held: detail != 0 ? .held(order: dot) : .released(order: dot)
     }
   }
 
   /// Words of each kind, four bits apiece.
   @inlinable static func length(of kind: UInt8) -> Int {
-    Int(truncatingIfNeeded: 0x23_2474_33A3_3232 &>> (4 &* UInt64(kind)) & 15 as UInt64)
+    Int(truncatingIfNeeded: 0x2223_2474_33A3_3232 &>> (4 &* UInt64(kind)) & 15 as UInt64)
   }
 
   /// The next fill; what comes before it is passed over.
@@ -287,7 +295,7 @@ public enum EntryOutcome: UInt8, Sendable {
     while next_ < end {
       let at = next_
       let kind = UInt8(truncatingIfNeeded: at[0])
-      precondition(kind <= 13, "the tape is damaged")
+      precondition(kind <= 15, "the tape is damaged")
       next_ = at + Self.length(of: kind)
       guard kind == EventKind.filled.rawValue else { continue }
       let dot = Self.subject(at)

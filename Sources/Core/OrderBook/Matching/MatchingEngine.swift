@@ -188,6 +188,7 @@ public struct MatchingEngine: ~Copyable {
     case .cancelAfter(let after): applyCancelAfter(after, dot, &tape)
     case .rememberIDs(let count): applyLimit(count, dot, &tape)
     case .account(let change): applyAccountChange(change, dot, &tape)
+    case .list: tape.refuse(dot, .invalidList)
     case .adoptRules:
       adoptRules()
       tape.append(.done(entry: dot))

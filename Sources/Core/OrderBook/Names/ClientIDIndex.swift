@@ -325,6 +325,7 @@ extension Order {
       print.take(expiry.value)
     }
     if quoteValue != 0 { print.take(UInt64(bitPattern: quoteValue)) }
+    if !protection.isNone { print.take(UInt64(protection.word)) }
     return print.bits
   }
 }

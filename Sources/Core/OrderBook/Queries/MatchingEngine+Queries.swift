@@ -29,7 +29,7 @@ public struct LevelChange: Hashable, Sendable {
   }
 }
 
-/// An open order: in a level of the book, or a stop that waits.
+/// An open order: in a level of the book, a stop that waits, or a held order of a list.
 public struct RestingOrder: Hashable, Sendable {
   public var dot: Dot
   public var instrument: Dot
@@ -47,12 +47,33 @@ public struct RestingOrder: Hashable, Sendable {
   public var displayLots: Int64
   /// The visible part of `openLots`: everything unless it is an iceberg; 0 while a stop waits.
   public var visibleLots: Int64
-  /// Trigger price while it waits; else 0.
+  /// Its stop price while it waits; else 0. A trailing stop may have none.
   public var stopPriceTicks: Int64
   /// When it leaves the book, of a good-till-date order; else zero.
   public var expiry: Stamp
   public var clientOrderID: ClientOrderID
-  public var isWaiting: Bool { stopPriceTicks != 0 }
+  public var protection = Protection()
+  /// It waits for the working order of its list.
+  public var isHeld = false
+  /// It is a trailing stop that follows the trades.
+  public var isTracking = false
+  /// While it tracks: the highest trade for a sell, and the lowest for a buy. 0 before the instrument's first trade.
+  public var extremeTicks: Int64 = 0
+  /// The client id of its list.
+  public var listClientID = ClientOrderID.none
+
+  /// Whether it is outside the levels that trade.
+  public var isWaiting: Bool { stopPriceTicks != 0 || isHeld || isTracking }
+
+  /// Its level in a `BookImage`. Held and tracking orders wait for no fixed price, and are listed at price 0.
+  package var level: LevelName {
+    guard isWaiting else {
+      return LevelName(QueueName(instrument, side == .buy ? .bids : .asks), priceTicks: priceTicks)
+    }
+    let hasPrice = !isHeld && !isTracking
+    let rises = hasPrice ? protection.waitsForRise(side) : side == .buy
+    return LevelName(QueueName(instrument, rises ? .buyStops : .sellStops), priceTicks: hasPrice ? stopPriceTicks : 0)
+  }
 
   public init(
     dot: Dot, instrument: Dot, account: AccountID, side: Side, type: OrderType = .limit,

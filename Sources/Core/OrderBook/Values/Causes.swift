@@ -65,12 +65,22 @@ public struct RejectCause: OpenEnum {
   public static let outsidePriceBand = Self(rawValue: 36)
   /// See `TradingTerms.isValid`. Also a negative rate other than an account's maker rate.
   public static let invalidTerms = Self(rawValue: 37)
+  /// A stop trails at a distance outside `Protection.trailingBasisPointsRange`.
+  public static let invalidTrail = Self(rawValue: 38)
+  /// The orders do not make a list of their kind, or some of its entries are missing.
+  public static let invalidList = Self(rawValue: 39)
+  /// The legs of an OCO are in the wrong order, or the last trade is not strictly between them.
+  public static let legPrices = Self(rawValue: 40)
+  /// An amend may only reduce the quantity of a trailing stop that waits, or of an order of a list.
+  public static let onlyReducible = Self(rawValue: 41)
 
   public static let additions: [(value: Self, name: String, nearest: RejectReason)] = [
     (.tooManyOrders, "tooManyOrders", .insufficientFunds), (.tooManyAccounts, "tooManyAccounts", .unsupported),
     (.frozen, "frozen", .notTrading), (.offPriceStep, "offPriceStep", .invalidPrice),
     (.offQuantityStep, "offQuantityStep", .invalidQuantity), (.outsidePriceBand, "outsidePriceBand", .invalidPrice),
-    (.invalidTerms, "invalidTerms", .invalidInstrument),
+    (.invalidTerms, "invalidTerms", .invalidInstrument), (.invalidTrail, "invalidTrail", .invalidStop),
+    (.invalidList, "invalidList", .invalidCombination), (.legPrices, "legPrices", .invalidPrice),
+    (.onlyReducible, "onlyReducible", .invalidCombination),
   ]
   public static let fallback = RejectReason.unsupported
 }
@@ -100,9 +110,19 @@ public struct CancelCause: OpenEnum {
   public static let frozen = Self(rawValue: 11)
   /// Remainder of an order whose next fill would lie outside the instrument's band.
   public static let priceBand = Self(rawValue: 12)
+  /// The other leg of its OCO has traded, triggered or ended.
+  public static let otherLeg = Self(rawValue: 13)
+  /// It was held, and the working order of its list ended without being filled.
+  public static let workingOrderEnded = Self(rawValue: 14)
+  /// It was held, and the account's free balance did not cover it when it was released.
+  public static let releaseUnfunded = Self(rawValue: 15)
+  /// It was held, and the book refused it or its other leg for another reason when it was released.
+  public static let releaseRefused = Self(rawValue: 16)
 
   public static let additions: [(value: Self, name: String, nearest: CancelReason)] = [
-    (.frozen, "frozen", .cancelAll), (.priceBand, "priceBand", .market),
+    (.frozen, "frozen", .cancelAll), (.priceBand, "priceBand", .market), (.otherLeg, "otherLeg", .requested),
+    (.workingOrderEnded, "workingOrderEnded", .requested), (.releaseUnfunded, "releaseUnfunded", .insufficientFunds),
+    (.releaseRefused, "releaseRefused", .requested),
   ]
   public static let fallback = CancelReason.cancelAll
 }

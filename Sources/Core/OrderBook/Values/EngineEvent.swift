@@ -54,6 +54,12 @@ public enum EntryState: UInt8, Hashable, Sendable, CaseIterable {
   case waiting(order: Dot, openLots: Int64)
   /// The last trade reached the stop's price: it enters now, and what it trades follows.
   case triggered(order: Dot)
+  /// A trailing stop begins to follow the trades. If that is at its placement or release, `waiting` comes first.
+  case tracking(order: Dot)
+  /// The order is accepted, and does nothing until the working order of its list is filled.
+  case held(order: Dot)
+  /// A held order is placed now. What follows is what follows `accepted` for any other order.
+  case released(order: Dot)
   /// The remainder rests in the book.
   case rested(order: Dot, openLots: Int64)
   /// An iceberg's visible quantity was used up. It now shows this much, last in its queue.
@@ -72,6 +78,6 @@ public enum EntryState: UInt8, Hashable, Sendable, CaseIterable {
   case instrumentDefined(entry: Dot, hasExactFees: Bool = false)
   /// The book has worked out the quantity of an order that names a quote value. `accepted` follows.
   case sized(order: Dot, quantityLots: Int64)
-  /// The entry's transfer, change of terms or cancel-after took effect.
+  /// The entry's transfer, change of terms, cancel-after or list took effect. The events of a list's orders follow.
   case done(entry: Dot)
 }

@@ -15,6 +15,8 @@ import Primitives
   @usableFromInline package var cancelCause: CancelCause?
   /// Why it was rejected, with status `rejected`.
   @usableFromInline package var rejectCause: RejectCause?
+  /// It waits for the working order of its list. This stays set if it ends while it waits.
+  @usableFromInline package var isHeld = false
   @usableFromInline package var openLots: Int64
   @usableFromInline package var filledLots: Int64 = 0
   /// Lots that were open when the order ended; 0 while it lives. `quantity = open + filled + unfilled`.
@@ -26,8 +28,10 @@ import Primitives
   @usableFromInline package var preventedLots: Int64 = 0
   /// With `repeated` and `duplicateID`, the first order of that client order id; else `none`.
   @usableFromInline package var refersTo = Dot.none
-  /// Stamp of the entry that triggered a stop; zero if none has.
+  /// Stamp of the entry that triggered a stop, or that released a held order of another type; zero if none has.
   @usableFromInline package var triggeredStamp = Stamp.zero
+  /// Stamp of the entry with which a trailing stop began to track; zero if none has.
+  @usableFromInline package var trackingStamp = Stamp.zero
   /// The entry that changed the order last, and its stamp.
   @usableFromInline package var changedBy: Dot
   @usableFromInline package var changedStamp: Stamp
@@ -49,13 +53,17 @@ import Primitives
 
   /// An open order as a book has it at `stamp`.
   package init(_ resting: RestingOrder, at stamp: Stamp) {
-    let order = Order(
+    var order = Order(
       instrument: resting.instrument, account: resting.account, side: resting.side, type: resting.type,
       timeInForce: resting.timeInForce, priceTicks: resting.priceTicks,
       quantityLots: resting.openLots + resting.filledLots, selfTradePrevention: resting.selfTradePrevention,
       postOnly: resting.postOnly, stopPriceTicks: resting.stopPriceTicks, displayLots: resting.displayLots,
       expiry: resting.expiry, clientOrderID: resting.clientOrderID)
+    order.protection = resting.protection
     self.init(order, resting.dot, .zero)
+    isHeld = resting.isHeld
+    if resting.isTracking { trackingStamp = stamp }
+    if resting.protection.isTrailing, !resting.isWaiting { triggeredStamp = stamp }
     filledLots = resting.filledLots
     changedStamp = stamp
     keepOpen(resting.openLots)
@@ -72,8 +80,13 @@ import Primitives
   @inlinable package var name: Dot { order.firstDot.isNone ? dot : order.firstDot }
   /// Raw value of the reason for its cancel or rejection; 0 for none.
   package var reason: UInt8 { cancelCause?.rawValue ?? rejectCause?.rawValue ?? 0 }
-  /// A stop that has not been triggered.
-  package var isWaiting: Bool { order.stopPriceTicks != 0 && triggeredStamp == .zero && !status.isTerminal }
+  /// The name of its list; none if it is in no list.
+  package var list: Dot { order.protection.list(of: name) }
+  /// It is open but not in a level: a stop that has not been triggered, or a held order.
+  package var isWaiting: Bool {
+    (order.stopPriceTicks != 0 || order.protection.isTrailing || isHeld) && triggeredStamp == .zero
+      && !status.isTerminal
+  }
 
   /// The entry whose application gave an event.
   @usableFromInline package struct Cause: Sendable {
@@ -94,6 +107,11 @@ import Primitives
     case .sized(_, let lots): (order.quantityLots, openLots) = (lots, lots)
     case .rested(_, let lots), .waiting(_, let lots): keepOpen(lots)
     case .triggered: triggeredStamp = cause.stamp
+    case .tracking: trackingStamp = cause.stamp
+    case .held: isHeld = true
+    case .released:
+      isHeld = false
+      if !order.isStop { triggeredStamp = cause.stamp }
     case .filled(let fill):
       filledLots &+= fill.quantityLots
       keepOpen(fill.maker == dot ? fill.makerOpenLots : fill.takerOpenLots)
@@ -150,7 +168,7 @@ extension EngineEvent {
     switch self {
     case .accepted(let order), .waiting(let order, _), .triggered(let order), .rested(let order, _),
       .cancelled(let order, _, _), .expired(let order, _), .reduced(let order, _, _), .amended(let order, _, _, _, _),
-      .sized(let order, _):
+      .sized(let order, _), .tracking(let order), .held(let order), .released(let order):
       (order, nil)
     // Only the order's place in its queue changes.
     case .refreshed: (nil, nil)
