@@ -10,7 +10,7 @@ public struct VoidCommands: Hashable, Sendable, ByteCodable {
   public struct Item: Hashable, Sendable {
     /// When a node first took the command.
     public var stamp: Stamp
-    /// An order with its first dot, a cancel, or a cancel-all with its first stamp.
+    /// An order or a list entry with its first dot, a cancel, or a cancel-all with its first stamp.
     package var command: EngineCommand
 
     package init(stamp: Stamp, command: EngineCommand) { (self.stamp, self.command) = (stamp, command) }
@@ -51,6 +51,7 @@ public struct VoidCommands: Hashable, Sendable, ByteCodable {
   private static func mayCarry(_ command: EngineCommand, firstStamp: Stamp) -> Bool {
     switch command {
     case .order(let order): !order.firstDot.isNone && order.voidAge == 0
+    case .list(let list): !list.firstDot.isNone
     case .cancel: true
     case .cancelAll(let all): all.firstStamp == firstStamp && firstStamp != .zero
     case .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account: false
