@@ -26,7 +26,7 @@ extension ExplainCommand.Lifecycle {
     case .order: return ["not final yet: nothing is in the tables"]
     case .rememberIDs:
       return ["a setting, so the tables have no status for it; see `rialto client-ids`"]
-    case .instrument, .transfer, .change, .cancelAfter, .account:
+    case .instrument, .transfer, .change, .cancelAfter, .account, .list:
       return ["not in the tables: it is not final yet, or older than the snapshot that they began with"]
     case .cancel, .amend, .cancelAll, .tick, .adoptRules: return ["not an order, so the tables have no status for it"]
     }

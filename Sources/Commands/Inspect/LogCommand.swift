@@ -276,6 +276,11 @@ private struct LogPrinter {
         "client_order_id": order.clientOrderID.isNone ? nil : order.clientOrderID.description,
         "quote_quantity": order.quoteValue == 0 ? nil : text.value(order.quoteValue, of: order.instrument),
       ]
+    case .command(.list(let list)):
+      return [
+        "type": list.kind.description, "account": list.account.value,
+        "client_order_id": list.clientID.isNone ? nil : list.clientID.description,
+      ]
     case .fill(let fill):
       return [
         "maker": fill.maker.description, "taker": fill.taker.description,

@@ -43,6 +43,7 @@ public struct EntryText: Sendable {
     switch payload {
     case .command(.instrument): "instrument"
     case .command(.order): "order"
+    case .command(.list): "list"
     case .command(.cancel): "cancel"
     case .command(.amend): "amend"
     case .command(.cancelAll): "cancel-all"
@@ -83,6 +84,7 @@ public struct EntryText: Sendable {
     return switch entry.payload {
     case .command(.order(let order)):
       [stamp, "client time \(order.clientTimeMilliseconds)", "instrument \(order.instrument)"]
+    case .command(.list(let list)): [stamp, "client time \(list.clientTimeMilliseconds)"]
     case .command(.cancel(let cancel)): [stamp, "target stamp \(cancel.targetStamp)"]
     case .command(.amend(let amend)): [stamp, "target stamp \(amend.targetStamp)"]
     case .command(.cancelAll(let all)): [stamp, "instrument \(all.instrument)"]
@@ -99,6 +101,7 @@ public struct EntryText: Sendable {
     switch command {
     case .instrument(let defined): "instrument " + describe(defined)
     case .order(let order): describe(order)
+    case .list(let list): Self.describe(list)
     case .cancel(let cancel): "cancel \(name(cancel.target)), account \(cancel.account)"
     case .amend(let amend): describe(amend, instrument)
     case .cancelAll(let all):
@@ -114,6 +117,12 @@ public struct EntryText: Sendable {
     case .adoptRules: "follow rules 4 from here on"
     case .account(let change): Self.describe(change)
     }
+  }
+
+  private static func describe(_ list: ListEntry) -> String {
+    "list \(list.kind) of the \(list.kind.roles.count) orders before it, account \(list.account)"
+      + (list.clientID.isNone ? "" : ", client id \(list.clientID)")
+      + (list.firstDot.isNone ? "" : ", sent again for \(list.firstDot)")
   }
 
   private static func describe(_ change: AccountChange) -> String {
