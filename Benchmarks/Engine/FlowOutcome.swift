@@ -64,7 +64,7 @@ struct OutcomeReader {
         add(fill.maker.sequence, fill.taker.sequence, fill.priceTicks, fill.quantityLots)
       case .rejected(_, .notOpen, _), .rejected(_, .unknownOrder, _): outcome.refused += 1
       case .accepted, .waiting, .triggered, .rested, .refreshed, .cancelled, .expired, .reduced, .amended, .rejected,
-        .instrumentDefined, .sized, .done:
+        .instrumentDefined, .sized, .done, .tracking, .held, .released:
         break
       }
       if hashesEvents {
@@ -153,6 +153,9 @@ extension RunningHash {
     case .instrumentDefined(let entry, _): add(11, entry)
     case .sized(let order, let lots): add(12, order, lots)
     case .done(let entry): add(13, entry)
+    case .tracking(let order): add(14, order)
+    case .held(let order): add(15, order)
+    case .released(let order): add(16, order)
     }
   }
 

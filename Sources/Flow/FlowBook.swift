@@ -106,7 +106,8 @@ final class FlowBook {
         var rest = events
         if rest.next() != nil { placeBySequence[order.sequence] = nil }
       case .triggered(let order): placeBySequence[order.sequence] = nil
-      case .accepted, .refreshed, .reduced, .rejected, .instrumentDefined, .sized, .done: break
+      case .accepted, .refreshed, .reduced, .rejected, .instrumentDefined, .sized, .done, .tracking, .held, .released:
+        break
       }
     }
   }

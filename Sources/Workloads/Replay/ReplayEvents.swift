@@ -31,6 +31,9 @@ enum ReplayEvents {
     case .accepted(let order): line("accepted", order)
     case .waiting(let order, let open): line("waiting", order, open: open)
     case .triggered(let order): line("triggered", order)
+    case .tracking(let order): line("tracking", order)
+    case .held(let order): line("held", order)
+    case .released(let order): line("released", order)
     case .rested(let order, let open): line("rested", order, open: open)
     case .refreshed(let order, let visible): line("refreshed", order, quantity: visible)
     case .filled(let fill):
