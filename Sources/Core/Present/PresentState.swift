@@ -263,7 +263,7 @@ package final class PresentState {
     case .rejected(let entry, let reason, let other) where orders.slot(of: entry) == nil:
       conclude(item.pointee, rejection: (reason, other), &news)
     case .accepted, .waiting, .triggered, .rested, .refreshed, .cancelled, .expired, .reduced, .amended, .rejected,
-      .sized:
+      .sized, .tracking, .held, .released:
       take(event, of: event.subjects.first.flatMap { orders.slot(of: $0) }, cause, &news)
     }
   }

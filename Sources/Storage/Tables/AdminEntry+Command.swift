@@ -20,7 +20,7 @@ extension AdminEntry {
     case .rememberIDs(let count):
       action = "set-client-ids"
       add("max", count)
-    case .order, .cancel, .amend, .cancelAll, .cancelAfter, .tick, .adoptRules:
+    case .order, .cancel, .amend, .cancelAll, .cancelAfter, .tick, .adoptRules, .list:
       preconditionFailure("these take no author")
     }
   }

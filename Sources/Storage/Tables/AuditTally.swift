@@ -73,7 +73,7 @@ struct AuditTally {
         try apply(event, to: fill.maker, cause, stored)
         try apply(event, to: fill.taker, cause, stored)
       case .accepted, .waiting, .triggered, .rested, .refreshed, .cancelled, .expired, .reduced, .amended, .rejected,
-        .sized:
+        .sized, .tracking, .held, .released:
         if let order = event.subjects.first { try apply(event, to: order, cause, stored) }
       }
     }

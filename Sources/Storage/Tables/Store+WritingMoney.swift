@@ -61,7 +61,7 @@ extension Store {
     case .account(let change):
       try insert(sharesSince: stamp)
       try writeTerms(change)
-    case .instrument, .order, .cancel, .amend, .cancelAll, .tick, .rememberIDs: break
+    case .instrument, .order, .cancel, .amend, .cancelAll, .tick, .rememberIDs, .list: break
     }
   }
 

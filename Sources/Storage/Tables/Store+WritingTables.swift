@@ -272,6 +272,7 @@ extension Store {
     case .command(.rememberIDs): (.change, AccountID(0), .dot(.none))
     case .command(.account(let change)): (.change, change.account, .dot(.none))
     case .command(.cancelAfter(let after)): (.cancelAfter, after.account, .dot(.none))
+    case .command(.list(let list)): (.list, list.account, .client(list.clientID))
     case .command(.instrument), .command(.order), .command(.tick), .command(.adoptRules), .fill, .checkpoint:
       (.instrument, AccountID(0), .dot(.none))
     }
