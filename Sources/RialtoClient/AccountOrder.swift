@@ -57,8 +57,8 @@ public struct AccountOrder: Hashable, Sendable, ByteRecord {
 /// A final trade as one of its two orders sees it:
 ///
 /// ```
-/// number · stamp · order · counterparty · u8 side | maker << 1 | has a fee << 2 · price signed · quantity
-/// · [fee rate, not 0]
+/// number · stamp · order · counterparty · u8 side | maker << 1 | has a fee << 2 | in a list << 3
+/// · price signed · quantity · [fee rate, not 0] · [list]
 /// ```
 public struct AccountTrade: Hashable, Sendable, ByteRecord {
   /// Its place in the cluster's order of execution, from 1.
@@ -76,6 +76,8 @@ public struct AccountTrade: Hashable, Sendable, ByteRecord {
   /// The rate that held for this side: the account's own, or else the instrument's. `FeeRate.commission` gives the fee.
   /// A maker's rate may be negative: then the fee is 0, and there is a `rebate`.
   public var feeRate = FeeRate.zero
+  /// The id of the list of `order`; none if it is in no list.
+  public var list = Dot.none
 
   public init(
     number: UInt64, stamp: Stamp, order: Dot, counterparty: Dot, side: Side, isMaker: Bool, priceTicks: Int64,
@@ -96,8 +98,8 @@ public struct AccountTrade: Hashable, Sendable, ByteRecord {
     stamp = try field(\.stamp)
     order = try field.entry(\.order, "order")
     counterparty = try field.entry(\.counterparty, "counterparty")
-    let shape = try field.flags("trade shape", known: 7) {
-      $0.side.rawValue | ($0.isMaker ? 2 : 0) | ($0.feeRate != .zero ? 4 : 0)
+    let shape = try field.flags("trade shape", known: 15) {
+      $0.side.rawValue | ($0.isMaker ? 2 : 0) | ($0.feeRate != .zero ? 4 : 0) | ($0.list.isNone ? 0 : 8)
     }
     side = Side(rawValue: shape & 1) ?? .buy
     isMaker = shape & 2 != 0
@@ -107,6 +109,7 @@ public struct AccountTrade: Hashable, Sendable, ByteRecord {
       feeRate = try field(\.feeRate)
       try field.require(feeRate != .zero, "fee rate")
     }
+    if shape & 8 != 0 { list = try field.entry(\.list, "list") }
   }
 
   /// The part of the taker's fee that this side got, in the asset that it paid with; nil unless its rate is negative.

@@ -52,6 +52,7 @@ public enum ReadLevel: Hashable, Sendable, ByteCodable {
 /// | 16 | whether the node is current | whether a majority must confirm it | 12: `FreshnessAnswer` |
 /// | 17 | how far the log and the tables have come | | 12: `NodeProgress` |
 /// | 18 | admin entries, newest first | [number to end before] · count (1 … `AdminPage.countMax`) | 12: `AdminPage` |
+/// | 19 | order lists of the account | `ListQuestion` | 12: `ListPage` |
 ///
 /// Refused with `unknownSymbol` or `notFound` where that applies (an order of another account is not found; at a final
 /// level, neither is one that is not final yet; a log that is not kept from there on any more).
@@ -71,6 +72,7 @@ package enum Query: Equatable, Sendable, ByteMessage {
   case freshness(asksMajority: Bool)
   case progress
   case adminEntries(before: UInt64?, count: Int)
+  case lists(ListQuestion)
   /// The status without the hash of the trades. Answered by `status`.
   case briefStatus
   case history(HistoryQuestion)
@@ -128,6 +130,7 @@ package enum Query: Equatable, Sendable, ByteMessage {
     case .freshness(let asksMajority): writer.writeKind(16, asksMajority)
     case .progress: writer.write(17)
     case .adminEntries(let before, let count): writer.writeKind(18, before, count)
+    case .lists(let question): writer.writeKind(19, question)
     case .briefStatus, .history, .money, .present, .leave, .damage, .slowSyncs, .paidOut, .backup, .candidate,
       .comparison, .olderHistory, .export, .keys, .members, .unreadable:
       writer.writeKind(12, enveloped ?? [])
@@ -163,6 +166,7 @@ package enum Query: Equatable, Sendable, ByteMessage {
     case 18:
       self = try .adminEntries(
         before: reader.readField(), count: reader.readVarint("count", in: 1...AdminPage.countMax))
+    case 19: self = .lists(try reader.readField())
     case let kind: throw .unknown(field: "query kind", value: UInt64(kind))
     }
   }

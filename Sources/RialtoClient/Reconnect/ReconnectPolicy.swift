@@ -75,7 +75,7 @@ extension Query {
   var isRead: Bool {
     switch self {
     case .book, .order, .openOrders, .trades, .status, .instruments, .peers, .finality, .log, .findings: true
-    case .briefStatus, .history, .money, .present, .comparison, .freshness, .progress, .adminEntries: true
+    case .briefStatus, .history, .money, .present, .comparison, .freshness, .progress, .adminEntries, .lists: true
     case .fault, .leave, .damage, .slowSyncs, .paidOut, .backup, .candidate, .olderHistory, .export, .keys, .members,
       .unreadable:
       false

@@ -78,6 +78,7 @@ extension AccountTrade {
   func known(to features: Features) -> AccountTrade {
     var trade = self
     trade.feeRate = features.contains(.money) ? feeRate.released : .zero
+    trade.list = .none
     return trade
   }
 }

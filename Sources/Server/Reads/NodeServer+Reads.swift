@@ -103,6 +103,7 @@ extension NodeServer {
       case .briefStatus:
         call.answerIfFits(QueryAnswer.status(briefStatus(isOnSameHost: call.session.connection.isOnSameHost)))
       case .history(let question): answer(question, call)
+      case .lists: call.refuse(.unsupported, "this node does not read order lists")
       case .money(.movements(let range)): answer(range, call)
       case .money(.externalTransfers(let search)): answer(search, call)
       case .money(let question): answer(question, call, isFinal: isFinal)
@@ -393,7 +394,7 @@ extension Query {
     switch self {
     case .status, .peers, .fault, .findings, .log, .briefStatus, .history, .present, .leave, .damage, .slowSyncs,
       .paidOut, .backup, .candidate, .comparison, .olderHistory, .export, .keys, .members, .unreadable, .freshness,
-      .progress:
+      .progress, .lists:
       false
     case .book, .order, .openOrders, .trades, .instruments, .finality, .money, .adminEntries: true
     }

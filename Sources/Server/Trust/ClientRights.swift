@@ -59,7 +59,7 @@ extension Query {
       account != acting ? .admin : key.scopes.allows(.orders) ? .orders : .read
     // A repeated payment ends with a look at the first one.
     case .money(.transfer(_, let owner)): owner ?? acting != acting ? .admin : key.scopes == .trade ? .trade : .read
-    case .history(.order), .history(.orders), .history(.accountTrades), .history(.holdings): .read
+    case .history(.order), .history(.orders), .history(.accountTrades), .history(.holdings), .lists: .read
     case .money(.conditions(nil, _, _)): []
     case .backup, .export, .keys, .money(.audit), .paidOut, .olderHistory, .present(.piece), .candidate: .admin
     case .leave, .fault, .damage, .slowSyncs, .comparison, .members, .adminEntries: .admin

@@ -1,0 +1,104 @@
+/// An order list that the book has taken, as final entries have made it.
+///
+/// ```
+/// dot · instrument · symbol · kind u8 · client id · stamp · changed · done u8 · list of (dot · client order id)
+/// ```
+/// - Source: `docs/protection.md`.
+public struct ListDetail: Hashable, Sendable, ByteRecord {
+  /// The names of one of its orders. `RialtoClient.finalOrder` has the rest.
+  public struct Member: Hashable, Sendable, ByteRecord {
+    public var dot: Dot
+    public var clientOrderID: ClientOrderID
+
+    public init(dot: Dot, clientOrderID: ClientOrderID = .none) {
+      (self.dot, self.clientOrderID) = (dot, clientOrderID)
+    }
+
+    public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+      try self.init(dot: field.entry(\.dot, "order id"), clientOrderID: field(\.clientOrderID))
+    }
+  }
+
+  private static let ordersMax = 8
+
+  /// The list's id.
+  public var dot: Dot
+  public var instrument: Dot
+  public var symbol: Symbol
+  public var kind: ListKind
+  public var clientID: ClientOrderID
+  /// The stamp of the entry that placed it. Zero if the node knows the list only from a snapshot.
+  public var stamp: Stamp
+  /// The stamp of the entry that changed one of its orders last. If it is done, that entry ended it.
+  public var changedStamp: Stamp
+  /// Whether all its orders have ended.
+  public var isDone: Bool
+  /// Ascending by id, as in `OrderList.orders`.
+  public var orders: [Member]
+
+  public init(
+    dot: Dot, instrument: Dot, symbol: Symbol, kind: ListKind, clientID: ClientOrderID = .none, stamp: Stamp,
+    changedStamp: Stamp, isDone: Bool, orders: [Member]
+  ) {
+    (self.dot, self.instrument, self.symbol, self.kind, self.clientID) = (dot, instrument, symbol, kind, clientID)
+    (self.stamp, self.changedStamp, self.isDone, self.orders) = (stamp, changedStamp, isDone, orders)
+  }
+
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(
+      dot: field.entry(\.dot, "list id"), instrument: field.entry(\.instrument, "instrument"), symbol: field(\.symbol),
+      kind: field(\.kind), clientID: field(\.clientID), stamp: field(\.stamp), changedStamp: field(\.changedStamp),
+      isDone: field(\.isDone), orders: field.list(\.orders, "orders", max: Self.ordersMax))
+  }
+}
+
+/// A question about the account's final order lists: `kind u8 · fields`.
+///
+/// | kind | asks | fields |
+/// |---|---|---|
+/// | 1 | a list by its id | dot |
+/// | 2 | a list by its client id | length · bytes |
+/// | 3 | open lists, ascending by id | dot to start after, none at first |
+/// | 4 | lists, open or done | `HistoryWindow` |
+package enum ListQuestion: Hashable, Sendable, ByteCodable {
+  case one(OrderReference)
+  case open(after: Dot)
+  case all(HistoryWindow)
+
+  package func write(to writer: inout ByteWriter) {
+    switch self {
+    case .one(.dot(let dot)): writer.writeKind(1, dot)
+    case .one(.client(let id)): writer.writeKind(2, id)
+    case .open(let after): writer.writeKind(3, after)
+    case .all(let window): writer.writeKind(4, window)
+    }
+  }
+
+  package init(from reader: inout ByteReader) throws(CodecError) {
+    switch try reader.readByte("list question") {
+    case 1: self = .one(.dot(try reader.readSomeEntry("list id")))
+    case 2: self = .one(.client(try reader.readSomeClientOrderID()))
+    case 3: self = .open(after: try reader.readEntry("list id"))
+    case 4: self = .all(try reader.readField())
+    case let kind: throw .unknown(field: "list question", value: UInt64(kind))
+    }
+  }
+}
+
+/// The answer to a `ListQuestion`: `list of ListDetail · truncated u8`.
+package struct ListPage: Hashable, Sendable, ByteRecord, ByteMessage {
+  /// So many of the longest lists fit a frame.
+  package static let countMax = HistoryWindow.countMax
+
+  package var lists: [ListDetail]
+  /// More open lists follow the last one.
+  package var isTruncated: Bool
+
+  package init(_ lists: [ListDetail], isTruncated: Bool = false) {
+    (self.lists, self.isTruncated) = (lists, isTruncated)
+  }
+
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(field.list(\.lists, "lists", max: Self.countMax), isTruncated: field(\.isTruncated))
+  }
+}

@@ -1,0 +1,37 @@
+/// Reads this account's order lists as they are final. A list that the book refused is not among them; its orders are
+/// rejected, and `finalOrder` has the cause.
+///
+/// An answer is whole. Otherwise the node refuses with `busy` or `notFound`, as for `finalOrders`.
+extension RialtoClient {
+  /// A list by its id or its client id; nil if none is final.
+  public func list(_ reference: OrderReference) async throws(ClientError) -> ListDetail? {
+    try await lists(.one(reference)).lists.first
+  }
+
+  /// The lists that have an open order, in all instruments, ascending by id.
+  public func openLists() async throws(ClientError) -> [ListDetail] {
+    var all: [ListDetail] = []
+    while true {
+      let last = all.last?.dot ?? .none
+      let page = try await lists(.open(after: last))
+      all += page.lists
+      guard page.isTruncated else { return all }
+      guard let end = page.lists.last?.dot, last.isNone || last < end else {
+        throw .protocolViolation("a page of open lists does not continue the one before")
+      }
+    }
+  }
+
+  /// Open and done lists in all instruments: ascending by `Dot.orderNumber` if the window begins with one, else by
+  /// time.
+  public func finalLists(_ window: HistoryWindow = HistoryWindow()) async throws(ClientError) -> [ListDetail] {
+    try await lists(.all(window)).lists
+  }
+
+  package func lists(_ question: ListQuestion) async throws(ClientError) -> ListPage {
+    guard features.contains(.shares) else {
+      throw .requestRefused(RequestRefusal(.unsupported, "this node is too old for order lists; upgrade it"))
+    }
+    return try await ListPage(received: record(.lists(question)))
+  }
+}
