@@ -14,6 +14,7 @@ enum GoldenFormat {
     case .command(.transfer(let transfer)): text(transfer)
     case .command(.change(let change)): text(change)
     case .command(.cancelAfter(let after)): "cancel-after account=\(after.account) milliseconds=\(after.milliseconds)"
+    case .command(.list(let list)): text(list)
     case .command(.tick): "tick"
     case .command(.adoptRules): "adopt-rules"
     case .command(.account(let change)): text(change)
@@ -39,6 +40,9 @@ enum GoldenFormat {
     if order.type == .stop || order.type == .stopLimit { out += " stop=\(order.stopPriceTicks)" }
     if order.displayLots != 0 { out += " display=\(order.displayLots)" }
     if order.quoteValue != 0 { out += " value=\(order.quoteValue)" }
+    if order.protection.isTakeProfit { out += " take-profit" }
+    if order.protection.isTrailing { out += " trail=\(order.protection.trailingBasisPoints)" }
+    if let role = order.protection.role { out += " role=\(role.rawValue)" }
     if order.timeInForce == .goodTillDate { out += " expiry=\(order.expiry)" }
     if order.selfTradePrevention != .none { out += " prevention=\(name(order.selfTradePrevention))" }
     if order.postOnly { out += " post-only" }
@@ -48,6 +52,12 @@ enum GoldenFormat {
     if !order.firstDot.isNone { out += " first=\(order.firstDot)" }
     if order.voidAge != 0 { out += " age=\(order.voidAge)" }
     return out
+  }
+
+  private static func text(_ list: ListEntry) -> String {
+    var out = "list account=\(list.account) kind=\(list.kind.rawValue)"
+    if !list.clientID.isNone { out += " id=\(text(list.clientID)) time=\(list.clientTimeMilliseconds)" }
+    return out + (list.firstDot.isNone ? "" : " first=\(list.firstDot)")
   }
 
   private static func text(_ amend: Amend) -> String {

@@ -103,11 +103,11 @@ import Testing
     }
     let flagged: [ClosedRange<UInt8>] = [0x20...0x2f, 0x30...0x37, 0x40...0x47, 0x50...0x57]
     let all: [UInt8] =
-      [0x10, 0x11] + Array(flagged.joined()) + [0x60, 0x70, 0x80, 0x90, 0x91, 0x92, 0xa0, 0xb0, 0xc0, 0xe0]
+      [0x10, 0x11] + Array(flagged.joined()) + [0x60, 0x70, 0x80, 0x90, 0x91, 0x92, 0xa0, 0xb0, 0xc0, 0xe0, 0xf1]
     #expect(heads.sorted() == all, "missing heads \(all.filter { !heads.contains($0) })")
     #expect(changes.sorted() == [0, 1, 2, 3, 6, 7, 8, 9, 10, 11, 14, 15])
     let bits = shapes.reduce(0, |)
-    #expect(bits == 0x3fff, "bits of shapes")
+    #expect(bits == 0x7fff, "bits of shapes")
     #expect(Set(shapes.map { $0 & 3 }).count == 4)
     #expect(Set(shapes.map { $0 >> 2 & 3 }).count == 4)
     #expect(Set(shapes.map { $0 >> 4 & 7 }).count == 5)

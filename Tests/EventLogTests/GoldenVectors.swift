@@ -4,7 +4,7 @@ import Primitives
 
 /// The logs that the golden files hold. Changing one changes the format's reference: say why in the commit.
 enum GoldenVectors {
-  static let logs = [kinds, extremes, long, money, shares]
+  static let logs = [kinds, extremes, long, money, shares, protection]
 
   private static let instrument = Dot(origin: OriginIndex(0), sequence: 1)
   private static let account = AccountID(7)
@@ -369,6 +369,33 @@ enum GoldenVectors {
     return GoldenLog(
       name: "shares", incarnation: 3, register: 2, firstSequence: 1,
       items: [item("rules-4", second: 0, commands.map(Payload.command))])
+  }()
+
+  /// Take-profits, trailing stops and lists.
+  private static let protection: GoldenLog = {
+    func sell(limit: Int64 = 0, stop: Int64, _ protection: Protection = Protection()) -> Order {
+      var order = Order(
+        instrument: instrument, account: account, side: .sell, type: limit == 0 ? .stop : .stopLimit, priceTicks: limit,
+        quantityLots: 25, stopPriceTicks: stop)
+      order.protection = protection
+      return order
+    }
+    let takeProfit = sell(stop: 7_000_000, Protection(isTakeProfit: true))
+    let trailing = sell(stop: 0, Protection(trailingBasisPoints: 150))
+    let both = sell(limit: 6_900_000, stop: 7_000_000, Protection(isTakeProfit: true, trailingBasisPoints: 65_535))
+    let buy = Order(instrument: instrument, account: account, side: .buy, priceTicks: 6_000_000, quantityLots: 25)
+    var oco = OrderList.oco(takeProfit, sell(stop: 5_500_000))
+    (oco.clientID, oco.clientTimeMilliseconds) = (id("exit"), 1_700_000_001_000)
+    let lists = [oco, .oto(buy, then: trailing), .otoco(buy, then: takeProfit, or: trailing)]
+    let first = Dot(origin: OriginIndex(1), sequence: 300)
+    let void = ListEntry(account: AccountID(8), kind: .oto, clientID: ClientOrderID(12), firstDot: first)
+    return GoldenLog(
+      name: "protection", incarnation: 3, register: 2, firstSequence: 1,
+      items: [
+        item("protective-orders", second: 0, [takeProfit, trailing, both].map { .command(.order($0)) }),
+        item("lists", second: 1, lists.flatMap(\.commands).map(Payload.command)),
+        item("void-list-entry", second: 2, [.command(.list(void))]),
+      ])
   }()
 
   /// A plausible stretch of trading.

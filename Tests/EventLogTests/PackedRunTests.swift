@@ -17,7 +17,8 @@ import Testing
       .reduced(order: dot, lots: lots, openLots: open),
       .amended(order: dot, by: other, priceTicks: random.signed(), openLots: open, reducedLots: lots),
       .rejected(entry: dot, reason: .notOpen, order: other), .instrumentDefined(entry: dot),
-      .sized(order: dot, quantityLots: lots), .done(entry: dot),
+      .sized(order: dot, quantityLots: lots), .done(entry: dot), .tracking(order: dot), .held(order: dot),
+      .released(order: dot),
     ]
     return events[random.generator.pick(0...events.count - 1)]
   }

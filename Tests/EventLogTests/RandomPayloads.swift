@@ -63,7 +63,24 @@ struct RandomPayloads {
       clientOrderID: plain ? .none : anyClientOrderID(), clientTimeMilliseconds: number(),
       firstDot: plain || generator.chance(1, of: 2) ? .none : firstDot())
     if !plain && generator.chance(1, of: 4) { order.quoteValue = signed() }
+    if generator.chance(1, of: plain ? 16 : 2) { order.protection = protection() }
     return order
+  }
+
+  /// Also a distance that the book rejects.
+  mutating func protection() -> Protection {
+    var protection = Protection(
+      isTakeProfit: generator.chance(1, of: 2), trailingBasisPoints: Int(truncatingIfNeeded: number()))
+    protection.role = ListRole(rawValue: UInt8(generator.below(8)))
+    return protection
+  }
+
+  /// Also one of a kind that the book rejects.
+  mutating func list() -> ListEntry {
+    ListEntry(
+      account: account(), kind: ListKind(rawValue: UInt8(generator.below(5))), clientID: anyClientOrderID(),
+      clientTimeMilliseconds: number(),
+      firstDot: Dot(origin: OriginIndex(UInt32(generator.below(3))), sequence: number()))
   }
 
   mutating func firstDot() -> Dot {
@@ -152,6 +169,7 @@ struct RandomPayloads {
     case .change: .change(change())
     case .rememberIDs: .rememberIDs(atMost: number())
     case .cancelAfter: .cancelAfter(CancelAfter(account: account(), milliseconds: number()))
+    case .list: .list(list())
     case .tick: .tick
     case .adoptRules: .adoptRules
     case .account:
@@ -182,7 +200,7 @@ struct RandomPayloads {
       .checkpoint(
         CheckpointAttestation(number: number(), fills: number(), bookHash: hash(), checkpointHash: hash()))
     case .instrument, .order, .cancel, .amend, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs,
-      .adoptRules, .account:
+      .adoptRules, .account, .list:
       .command(command(kind))
     }
   }

@@ -19,8 +19,8 @@ struct RefusalTests {
 
   @Test func everyUnknownKindAsksForAnUpgrade() {
     for kind in UInt8.min...15 where EntryKind(rawValue: kind) == nil || kind >= 12 {
-      // Kinds from 12 on have no flags.
-      for flags in UInt8.min...15 where EntryKind(rawValue: kind) == nil || flags != 0 {
+      // Kinds from 12 on have one head each.
+      for flags in UInt8.min...15 where EntryKind(rawValue: kind)?.fixedFlags != flags {
         #expect(
           refusal([1, 0, 1, 1, 9, kind << 4 | flags, 0, 0])
             == .unknown(field: "payload kind", value: UInt64(kind)))
@@ -66,13 +66,14 @@ struct RefusalTests {
       let stops = type >= 2
       let dated = shape >> 2 & 3 == 3
       let idKind = shape >> 8 & 3
-      let valid = [0, 1, 3, 4, 5, 7].contains(shape >> 11) && shape >> 4 & 7 <= 4 && idKind <= 2
+      let valid = [0, 1, 3, 4, 5, 7].contains(shape >> 11 & ~8) && shape >> 4 & 7 <= 4 && idKind <= 2
       var bytes: [UInt8] = [1, 0, 1, 1, 9]
       bytes += shape == 0 ? [0x2e] : [0x26, UInt8(shape & 255), UInt8(shape >> 8)]
       bytes += [2, 2]
       if stops { bytes.append(2) }
       if shape >> 10 & 1 == 1 { bytes.append(2) }
       if shape >> 13 & 1 == 1 { bytes.append(2) }
+      if shape >> 14 & 1 == 1 { bytes.append(2) }
       if dated { bytes.append(2) }
       if idKind == 1 { bytes += [2, 2] }
       if idKind == 2 { bytes += [1, 65, 2] }
@@ -83,6 +84,6 @@ struct RefusalTests {
       #expect(refusal(bytes) == (valid ? both : .invalid(field: "order shape")), "shape \(shape)")
       accepted += valid && both == nil ? 1 : 0
     }
-    #expect(accepted == 4 * 4 * 5 * 2 * 3 * 3 * 3)
+    #expect(accepted == 4 * 4 * 5 * 2 * 3 * 3 * 3 * 2)
   }
 }

@@ -27,7 +27,7 @@ struct RefusedVector: Sendable, CustomTestStringConvertible {
 }
 
 enum RefusedVectors {
-  static let all = headers + stamps + orders + identifiers + targets + others + money
+  static let all = headers + stamps + orders + identifiers + targets + others + money + protection
 
   private static func varint(_ value: UInt64) -> [UInt8] {
     var writer = ByteWriter()
@@ -242,9 +242,30 @@ enum RefusedVectors {
     RefusedVector(
       "order-of-value-0", .invalid(field: "quote value"), entry: [0x26, 1, 0x20, 0, 0, 0],
       accepted: [0x26, 1, 0x20, 0, 0, 2]),
-    RefusedVector("order-shape-bit-14", .invalid(field: "order shape"), entry: [0x26, 0, 0x40, 2, 2]),
     RefusedVector(
       "cancel-after-flags", .invalid(field: "command flags"), entry: [0xa4, 7, 1], accepted: [0xa0, 7, 1]),
     RefusedVector("tick-flags", .invalid(field: "command flags"), entry: [0xb1], accepted: [0xb0]),
+  ]
+
+  private static let protected: [UInt8] = [0x26, 0, 0x40, 2, 2]
+
+  static let protection: [RefusedVector] = [
+    RefusedVector("order-without-its-protection", .truncated(field: "protection"), entry: protected),
+    RefusedVector(
+      "protection-of-nothing", .invalid(field: "protection"), entry: protected + [0], accepted: protected + [1]),
+    RefusedVector(
+      "protection-bit-4", .invalid(field: "protection"), entry: protected + [0x10], accepted: protected + [0x0f]),
+    RefusedVector(
+      "trail-past-16-bits", .invalid(field: "protection"), entry: protected + varint(1 << 24),
+      accepted: protected + varint(0xffff << 8)),
+    RefusedVector(
+      "list-with-the-head-of-an-author", .unknown(field: "payload kind", value: 15), entry: [0xf0, 7, 1, 0, 0, 0, 0],
+      accepted: [0xf1, 7, 1, 0, 0, 0, 0]),
+    RefusedVector(
+      "list-with-a-time-and-no-id", .invalid(field: "list"), entry: [0xf1, 7, 1, 0, 5, 0, 0],
+      accepted: [0xf1, 7, 1, 1, 65, 5, 0, 0]),
+    RefusedVector(
+      "list-whose-first-dot-has-sequence-0", .invalid(field: "list"), entry: [0xf1, 7, 1, 0, 0, 3, 0],
+      accepted: [0xf1, 7, 1, 0, 0, 3, 1]),
   ]
 }

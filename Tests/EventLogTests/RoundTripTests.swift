@@ -99,7 +99,7 @@ struct RoundTripTests {
 
   @Test(arguments: [1, 2, 3, 4, 5] as [UInt64]) func randomRunsOfCommands(seed: UInt64) throws {
     var random = RandomPayloads(seed: seed)
-    for kind in [EntryKind.instrument, .order, .cancel, .amend, .cancelAll, .transfer, .change, .cancelAfter] {
+    for kind in [EntryKind.instrument, .order, .cancel, .amend, .cancelAll, .transfer, .change, .cancelAfter, .list] {
       try check(run: (0..<300).map { _ in random.command(kind) }, "seed \(seed), \(kind)")
     }
     let mixed = (0..<1_000).map { _ in random.command(random.kind()) }
@@ -182,6 +182,7 @@ struct RoundTripTests {
     case .command(.tick): .tick
     case .command(.adoptRules): .adoptRules
     case .command(.account): .account
+    case .command(.list): .list
     case .command(.rememberIDs): .rememberIDs
     }
   }
@@ -230,6 +231,13 @@ struct CanonicalCommandTests {
     named.clientOrderID = ClientOrderID(0)
     named.clientTimeMilliseconds = 11
     expect(.order(named), becomes: .order(named))
+  }
+
+  @Test func fieldsOfAListThatHaveNoMeaning() {
+    let list = ListEntry(account: AccountID(1), kind: .oco)
+    var odd = list
+    (odd.clientTimeMilliseconds, odd.firstDot) = (11, Dot(origin: OriginIndex(3), sequence: 0))
+    expect(.list(odd), becomes: .list(list))
   }
 
   @Test func referencesToNothing() {

@@ -201,10 +201,14 @@ def is_present(reader: Reader) -> bool:
     return bool(flag)
 
 
+def read_name(reader: Reader, field: str) -> bytes | int:
+    """An id as text, in which an integer is its shortest decimal."""
+    name = bytes(reader.text(field, 0, 36))
+    return int(name) if name.isdigit() and int(name) <= U64 and str(int(name)).encode() == name else name
+
+
 def read_transfer(reader: Reader, state: State, flags: int) -> str:
-    name = reader.text("transfer id", 0, 36)
-    if name.isdigit() and int(name) <= U64 and str(int(name)).encode() == name:
-        name = int(name)
+    name = read_name(reader, "transfer id")
     payer, payee = (reader.varint("account") if is_present(reader) else "outside" for _ in range(2))
     if payer == payee == "outside":
         raise Refused("invalid", "transfer accounts")
@@ -249,6 +253,26 @@ def read_remember_ids(reader: Reader, state: State, flags: int) -> str:
     return f"remember-ids max={reader.varint('ids at most')}"
 
 
+def read_protection(reader: Reader) -> str:
+    word = reader.varint("protection", 1, (1 << 24) - 1)
+    if word & 0xF0:
+        raise Refused("invalid", "protection")
+    trail, role = word >> 8, word >> 1 & 7
+    out = " take-profit" if word & 1 else ""
+    return out + (f" trail={trail}" if trail else "") + (f" role={role}" if role else "")
+
+
+def read_list(reader: Reader, state: State, flags: int) -> str:
+    out = f"list account={reader.varint('account')} kind={reader.u8('list kind')}"
+    name, time = read_name(reader, "list id"), reader.varint("client time")
+    first = reader.varint("first dot", high=ORIGINS_MAX - 1), reader.varint("first dot")
+    if (name == b"" and time) or (first[0] and not first[1]):
+        raise Refused("invalid", "list")
+    if name != b"":
+        out += f" id={id_text(name)} time={time}"
+    return out + (f" first={dot_text(first)}" if first[1] else "")
+
+
 def read_instrument(reader, state, flags):
     out = f"instrument symbol={read_symbol(reader)}"
     for name in ("tick", "lot"):
@@ -270,7 +294,7 @@ def read_order(reader, state, flags):
     shape = state.shape
     kind, time, prevention = shape & 3, shape >> 2 & 3, shape >> 4 & 7
     id_kind = shape >> 8 & 3
-    if prevention > 4 or id_kind > 2 or shape >> 11 not in (0, 1, 3, 4, 5, 7):
+    if prevention > 4 or id_kind > 2 or shape >> 11 & ~8 not in (0, 1, 3, 4, 5, 7):
         raise Refused("invalid", "shape")
     if not flags & 2:
         state.instrument = another(reader.dot("instrument"), state.instrument, "instrument")
@@ -286,6 +310,8 @@ def read_order(reader, state, flags):
         if shape >> 10 & 1:
             raise Refused("invalid", "quote value")
         out += f" value={another(reader.signed('quote value'), 0, 'quote value')}"
+    if shape >> 14 & 1:
+        out += read_protection(reader)
     if time == 3:
         out += f" expiry={stamp_text(reader.varint('expiry'))}"
     if prevention:
@@ -369,13 +395,13 @@ PAYLOADS = {
     1: (read_instrument, 1), 2: (read_order, 15), 3: (read_cancel, 7), 4: (read_amend, 7), 5: (read_cancel_all, 7),
     6: (read_fill, 0), 7: (read_checkpoint, 0), 8: (read_transfer, 0), 9: (read_change, 3),
     10: (read_cancel_after, 0), 11: (read_tick, 0), 12: (read_adopt_rules, 0), 13: (read_remember_ids, 0),
-    14: (read_account_change, 0),
+    14: (read_account_change, 0), 15: (read_list, 1),
 }
 
 
 def read_payload(reader, state):
     head = reader.u8("kind")
-    if head >> 4 not in PAYLOADS or (head >> 4 >= 12 and head & 15):
+    if head >> 4 not in PAYLOADS or (head >> 4 >= 12 and head & 15 != PAYLOADS[head >> 4][1]):
         raise Refused("unknown", f"kind {head >> 4}")
     read, flags = PAYLOADS[head >> 4]
     if head & 15 & ~flags:

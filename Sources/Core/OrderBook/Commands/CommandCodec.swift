@@ -18,6 +18,9 @@ import Primitives
   case rememberIDs = 13
   case account = 14
   case list = 15
+
+  /// The flags that every head of a kind from 12 on has. A list has one, because `0xF0` begins an author.
+  package var fixedFlags: UInt8 { self == .list ? 1 : 0 }
 }
 
 /// The state after the last payload of a run; the next payload encodes only the differences.
@@ -115,7 +118,7 @@ extension ByteWriter {
     case .cancelAfter(let after): writeKind(EntryKind.cancelAfter.rawValue << 4, after)
     case .account(let change): writeKind(EntryKind.account.rawValue << 4, change)
     case .list:
-      if case .list(let list) = command.canonical { writeKind(EntryKind.list.rawValue << 4, list) }
+      if case .list(let list) = command.canonical { writeKind(EntryKind.list.rawValue << 4 | 1, list) }
     case .tick: write(EntryKind.tick.rawValue << 4)
     case .adoptRules: write(EntryKind.adoptRules.rawValue << 4)
     case .order(let order): write(order, &context)
@@ -173,7 +176,8 @@ extension ByteReader {
   package mutating func readCommand(head: UInt8, _ context: inout CommandContext) throws(CodecError) -> EngineCommand? {
     var packed = PackedEntry.blank
     if try readPacked(head: head, into: &packed, &context, at: .none, stamp: .zero) { return packed.unpacked }
-    guard let kind = EntryKind(rawValue: head >> 4), kind.rawValue < EntryKind.adoptRules.rawValue || head & 15 == 0
+    guard let kind = EntryKind(rawValue: head >> 4),
+      kind.rawValue < EntryKind.adoptRules.rawValue || head & 15 == kind.fixedFlags
     else {
       throw .unknown(field: "payload kind", value: UInt64(head >> 4))
     }
@@ -195,7 +199,7 @@ extension ByteReader {
     case .rememberIDs: return .rememberIDs(atMost: try readRecord(head))
     case .account: return .account(try readRecord(head))
     case .list:
-      let list: ListEntry = try readRecord(head)
+      let list: ListEntry = try readRecord(head & ~1)
       guard EngineCommand.list(list).canonical == .list(list) else { throw .invalid(field: "list") }
       return .list(list)
     case .tick, .adoptRules:
