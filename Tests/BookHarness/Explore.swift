@@ -139,7 +139,8 @@ extension EngineCommand {
         return .amend(simpler)
       }
     case .cancelAll(let all): return [.cancelAll(CancelAll(account: all.account))]
-    case .instrument, .cancel, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account: return []
+    case .instrument, .cancel, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account, .list:
+      return []
     }
   }
 }

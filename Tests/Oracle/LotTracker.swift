@@ -154,6 +154,7 @@ package struct LotTracker: Sendable {
         $0.place = place
         $0.visible = lots
       }
+    case .tracking, .held, .released: break
     case .filled(let fill): try follow(fill, event, place.step)
     case .cancelled(let dot, _, let lots):
       let order = try account(dot, event)

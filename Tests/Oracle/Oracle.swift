@@ -114,6 +114,7 @@ package struct Oracle: Sendable {
       events.append(.done(entry: dot))
     case .account(let change): apply(change, dot, stamp)
     case .cancelAfter(let after): apply(after, dot, stamp)
+    case .list: reject(dot, .invalidList)
     }
     enterTriggered()
     bookLots(of: command, dot)

@@ -74,7 +74,7 @@ extension Oracle {
           $0.open = Int128(open)
           if less > 0 { $0.reduced += Int128(less) } else { $0.placed -= Int128(less) }
         }
-      case .waiting, .triggered, .rested, .refreshed, .instrumentDefined, .done: break
+      case .waiting, .triggered, .rested, .refreshed, .instrumentDefined, .done, .tracking, .held, .released: break
       }
     }
   }

@@ -148,6 +148,9 @@ import Testing
     case .instrumentDefined: counts.see("instrumentDefined")
     case .sized: counts.see("sized")
     case .done: counts.see("done")
+    case .tracking: counts.see("tracking")
+    case .held: counts.see("held")
+    case .released: counts.see("released")
     }
   }
 
