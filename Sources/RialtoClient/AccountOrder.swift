@@ -13,7 +13,7 @@ public struct AccountOrder: Hashable, Sendable, ByteRecord {
   /// Lots that self-trade prevention took from it since its quantity was given: placed or amended quantity =
   /// `detail.quantityLots` + this.
   public var preventedLots: Int64
-  /// The stamp of the entry that triggered this stop order; otherwise zero.
+  /// The stamp of the entry that triggered this stop, or that released this held order of another type; otherwise zero.
   public var triggered: Stamp
   /// Stamp of the entry that changed the order last.
   public var changed: Stamp

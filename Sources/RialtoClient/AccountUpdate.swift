@@ -53,7 +53,7 @@ public struct AccountEntry: Hashable, Sendable, ByteRecord {
   public var stamp: Stamp
   /// In the order in which they happened.
   public var events: [AccountEvent]
-  /// Why a cancel, amend or cancel-all of the account had no effect; an order that is rejected has an event.
+  /// Why a cancel, amend, cancel-all or list of the account had no effect; an order that is rejected has an event.
   public var rejectCause: RejectCause?
   /// The order that a rejected entry names, if it is known.
   public var target: Dot
@@ -97,7 +97,7 @@ public struct AccountEntry: Hashable, Sendable, ByteRecord {
 /// One thing that happened to an order: `kind u8 · AccountOrder · quantity · AccountTrade, if it is a trade`.
 public struct AccountEvent: Hashable, Sendable, ByteRecord {
   public enum Kind: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
-    /// It entered the book, or waits for its stop price; what it traded at once follows.
+    /// It entered the book, waits for its stop price or is held; what it traded at once follows.
     case placed = 1
     /// Its stop price was reached: it enters the book.
     case triggered = 2
@@ -109,12 +109,21 @@ public struct AccountEvent: Hashable, Sendable, ByteRecord {
     case expired = 7
     case rejected = 8
   }
-  /// A kind of a later version reads as `amended`: `order` shows the result.
+  /// Kinds that `Kind` cannot name, because it never gets another case.
+  package enum LaterKind: UInt8 {
+    case tracking = 9
+    case released = 10
+  }
+  /// Any other kind reads as `amended`, and `order` shows the result: see `beginsTracking` and `isRelease`.
   public var kind: Kind {
     get { Kind(rawValue: kindByte) ?? .amended }
     set { kindByte = newValue.rawValue }
   }
   var kindByte: UInt8
+  /// A trailing stop begins to follow the trades.
+  public var beginsTracking: Bool { kindByte == LaterKind.tracking.rawValue }
+  /// A held order is placed now, because the working order of its list is filled.
+  public var isRelease: Bool { kindByte == LaterKind.released.rawValue }
   /// As it is after this.
   public var order: AccountOrder
   /// The quantity that `prevented` removed; otherwise 0.
@@ -126,6 +135,11 @@ public struct AccountEvent: Hashable, Sendable, ByteRecord {
     self.order = order
     self.lots = lots
     self.trade = trade
+  }
+
+  package init(later kind: LaterKind, _ order: AccountOrder) {
+    self.init(.amended, order)
+    kindByte = kind.rawValue
   }
 
   /// Without the coder, as `OrderDetail`.

@@ -4,8 +4,10 @@
 /// dot · stamp · client order id (length, bytes) · symbol · account
 /// · u8 side | type << 1 | time-in-force << 3 | post-only << 5 | final << 6
 /// · u8 self-trade prevention | waits << 3 | has a quote value << 4 | has an instrument << 5
+///   | is protective << 6
 /// · price signed · quantity · stop price signed · display · expiry · open · filled
 /// · status u8 · reason u8 · fills not told here · [quote value signed, not 0] · [instrument]
+/// · [protection, not 0 · held u8 · tracking stamp · extreme signed · the list's client id]
 /// ```
 public struct OrderDetail: Hashable, Sendable, ByteRecord {
   public var dot: Dot
@@ -24,7 +26,7 @@ public struct OrderDetail: Hashable, Sendable, ByteRecord {
   }
   var preventionByte: UInt8
   public var postOnly: Bool
-  /// A stop whose price has not been reached, as far as the node knows.
+  /// A stop that has not been triggered, or a held order, as far as the node knows.
   public var isWaiting: Bool
   /// Whether status and fills can no longer change by a rollback.
   public var isFinal: Bool
@@ -52,6 +54,20 @@ public struct OrderDetail: Hashable, Sendable, ByteRecord {
   public var quoteValue: Int64 = 0
   /// Its instrument, since a delisted one may share `symbol`. None from a node that keeps no money, or if undefined.
   public var instrument = Dot.none
+  /// As `Order.protection`. If it is none, so are the fields below.
+  public var protection = Protection()
+  /// It waits for the working order of its list. This stays set if it ends while it waits.
+  public var isHeld = false
+  /// When a trailing stop began to track; zero if it has not.
+  public var trackingStamp = Stamp.zero
+  /// While it tracks: the highest trade for a sell, and the lowest for a buy. 0 where the node does not know it, as in
+  /// updates and in lists of final orders.
+  public var extremeTicks: Int64 = 0
+  /// The client id of its list, if that has one and the node knows it.
+  public var listClientID = ClientOrderID.none
+
+  /// The id of its list; none if it is in no list.
+  public var list: Dot { protection.list(of: dot) }
 
   public init(
     dot: Dot, stamp: Stamp, clientOrderID: ClientOrderID = .none, symbol: Symbol, account: AccountID, side: Side,
@@ -101,6 +117,7 @@ public struct OrderDetail: Hashable, Sendable, ByteRecord {
 
   private var moreShape: UInt8 {
     preventionByte | (isWaiting ? 8 : 0) | (quoteValue != 0 ? 16 : 0) | (instrument.isNone ? 0 : 32)
+      | (protection.isNone ? 0 : 64)
   }
 
   /// The same bytes as `init(coding:)` gives. A node writes this for every event of a followed account, and the coder
@@ -128,6 +145,7 @@ public struct OrderDetail: Hashable, Sendable, ByteRecord {
       if quoteValue != 0 { cursor.writeSigned(quoteValue) }
     }
     if !instrument.isNone { writer.write(instrument) }
+    if !protection.isNone { writer.writeFields(protection, isHeld, trackingStamp, extremeTicks, listClientID) }
   }
 
   /// All but the fills.
@@ -138,7 +156,7 @@ public struct OrderDetail: Hashable, Sendable, ByteRecord {
     symbol = try field(\.symbol)
     account = try field(\.account)
     let shape = try field.flags("order shape", known: 127, \.shape)
-    let more = try field.flags("order shape", known: 63, \.moreShape)
+    let more = try field.flags("order shape", known: 127, \.moreShape)
     guard let side = Side(rawValue: shape & 1), let type = OrderType(rawValue: shape >> 1 & 3),
       let timeInForce = TimeInForce(rawValue: shape >> 3 & 3)
     else { throw .invalid(field: "order shape") }
@@ -162,5 +180,9 @@ public struct OrderDetail: Hashable, Sendable, ByteRecord {
       try field.require(quoteValue != 0, "quote value")
     }
     if more & 32 != 0 { instrument = try field.entry(\.instrument, "instrument") }
+    guard more & 64 != 0 else { return }
+    (protection, isHeld, trackingStamp) = try (field(\.protection), field(\.isHeld), field(\.trackingStamp))
+    (extremeTicks, listClientID) = try (field(\.extremeTicks), field(\.listClientID))
+    try field.require(!protection.isNone, "protection")
   }
 }

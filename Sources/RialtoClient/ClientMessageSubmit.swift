@@ -8,6 +8,7 @@
 /// Commands are in the log's own codec, with one `CommandContext` for the frame; the n-th (from 0) has request number
 /// first + n. The after-stamp asks for stamps later than it (what the client has seen before it sent this); 0 asks for
 /// nothing. Every command is answered once, accepted (`AcceptedRun`) or refused (`RefusedRun`), perhaps not in order.
+/// The commands of a list must be in one frame, and get one answer.
 ///
 /// Accepted means durable on the node's disk, under an order id that stays; what the book makes of it, tells an
 /// `OrderUpdate`. Refused means that it is in no log. After a lost connection neither is known: submit it again,
@@ -48,6 +49,7 @@ public struct SubmitRequest: Equatable, Sendable {
       guard let command = try reader.readCommand(head: head, &context) else { throw .invalid(field: "command kind") }
       // Only a node that sends again what it took once names a dot besides the order's own.
       if case .order(let order) = command, !order.firstDot.isNone { throw .invalid(field: "first dot") }
+      if case .list(let list) = command, !list.firstDot.isNone { throw .invalid(field: "first dot") }
       if case .cancelAll(let all) = command, all.firstStamp != .zero { throw .invalid(field: "cancel-all flags") }
       engineCommands.append(command)
     }
@@ -76,14 +78,15 @@ struct SubmitFrameBuilder {
   }
 
   var isEmpty: Bool { count == 0 }
-  var isFull: Bool {
-    count == Limits.requestsPerFrameMax
-      || commands.count > Limits.clientFrameBytesMax - Self.commandBytesMax - Self.otherBytesMax
+
+  func canTake(_ more: Int) -> Bool {
+    count + more <= Limits.requestsPerFrameMax
+      && commands.count + more * Self.commandBytesMax <= Limits.clientFrameBytesMax - Self.otherBytesMax
   }
 
-  /// - Precondition: not `isFull`.
+  /// - Precondition: `canTake(1)`.
   mutating func add(_ command: EngineCommand) {
-    precondition(!isFull)
+    precondition(canTake(1))
     commands.write(command: command, &context)
     count += 1
   }

@@ -119,12 +119,12 @@ extension ClientSession {
       case .submit(let commands, let after, let sink):
         waiting.append(
           .batch(SubmitBatch(commands: commands, after: after, deadlineMilliseconds: deadline, sink: sink)))
-      case .execute(let command, let after, let caller, let timeout, let reply):
-        let sink = executions.add(reply, timeoutMilliseconds: timeout, nowMilliseconds: now)
+      case .execute(let commands, let after, let caller, let timeout, let reply):
+        let sink = executions.add(reply, at: commands.count - 1, timeoutMilliseconds: timeout, nowMilliseconds: now)
         adjustUpdates()
         waiting.append(
           .batch(
-            SubmitBatch(commands: [command], after: after, caller: caller, deadlineMilliseconds: deadline, sink: sink)))
+            SubmitBatch(commands: commands, after: after, caller: caller, deadlineMilliseconds: deadline, sink: sink)))
       case .query(let query, let reply):
         // One that waits at the node has that long more.
         var patience: UInt64 = 0
@@ -206,15 +206,22 @@ extension ClientSession {
         questions[number] = question
         write(.query(request: number, query))
       case .batch(let batch):
-        if let open = builder, open.isFull || open.after != batch.after || open.caller != batch.caller { close() }
+        let room = Limits.clientRequestsInFlightMax - inFlight
+        // A list goes into one frame.
+        let least = batch.commands.group(at: batch.sent).count
+        guard least <= room else { return close() }
+        if let open = builder, !open.canTake(least) || open.after != batch.after || open.caller != batch.caller {
+          close()
+        }
         var open = builder ?? SubmitFrameBuilder(firstRequest: nextRequest, after: batch.after, caller: batch.caller)
         builder = nil
         let offset = batch.sent
-        let room = Limits.clientRequestsInFlightMax - inFlight
         var added = 0
-        while added < room, offset + added < batch.count, !open.isFull {
-          open.add(batch.commands[offset + added])
-          added += 1
+        while offset + added < batch.count, case let group = batch.commands.group(at: offset + added),
+          added + group.count <= room, open.canTake(group.count)
+        {
+          for place in group { open.add(batch.commands[place]) }
+          added += group.count
         }
         submits.add(firstRequest: nextRequest, count: added, batch: batch, offset: offset)
         nextRequest += UInt64(added)

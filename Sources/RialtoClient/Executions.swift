@@ -25,8 +25,11 @@ final class Executions: Sendable {
 
   var isEmpty: Bool { state.withLock { $0.calls.isEmpty } }
 
-  /// - Returns: the sink for the command's submission.
-  func add(_ reply: Reply<FinalOutcome>, timeoutMilliseconds: UInt64, nowMilliseconds: UInt64) -> SubmitBatch.Sink {
+  /// - Parameter position: of the submission's command whose outcome counts.
+  /// - Returns: the sink for the submission.
+  func add(
+    _ reply: Reply<FinalOutcome>, at position: Int, timeoutMilliseconds: UInt64, nowMilliseconds: UInt64
+  ) -> SubmitBatch.Sink {
     let deadline = nowMilliseconds + min(timeoutMilliseconds, .max >> 2)
     let id = state.withLock { state in
       state.lastID += 1
@@ -34,7 +37,7 @@ final class Executions: Sendable {
         reply: reply, timeoutMilliseconds: timeoutMilliseconds, deadlineMilliseconds: deadline)
       return state.lastID
     }
-    return .callback { [self] _, outcome in answer(id, outcome) }
+    return .callback { [self] place, outcome in if place == position { answer(id, outcome) } }
   }
 
   private func answer(_ id: UInt64, _ outcome: Outcome) {
@@ -57,7 +60,8 @@ final class Executions: Sendable {
         // A state of a later version does not tell whether the command took effect, so the call times out.
         guard EntryState(rawValue: update.stateByte) != nil else { continue }
         guard let id = state.idByEntry[update.entry], let acceptance = state.calls[id]?.acceptance else { continue }
-        let outcome = FinalOutcome(acceptance: acceptance, rejection: update.rejectCause)
+        var outcome = FinalOutcome(acceptance: acceptance, rejection: update.rejectCause)
+        if outcome.rejectCause == .repeated { outcome.repeated = update.other }
         state.finish(id, outcome.rejectCause == .sealed ? .failure(.void(update.entry)) : .success(outcome))
       }
     }

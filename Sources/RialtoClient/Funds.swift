@@ -41,6 +41,8 @@ public struct FinalOutcome: Hashable, Sendable {
   public var acceptance: Acceptance
   /// Nil if it took effect.
   public var rejectCause: RejectCause?
+  /// The earlier entry that it repeats; otherwise none.
+  var repeated = Dot.none
 
   package init(acceptance: Acceptance, rejection: RejectCause?) {
     (self.acceptance, rejectCause) = (acceptance, rejection)

@@ -4,7 +4,9 @@ import Synchronization
 /// A call from any thread to the connection's event loop.
 enum ClientCall: Sendable {
   case submit(commands: [EngineCommand], after: Stamp, sink: SubmitBatch.Sink)
-  case execute(EngineCommand, after: Stamp = .zero, caller: KeyName?, timeoutMilliseconds: UInt64, Reply<FinalOutcome>)
+  /// One command, or those of one list. The outcome is that of the last.
+  case execute(
+    [EngineCommand], after: Stamp = .zero, caller: KeyName?, timeoutMilliseconds: UInt64, Reply<FinalOutcome>)
   case query(Query, Reply<QueryAnswer>)
   case subscribe(id: UInt64, symbol: Symbol?, content: SubscribeRequest.Content, mailbox: MarketMailbox, Reply<Void>)
   /// The reader of this subscription was too slow, and is back.
@@ -23,8 +25,8 @@ enum ClientCall: Sendable {
   /// How much room it takes among what waits.
   var weight: Int {
     switch self {
-    case .submit(let commands, _, _): commands.count
-    case .execute, .query, .subscribe, .follow, .ping, .ownRejections: 1
+    case .submit(let commands, _, _), .execute(let commands, _, _, _, _): commands.count
+    case .query, .subscribe, .follow, .ping, .ownRejections: 1
     // Not refused for lack of room: their number is bounded by that of the subscriptions, or they replace each other.
     case .restart, .unsubscribe, .unfollow, .ownUpdates: 0
     }

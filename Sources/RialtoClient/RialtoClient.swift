@@ -122,7 +122,7 @@ extension RialtoClient {
   /// As the public method, for any command.
   package func submit(_ commands: [EngineCommand], after: Stamp = .zero) async throws(ClientError) -> [Outcome] {
     if commands.isEmpty { return [] }
-    guard isKnownToNode(commands) else { return commands.map { _ in .refused(tooOldForCommand) } }
+    if let refusal = refusal(of: commands) { return commands.map { _ in .refused(refusal) } }
     return try await call { .submit(commands: commands, after: after, sink: .reply($0)) }
   }
 
@@ -131,8 +131,8 @@ extension RialtoClient {
     _ commands: [EngineCommand], after: Stamp = .zero, onOutcome: @escaping @Sendable (Int, Outcome) -> Void
   ) {
     if commands.isEmpty { return }
-    guard isKnownToNode(commands) else {
-      for position in commands.indices { onOutcome(position, .refused(tooOldForCommand)) }
+    if let refusal = refusal(of: commands) {
+      for position in commands.indices { onOutcome(position, .refused(refusal)) }
       return
     }
     let call = ClientCall.submit(commands: commands, after: after, sink: .callback(onOutcome))
@@ -150,16 +150,23 @@ extension RialtoClient {
     if case .order = command {
       throw .requestRefused(RequestRefusal(.malformed, "an order has no single outcome; use `submit`"))
     }
-    guard isKnownToNode([command]) else { throw .requestRefused(tooOldForCommand) }
-    var named = command.takesAuthor ? caller : nil
-    if case .direct = route { named = features.readable(named) }
-    return try await call { .execute(command, caller: named, timeoutMilliseconds: timeoutMilliseconds, $0) }
+    return try await execute(
+      [command], for: command.takesAuthor ? caller : nil, timeoutMilliseconds: timeoutMilliseconds)
   }
 
-  /// A node ends the connection if it cannot decode a command.
-  func isKnownToNode(_ commands: some Sequence<EngineCommand>) -> Bool {
-    if features.contains(.shares) { return true }
-    return commands.allSatisfy { keepsMoney ? !$0.needsShares : $0.isOfFirstRules }
+  /// - Parameter commands: one command, or those of one list.
+  func execute(
+    _ commands: [EngineCommand], for caller: KeyName?, timeoutMilliseconds: UInt64
+  ) async throws(ClientError) -> FinalOutcome {
+    if let refusal = refusal(of: commands) { throw .requestRefused(refusal) }
+    var named = caller
+    if case .direct = route { named = features.readable(named) }
+    return try await call { .execute(commands, caller: named, timeoutMilliseconds: timeoutMilliseconds, $0) }
+  }
+
+  /// Why these commands are not sent; nil if they may be.
+  func refusal(of commands: [EngineCommand]) -> RequestRefusal? {
+    commands.hasWholeLists ? features.refusal(of: commands) : .partOfList
   }
 
   /// Turns the updates of this connection's own entries on (as they are at first) or off.

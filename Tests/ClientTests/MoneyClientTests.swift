@@ -92,7 +92,7 @@ import Testing
   private func execute(in session: ClientSession) throws -> Reply<FinalOutcome> {
     let reply = Reply<FinalOutcome>()
     session.take(
-      [.ownUpdates(false), .execute(.transfer(Self.deposit), caller: nil, timeoutMilliseconds: 500, reply)],
+      [.ownUpdates(false), .execute([.transfer(Self.deposit)], caller: nil, timeoutMilliseconds: 500, reply)],
       nowMilliseconds: 0)
     session.pump()
     let run = AcceptedRun(firstRequest: 1, firstDot: Self.entry.dot, stamps: [Self.entry.stamp])

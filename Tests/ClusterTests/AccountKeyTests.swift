@@ -131,7 +131,7 @@ import Wire
   @Test func ordersASecondComeBackEvenly() {
     var allowance = AccountAllowance(AccountLimits(ordersPerSecond: 10))
     func take(at milliseconds: Int64) -> String? {
-      allowance.takeOrder(of: AccountID(1), now: .uptimeNanoseconds(0) + .milliseconds(5_000 + milliseconds)) { 0 }?
+      allowance.takeOrders(1, of: AccountID(1), now: .uptimeNanoseconds(0) + .milliseconds(5_000 + milliseconds)) { 0 }?
         .refusal.text
     }
     #expect((0..<10).allSatisfy { _ in take(at: 0) == nil })

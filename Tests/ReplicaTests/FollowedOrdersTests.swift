@@ -98,8 +98,8 @@ struct FollowedOrdersTests {
 
   private func desk(orders: ClosedRange<UInt64>, others: [UInt64] = []) -> FollowedOrders {
     var desk = FollowedOrders()
-    for sequence in orders { desk.follow(dot(sequence), session: Self.session, isOrder: true) }
-    for sequence in others { desk.follow(dot(sequence), session: Self.session, isOrder: false) }
+    for sequence in orders { desk.follow(dot(sequence), session: Self.session, kind: .order) }
+    for sequence in others { desk.follow(dot(sequence), session: Self.session, kind: .other) }
     return desk
   }
 

@@ -41,10 +41,11 @@ public struct BatchBuilder: Sendable {
 
   public mutating func reserve(_ count: Int) { entries.reserve(min(count, Limits.batchEntriesMax)) }
 
-  public func canTake(stamp: Stamp) -> Bool {
+  /// Whether it has room for `count` more entries in the second of this stamp.
+  public func canTake(stamp: Stamp, count: Int = 1) -> Bool {
     guard !entries.isEmpty else { return true }
-    return entries.count < Limits.batchEntriesMax && second == stamp.second
-      && prefix.count + body.count + Self.entryBytesMax <= Limits.batchBytesMax - 64
+    return entries.count + count <= Limits.batchEntriesMax && second == stamp.second
+      && prefix.count + body.count + count * Self.entryBytesMax <= Limits.batchBytesMax - 64
   }
 
   /// Takes the entry in its canonical form: `entries` holds exactly what a reader of the bytes gets.

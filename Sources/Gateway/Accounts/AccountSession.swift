@@ -126,7 +126,7 @@ final class AccountSession: @unchecked Sendable {
     submission.number = counts.submissions
     unanswered.insert(submission)
     let end = UInt64(submission.deadlineMilliseconds + AccountSessions.tickMilliseconds)
-    lane.submit(submission.command, for: submission, until: .uptimeNanoseconds(end * 1_000_000)) { [self] in
+    lane.submit([submission.command], for: submission, until: .uptimeNanoseconds(end * 1_000_000)) { [self] in
       take($0, submission)
     }
   }

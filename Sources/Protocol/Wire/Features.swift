@@ -29,13 +29,15 @@ package struct Features: OptionSet, Hashable, Sendable, ByteMessage {
   /// The node judges whether its state is current, and denies a transfer only with a majority behind it.
   package static let freshness = Features(rawValue: 1 << 11)
   package static let progress = Features(rawValue: 1 << 12)
+  /// It knows take-profits, trailing stops and order lists.
+  package static let lists = Features(rawValue: 1 << 13)
 
   /// Every client of this program names these.
-  package static let client: Features = [.namesFeatures, .money, .shares]
+  package static let client: Features = [.namesFeatures, .money, .shares, .lists]
   /// Every node of this program names these.
   package static let node: Features = [
     .namesFeatures, .money, .rejections, .accounts, .briefStatus, .ordersByTime, .candles, .sharedKeys, .lanes, .shares,
-    .freshness, .progress,
+    .freshness, .progress, .lists,
   ]
 
   package let rawValue: UInt64

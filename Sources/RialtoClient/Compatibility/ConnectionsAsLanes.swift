@@ -5,11 +5,21 @@ extension NodeLink {
   /// Such a node must keep room for its other clients. Its own gateway served 512 accounts with streams.
   static let connectionsAsLanesMax = 592
 
-  /// Puts a call that may have been made while a newer node was in use. A node of 0.1.0 would end the connection at
-  /// money, again at every attempt.
+  /// Puts a call that may have been made while a newer node was in use. A released node would end the connection at
+  /// a command that it does not know, again at every attempt.
   func putIfKnown(_ call: ClientCall) -> ClientError? {
-    if case .query(.freshness, _) = call, !features.contains(.freshness) { return .requestRefused(.judgesNoFreshness) }
-    return features.contains(.money) || !call.needsMoney ? outbox.put(call) : .requestRefused(.keepsNoMoney)
+    refusal(of: call).map(ClientError.requestRefused) ?? outbox.put(call)
+  }
+
+  private func refusal(of call: ClientCall) -> RequestRefusal? {
+    switch call {
+    case .submit(let commands, _, _), .execute(let commands, _, _, _, _): return features.refusal(of: commands)
+    case .query(.freshness, _): return features.contains(.freshness) ? nil : .judgesNoFreshness
+    case .follow(_, let request, _, _):
+      guard !features.contains(.money), case .subscribe(let asked) = request(0) else { return nil }
+      return asked.content.isDisjoint(with: [.funds, .catalog]) ? nil : .keepsNoMoney
+    case .query, .subscribe, .restart, .unsubscribe, .unfollow, .ping, .ownUpdates, .ownRejections: return nil
+    }
   }
 
   func connectAsLane(
@@ -25,18 +35,6 @@ extension NodeLink {
       } catch {
         channel.eventLoop.execute { then(.failure(error)) }
       }
-    }
-  }
-}
-
-extension ClientCall {
-  fileprivate var needsMoney: Bool {
-    switch self {
-    case .submit(let commands, _, _): !commands.allSatisfy(\.isOfFirstRules)
-    case .execute(let command, _, _, _, _): !command.isOfFirstRules
-    case .follow(_, let request, _, _):
-      if case .subscribe(let asked) = request(0) { !asked.content.isDisjoint(with: [.funds, .catalog]) } else { false }
-    case .query, .subscribe, .restart, .unsubscribe, .unfollow, .ping, .ownUpdates, .ownRejections: false
     }
   }
 }

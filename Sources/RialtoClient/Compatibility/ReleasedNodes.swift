@@ -17,17 +17,24 @@ extension NodeDialler {
   var helloName: String { features.contains(.reroutes) ? Hello.reroutingName : name }
 }
 
-extension RialtoClient {
-  /// The refusal of a command that the node cannot decode.
-  var tooOldForCommand: RequestRefusal {
-    let text =
-      "this node's version has no exact fees, terms of accounts, steps, price bands or status post-only; "
-      + "upgrade every member"
-    return keepsMoney ? RequestRefusal(.unsupported, text) : .keepsNoMoney
+extension EngineCommand {
+  /// Whether it is part of a list, a take-profit or a trailing stop.
+  package var isProtective: Bool {
+    if case .order(let order) = self { return !order.protection.isNone }
+    if case .list = self { return true }
+    return false
   }
 }
 
 extension RequestRefusal {
+  static let hasNoLists = RequestRefusal(
+    .unsupported, "this node's version has no take-profits, trailing stops or order lists; upgrade every member")
+
+  static let hasNoShares = RequestRefusal(
+    .unsupported,
+    "this node's version has no exact fees, terms of accounts, steps, price bands or status post-only; "
+      + "upgrade every member")
+
   static let keepsNoMoney = RequestRefusal(
     .unsupported,
     "this node's version has no balances, funded instruments, instrument changes, quote orders or cancel-after; "
@@ -35,6 +42,14 @@ extension RequestRefusal {
 }
 
 extension Features {
+  /// Nil if a node with these features can decode the commands. It would end the connection at any other.
+  func refusal(of commands: [EngineCommand]) -> RequestRefusal? {
+    if contains(.lists) { return nil }
+    if commands.contains(where: \.isProtective) { return .hasNoLists }
+    guard contains(.money) else { return commands.allSatisfy(\.isOfFirstRules) ? nil : .keepsNoMoney }
+    return contains(.shares) || !commands.contains(where: \.needsShares) ? nil : .hasNoShares
+  }
+
   /// Nil for a released node: it logs no authors, and would end the connection at a caller's name.
   func readable(_ caller: KeyName?) -> KeyName? { contains(.shares) ? caller : nil }
 }

@@ -16,7 +16,8 @@ final class AwaitedCommand: RoutedCall, @unchecked Sendable {
   let deadline: NIODeadline
   var isCommand: Bool { true }
 
-  private let command: EngineCommand
+  /// One command, or those of one list. The outcome is that of the last.
+  private let commands: [EngineCommand]
   private let waiter: any FinalityWaiter
   private let tell: (Outcome) -> Void
   private let router: CallRouter
@@ -26,10 +27,10 @@ final class AwaitedCommand: RoutedCall, @unchecked Sendable {
   private var unsettled: Stamp?
 
   init(
-    _ command: EngineCommand, for waiter: any FinalityWaiter, until deadline: NIODeadline, _ router: CallRouter,
+    _ commands: [EngineCommand], for waiter: any FinalityWaiter, until deadline: NIODeadline, _ router: CallRouter,
     tell: @escaping (Outcome) -> Void
   ) {
-    (self.command, self.waiter, self.router, self.tell) = (command, waiter, router, tell)
+    (self.commands, self.waiter, self.router, self.tell) = (commands, waiter, router, tell)
     (ticket, self.deadline) = (router.takeTickets(1), min(deadline, router.deadline))
   }
 
@@ -42,8 +43,10 @@ final class AwaitedCommand: RoutedCall, @unchecked Sendable {
     if outcome?.doubt != nil { waiter.noteRepeat() }
     guard !router.isOvertaken(ticket) else { return giveUp(nil) }
     router.commandsInFlight += 1
-    let call = ClientCall.submit(commands: [command], after: router.stampFloor, sink: .callback { self.take($1) })
-    if let error = link.putIfKnown(call) { take(.refused(RequestRefusal(.busy, "\(error)"))) }
+    let sink = SubmitBatch.Sink.callback { if $0 == self.commands.count - 1 { self.take($1) } }
+    if let error = link.putIfKnown(.submit(commands: commands, after: router.stampFloor, sink: sink)) {
+      take(Outcome(unsent: error))
+    }
   }
 
   private func take(_ attempt: Outcome) {
@@ -54,8 +57,8 @@ final class AwaitedCommand: RoutedCall, @unchecked Sendable {
   /// The node is gone, so the command may be void even if it was accepted.
   func doubtAccepted(_ error: ClientError) {
     guard waiter.isAwaited, case .accepted(let acceptance) = outcome else { return }
-    switch command {
-    case .order, .cancel: break
+    switch commands[commands.count - 1] {
+    case .order, .cancel, .list: break
     default: unsettled = acceptance.stamp
     }
     outcome = .unknown(error)

@@ -76,8 +76,8 @@ final class CallRouter: @unchecked Sendable {
     for call in outbox.take() {
       switch call {
       case .submit(let commands, let after, let sink): route(RoutedSubmission(commands, after: after, sink, self))
-      case .execute(let command, _, let caller, let timeout, let reply):
-        route(RoutedExecution(command, for: caller, timeoutMilliseconds: timeout, reply, self))
+      case .execute(let commands, _, let caller, let timeout, let reply):
+        route(RoutedExecution(commands, for: caller, timeoutMilliseconds: timeout, reply, self))
       case .query(let query, let reply):
         if query.isRead {
           read(reply) { .query(query, $0) }

@@ -8,6 +8,7 @@
 /// | a read | asked again |
 /// | a command that was refused or not sent yet | sent to the new node, in order |
 /// | an unanswered order with a client order id | sent again; it takes effect once while the book remembers its id |
+/// | an unanswered list with a client id | sent again, whole; it takes effect once, like such an order |
 /// | an unanswered transfer | sent again; it takes effect once, and `isRepeat` may be true |
 /// | any other unanswered command | fails with `connectionLost` or `goodbye`: its outcome is unknown |
 /// | `subscribe`, `accountUpdates`, `catalogUpdates` | continue with a new snapshot |
@@ -59,10 +60,11 @@ public struct ReconnectPolicy: Sendable {
 }
 
 extension EngineCommand {
-  /// Whether the book applies it once, however often it is sent.
+  /// Whether the book applies it once, however often it is sent. A list's last command answers for all of them.
   var isIdempotent: Bool {
     switch self {
     case .order(let order): !order.clientOrderID.isNone
+    case .list(let list): !list.clientID.isNone
     case .transfer(let transfer): !transfer.id.isNone
     case .instrument, .cancel, .amend, .cancelAll, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account:
       false

@@ -36,12 +36,13 @@ final class RoutedSubmission: RoutedCall, @unchecked Sendable {
       commands: positions.count == commands.count ? commands : positions.map { commands[$0] },
       after: max(after, router.stampFloor), sink: .callback { self.take($1, at: positions[$0]) })
     guard let error = link.putIfKnown(call) else { return }
-    for position in positions { take(.refused(RequestRefusal(.busy, "\(error)")), at: position) }
+    for position in positions { take(Outcome(unsent: error), at: position) }
   }
 
   private func take(_ outcome: Outcome, at position: Int) {
     guard let error = router.endAttempt(ticket + UInt64(position), with: outcome, soFar: &outcomes[position]),
-      outcome.doubt == nil || commands[position].isIdempotent, router.mayRetry(self, after: error)
+      outcome.doubt == nil || commands[position + commands[position].followers].isIdempotent,
+      router.mayRetry(self, after: error)
     else { return finish(position, nil) }
     waiting.append(position)
     if waiting.count == 1 { router.requeue(self, after: error) }
@@ -67,6 +68,15 @@ final class RoutedSubmission: RoutedCall, @unchecked Sendable {
 }
 
 extension Outcome {
+  /// Of a command that a connection has not taken.
+  init(unsent error: ClientError) {
+    if case .requestRefused(let refusal) = error {
+      self = .refused(refusal)
+    } else {
+      self = .refused(RequestRefusal(.busy, "\(error)"))
+    }
+  }
+
   var doubt: ClientError? { if case .unknown(let error) = self { error } else { nil } }
 }
 
@@ -76,7 +86,8 @@ final class RoutedExecution: RoutedCall, @unchecked Sendable {
   let deadline: NIODeadline
   var isCommand: Bool { true }
 
-  private let command: EngineCommand
+  /// One command, or those of one list.
+  private let commands: [EngineCommand]
   private let caller: KeyName?
   private let timeoutMilliseconds: UInt64
   private let reply: Reply<FinalOutcome>
@@ -86,27 +97,29 @@ final class RoutedExecution: RoutedCall, @unchecked Sendable {
   private var doubt: ClientError?
 
   init(
-    _ command: EngineCommand, for caller: KeyName?, timeoutMilliseconds: UInt64, _ reply: Reply<FinalOutcome>,
+    _ commands: [EngineCommand], for caller: KeyName?, timeoutMilliseconds: UInt64, _ reply: Reply<FinalOutcome>,
     _ router: CallRouter
   ) {
-    (self.command, self.timeoutMilliseconds, self.reply, self.router) = (command, timeoutMilliseconds, reply, router)
+    (self.commands, self.timeoutMilliseconds, self.reply, self.router) = (commands, timeoutMilliseconds, reply, router)
     (self.caller, ticket, deadline) = (caller, router.takeTickets(1), router.deadline)
   }
+
+  private var isIdempotent: Bool { commands[commands.count - 1].isIdempotent }
 
   func send(on link: NodeLink) {
     guard !reply.isResolved else { return giveUp(.cancelled) }
     guard ticket >= router.commandTicketMin else { return giveUp(nil) }
     // A move need not wait for a command that can be sent again.
-    if !command.isIdempotent { router.commandsInFlight += 1 }
+    if !isIdempotent { router.commandsInFlight += 1 }
     let attempt = Reply<FinalOutcome> { self.take($0) }
     let call = ClientCall.execute(
-      command, after: router.stampFloor, caller: link.features.readable(caller),
+      commands, after: router.stampFloor, caller: link.features.readable(caller),
       timeoutMilliseconds: timeoutMilliseconds, attempt)
     if let error = link.putIfKnown(call) { attempt.resolve(.failure(error)) }
   }
 
   private func take(_ result: Result<FinalOutcome, ClientError>) {
-    if !command.isIdempotent { router.commandsInFlight -= 1 }
+    if !isIdempotent { router.commandsInFlight -= 1 }
     switch result {
     case .success(let outcome):
       router.accepted.stamp = max(router.accepted.stamp, outcome.acceptance.stamp)
@@ -114,7 +127,7 @@ final class RoutedExecution: RoutedCall, @unchecked Sendable {
     case .failure(let error):
       lastError = error
       if error.isLoss { doubt = error }
-      guard router.mayRetry(self, after: error), doubt == nil || command.isIdempotent else { return giveUp(nil) }
+      guard router.mayRetry(self, after: error), doubt == nil || isIdempotent else { return giveUp(nil) }
       router.requeue(self, after: error)
     }
   }
@@ -124,7 +137,7 @@ final class RoutedExecution: RoutedCall, @unchecked Sendable {
   }
 
   private func finish(_ result: Result<FinalOutcome, ClientError>) {
-    router.outbox.release(1)
+    router.outbox.release(commands.count)
     reply.resolve(result)
   }
 }

@@ -143,14 +143,15 @@ package struct AccountLane {
 
   /// Sends a command, and sends it again after a move for as long as the waiter awaits its final entry.
   /// - Parameters:
+  ///   - commands: one command, or the `commands` of one list. A list's outcome is that of its last entry.
   ///   - deadline: the command does not wait for a node beyond it.
   ///   - onOutcome: may be called before this returns.
   package func submit(
-    _ command: EngineCommand, for waiter: any FinalityWaiter, until deadline: NIODeadline,
+    _ commands: [EngineCommand], for waiter: any FinalityWaiter, until deadline: NIODeadline,
     onOutcome: @escaping (Outcome) -> Void
   ) {
-    guard client.isKnownToNode(CollectionOfOne(command)) else { return onOutcome(.refused(client.tooOldForCommand)) }
-    router.route(awaited: AwaitedCommand(command, for: waiter, until: deadline, router, tell: onOutcome))
+    if let refusal = client.refusal(of: commands) { return onOutcome(.refused(refusal)) }
+    router.route(awaited: AwaitedCommand(commands, for: waiter, until: deadline, router, tell: onOutcome))
   }
 
   /// Writes the commands of all lanes without waiting for the end of the event loop's turn.

@@ -81,6 +81,7 @@ extension NodeServer {
     }
     let account = session.account
     guard session.claimNumbers(of: submit) else { return refuse(.malformed, "request numbers must ascend") }
+    guard submit.engineCommands.hasWholeLists else { return refuse(.malformed, RequestRefusal.partOfList.text) }
     if let outage = phase.outage { return refuse(.storage, outage.text) }
     // A restore would keep these commands.
     if !lostDisks.names.isEmpty, let text = lastingObstacle { return refuse(.notReady, text) }
@@ -211,7 +212,7 @@ extension EngineCommand {
   /// Whether a connection that acts for this account may send it. The key's scopes decide about others' transfers.
   fileprivate func mayBeSent(by sender: AccountID) -> Bool {
     switch self {
-    case .order, .cancel, .amend, .cancelAll, .cancelAfter: account == sender
+    case .order, .cancel, .amend, .cancelAll, .cancelAfter, .list: account == sender
     case .instrument, .change, .transfer, .rememberIDs, .account: true
     case .tick, .adoptRules: false
     }

@@ -113,7 +113,8 @@ final class OrderIntake {
     var (now, later): ([Submission], [Submission]) = ([], [])
     for (account, var submission) in zip(accounts, submissions) {
       let (share, count) = (shares[account] ?? 0, submission.commands.count)
-      let taken = share <= 0 ? 0 : count <= Self.undividedCommandsMax ? count : min(count, share)
+      var taken = share <= 0 ? 0 : count <= Self.undividedCommandsMax ? count : min(count, share)
+      if taken > 0 { taken += submission.commands[taken - 1].followers }
       shares[account] = share - taken
       if taken > 0 {
         now.append(submission)
@@ -193,4 +194,12 @@ final class OrderIntake {
   }
 
   func finalize(through stamp: Stamp, now: NIODeadline) { times.finalize(through: stamp, now: now) }
+}
+
+extension [Range<Int>] {
+  /// Adds a run of commands, as part of the last one if it continues that.
+  mutating func join(_ run: Range<Int>) {
+    let first = last?.upperBound == run.lowerBound ? removeLast().lowerBound : run.lowerBound
+    append(first..<run.upperBound)
+  }
 }

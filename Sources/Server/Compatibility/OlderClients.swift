@@ -8,6 +8,9 @@ import RialtoClient
 //
 // Of an exact rate 0.3.0 gets the number. A fee that it computes from that is too high by less than a step, so it never
 // counts on money that the account lacks. For the same reason it gets a negative rate as 0. It sees no steps or bands.
+//
+// A take-profit or a trailing stop is a stop to them, and an order of a list is an order of its own. A held order waits
+// like a stop, and its release is its trigger.
 
 extension RejectReason {
   var withoutMoney: RejectReason {
@@ -35,7 +38,7 @@ extension CancelReason {
 }
 
 extension Features {
-  fileprivate var isCurrent: Bool { contains(.shares) }
+  fileprivate var isCurrent: Bool { isSuperset(of: [.shares, .lists]) }
 
   fileprivate func known(_ cause: RejectCause?) -> RejectCause? {
     cause.map { RejectCause(contains(.money) ? $0.nearest : $0.nearest.withoutMoney) }
@@ -62,6 +65,7 @@ extension OrderDetail {
     var detail = self
     detail.reason = features.reason(rejectCause, cancelCause) ?? reason
     if !features.contains(.money) { (detail.quoteValue, detail.instrument) = (0, .none) }
+    detail.protection = Protection()
     return detail
   }
 }
@@ -83,12 +87,22 @@ extension AccountTrade {
   }
 }
 
+extension AccountEvent {
+  /// Nil if nothing changes for a released client: the order still waits.
+  fileprivate var releasedKind: Kind? {
+    guard beginsTracking || isRelease else { return kind }
+    return order.detail.isWaiting ? nil : .triggered
+  }
+}
+
 extension AccountEntry {
   fileprivate func known(to features: Features) -> AccountEntry {
     var entry = self
     entry.rejectCause = features.known(rejectCause)
-    entry.events = events.map {
-      AccountEvent($0.kind, $0.order.known(to: features), lots: $0.lots, trade: $0.trade?.known(to: features))
+    entry.events = events.compactMap { event in
+      event.releasedKind.map {
+        AccountEvent($0, event.order.known(to: features), lots: event.lots, trade: event.trade?.known(to: features))
+      }
     }
     return entry
   }

@@ -9,6 +9,10 @@ import RialtoClient
 
 extension EngineCommand {
   fileprivate var withoutShares: EngineCommand {
+    if case .order(var order) = self {
+      order.protection = Protection()
+      return .order(order)
+    }
     guard case .change(var change) = self else { return needsShares ? .tick : self }
     (change.makesFeesExact, change.terms) = (false, TradingTermsChange())
     change.tradingStatus = change.tradingStatus.map { TradingStatus($0.nearest) }
@@ -20,6 +24,8 @@ extension EngineCommand {
   var featuresToRead: Features {
     switch self {
     case .instrument, .cancel, .amend: needsShares ? .shares : isOfFirstRules ? [] : .money
+    case .list: [.shares, .lists]
+    case .order(let order) where !order.protection.isNone: [.shares, .lists]
     case .order(let order): isOfFirstRules && order.voidAge == 0 ? [] : .money
     case .cancelAll(let all): all.firstStamp == .zero ? [] : .money
     case .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account: needsShares ? .shares : .money

@@ -54,12 +54,16 @@ extension NodeServer {
     in runs: [Range<Int>], of submit: SubmitRequest, _ session: ClientSession, with refusal: RequestRefusal
   ) -> [Range<Int>] {
     var kept: [Range<Int>] = []
-    for index in runs.joined() {
-      if case .order = submit.engineCommands[index] {
-        session.refuse(submit.firstRequest + UInt64(index), refusal)
-      } else {
-        let first = kept.last?.upperBound == index ? kept.removeLast().lowerBound : index
-        kept.append(first..<index + 1)
+    for run in runs {
+      var index = run.lowerBound
+      while index < run.upperBound {
+        let group = submit.engineCommands.group(at: index)
+        if case .order = submit.engineCommands[index] {
+          session.refuse(submit.firstRequest + UInt64(index), count: group.count, refusal)
+        } else {
+          kept.join(group)
+        }
+        index = group.upperBound
       }
     }
     return kept

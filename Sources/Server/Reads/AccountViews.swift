@@ -22,6 +22,7 @@ extension OrderDetail {
       selfTradePrevention: order.selfTradePrevention, isWaiting: state.isWaiting, openLots: state.openLots,
       filledLots: state.filledLots, status: state.status)
     (reason, quoteValue) = (state.reason, order.quoteValue)
+    (protection, isHeld, trackingStamp) = (order.protection, state.isHeld, state.trackingStamp)
     if symbol != nil { instrument = order.instrument }
   }
 }
@@ -78,29 +79,36 @@ extension AccountEntry {
       let state = step.order.state
       if state.rejectCause == .repeated, state.refersTo == state.name {
         isSentAgain = true
-      } else if let (kind, lots) = step.event.told {
-        let trade = step.trade.map { AccountTrade($0, isMaker: $0.fill.maker == state.dot) }
-        events.append(
-          AccountEvent(kind, AccountOrder(step.order, symbol(state.order.instrument)), lots: lots, trade: trade))
+      } else if let event = AccountEvent(step, AccountOrder(step.order, symbol(state.order.instrument))) {
+        events.append(event)
       }
     }
     if isSentAgain, events.isEmpty { return nil }
   }
 }
 
-extension EngineEvent {
-  /// Nil for an event that says nothing new to the order's owner.
-  fileprivate var told: (kind: AccountEvent.Kind, lots: Int64)? {
-    switch self {
-    case .accepted: (.placed, 0)
-    case .triggered: (.triggered, 0)
-    case .filled: (.traded, 0)
-    case .reduced(_, let lots, _): (.prevented, lots)
-    case .amended: (.amended, 0)
-    case .cancelled: (.cancelled, 0)
-    case .expired: (.expired, 0)
-    case .rejected: (.rejected, 0)
-    case .rested, .waiting, .refreshed, .instrumentDefined, .sized, .done: nil
+extension AccountEvent {
+  /// - Returns: nil for an event that says nothing new to the order's owner.
+  fileprivate init?(_ step: PresentState.Change.Step, _ order: @autoclosure () -> AccountOrder) {
+    switch step.event {
+    case .accepted:
+      self.init(.placed, order())
+      // The book says `held` only after it has accepted all orders of the list.
+      if step.order.state.order.protection.role?.isHeldAtFirst == true {
+        (self.order.detail.isHeld, self.order.detail.isWaiting) = (true, true)
+      }
+    case .triggered: self.init(.triggered, order())
+    case .tracking: self.init(later: .tracking, order())
+    case .released: self.init(later: .released, order())
+    case .filled(let fill):
+      self.init(
+        .traded, order(), trade: step.trade.map { AccountTrade($0, isMaker: fill.maker == step.order.state.dot) })
+    case .reduced(_, let lots, _): self.init(.prevented, order(), lots: lots)
+    case .amended: self.init(.amended, order())
+    case .cancelled: self.init(.cancelled, order())
+    case .expired: self.init(.expired, order())
+    case .rejected: self.init(.rejected, order())
+    case .rested, .waiting, .held, .refreshed, .instrumentDefined, .sized, .done: return nil
     }
   }
 }

@@ -166,32 +166,34 @@ final class AccessControl {
     return false
   }
 
-  /// Refuses the new orders and payments that go beyond their account's limits. A cancel always gets through.
+  /// Refuses the new orders, lists and payments that go beyond their account's limits. A cancel always gets through.
   /// - Parameter openOrders: counts the account's orders that rest or wait for the end of the turn.
   /// - Returns: the indices of the other commands, in runs.
   func runsWithinLimits(_ submit: SubmitRequest, _ session: ClientSession, openOrders: () -> Int) -> [Range<Int>] {
     guard var allowance = allowances[session.account] else { return [submit.engineCommands.indices] }
     defer { allowances[session.account] = allowance }
     let (account, now) = (session.account, NIODeadline.now())
-    var (runs, taken): ([Range<Int>], Int) = ([], 0)
-    for (index, command) in submit.engineCommands.enumerated() {
+    var (runs, taken, index): ([Range<Int>], Int, Int) = ([], 0, 0)
+    while index < submit.engineCommands.count {
+      let (command, group) = (submit.engineCommands[index], submit.engineCommands.group(at: index))
+      defer { index = group.upperBound }
       var excess: AccountAllowance.Excess?
       if case .order = command {
-        excess = allowance.takeOrder(of: account, now: now) { openOrders() + taken }
-        if excess == nil { taken += 1 }
+        let orders = max(1, command.followers)
+        excess = allowance.takeOrders(orders, of: account, now: now) { openOrders() + taken }
+        if excess == nil { taken += orders }
       } else if case .transfer(let transfer) = command, transfer.idOwner == account {
         // The ledger keeps every payment's id, and has room for only so many.
-        excess = allowance.takeTurn(of: account, now: now)
+        excess = allowance.takeTurns(1, of: account, now: now)
       } else {
         allowance.noteCancel()
       }
       if let excess {
         count(excess.reason, from: session.connection)
-        session.refuse(submit.firstRequest + UInt64(index), excess.refusal)
+        session.refuse(submit.firstRequest + UInt64(index), count: group.count, excess.refusal)
         continue
       }
-      let first = runs.last?.upperBound == index ? runs.removeLast().lowerBound : index
-      runs.append(first..<index + 1)
+      runs.join(group)
     }
     return runs
   }

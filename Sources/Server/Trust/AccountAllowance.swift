@@ -22,29 +22,31 @@ struct AccountAllowance {
 
   mutating func noteCancel() { hasCancelled = true }
 
-  /// Takes a new order, if it is within the limits.
+  /// Takes a new order, or all orders of a list, if they are within the limits.
   /// - Parameter countOpen: the account's orders that rest, or are about to.
   /// - Returns: why not.
-  mutating func takeOrder(of account: AccountID, now: NIODeadline, countOpen: () -> Int) -> Excess? {
+  mutating func takeOrders(_ count: Int, of account: AccountID, now: NIODeadline, countOpen: () -> Int) -> Excess? {
     if let limit = limits.openOrders {
-      let isDue = open >= limit && (hasCancelled || now - counted >= Self.recountAtLimit)
+      let isDue = open + count > limit && (hasCancelled || now - counted >= Self.recountAtLimit)
       if isDue || now - counted >= Self.recountAlways { (open, counted, hasCancelled) = (countOpen(), now, false) }
-      guard open < limit else {
+      guard open + count <= limit else {
         let text = "\(limit.counted("open order")); come again when one is filled or cancelled"
         return (.openOrders, RequestRefusal(.tooMany, limitOf: account, text))
       }
     }
-    if let excess = takeTurn(of: account, now: now) { return excess }
-    open += 1
+    if let excess = takeTurns(count, of: account, now: now) { return excess }
+    open += count
     return nil
   }
 
-  /// Counts an order or a payment against the limit per second.
-  /// - Returns: why it is refused.
-  mutating func takeTurn(of account: AccountID, now: NIODeadline) -> Excess? {
+  /// Counts orders or a payment against the limit per second.
+  ///
+  /// A list passes if one order would, so no limit is too low for it. Later orders then wait longer.
+  /// - Returns: why they are refused.
+  mutating func takeTurns(_ count: Int, of account: AccountID, now: NIODeadline) -> Excess? {
     guard let limit = limits.ordersPerSecond else { return nil }
     if let refusal = pace.refusal(of: account, perSecond: limit, now: now) { return (.ordersPerSecond, refusal) }
-    pace.count(perSecond: limit, now: now)
+    for _ in 0..<count { pace.count(perSecond: limit, now: now) }
     return nil
   }
 }

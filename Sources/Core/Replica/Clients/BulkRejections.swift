@@ -42,7 +42,11 @@ struct BulkRejections: Sendable {
     while let next = stretches.first, next.last < dot { stretches.removeFirst() }
     guard let next = stretches.first, next.first <= dot else { return }
     for event in events {
-      if case .rejected(dot, let reason, let other) = event { report(dot, reason, other, to: next.session) }
+      // A list's entry also rejects its orders, which come just before it.
+      guard case .rejected(let entry, let reason, let other) = event, next.first <= entry, entry <= dot else {
+        continue
+      }
+      report(entry, reason, other, to: next.session)
     }
   }
 

@@ -80,8 +80,9 @@ extension Replica {
     guard !clock.isTooFarAhead(latest) else { return refuse(.stampAhead) }
     clock.merge(latest)
     announceTerm()
-    // Released clients cannot check the signature of a batch that has an entry of rules 4.
-    let standsAlone = count == 1 && submission.commands[0].needsShares
+    // Released clients cannot check the signature of a batch that has an entry of rules 4. Orders are too many to get
+    // a signature each.
+    let standsAlone = count == 1 && submission.commands[0].needsShares && !submission.commands[0].isOrder
     if standsAlone { sealOpenBatch() }
     var next = 0
     while next < count { next = log(submission, from: next, as: me) }
@@ -102,6 +103,7 @@ extension Replica {
       submission.author != nil && (view.rules >= .shares || orderedLog.engine.hasShares) ? submission.author : nil
     var isAuthored = false
     for command in commands {
+      if command.followers > 0 { makeRoom(forEntries: 1 + command.followers) }
       let stamp = clock.next()
       if case .transfer(let transfer) = command {
         refusal = clients.payments.admit(transfer, at: stamp, orderedLog.engine)
@@ -114,7 +116,7 @@ extension Replica {
       if !own.open.canTake(stamp: stamp) { sealOpenBatch() }
       if submission.wantsReports {
         clients.orders.follow(
-          Dot(origin: me, sequence: own.open.nextSequence), session: submission.session, isOrder: command.isOrder)
+          Dot(origin: me, sequence: own.open.nextSequence), session: submission.session, kind: .init(command))
       }
       if case .cancelAll(var all) = command, view.rules >= .writers {
         all.firstStamp = stamp
@@ -140,6 +142,16 @@ extension Replica {
     guard let refusal else { return start + count }
     effects.append(.refused(submission.session, firstRequest: request + UInt64(count), count: 1, refusal))
     return start + count + 1
+  }
+
+  /// Makes sure that the next entries get into one batch. A log is cut only between batches, so a list is void as a
+  /// whole or not at all.
+  mutating func makeRoom(forEntries count: Int) {
+    let first = clock.proposal()
+    let last = Stamp(first.value + UInt64(count) - 1)
+    // A batch lies within one second.
+    if last.second != first.second { clock.merge(last) }
+    if !own.open.canTake(stamp: last, count: count) { sealOpenBatch() }
   }
 
   /// Nil if every node can read the commands, and the book knows them.
@@ -316,7 +328,7 @@ extension EngineCommand {
     switch self {
     case .order: true
     case .instrument, .cancel, .amend, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules,
-      .account:
+      .account, .list:
       false
     }
   }
@@ -326,7 +338,8 @@ extension EngineCommand {
     switch self {
     case .cancel(let cancel): cancel.targetStamp
     case .amend(let amend): amend.targetStamp
-    case .order, .instrument, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account:
+    case .order, .instrument, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account,
+      .list:
       .zero
     }
   }

@@ -38,6 +38,21 @@ public struct OrderReport: Hashable, Sendable {
 /// many of them were told. A rollback removes events; the next report is the difference. Tentative events are reported
 /// again, unchanged, once all of them are final.
 struct FollowedOrders: ~Copyable {
+  enum Kind: Sendable {
+    case order
+    /// Like an order it has a copy when it becomes void. Like any other command it has one outcome.
+    case list
+    case other
+
+    init(_ command: EngineCommand) {
+      switch command {
+      case .order: self = .order
+      case .list: self = .list
+      default: self = .other
+      }
+    }
+  }
+
   private enum Happening: Equatable, Sendable {
     case event(EngineEvent)
     /// The command took effect.
@@ -46,7 +61,7 @@ struct FollowedOrders: ~Copyable {
 
   private struct Tracked: Sendable {
     let session: SessionID
-    let isOrder: Bool
+    let kind: Kind
     /// The dot that its client was told.
     let name: Dot
     var now: [Happening] = []
@@ -58,6 +73,7 @@ struct FollowedOrders: ~Copyable {
     var toldFinalCount = 0
     var isChanged = false
 
+    var isOrder: Bool { kind == .order }
     var isFinal: Bool { !now.isEmpty && finalCount == now.count }
   }
 
@@ -69,7 +85,7 @@ struct FollowedOrders: ~Copyable {
   /// An entry of a closed session is dropped when it next changes.
   private var sessions = FollowingSessions()
 
-  /// Void orders that will come again, by name. Never iterated.
+  /// Void orders and lists that will come again, by name. Never iterated.
   private var awaitingCopy: Set<Dot> = []
 
   var count: Int { tracked.count }
@@ -77,8 +93,8 @@ struct FollowedOrders: ~Copyable {
 
   func follows(_ dot: Dot) -> Bool { tracked.contains(dot) }
 
-  mutating func follow(_ dot: Dot, session: SessionID, isOrder: Bool) {
-    track(dot, Tracked(session: session, isOrder: isOrder, name: dot))
+  mutating func follow(_ dot: Dot, session: SessionID, kind: Kind) {
+    track(dot, Tracked(session: session, kind: kind, name: dot))
   }
 
   private mutating func track(_ dot: Dot, _ entry: Tracked) {
@@ -98,10 +114,10 @@ struct FollowedOrders: ~Copyable {
     let isClosed = sessions.isClosed(entry.session)
     drop(dot)
     if isClosed { return }
-    track(other, Tracked(session: entry.session, isOrder: entry.isOrder, name: entry.name, told: entry.told))
+    track(other, Tracked(session: entry.session, kind: entry.kind, name: entry.name, told: entry.told))
   }
 
-  /// An order's entry became void, and was rolled back.
+  /// The entry of an order or a list became void, and was rolled back.
   mutating func awaitCopy(of order: Dot) {
     if tracked[order]?.name == order { awaitingCopy.insert(order) }
   }
@@ -167,7 +183,7 @@ struct FollowedOrders: ~Copyable {
       edit(second) { $0.now.removeLast() }
       edit(first) { $0.now.removeLast() }
     }
-    if let entry = tracked[dot], entry.isOrder, entry.name != dot {
+    if let entry = tracked[dot], entry.kind != .other, entry.name != dot {
       rename(dot, to: entry.name)
       awaitCopy(of: entry.name)
     }
@@ -190,7 +206,8 @@ struct FollowedOrders: ~Copyable {
         if fill.takerOpenLots == 0 { retiring.append(fill.taker) }
       case .cancelled(let order, _, _), .expired(let order, _): retiring.append(order)
       case .rejected(let entry, _, _): retiring.append(entry)
-      case .accepted, .waiting, .triggered, .rested, .refreshed, .reduced, .amended, .instrumentDefined, .sized, .done:
+      case .accepted, .waiting, .triggered, .rested, .refreshed, .reduced, .amended, .instrumentDefined, .sized, .done,
+        .tracking, .held, .released:
         break
       }
     }
@@ -298,9 +315,11 @@ extension OrderReport {
   /// Updates the report of an order with one of its events.
   /// - Parameter isNew: whether a fill is news to the client.
   package mutating func apply(_ event: EngineEvent, of dot: Dot, isNew: Bool) {
-    if case .instrumentDefined = event { return state = .done }
-    if case .done = event { return state = .done }
-    if case .triggered = event { return }
+    switch event {
+    case .instrumentDefined, .done: return state = .done
+    case .triggered, .tracking, .held, .released: return
+    default: break
+    }
     var order = OrderState(blank: dot, openLots: openLots, filledLots: filledLots)
     order.apply(event, by: OrderState.Cause(entry: dot, stamp: .zero))
     state = EntryState(order.status)

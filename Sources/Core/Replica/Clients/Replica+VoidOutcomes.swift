@@ -4,8 +4,8 @@ import Primitives
 
 /// Tells clients how their void commands have ended.
 ///
-/// A client may have sent the same id to another node, so only the book knows the outcome. An order or a cancel ends
-/// like its copy. A transfer is not logged again: the node catches up, and then looks up its id.
+/// A client may have sent the same id to another node, so only the book knows the outcome. An order, a list or a
+/// cancel ends like its copy. A transfer is not logged again: the node catches up, and then looks up its id.
 extension Replica {
   /// Whether void commands of this node wait to be sent again or to be answered.
   package var hasVoidCommands: Bool { !own.voidTails.isDone || !clients.voids.isEmpty || own.presentStamp != nil }
@@ -17,7 +17,8 @@ extension Replica {
       if case .cancel = command { continue }
       clients.rejections.noteVoid(dot)
       switch command {
-      case .order where seam(.voidOutcome, true): clients.orders.awaitCopy(of: dot)
+      case .order where seam(.voidOutcome, true), .list where seam(.voidOutcome, true):
+        clients.orders.awaitCopy(of: dot)
       case .transfer where seam(.voidOutcome, true): lookUpLater(dot, command)
       default: rejectVoid(dot, .sealed)
       }
@@ -74,10 +75,10 @@ extension Replica {
 
   // MARK: Copies
 
-  /// Lets a client follow its void order in the entry that is about to be reported, if that is a copy of it.
+  /// Lets a client follow its void order or list in the entry that is about to be reported, if that is a copy of it.
   mutating func followCopy(_ dot: Dot) {
-    guard case .command(.order(let order))? = entry(dot)?.payload, !order.firstDot.isNone else { return }
-    clients.orders.follow(copy: dot, of: order.firstDot)
+    guard case .command(let command)? = entry(dot)?.payload, !command.firstDot.isNone else { return }
+    clients.orders.follow(copy: dot, of: command.firstDot)
   }
 
   /// An entry becomes final while void commands wait for their copies.
@@ -85,10 +86,17 @@ extension Replica {
     guard case .command(let command) = entry.payload else { return }
     let void = own.voidTails.finalized(command, at: entry.stamp)
     if case .cancel = command, let void { clients.orders.finishCancel(void, as: dot, events) }
-    guard case .order(let order) = command, !order.firstDot.isNone else { return }
-    for case .rejected(dot, let reason, let other) in events {
-      clients.rejections.reject(void: order.firstDot, reason, other: other)
+    // The orders of a list end with its entry.
+    guard !command.firstDot.isNone, command.followers == 0 else { return }
+    var count = 1
+    if case .list(let list) = command { count += list.kind.roles.count }
+    for back in (0..<UInt64(count)).reversed() {
+      let copy = Dot(origin: dot.origin, sequence: dot.sequence &- back)
+      let first = Dot(origin: command.firstDot.origin, sequence: command.firstDot.sequence &- back)
+      for case .rejected(copy, let reason, let other) in events {
+        clients.rejections.reject(void: first, reason, other: other)
+      }
+      clients.rejections.forget(void: first)
     }
-    clients.rejections.forget(void: order.firstDot)
   }
 }

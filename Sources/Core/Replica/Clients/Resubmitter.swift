@@ -88,7 +88,7 @@ struct Resubmitter: Sendable {
     let places = tails[0].pending(atMost: max(1, min(count, Limits.resubmittedPerTurnMax)))
     let until = now + Self.patienceMicroseconds << UInt64(min(attempt, 4))
     request = Request(places: places, attempt: attempt, untilMicroseconds: until)
-    return (VoidCommands(places.map { tails[0].items[$0].copy }), attempt)
+    return (VoidCommands(places.flatMap { tails[0].items[$0].copies }), attempt)
   }
 
   /// A command has become final, in any log.
@@ -103,8 +103,8 @@ struct Resubmitter: Sendable {
   }
 }
 
-/// Entries past the base of a closed or sealed log are void. Their node puts its orders, cancels and cancel-alls into a
-/// log again: into its own if it is a writer, before it takes any request, and otherwise into a writer's.
+/// Entries past the base of a closed or sealed log are void. Their node puts its orders, lists, cancels and cancel-alls
+/// into a log again: into its own if it is a writer, before it takes any request, and otherwise into a writer's.
 ///
 /// Every order comes again with its first dot and its age, and the book decides whether it takes effect. So every node
 /// learns how it ended. Under the first rules an entry has no age: its node decides, and logs only what takes effect.
@@ -220,15 +220,25 @@ extension Replica {
   /// Logs all of another member's void commands, or none: the member asks again until they are final.
   mutating func receive(_ voids: VoidCommands, from peer: PeerIndex) {
     guard view.rules >= .writers, isReady, let member = peers.origin(of: peer), view.contains(member),
-      tentativeRoom - own.openCount >= voids.items.count
+      tentativeRoom - own.openCount >= voids.items.count, voids.items.map(\.command).hasWholeLists
     else { return }
-    for item in voids.items {
+    log(copies: voids.items)
+  }
+
+  private mutating func log(copies: [VoidCommands.Item]) {
+    for (place, item) in copies.enumerated() {
+      if case let rest = item.command.followers, rest > 0 {
+        // The stamps of a list are consecutive only if none has to skip past its void one.
+        for part in copies[place...place + rest] where !clock.isTooFarAhead(part.stamp) { clock.merge(part.stamp) }
+        makeRoom(forEntries: 1 + rest)
+      }
       let (command, stamp) = stamped(item)
       _ = log(command, at: stamp)
     }
   }
 
   private mutating func resubmit(_ item: VoidTail.Item) {
+    if case .list = item.copy.command { return log(copies: item.copies.map(own.revocations.applied)) }
     let copy = own.revocations.applied(to: item.copy)
     var (command, stamp) = stamped(copy)
     if view.rules < .writers {

@@ -5,13 +5,19 @@ import Primitives
 
 /// The commands of one void tail of this node's, and which of them are in a log again.
 ///
-/// Cancels and cancel-alls come first, so that no order can trade before its own cancel. Orders follow in log order.
+/// Cancels and cancel-alls come first, so that no order can trade before its own cancel. Orders and lists follow in log
+/// order.
 struct VoidTail: Sendable {
   struct Item: Sendable {
-    /// The dot of the void entry.
+    /// The dot of the void entry; for a list, that of its first order.
     let dot: Dot
     let copy: VoidCommands.Item
+    /// If `copy` is a list's entry, the copies of its orders.
+    fileprivate var orders: [VoidCommands.Item] = []
     fileprivate var isDone = false
+
+    /// They MUST be logged one after the other, in one batch.
+    var copies: [VoidCommands.Item] { orders + [copy] }
   }
 
   /// The part of a command that every copy of it has.
@@ -23,9 +29,11 @@ struct VoidTail: Sendable {
     init?(_ command: EngineCommand) {
       switch command {
       case .order(let order) where !order.firstDot.isNone: self = .order(order.firstDot)
+      case .list(let list) where !list.firstDot.isNone: self = .order(list.firstDot)
       case .cancel(let cancel): self = .cancel(cancel.account, cancel.target)
       case .cancelAll(let all): self = .cancelAll(all)
-      case .order, .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account:
+      case .order, .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account,
+        .list:
         return nil
       }
     }
@@ -43,7 +51,7 @@ struct VoidTail: Sendable {
   private(set) var items: [Item] = []
   /// Places in `items`. Looked up only, like the two below.
   private var placesByKey: [Key: [Int]] = [:]
-  /// By sequence, for orders that are copies themselves.
+  /// By sequence, for orders and lists that are copies themselves.
   private var firstDots: [UInt64: Dot] = [:]
   private var clientOrderIDs: Set<Key> = []
   /// No cancel, and no order, before these places is left.
@@ -69,6 +77,8 @@ struct VoidTail: Sendable {
     guard batch.origin == record.origin, batch.firstSequence > added, batch.lastSequence <= record.last else { return }
     added = batch.lastSequence
     if firstStamp == .zero { firstStamp = batch.firstStamp }
+    // The orders of the list at hand. A list never spans two batches.
+    var orders: [VoidCommands.Item] = []
     for (place, entry) in batch.entries.enumerated() {
       let dot = Dot(origin: batch.origin, sequence: batch.firstSequence + UInt64(place))
       let isLeft = dot.sequence >= record.next
@@ -76,13 +86,18 @@ struct VoidTail: Sendable {
       // Fills, attestations and ticks are written again anyway.
       guard case .command(let command) = entry.payload, command != .tick else { continue }
       // Another node's order is that node's to send again: only it knows whether a copy is final already.
-      if case .order(let order) = command, !order.firstDot.isNone, !isOwn(order.firstDot.origin) { continue }
+      if !command.firstDot.isNone, !isOwn(command.firstDot.origin) { continue }
       let copy = copy(of: command, dot, entry.stamp)
       guard isLeft else { continue }
       if command.isResubmittable { again += 1 } else { told += 1 }
       guard let copy, let key = Key(copy.command) else { continue }
+      guard command.followers == 0 else {
+        orders.append(copy)
+        continue
+      }
       placesByKey[key, default: []].append(items.count)
-      items.append(Item(dot: dot, copy: copy))
+      let first = Dot(origin: dot.origin, sequence: dot.sequence - UInt64(orders.count))
+      items.append(Item(dot: first, copy: copy, orders: exchange(&orders, with: [])))
     }
     skipDone()
   }
@@ -96,6 +111,10 @@ struct VoidTail: Sendable {
       if !order.clientOrderID.isNone { clientOrderIDs.insert(.cancel(order.account, .client(order.clientOrderID))) }
       order.voidAge = 0
       return VoidCommands.Item(stamp: first, command: .order(order))
+    case .list(var list):
+      if list.firstDot.isNone { list.firstDot = dot } else { firstDots[dot.sequence] = list.firstDot }
+      if !list.clientID.isNone { clientOrderIDs.insert(.cancel(list.account, .client(list.clientID))) }
+      return VoidCommands.Item(stamp: stamp, command: .list(list))
     case .cancel(var cancel):
       // A cancel of an order of this tail now comes before that order, and has to wait for it.
       if case .dot(let target) = cancel.target, target.origin == dot.origin, target.sequence >= record.first {
@@ -115,12 +134,16 @@ struct VoidTail: Sendable {
   // MARK: Progress
 
   /// The places in `items` of the next commands to send, in order.
+  /// - Parameter count: of entries. Only a list that comes first may exceed it.
   func pending(atMost count: Int) -> [Int] {
-    var found: [Int] = []
+    var (found, room): ([Int], Int) = ([], count)
     for (start, isOrder) in [(nextCancel, false), (nextOrder, true)] {
       var place = start
-      while place < items.count, found.count < count {
-        if isLeft(place, isOrder: isOrder) { found.append(place) }
+      while place < items.count, room > 0 {
+        if isLeft(place, isOrder: isOrder) {
+          room -= 1 + items[place].orders.count
+          if room >= 0 || found.isEmpty { found.append(place) }
+        }
         place += 1
       }
     }
@@ -156,7 +179,7 @@ struct VoidTail: Sendable {
   }
 
   private func isLeft(_ place: Int, isOrder: Bool) -> Bool {
-    !items[place].isDone && items[place].copy.command.isOrder == isOrder
+    !items[place].isDone && items[place].copy.command.firstDot.isNone != isOrder
   }
 
   private mutating func skipDone() {
@@ -176,12 +199,22 @@ struct VoidTail: Sendable {
 }
 
 extension EngineCommand {
+  /// The void order or list that it is a copy of; otherwise none.
+  var firstDot: Dot {
+    switch self {
+    case .order(let order): order.firstDot
+    case .list(let list): list.firstDot
+    default: .none
+    }
+  }
+
   /// Whether it can still take effect after its entry became void.
   var isResubmittable: Bool {
     switch self {
     case .order(let order): order.isResubmittable
     case .cancel: true
-    case .instrument, .amend, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account:
+    case .instrument, .amend, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account,
+      .list:
       false
     }
   }
