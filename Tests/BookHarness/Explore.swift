@@ -104,6 +104,8 @@ extension EngineCommand {
           $0.clientOrderID = .none
           $0.clientTimeMilliseconds = 0
         },
+        { $0.protection.isTakeProfit = false },
+        { $0.protection.trailingBasisPoints = 0 },
         { $0.postOnly = false },
         { $0.displayLots = 0 },
         { $0.selfTradePrevention = .none },

@@ -44,6 +44,8 @@ struct FlowProfile: Sendable, CustomTestStringConvertible {
   var lifetime: UInt64 = 8
   /// Commands that set how many client order ids are remembered.
   var idLimits: UInt64 = 0
+  /// Lists, on top of the commands above. With any, most stops are take-profits or trail.
+  var lists: UInt64 = 0
 
   /// Rules 4 are adopted in most seeds, as they are in flows with money.
   var withShares = false
@@ -143,4 +145,33 @@ struct FlowProfile: Sendable, CustomTestStringConvertible {
     stopLimits: 10, tillDate: 30, invalid: 5, extreme: 0, pauses: 0, withControls: true)
 
   static let controlled = [controls, freezes, bands]
+
+  /// Lists and trailing stops that trigger each other, among orders that meet their own account's.
+  static let lists = FlowProfile(
+    name: "lists", prices: 12, lots: 6, withIDs: false, orders: 88, cancels: 4, amends: 7, cancelAlls: 1, markets: 12,
+    stops: 10, stopLimits: 8, tillDate: 40, selfTrade: 450, invalid: 10, extreme: 3, pauses: 2, lists: 300,
+    withShares: true)
+  /// Many trailing stops with different extremes, under a price that swings widely.
+  static let trails = FlowProfile(
+    name: "trails", prices: 24, lots: 4, withIDs: false, orders: 86, cancels: 6, amends: 8, cancelAlls: 0, markets: 4,
+    stops: 18, stopLimits: 22, icebergs: 60, selfTrade: 100, invalid: 10, extreme: 5, pauses: 2, lists: 40,
+    withShares: true)
+  /// Lists that are malformed, sent again, void or cancelled first, while few ids are remembered.
+  static let listNames = FlowProfile(
+    name: "list names", prices: 12, lots: 6, withAges: true, orders: 66, cancels: 24, amends: 6, cancelAlls: 3,
+    invalid: 50, resubmitted: 300, idLimits: 15, lists: 450, withShares: true)
+  /// Lists of accounts that run out of money, among halts and cancel-afters.
+  static let fundedLists = FlowProfile(
+    name: "funded lists", prices: 12, lots: 5,
+    money: MoneyProfile(transfers: 100, changes: 20, cancelAfters: 10, quoteOrders: 150, extreme: 3, depositLots: 50),
+    orders: 90, cancels: 3, amends: 6, cancelAlls: 1, markets: 14, tillDate: 40, invalid: 10, extreme: 3, pauses: 2,
+    lists: 350)
+  /// The same among freezes, caps, steps and bands.
+  static let controlledLists = FlowProfile(
+    name: "controlled lists", prices: 10, lots: 5, withIDs: false,
+    money: MoneyProfile(transfers: 60, changes: 8, cancelAfters: 3, extreme: 3, depositLots: 200), orders: 92,
+    cancels: 2, amends: 6, cancelAlls: 0, markets: 14, tillDate: 40, invalid: 5, extreme: 0, pauses: 2, lists: 350,
+    withControls: true)
+
+  static let protective = [lists, trails, listNames, fundedLists, controlledLists]
 }

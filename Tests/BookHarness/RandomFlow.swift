@@ -26,6 +26,7 @@ struct RandomFlow {
   private var money: MoneyFlow?
   private var shares: SharesFlow?
   private var controls: ControlsFlow?
+  private var protection: ProtectionFlow?
   /// The newest orders, and the newest that show less than they have or wait.
   private var placed: [(dot: Dot, order: Order)] = []
   private var special: [(dot: Dot, order: Order)] = []
@@ -36,6 +37,7 @@ struct RandomFlow {
     money = profile.money.map { MoneyFlow(seed: seed, $0, markets: 2, entryMilliseconds: 200) }
     if profile.money != nil || profile.withShares { shares = SharesFlow(seed: seed) }
     if profile.withControls { controls = ControlsFlow(seed: seed) }
+    if profile.lists > 0 { protection = ProtectionFlow(seed: seed, profile) }
   }
 
   mutating func entries(_ count: Int) -> [Entry] { (0..<count).map { _ in next() } }
@@ -49,6 +51,10 @@ struct RandomFlow {
 
   /// To a later key; now and then minutes later, now and then the same stamp for the next origin.
   private mutating func advance() {
+    if let busy = protection?.busyOrigin() {
+      (origin, stamp) = (busy, Stamp(stamp.value + 1))
+      return
+    }
     if origin < 2 && generator.chance(1, of: 8) {
       origin += 1
       return
@@ -65,6 +71,7 @@ struct RandomFlow {
   private mutating func happens(_ chance: UInt64) -> Bool { generator.chance(chance, of: 1000) }
 
   private mutating func command(_ dot: Dot) -> EngineCommand? {
+    if let command = protection?.continueList(of: origin) { return command }
     if let command = shares?.command() { return command }
     if let command = controls?.command(instruments: defined) { return command }
     if let command = money?.command(dot, priceTicks: 1000) {
@@ -78,6 +85,10 @@ struct RandomFlow {
     }
     if profile.idLimits > 0, happens(profile.idLimits) {
       return .rememberIDs(atMost: [0, 1, 2, 3, 5, 8, 20, 10_000_000, 10_000_001][generator.pick(0...8)])
+    }
+    if protection != nil {
+      let (instrument, account) = (instrument(), account())
+      if let command = protection?.command(dot, stamp, instrument, account) { return command }
     }
     var share = generator.below(100)
     func takes(_ weight: UInt64) -> Bool {
@@ -184,6 +195,7 @@ struct RandomFlow {
       quantityLots: quantity())
     setType(&order)
     setFlags(&order)
+    protection?.protect(&order)
     money?.nameValue(&order)
     if isResubmitted() { order.firstDot = formerDot() }
     if profile.withIDs && generator.chance(1, of: 3) {
@@ -195,7 +207,7 @@ struct RandomFlow {
     if happens(profile.invalid) { spoil(&order) }
     placed.append((dot, order))
     if placed.count > 40 { placed.removeFirst() }
-    if order.displayLots != 0 || order.stopPriceTicks != 0 {
+    if order.displayLots != 0 || order.stopPriceTicks != 0 || order.protection.isTrailing {
       special.append((dot, order))
       if special.count > 10 { special.removeFirst() }
     }

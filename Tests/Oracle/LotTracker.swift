@@ -8,19 +8,23 @@ import Primitives
 package struct LotTracker: Sendable {
   package struct Account: Sendable {
     package let dot: Dot
-    package fileprivate(set) var order: Order
-    package fileprivate(set) var status = OrderStatus.pending
-    package fileprivate(set) var priceTicks: Int64
-    package fileprivate(set) var lots: OrderLots
+    package internal(set) var order: Order
+    package internal(set) var status = OrderStatus.pending
+    package internal(set) var priceTicks: Int64
+    package internal(set) var lots: OrderLots
     /// What the book shows while it rests.
-    package fileprivate(set) var visible: Int64 = 0
+    package internal(set) var visible: Int64 = 0
     /// Since when it rests where it rests, or waits where it waits.
-    package fileprivate(set) var place: Place?
-    package fileprivate(set) var isWaiting = false
-    /// Step of the first trade at its stop price or beyond, of this entry's.
-    fileprivate var reachedAt: Int?
+    package internal(set) var place: Place?
+    package internal(set) var isWaiting = false
+    var isHeld = false
+    var isTriggered = false
+    /// Set while a trailing stop tracks; 0 before the instrument's first trade.
+    var extremeTicks: Int64?
+    /// The first trade of this entry that reached it.
+    var reached: (step: Int, ticks: Int64)?
 
-    package fileprivate(set) var open: Int64 {
+    package internal(set) var open: Int64 {
       get { Int64(lots.open) }
       set { lots.open = Int128(newValue) }
     }
@@ -37,7 +41,7 @@ package struct LotTracker: Sendable {
   package struct Mistake: Error {
     package var text: String
   }
-  fileprivate struct Entry: CustomStringConvertible {
+  struct Entry: CustomStringConvertible {
     var command: EngineCommand?
     var dot: Dot
     var stamp: Stamp
@@ -45,20 +49,20 @@ package struct LotTracker: Sendable {
   }
 
   /// Every order there ever was, in the order in which they came.
-  package private(set) var accounts: [Account] = []
+  package internal(set) var accounts: [Account] = []
   /// Where in `accounts` an order is.
   private var indices: [Dot: Int] = [:]
-  /// Where in `accounts` those are that are open, rising.
-  private var openIndices: [Int] = []
-  private var lastTrade: [Dot: Int64] = [:]
+  /// Where in `accounts` those are that are open or pending, rising.
+  private(set) var openIndices: [Int] = []
+  private(set) var lastTrade: [Dot: Int64] = [:]
   private var entries = 0
   /// The newest stop that waited and was triggered by this entry: when it was reached, and since when it had waited.
-  private var lastTriggered: (step: Int, place: Place)?
+  var lastTriggered: (step: Int, entry: Int, dot: Dot)?
 
   package init() {}
 
   /// Every order that is open, in the order in which they came.
-  package var open: [Account] { openIndices.map { accounts[$0] } }
+  package var open: [Account] { openIndices.map { accounts[$0] }.filter { $0.status != .pending } }
 
   package subscript(dot: Dot) -> Account? { indices[dot].map { accounts[$0] } }
 
@@ -82,11 +86,14 @@ package struct LotTracker: Sendable {
     }
     try checkExpiries(events, entry)
     for (step, event) in events.enumerated() { try follow(event, entry, Place(entry: entries, step: step)) }
-    for index in openIndices { try Self.checkAtRest(accounts[index], stamp) }
+    for index in openIndices {
+      try Self.checkAtRest(accounts[index], entry)
+      try checkList(of: accounts[index])
+    }
   }
 
   /// Changes one order's account; it must balance afterwards, and its status may only go forward.
-  private mutating func change(
+  mutating func change(
     _ dot: Dot, _ event: EngineEvent, _ body: (inout Account) -> Void
   ) throws(Mistake) {
     var order = try account(dot, event)
@@ -99,7 +106,7 @@ package struct LotTracker: Sendable {
     if order.status.isTerminal { openIndices.removeAll { $0 == index } }
   }
 
-  private func account(_ dot: Dot, _ event: EngineEvent) throws(Mistake) -> Account {
+  func account(_ dot: Dot, _ event: EngineEvent) throws(Mistake) -> Account {
     guard let order = self[dot] else { throw Mistake(text: "\(event), but there is no such order") }
     try expect(!order.status.isTerminal, "\(event), but it is not open: \(order.status)")
     return order
@@ -118,28 +125,16 @@ package struct LotTracker: Sendable {
       }
     case .accepted(let dot):
       let order = try account(dot, event)
-      try expect(dot == entry.dot && order.status == .pending, "\(event) at \(entry)")
+      try expect(order.placingEntry == entry.dot && order.status == .pending, "\(event) at \(entry)")
       try change(dot, event) {
         $0.status = .open
         $0.open = $0.order.quantityLots
       }
-    case .waiting(let dot, let lots):
-      let order = try account(dot, event)
-      try expect(order.order.stopPriceTicks != 0 && order.open == lots && order.place == nil, "\(event): \(order)")
-      try change(dot, event) {
-        $0.isWaiting = true
-        $0.place = place
-      }
-    case .triggered(let dot):
-      let order = try account(dot, event)
-      try expect(order.isWaiting || dot == entry.dot && order.order.stopPriceTicks != 0, "\(event): \(order)")
-      try checkTurn(order, event)
-      try change(dot, event) {
-        $0.isWaiting = false
-        $0.place = nil
-        // It waits no more, and a second time it cannot.
-        $0.order.stopPriceTicks = 0
-      }
+    case .waiting(let dot, let lots): try wait(dot, lots, event, place)
+    case .triggered(let dot): try trigger(dot, event)
+    case .tracking(let dot): try track(dot, event)
+    case .held(let dot): try hold(dot, event, place)
+    case .released(let dot): try release(dot, event)
     case .rested(let dot, let lots):
       let order = try account(dot, event)
       try expect(order.open == lots && order.place == nil && order.mayRest, "\(event): \(order)")
@@ -154,7 +149,6 @@ package struct LotTracker: Sendable {
         $0.place = place
         $0.visible = lots
       }
-    case .tracking, .held, .released: break
     case .filled(let fill): try follow(fill, event, place.step)
     case .cancelled(let dot, _, let lots):
       let order = try account(dot, event)
@@ -185,6 +179,7 @@ package struct LotTracker: Sendable {
       try expect(by == entry.dot && order.open - lots == reduced && order.place != nil, "\(event): \(order)")
       try amend(dot, event, entry, price, lots)
     case .rejected(let by, _, let order):
+      if self[by]?.order.protection.role != nil { return try reject(by, event) }
       // A cancel may name its own dot.
       var isTarget = false
       if case .cancel(let cancel) = entry.command { isTarget = cancel.target == .dot(order) }
@@ -267,10 +262,8 @@ package struct LotTracker: Sendable {
       try expect(!isBefore, "\(event), but \(other.dot) comes first")
     }
     lastTrade[fill.instrument] = fill.priceTicks
-    for index in openIndices where accounts[index].isWaiting && accounts[index].reachedAt == nil {
-      let stop = accounts[index]
-      if stop.order.instrument == fill.instrument && isReached(stop) { accounts[index].reachedAt = step }
-    }
+    for order in [maker, taker] { try checkOtherLeg(of: order, event) }
+    showToStops(fill, step)
     for (dot, left) in [(fill.maker, fill.makerOpenLots), (fill.taker, fill.takerOpenLots)] {
       try change(dot, event) {
         $0.lots.filled += Int128(fill.quantityLots)
@@ -281,33 +274,22 @@ package struct LotTracker: Sendable {
     }
   }
 
-  /// Stops are triggered in the order in which trades reached them; of one trade's, the one that waited longest first.
-  private mutating func checkTurn(_ stop: Account, _ event: EngineEvent) throws(Mistake) {
-    guard stop.isWaiting, let place = stop.place else {
-      return try expect(isReached(stop), "\(event), but its price was not reached")
-    }
-    guard let step = stop.reachedAt else { throw Mistake(text: "\(event), but its price was not reached") }
-    if let last = lastTriggered {
-      try expect(last.step == step ? last.place < place : last.step < step, "\(event) out of turn")
-    }
-    lastTriggered = (step, place)
-  }
-
-  private func isReached(_ stop: Account) -> Bool {
-    guard let last = lastTrade[stop.order.instrument] else { return false }
-    return stop.order.side == .buy ? last >= stop.order.stopPriceTicks : last <= stop.order.stopPriceTicks
-  }
-
   // MARK: Between entries
 
   /// An open order rests or waits, has something open, and nothing has happened that should have moved it.
-  private static func checkAtRest(_ order: Account, _ stamp: Stamp) throws(Mistake) {
-    let dot = order.dot
+  private static func checkAtRest(_ order: Account, _ entry: Entry) throws(Mistake) {
+    let (dot, stamp) = (order.dot, entry.stamp)
+    // An order of a list awaits its list entry.
+    if order.status == .pending, order.order.protection.role != nil,
+      entry.dot.origin != dot.origin || entry.dot.sequence < order.placingEntry.sequence
+    {
+      return
+    }
     try expect(order.status != .pending, "\(dot) was neither accepted nor rejected")
     try expect(order.place != nil && order.open > 0, "\(dot) hangs in the air: \(order)")
     try expect(!order.order.isDue(at: stamp), "\(dot) should have expired")
     if order.isWaiting {
-      try expect(order.reachedAt == nil, "\(dot) should have been triggered")
+      try expect(order.reached == nil, "\(dot) should have been triggered")
     } else {
       try expect(order.visible > 0 && order.visible <= order.open, "\(dot) shows nothing: \(order)")
     }
@@ -319,22 +301,26 @@ package struct LotTracker: Sendable {
       guard let order = self[found.dot], !order.status.isTerminal else { return "\(found), but it is not open" }
       if Int128(found.openLots) != order.lots.open || Int128(found.filledLots) != order.lots.filled
         || found.isWaiting != order.isWaiting || found.priceTicks != order.priceTicks
-        || !order.isWaiting && found.visibleLots != order.visible
+        || !order.isWaiting && found.visibleLots != order.visible || found.isHeld != order.isHeld
+        || (found.isTracking ? found.extremeTicks : nil) != order.extremeTicks
       {
         return "\(found), but should be \(order)"
       }
     }
     let dots = Set(held.map(\.dot))
     if dots.count < held.count { return "one of \(held.count) open orders is there twice" }
-    return openIndices.first { !dots.contains(accounts[$0].dot) }.map { "\(accounts[$0].dot) is gone" }
+    return open.first { !dots.contains($0.dot) }.map { "\($0.dot) is gone" }
   }
 }
 
-private func expect(_ holds: Bool, _ text: @autoclosure () -> String) throws(LotTracker.Mistake) {
+func expect(_ holds: Bool, _ text: @autoclosure () -> String) throws(LotTracker.Mistake) {
   if !holds { throw LotTracker.Mistake(text: text()) }
 }
 
 extension LotTracker.Account {
+  /// The entry that accepts it.
+  fileprivate var placingEntry: Dot { order.protection.role?.list(of: dot) ?? dot }
+
   fileprivate var mayRest: Bool {
     (order.type == .limit || order.type == .stopLimit)
       && (order.timeInForce == .goodTillCancel || order.timeInForce == .goodTillDate)

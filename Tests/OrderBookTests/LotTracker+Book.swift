@@ -21,8 +21,8 @@ extension LotTracker {
           if queue.reduce(0, { $0 + UInt128($1.visibleLots) }) != level.quantityLots { return "\(level) is wrong" }
         }
         let stops = book.stops(of: instrument, side)
-        for price in Set(stops.map(\.stopPriceTicks)) {
-          if let text = disorder(stops.filter { $0.stopPriceTicks == price }) { return "stops at \(price): \(text)" }
+        for level in Set(stops.map(\.level)) where level.priceTicks != 0 {
+          if let text = disorder(stops.filter { $0.level == level }) { return "stops at \(level): \(text)" }
         }
       }
       if let bid = book.levels(of: instrument, .buy).first, let ask = book.levels(of: instrument, .sell).first,

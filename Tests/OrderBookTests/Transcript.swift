@@ -15,6 +15,9 @@ import Testing
 ///   stp=cancel-newest          (-oldest, -both), stp=decrement
 ///   id=7 age=602               client order id, and how many seconds ago its client made the order
 ///   of=1-2 as=market till=date price=5                        contradictions: instrument, type, time-in-force, price
+///   take-profit trail=150                                     reverses the stop price; trails by basis points
+/// alice oco [id=7] [void=2-3] | sell 5 @ 110 post-only | sell 5 stop=90       also oto and otoco: an entry for each
+///   cut=2                                                     order, then the list's; or only the first two of them
 /// alice cancel 1-2 [known]     alice cancel id=7
 /// alice amend 1-2 [price=101] [total=9] [open=3] [requeue]
 /// alice cancel-all [of=1-1]
@@ -60,14 +63,36 @@ struct Transcript<Book: BookUnderTest & ~Copyable>: ~Copyable {
     }
     if words[0] == "book" { return printBook() }
     if words[0] == "balances" { return printBalances() }
-    sequence += 1
-    stamp = Stamp(milliseconds: stamp.milliseconds + 1)
-    let dot = Dot(origin: OriginIndex(1), sequence: sequence)
-    let events = book.events(of: command(words, dot), at: dot, stamp: stamp)
-    if let text = book.contradiction { out.append("  " + text) }
-    hashes.append(book.hash())
-    for event in events { out.append("  " + Self.describe(event)) }
-    if events.isEmpty && words[0] != "nothing" { out.append("  (silent)") }
+    let lines = out.count
+    let entries = words.contains("|") ? list(words) : nil
+    for place in 0..<(entries?.count ?? 1) {
+      sequence += 1
+      stamp = Stamp(milliseconds: stamp.milliseconds + 1)
+      let dot = Dot(origin: OriginIndex(1), sequence: sequence)
+      let command = entries?[place] ?? command(words, dot)
+      let events = book.events(of: command, at: dot, stamp: stamp)
+      if let text = book.contradiction { out.append("  " + text) }
+      hashes.append(book.hash())
+      for event in events { out.append("  " + Self.describe(event)) }
+    }
+    if out.count == lines && words[0] != "nothing" { out.append("  (silent)") }
+  }
+
+  private mutating func list(_ words: [Substring]) -> [EngineCommand] {
+    let parts = words.split(separator: "|")
+    let (account, options) = (account(words[0]), Options(parts[0].dropFirst(2)))
+    let kind = [ListKind.oco, .oto, .otoco].first { $0.description == words[1] }!
+    let first = options.dot("void") ?? .none
+    let orders = zip(parts.dropFirst(), kind.roles).map { part, role in
+      var order = order(account, [words[0]] + part, Options(part.dropFirst()))
+      order.protection.role = role
+      if !first.isNone { (order.firstDot, order.voidAge) = (role.order(of: first), 1 << 16) }
+      return EngineCommand.order(order)
+    }
+    let entry = ListEntry(
+      account: account, kind: kind, clientID: options.text("id").map { ClientOrderID($0)! } ?? .none,
+      clientTimeMilliseconds: stamp.milliseconds, firstDot: first)
+    return Array((orders + [EngineCommand.list(entry).canonical]).prefix(Int(options.number("cut") ?? 4)))
   }
 
   private static func milliseconds(_ text: some StringProtocol) -> UInt64 {
@@ -176,6 +201,9 @@ struct Transcript<Book: BookUnderTest & ~Copyable>: ~Copyable {
       order.type = hasLimit ? .stopLimit : .stop
       order.stopPriceTicks = price
     }
+    order.protection = Protection(
+      isTakeProfit: options.has("take-profit"), trailingBasisPoints: Int(options.number("trail") ?? 0))
+    if order.protection.isTrailing { order.type = hasLimit ? .stopLimit : .stop }
     if options.has("ioc") { order.timeInForce = .immediateOrCancel }
     if options.has("fok") { order.timeInForce = .fillOrKill }
     if let text = options.text("until") {
@@ -233,7 +261,7 @@ struct Transcript<Book: BookUnderTest & ~Copyable>: ~Copyable {
         for stop in book.stops(of: dot, side) {
           let limit = stop.priceTicks == 0 ? "" : " @ \(stop.priceTicks)"
           let show = stop.displayLots == 0 ? "" : " show=\(stop.displayLots)"
-          out.append("    waiting for \(stop.stopPriceTicks): \(side) \(stop.dot)×\(stop.openLots)\(limit)\(show)")
+          out.append("    \(stop.waitingText): \(side) \(stop.dot)×\(stop.openLots)\(limit)\(show)")
         }
       }
     }
@@ -275,6 +303,10 @@ struct Transcript<Book: BookUnderTest & ~Copyable>: ~Copyable {
 }
 
 extension RestingOrder {
+  fileprivate var waitingText: String {
+    isHeld ? "held" : isTracking ? "tracking from \(extremeTicks)" : "waiting for \(stopPriceTicks)"
+  }
+
   /// Visible + hidden quantity.
   fileprivate var text: String {
     "\(dot)×\(visibleLots)" + (openLots == visibleLots ? "" : "+\(openLots - visibleLots)")

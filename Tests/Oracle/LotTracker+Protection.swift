@@ -1,0 +1,116 @@
+import OrderBook
+import Primitives
+
+/// What the tracker knows of stops and lists: when an order may enter, and which orders must end together.
+extension LotTracker {
+  // MARK: Stops
+
+  mutating func wait(_ dot: Dot, _ lots: Int64, _ event: EngineEvent, _ place: Place) throws(Mistake) {
+    let stop = try account(dot, event)
+    try expect(stop.order.isStop && !stop.isTriggered && stop.open == lots && stop.place == nil, "\(event): \(stop)")
+    try change(dot, event) { ($0.isWaiting, $0.place) = (true, place) }
+  }
+
+  mutating func track(_ dot: Dot, _ event: EngineEvent) throws(Mistake) {
+    let stop = try account(dot, event)
+    let ticks = stop.reached?.ticks ?? lastTrade[stop.order.instrument] ?? 0
+    try expect(
+      stop.order.protection.isTrailing && stop.isWaiting && !stop.isHeld && stop.extremeTicks == nil,
+      "\(event): \(stop)")
+    try expect(stop.order.stopPriceTicks == 0 || stop.isReached(at: ticks), "\(event), but its price was not reached")
+    try change(dot, event) { ($0.extremeTicks, $0.reached) = (ticks, nil) }
+  }
+
+  mutating func trigger(_ dot: Dot, _ event: EngineEvent) throws(Mistake) {
+    let stop = try account(dot, event)
+    try expect(stop.order.isStop && !stop.isTriggered && !stop.isHeld, "\(event): \(stop)")
+    try expect(stop.order.protection.isTrailing == (stop.extremeTicks != nil), "\(event), but it does not track")
+    try checkTurn(stop, event)
+    try checkOtherLeg(of: stop, event)
+    try change(dot, event) { ($0.isWaiting, $0.isTriggered, $0.place, $0.extremeTicks) = (false, true, nil, nil) }
+  }
+
+  /// Moves the extremes of trailing stops, and notes which stops the trade reaches.
+  mutating func showToStops(_ fill: Fill, _ step: Int) {
+    let ticks = fill.priceTicks
+    for index in openIndices {
+      var stop = accounts[index]
+      guard stop.isWaiting, !stop.isHeld, stop.reached == nil, stop.order.instrument == fill.instrument else {
+        continue
+      }
+      if let old = stop.extremeTicks {
+        stop.extremeTicks = old == 0 ? ticks : stop.order.side == .sell ? max(old, ticks) : min(old, ticks)
+      }
+      if stop.isReached(at: ticks) { stop.reached = (step, ticks) }
+      accounts[index] = stop
+    }
+  }
+
+  /// Stops are triggered in the order in which trades reached them; of one trade's, the one that waited longest first.
+  private mutating func checkTurn(_ stop: Account, _ event: EngineEvent) throws(Mistake) {
+    guard stop.isWaiting, let place = stop.place else {
+      let isReached = stop.isReached(at: lastTrade[stop.order.instrument] ?? 0)
+      return try expect(isReached, "\(event), but its price was not reached")
+    }
+    guard let step = stop.reached?.step else { throw Mistake(text: "\(event), but its price was not reached") }
+    let turn = (step, place.entry, stop.dot)
+    if let last = lastTriggered { try expect(last < turn, "\(event) out of turn") }
+    lastTriggered = turn
+  }
+
+  // MARK: Lists
+
+  mutating func hold(_ dot: Dot, _ event: EngineEvent, _ place: Place) throws(Mistake) {
+    let order = try account(dot, event)
+    try expect(
+      order.order.protection.role?.isHeldAtFirst == true && order.status == .open && order.place == nil,
+      "\(event): \(order)")
+    try change(dot, event) { ($0.isWaiting, $0.isHeld, $0.place) = (true, true, place) }
+  }
+
+  mutating func release(_ dot: Dot, _ event: EngineEvent) throws(Mistake) {
+    let order = try account(dot, event)
+    try expect(order.isHeld, "\(event): \(order)")
+    try expect(workingOrder(of: order)?.status == .filled, "\(event), but its working order is not filled")
+    try change(dot, event) { ($0.isWaiting, $0.isHeld, $0.place) = (false, false, nil) }
+  }
+
+  /// A leg trades or triggers only after the other one has ended without a trade.
+  func checkOtherLeg(of order: Account, _ event: EngineEvent) throws(Mistake) {
+    guard let other = otherLeg(of: order) else { return }
+    try expect(other.status == .cancelled && other.lots.filled == 0, "\(event), but its other leg is \(other)")
+  }
+
+  /// Between entries, an open order has not outlived the order that it depends on.
+  func checkList(of order: Account) throws(Mistake) {
+    guard let role = order.order.protection.role, order.status != .pending else { return }
+    if role.isHeldAtFirst {
+      let working = workingOrder(of: order)?.status ?? .rejected
+      try expect(order.isHeld ? !working.isTerminal : working == .filled, "\(order), its working order is \(working)")
+    }
+    guard let other = otherLeg(of: order) else { return }
+    let hasWon = order.isTriggered || order.lots.filled > 0
+    try expect(other.status.isTerminal == hasWon, "\(order), but its other leg is \(other)")
+    try expect(hasWon || other.open == order.open, "\(order), but its other leg has \(other.open)")
+  }
+
+  private func otherLeg(of order: Account) -> Account? {
+    order.order.protection.role.flatMap { $0.isLeg ? self[$0.otherLeg(of: order.dot)] : nil }
+  }
+
+  private func workingOrder(of order: Account) -> Account? {
+    order.order.protection.role.flatMap { self[$0.kind.roles[0].order(of: $0.list(of: order.dot))] }
+  }
+}
+
+extension LotTracker.Account {
+  /// Whether a trade triggers the stop, or makes it track. A price of 0 is no trade.
+  fileprivate func isReached(at ticks: Int64) -> Bool {
+    if ticks == 0 { return false }
+    guard let extreme = extremeTicks else {
+      let rises = order.protection.isTakeProfit ? order.side == .sell : order.side == .buy
+      return rises ? ticks >= order.stopPriceTicks : ticks <= order.stopPriceTicks
+    }
+    return Int128(abs(ticks - extreme)) * 10_000 >= Int128(extreme) * Int128(order.protection.trailingBasisPoints)
+  }
+}
