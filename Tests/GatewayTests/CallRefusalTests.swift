@@ -6,7 +6,7 @@ import Testing
 /// A request is either done as it was asked, or refused with the name of what cannot be done.
 struct CallRefusalTests {
   @Test(arguments: [
-    "strategyId", "strategyType", "trailingDelta", "pegPriceType", "pegOffsetType", "pegOffsetValue", "stopprice",
+    "strategyId", "strategyType", "pegPriceType", "pegOffsetType", "pegOffsetValue", "stopprice",
   ])
   func ordersRefuseWhatTheyWouldDrop(name: String) {
     let parameters = Parameters([("symbol", "BTCUSD"), ("timestamp", "1"), (name, "1")])
@@ -30,7 +30,7 @@ struct CallRefusalTests {
     ("/api/v3/exchangeInfo?showPermissionSets=no", "", 400, "parameter 'showPermissionSets'"),
     ("/api/v3/time", "X-MBX-TIME-UNIT: NANOSECOND\r\n", 400, "parameter 'X-MBX-TIME-UNIT'"),
     ("/api/v3/time", "Accept: application/sbe\r\n", 406, "no binary encoding"),
-    ("/api/v3/openOrderList", "", 404, "Rialto has no order lists: /api/v3/openOrderList"),
+    ("/api/v3/orderList/opo", "", 404, "Rialto has no OPO or OPOCO lists: /api/v3/orderList/opo"),
     ("/sapi/v1/margin/account", "", 404, "margin or sub-accounts: /sapi/v1/margin/account"),
     ("/sapi/v1/asset/tradeFee", "", 401, "-2014"),
     ("/sapi/v1/system/status", "", 200, #"{"status":1,"msg":"system_maintenance""#),

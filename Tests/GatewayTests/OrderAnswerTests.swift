@@ -199,6 +199,6 @@ struct OrderAnswerTests {
     let both = [("orderId", "131203072"), ("origClientOrderId", "my-order-8")]
     #expect(try Self.naming(both).fits(Self.partlyFilled, .bitcoin))
     #expect(try !Self.naming([both[0], ("origClientOrderId", "other")]).fits(Self.partlyFilled, .bitcoin))
-    #expect(throws: APIError.noReference(number: "orderId", name: "origClientOrderId")) { try Self.naming([]) }
+    #expect(throws: APIError.neither("origClientOrderId", "orderId")) { try Self.naming([]) }
   }
 }

@@ -59,6 +59,19 @@ struct OrderRequestTests {
     #expect(request.order.clientTimeMilliseconds == Self.now)
   }
 
+  @Test(arguments: [
+    ("type=TAKE_PROFIT&stopPrice=1", OrderType.stop, true, 0, Int64(100)),
+    ("type=TAKE_PROFIT_LIMIT&stopPrice=1&trailingDelta=2000&price=1&timeInForce=GTC", .stopLimit, true, 2_000, 100),
+    ("type=STOP_LOSS&trailingDelta=10.0", .stop, false, 10, 0),
+  ])
+  func aStopMayTakeProfitOrTrail(
+    _ text: String, _ type: OrderType, _ isTakeProfit: Bool, _ basisPoints: Int, _ stopTicks: Int64
+  ) throws {
+    let order = try Self.request("side=SELL&quantity=1&" + text).order
+    #expect(order.type == type && order.stopPriceTicks == stopTicks)
+    #expect(order.protection == Protection(isTakeProfit: isTakeProfit, trailingBasisPoints: basisPoints))
+  }
+
   @Test func datesMayBeInMicroseconds() throws {
     let text = "side=SELL&quantity=1&type=LIMIT&price=1&timeInForce=GTD&goodTillDate="
     #expect(try Self.request(text + "1790000000001000").order.expiry == Stamp(milliseconds: 1_790_000_000_001))
@@ -76,7 +89,15 @@ struct OrderRequestTests {
     ("type=MARKET&quantity=1", APIError.missing("side")),
     ("side=buy&type=MARKET&quantity=1", .side),
     ("side=BUY&quantity=1", .missing("type")),
-    ("side=BUY&type=TAKE_PROFIT&quantity=1", .orderType),
+    ("side=BUY&type=TRAILING_STOP&quantity=1", .orderType),
+    ("side=BUY&type=TAKE_PROFIT&quantity=1", .neither("stopPrice", "trailingDelta")),
+    ("side=BUY&type=TAKE_PROFIT_LIMIT&quantity=1&stopPrice=1&timeInForce=GTC", .missing("price")),
+    ("side=BUY&type=MARKET&quantity=1&trailingDelta=100", .superfluous("trailingDelta")),
+    ("side=BUY&type=STOP_LOSS&quantity=1&trailingDelta=0", .trailingDelta),
+    ("side=BUY&type=STOP_LOSS&quantity=1&trailingDelta=9", .trailingDelta),
+    ("side=BUY&type=STOP_LOSS&quantity=1&trailingDelta=2001", .trailingDelta),
+    ("side=BUY&type=STOP_LOSS&quantity=1&trailingDelta=65636", .trailingDelta),
+    ("side=BUY&type=STOP_LOSS&quantity=1&trailingDelta=10.5", .trailingDelta),
     ("side=BUY&type=MARKET", .missing("quantity")),
     ("side=BUY&type=MARKET&quoteOrderQty=100&quantity=1", .superfluous("quoteOrderQty")),
     ("side=BUY&type=MARKET&quoteOrderQty=0", .notional),
@@ -87,7 +108,7 @@ struct OrderRequestTests {
     ("side=BUY&type=MARKET&quantity=1&price=1", .superfluous("price")),
     ("side=BUY&type=MARKET&quantity=1&stopPrice=1", .superfluous("stopPrice")),
     ("side=BUY&type=MARKET&quantity=1&timeInForce=GTC", .combination),
-    ("side=BUY&type=STOP_LOSS&quantity=1", .missing("stopPrice")),
+    ("side=BUY&type=STOP_LOSS&quantity=1", .neither("stopPrice", "trailingDelta")),
     ("side=BUY&type=STOP_LOSS&quantity=1&stopPrice=1&timeInForce=GTC", .superfluous("timeInForce")),
     ("side=BUY&type=LIMIT&quantity=1&price=1", .missing("timeInForce")),
     ("side=BUY&type=LIMIT&quantity=1&price=1&timeInForce=DAY", .timeInForce),

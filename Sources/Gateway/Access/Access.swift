@@ -201,7 +201,7 @@ final class Access: @unchecked Sendable {
 
   /// Counts a call as unanswered, until `end`. New orders have a limit of their own in their account's session.
   func begin(_ call: Call) throws(APIError) -> CommandHolder? {
-    if call.operation == .placeOrder { return nil }
+    if call.operation == .placeOrder || call.operation.placesList { return nil }
     let holder = CommandHolder(call.account?.account, cancels: call.operation.cancels)
     guard calls.take(for: holder) else { throw .crowded }
     return holder
@@ -209,7 +209,9 @@ final class Access: @unchecked Sendable {
 
   func end(_ holder: CommandHolder?) { if let holder { calls.release(holder) } }
 
-  func countOrder(of account: AccountID) throws(APIError) -> Int { try limits.countOrder(of: account) }
+  func countOrders(_ count: Int, of account: AccountID) throws(APIError) -> Int {
+    try limits.countOrders(count, of: account)
+  }
 
   /// Inside a node, the node decides about orders: it knows whether its book has room.
   var shortageForOrders: String? { configuration.isInNode ? nil : memoryShortage }
@@ -250,7 +252,7 @@ final class Access: @unchecked Sendable {
 }
 
 extension Operation {
-  fileprivate var cancels: Bool { self == .cancelOrder || self == .cancelOpenOrders }
+  fileprivate var cancels: Bool { self == .cancelOrder || self == .cancelOpenOrders || self == .cancelList }
 }
 
 extension SocketAddress {

@@ -33,10 +33,10 @@ struct RateLimits {
     cancels ? signed[account] / 2 < requests.limit : signed[account] * Self.shareParts < requests.limit
   }
 
-  /// Counts a new order.
-  /// - Returns: how many there are in these ten seconds with it. Throws -1015 beyond the limit.
-  mutating func countOrder(of account: AccountID) throws(APIError) -> Int {
-    guard let count = orders.count(account) else {
+  /// Counts the new orders of one request, all or none.
+  /// - Returns: how many there are in these ten seconds with them. Throws -1015 beyond the limit.
+  mutating func countOrders(_ new: Int, of account: AccountID) throws(APIError) -> Int {
+    guard let count = orders.count(account, by: new) else {
       throw .tooManyOrders(limit: orders.limit, retryAfter: orders.secondsLeft)
     }
     return count
@@ -100,8 +100,8 @@ struct WindowCounter<Key: Hashable> {
     return counts[key] ?? (counts.count < keysMax ? 0 : others)
   }
 
-  /// - Returns: the new count; nil, and counts nothing, if the limit is reached.
-  mutating func count(_ key: Key) -> Int? {
+  /// - Returns: the new count; nil, and counts nothing, if that would exceed the limit.
+  mutating func count(_ key: Key, by step: Int = 1) -> Int? {
     let now = Self.nowSeconds / seconds
     if window != now {
       window = now
@@ -110,8 +110,8 @@ struct WindowCounter<Key: Hashable> {
     }
     let limit = limit
     func raise(_ count: inout Int) -> Int? {
-      guard count < limit else { return nil }
-      count += 1
+      guard count <= limit - step else { return nil }
+      count += step
       return count
     }
     return counts.count < keysMax || counts[key] != nil ? raise(&counts[key, default: 0]) : raise(&others)

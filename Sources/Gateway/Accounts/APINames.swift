@@ -5,12 +5,18 @@ enum APINames {
   struct Kind: Hashable, Sendable {
     var type: OrderType
     var postOnly = false
+    var isTakeProfit = false
+
+    var hasPrice: Bool { type == .limit || type == .stopLimit }
+    var isStop: Bool { type == .stop || type == .stopLimit }
   }
 
   static let sides: [String: Side] = ["BUY": .buy, "SELL": .sell]
   static let kinds: [String: Kind] = [
     "LIMIT": Kind(type: .limit), "LIMIT_MAKER": Kind(type: .limit, postOnly: true), "MARKET": Kind(type: .market),
     "STOP_LOSS": Kind(type: .stop), "STOP_LOSS_LIMIT": Kind(type: .stopLimit),
+    "TAKE_PROFIT": Kind(type: .stop, isTakeProfit: true),
+    "TAKE_PROFIT_LIMIT": Kind(type: .stopLimit, isTakeProfit: true),
   ]
   static let timesInForce: [String: TimeInForce] = [
     "GTC": .goodTillCancel, "IOC": .immediateOrCancel, "FOK": .fillOrKill, "GTD": .goodTillDate,
@@ -53,17 +59,21 @@ enum APINames {
     }
   }
 
-  static func word(_ type: OrderType, postOnly: Bool) -> String {
-    switch type {
-    case .limit: postOnly ? "LIMIT_MAKER" : "LIMIT"
+  static func word(_ kind: ListKind) -> String { kind.description.uppercased() }
+
+  static func type(of order: OrderDetail) -> String {
+    switch order.type {
+    case .limit: order.postOnly ? "LIMIT_MAKER" : "LIMIT"
     case .market: "MARKET"
-    case .stop: "STOP_LOSS"
-    case .stopLimit: "STOP_LOSS_LIMIT"
+    case .stop: order.protection.isTakeProfit ? "TAKE_PROFIT" : "STOP_LOSS"
+    case .stopLimit: order.protection.isTakeProfit ? "TAKE_PROFIT_LIMIT" : "STOP_LOSS_LIMIT"
     }
   }
 
   /// The name of an entry that its client did not name: `rialto-2-2140`.
   static func name(of entry: Dot) -> String { namePrefix + entry.description }
+  /// Its client's name for an entry, if it has one.
+  static func name(of entry: Dot, given id: ClientOrderID) -> String { id.isNone ? name(of: entry) : id.description }
   private static let namePrefix = "rialto-"
 
   /// - Returns: nil for a name that a client chose.
@@ -87,7 +97,10 @@ extension RejectCause {
     case .frozen: .frozen
     case .notionalOverflow: .notional
     case .invalidDisplay: .icebergParts
-    case .invalidCombination: .combination
+    case .invalidCombination, .invalidList: .combination
+    case .invalidTrail: .trailingDelta
+    case .legPrices: .legPrices
+    case .onlyReducible: .notAmended("Order amend (quantity increase) is not supported.")
     case .invalidExpiry: .invalid("goodTillDate")
     // A repeated order is answered with the first one, so only an order that is in nobody's hands comes here.
     case .duplicateID, .repeated: .duplicate

@@ -32,8 +32,10 @@ struct AccountBook: Sendable {
   private var dates: [Dot: Stamp] = [:]
   private(set) var positions: [InstrumentName: Position] = [:]
   private var counting = Counting.off
+  var lists: OpenLists
 
   init(_ orders: [AccountOrder] = []) {
+    lists = OpenLists(orders)
     for order in orders { take(order) }
   }
 
@@ -45,16 +47,23 @@ struct AccountBook: Sendable {
     }
   }
 
+  /// Whether an open order or list has this client id.
+  func has(_ id: ClientOrderID) -> Bool { dots[id] != nil || lists[.client(id)] != nil }
+
   // MARK: Events
 
   /// - Parameter events: those of one entry.
-  mutating func take(_ events: [AccountEvent]) {
+  /// - Returns: the lists that they start or end, as they are at that moment.
+  @discardableResult mutating func take(_ events: [AccountEvent]) -> [ListDetail] {
+    var changed: [ListDetail] = []
     for place in events.indices {
       // Only an order's last state counts, so one that ends on arrival never enters the tables.
       let isOutdated = place + 1 < events.count && events[place + 1].order.dot == events[place].order.dot
       if !isOutdated { take(events[place].order) }
       if let trade = events[place].trade { take(trade, in: events[place].order.instrumentName) }
+      if !events[place].order.detail.protection.isNone, let list = lists.take(events[place]) { changed.append(list) }
     }
+    return changed
   }
 
   private mutating func take(_ trade: AccountTrade, in instrument: InstrumentName) {
@@ -82,8 +91,10 @@ struct AccountBook: Sendable {
       }
     }
     if order.detail.expiry != .zero { dates[order.dot] = isOpen ? order.detail.expiry : nil }
-    let (lots, value) = isOpen ? order.locked : (0, 0)
-    let (lotsBefore, valueBefore) = before?.locked ?? (0, 0)
+    // The two legs of an OCO lock the larger of their needs.
+    let other = order.otherLeg.flatMap { orders[$0]?.locked } ?? (0, 0)
+    let (lots, value) = larger(isOpen ? order.locked : (0, 0), other)
+    let (lotsBefore, valueBefore) = larger(before?.locked ?? (0, 0), other)
     // The names differ after a move between a node of version 0.1.0 and a later one.
     let (name, nameBefore) = (order.instrumentName, (before ?? order).instrumentName)
     guard lots != lotsBefore || value != valueBefore || name != nameBefore else { return }
@@ -153,7 +164,10 @@ extension AccountBook.Position {
 }
 
 extension AccountOrder {
+  fileprivate var otherLeg: Dot? { detail.protection.role.flatMap { $0.isLeg ? $0.otherLeg(of: dot) : nil } }
+
   var locked: Hold {
+    if detail.isHeld { return (0, 0) }
     let lots = UInt128(detail.openLots)
     if detail.side == .sell { return (lots, 0) }
     return (0, lots * UInt128(detail.priceTicks == 0 ? detail.stopPriceTicks : detail.priceTicks))

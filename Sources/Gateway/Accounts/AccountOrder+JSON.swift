@@ -9,10 +9,12 @@ extension AccountOrder {
         account: order.account, side: order.side, type: order.type, timeInForce: order.timeInForce,
         postOnly: order.postOnly, priceTicks: order.priceTicks, quantityLots: order.quantityLots,
         stopPriceTicks: order.stopPriceTicks, displayLots: order.displayLots, expiry: order.expiry,
-        selfTradePrevention: order.selfTradePrevention, isWaiting: order.stopPriceTicks != 0,
+        selfTradePrevention: order.selfTradePrevention,
         openLots: order.quantityLots, filledLots: 0, status: .open),
       changed: acceptance.stamp)
     (detail.instrument, detail.quoteValue) = (order.instrument, order.quoteValue)
+    detail.protection = order.protection
+    detail.showAsPlaced()
   }
 
   /// An order as its node knows it: as above, unless it is final.
@@ -26,7 +28,7 @@ extension AccountOrder {
     self.detail.reason = 0
     self.detail.openLots = detail.quantityLots
     self.detail.filledLots = 0
-    self.detail.isWaiting = detail.stopPriceTicks != 0
+    self.detail.showAsPlaced()
   }
 
   /// The value of its fills, or -1, this API's word for "unknown", if the node has the order from a snapshot,
@@ -50,29 +52,31 @@ extension AccountOrder {
     return hasSize
       && (own.symbol, own.side, own.type, own.timeInForce, own.postOnly, own.selfTradePrevention)
         == (its.symbol, its.side, its.type, its.timeInForce, its.postOnly, its.selfTradePrevention)
-      && (own.priceTicks, own.stopPriceTicks, own.displayLots, own.expiry)
-        == (its.priceTicks, its.stopPriceTicks, its.displayLots, its.expiry)
+      && (own.priceTicks, own.stopPriceTicks, own.displayLots, own.expiry, own.protection)
+        == (its.priceTicks, its.stopPriceTicks, its.displayLots, its.expiry, its.protection)
   }
 
   // MARK: Members
 
   /// `clientOrderId`.
-  var name: String {
-    detail.clientOrderID.isNone ? APINames.name(of: dot) : detail.clientOrderID.description
-  }
+  var name: String { APINames.name(of: dot, given: detail.clientOrderID) }
 
   var status: String { ending.status }
 
   /// `status`, and why an order expired.
   var ending: (status: String, expiryReason: String?) {
     switch detail.status {
-    case .pending, .open: ("NEW", nil)
+    case .pending, .open: (detail.isHeld ? "PENDING_NEW" : "NEW", nil)
     case .partiallyFilled: ("PARTIALLY_FILLED", nil)
     case .filled: ("FILLED", nil)
     case .expired: ("EXPIRED", "GOOD_TILL_DATE")
     case .rejected: ("REJECTED", nil)
     case .cancelled where detail.cancelCause == .frozen: ("EXPIRED", "EXCHANGE_CANCELED")
     case .cancelled where detail.cancelCause == .priceBand: ("EXPIRED", "EXECUTION_RULE_PRICE_RANGE_EXCEEDED")
+    case .cancelled where detail.cancelCause == .otherLeg: ("EXPIRED", "OCO_TRIGGER")
+    case .cancelled where detail.cancelCause == .workingOrderEnded: ("EXPIRED", "OTO_PHASE_ONE_EXPIRED")
+    case .cancelled where detail.cancelCause == .releaseUnfunded || detail.cancelCause == .releaseRefused:
+      ("EXPIRED", "REJECTED")
     case .cancelled:
       switch detail.cancelCause?.nearest {
       case .immediateOrCancel: ("EXPIRED", "UNFILLED_IOC_QUANTITY_EXPIRED")
@@ -94,10 +98,28 @@ extension AccountOrder {
     preventedLots + (detail.cancelCause == .selfTrade ? detail.quantityLots - detail.filledLots : 0)
   }
 
-  /// Milliseconds since 1970 at which the order entered the book; -1 while a stop waits.
+  /// Milliseconds since 1970 at which the order entered the book; -1 while a stop waits or an order is held.
   var workingTime: Int {
-    if detail.stopPriceTicks == 0 { return Int(detail.stamp.milliseconds) }
-    return triggered == .zero ? -1 : Int(triggered.milliseconds)
+    if triggered != .zero { return Int(triggered.milliseconds) }
+    let hasWaited = detail.stopPriceTicks != 0 || detail.protection.isTrailing || detail.isHeld
+    return hasWaited ? -1 : Int(detail.stamp.milliseconds)
+  }
+
+  /// Writes a trailing stop's distance, and when it began to track or -1. Requests and events use different names.
+  func writeTrail(
+    _ deltaName: StaticString = "trailingDelta", _ timeName: StaticString = "trailingTime", to json: inout JSON
+  ) {
+    guard detail.protection.isTrailing else { return }
+    json[deltaName] = detail.protection.trailingBasisPoints
+    json[time: timeName] = detail.trackingStamp == .zero ? -1 : Int(detail.trackingStamp.milliseconds)
+  }
+
+  /// Writes what the API's own members do not tell about an order's list.
+  func writeListTerms(to json: inout JSON) {
+    guard let kind = detail.protection.listKind else { return }
+    json["listKind"] = APINames.word(kind)
+    if !detail.listClientID.isNone { json["listClientOrderId"] = detail.listClientID.description }
+    json["held"] = detail.isHeld && !detail.status.isTerminal
   }
 
   // MARK: Objects
@@ -146,7 +168,7 @@ extension AccountOrder {
       json["symbol"] = market.name
       json["origClientOrderId"] = name
       json["orderId"] = dot.orderNumber
-      json["orderListId"] = -1
+      json.write(list: detail.list)
       json["clientOrderId"] = cancel
       json[time: "transactTime"] = changed.milliseconds
       writeTerms(market, to: &json)
@@ -159,7 +181,7 @@ extension AccountOrder {
   private func writeNames(_ market: Market, to json: inout JSON) {
     json["symbol"] = market.name
     json["orderId"] = dot.orderNumber
-    json["orderListId"] = -1
+    json.write(list: detail.list)
     json["clientOrderId"] = name
   }
 
@@ -177,7 +199,7 @@ extension AccountOrder {
   func writeKind(isOverdue: Bool = false, to json: inout JSON) {
     json["status"] = isOverdue && status == "NEW" ? "PENDING_NEW" : status
     json["timeInForce"] = APINames.word(detail.timeInForce)
-    json["type"] = APINames.word(detail.type, postOnly: detail.postOnly)
+    json["type"] = APINames.type(of: detail)
     json["side"] = APINames.word(detail.side)
   }
 
@@ -187,6 +209,7 @@ extension AccountOrder {
   }
 
   private func writeRest(_ market: Market, to json: inout JSON) {
+    writeTrail(to: &json)
     json["selfTradePreventionMode"] = APINames.word(detail.selfTradePrevention)
     if detail.expiry != .zero { json[time: "goodTillDate"] = detail.expiry.milliseconds }
     if preventedLotsInAll != 0 { json["preventedQuantity"] = market.quantity(preventedLotsInAll) }
@@ -197,7 +220,17 @@ extension AccountOrder {
     json.object("rialto") { json in
       json["id"] = dot.description
       json["final"] = detail.isFinal
+      writeListTerms(to: &json)
     }
+  }
+}
+
+extension OrderDetail {
+  /// Forgets that it was triggered or released, or has begun to track.
+  fileprivate mutating func showAsPlaced() {
+    isHeld = protection.role?.isHeldAtFirst ?? false
+    isWaiting = isHeld || stopPriceTicks != 0 || protection.isTrailing
+    trackingStamp = .zero
   }
 }
 

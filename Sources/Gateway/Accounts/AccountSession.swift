@@ -20,6 +20,8 @@ final class AccountSession: @unchecked Sendable {
   var pace = OrderPace()
   /// The last order of the last list of all its orders.
   var lastListed = Dot.none
+  /// The same for order lists.
+  var lastListedList = Dot.none
 
   private var lane: AccountLane?
   private(set) var phase = SessionPhase.opening
@@ -40,14 +42,14 @@ final class AccountSession: @unchecked Sendable {
   var finalStamp = Stamp.zero
 
   // In flight
-  /// In the log and not final, by entry.
-  private var tentative: [Dot: Submission] = [:]
-  /// The first tentative order with each client order id. Later ones repeat it.
-  private var firstTentative: [ClientOrderID: Dot] = [:]
+  /// In the log and not final, by entry. A list is here by its own entry.
+  private(set) var tentative: [Dot: Submission] = [:]
+  /// The first tentative order or list with each client order id. Later ones repeat it.
+  private(set) var firstTentative: [ClientOrderID: Dot] = [:]
   /// The order that a node has accepted last.
   private(set) var newestOrder: Acceptance?
   /// The current node has not answered them yet.
-  private var unanswered = SubmissionSet()
+  private(set) var unanswered = SubmissionSet()
   private(set) var counts = Counts()
   private var countsAtTick = Counts()
 
@@ -126,7 +128,8 @@ final class AccountSession: @unchecked Sendable {
     submission.number = counts.submissions
     unanswered.insert(submission)
     let end = UInt64(submission.deadlineMilliseconds + AccountSessions.tickMilliseconds)
-    lane.submit([submission.command], for: submission, until: .uptimeNanoseconds(end * 1_000_000)) { [self] in
+    let commands = submission.list?.commands ?? [submission.command]
+    lane.submit(commands, for: submission, until: .uptimeNanoseconds(end * 1_000_000)) { [self] in
       take($0, submission)
     }
   }
@@ -149,10 +152,14 @@ final class AccountSession: @unchecked Sendable {
 
   private func take(_ acceptance: Acceptance, _ submission: Submission) {
     submission.acceptance = acceptance
-    submission.events = []
+    (submission.events, submission.changedLists) = ([], [])
     tentative[acceptance.dot] = submission
     if case .order = submission.command { newestOrder = acceptance }
     if let id = submission.clientOrderID, firstTentative[id] == nil { firstTentative[id] = acceptance.dot }
+    if let last = submission.list?.kind.roles.last {
+      newestOrder = Acceptance(dot: last.order(of: acceptance.dot), stamp: acceptance.stamp)
+      for id in submission.memberIDs where firstTentative[id] == nil { firstTentative[id] = acceptance.dot }
+    }
     if sessions.isFinalityStopped || submission.deadlineMilliseconds <= Uptime.milliseconds {
       stopWaiting(for: acceptance.dot)
     } else {
@@ -168,12 +175,14 @@ final class AccountSession: @unchecked Sendable {
   }
 
   private func removeTentative(_ dot: Dot) -> Submission? {
-    let submission = tentative.removeValue(forKey: dot)
-    if let id = submission?.clientOrderID, let place = firstTentative.index(forKey: id),
-      firstTentative[place].value == dot
-    {
-      firstTentative.remove(at: place)
+    guard let submission = tentative.removeValue(forKey: dot) else { return nil }
+    func forget(_ id: ClientOrderID) {
+      if let place = firstTentative.index(forKey: id), firstTentative[place].value == dot {
+        firstTentative.remove(at: place)
+      }
     }
+    if let id = submission.clientOrderID { forget(id) }
+    for id in submission.memberIDs { forget(id) }
     return submission
   }
 
@@ -193,17 +202,18 @@ final class AccountSession: @unchecked Sendable {
     counts.entries += 1
     sessions.isFinalityStopped = false
     changed = entry.stamp
-    book.take(entry.events)
+    let lists = book.take(entry.events)
     let submission = entry.isTruncated ? tentative[entry.entry] : removeTentative(entry.entry)
     if isFollowed {
-      notifyFollowers(.entry(entry, cancel: submission?.name ?? APINames.name(of: entry.entry)))
+      notifyFollowers(.entry(entry, lists: lists, cancel: submission?.name ?? APINames.name(of: entry.entry)))
     }
     guard let submission else { return }
     if entry.isTruncated || !submission.events.isEmpty { submission.events += entry.events }
+    if !lists.isEmpty { submission.changedLists += lists }
     if entry.isTruncated { return }
     var whole = entry
     if !submission.events.isEmpty { whole.events = submission.events }
-    submission.end(.final(whole, wasSentBefore: submission.wasSentBefore))
+    submission.end(.final(whole, lists: submission.changedLists, wasSentBefore: submission.wasSentBefore))
   }
 
   /// Handles tentative states, and entries that were dropped from a sealed log. `AccountUpdate` brings all the rest.
@@ -264,46 +274,15 @@ final class AccountSession: @unchecked Sendable {
     for stream in watchers { stream.close() }
   }
 
-  // MARK: Balances
+  // MARK: What only the node knows
+
+  func complete(_ lists: [ListDetail]) { book.lists.complete(with: lists) }
 
   func beginCounting() { book.beginCounting() }
 
   /// As `AccountBook.count`.
   func count(_ sums: [AccountHolding], through last: UInt64) -> Bool {
     book.count(sums, through: last)
-  }
-
-  // MARK: Asking
-
-  /// Orders that are not final yet, without repeats of other orders.
-  var tentativeOrders: [AccountOrder] {
-    firstTentative.compactMap { id, dot in book[.client(id)] == nil ? tentative[dot]?.order : nil }
-  }
-
-  /// Orders from the moment that they are sent until they are final, each once.
-  var ordersInFlight: [Submission] {
-    var seen: Set<ClientOrderID> = []
-    // If several orders share an id, any one of them may take effect.
-    return (Array(tentative.values) + unanswered.all).sorted { $0.hold > $1.hold }.filter { submission in
-      submission.clientOrderID.map { book[.client($0)] == nil && seen.insert($0).inserted } ?? false
-    }
-  }
-
-  /// An open order, or one that is not final yet.
-  subscript(_ reference: OrderReference) -> AccountOrder? {
-    if let order = book[reference] { return order }
-    switch reference {
-    case .dot(let dot): return tentative[dot]?.order
-    case .client(let id): return firstTentative[id].flatMap { tentative[$0]?.order }
-    }
-  }
-
-  /// Includes orders that are not final yet; oldest first.
-  var openOrders: [AccountOrder] {
-    let orders = book.orders.values + tentativeOrders
-    // The orders themselves are large.
-    let ages = orders.map(\.age)
-    return ages.indices.sorted { ages[$0] < ages[$1] }.map { orders[$0] }
   }
 
   // MARK: Time
@@ -331,7 +310,7 @@ final class AccountSession: @unchecked Sendable {
     guard isReady, book.isDue(atMilliseconds: now) else { return false }
     for event in book.expire(through: finalStamp) where isFollowed {
       let entry = AccountEntry(entry: event.order.dot, stamp: event.order.changed, events: [event])
-      notifyFollowers(.entry(entry, cancel: ""))
+      notifyFollowers(.entry(entry, lists: [], cancel: ""))
     }
     return true
   }

@@ -16,14 +16,14 @@ extension AccountOrder {
   }
 
   /// The answer to the request that amended it.
-  func amended(_ market: Market, by entry: Dot) -> JSON {
+  func amended(_ market: Market, by entry: Dot, in list: ListDetail? = nil) -> JSON {
     JSON.object { json in
       json[time: "transactTime"] = changed.milliseconds
       json["executionId"] = entry.orderNumber
       json.object("amendedOrder") { json in
         json["symbol"] = market.name
         json["orderId"] = dot.orderNumber
-        json["orderListId"] = -1
+        json.write(list: detail.list)
         json["origClientOrderId"] = name
         json["clientOrderId"] = name
         json["price"] = market.price(detail.priceTicks)
@@ -34,8 +34,10 @@ extension AccountOrder {
         json["cumulativeQuoteQty"] = filledMoney(market)
         writeKind(to: &json)
         json[time: "workingTime"] = workingTime
+        writeTrail(to: &json)
         json["selfTradePreventionMode"] = APINames.word(detail.selfTradePrevention)
       }
+      if let list { json.object("listStatus") { list.writeStatus(market, to: &$0) } }
     }
   }
 }
@@ -53,11 +55,15 @@ extension Trading {
     if let refusal = order.refusal(ofAmendTo: lots) { throw refusal }
     let amend = Amend(
       account: account, target: .dot(order.dot), targetStamp: order.detail.stamp, priceTicks: nil, quantityLots: lots)
-    let (entry, wasSentBefore) = try await submit(.amend(amend), market, within: within, try await session(account))
-      .finalEntry()
+    let session = order.detail.list.isNone ? try await session(account) : try await sessionWithLists(account)
+    let listBefore = session.list(.dot(order.detail.list))
+    let completion = await submit(.amend(amend), market, within: within, session)
+    let (entry, wasSentBefore) = try completion.finalEntry()
     // A cancel-after that was due ends the order just before the amend.
     if entry.rejectCause == nil, let change = entry.events.last(where: { $0.order.dot == order.dot }) {
-      return change.order.amended(market, by: entry.entry)
+      let ended = completion.lists.last { $0.dot == order.detail.list }
+      return change.order.amended(
+        market, by: entry.entry, in: ended ?? session.list(.dot(order.detail.list)) ?? listBefore)
     }
     if entry.rejectCause == .belowMinimum { throw .notional }
     if entry.rejectCause == .offQuantityStep { throw wasSentBefore ? .timeout : .lotSize }

@@ -47,14 +47,14 @@ extension Trading {
     let (account, parameters) = (try call.signer(), call.parameters)
     let stopsOnFailure = try parameters.word("cancelReplaceMode", ["STOP_ON_FAILURE": true, "ALLOW_FAILURE": false])
     guard let stopsOnFailure else { throw .missing("cancelReplaceMode") }
-    let cancel = try CancelRequest(parameters, isReplacing: true)
+    let cancel = try CancelRequest(parameters, of: .replacedOrder)
     // Parse the order first, so that a malformed request cancels nothing.
     let order = try orderRequest(call, market)
     // A replacement that the book is bound to reject must not cost the old order.
     if let refusal = try await preview(order.order, in: market).refusalAsReplacement { throw refusal }
     let cancelsAtLimit = try parameters.word("orderRateLimitExceededMode", ["DO_NOTHING": false, "CANCEL_ONLY": true])
     // The new order counts before the cancel is sent, whatever becomes of it.
-    let count = Result { () throws(APIError) in try access.countOrder(of: account) }
+    let count = Result { () throws(APIError) in try access.countOrders(1, of: account) }
     if case .failure(let error) = count, cancelsAtLimit != true { throw error }
     if cancelsAtLimit != true, let limit = access.accountLimits[account]?.ordersPerSecond,
       let refusal = accounts.all[account]?.pace.refusal(of: account, perSecond: limit, now: .now())
@@ -63,7 +63,7 @@ extension Trading {
     }
     var outcome: CancelReplace
     do throws(APIError) {
-      outcome = CancelReplace(cancelled: .success(try await self.cancel(cancel, market, account)))
+      outcome = CancelReplace(cancelled: .success(try await self.cancel(cancel, market, account).json(market)))
     } catch {
       outcome = CancelReplace(cancelled: .failure(error))
       if stopsOnFailure { return try outcome.answer() }

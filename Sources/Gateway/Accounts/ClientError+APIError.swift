@@ -8,6 +8,10 @@ extension APIError {
     APIError(400, -2013, "Order does not exist, as far as this node knows: \(lack).")
   }
 
+  static func unknownList(because lack: String) -> APIError {
+    APIError(400, unknownList.code, "Order list does not exist, as far as this node knows: \(lack).")
+  }
+
   /// An order repeats one that has left the nodes' history.
   static func duplicate(of first: Dot, because lack: String) -> APIError {
     APIError(400, -2010, "Duplicate order sent. It repeats order \(first), whose result is no longer kept: \(lack).")

@@ -16,7 +16,8 @@ struct ExecutionReport: Sendable {
 
   /// `x`.
   private var happened: String {
-    switch event.kind {
+    if event.beginsTracking || event.isRelease { return "NEW" }
+    return switch event.kind {
     case .placed, .triggered: "NEW"
     case .traded: "TRADE"
     case .amended: "REPLACED"
@@ -33,13 +34,13 @@ struct ExecutionReport: Sendable {
     return JSON.event("executionReport", at: sentMilliseconds, market) { json in
       json["c"] = wasCancelled ? cancel : order.name
       json["S"] = APINames.word(detail.side)
-      json["o"] = APINames.word(detail.type, postOnly: detail.postOnly)
+      json["o"] = APINames.type(of: detail)
       json["f"] = APINames.word(detail.timeInForce)
       json["q"] = market.quantity(order.originalLots)
       json["p"] = market.price(detail.priceTicks)
       json["P"] = market.price(detail.stopPriceTicks)
       json["F"] = market.quantity(detail.displayLots)
-      json["g"] = -1
+      json.write(list: detail.list, as: "g")
       // Libraries take it for the order's own name, unless it is empty.
       json["C"] = wasCancelled ? order.name : ""
       json["x"] = happened
@@ -63,6 +64,7 @@ struct ExecutionReport: Sendable {
       json["Q"] = order.originalMoney(market)
       json["V"] = APINames.word(detail.selfTradePrevention)
       if order.workingTime >= 0 { json[time: "W"] = order.workingTime }
+      order.writeTrail("d", "D", to: &json)
       if wasPrevented {
         json["A"] = market.quantity(order.preventedLotsInAll)
         json["B"] = market.quantity(

@@ -1,6 +1,6 @@
 import RialtoClient
 
-/// How a request names an order: by its number, by its client's name for it, or by both.
+/// How a request names an order or a list: by its number, by its client's name for it, or by both.
 struct OrderNaming: Sendable {
   private let dot: Dot?
   private let name: String?
@@ -13,7 +13,7 @@ struct OrderNaming: Sendable {
   ) throws(APIError) {
     let order = try parameters.integer(number)
     self.name = parameters[name]
-    guard order != nil || self.name != nil else { throw .noReference(number: number, name: name) }
+    guard order != nil || self.name != nil else { throw .neither(name, number) }
     // Dot.none is no order's.
     dot = order.map { Dot(orderNumber: $0) ?? .none }
   }
@@ -30,10 +30,19 @@ struct OrderNaming: Sendable {
   func fits(_ order: AccountOrder, _ market: Market) -> Bool {
     order.isIn(market) && (name == nil || name == order.name)
   }
+
+  func fits(_ list: ListDetail) -> Bool { name == nil || name == list.name }
+}
+
+extension [OrderReference] {
+  var hasClientID: Bool { contains { if case .client = $0 { true } else { false } } }
 }
 
 /// A cancel as a client asks for it.
 struct CancelRequest: Sendable {
+  /// Each has other names for the parameters.
+  enum Target { case order, replacedOrder, list }
+
   let order: OrderNaming
   /// The cancel's own name; nil if its client gives it none.
   let name: String?
@@ -41,12 +50,14 @@ struct CancelRequest: Sendable {
   private let requiredStatus: String?
   let finalWithinMilliseconds: UInt64
 
-  /// - Parameter isReplacing: whether it is part of a cancel-replace, whose parameters have other names.
-  init(_ parameters: Parameters, isReplacing: Bool = false) throws(APIError) {
+  init(_ parameters: Parameters, of target: Target = .order) throws(APIError) {
     order =
-      try isReplacing
-      ? OrderNaming(parameters, number: "cancelOrderId", name: "cancelOrigClientOrderId") : OrderNaming(parameters)
-    let nameKey = isReplacing ? "cancelNewClientOrderId" : "newClientOrderId"
+      switch target {
+      case .order: try OrderNaming(parameters)
+      case .replacedOrder: try OrderNaming(parameters, number: "cancelOrderId", name: "cancelOrigClientOrderId")
+      case .list: try OrderNaming(parameters, number: "orderListId", name: "listClientOrderId")
+      }
+    let nameKey = target == .replacedOrder ? "cancelNewClientOrderId" : "newClientOrderId"
     name = try parameters.clientOrderID(nameKey).isNone ? nil : parameters[nameKey]
     requiredStatus = try parameters.word(
       "cancelRestrictions", ["ONLY_NEW": "NEW", "ONLY_PARTIALLY_FILLED": "PARTIALLY_FILLED"])

@@ -31,7 +31,9 @@ struct OrderPreview {
   private var wouldTrade: Bool {
     func reaches(_ ticks: Int64, _ other: Int64) -> Bool { order.side == .buy ? ticks >= other : ticks <= other }
     let last = conditions.lastTradeTicks
-    let enters = order.stopPriceTicks == 0 || last != 0 && reaches(last, order.stopPriceTicks)
+    let isReached =
+      order.protection.waitsForRise(order.side) ? last >= order.stopPriceTicks : last <= order.stopPriceTicks
+    let enters = !order.isStop || !order.protection.isTrailing && last != 0 && isReached
     return enters && bestTicks != 0 && (order.priceTicks == 0 || reaches(order.priceTicks, bestTicks))
   }
 
@@ -46,7 +48,7 @@ struct OrderPreview {
 }
 
 extension AccountUsage {
-  fileprivate func isAtCap(without ended: Int = 0) -> Bool {
+  func isAtCap(without ended: Int = 0) -> Bool {
     terms.openOrdersMax.map { max(0, openOrders - ended) >= $0 } ?? false
   }
 }

@@ -18,44 +18,15 @@ struct OrderRequest: Sendable {
   init(
     _ parameters: Parameters, _ market: Market, account: AccountID, nowMilliseconds now: UInt64
   ) throws(APIError) {
-    guard let side = try parameters.word("side", APINames.sides, else: .side) else { throw .missing("side") }
-    guard let kind = try parameters.word("type", APINames.kinds, else: .orderType) else { throw .missing("type") }
-    let hasPrice = kind.type == .limit || kind.type == .stopLimit
-    let hasStopPrice = kind.type == .stop || kind.type == .stopLimit
+    let (side, kind) = (try parameters.side("side"), try parameters.orderKind("type"))
     let quoteAmount = try parameters.quoteAmount(of: kind, market)
-    let timeInForce = try parameters.timeInForce(of: kind)
     let instrument = market.instrument
-    let quantity = try parameters.count("quantity", of: instrument.lot, isNeeded: quoteAmount == nil)
-    let price = try parameters.count("price", of: instrument.tick, isNeeded: hasPrice)
-    let stopPrice = try parameters.count("stopPrice", of: instrument.tick, isNeeded: hasStopPrice)
-    let isIceberg = parameters["icebergQty"] != nil
-    let display = try parameters.count("icebergQty", of: instrument.lot, isNeeded: isIceberg)
-    let expiry = try parameters.expiry(timeInForce, nowMilliseconds: now)
-    let prevention = try parameters.word(
-      "selfTradePreventionMode", APINames.selfTradePreventions, else: .selfTradeMode)
-    let clientOrderID = try parameters.clientOrderID("newClientOrderId")
-    responseType =
-      try parameters.word("newOrderRespType", APINames.responseTypes)
-      ?? (kind.type == .market || kind.type == .limit && !kind.postOnly ? .full : .ack)
-    finalWithinMilliseconds = try parameters.finalWithin()
-    acceptsTentative = parameters["finalWithin"] != nil
-    // The request is fresh by the machine's clock, and the cluster's time may be far ahead of that.
-    let oldest = now - min(now, UInt64(Parameters.windowMillisecondsMax))
-    let clientTime = try parameters.time("timestamp").map { min(max($0, oldest), now) } ?? now
-    let rests = hasPrice && (timeInForce == .goodTillCancel || timeInForce == .goodTillDate)
-    if isIceberg && !rests { throw .combination }
-
-    guard let price, let stopPrice else { throw .priceFilter }
-    guard let quantity, let display else { throw .lotSize }
-    // The book keeps sums of such values in 128 bits.
-    if price.multipliedFullWidth(by: quantity).high >= 1 << 32 { throw .notional }
-    if display > quantity { throw .icebergQuantity }
-    if isIceberg && (quantity - 1) / display >= Limits.icebergSlicesMax { throw .icebergParts }
-    order = Order(
-      instrument: market.dot, account: account, side: side, type: kind.type, timeInForce: timeInForce,
-      priceTicks: price, quantityLots: quantity, selfTradePrevention: prevention ?? .none, postOnly: kind.postOnly,
-      stopPriceTicks: stopPrice, displayLots: display, expiry: expiry, clientOrderID: clientOrderID,
-      clientTimeMilliseconds: clientTime)
+    let fields = try OrderFields(parameters, .plain, side, kind, instrument, hasQuantity: quoteAmount == nil)
+    let expiry = try parameters.expiry(fields.timeInForce, nowMilliseconds: now)
+    let common = try CommonOrderFields(parameters, nowMilliseconds: now)
+    responseType = common.responseType ?? (kind.type == .market || kind.type == .limit && !kind.postOnly ? .full : .ack)
+    (finalWithinMilliseconds, acceptsTentative) = (common.finalWithinMilliseconds, common.acceptsTentative)
+    order = try fields.order(in: market, of: account, common, expiry: expiry)
     guard let quoteAmount else { return }
     guard let value = instrument.quoteValue(of: quoteAmount), value > 0 else { throw .notional }
     order.quoteValue = value
@@ -101,25 +72,6 @@ extension Parameters {
     guard let text = self[name] else { return nil }
     guard kind.type == .market, self["quantity"] == nil else { throw .superfluous(name) }
     return try Decimal.amount(text, decimalsMax: market.moneyDecimals, name)
-  }
-
-  fileprivate func timeInForce(of kind: APINames.Kind) throws(APIError) -> TimeInForce {
-    let sent = try word("timeInForce", APINames.timesInForce, else: .timeInForce)
-    switch kind.type {
-    case .limit where kind.postOnly:
-      let timeInForce = sent ?? .goodTillCancel
-      guard timeInForce == .goodTillCancel || timeInForce == .goodTillDate else { throw .combination }
-      return timeInForce
-    case .limit, .stopLimit:
-      guard let sent else { throw .missing("timeInForce") }
-      return sent
-    case .market:
-      guard sent == nil || sent == .immediateOrCancel || sent == .fillOrKill else { throw .combination }
-      return sent ?? .goodTillCancel
-    case .stop:
-      guard sent == nil else { throw .superfluous("timeInForce") }
-      return .goodTillCancel
-    }
   }
 
   fileprivate func expiry(_ timeInForce: TimeInForce, nowMilliseconds now: UInt64) throws(APIError) -> Stamp {

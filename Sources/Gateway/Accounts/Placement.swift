@@ -24,20 +24,24 @@ final class Placement: Sendable {
   /// The order's state after its own entry, with the trades of that entry.
   /// - Returns: nil unless the entry is final and the book has taken the order.
   func answer(ifTakenBy completion: Submission.Completion) -> Answer? {
-    guard case .final(let entry, _) = completion, let state = entry.ownOrder, state.detail.rejectCause == nil else {
-      return nil
-    }
-    var trades: [AccountTrade] = []
-    for place in entry.events.indices where entry.events[place].order.dot == entry.entry {
-      if let trade = entry.events[place].trade, trade.order == entry.entry, !trade.isMaker { trades.append(trade) }
-    }
-    return answer(state, trades)
+    guard case .final(let entry, _, _) = completion, let state = entry.state(of: entry.entry),
+      state.detail.rejectCause == nil
+    else { return nil }
+    return answer(state, entry.trades(takenBy: entry.entry))
   }
 }
 
 extension AccountEntry {
-  /// The order that it places, as it leaves it.
-  var ownOrder: AccountOrder? {
-    events.indices.last { events[$0].order.dot == entry }.map { events[$0].order }
+  /// An order as the entry leaves it.
+  func state(of order: Dot) -> AccountOrder? {
+    events.indices.last { events[$0].order.dot == order }.map { events[$0].order }
+  }
+
+  func trades(takenBy order: Dot) -> [AccountTrade] {
+    var trades: [AccountTrade] = []
+    for place in events.indices where events[place].order.dot == order {
+      if let trade = events[place].trade, trade.order == order, !trade.isMaker { trades.append(trade) }
+    }
+    return trades
   }
 }

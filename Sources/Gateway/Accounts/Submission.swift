@@ -6,15 +6,18 @@ import RialtoClient
 final class Submission: FinalityWaiter, @unchecked Sendable {
   enum Completion: Sendable {
     /// Its entry is final. If it was sent before, an earlier entry may have done it.
-    case final(AccountEntry, wasSentBefore: Bool)
+    /// - Parameter lists: those that the entry has started or ended.
+    case final(AccountEntry, lists: [ListDetail], wasSentBefore: Bool)
     /// It is in the log, and was not final in time.
     case taken(Acceptance)
     case failed(APIError)
 
+    var lists: [ListDetail] { if case .final(_, let lists, _) = self { lists } else { [] } }
+
     /// - Throws: -1007 if the entry was not final in time; otherwise the reason of the failure.
     func finalEntry() throws(APIError) -> (AccountEntry, wasSentBefore: Bool) {
       switch self {
-      case .final(let entry, let wasSentBefore): (entry, wasSentBefore)
+      case .final(let entry, _, let wasSentBefore): (entry, wasSentBefore)
       case .taken: throw .timeout
       case .failed(let error): throw error
       }
@@ -22,6 +25,8 @@ final class Submission: FinalityWaiter, @unchecked Sendable {
   }
 
   let command: EngineCommand
+  /// If it places a list, `command` is the list's own entry.
+  private(set) var list: OrderList?
   /// The instrument that it concerns.
   let symbol: Symbol
   /// The client's name for a cancel, if it gave one.
@@ -38,6 +43,8 @@ final class Submission: FinalityWaiter, @unchecked Sendable {
   var number: UInt64 = 0
   /// The events received so far, if its entry arrives in parts.
   var events: [AccountEvent] = []
+  /// The lists that those events have started or ended.
+  var changedLists: [ListDetail] = []
   /// Its index in the `SubmissionSet` that has it.
   fileprivate var place: Int?
 
@@ -53,6 +60,13 @@ final class Submission: FinalityWaiter, @unchecked Sendable {
     self.waiter = waiter
   }
 
+  convenience init(
+    _ list: OrderList, _ symbol: Symbol, withinMilliseconds: UInt64, waiter: @escaping (Completion) -> Void
+  ) {
+    self.init(list.commands[list.orders.count], symbol, withinMilliseconds: withinMilliseconds, waiter: waiter)
+    self.list = list
+  }
+
   var isAwaited: Bool { waiter != nil }
 
   func noteRepeat() { wasSentBefore = true }
@@ -63,15 +77,19 @@ final class Submission: FinalityWaiter, @unchecked Sendable {
   /// Ends it with an error that says that nothing has happened, unless an earlier node may have taken it.
   func refuse(_ error: APIError) { end(.failed(wasSentBefore ? .timeout : error)) }
 
-  /// Nil if it places no order.
+  /// Of its order or list; nil if it places neither.
   var clientOrderID: ClientOrderID? {
-    if case .order(let order) = command { order.clientOrderID } else { nil }
+    if case .order(let order) = command { order.clientOrderID } else { list?.clientID }
   }
 
-  /// Nil if it places none, or is in no log yet.
-  var order: AccountOrder? {
-    guard case .order(let order) = command, let acceptance else { return nil }
-    return AccountOrder(tentative: order, acceptance, symbol)
+  /// The client order ids that a list's orders have.
+  var memberIDs: [ClientOrderID] { list?.orders.map(\.clientOrderID).filter { !$0.isNone } ?? [] }
+
+  /// The orders that it places; none while it is in no log.
+  var orders: [AccountOrder] {
+    guard let acceptance else { return [] }
+    if case .order(let order) = command { return [AccountOrder(tentative: order, acceptance, symbol)] }
+    return list?.tentativeOrders(acceptance, symbol) ?? []
   }
 }
 

@@ -2,8 +2,10 @@ import RialtoClient
 
 /// Something final that the followers of an account must learn.
 enum AccountNews {
-  /// - Parameter cancel: the entry's name, if it is a cancel.
-  case entry(AccountEntry, cancel: String)
+  /// - Parameters:
+  ///   - lists: those that it has started or ended.
+  ///   - cancel: the entry's name, if it is a cancel.
+  case entry(AccountEntry, lists: [ListDetail], cancel: String)
   case funds(FundsUpdate)
 }
 
@@ -13,6 +15,7 @@ extension Trading {
   func sessionForFollower(_ account: AccountID) async throws(APIError) -> AccountSession {
     try await requireCurrent()
     while true {
+      _ = try await sessionWithLists(account)
       let session = try await sessionWithBalances(account)
       try accounts.checkRoom(toFollow: session)
       guard let client = session.client, client.keepsMoney else { return session }
@@ -30,7 +33,7 @@ extension Trading {
   }
 
   private func knowsMarkets(of news: AccountNews) -> Bool {
-    guard case .entry(let entry, _) = news else { return true }
+    guard case .entry(let entry, _, _) = news else { return true }
     return entry.events.allSatisfy { catalog.markets[$0.order.instrumentName] != nil }
   }
 
@@ -45,7 +48,7 @@ extension Trading {
 
   private func report(_ news: AccountNews, in session: AccountSession) {
     switch news {
-    case .entry(let entry, let cancel): report(entry, cancel, in: session)
+    case .entry(let entry, let lists, let cancel): report(entry, lists, cancel, in: session)
     case .funds(let update): report(update, in: session)
     }
   }
@@ -63,11 +66,17 @@ extension Trading {
     session.publish(.position(balances, changed: update.stamp, sentMilliseconds: now))
   }
 
-  private func report(_ entry: AccountEntry, _ cancel: String, in session: AccountSession) {
+  private func report(_ entry: AccountEntry, _ lists: [ListDetail], _ cancel: String, in session: AccountSession) {
     notifyWatchers(of: session, entry)
     guard !session.followers.isEmpty else { return }
     var assets: [String] = []
     let now = catalog.milliseconds
+    func publishLists(done: Bool) {
+      for list in lists where list.isDone == done {
+        if let market = catalog.markets[list.instrument] { session.publish(list.event(market, sentMilliseconds: now)) }
+      }
+    }
+    publishLists(done: false)
     for event in entry.events where event.order.detail.rejectCause != .repeated {
       guard let market = catalog.markets[event.order.instrumentName] else { continue }
       let report = ExecutionReport(
@@ -76,6 +85,7 @@ extension Trading {
       if event.kind == .rejected || market.isFunded { continue }
       for asset in [market.base, market.quote] where !assets.contains(asset) { assets.append(asset) }
     }
+    publishLists(done: true)
     assets.removeAll(where: catalog.assets.inLedger.contains)
     if assets.isEmpty { return }
     session.publish(.position(credits(in: session, assets), changed: entry.stamp, sentMilliseconds: now))

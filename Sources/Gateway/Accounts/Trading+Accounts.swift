@@ -83,7 +83,9 @@ extension Trading {
     let market = try await marketData.market(call)
     let (account, asked) = (try call.signer(), try call.parameters.window(first: "orderId"))
     let due = try await awaitOrders(of: account)
-    let window = try await byTime(asked, of: account)
+    let window = try await byTime(asked, of: account, last: \.lastListed) { (client, dot) throws(ClientError) in
+      try await client.find(.dot(dot), isOpen: false).order?.detail.stamp
+    }
     let history = SymbolHistory(market, catalog.markets, for: call)
     let isByTime = try await client(of: account).features.contains(.ordersByTime)
     if !isByTime, asked.first > 0, asked.since > 0 {
@@ -120,12 +122,16 @@ extension Trading {
       + tentative.filter { !known.contains($0.dot) }.sorted { $0.isOlder(than: $1) }
   }
 
-  /// Turns `orderId` into a time.
+  /// Turns the id of an order, or of an order list, into a time.
   ///
   /// Numbers of orders ascend within one origin only, but clients use them as a cursor. So the number of one of the
   /// account's orders means "from that order on", and one more means "after it". A number may be both. Then the end of
   /// the last list decides, or else the earlier start counts, which skips nothing.
-  private func byTime(_ window: HistoryWindow, of account: AccountID) async throws(APIError) -> HistoryWindow {
+  /// - Parameter stampAtNode: nil if the account has nothing of that id.
+  func byTime(
+    _ window: HistoryWindow, of account: AccountID, last: KeyPath<AccountSession, Dot>,
+    stampAtNode: (RialtoClient, Dot) async throws(ClientError) -> Stamp?
+  ) async throws(APIError) -> HistoryWindow {
     guard window.first > 0 else { return window }
     let session = try await session(account)
     var starts: [Stamp] = []
@@ -133,13 +139,11 @@ extension Trading {
       guard let dot = Dot(orderNumber: window.first - step) else { continue }
       var stamp = session[.dot(dot)]?.detail.stamp
       if stamp == nil {
-        stamp = try await ask(account) { (client) throws(ClientError) in
-          try await client.find(.dot(dot), isOpen: false).order?.detail.stamp
-        }
+        stamp = try await ask(account) { (client) throws(ClientError) in try await stampAtNode(client, dot) }
       }
       guard let start = stamp.map({ Stamp($0.value + step) }) else { continue }
-      starts = dot == session.lastListed ? [start] : starts + [start]
-      if dot == session.lastListed { break }
+      starts = dot == session[keyPath: last] ? [start] : starts + [start]
+      if dot == session[keyPath: last] { break }
     }
     var byTime = window
     (byTime.start, byTime.since) = (max(starts.min() ?? .zero, Stamp(milliseconds: window.since)), 0)
@@ -186,7 +190,7 @@ extension AccountTrade {
       json["symbol"] = market.name
       json["id"] = number
       json["orderId"] = order.orderNumber
-      json["orderListId"] = -1
+      json.write(list: list)
       json["price"] = market.price(priceTicks)
       json["qty"] = market.quantity(quantityLots)
       json["quoteQty"] = market.money(value)

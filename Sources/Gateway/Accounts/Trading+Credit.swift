@@ -3,6 +3,9 @@ import RialtoClient
 /// The funds that an open order reserves: lots for a sell order, price × lots for a buy order.
 typealias Hold = (lots: UInt128, value: UInt128)
 
+/// - Precondition: both are of one side.
+func larger(_ one: Hold, _ other: Hold) -> Hold { one < other ? other : one }
+
 /// `--check-funds`: one gateway refuses orders of unfunded instruments that cost more than their account's credit.
 extension Trading {
   /// Counts the account's final trades, its open orders, and the orders that are on their way through this gateway. It
@@ -25,15 +28,29 @@ extension Trading {
       let all = asks.value(ofBest: before + UInt128(order.quantityLots))
       hold.value = all == BookSide.valueMax ? all : all - asks.value(ofBest: before)
     }
+    return covers(hold, of: order.side, market, beside: inFlight, in: session) ? hold : nil
+  }
+
+  /// The same for a list. Its held orders need nothing until they are released, and then nobody checks them.
+  func hold(for list: OrderList, _ market: Market, in session: AccountSession) -> Hold? {
+    let orders = list.tentativeOrders(Acceptance(dot: .none, stamp: .zero), market.instrument.symbol)
+    let hold = orders.reduce((0, 0)) { larger($0, $1.locked) }
+    let inFlight = session.ordersInFlight.filter { $0.clientOrderID != list.clientID }
+    return covers(hold, of: list.orders[0].side, market, beside: inFlight, in: session) ? hold : nil
+  }
+
+  private func covers(
+    _ hold: Hold, of side: Side, _ market: Market, beside inFlight: [Submission], in session: AccountSession
+  ) -> Bool {
     var held = AccountBook()
     for submission in inFlight { held.hold(submission.hold, of: .symbol(submission.symbol)) }
     held.hold(hold, of: .dot(market.dot))
-    let asset = order.side == .buy ? market.quote : market.base
+    let asset = side == .buy ? market.quote : market.base
     let costs = held.balances([asset], catalog.assets, catalog.markets, credit: 0)
-    guard let balance = credits(in: session, [asset]).first, let cost = costs.first else { return hold }
+    guard let balance = credits(in: session, [asset]).first, let cost = costs.first else { return true }
     let rest = balance.free - cost.locked
     // A market order into an empty book needs something to pay with, too.
-    return rest.isNegative || hold == (0, 0) && rest == .zero ? nil : hold
+    return !rest.isNegative && !(hold == (0, 0) && rest == .zero)
   }
 }
 

@@ -16,7 +16,7 @@ extension Trading {
     // In this order, the tentative state is never older than the final one.
     let final = try await detail(dot, level, account)
     let tentative = try await detail(dot, .tentative, account)
-    let market = try await marketData.market(of: order)
+    let market = try await marketData.market(order.instrumentName)
     return JSON.object { json in
       json["id"] = dot.description
       for (name, detail): (StaticString, OrderDetail?) in [("final", final), ("tentative", tentative)] {
@@ -76,6 +76,8 @@ extension AccountOrder {
     order.detail.reason = update.reason
     order.detail.openLots = update.openLots
     order.detail.filledLots = update.filledLots
+    // An update does not tell of a trigger or a release, but only an order in the book trades.
+    if update.filledLots > 0 { (order.detail.isHeld, order.detail.isWaiting) = (false, false) }
     order.detail.isFinal = update.flags.contains(.final)
     return order
   }
@@ -83,14 +85,23 @@ extension AccountOrder {
   fileprivate func writeState(_ market: Market, to json: inout JSON) {
     json["id"] = dot.description
     json["orderId"] = dot.orderNumber
+    json.write(list: detail.list)
     json["clientOrderId"] = name
     json["symbol"] = market.name
     json["side"] = APINames.word(detail.side)
-    json["type"] = APINames.word(detail.type, postOnly: detail.postOnly)
+    json["type"] = APINames.type(of: detail)
     json["price"] = market.price(detail.priceTicks)
     json["origQty"] = market.quantity(originalLots)
     json["origQuoteOrderQty"] = originalMoney(market)
     json["executedQty"] = market.quantity(detail.filledLots)
+    json["timeInForce"] = APINames.word(detail.timeInForce)
+    json["stopPrice"] = market.price(detail.stopPriceTicks)
+    json["icebergQty"] = market.quantity(detail.displayLots)
+    json["isWorking"] = !detail.isWaiting
+    json["selfTradePreventionMode"] = APINames.word(detail.selfTradePrevention)
+    if detail.expiry != .zero { json[time: "goodTillDate"] = detail.expiry.milliseconds }
+    writeTrail(to: &json)
+    writeListTerms(to: &json)
     json["status"] = status
     json["reason"] = reason
     json["final"] = detail.isFinal
@@ -101,6 +112,8 @@ extension AccountOrder {
     if detail.cancelCause == .delisted { return "DELISTED" }
     if detail.cancelCause == .frozen { return "FROZEN" }
     if detail.cancelCause == .cancelAfter { return "CANCEL_AFTER" }
+    if detail.cancelCause == .releaseUnfunded { return "RELEASE_UNFUNDED" }
+    if detail.cancelCause == .releaseRefused { return "RELEASE_REFUSED" }
     return detail.rejectCause?.word ?? ending.expiryReason
   }
 }

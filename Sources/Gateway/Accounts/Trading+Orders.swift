@@ -1,6 +1,6 @@
 import RialtoClient
 
-/// Placing, cancelling and querying orders.
+/// Placing and querying orders.
 extension Trading {
   // MARK: Placing
 
@@ -20,7 +20,7 @@ extension Trading {
     do throws(APIError) {
       try access.check(call)
       let request = try orderRequest(call, market)
-      try checkRoom(for: request.order, in: session)
+      try checkRoom(for: request.order.clientOrderID, in: session)
       let placement = try admit(request, market, session, counted: nil)
       let submission = Submission(
         .order(placement.order), market.instrument.symbol, withinMilliseconds: request.finalWithinMilliseconds
@@ -49,11 +49,13 @@ extension Trading {
   func orderRequest(_ call: Call, _ market: Market) throws(APIError) -> OrderRequest {
     var request = try OrderRequest(
       call.parameters, market, account: try call.signer(), nowMilliseconds: catalog.clock.nowMilliseconds)
-    // Derive the id from the signature, so that replaying the request at any node cannot place a second order.
-    if request.order.clientOrderID.isNone, let signature = access.signature(call.parameters) {
-      request.order.clientOrderID = ClientOrderID(signature.word0 | 1 << 63)
-    }
+    if request.order.clientOrderID.isNone { request.order.clientOrderID = clientID(signing: call) }
     return request
+  }
+
+  /// An id from the signature, so that replaying the request at any node places nothing twice. None with demo keys.
+  func clientID(signing call: Call) -> ClientOrderID {
+    access.signature(call.parameters).map { ClientOrderID($0.word0 | 1 << 63) } ?? .none
   }
 
   /// - Parameter counted: the account's orders in these ten seconds, if this one is among them already.
@@ -61,7 +63,7 @@ extension Trading {
     let (order, checksCredit) = (request.order, checksCredit(in: market))
     if checksCredit, order.type == .market { try await marketData.synchronizeBooks() }
     let session = checksCredit ? try await sessionWithBalances(order.account) : try await session(order.account)
-    try checkRoom(for: order, in: session)
+    try checkRoom(for: order.clientOrderID, in: session)
     let hold = checksCredit ? hold(for: order, market, in: session) : (0, 0)
     // An open order that is sent again has been paid for, and the book rejects any other one with its id.
     if hold == nil, session.book[.client(order.clientOrderID)] == nil {
@@ -74,15 +76,22 @@ extension Trading {
   }
 
   /// The ledger checks the orders of a funded instrument.
-  private func checksCredit(in market: Market) -> Bool { configuration.checksFunds && !market.isFunded }
+  func checksCredit(in market: Market) -> Bool { configuration.checksFunds && !market.isFunded }
 
-  private func checkRoom(for order: Order, in session: AccountSession) throws(APIError) {
+  func checkRoom(for id: ClientOrderID, in session: AccountSession) throws(APIError) {
     if let refusal = session.refusal { throw refusal }
     // An open order without an id goes by such a name.
-    if let dot = APINames.entry(named: order.clientOrderID),
-      session.book[.dot(dot)]?.detail.clientOrderID.isNone == true
-    {
+    if let dot = APINames.entry(named: id), session.book[.dot(dot)]?.detail.clientOrderID.isNone == true {
       throw .duplicate
+    }
+  }
+
+  /// Counts an order as the node will, which enforces the account's orders a second.
+  func countPace(in session: AccountSession) {
+    if let limit = access.accountLimits[session.account]?.ordersPerSecond,
+      session.pace.refusal(of: session.account, perSecond: limit, now: .now()) == nil
+    {
+      session.pace.count(perSecond: limit, now: .now())
     }
   }
 
@@ -91,12 +100,8 @@ extension Trading {
     _ request: OrderRequest, _ market: Market, _ session: AccountSession, counted: Int?
   ) throws(APIError) -> Placement {
     var order = request.order
-    let count = if let counted { counted } else { try access.countOrder(of: order.account) }
-    if let limit = access.accountLimits[order.account]?.ordersPerSecond,
-      session.pace.refusal(of: order.account, perSecond: limit, now: .now()) == nil
-    {
-      session.pace.count(perSecond: limit, now: .now())
-    }
+    let count = if let counted { counted } else { try access.countOrders(1, of: order.account) }
+    countPace(in: session)
     // With an id it can be sent again.
     if order.clientOrderID.isNone { order.clientOrderID = accounts.makeClientOrderID() }
     return Placement(order, of: request, in: market, orderCount: count)
@@ -107,8 +112,9 @@ extension Trading {
   ) async throws(APIError) -> Answer {
     if let answer = placement.answer(ifTakenBy: completion) { return answer }
     switch completion {
-    case .final(let entry, _):
-      let (original, trades) = try await original(repeatedBy: entry, session.account)
+    case .final(let entry, _, _):
+      guard let rejected = entry.state(of: entry.entry) else { throw .timeout }
+      let (original, trades) = try await original(repeatedBy: rejected, session.account)
       return placement.answer(original, trades)
     case .taken(let acceptance):
       guard placement.acceptsTentative else { throw .timeout }
@@ -151,10 +157,10 @@ extension Trading {
 
   /// The current state of the order that a rejected one repeats, and the trades that it made on arrival.
   /// - Throws: the reason of any other rejection.
-  private func original(
-    repeatedBy entry: AccountEntry, _ account: AccountID
+  func original(
+    repeatedBy order: AccountOrder, _ account: AccountID
   ) async throws(APIError) -> (AccountOrder, [AccountTrade]) {
-    guard let order = entry.ownOrder, let reason = order.detail.rejectCause else { throw .timeout }
+    guard let reason = order.detail.rejectCause else { throw .timeout }
     guard reason == .repeated else { throw await error(for: reason, of: order.detail) }
     // The order exists, so no error may say that nothing has happened.
     let first = try? await ask(account) { (client) throws(ClientError) in
@@ -181,49 +187,6 @@ extension Trading {
     let own = catalog.markets.namesake(of: market, with: order)
     guard naming.fits(order, own) else { throw .unknownOrder }
     return order.json(own, due: order.detail.stamp)
-  }
-
-  // MARK: Cancelling
-
-  func cancelOrder(_ call: Call) async throws(APIError) -> JSON {
-    let market = try await marketData.market(call)
-    return try await cancel(try CancelRequest(call.parameters), market, try call.signer())
-  }
-
-  func cancel(_ request: CancelRequest, _ market: Market, _ account: AccountID) async throws(APIError) -> JSON {
-    guard let order = try await find(request.order.references, of: account, isOpen: true),
-      request.order.fits(order, market), !order.detail.status.isTerminal
-    else { throw .unknownToCancel }
-    guard request.allows(order) else { throw .cancelRestricted }
-    let cancel = Cancel(account: account, target: .dot(order.dot), targetStamp: order.detail.stamp)
-    let completion = await submit(
-      .cancel(cancel), market, name: request.name, within: request.finalWithinMilliseconds, try session(account))
-    let (entry, wasSentBefore) = try completion.finalEntry()
-    let name = request.name ?? APINames.name(of: entry.entry)
-    if let end = entry.events.last(where: { $0.order.dot == order.dot && $0.kind == .cancelled }) {
-      return end.order.cancelled(market, by: name)
-    }
-    guard wasSentBefore else { throw .unknownToCancel }
-    // The cancel that was lost may have done it.
-    guard let end = try? await find([.dot(order.dot)], of: account) else { throw .timeout }
-    guard end.detail.cancelCause == .requested else { throw .unknownToCancel }
-    return end.cancelled(market, by: name)
-  }
-
-  func cancelOpenOrders(_ call: Call) async throws(APIError) -> JSON {
-    let market = try await marketData.market(call)
-    let within = try call.parameters.finalWithin()
-    let account = try call.signer()
-    try access.refuseReplay(call.parameters, of: account)
-    let all = CancelAll(account: account, instrument: market.dot)
-    let completion = await submit(.cancelAll(all), market, within: within, try await session(account))
-    let (entry, wasSentBefore) = try completion.finalEntry()
-    // A cancel-after that was due ends the orders of other instruments, too.
-    let ended = entry.events.filter { $0.kind == .cancelled && $0.order.isIn(market) }.map(\.order)
-    // An earlier attempt whose answer was lost may have cancelled them.
-    if ended.isEmpty { throw wasSentBefore ? .timeout : .unknownToCancel }
-    let name = APINames.name(of: entry.entry)
-    return .array(ended.sorted { $0.isOlder(than: $1) }.map { $0.cancelled(market, by: name) })
   }
 }
 

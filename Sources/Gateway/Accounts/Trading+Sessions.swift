@@ -78,34 +78,49 @@ extension Trading {
   func find(
     _ references: [OrderReference], of account: AccountID, isOpen: Bool = false
   ) async throws(APIError) -> AccountOrder? {
-    let end = Uptime.milliseconds + Self.searchMilliseconds
     // A client places an order again if its client order id is unknown.
-    let needsMajority = !isOpen && references.contains { if case .client = $0 { true } else { false } }
+    let (order, lack) = try await search(
+      references, of: account, needsMajority: !isOpen && references.hasClientID, findsTentative: true
+    ) { session, reference in
+      session[reference]
+    } atNode: { (client, reference) throws(ClientError) in
+      try await client.find(reference, isOpen: isOpen)
+    }
+    if let lack { throw .unknownOrder(because: lack) }
+    return order
+  }
+
+  /// Looks for an order or a list until it is found, or a current node has said that there is none.
+  /// - Parameter findsTentative: whether `atNode` also finds what is not final yet.
+  /// - Returns: without a find, what history the node lacks, if any.
+  func search<Found: Sendable>(
+    _ references: [OrderReference], of account: AccountID, needsMajority: Bool, findsTentative: Bool,
+    inSession: (AccountSession, OrderReference) -> Found?,
+    atNode: (RialtoClient, OrderReference) async throws(ClientError) -> (Found?, String?)
+  ) async throws(APIError) -> (found: Found?, lack: String?) {
+    let end = Uptime.milliseconds + Self.searchMilliseconds
     var isConfirmed = false
     while !references.isEmpty {
       let session = try await session(account)
-      if let order = references.lazy.compactMap({ session[$0] }).first { return order }
+      for reference in references { if let found = inSession(session, reference) { return (found, nil) } }
       var lack: String?
       for reference in references {
-        let found = try await ask(account) { (client) throws(ClientError) in
-          try await client.find(reference, isOpen: isOpen)
+        let (found, missing) = try await ask(account) { (client) throws(ClientError) in
+          try await atNode(client, reference)
         }
-        if let order = found.order { return order }
-        lack = lack ?? found.lack
+        if let found { return (found, nil) }
+        lack = lack ?? missing
       }
       guard exchange(&isConfirmed, with: true) else {
         if needsMajority { try await requireMajority(for: account) } else { try await requireCurrent() }
         continue
       }
       // Every writer has promised since the question came, so this node holds all that they had accepted.
-      let isCertain = needsMajority && session.client?.features.contains(.freshness) == true
-      guard !isCertain, Uptime.milliseconds < end else {
-        if let lack { throw .unknownOrder(because: lack) }
-        break
-      }
+      let isCertain = needsMajority && findsTentative && session.client?.features.contains(.freshness) == true
+      guard !isCertain, Uptime.milliseconds < end else { return (nil, lack) }
       try? await Task.sleep(for: .milliseconds(Self.searchPauseMilliseconds))
     }
-    return nil
+    return (nil, nil)
   }
 
   // MARK: Sending

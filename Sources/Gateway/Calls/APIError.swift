@@ -52,18 +52,21 @@ extension APIError {
   static let orderCap = APIError(400, -1013, "Filter failure: EXCHANGE_MAX_NUM_ORDERS")
   static let unbackedOrders = APIError(400, -1013, "Filter failure: EXCHANGE_MAX_NUM_ALGO_ORDERS")
   static let icebergParts = APIError(400, -1013, "Filter failure: ICEBERG_PARTS")
+  static let trailingDelta = APIError(400, -1013, "Filter failure: TRAILING_DELTA")
   static let selfTradeMode = APIError(
     400, -1013, "This symbol does not allow the specified self-trade prevention mode.")
   static let combination = APIError(400, -1014, "Unsupported order combination.")
   static let duplicate = APIError(400, -2010, "Duplicate order sent.")
   static let wouldTrade = APIError(400, -2010, "Order would immediately match and take.")
   static let icebergQuantity = APIError(400, -2010, "IcebergQty exceeds QTY.")
+  static let legPrices = APIError(400, -2010, "The relationship of the prices for the orders is not correct.")
   static let funds = APIError(400, -2010, "Account has insufficient balance for requested action.")
   static let frozen = APIError(400, -2010, "This action is disabled on this account.")
   static let marketClosed = APIError(400, -2010, "Market is closed.")
   static let unknownToCancel = APIError(400, -2011, "Unknown order sent.")
   static let cancelRestricted = APIError(400, -2011, "Order was not canceled due to cancel restrictions.")
   static let unknownOrder = APIError(400, -2013, "Order does not exist.")
+  static let unknownList = APIError(400, -2018, "Order list does not exist.")
   static let late = APIError(400, -1021, "Timestamp for this request is outside of the recvWindow.")
   static let early = APIError(400, -1021, "Timestamp for this request was 1000ms ahead of the server's time.")
   static let signature = APIError(400, -1022, "Signature for this request is not valid.")
@@ -85,8 +88,8 @@ extension APIError {
     APIError(400, -1102, "Mandatory parameter '\(name)' was not sent, was empty/null, or malformed.")
   }
   static func empty(_ name: String) -> APIError { APIError(400, -1105, "Parameter '\(name)' was empty.") }
-  static func noReference(number: String, name: String) -> APIError {
-    APIError(400, -1102, "Param '\(name)' or '\(number)' must be sent, but both were empty/null!")
+  static func neither(_ one: String, _ other: String) -> APIError {
+    APIError(400, -1102, "Param '\(one)' or '\(other)' must be sent, but both were empty/null!")
   }
   static func illegal(_ name: String, range: String) -> APIError {
     APIError(400, -1100, "Illegal characters found in parameter '\(name)'; legal range is '\(range)'.")

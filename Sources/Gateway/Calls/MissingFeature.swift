@@ -10,9 +10,7 @@ struct MissingFeature: Sendable {
   }
 
   private static let all = [
-    MissingFeature(
-      "order lists", paths: ["order/oco", "orderList", "allOrderList", "openOrderList"],
-      methods: ["orderList.", "allOrderLists", "openOrderLists."]),
+    MissingFeature("OPO or OPOCO lists", paths: ["orderList/opo"], methods: ["orderList.place.opo"]),
     MissingFeature("smart order routing", paths: ["sor/", "myAllocations"], methods: ["sor.", "myAllocations"]),
     MissingFeature("block trades", paths: ["historicalBlockTrades"], methods: ["blockTrades."]),
     MissingFeature(

@@ -7,6 +7,7 @@ enum Operation: Int, CaseIterable, Sendable {
   case executionRules, referencePrice
   case tradeFee, systemStatus, delistSchedule, accountStatus, keyRestrictions
   case placeOrder, testOrder, order, cancelOrder, openOrders, cancelOpenOrders, allOrders, cancelReplace, amendOrder
+  case placeOCO, placeDeprecatedOCO, placeOTO, placeOTOCO, orderList, cancelList, openLists, allLists
   case account, accountTrades, commission, orderLimit, accountFilters, customer, changeCustomer, customerOrders
   case deposits, withdrawals, fiatOrders, statement
   case createListenKey, renewListenKey, endListenKey, keys, addKey, removeKey
@@ -43,10 +44,7 @@ enum Operation: Int, CaseIterable, Sendable {
     static let namedOrder = ["symbol", "orderId", "origClientOrderId"]
     static let terms = ["symbol", "makerFee", "takerFee", "minNotional"]
     static let tradingTerms = ["priceStep", "quantityStep", "priceBand"] + PriceBound.allCases.map { "\($0.apiName)" }
-    static let newOrder = [
-      "symbol", "side", "type", "timeInForce", "quantity", "quoteOrderQty", "price", "stopPrice", "icebergQty",
-      "newClientOrderId", "newOrderRespType", "selfTradePreventionMode", "goodTillDate", "finalWithin",
-    ]
+    static let newOrder = OrderFields.Names.plain.all + CommonOrderFields.names + ["quoteOrderQty", "goodTillDate"]
 
     let request: String
     let name: String?
@@ -115,6 +113,19 @@ enum Operation: Int, CaseIterable, Sendable {
       Route(
         "PUT /api/v3/order/amend/keepPriority", "order.amend.keepPriority", .orders,
         Route.namedOrder + ["newQty", "newClientOrderId", "finalWithin"])
+    case .placeOCO: Route("POST /api/v3/orderList/oco", "orderList.place.oco", .orders, ListForm.oco.parameters)
+    case .placeDeprecatedOCO:
+      Route("POST /api/v3/order/oco", "orderList.place", .orders, ListForm.deprecatedOCO.parameters)
+    case .placeOTO: Route("POST /api/v3/orderList/oto", "orderList.place.oto", .orders, ListForm.oto.parameters)
+    case .placeOTOCO: Route("POST /api/v3/orderList/otoco", "orderList.place.otoco", .orders, ListForm.otoco.parameters)
+    case .orderList: Route("GET /api/v3/orderList", "orderList.status", .read, ["orderListId", "origClientOrderId"])
+    case .cancelList:
+      Route(
+        "DELETE /api/v3/orderList", "orderList.cancel", .orders,
+        ["symbol", "orderListId", "listClientOrderId", "newClientOrderId", "finalWithin"])
+    case .openLists: Route("GET /api/v3/openOrderList", "openOrderLists.status", .read)
+    case .allLists:
+      Route("GET /api/v3/allOrderList", "allOrderLists", .read, ["fromId", "startTime", "endTime", "limit"])
     case .account: Route("GET /api/v3/account", "account.status", .read, ["omitZeroBalances"])
     case .accountTrades: Route("GET /api/v3/myTrades", "myTrades", .read, Route.rows + ["orderId", "fromId"])
     case .commission: Route("GET /api/v3/account/commission", "account.commission", .read, ["symbol"])
@@ -183,7 +194,8 @@ enum Operation: Int, CaseIterable, Sendable {
   /// Method and path.
   var request: String { Self.routes[rawValue].request }
   var parameters: Set<String> { Self.routes[rawValue].parameters }
-  var placesOrder: Bool { self == .placeOrder || self == .cancelReplace }
+  var placesOrder: Bool { self == .placeOrder || self == .cancelReplace || placesList }
+  var placesList: Bool { self == .placeOCO || self == .placeDeprecatedOCO || self == .placeOTO || self == .placeOTOCO }
 
   /// Refuses parameters that the operation does not take, before it has any effect.
   ///

@@ -14,13 +14,15 @@ extension Market {
       json["quoteAssetPrecision"] = moneyDecimals
       json["baseCommissionPrecision"] = commissionDecimals(quantityDecimals)
       json["quoteCommissionPrecision"] = commissionDecimals(moneyDecimals)
-      json.literal("orderTypes", #"["LIMIT","LIMIT_MAKER","MARKET","STOP_LOSS","STOP_LOSS_LIMIT"]"#)
+      json.literal(
+        "orderTypes",
+        #"["LIMIT","LIMIT_MAKER","MARKET","STOP_LOSS","STOP_LOSS_LIMIT","TAKE_PROFIT","TAKE_PROFIT_LIMIT"]"#)
       json["icebergAllowed"] = true
-      json["ocoAllowed"] = false
-      json["otoAllowed"] = false
+      json["ocoAllowed"] = true
+      json["otoAllowed"] = true
       json["opoAllowed"] = false
       json["quoteOrderQtyMarketAllowed"] = true
-      json["allowTrailingStop"] = false
+      json["allowTrailingStop"] = true
       json["cancelReplaceAllowed"] = true
       json["amendAllowed"] = true
       json["pegInstructionsAllowed"] = false
@@ -72,6 +74,14 @@ extension Market {
       $0["limit"] = 1_000
     }
     terms.bands.writeFilter(to: &json)
+    json.element {
+      let range = Protection.trailingBasisPointsRange
+      $0["filterType"] = "TRAILING_DELTA"
+      $0["minTrailingAboveDelta"] = range.lowerBound
+      $0["maxTrailingAboveDelta"] = range.upperBound
+      $0["minTrailingBelowDelta"] = range.lowerBound
+      $0["maxTrailingBelowDelta"] = range.upperBound
+    }
   }
 
   /// Lowers a maximum to 10^13. Some bots drop an instrument whose maxima overflow their fixed-point numbers.

@@ -9,9 +9,9 @@ extension MarketData {
   func market(_ call: Call) async throws(APIError) -> Market { try await market(try call.parameters.text("symbol")) }
 
   /// The market of an instrument, which may have been defined a moment ago.
-  func market(of order: AccountOrder) async throws(APIError) -> Market {
-    if catalog.markets[order.instrumentName] == nil { try await synchronize(withInstruments: true) }
-    guard let known = catalog.markets[order.instrumentName] else { throw .symbol }
+  func market(_ instrument: InstrumentName) async throws(APIError) -> Market {
+    if catalog.markets[instrument] == nil { try await synchronize(withInstruments: true) }
+    guard let known = catalog.markets[instrument] else { throw .symbol }
     return known
   }
 

@@ -1,0 +1,172 @@
+import RialtoClient
+
+/// A list and its orders, as the request that placed it finds them.
+struct PlacedList: Sendable {
+  /// An order with the trades that it made on arrival.
+  typealias Report = (order: AccountOrder, trades: [AccountTrade])
+
+  var list: ListDetail
+  var reports: [Report]
+  /// As `Answer.orderCount`.
+  var orderCount: Int?
+
+  var isFinal: Bool { reports.allSatisfy(\.order.detail.isFinal) }
+
+  fileprivate init(_ reports: [Report], clientID: ClientOrderID, orderCount: Int?) throws(APIError) {
+    // The id belongs to an order that is in no list.
+    guard let list = ListDetail(orders: reports.map(\.order), clientID: clientID) else { throw .duplicate }
+    (self.list, self.reports, self.orderCount) = (list, reports, orderCount)
+  }
+}
+
+/// Placing and finding lists, whichever protocol asks.
+extension Trading {
+  // MARK: Placing
+
+  /// Places a list, or finds the first one with its client id.
+  func place(_ request: ListRequest, _ market: Market) async throws(APIError) -> PlacedList {
+    var list = request.list
+    let (account, checksCredit) = (list.orders[0].account, checksCredit(in: market))
+    let session = checksCredit ? try await sessionWithBalances(account) : try await session(account)
+    for id in list.orders.map(\.clientOrderID) + [list.clientID] { try checkRoom(for: id, in: session) }
+    let hold = checksCredit ? hold(for: list, market, in: session) : (0, 0)
+    if hold == nil, session.book.lists[.client(list.clientID)] == nil {
+      // A list that the account cannot pay for is never sent, but it may repeat one that has ended.
+      guard let first = try await first(repeatedBy: list, market) else { throw .funds }
+      let placed = try PlacedList(first, clientID: list.clientID, orderCount: nil)
+      guard placed.isFinal || request.acceptsTentative else { throw .timeout }
+      return placed
+    }
+    let count = try access.countOrders(list.orders.count, of: account)
+    for _ in list.orders { countPace(in: session) }
+    // With an id it can be sent again.
+    if list.clientID.isNone { list.clientID = accounts.makeClientOrderID() }
+    let completion = await withCheckedContinuation { waiter in
+      let submission = Submission(list, market.instrument.symbol, withinMilliseconds: request.finalWithinMilliseconds) {
+        waiter.resume(returning: $0)
+      }
+      submission.hold = hold ?? (0, 0)
+      session.send(submission)
+    }
+    let reports: [PlacedList.Report]
+    switch completion {
+    case .final(let entry, _, _): reports = try await self.reports(of: list, in: entry)
+    case .taken(let acceptance):
+      guard request.acceptsTentative else { throw .timeout }
+      let first = try await first(repeatedBy: request.list, market)
+      reports = first ?? list.tentativeOrders(acceptance, market.instrument.symbol).map { ($0, []) }
+    case .failed(let error): throw error
+    }
+    return try PlacedList(reports, clientID: list.clientID, orderCount: count)
+  }
+
+  /// The orders as the list's entry leaves them; or those of the first list, if this one repeats it.
+  /// - Throws: the reason of any other rejection.
+  private func reports(of list: OrderList, in entry: AccountEntry) async throws(APIError) -> [PlacedList.Report] {
+    var reports: [PlacedList.Report] = []
+    for dot in list.kind.roles.map({ $0.order(of: entry.entry) }) {
+      guard let order = entry.state(of: dot) else { throw .timeout }
+      if order.detail.rejectCause == .tooManyOrders { throw await error(forCrowding: list) }
+      reports.append(
+        order.detail.rejectCause == nil
+          ? (order, entry.trades(takenBy: dot)) : try await original(repeatedBy: order, order.detail.account))
+    }
+    return reports
+  }
+
+  /// The book has one reason for the cap and for the share of unbacked orders. The API has a filter for each.
+  private func error(forCrowding list: OrderList) async -> APIError {
+    guard let usage = try? await conditions(of: list.orders[0].account).usage else { return .orderCap }
+    return usage.isAtCap(without: 1 - list.orders.count) ? .orderCap : .unbackedOrders
+  }
+
+  /// The orders of the list that has this one's client id, as far as that is known before the book has said so.
+  /// - Throws: -2010 if they have other terms.
+  private func first(repeatedBy list: OrderList, _ market: Market) async throws(APIError) -> [PlacedList.Report]? {
+    let account = list.orders[0].account
+    guard !list.clientID.isNone, let first = await first(listNamed: list.clientID, of: account) else { return nil }
+    let asked = list.tentativeOrders(Acceptance(dot: first.dot, stamp: .zero), market.instrument.symbol)
+    guard first.kind == list.kind else { throw .duplicate }
+    var reports: [PlacedList.Report] = []
+    for order in asked {
+      let final = try? await ask(account) { (client) throws(ClientError) in
+        try await client.finalOrder(.dot(order.dot))
+      }
+      // The list exists, so no error may say that nothing has happened.
+      guard let known = final?.order ?? accounts.all[account]?[.dot(order.dot)] else { throw .timeout }
+      guard known.hasTerms(of: order) else { throw .duplicate }
+      reports.append((known, final?.trades ?? []))
+    }
+    return reports
+  }
+
+  private func first(listNamed id: ClientOrderID, of account: AccountID) async -> ListDetail? {
+    if let open = accounts.all[account]?.book.lists[.client(id)] { return open }
+    let ended = try? await ask(account) { (client) throws(ClientError) in try await client.list(.client(id)) }
+    if let ended, ended.stamp.milliseconds + Limits.clientOrderIDWindowMilliseconds > catalog.milliseconds {
+      return ended
+    }
+    return accounts.all[account]?.list(.client(id))
+  }
+
+  // MARK: Finding
+
+  /// An account's session, once it has asked for the names of ended orders in open lists.
+  ///
+  /// If the node cannot tell them, such an order goes by its dot. That is better than a cancel that fails.
+  func sessionWithLists(_ account: AccountID) async throws(APIError) -> AccountSession {
+    let session = try await session(account)
+    if session.book.lists.isComplete { return session }
+    if let lists = try? await session.client?.openLists() { session.complete(lists) }
+    return try await self.session(account)
+  }
+
+  /// A list that is open, or that is not final yet. The node's answer may also be a list that is done.
+  /// - Parameter references: its possible names, the likeliest first.
+  func findOpenList(_ references: [OrderReference], of account: AccountID) async throws(APIError) -> ListDetail? {
+    try await search(references, of: account, needsMajority: false, findsTentative: false) { session, reference in
+      session.list(reference)
+    } atNode: { (client, reference) throws(ClientError) in
+      do throws(ClientError) {
+        return (try await client.list(reference), nil)
+      } catch {
+        guard error.refusalCode == .notFound || error.refusalCode == .busy else { throw error }
+        return (nil, nil)
+      }
+    }.found
+  }
+
+  /// A final list, open or done.
+  /// - Throws: -2018 if there is none; -1007 if it is overdue, so that the book may still refuse it.
+  func finalList(_ references: [OrderReference], of account: AccountID) async throws(APIError) -> ListDetail {
+    _ = try await awaitOrders(of: account)
+    let (list, lack): (ListDetail?, String?) = try await search(
+      references, of: account, needsMajority: references.hasClientID, findsTentative: false
+    ) { _, _ in
+      nil
+    } atNode: { (client, reference) throws(ClientError) in
+      do throws(ClientError) {
+        return (try await client.list(reference), nil)
+      } catch {
+        guard case .requestRefused(let refusal) = error, refusal.code == .notFound else { throw error }
+        return (nil, refusal.text)
+      }
+    }
+    if let list { return list }
+    if references.contains(where: { accounts.all[account]?.list($0) != nil }) { throw .timeout }
+    throw lack.map { .unknownList(because: $0) } ?? .unknownList
+  }
+}
+
+extension OrderList {
+  /// Its orders before they are final.
+  /// - Parameter acceptance: of the list's own entry.
+  func tentativeOrders(_ acceptance: Acceptance, _ symbol: Symbol) -> [AccountOrder] {
+    zip(orders, kind.roles).map { order, role in
+      var order = AccountOrder(
+        tentative: order, Acceptance(dot: role.order(of: acceptance.dot), stamp: acceptance.stamp), symbol)
+      order.detail.listClientID = clientID
+      return order
+    }
+  }
+}
