@@ -27,7 +27,7 @@ extension EngineCommand {
   var isLoggedOnce: Bool {
     switch self {
     case .transfer, .change, .cancelAfter, .rememberIDs, .account: true
-    case .instrument, .order, .cancel, .amend, .cancelAll, .tick, .adoptRules: false
+    case .instrument, .order, .cancel, .amend, .cancelAll, .tick, .adoptRules, .list: false
     }
   }
 }

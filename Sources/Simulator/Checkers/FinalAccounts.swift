@@ -66,7 +66,7 @@ struct FinalAccounts {
     case .amended(let dot, _, let ticks, let lots, _): set(dot, lots: lots, ticks: ticks)
     case .filled(let fill): return settle(fill) ?? overdraft()
     case .instrumentDefined, .done: carryOut(item)
-    case .waiting, .triggered, .rested, .refreshed, .rejected: break
+    case .waiting, .triggered, .rested, .refreshed, .rejected, .tracking, .held, .released: break
     }
     return nil
   }

@@ -52,7 +52,7 @@ struct ReportsChecker: Checker {
     for entry in entries {
       switch entry.command {
       case .order, .transfer, .change, .cancelAfter, .rememberIDs, .account: break
-      case .instrument, .cancel, .amend, .cancelAll, .tick, .adoptRules: continue
+      case .instrument, .cancel, .amend, .cancelAll, .tick, .adoptRules, .list: continue
       }
       if node.damage == nil, !node.forkedOrigins.contains(entry.dot.origin) {
         followed[node.index].append(entry.dot)

@@ -243,6 +243,9 @@ extension ScenarioRecorder: Checker {
     case .accepted, .waiting, .rested, .refreshed, .instrumentDefined, .done: nil
     case .sized(_, let lots): "sized to \(lots)"
     case .triggered(let order): "triggers \(name(order))"
+    case .tracking(let order): "\(name(order)) tracks"
+    case .held(let order): "holds \(name(order))"
+    case .released(let order): "releases \(name(order))"
     case .filled(let fill):
       "trade \(fill.quantityLots) @ \(fill.priceTicks)" + (fill.taker == dot ? "" : " of \(name(fill.taker))")
         + " with \(name(fill.maker))"
