@@ -49,6 +49,8 @@ struct Clients {
   var funds: ClientFunds?
   /// Nil in a run without controls.
   var venueOperator: VenueOperator?
+  /// Nil in a run without protective orders.
+  var protective: ProtectiveTraders?
   /// How often each command that is logged once has reached a node and was not refused. Looked up only.
   private(set) var requestsByCommand: [EngineCommand: Int] = [:]
   private var nextID: UInt64 = 1
@@ -74,6 +76,7 @@ struct Clients {
   mutating func wasTold(_ entries: [Acknowledged], client: Int) {
     for entry in entries {
       newest[client] = max(newest[client], entry.stamp)
+      protective?.wasTold(entry)
       guard case .order(let order) = entry.command else { continue }
       taken.append((order.account, entry.dot, entry.stamp))
     }
@@ -151,7 +154,20 @@ struct Clients {
         extras.append(add([.cancel(cancel)], client: client, node: other(home), isRepeatable: true))
       }
     }
+    extras += protect(profile, client: client, home: home, clientTimeMilliseconds)
     return [add(commands, client: client, node: home, isRepeatable: isRepeatable)] + extras
+  }
+
+  /// The submissions of the protective traders: about one for three ordinary commands.
+  private mutating func protect(_ profile: SimulationProfile, client: Int, home: Int, _ now: UInt64) -> [Int] {
+    var added: [Int] = []
+    for _ in 0..<(profile.burstCommands + 2) / 3 {
+      for request in protective?.next(nowMilliseconds: now) ?? [] {
+        let node = (home + request.node) % nodes
+        added.append(add(request.commands, client: client, node: node, isRepeatable: request.isRepeatable))
+      }
+    }
+    return added
   }
 
   /// Another node than this one, if there is one.

@@ -161,6 +161,20 @@ package enum Defect: Sendable {
   /// Fills at any price.
   case ignoresFillBand
 
+  // Lists and trailing stops
+  /// Does not end the other leg of an OCO.
+  case keepsOtherLeg
+  /// The leg that survives does not take over the lock of the pair.
+  case dropsLegLock
+  /// Places a resent list again.
+  case repeatsLists
+  /// A cancel ends only the order that it names.
+  case cancelsOneOfList
+  /// A rollback keeps an extreme that an undone trade has moved.
+  case undoKeepsExtreme
+  /// Releases held orders although their working order was not filled.
+  case releasesUnfilled
+
   // Shares
   /// Forgets every name that the shared room drops.
   case keepsNoOwnNames
@@ -324,6 +338,13 @@ package enum Defect: Sendable {
     case .exceedsCap: return [.orderCap: yes]
     case .overpaysRebates: return [.rebate: no]
     case .ignoresFillBand: return [.fillBand: no]
+
+    case .keepsOtherLeg: return [.otherLeg: no]
+    case .dropsLegLock: return [.legLock: no]
+    case .repeatsLists: return [.listID: no]
+    case .cancelsOneOfList: return [.listCancel: no]
+    case .undoKeepsExtreme: return [.extremeUndo: no]
+    case .releasesUnfilled: return [.release: no]
 
     case .noScrub: return [.scrub: no]
     case .servesWhileRebuilding: return [.serving: yes]

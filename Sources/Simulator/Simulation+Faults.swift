@@ -78,6 +78,7 @@ extension Simulation {
     case .flippedBook, .skippedFill: guard damage(node, fault) else { return }
     case .equivocation: guard equivocate(node) else { return }
     case .falseAttestation: guard lie(node) else { return }
+    case .restore: guard restore(fault) else { return }
     case .wipedDisk:
       guard mayLoseDisk(fault.node) else { return }
       end(node, "killed, its disk wiped")

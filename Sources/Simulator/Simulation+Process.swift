@@ -120,9 +120,7 @@ extension Simulation {
     end(node, reason, isOut: !node.isLiar)
     guard node.isLiar else { return }
     // The operator has found the process that misused the key, and restarts it with an empty disk.
-    let wipe = Fault(kind: .wipedDisk, at: now, microseconds: 0, node: node.index, detail: 0)
-    for index in checkers.indices { checkers[index].faultBegan(wipe, self) }
-    node.wipeDisk()
+    wipe(node)
     node.isLiar = false
     schedule(.start(node: node.index), after: 1_000_000)
   }

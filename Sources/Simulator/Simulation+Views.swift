@@ -56,7 +56,8 @@ struct WorldViews {
 
   private mutating func grow() {
     for origin in newest.origins[machines.count...] {
-      guard let machine = keys.firstIndex(of: origin.publicKey) else {
+      // An origin that a restore has skipped never writes, so any machine will do.
+      guard let machine = origin.isSkipped ? 0 : keys.firstIndex(of: origin.publicKey) else {
         preconditionFailure("every origin has a machine")
       }
       machines.append(machine)

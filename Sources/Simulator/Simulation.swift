@@ -37,6 +37,7 @@ package final class Simulation {
   var hostility: Hostility?
   var views: WorldViews
   var history: FinalHistory
+  var moments = ProtectionMoments()
   let defect: Defect?
   var checkers: [any Checker]
   /// Places of the checkers that hear every message.
@@ -81,6 +82,7 @@ package final class Simulation {
     clients = Clients(
       seed: generator.next(), accounts: profile.clients, nodes: profile.nodes, hasFunds: profile.hasFunds)
     if profile.hasControls { clients.venueOperator = VenueOperator(seed: seed, accounts: profile.clients) }
+    if profile.hasProtection { clients.protective = ProtectiveTraders(seed: seed, accounts: profile.clients) }
     hostility = profile.isHostile ? Hostility(seed: seed) : nil
     acknowledged = Array(repeating: [], count: count)
     for index in 0..<count {
@@ -319,6 +321,7 @@ package final class Simulation {
 
   func reported(_ reports: [OrderReport], _ node: SimulatedNode) {
     if let damage = node.damage, damage.foundAt == nil { return }
+    if profile.hasProtection { moments.corrected += reports.filter(\.isCorrection).map(\.entry) }
     check(node) { $0.reported(reports, node, self) }
   }
 
@@ -331,6 +334,7 @@ package final class Simulation {
       check(node) { $0.finalised(entry, node, self) }
       clients.funds?.saw(entry)
       clients.venueOperator?.saw(entry)
+      clients.protective?.saw(entry)
       hostility?.saw(entry)
     }
     if violation == nil { recorder?.finalised(run, node) }

@@ -58,6 +58,8 @@ package enum FaultKind: String, CaseIterable, Sendable {
   case equivocation
   /// A member attests another book than it has.
   case falseAttestation = "false-attestation"
+  /// All processes are killed, and all disks but one are lost. A new cluster is founded on that one.
+  case restore
 
   /// Whether it is in force until something ends it. The others happen at once.
   var lasts: Bool {
@@ -66,7 +68,7 @@ package enum FaultKind: String, CaseIterable, Sendable {
       .slowDisk, .fullDisk, .readError, .leave:
       true
     case .reset, .crash, .stop, .upgrade, .powerLoss, .failedSync, .flippedBit, .wipedDisk, .join, .flippedBook,
-      .skippedFill, .damagedRow, .equivocation, .falseAttestation:
+      .skippedFill, .damagedRow, .equivocation, .falseAttestation, .restore:
       false
     }
   }
@@ -175,6 +177,8 @@ package struct SimulationProfile: Hashable, Sendable {
   package var isHostile = false
   /// An operator changes the terms of accounts and instruments. It needs funds.
   package var hasControls = false
+  /// Clients also use take-profits, trailing stops and lists. It needs funds.
+  package var hasProtection = false
 
   // Limits of the nodes, small in some runs so that they are met
   package var retainedBatches = 512
@@ -243,6 +247,8 @@ package struct SimulationProfile: Hashable, Sendable {
     case attestations
     /// An operator changes terms while nodes crash and the network splits. It always has funds.
     case controls
+    /// Clients use take-profits, trailing stops and lists under such an operator, while nodes also join and are restored.
+    case protection
 
     var kinds: [FaultKind] {
       switch self {
@@ -261,13 +267,15 @@ package struct SimulationProfile: Hashable, Sendable {
       // These have plans of their own.
       case .waves, .majority, .sick: []
       case .upgrade: [.crash, .stop, .pause, .partition, .cutLink, .reset, .slowDisk, .leave, .wipedDisk]
-      case .swarm: FaultKind.allCases.filter { ![.join, .clocksBack, .stop, .upgrade].contains($0) && !$0.isDamage }
+      case .swarm:
+        FaultKind.allCases.filter { ![.join, .clocksBack, .stop, .upgrade, .restore].contains($0) && !$0.isDamage }
       case .damage:
         [
           .flippedBook, .flippedBook, .flippedBook, .skippedFill, .damagedRow, .damagedRow, .crash, .pause, .partition,
           .cutLink,
         ]
       case .controls: [.partition, .partition, .oneWayPartition, .crash, .crash, .powerLoss, .pause]
+      case .protection: [.partition, .partition, .partition, .oneWayPartition, .cutLink, .crash, .powerLoss, .pause]
       case .liars: [.equivocation, .equivocation, .crash, .pause, .partition, .cutLink, .reset]
       case .attestations: [.falseAttestation, .falseAttestation, .crash, .pause, .partition, .cutLink, .reset]
       }
@@ -295,7 +303,7 @@ package struct SimulationProfile: Hashable, Sendable {
       if generator.chance(2, of: 3) { profile.lossPerMille = UInt64(generator.pick(0...300)) }
       if profile.transport == .datagram { profile.duplicatePerMille = UInt64(generator.pick(0...100)) }
     }
-    if [.clocks, .membership, .swarm, .controls].contains(name) {
+    if [.clocks, .membership, .swarm, .controls, .protection].contains(name) {
       profile.skewMilliseconds = [0, 5, 100, 400][generator.pick(0...3)]
       profile.driftPerMillion = [0, 50, 500][generator.pick(0...2)]
     }
@@ -318,6 +326,7 @@ package struct SimulationProfile: Hashable, Sendable {
       if generator.chance(1, of: 3) { profile.snapshotBehindEntries = 100 }
     }
     profile.drawWriters(seed: seed, name: name)
+    if name == .protection { profile.planProtection(seed: seed) }
     return profile
   }
 
@@ -405,7 +414,7 @@ package struct SimulationProfile: Hashable, Sendable {
         + ", \(seconds) s, fanout \(fanout), \(clients.counted("client")), "
         + "\(burstCommands.counted("command")) every \(burstMicroseconds / 1000) ms"
         + (hasFunds ? ", with funds" : "") + (hasControls ? " and controls" : "")
-        + (isHostile ? " and a hostile customer" : ""),
+        + (hasProtection ? " and protective orders" : "") + (isHostile ? " and a hostile customer" : ""),
       "\(transport.rawValue): latency \(latencyMin) to \(latencyMax) µs, \(tailPerMille) ‰ ten times that, loss "
         + "\(lossPerMille) ‰, duplicates \(duplicatePerMille) ‰; sync \(syncMin) to \(syncMax) µs",
       "memory: \(retainedBatches.counted("batch")) an origin, at most "

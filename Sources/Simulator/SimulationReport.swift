@@ -186,5 +186,5 @@ extension SimulationProfile {
 
 extension Fault {
   /// Whether a report shows it as in force for its duration; a crashed node is down that long.
-  fileprivate var lasts: Bool { kind.lasts || kind == .crash || kind == .powerLoss }
+  fileprivate var lasts: Bool { kind.lasts || [.crash, .powerLoss, .restore].contains(kind) }
 }

@@ -66,7 +66,7 @@ import Testing
     for seed in 1...200 as ClosedRange<UInt64> {
       kinds.formUnion(SimulationProfile.draw(seed: seed, nodes: nil, seconds: 20).faults.map(\.kind))
       // What changes memory by itself, and who lies, is in no other profile: there nothing may be found.
-      for name in [SimulationProfile.Name.liars, .attestations, .damage, .sharedClock, .waves, .upgrade] {
+      for name in [SimulationProfile.Name.liars, .attestations, .damage, .sharedClock, .waves, .upgrade, .protection] {
         kinds.formUnion(SimulationProfile.draw(seed: seed, name: name, nodes: nil, seconds: 20).faults.map(\.kind))
       }
     }

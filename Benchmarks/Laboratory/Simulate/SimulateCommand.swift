@@ -37,6 +37,8 @@ struct SimulateCommand: ParsableCommand, ReviewsOptions {
         attestations  a member attests books that it does not have
         controls an operator freezes accounts and sets fees, caps, steps and
                  bands, among kills and partitions; always with funds
+        protection  the same, and clients use take-profits, trailing stops and
+                 lists, while nodes join from snapshots and are restored
 
       With --funds, clients also deposit, withdraw, pay, set cancel-afters and trade two funded instruments with too \
       little money, through several nodes at once. A seed has the same faults with and without it.

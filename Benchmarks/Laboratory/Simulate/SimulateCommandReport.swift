@@ -19,6 +19,7 @@ struct SimulateSummary: Sendable {
   private var faultCounts: [FaultKind: Int] = [:]
   private var funds = FundsCounts()
   private var controls: [ControlCount: Int] = [:]
+  private var protection: [ProtectionCount: Int] = [:]
   private var hostile: [HostileCount: Int] = [:]
   private(set) var orders = 0
   private(set) var acknowledged = 0
@@ -46,6 +47,7 @@ struct SimulateSummary: Sendable {
     faultCounts.merge(outcome.faultCounts, uniquingKeysWith: +)
     funds += outcome.funds
     controls.merge(outcome.controls, uniquingKeysWith: +)
+    protection.merge(outcome.protection, uniquingKeysWith: +)
     hostile.merge(outcome.hostile, uniquingKeysWith: +)
     orders += outcome.orders
     acknowledged += outcome.acknowledged
@@ -77,6 +79,7 @@ struct SimulateSummary: Sendable {
     line.add("funds", counts)
     if !hostile.isEmpty { line.add("hostile", Self.json(counts: hostile)) }
     if !controls.isEmpty { line.add("controls", Self.json(counts: controls)) }
+    if !protection.isEmpty { line.add("protection", Self.json(counts: protection)) }
     return line
   }
 
@@ -130,6 +133,7 @@ struct SimulateSummary: Sendable {
     }
     if !hostile.isEmpty { lines.append("hostile customer: " + Self.text(counts: hostile)) }
     if !controls.isEmpty { lines.append("controls: " + Self.text(counts: controls)) }
+    if !protection.isEmpty { lines.append("protection: " + Self.text(counts: protection)) }
     if isGood {
       let agreed = plan.seeds == 1 ? last?.agreedAfterMicroseconds : nil
       let after = agreed.map { ", \(Duration.microseconds(Int64(clamping: $0)).short) after all was healed" } ?? ""

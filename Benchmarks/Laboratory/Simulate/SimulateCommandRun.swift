@@ -42,6 +42,7 @@ struct SeedOutcome: Sendable {
   var faultCounts: [FaultKind: Int] = [:]
   var funds = FundsCounts()
   var controls: [ControlCount: Int] = [:]
+  var protection: [ProtectionCount: Int] = [:]
   var hostile: [HostileCount: Int] = [:]
   /// For a person, if it failed or if it was asked for.
   var report: [String] = []
@@ -185,6 +186,7 @@ private final class SeedQueue: Sendable {
       hash: simulation.runHash, faultCounts: simulation.faultCounts)
     if profile.hasFunds { outcome.funds = simulation.fundsCounts }
     if profile.hasControls { outcome.controls = simulation.controlCounts }
+    if profile.hasProtection { outcome.protection = simulation.protectionCounts }
     outcome.hostile = simulation.hostileCounts
     if outcome.violation != nil {
       outcome.report = simulation.failureReport(recipe, withProfile: plan.seeds > 1, withTimeline: true)

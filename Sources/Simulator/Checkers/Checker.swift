@@ -2,6 +2,7 @@ import EventLog
 import Gossip
 import Membership
 import OrderBook
+import Primitives
 import Replica
 
 /// Watches a run for something that must never be. Each method gives a description of what is wrong, or nil.
@@ -61,6 +62,17 @@ extension Entry {
   }
 }
 
+extension EngineCommand {
+  /// The first dot of an order or a list that comes again; nil for any other command.
+  var copiedDot: Dot? {
+    switch self {
+    case .order(let order) where !order.firstDot.isNone: order.firstDot
+    case .list(let list) where !list.firstDot.isNone: list.firstDot
+    default: nil
+    }
+  }
+}
+
 /// All checkers of a run.
 package enum Checkers {
   package static func all(nodes: Int) -> [any Checker] {
@@ -71,7 +83,7 @@ package enum Checkers {
       ViewsChecker(nodes: nodes), WritersChecker(), MembersChecker(nodes: nodes), VersionsChecker(nodes: nodes),
       ResubmissionChecker(nodes: nodes), OutcomesChecker(), ExtentChecker(), LimitsChecker(), StructureChecker(),
       FinalityChecker(nodes: nodes), MajorityChecker(nodes: nodes), DamageChecker(), SharesChecker(),
-      TallyChecker(nodes: nodes),
+      TallyChecker(nodes: nodes), OneLegChecker(), HeldOrdersChecker(), WholeListsChecker(), TriggersChecker(),
     ]
   }
 }

@@ -59,7 +59,9 @@ struct ControlsChecker: Checker {
 
   private mutating func follow(_ event: EngineEvent, of item: FinalEntry) -> String? {
     switch event {
-    case .rested(item.dot, _), .waiting(item.dot, _): return escapedFreeze(item) ?? open(item)
+    case .rested(let dot, _), .waiting(let dot, _), .held(let dot):
+      guard ownerByOpenOrder[dot] == nil, let order = item.order(dot) else { return nil }
+      return escapedFreeze(item) ?? open(dot, order)
     case .cancelled(let order, _, _), .expired(let order, _): close(order)
     case .filled(let fill):
       if fill.makerOpenLots == 0 { close(fill.maker) }
@@ -72,15 +74,14 @@ struct ControlsChecker: Checker {
 
   /// Judges an entry whose order rests, waits or trades.
   private func escapedFreeze(_ item: FinalEntry) -> String? {
-    guard case .order(let order)? = item.entry.command, let account = accounts[order.account] else { return nil }
+    guard let order = item.placed.first?.order, let account = accounts[order.account] else { return nil }
     if account.isFrozen { return "an order of the frozen account \(order.account) takes effect" }
     guard order.voidAge != 0, order.firstStamp(at: item.entry.stamp) <= account.unfrozenAt else { return nil }
     return "the void order \(order.firstDot) has outlived a freeze of account \(order.account)"
   }
 
-  private mutating func open(_ item: FinalEntry) -> String? {
-    guard case .order(let order)? = item.entry.command else { return nil }
-    ownerByOpenOrder[item.dot] = order.account
+  private mutating func open(_ dot: Dot, _ order: Order) -> String? {
+    ownerByOpenOrder[dot] = order.account
     accounts[order.account, default: Account()].openOrders += 1
     guard let account = accounts[order.account], let cap = account.cap, account.openOrders > cap else { return nil }
     return "account \(order.account) has \(account.openOrders) open orders, and a cap of \(cap)"

@@ -2,8 +2,8 @@ import OrderBook
 import Primitives
 import Replica
 
-/// A client order id takes effect once, wherever and however often its order was sent; so does a void order that its
-/// node sends again.
+/// A client order id takes effect once, wherever and however often its order was sent; so does a list's client id, and
+/// a void order that its node sends again.
 struct DoubleEntryChecker: Checker {
   let name = "double entry"
 
@@ -18,31 +18,40 @@ struct DoubleEntryChecker: Checker {
   private var effectiveDots: [Dot: Dot] = [:]
 
   mutating func finalised(_ item: FinalEntry, _ node: SimulatedNode, _ world: Simulation) -> String? {
-    guard case .command(.order(let order)) = item.entry.payload,
-      !order.clientOrderID.isNone || !order.firstDot.isNone
-    else { return nil }
+    if case .list(let list)? = item.entry.command, !list.clientID.isNone, item.rejection == nil,
+      let text = take(Name(account: list.account, id: list.clientID), as: item.dot, world)
+    {
+      return text
+    }
+    for (dot, order) in item.placed where !order.clientOrderID.isNone || !order.firstDot.isNone {
+      if let text = follow(order, dot, item, world) { return text }
+    }
+    return nil
+  }
+
+  private mutating func follow(_ order: Order, _ dot: Dot, _ item: FinalEntry, _ world: Simulation) -> String? {
     let hasEffect = item.events.contains {
       switch $0 {
-      case .accepted(let dot), .waiting(let dot, _): dot == item.dot
+      case .accepted(dot), .waiting(dot, _): true
       default: false
       }
     }
     guard hasEffect else { return nil }
     // A void order past its date expires before it reaches the book, and leaves its id free.
     let isOver = order.timeInForce == .goodTillDate && order.expiry <= item.entry.stamp
-    if !order.firstDot.isNone, let first = effectiveDots.updateValue(item.dot, forKey: order.firstDot) {
+    if !order.firstDot.isNone, let first = effectiveDots.updateValue(dot, forKey: order.firstDot) {
       let made = order.firstStamp(at: item.entry.stamp)
       if isOver, world.hostility?.usage.hasFilledShare(order.account, since: made) == true { return nil }
-      return "\(order.firstDot) was void, and took effect as \(first) and again as \(item.dot)"
+      return "\(order.firstDot) was void, and took effect as \(first) and again as \(dot)"
     }
     if order.clientOrderID.isNone || !order.firstDot.isNone && isOver { return nil }
-    let name = Name(account: order.account, id: order.clientOrderID)
-    if let first = effective.updateValue(item.dot, forKey: name) {
-      if world.hostility?.usage.mayHaveLost(.client(name.id), of: name.account) == true { return nil }
-      return
-        "client order id \(order.clientOrderID) of account \(order.account) took effect as \(first) and again as "
-        + "\(item.dot)"
-    }
-    return nil
+    return take(Name(account: order.account, id: order.clientOrderID), as: dot, world)
+  }
+
+  private mutating func take(_ name: Name, as dot: Dot, _ world: Simulation) -> String? {
+    guard let first = effective.updateValue(dot, forKey: name),
+      world.hostility?.usage.mayHaveLost(.client(name.id), of: name.account) != true
+    else { return nil }
+    return "client order id \(name.id) of account \(name.account) took effect as \(first) and again as \(dot)"
   }
 }

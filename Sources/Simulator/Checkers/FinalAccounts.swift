@@ -4,7 +4,8 @@ import Primitives
 /// Balances that follow from final entries and their events alone, in signed units of 10^-18.
 ///
 /// It shares no arithmetic with the engine or the oracle. It keeps what each account owns and what its open orders
-/// need; the free balance is the difference.
+/// need; the free balance is the difference. A held order needs nothing, and the legs of an OCO need the larger of
+/// their two needs.
 struct FinalAccounts {
   private struct Key: Hashable {
     var account: AccountID
@@ -32,6 +33,8 @@ struct FinalAccounts {
     /// 0 without a limit: such a buy locks nothing.
     var limitTicks: Int64
     var lots: Int64 = 0
+    var isHeld = false
+    var otherLeg: Dot?
   }
 
   private var holdings: [Holding] = []
@@ -59,14 +62,16 @@ struct FinalAccounts {
   /// - Returns: what is wrong with it.
   mutating func follow(_ event: EngineEvent, of item: FinalEntry) -> String? {
     switch event {
-    case .sized(let dot, let lots): open(dot, item.entry.command, lots: lots)
-    case .accepted(let dot): if openOrderByDot[dot] == nil { open(dot, item.entry.command, lots: nil) }
+    case .sized(let dot, let lots): open(dot, item, lots: lots)
+    case .accepted(let dot): if openOrderByDot[dot] == nil { open(dot, item, lots: nil) }
     case .cancelled(let dot, _, _), .expired(let dot, _): set(dot, lots: 0)
     case .reduced(let dot, _, let lots): set(dot, lots: lots)
     case .amended(let dot, _, let ticks, let lots, _): set(dot, lots: lots, ticks: ticks)
     case .filled(let fill): return settle(fill) ?? overdraft()
     case .instrumentDefined, .done: carryOut(item)
-    case .waiting, .triggered, .rested, .refreshed, .rejected, .tracking, .held, .released: break
+    case .held(let dot): change(dot) { $0.isHeld = true }
+    case .released(let dot): change(dot) { $0.isHeld = false }
+    case .waiting, .triggered, .rested, .refreshed, .rejected, .tracking: break
     }
     return nil
   }
@@ -146,28 +151,38 @@ struct FinalAccounts {
   // MARK: Orders
 
   /// - Parameter lots: nil for the quantity that the order names.
-  private mutating func open(_ dot: Dot, _ command: EngineCommand?, lots: Int64?) {
-    guard case .order(let order)? = command else { return }
+  private mutating func open(_ dot: Dot, _ item: FinalEntry, lots: Int64?) {
+    guard let order = item.order(dot) else { return }
+    let legs = order.protection.listKind == .oto ? [] : item.listed.suffix(2).map(\.dot)
     openOrderByDot[dot] = OpenOrder(
-      account: order.account, instrument: order.instrument, side: order.side, limitTicks: order.priceTicks)
+      account: order.account, instrument: order.instrument, side: order.side, limitTicks: order.priceTicks,
+      otherLeg: legs.contains(dot) ? legs.first { $0 != dot } : nil)
     openCountByAccount[order.account, default: 0] += 1
     if lots ?? order.quantityLots > 0 { set(dot, lots: lots ?? order.quantityLots) }
   }
 
   /// An order with no lots has ended.
   private mutating func set(_ dot: Dot, lots: Int64, ticks: Int64? = nil) {
+    change(dot) {
+      $0.lots = lots
+      if let ticks, $0.limitTicks != 0 { $0.limitTicks = ticks }
+    }
+  }
+
+  private mutating func change(_ dot: Dot, _ body: (inout OpenOrder) -> Void) {
     guard let before = openOrderByDot[dot] else { return }
     var order = before
-    order.lots = lots
-    if let ticks, order.limitTicks != 0 { order.limitTicks = ticks }
-    openOrderByDot[dot] = lots == 0 ? nil : order
-    if lots == 0 { openCountByAccount[order.account, default: 0] -= 1 }
+    body(&order)
+    openOrderByDot[dot] = order.lots == 0 ? nil : order
+    if order.lots == 0 { openCountByAccount[order.account, default: 0] -= 1 }
     guard let terms = termsByInstrument[order.instrument] else { return }
     func need(_ order: OpenOrder) -> Int128 {
-      Int128(order.lots) * (order.side == .buy ? Int128(order.limitTicks) * terms.valueUnits : terms.lotUnits)
+      let unitsOfLot = order.side == .buy ? Int128(order.limitTicks) * terms.valueUnits : terms.lotUnits
+      return order.isHeld ? 0 : Int128(order.lots) * unitsOfLot
     }
+    let shared = order.otherLeg.flatMap { openOrderByDot[$0] }.map(need) ?? 0
     let index = touch(order.account, order.side == .buy ? terms.funding.quote : terms.funding.base)
-    holdings[index].needed += need(order) - need(before)
+    holdings[index].needed += max(need(order), shared) - max(need(before), shared)
   }
 
   // MARK: Money

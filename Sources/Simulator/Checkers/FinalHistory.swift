@@ -1,19 +1,41 @@
 import EventLog
 import OrderBook
 import Primitives
+import Replica
 
 /// A final entry with its events.
 package struct FinalEntry {
   var dot: Dot
   var entry: Entry
   var events: [EngineEvent]
+  /// For the entry of a list: its orders.
+  var listed: [(dot: Dot, order: Order)] = []
   var key: OrderKey { OrderKey(stamp: entry.stamp, origin: dot.origin) }
 
   /// Why the entry had no effect; nil if it had one.
-  var rejection: RejectCause? {
-    for case .rejected(dot, let reason, _) in events { return reason }
+  var rejection: RejectCause? { rejection(of: dot) }
+
+  func rejection(of entry: Dot) -> RejectCause? {
+    for case .rejected(entry, let reason, _) in events { return reason }
     return nil
   }
+
+  /// Whether it is the entry of a list, or one of the orders before that.
+  var isPartOfList: Bool {
+    switch entry.command {
+    case .order(let order)?: order.protection.listKind != nil
+    case .list?: true
+    default: false
+    }
+  }
+
+  /// The orders that this entry asks the book to place. The entry of a list does so for all its orders.
+  var placed: [(dot: Dot, order: Order)] {
+    if case .order(let order)? = entry.command, order.protection.listKind == nil { [(dot, order)] } else { listed }
+  }
+
+  /// Nil unless this entry places the order.
+  func order(_ dot: Dot) -> Order? { placed.first { $0.dot == dot }?.order }
 }
 
 /// All final entries in order, each as the first node to get that far reported it.
@@ -23,6 +45,8 @@ struct FinalHistory {
   private(set) var entries: [FinalEntry] = []
   /// How many entries each node has reported.
   private var reported: [Int]
+  /// Orders that wait for the entry of their list.
+  private var unlisted: [(dot: Dot, order: Order)] = []
 
   init(nodes: Int) { reported = Array(repeating: 0, count: nodes) }
 
@@ -43,7 +67,7 @@ struct FinalHistory {
         if let last = entries.last, item.key <= last.key {
           return "\(node.name) made \(item.dot) final after \(last.dot), which is later"
         }
-        entries.append(FinalEntry(dot: item.dot, entry: item.entry, events: Array(events)))
+        append(FinalEntry(dot: item.dot, entry: item.entry, events: Array(events)))
         continue
       }
       let known = entries[start + index]
@@ -56,5 +80,26 @@ struct FinalHistory {
       }
     }
     return nil
+  }
+
+  private mutating func append(_ item: FinalEntry) {
+    var item = item
+    if case .list? = item.entry.command {
+      item.listed = unlisted.filter { $0.dot.origin == item.dot.origin }
+      unlisted.removeAll { $0.dot.origin == item.dot.origin }
+    } else if case .order(let order)? = item.entry.command, item.isPartOfList {
+      unlisted.append((item.dot, order))
+    }
+    entries.append(item)
+  }
+}
+
+extension Simulation {
+  /// Reads a node's final book; nil unless that is sound and has the newest final entry.
+  func readNewestFinalBook<Value>(of node: SimulatedNode, _ read: (inout MatchingEngine) -> Value) -> Value? {
+    guard let process = node.process, let newest = history.entries.last?.key, node.damage == nil, !node.isLiar,
+      process.replica.healthState.serves, process.replica.newestFinalStamp == newest.stamp
+    else { return nil }
+    return process.replica.withFinalBook { $0.newestKey == newest ? read(&$0) : nil }
   }
 }

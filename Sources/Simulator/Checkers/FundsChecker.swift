@@ -98,12 +98,8 @@ struct FundsChecker: Checker {
     return nil
   }
 
-  /// Nil unless the node's book is sound and has the newest final entry.
   private func finalBalances(of node: SimulatedNode, _ world: Simulation) -> [Balance]? {
-    guard let process = node.process, let newest = world.history.entries.last?.key, node.damage == nil, !node.isLiar,
-      process.replica.healthState.serves, process.replica.newestFinalStamp == newest.stamp
-    else { return nil }
-    return process.replica.withFinalBook { $0.newestKey == newest ? $0.allBalances : nil }
+    world.readNewestFinalBook(of: node) { $0.allBalances }
   }
 
   private func difference(_ balances: [Balance], _ node: SimulatedNode) -> String? {

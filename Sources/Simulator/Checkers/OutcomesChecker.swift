@@ -28,6 +28,7 @@ struct OutcomesChecker: Checker {
     init?(_ command: EngineCommand) {
       switch command {
       case .order(let order) where !order.clientOrderID.isNone: self = .order(order.account, order.clientOrderID)
+      case .list(let list) where !list.clientID.isNone: self = .order(list.account, list.clientID)
       case .transfer(let transfer): self = .transfer(transfer.idOwner, transfer.id)
       default: return nil
       }
@@ -79,16 +80,18 @@ struct OutcomesChecker: Checker {
       }
     }
     guard let command = item.entry.command else { return nil }
-    if case .order(let order) = command {
-      if !order.firstDot.isNone, copies[order.firstDot] == nil { copies[order.firstDot] = item.dot }
-    } else {
+    if let first = command.copiedDot, copies[first] == nil { copies[first] = item.dot }
+    switch command {
+    case .order: break
+    default:
       let end = endByDot[item.dot] ?? Outcome(state: .done)
       endByDot[item.dot] = end
       if case .cancel(let cancel) = command { cancelEnds[cancel.account, default: []].insert(end) }
     }
     guard let name = Name(command) else { return nil }
     nameByDot[item.dot] = name
-    if item.rejection == nil, firsts[name] == nil {
+    // The order of a list has no answer yet. It always comes again if it is void, so nothing below needs its id.
+    if item.rejection == nil, !item.isPartOfList, firsts[name] == nil {
       firsts[name] = Acknowledged(dot: item.dot, stamp: item.entry.stamp, command: command)
     }
     return nil
@@ -113,7 +116,7 @@ struct OutcomesChecker: Checker {
     switch entry.command {
     case .cancel(let cancel):
       return cancelEnds[cancel.account]?.contains(outcome) == true ? nil : "no cancel of its account has ended so"
-    case .order where !hadFirstRules: return "the book has no copy of it"
+    case .order where !hadFirstRules, .list: return "the book has no copy of it"
     default: break
     }
     if outcome == .rejected(.sealed) {

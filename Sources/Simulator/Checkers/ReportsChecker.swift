@@ -24,7 +24,7 @@ struct ReportsChecker: Checker {
   private var ignored: [Set<Dot>]
   /// As which final order a void one came again first. Looked up only.
   private var again: [Dot: Dot] = [:]
-  /// The rejection of each final transfer, change and cancel-after, or nil if it took effect. Looked up only.
+  /// The rejection of each final transfer, change, cancel-after and list, or nil if it took effect. Looked up only.
   private var outcomeByEntry: [Dot: RejectCause?] = [:]
 
   init(nodes: Int) {
@@ -51,8 +51,8 @@ struct ReportsChecker: Checker {
   mutating func followed(_ entries: [Acknowledged], _ node: SimulatedNode, _ world: Simulation) {
     for entry in entries {
       switch entry.command {
-      case .order, .transfer, .change, .cancelAfter, .rememberIDs, .account: break
-      case .instrument, .cancel, .amend, .cancelAll, .tick, .adoptRules, .list: continue
+      case .order, .transfer, .change, .cancelAfter, .rememberIDs, .account, .list: break
+      case .instrument, .cancel, .amend, .cancelAll, .tick, .adoptRules: continue
       }
       if node.damage == nil, !node.forkedOrigins.contains(entry.dot.origin) {
         followed[node.index].append(entry.dot)
@@ -87,10 +87,10 @@ struct ReportsChecker: Checker {
 
   mutating func finalised(_ item: FinalEntry, _ node: SimulatedNode, _ world: Simulation) -> String? {
     guard item.entry.command != nil || !item.events.isEmpty else { return nil }
-    if case .order(let order)? = item.entry.command, !order.firstDot.isNone, again[order.firstDot] == nil {
-      again[order.firstDot] = item.dot
+    if let first = item.entry.command?.copiedDot, again[first] == nil { again[first] = item.dot }
+    if item.entry.command?.isLoggedOnce == true || !item.listed.isEmpty {
+      outcomeByEntry.updateValue(item.rejection, forKey: item.dot)
     }
-    if item.entry.command?.isLoggedOnce == true { outcomeByEntry.updateValue(item.rejection, forKey: item.dot) }
     // `ConservationChecker` reports mistakes in the events themselves.
     try? tracker.follow(item.entry.command, at: item.dot, stamp: item.entry.stamp, item.events)
     return nil
@@ -110,7 +110,7 @@ struct ReportsChecker: Checker {
           }
           return "\(dot) is void and was last reported as \(last.map { "\($0.state)" } ?? "nothing")"
         }
-        if let rejection = outcomeByEntry[dot] {
+        if let rejection = outcomeByEntry[again[dot] ?? dot] {
           let (state, reason): (EntryState, UInt8) = rejection.map { (.rejected, $0.rawValue) } ?? (.done, 0)
           if let last, last.isFinal, last.state == state, last.reason == reason { continue }
           return

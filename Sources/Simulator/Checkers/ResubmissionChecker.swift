@@ -4,7 +4,7 @@ import OrderBook
 import Primitives
 import Replica
 
-/// Every acknowledged order and cancel that became void comes again, unchanged. No order takes effect after a cancel of
+/// Every acknowledged order, list and cancel that became void comes again, unchanged. No order takes effect after a cancel of
 /// it, however long ago, before its own void cancel, or after its account's later cancel-all.
 ///
 /// A log that ends under the first rules gives less: only cancels, and limit orders that may still rest, come again.
@@ -19,7 +19,7 @@ struct ResubmissionChecker: Checker {
 
   /// The newest second at which a name was cancelled, by final cancels that were accepted. Looked up only, as below.
   private var cancelled: [Name: UInt64] = [:]
-  /// Final orders, by the first dot that they ever had.
+  /// Final orders and lists, by the first dot that they ever had.
   private var orders: Set<Dot> = []
   /// The names of final cancels, accepted or not. Any node may have logged them.
   private var cancels: Set<Name> = []
@@ -52,12 +52,13 @@ struct ResubmissionChecker: Checker {
     switch item.entry.command {
     case .order(let order)?:
       return follow(order, item.dot, item.events, item.entry.stamp, world)
+    case .list(let list)?:
+      return follow(list, item, world)
     case .cancel(let cancel)?:
       follow(cancel, item.events, item.entry.stamp)
     case .cancelAll(let all)?:
       if all.firstStamp != .zero { cancelAlls[all.account, default: []].append(all) }
-    case .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account, .list, nil:
-      break
+    case .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account, nil: break
     }
     return nil
   }
@@ -71,6 +72,27 @@ struct ResubmissionChecker: Checker {
       if case .rejected(_, let reason, _) = event { isRefused = reason != .unknownOrder || cancel.targetsID }
     }
     if !isRefused { cancelled[name] = stamp.second }
+  }
+
+  /// A cancel of any name of a list or of its orders cancels them all, also if it comes first.
+  private mutating func follow(_ list: ListEntry, _ item: FinalEntry, _ world: Simulation) -> String? {
+    if !list.firstDot.isNone {
+      orders.insert(list.firstDot)
+      guard world.views.isVoid(list.firstDot) else {
+        return "\(item.dot) resubmits \(list.firstDot), which is not void"
+      }
+    }
+    let cancelledAtOnce = item.events.count { if case .cancelled(_, .tombstone, _) = $0 { true } else { false } }
+    guard item.rejection == nil, cancelledAtOnce < item.placed.count else { return nil }
+    let ids = (item.placed.map(\.order.clientOrderID) + [list.clientID]).filter { !$0.isNone }
+    let names: [OrderReference] = (item.placed.map(\.dot) + [item.dot]).map { .dot($0) } + ids.map { .client($0) }
+    for name in names where world.hostility?.usage.mayHaveLost(name, of: list.account) != true {
+      guard let second = cancelled[Name(account: list.account, reference: name)],
+        item.entry.stamp.second <= second + Limits.clientOrderIDWindowMilliseconds / 1_000
+      else { continue }
+      return "the list \(item.dot) takes effect after a cancel of \(name)"
+    }
+    return nil
   }
 
   private mutating func follow(
@@ -170,12 +192,12 @@ struct ResubmissionChecker: Checker {
       let isOver = order.timeInForce == .goodTillDate && order.expiry <= newest
       order.voidAge = newest.value - min(newest.value, void.stamp.value)
       return order.isResubmittable && !isOver && order.cancellableSince(at: newest) != nil
+    case .list: return !orders.contains(void.dot)
     case .cancel(let cancel):
       return !cancels.contains(Name(account: cancel.account, reference: cancel.target))
     case .cancelAll(let all):
       return !isUnderFirstRules && !cancelAlls[all.account, default: []].contains { $0.firstStamp == void.stamp }
-    case .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account, .list:
-      return false
+    case .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account: return false
     }
   }
 }

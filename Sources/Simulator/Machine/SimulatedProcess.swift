@@ -148,6 +148,7 @@ extension SimulatedProcess: Host {
     case .snapshotKept(let info): text = "keeps a snapshot of \(info.entries) entries"
     case .snapshotInstalled(let info):
       world.noteView(node)
+      world.moments.snapshots.append(Int(info.entries))
       text = "installs a snapshot of \(info.entries) entries"
     default: text = "\(event)"
     }

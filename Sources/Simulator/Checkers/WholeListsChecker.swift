@@ -1,0 +1,86 @@
+import OrderBook
+import Primitives
+
+/// A list is placed all or none, and a void one never. It ends whole: a cancel leaves none of its orders, and a leg that
+/// trades, triggers or ends leaves no other leg. Two open legs have one quantity.
+struct WholeListsChecker: Checker {
+  let name = "whole lists"
+  /// The causes that are meant for every order of a list.
+  private static let sweeping: [CancelCause] = [.requested, .tombstone, .cancelAll, .cancelAfter, .frozen, .delisted]
+
+  private struct Name: Hashable {
+    var account: AccountID
+    var id: ClientOrderID
+  }
+
+  private var lists = FinalLists()
+  /// The list that each client id stands for, be it the list's own or one of its orders'. Looked up only.
+  private var listByName: [Name: Dot] = [:]
+  /// Orders with a role whose list entry is not final yet.
+  private var undecided: [Dot] = []
+
+  mutating func finalised(_ item: FinalEntry, _ node: SimulatedNode, _ world: Simulation) -> String? {
+    for event in item.events { lists.follow(event, of: item) }
+    let text = placement(item) ?? missedCancel(item) ?? item.events.flatMap(lists.lists(in:)).compactMap(remnant).first
+    return text.map { "\(item.dot): \($0)" }
+  }
+
+  /// Simulated clients send whole lists only.
+  mutating func end(_ world: Simulation) -> String? {
+    undecided.first.map { "\($0) is final, and the entry of its list is not" }
+  }
+
+  private mutating func placement(_ item: FinalEntry) -> String? {
+    if let sibling = undecided.first(where: { $0.origin == item.dot.origin }), !item.isPartOfList {
+      return "this entry lies between \(sibling) and the entry of its list"
+    }
+    guard item.isPartOfList else { return nil }
+    guard case .list(let entry)? = item.entry.command else {
+      undecided.append(item.dot)
+      return item.events.first { $0.subjects.first == item.dot }.map { "\($0) comes before the entry of its list" }
+    }
+    let orders = item.placed.map(\.dot)
+    guard orders == undecided.filter({ $0.origin == item.dot.origin }), orders.count == (entry.kind == .otoco ? 3 : 2)
+    else { return "the \(entry.kind) list has the orders \(orders)" }
+    undecided.removeAll { $0.origin == item.dot.origin }
+    let accepted = orders.filter { item.events.contains(.accepted(order: $0)) }
+    let causes = orders.map(item.rejection(of:))
+    let isTaken = item.events.contains(.done(entry: item.dot))
+    guard isTaken == (item.rejection == nil), accepted == (isTaken ? orders : []),
+      causes.allSatisfy({ $0 == item.rejection })
+    else { return "the list is placed in part: \(item.events)" }
+    guard isTaken else { return nil }
+    for id in item.placed.map(\.order.clientOrderID) + [entry.clientID] where !id.isNone {
+      listByName[Name(account: entry.account, id: id)] = item.dot
+    }
+    return entry.firstDot.isNone ? nil : "the void list \(entry.firstDot) is placed"
+  }
+
+  /// A cancel of any name of a list leaves none of its orders open, whatever the book answers.
+  private func missedCancel(_ item: FinalEntry) -> String? {
+    guard case .cancel(let cancel)? = item.entry.command else { return nil }
+    let dot: Dot? =
+      switch cancel.target {
+      case .dot(let dot): dot
+      case .client(let id): listByName[Name(account: cancel.account, id: id)]
+      }
+    guard let list = dot.flatMap(lists.list(of:)), list.entry.account == cancel.account,
+      let open = list.members.first(where: \.isOpen)
+    else { return nil }
+    return "\(open.dot) stays open after a cancel of its list \(list.dot)"
+  }
+
+  private func remnant(of list: FinalLists.List) -> String? {
+    guard let open = list.members.first(where: \.isOpen) else { return nil }
+    if let cause = list.members.compactMap(\.cancelCause).first(where: Self.sweeping.contains) {
+      return "\(open.dot) stays open, although its list \(list.dot) was cancelled (\(cause))"
+    }
+    for (leg, other) in zip(list.legs, list.legs.reversed()) where other.isOpen {
+      if leg.hasTraded || leg.isTriggered || !leg.isOpen {
+        return "\(other.dot) stays open, although its other leg has traded, triggered or ended"
+      }
+      if leg.openLots != other.openLots { return "the legs \(leg.dot) and \(other.dot) differ in quantity" }
+    }
+    return nil
+  }
+}

@@ -1,0 +1,106 @@
+import OrderBook
+import Primitives
+
+/// What protective orders and lists met in a run. It shows whether the run tested the cases that it is for.
+package enum ProtectionCount: String, CaseIterable, Sendable {
+  case lists
+  case refusedLists = "refused_lists"
+  /// Triggered, like the next.
+  case takeProfits = "take_profits"
+  case trailingStops = "trailing_stops"
+  /// Ended by the other leg.
+  case endedLegs = "ended_legs"
+  case releases
+  case unfundedReleases = "unfunded_releases"
+
+  // Each of these has met an open list.
+  case amends
+  case cancels
+  /// Copies that the book answered with `repeated`.
+  case resends
+  /// Corrections that a client got for an order of the list.
+  case rollbacks
+  /// Fills with an order from a void tail.
+  case voidFills = "void_fills"
+  /// Lists from a void tail that the book answered with `repeated`, since another node had placed them.
+  case voidResends = "void_resends"
+  /// Snapshots that a node got from a peer.
+  case snapshotJoins = "snapshot_joins"
+  case restores
+  case freezes
+  case cancelAfters = "cancel_afters"
+
+  /// Lists from a void tail that the book answered with `sealed`.
+  case sealedLists = "sealed_lists"
+}
+
+/// The moments of a run that leave no trace in final entries.
+struct ProtectionMoments {
+  /// Entries for which a client got a correction.
+  var corrected: [Dot] = []
+  /// How many final entries each installed snapshot covered.
+  var snapshots: [Int] = []
+  /// How many entries were final at each restore.
+  var restores: [Int] = []
+}
+
+extension Simulation {
+  /// - Complexity: O(final events).
+  package var protectionCounts: [ProtectionCount: Int] {
+    var tally = ProtectionTally()
+    for (index, item) in history.entries.enumerated() {
+      tally.follow(item)
+      guard tally.lists.openCount > 0 else { continue }
+      tally.add(.snapshotJoins, moments.snapshots.count { $0 == index + 1 })
+      tally.add(.restores, moments.restores.count { $0 == index + 1 })
+    }
+    tally.add(.rollbacks, moments.corrected.count { tally.lists.list(of: $0) != nil })
+    return tally.counts
+  }
+}
+
+private struct ProtectionTally {
+  private(set) var counts: [ProtectionCount: Int] = [:]
+  private(set) var lists = FinalLists()
+  /// Looked up only.
+  private var orderByDot: [Dot: Order] = [:]
+
+  mutating func add(_ name: ProtectionCount, _ count: Int = 1) {
+    if count > 0 { counts[name, default: 0] += count }
+  }
+
+  mutating func follow(_ item: FinalEntry) {
+    for (dot, order) in item.placed { orderByDot[dot] = order }
+    for event in item.events {
+      lists.follow(event, of: item)
+      if let name = name(of: event, item) { add(name) }
+      // Each list counts once, with its last order.
+      guard case .cancelled(let order, let cause, _) = event, lists.list(of: order)?.isOpen == false else { continue }
+      if cause == .requested { add(.cancels) }
+      if cause == .frozen { add(.freezes) }
+      if cause == .cancelAfter { add(.cancelAfters) }
+    }
+  }
+
+  private func name(of event: EngineEvent, _ item: FinalEntry) -> ProtectionCount? {
+    switch (event, item.entry.command) {
+    case (.done, .list?): return .lists
+    case (.rejected(item.dot, .repeated, let first), .list(let list)?):
+      guard lists.list(of: first)?.isOpen == true else { return nil }
+      return list.firstDot.isNone ? .resends : .voidResends
+    case (.rejected(item.dot, let cause, _), .list?): return cause == .sealed ? .sealedLists : .refusedLists
+    case (.triggered(let dot), _):
+      guard let protection = orderByDot[dot]?.protection else { return nil }
+      return protection.isTrailing ? .trailingStops : protection.isTakeProfit ? .takeProfits : nil
+    case (.cancelled(_, .otherLeg, _), _): return .endedLegs
+    case (.cancelled(_, .releaseUnfunded, _), _): return .unfundedReleases
+    case (.released, _): return .releases
+    case (.amended(let dot, _, _, _, _), _): return lists.list(of: dot) == nil ? nil : .amends
+    case (.filled(let fill), _):
+      let dots = [fill.maker, fill.taker]
+      let hasCopy = dots.contains { orderByDot[$0]?.firstDot.isNone == false }
+      return hasCopy && dots.contains { lists.list(of: $0) != nil } ? .voidFills : nil
+    default: return nil
+    }
+  }
+}
