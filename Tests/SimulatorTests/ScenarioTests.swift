@@ -173,7 +173,7 @@ import Testing
       ("at 1.2345678 s heal", "line 1: expected a time such as 20 ms, found ‘s’"),
       ("at 2 s heal\nat 1 s heal", "line 2: expected a time that is not before the step above, found ‘s’"),
       ("at 0 s n4 buy 1 @ 1", "line 1: expected a node, a fault, heal, start or expect, found ‘n4’"),
-      ("at 0 s n1 buy 1", "line 1: expected @, market or stop, found the end of the line"),
+      ("at 0 s n1 buy 1", "line 1: expected @, market, stop, take-profit or trail, found the end of the line"),
       ("at 0 s n1 buy ten @ 1", "line 1: expected a quantity, found ‘ten’"),
       ("at 0 s n1 buy 1 @ 1 id 0-1", "line 1: expected an id of at most 36 bytes that is no dot, found ‘0-1’"),
       ("at 0 s n1 deposit -1 USD id d", "line 1: expected an amount such as 12.5, found ‘-1’"),

@@ -34,6 +34,9 @@ import Primitives
 /// n1 defines BTC-USD
 /// n1 buy 10 @ 100                      n1 sell 10 market
 /// n1 sell 10 stop 95                   n1 sell 10 @ 94 stop 95       a stop, and a stop-limit
+/// n1 sell 10 take-profit 105           also with a limit; like the next two lines, it needs `rules 4`
+/// n1 sell 10 trail 150                 in basis points; also after `stop 95` or `take-profit 105`
+/// n1 oco [id l] [account 2]: sell 1 @ 110 post-only id a, sell 1 stop 90 id b         also `oto` and `otoco`
 ///   show 3  post-only  ioc  fok        an iceberg; flags
 ///   until 500 ms                       good till that long after it was sent
 ///   stp cancel-newest                  or cancel-oldest, cancel-both, decrement
@@ -67,6 +70,7 @@ import Primitives
 /// full disk n1 for 2 s                 read error n1 for 2 s         the latter kills it, and it cannot start
 /// flip bit n1 in 1-2 for 300 ms        in the stored batch with that entry; killed, and started again after that
 /// wipe n1 for 300 ms                   likewise
+/// restore n1 for 1 s                   all are killed, and only its disk is left; it founds a new cluster after that
 /// leave n1 for 5 s                     asked to leave; started again after that
 /// loss 10 % for 2 s                    duplicates 10 % for 2 s       needs `transport datagram`
 /// start n1                             before the time that a fault gave it; or a spare one
@@ -145,6 +149,7 @@ package struct Scenario: Equatable, Sendable {
   enum Request: Equatable, Sendable {
     case define(Instrument)
     case order(OrderRequest)
+    case list(ListRequest)
     case repeats(String)
     case cancel(OrderName, account: AccountID, isKnown: Bool)
     case amend(OrderName, Amend, isKnown: Bool)
@@ -159,6 +164,13 @@ package struct Scenario: Equatable, Sendable {
     var symbol: Symbol?
     var untilMilliseconds: UInt64?
     var after: OrderName?
+  }
+
+  struct ListRequest: Equatable, Sendable {
+    var kind: ListKind
+    var id: ClientOrderID
+    var account: AccountID
+    var orders: [OrderRequest] = []
   }
 
   /// Something that goes wrong at a step.

@@ -105,6 +105,10 @@ extension Scenario {
       if case .request(_, .transfer(let transfer)) = step.action {
         owners.append((transfer.id.description, transfer.account, index))
       }
+      if case .request(_, .list(let list)) = step.action {
+        let ids = ([list.id] + list.orders.map(\.order.clientOrderID)).filter { !$0.isNone }
+        owners += ids.map { ($0.description, list.account, index) }
+      }
       guard case .request(_, .order(let request)) = step.action, !request.order.clientOrderID.isNone else { continue }
       owners.append((request.order.clientOrderID.description, request.order.account, index))
     }
@@ -126,7 +130,7 @@ extension Scenario {
         guard owners.contains(where: { $0.id == id && $0.step < index }) else {
           throw ScenarioError(line: steps[index].line, expected: "the id of an order above", word: id)
         }
-      case .define, .order, .cancelAll, .transfer, .cancelAfter, .account: break
+      case .define, .order, .list, .cancelAll, .transfer, .cancelAfter, .account: break
       }
     }
   }
@@ -151,12 +155,15 @@ extension Scenario.Request {
   fileprivate init(_ words: inout ScenarioWords, node: Int) throws(ScenarioError) {
     let own = AccountID(UInt64(node) + 1)
     let expected =
-      "defines, buy, sell, repeats, cancel, amend, cancel-all, cancel-after, deposit, withdraw, pay, freeze, unfreeze "
-      + "or cap"
+      "defines, buy, sell, oco, oto, otoco, repeats, cancel, amend, cancel-all, cancel-after, deposit, withdraw, pay, "
+      + "freeze, unfreeze or cap"
     switch try words.word(expected) {
     case "defines": self = .define(try words.instrument())
     case "buy": self = .order(try Scenario.OrderRequest(.buy, own, &words))
     case "sell": self = .order(try Scenario.OrderRequest(.sell, own, &words))
+    case "oco": self = .list(try Scenario.ListRequest(.oco, own, &words))
+    case "oto": self = .list(try Scenario.ListRequest(.oto, own, &words))
+    case "otoco": self = .list(try Scenario.ListRequest(.otoco, own, &words))
     case "repeats": self = .repeats(try words.word("the id of an order"))
     case "cancel":
       let name = try words.orderName()
@@ -214,46 +221,6 @@ extension Scenario.Request {
   }
 }
 
-extension Scenario.OrderRequest {
-  fileprivate init(_ side: Side, _ account: AccountID, _ words: inout ScenarioWords) throws(ScenarioError) {
-    order = Order(instrument: .none, account: account, side: side, priceTicks: 0, quantityLots: try words.lots())
-    let hasLimit = words.take("@")
-    if hasLimit { order.priceTicks = try words.ticks() }
-    let isMarket = !hasLimit && words.take("market")
-    if isMarket { order.type = .market }
-    if !isMarket, words.take("stop") {
-      order.type = hasLimit ? .stopLimit : .stop
-      order.stopPriceTicks = try words.ticks()
-    } else if !hasLimit, !isMarket {
-      throw words.error("@, market or stop")
-    }
-    while !words.isAtEnd { try readOption(&words) }
-  }
-
-  private mutating func readOption(_ words: inout ScenarioWords) throws(ScenarioError) {
-    let expected = "show, post-only, ioc, fok, until, stp, id, account, of or after"
-    switch try words.word(expected) {
-    case "show": order.displayLots = try words.lots()
-    case "post-only": order.postOnly = true
-    case "ioc": order.timeInForce = .immediateOrCancel
-    case "fok": order.timeInForce = .fillOrKill
-    case "until":
-      order.timeInForce = .goodTillDate
-      untilMilliseconds = try words.time() / 1_000
-    case "stp":
-      order.selfTradePrevention = try words.choice([
-        "cancel-newest": .cancelNewest, "cancel-oldest": .cancelOldest, "cancel-both": .cancelBoth,
-        "decrement": .decrement,
-      ])
-    case "id": order.clientOrderID = try words.id()
-    case "account": order.account = try words.account()
-    case "of": symbol = try words.symbol()
-    case "after": after = try words.orderName()
-    default: throw words.errorBefore(expected)
-    }
-  }
-}
-
 // MARK: Faults
 
 extension Scenario.ScenarioFault {
@@ -262,7 +229,7 @@ extension Scenario.ScenarioFault {
   private static let ofOneNode: [String: (FaultKind, next: String?)] = [
     "pause": (.pause, nil), "crash": (.crash, nil), "stop": (.stop, nil), "upgrade": (.upgrade, nil),
     "leave": (.leave, nil), "wipe": (.wipedDisk, nil), "fail": (.failedSync, "sync"), "full": (.fullDisk, "disk"),
-    "read": (.readError, "error"),
+    "read": (.readError, "error"), "restore": (.restore, nil),
   ]
 
   fileprivate init(_ words: inout ScenarioWords, nodes: Int) throws(ScenarioError) {

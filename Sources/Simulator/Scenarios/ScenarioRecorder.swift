@@ -35,8 +35,8 @@ final class ScenarioRecorder {
   /// A client's request and its answer.
   struct Asked {
     var text: String
-    /// How entries of it are called besides their dots.
-    var label: String?
+    /// How each of its entries is called besides its dot.
+    var labels: [String?]
     var answer: Scenario.Answer = .unanswered
   }
 
@@ -117,8 +117,8 @@ final class ScenarioRecorder {
 
   // MARK: Names
 
-  func ask(_ submission: Int, _ text: String, label: String?) {
-    askedBySubmission[submission] = Asked(text: text, label: label)
+  func ask(_ submission: Int, _ text: String, labels: [String?]) {
+    askedBySubmission[submission] = Asked(text: text, labels: labels)
   }
 
   /// The dot with the name that its client gave it.
@@ -131,10 +131,11 @@ final class ScenarioRecorder {
     case .checkpoint: labelByDot[dot] = "checkpoint"
     case .command(.tick): labelByDot[dot] = "tick"
     case .command(.adoptRules): labelByDot[dot] = "rules"
-    case .command(.order(let order)) where !order.firstDot.isNone:
-      labelByDot[dot] = labelByDot[order.firstDot]
-      presentByDot[order.firstDot] = max(dot, presentByDot[order.firstDot] ?? dot)
-    case .command, nil: break
+    case .command(let command):
+      guard let first = command.copiedDot else { return }
+      labelByDot[dot] = labelByDot[first]
+      presentByDot[first] = max(dot, presentByDot[first] ?? dot)
+    case nil: break
     }
   }
 
@@ -189,9 +190,7 @@ extension ScenarioRecorder: Checker {
     for index in run.items.indices {
       let dot = run.items[index].dot
       label(dot, run.items[index].entry.payload)
-      if case .order(let order)? = run.items[index].entry.command, !order.firstDot.isNone {
-        finalByDot[order.firstDot] = finalByDot[order.firstDot] ?? dot
-      }
+      if let first = run.items[index].entry.command?.copiedDot { finalByDot[first] = finalByDot[first] ?? dot }
       let events = run.events(at: index)
       seen[node.index].finals.take(dot, events)
       guard seen[node.index].shownDots.insert(dot).inserted else { continue }
@@ -244,7 +243,7 @@ extension ScenarioRecorder: Checker {
     case .sized(_, let lots): "sized to \(lots)"
     case .triggered(let order): "triggers \(name(order))"
     case .tracking(let order): "\(name(order)) tracks"
-    case .held(let order): "holds \(name(order))"
+    case .held(let order): "\(name(order)) is held"
     case .released(let order): "releases \(name(order))"
     case .filled(let fill):
       "trade \(fill.quantityLots) @ \(fill.priceTicks)" + (fill.taker == dot ? "" : " of \(name(fill.taker))")
@@ -254,6 +253,8 @@ extension ScenarioRecorder: Checker {
     case .expired(let order, _): "expires \(name(order))"
     case .reduced(let order, let lots, _): "reduces \(name(order)) by \(lots)"
     case .amended(let order, _, let price, let open, _): "amends \(name(order)) to \(open) @ \(price)"
+    // The entry of a list gives the same reason after those of its orders.
+    case .rejected(let entry, _, _) where entry != dot: nil
     case .rejected(_, let reason, let order):
       "rejected (\(reason)\(order.isNone ? "" : ", \(name(order))"))"
     }
@@ -279,10 +280,13 @@ extension ScenarioRecorder {
 
   func accepted(_ request: UInt64, _ first: Dot, _ stamps: [Stamp], _ node: SimulatedNode) {
     let submission = Int(request >> 16)
-    guard let ask = askedBySubmission[submission], let stamp = stamps.first else { return }
+    guard let ask = askedBySubmission[submission], !stamps.isEmpty else { return }
     askedBySubmission[submission]?.answer = .accepted
-    labelByDot[first] = ask.label
-    accepted.append((first, stamp, submission))
+    for (offset, (stamp, label)) in zip(stamps, ask.labels).enumerated() {
+      let dot = Dot(origin: first.origin, sequence: first.sequence + UInt64(offset))
+      labelByDot[dot] = label
+      accepted.append((dot, stamp, submission))
+    }
     write(node, "accepted \(first): \(ask.text)")
   }
 

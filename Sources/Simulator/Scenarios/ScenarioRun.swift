@@ -37,9 +37,9 @@ package struct ScenarioRun {
   private var failure: String?
   /// Faults that last, the first to end first.
   private var lasting: [(end: UInt64, text: String, fault: Scenario.ScenarioFault)] = []
-  /// The first order or transfer sent under each id.
-  private var sent: [(id: String, text: String, command: EngineCommand, submission: Int)] = []
-  private var symbols: [(symbol: Symbol, submission: Int)] = []
+  /// Orders, lists and transfers. The first under each id counts.
+  var sent: [(sending: Sending, submission: Int)] = []
+  var symbols: [(symbol: Symbol, submission: Int)] = []
 
   /// Runs a script to its end.
   /// - Parameter defect: planted by tests that show that the scenario notices it.
@@ -134,7 +134,7 @@ package struct ScenarioRun {
   private mutating func fail(_ text: String) { failure = failure ?? text }
 
   /// Something is not as the script says.
-  private mutating func fail(_ step: Scenario.Step, _ text: String) {
+  mutating func fail(_ step: Scenario.Step, _ text: String) {
     recorder.write("not so: \(text)")
     fail("line \(step.line), ‘\(step.text)’: \(text)")
   }
@@ -210,105 +210,6 @@ package struct ScenarioRun {
     case .world(let kind): simulation.end(worldFault(kind, fault, detail: fault.detail))
     }
   }
-
-  // MARK: Clients
-
-  private mutating func send(_ request: Scenario.Request, to node: Int, _ step: Scenario.Step) {
-    var after = Stamp.zero
-    var label: String?
-    let text: String
-    let command: EngineCommand
-    switch request {
-    case .define(let instrument):
-      (text, label) = ("defines \(instrument.symbol)", "\(instrument.symbol)")
-      command = .instrument(instrument)
-      symbols.append((instrument.symbol, simulation.clients.submissions.count))
-    case .order(let request):
-      guard let instrument = instrument(request.symbol) else { return fail(step, "no instrument is defined yet") }
-      if let name = request.after {
-        guard let stamp = accepted(name)?.stamp else { return fail(step, "\(name) was not accepted yet") }
-        after = stamp
-      }
-      var order = request.order
-      order.instrument = instrument
-      let now = simulation.wallMilliseconds
-      if let until = request.untilMilliseconds { order.expiry = Stamp(milliseconds: now + until) }
-      if !order.clientOrderID.isNone {
-        order.clientTimeMilliseconds = now
-        label = order.clientOrderID.description
-      }
-      text = order.text + (label.map { " (\($0))" } ?? "")
-      command = .order(order)
-      if let label { remember(label, text, command) }
-    case .transfer(let transfer):
-      (text, label) = ("\(transfer.text) (\(transfer.id))", transfer.id.description)
-      command = .transfer(transfer)
-      remember(transfer.id.description, text, command)
-    case .cancelAfter(let cancel):
-      (text, label) = ("cancel-after \(cancel.milliseconds) ms of account \(cancel.account)", "cancel-after")
-      command = .cancelAfter(cancel)
-    case .account(let change, let verb):
-      (text, label, command) = ("\(verb) account \(change.account)", verb, .account(change))
-    case .repeats(let id):
-      guard let first = sent.first(where: { $0.id == id }) else { return fail(step, "\(id) was not sent yet") }
-      (text, label, command) = (first.text, id, first.command)
-    case .cancel(let name, let account, let isKnown):
-      guard let target = target(name, isKnown) else { return fail(step, "\(name) was not accepted yet") }
-      (text, label) = ("cancel \(name)", "cancel \(name)")
-      command = .cancel(Cancel(account: account, target: target.order, targetStamp: target.stamp))
-    case .amend(let name, var amend, let isKnown):
-      guard let target = target(name, isKnown) else { return fail(step, "\(name) was not accepted yet") }
-      (text, label) = ("amend \(name)", "amend \(name)")
-      (amend.target, amend.targetStamp) = (target.order, target.stamp)
-      command = .amend(amend)
-    case .cancelAll(let account, let symbol):
-      (text, label) = ("cancel-all of account \(account)", "cancel-all")
-      command = .cancelAll(CancelAll(account: account, instrument: symbol.flatMap { instrument($0) } ?? .none))
-    }
-    let submission = simulation.clients.add([command], client: 0, node: node, isRepeatable: false)
-    simulation.clients.submissions[submission].after = after
-    recorder.ask(submission, text, label: label)
-    if simulation.nodes[node].process == nil { recorder.write(simulation.nodes[node], "does not run: \(text) is lost") }
-    simulation.schedule(.request(node: node, submission: submission), after: 0)
-  }
-
-  private mutating func remember(_ id: String, _ text: String, _ command: EngineCommand) {
-    if !sent.contains(where: { $0.id == id }) { sent.append((id, text, command, simulation.clients.submissions.count)) }
-  }
-
-  /// The dot of a symbol's definition, as the client that defined it first was told; of the first symbol if nil.
-  func instrument(_ symbol: Symbol?) -> Dot? {
-    for definition in symbols where symbol == nil || definition.symbol == symbol {
-      if let accepted = recorder.accepted.first(where: { $0.submission == definition.submission }) {
-        return accepted.dot
-      }
-    }
-    return nil
-  }
-
-  /// The submission that a name stands for: the first that had the id, or whatever became that entry.
-  func submission(_ name: Scenario.OrderName) -> Int? {
-    switch name {
-    case .id(let id): sent.first { $0.id == id }?.submission
-    case .dot(let dot): recorder.accepted.first { $0.dot == dot }?.submission
-    }
-  }
-
-  /// The entry that a name stands for, once a node has accepted it.
-  func accepted(_ name: Scenario.OrderName) -> (dot: Dot, stamp: Stamp, submission: Int)? {
-    let submission = submission(name)
-    return recorder.accepted.first { $0.submission == submission }
-  }
-
-  private func target(_ name: Scenario.OrderName, _ isKnown: Bool) -> (order: OrderReference, stamp: Stamp)? {
-    let reference: OrderReference
-    switch name {
-    case .dot(let dot): reference = .dot(dot)
-    case .id(let id): reference = .client(ClientOrderID(id) ?? .none)
-    }
-    guard isKnown else { return (reference, .zero) }
-    return accepted(name).map { (reference, $0.stamp) }
-  }
 }
 
 extension Scenario.ScenarioFault {
@@ -318,30 +219,6 @@ extension Scenario.ScenarioFault {
     case .loss, .duplicates, .cut: true
     case .flippedBit: false
     case .world(let kind): kind.lasts
-    }
-  }
-}
-
-extension Order {
-  /// In the words of a script, without its options.
-  fileprivate var text: String {
-    let price =
-      switch type {
-      case .limit: "@ \(priceTicks)"
-      case .market: "market"
-      case .stop: "stop \(stopPriceTicks)"
-      case .stopLimit: "@ \(priceTicks) stop \(stopPriceTicks)"
-      }
-    return "\(side) \(quantityLots) \(price)"
-  }
-}
-
-extension Transfer {
-  fileprivate var text: String {
-    switch kind {
-    case .deposit: "deposit \(amount) \(asset) to account \(account)"
-    case .withdrawal: "withdraw \(amount) \(asset) from account \(account)"
-    case .payment(let payee): "pay \(amount) \(asset) from account \(account) to \(payee)"
     }
   }
 }
