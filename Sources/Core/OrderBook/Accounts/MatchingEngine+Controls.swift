@@ -54,18 +54,21 @@ extension MatchingEngine {
   /// Judges a new order by its account's terms.
   /// - Returns: false if the order has ended, which the tape then says.
   @inline(never) func passesControls(_ order: Order, _ dot: Dot, _ tape: inout EventTape) -> Bool {
-    let row = controls[controls.find(order.account.value)]
-    if row.isFrozen, order.firstWord != 0 {
+    guard let cause = controlRefusal(of: order.account, opening: order.mayStayOpen ? 1 : 0) else { return true }
+    if cause == .frozen, order.firstWord != 0 {
       tape.append(.accepted(order: dot))
       tape.append(.cancelled(order: dot, reason: .frozen, openLots: order.quantityLots))
-    } else if row.isFrozen {
-      tape.refuse(dot, .frozen)
-    } else if order.mayStayOpen, !seam(.orderCap, row.hasRoom) {
-      tape.refuse(dot, .tooManyOrders)
     } else {
-      return true
+      tape.refuse(dot, cause)
     }
     return false
+  }
+
+  /// Why an account's terms forbid a command that may leave so many more orders open; nil if they allow it.
+  func controlRefusal(of account: AccountID, opening count: Int) -> RejectCause? {
+    let row = controls[controls.find(account.value)]
+    if row.isFrozen { return .frozen }
+    return count == 0 || seam(.orderCap, Int(row.openOrders) + count <= row.openOrdersMax) ? nil : .tooManyOrders
   }
 
   /// The rates of a fill between two accounts.

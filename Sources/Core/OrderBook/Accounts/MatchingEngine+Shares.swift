@@ -26,12 +26,12 @@ extension MatchingEngine {
   /// It leaves `openOrders` at 0: see `openOrderCount`.
   package func usage(of account: AccountID) -> AccountUsage { accountTable.usage(of: account) }
 
-  @inline(never) func hasRoomForUnbackedOrder(of account: AccountID) -> Bool {
+  @inline(never) func hasRoom(forUnbacked count: Int, of account: AccountID) -> Bool {
     let usage = usage(of: account)
-    return !hasShares || usage.unbackedOrders < usage.terms.unbackedOrdersMax
+    return !hasShares || Int(clamping: usage.unbackedOrders) + count <= usage.terms.unbackedOrdersMax
   }
 
-  /// A stop has begun to wait (1), or has ended that (-1).
+  /// An order has begun to wait (1), or has ended that (-1).
   mutating func count(stop slot: UInt32, _ step: Int) {
     waitingStops += step
     guard orders[slot].balance == noSlot, books[book(of: slot)].money.isFunded else { return }

@@ -13,11 +13,13 @@ struct Book {
   /// Price of the last trade, or 0.
   var lastTradeTicks: Int64 = 0
   var terms = TradingTerms()
-  /// The kept price tries, by `BookQueue`.
+  /// The kept price tries, by `Queue`.
   var tries = Self.noTries
   /// The hash of this book as of the last `bookHash`, unless dirty.
   var hash = Hash256.zero
   var isDirty = true
+  /// By side.
+  var trails = InlineArray<2, Trail>(repeating: Trail())
 
   var listing: Listing {
     var listing = Listing(dot: dot, instrument: instrument, status: status)
@@ -25,7 +27,7 @@ struct Book {
     return listing
   }
 
-  static var noTries: InlineArray<4, TrieRoot> { InlineArray(repeating: TrieRoot()) }
+  static var noTries: InlineArray<7, TrieRoot> { InlineArray(repeating: TrieRoot()) }
 }
 
 /// The root of a price trie, or none, and how many levels are in it.

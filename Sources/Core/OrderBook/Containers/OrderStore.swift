@@ -20,7 +20,7 @@ struct OrderSlot {
   var previous: UInt32 = noSlot
   var next: UInt32 = noSlot
   var clientRecord: UInt32 = noSlot
-  /// The slot of the order's optional terms (display, expiry, stop price), or none.
+  /// The slot of the order's optional terms (display, expiry, trigger, list), or none.
   var terms: UInt32 = noSlot
   /// Block of its level whose hash is kept, or none.
   var block: UInt32 = noSlot
@@ -75,24 +75,45 @@ struct OrderFlags {
   }
 }
 
-/// The terms that only icebergs, stops and good-till-date orders have.
+/// The terms that only icebergs, stops, good-till-date orders and orders of lists have.
 struct OrderTerms {
   /// Largest visible quantity; 0 for an order that shows everything.
   var displayLots: Int64 = 0
   var visibleLots: Int64 = 0
   /// Stamp at which the order leaves, or 0.
   var expiry: UInt64 = 0
-  /// For a stop: its trigger price, or 0.
+  /// While it waits: the fields of its `Trigger`.
   var stopPriceTicks: Int64 = 0
-  /// For a stop: its limit price, 0 if it becomes a market order.
   var limitTicks: Int64 = 0
-  /// For a stop: the key of the entry by which it began to wait.
   var sinceStamp: UInt64 = 0
   var sinceOrigin: UInt32 = 0
   /// Place in the queue of expiries, from 1; 0 if it is not there.
   var expiryPlace: UInt32 = 0
+  /// While it tracks: its group in `Extremes`.
+  var group: UInt32 = noSlot
+  /// The record of its list's client id, or none.
+  var listRecord: UInt32 = noSlot
+  var protection = Protection()
+  /// It is a leg that locks nothing, because the lock of its other leg covers it.
+  var sharesLock = false
 
   var since: OrderKey { OrderKey(stamp: Stamp(sinceStamp), origin: OriginIndex(sinceOrigin)) }
+
+  var trigger: Trigger {
+    get { Trigger(stopTicks: stopPriceTicks, limitTicks: limitTicks, since: since) }
+    set {
+      (stopPriceTicks, limitTicks) = (newValue.stopTicks, newValue.limitTicks)
+      (sinceStamp, sinceOrigin) = (newValue.since.stamp.value, newValue.since.origin.value)
+    }
+  }
+}
+
+extension OrderTerms {
+  init(_ incoming: borrowing Incoming) {
+    self.init(
+      displayLots: incoming.displayLots, expiry: incoming.expiry, listRecord: incoming.listRecord,
+      protection: incoming.protection)
+  }
 }
 
 /// The slots of open orders, and of removed ones whose removal may still be undone; likewise their terms.

@@ -24,10 +24,13 @@ enum HashTag {
   static let terms: UInt8 = 17
   static let lists: UInt8 = 18
   static let balanceSum: UInt8 = 19
+  static let protectiveQueues: UInt8 = 20
+  static let listParts: UInt8 = 21
 
   static let blockMax = 64
   static let hasName: UInt32 = 2048
   static let hasOtherNames: UInt32 = 4096
+  static let hasProtection: UInt32 = 8192
   static let dotName: UInt8 = 3
   static let cancelAllName: UInt8 = 4
 
@@ -61,7 +64,8 @@ extension MatchingEngine {
     let hashes = (0..<books.count).map { books[$0].hash }
     let ledgerHashes = ledgerHashes()
     let terms = hasher.termsHash(adoption)
-    return hasher.rootHash(hashes, ids: idsHash, stones: stonesHash, ledger: ledgerHashes, terms: terms)
+    return hasher.rootHash(
+      hashes, ids: idsHash, stones: stonesHash, ledger: ledgerHashes, terms: terms, listParts: listPartBytes)
   }
 
   /// Hashes the new names, transfers and balances if there are many, so that the next `bookHash` is short.
@@ -94,7 +98,8 @@ extension MatchingEngine {
     for place in 0..<books.count {
       var book = books[place]
       book.tries = Book.noTries
-      for queue in BookQueue.allCases {
+      for side in Side.allCases { book.trails[side].checksum = recomputedChecksum(ofTrailing: side, in: place) }
+      for queue in Queue.allCases {
         for level in hashedLevels(place, queue, isRaw: true) {
           hasher.trie.update(UInt64(level.priceTicks), level.hash, &book.tries[queue.int])
         }
@@ -107,6 +112,8 @@ extension MatchingEngine {
       hasShares ? hasher.hash(lists, lostBeforeSecond: lostBeforeSecond, isRaw: true) : hasher.hash(tombstonesOf: lists)
     for account in accountTable.changed { hasher.set(accountTable[account], of: account) }
     let terms = hasher.termsHash(adoption)
-    return hasher.rootHash(hashes, ids: idsHash, stones: stonesHash, ledger: recomputedLedgerHashes(), terms: terms)
+    return hasher.rootHash(
+      hashes, ids: idsHash, stones: stonesHash, ledger: recomputedLedgerHashes(), terms: terms, listParts: listPartBytes
+    )
   }
 }

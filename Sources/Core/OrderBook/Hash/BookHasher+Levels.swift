@@ -165,7 +165,7 @@ extension BookHasher {
       let isOccupied = marks & LevelMark.of(LevelMark.occupied, side) != 0
       let hash = isOccupied ? levelHash(level, &pages, orders, ids) : nil
       if row == LevelPages.noRow { continue }
-      let (book, queue) = BookQueue.place(ofRow: row, side, ofStops: ofStops)
+      let (book, queue) = Queue.place(ofRow: row, side, ofStops: ofStops)
       books[book].isDirty = true
       trie.update(UInt64(pages.price(of: level)), hash, &books[book].tries[queue.int])
     }

@@ -33,10 +33,8 @@ struct BookHasher: ~Copyable {
     block.put(order.filledLots)
     let record = order.clientRecord
     let others = record == noSlot ? noSlot : ids[record].nextName
-    block.put(
-      UInt16(
-        order.flags.bits | (record != noSlot ? HashTag.hasName : 0) | (others != noSlot ? HashTag.hasOtherNames : 0)))
-    if order.terms != noSlot { put(orders.terms[order.terms], order.flags) }
+    block.put(UInt16(truncatingIfNeeded: order.formatBits(orders, ids)))
+    if order.terms != noSlot { put(orders.terms[order.terms], order.flags, ids) }
     if record != noSlot {
       block.put(ids[record].id)
       block.put(ids[record].fingerprint)
@@ -57,7 +55,7 @@ struct BookHasher: ~Copyable {
     block.set(count, at: start)
   }
 
-  @inline(never) private mutating func put(_ terms: OrderTerms, _ flags: OrderFlags) {
+  @inline(never) private mutating func put(_ terms: OrderTerms, _ flags: OrderFlags, _ ids: borrowing ClientIDIndex) {
     if flags.isIceberg {
       block.put(terms.displayLots)
       block.put(terms.visibleLots)
@@ -68,15 +66,21 @@ struct BookHasher: ~Copyable {
       block.put(terms.sinceStamp)
       block.put(terms.sinceOrigin)
     }
+    guard !terms.protection.isNone else { return }
+    block.put(terms.protection.word)
+    if flags.bits & OrderFlags.waits != 0 { block.put(terms.stopPriceTicks) }
+    guard terms.protection.role != nil else { return }
+    block.put(terms.listRecord == noSlot ? ClientOrderID.none : ids[terms.listRecord].id)
+    if terms.listRecord != noSlot { block.put(ids[terms.listRecord].fingerprint) }
   }
 
   /// The top node of each queue's kept trie, or zero.
   mutating func tops(of book: Book) -> [Hash256] {
-    BookQueue.allCases.map { trie.hash(root: book.tries[$0.int].node, &input, sha) }
+    Queue.allCases.map { trie.hash(root: book.tries[$0.int].node, &input, sha) }
   }
 
   mutating func hash(_ book: Book, _ tops: [Hash256]) -> Hash256 {
-    let sides = BookQueue.allCases.map { sideHash($0, book.tries[$0.int].levels, tops[$0.int]) }
+    let sides = Queue.allCases.map { sideHash($0, book.tries[$0.int].levels, tops[$0.int]) }
     input.put(HashTag.book)
     input.put(book.dot)
     input.put(book.instrument.symbol.low)
@@ -86,7 +90,8 @@ struct BookHasher: ~Copyable {
       input.put(increment.scale)
     }
     input.put(book.lastTradeTicks)
-    for side in sides { input.put(side) }
+    let (usual, protective) = (sides.dropLast(Queue.protective.count), sides.suffix(Queue.protective.count))
+    for side in usual { input.put(side) }
     if book.listing.hasRules { input.put(book.status.rawValue) }
     if let funding = book.instrument.funding {
       input.put(funding.base)
@@ -96,11 +101,16 @@ struct BookHasher: ~Copyable {
       input.put(funding.minNotional.units)
     }
     if !book.terms.isDefault { input.put(record: book.terms) }
+    if protective.contains(where: { $0 != .zero }) {
+      input.put(HashTag.protectiveQueues)
+      for side in protective { input.put(side) }
+      for side in Side.allCases { input.put(book.trails[side].checksum) }
+    }
     return input.hash(with: sha)
   }
 
-  private mutating func sideHash(_ queue: BookQueue, _ levels: UInt64, _ top: Hash256) -> Hash256 {
-    if queue.isOfStops && levels == 0 { return .zero }
+  private mutating func sideHash(_ queue: Queue, _ levels: UInt64, _ top: Hash256) -> Hash256 {
+    if queue.waits && levels == 0 { return .zero }
     input.put(HashTag.side)
     input.put(queue.rawValue)
     input.put(levels)
@@ -109,7 +119,7 @@ struct BookHasher: ~Copyable {
   }
 
   mutating func rootHash(
-    _ books: [Hash256], ids: Hash256, stones: Hash256, ledger: LedgerHashes?, terms: Hash256?
+    _ books: [Hash256], ids: Hash256, stones: Hash256, ledger: LedgerHashes?, terms: Hash256?, listParts: [UInt8]?
   ) -> Hash256 {
     input.put(HashTag.root)
     input.put(UInt32(books.count))
@@ -118,6 +128,10 @@ struct BookHasher: ~Copyable {
       for hash in [ledger.balances, ledger.transfers, ledger.deadlines] { input.put(hash) }
     }
     if let terms { input.put(terms) }
+    if let listParts {
+      input.put(HashTag.listParts)
+      for byte in listParts { input.put(byte) }
+    }
     return input.hash(with: sha)
   }
 
@@ -165,7 +179,19 @@ struct BookHasher: ~Copyable {
 
   /// The book is about to go.
   mutating func forget(_ book: inout Book) {
-    for queue in BookQueue.allCases { trie.removeAll(root: book.tries[queue.int].node) }
+    for queue in Queue.allCases { trie.removeAll(root: book.tries[queue.int].node) }
     book.tries = Book.noTries
+  }
+}
+
+extension OrderSlot {
+  /// Its flags as hash and snapshot have them: with bits that say which further fields follow.
+  @inline(__always) func formatBits(_ orders: borrowing OrderStore, _ ids: borrowing ClientIDIndex) -> UInt32 {
+    var bits = flags.bits
+    if clientRecord != noSlot {
+      bits |= HashTag.hasName | (ids[clientRecord].nextName != noSlot ? HashTag.hasOtherNames : 0)
+    }
+    if terms != noSlot, !orders.terms[terms].protection.isNone { bits |= HashTag.hasProtection }
+    return bits
   }
 }

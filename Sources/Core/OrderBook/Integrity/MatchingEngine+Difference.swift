@@ -104,7 +104,7 @@ extension MatchingEngine {
       SelfTradePrevention(rawValue: UInt8(order.flags.bits >> 6 & 7)) != nil,
       TimeInForce(rawValue: UInt8(order.flags.bits >> 2 & 3)) != nil,
       OrderType(rawValue: UInt8(order.flags.bits >> 4 & 3)) != nil,
-      book(of: slot) < books.count
+      book(of: slot) < books.count, areLinksOfTermsSound(slot)
     else { return nil }
     return self.order(dot)
   }

@@ -103,9 +103,9 @@ extension MatchingEngine {
   private func marks(_ level: UInt32, _ isStops: Bool) -> UInt32 { self[ofStops: isStops].pages.marks(of: level) }
 
   /// The book and the queue of a level that has orders. The book may not be there.
-  private func place(of level: UInt32, _ isStops: Bool) -> (book: UInt32, queue: BookQueue) {
+  private func place(of level: UInt32, _ isStops: Bool) -> (book: UInt32, queue: Queue) {
     let side: Side = self[ofStops: isStops].pages.isOccupied(level, .buy) ? .buy : .sell
-    return BookQueue.place(ofRow: self[ofStops: isStops].pages.row(of: level), side, ofStops: isStops)
+    return Queue.place(ofRow: self[ofStops: isStops].pages.row(of: level), side, ofStops: isStops)
   }
 
   /// Describes damage to a level for a report.
@@ -114,9 +114,11 @@ extension MatchingEngine {
   ) -> BookDamage {
     let isOccupied = marks(level, isStops) & LevelMark.ofBoth(LevelMark.occupied) != 0
     let (book, queue) = place(of: level, isStops)
+    let side: Side = [.bids, .rising, .trailingBuys].contains(queue) ? .buy : .sell
     return BookDamage(
-      kind, instrument: book < books.count ? books[book].dot : .none, side: isStops || isOccupied ? queue.side : nil,
-      priceTicks: self[ofStops: isStops].pages.price(of: level), orders: named)
+      kind, instrument: book < books.count ? books[book].dot : .none,
+      side: (isStops || isOccupied) && queue != .held ? side : nil,
+      priceTicks: Queue.protective.contains(queue) ? 0 : self[ofStops: isStops].pages.price(of: level), orders: named)
   }
 
   private mutating func scrubLevel(
@@ -228,7 +230,7 @@ extension MatchingEngine {
   private func areExtrasSound(_ slot: UInt32) -> Bool {
     let order = orders[slot]
     guard order.terms < orders.terms.end, order.balance < ledger.end,
-      order.balance == noSlot || ledger[order.balance].account == order.account
+      order.balance == noSlot || ledger[order.balance].account == order.account, areLinksOfTermsSound(slot)
     else { return false }
     guard order.clientRecord != noSlot else { return true }
     var record = order.clientRecord
@@ -238,6 +240,17 @@ extension MatchingEngine {
       if record == noSlot { return true }
     }
     return false
+  }
+
+  /// Whether the list's name and the extreme that an order's terms name may be read.
+  func areLinksOfTermsSound(_ slot: UInt32) -> Bool {
+    guard orders[slot].terms != noSlot else { return true }
+    let terms = orders.terms.address(orders[slot].terms)
+    let tracks =
+      orders[slot].isWaiting && orders[slot].level / LevelPages.width < stops.pages.end
+      && queue(ofWaiting: slot).isTrailing
+    return terms.pointee.listRecord < ids.recordsEnd
+      && (tracks ? extremes.isReadable(terms.pointee.group) : terms.pointee.group == noSlot)
   }
 
   private mutating func isLevelSound(_ level: UInt32, _ isStops: Bool, _ left: inout Int) -> Bool {
@@ -274,7 +287,7 @@ extension MatchingEngine {
       guard slot < orders.slotsEnd, count < value.count else { return (.links, previous) }
       let order = orders[slot]
       guard order.previous == previous, order.level == level, order.isWaiting == isStops,
-        (order.side == side) != isStops, areExtrasSound(slot)
+        side == (isStops ? queue(ofWaiting: slot).ladderSide : order.side), areExtrasSound(slot)
       else { return (.links, slot) }
       guard index.soundSlot(of: order.dot) == slot else { return (.index, slot) }
       guard order.openLots > 0, order.filledLots >= 0 else { return (.orders, slot) }
@@ -297,14 +310,25 @@ extension MatchingEngine {
 
   private func areTermsSound(_ slot: UInt32, _ order: OrderSlot, _ ticks: Int64) -> Bool {
     let isDated = order.packed >> 20 & 12 == UInt32(TimeInForce.goodTillDate.rawValue) << 2
-    let needs = order.isWaiting || order.flags.isIceberg || isDated
+    let needs = order.isWaiting || order.flags.isIceberg || isDated || !protection(of: slot).isNone
     guard needs == (order.terms != noSlot) else { return false }
     guard needs else { return true }
     let terms = orders.terms[order.terms]
-    guard (terms.expiry != 0) == isDated, !order.isWaiting || terms.stopPriceTicks == ticks else { return false }
+    guard (terms.expiry != 0) == isDated, !order.isWaiting || belongs(slot, at: ticks) else { return false }
     if isDated, !expiries.holds(slot, at: terms.expiryPlace, expiry: terms.expiry) { return false }
     guard order.flags.isIceberg, !order.isWaiting else { return true }
     return terms.visibleLots > 0 && terms.visibleLots <= min(terms.displayLots, order.openLots)
+  }
+
+  /// Whether a waiting order is in the queue and at the level that its terms say.
+  private func belongs(_ slot: UInt32, at ticks: Int64) -> Bool {
+    let (side, terms, queue) = (orders[slot].side, orders.terms[orders[slot].terms], queue(ofWaiting: slot))
+    if queue == .held { return terms.protection.role?.isHeldAtFirst == true && ticks == Queue.heldLevelTicks }
+    guard queue.isTrailing else {
+      return queue == Queue(rises: terms.protection.waitsForRise(side)) && terms.stopPriceTicks == ticks
+    }
+    return queue == Queue(trailing: side) && terms.protection.trailingBasisPoints == ticks
+      && extremes.isSound(terms.group)
   }
 
   // MARK: Cached data above the levels
@@ -336,7 +360,7 @@ extension MatchingEngine {
 
   private mutating func isBookSound(_ book: UInt32) -> Bool {
     var tops: [Hash256] = []
-    for queue in BookQueue.allCases {
+    for queue in Queue.allCases {
       guard let top = hasher.trie.kept(root: books[book].tries[queue.int].node) else { return false }
       tops.append(top)
     }

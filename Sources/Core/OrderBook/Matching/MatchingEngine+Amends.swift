@@ -13,62 +13,80 @@ extension MatchingEngine {
     case .unknown(let order): return tape.refuse(dot, .unknownOrder, order)
     }
     let order = orders[slot]
-    let isBareStop = order.isWaiting && order.flags.type == .stop
-    if let reason = amend.flaw(filledLots: order.filledLots, hasLimit: !isBareStop) {
+    let ticksBefore = limitTicks(of: slot)
+    if let reason = amend.flaw(filledLots: order.filledLots, hasLimit: ticksBefore != 0) {
       return tape.refuse(dot, reason, order.dot)
     }
     let open = amend.openLots(openLots: order.openLots, filledLots: order.filledLots)
-    if open <= 0 {
-      return cancel(slot, .requested, &tape)
-    }
+    if open <= 0 { return cancel(withList: slot, .requested, &tape) }
     if let reason = books[book(of: slot)].terms.stepRefusal(ticks: amend.priceTicks ?? 0, lots: amend.quantityLots ?? 0)
     {
       return tape.refuse(dot, reason, order.dot)
     }
-    let ticksBefore = order.isWaiting ? orders.terms[order.terms].limitTicks : ladder.pages.price(of: order.level)
     let ticks = amend.priceTicks ?? ticksBefore
     if isNotionalTooLarge(ticks, open) { return tape.refuse(dot, .notionalOverflow, order.dot) }
     let keepsPlace = ticks == ticksBefore && open <= order.openLots && !amend.forfeitsPriority
-    let display = order.terms == noSlot ? 0 : orders.terms[order.terms].displayLots
-    if hasTooManySlices(open, display) { return tape.refuse(dot, .invalidDisplay, order.dot) }
+    let terms = order.terms == noSlot ? OrderTerms() : orders.terms[order.terms]
+    // Entering again would lose an extreme, or break what the list was checked for.
+    if !keepsPlace, terms.protection.role != nil || terms.protection.isTrailing && order.isWaiting {
+      return tape.refuse(dot, .onlyReducible, order.dot)
+    }
+    if hasTooManySlices(open, terms.displayLots) { return tape.refuse(dot, .invalidDisplay, order.dot) }
     if !keepsPlace, books[book(of: slot)].hasRules, let reason = refusal(ofReplacing: slot, ticks: ticks, open: open) {
       return tape.refuse(dot, reason, order.dot)
     }
-    let worthTicks = isBareStop ? orders.terms[order.terms].stopPriceTicks : ticks
-    if open < order.openLots, isReducedTooFar(book(of: slot), ticks: worthTicks, lots: open &+ order.filledLots) {
+    let other = otherLeg(of: slot)
+    if open < order.openLots,
+      isTooSmall(slot, ticks: ticks, open: open)
+        || other != noSlot && isTooSmall(other, ticks: limitTicks(of: other), open: open)
+    {
       return tape.refuse(dot, .belowMinimum, order.dot)
     }
     let isPostOnly = order.flags.isPostOnly || books[book(of: slot)].status == .postOnly && !order.isWaiting
     if isPostOnly, !keepsPlace, crosses(book(of: slot), order.side, ticks) {
       return tape.refuse(dot, .wouldTrade, order.dot)
     }
+    guard keepsPlace else { return replace(slot, by: dot, ticks: ticks, open: open, since: key, &tape) }
+    shrink(slot, to: open, by: dot, &tape)
+    if other != noSlot { shrink(other, to: open, by: dot, &tape) }
+  }
+
+  /// An open order's limit price; 0 if it has none.
+  @inline(__always) func limitTicks(of slot: UInt32) -> Int64 {
+    orders[slot].isWaiting ? orders.terms[orders[slot].terms].limitTicks : ladder.pages.price(of: orders[slot].level)
+  }
+
+  /// Whether the minimum forbids reducing an order to this open quantity.
+  /// - Parameter ticks: its limit price. Without one it counts at its stop price, or else at the last trade.
+  private func isTooSmall(_ slot: UInt32, ticks: Int64, open: Int64) -> Bool {
+    var worth = ticks != 0 ? ticks : orders.terms[orders[slot].terms].stopPriceTicks
+    if worth == 0 { worth = books[book(of: slot)].lastTradeTicks }
+    return worth != 0 && isReducedTooFar(book(of: slot), ticks: worth, lots: open &+ orders[slot].filledLots)
+  }
+
+  private mutating func shrink(_ slot: UInt32, to open: Int64, by entry: Dot, _ tape: inout EventTape) {
+    let order = orders[slot]
+    let less = order.openLots - open
     tape.append(
-      .amended(order: order.dot, by: dot, priceTicks: ticks, openLots: open, reducedLots: order.openLots - open))
-    if keepsPlace {
-      if open == order.openLots { return }
-      // The hidden quantity is reduced first.
-      if order.flags.isIceberg, !order.isWaiting, orders.visibleLots(slot) > open { show(slot, open) }
-      reduce(slot, by: order.openLots - open)
-    } else {
-      replace(slot, ticks: ticks, open: open, since: key, &tape)
-    }
+      .amended(order: order.dot, by: entry, priceTicks: limitTicks(of: slot), openLots: open, reducedLots: less))
+    if less == 0 { return }
+    // The hidden quantity is reduced first.
+    if order.flags.isIceberg, !order.isWaiting, orders.visibleLots(slot) > open { show(slot, open) }
+    reduce(slot, by: less)
   }
 
   private mutating func replace(
-    _ slot: UInt32, ticks: Int64, open: Int64, since: OrderKey, _ tape: inout EventTape
+    _ slot: UInt32, by entry: Dot, ticks: Int64, open: Int64, since: OrderKey, _ tape: inout EventTape
   ) {
     let order = orders[slot]
-    let terms = order.terms == noSlot ? OrderTerms() : orders.terms[order.terms]
-    let book = book(of: slot)
+    tape.append(
+      .amended(order: order.dot, by: entry, priceTicks: ticks, openLots: open, reducedLots: order.openLots - open))
     remove(slot)
-    var incoming = Incoming(
-      dot: order.dot, account: order.account, openLots: open, filledLots: order.filledLots,
-      limitTicks: ticks, book: book, clientRecord: order.clientRecord, flags: order.flags,
-      displayLots: terms.displayLots, expiry: terms.expiry, balance: order.balance)
+    var incoming = incoming(slot)
+    (incoming.openLots, incoming.limitTicks) = (open, ticks)
     if order.isWaiting {
-      wait(incoming, stop: terms.stopPriceTicks, limit: ticks, since: since)
-      tape.append(.waiting(order: order.dot, openLots: open))
-      return
+      let stop = orders.terms[order.terms].stopPriceTicks
+      return arm(incoming, Trigger(stopTicks: stop, limitTicks: ticks, since: since), &tape)
     }
     // A resting order is good till cancelled or till a date, whatever its original time in force.
     enter(&incoming, .goodTillCancel, &tape)

@@ -35,9 +35,14 @@ extension MatchingEngine {
   }
 
   @inline(never) mutating func applyCancel(_ cancel: Cancel, _ dot: Dot, _ tape: inout EventTape) {
+    if !listParts.isEmpty, cancelPart(cancel) { return }
     switch resolve(cancel.target, cancel.account.value) {
-    case .resting(let slot): self.cancel(slot, .requested, &tape)
-    case .refused(let reason, let order): tape.refuse(dot, reason, order)
+    case .resting(let slot): self.cancel(withList: slot, .requested, &tape)
+    case .refused(let reason, let target):
+      let slot = hasSeenLists ? firstOrder(ofList: target) : noSlot
+      guard slot != noSlot else { return tape.refuse(dot, reason, target) }
+      guard orders[slot].account == cancel.account.value else { return tape.refuse(dot, .notOwner, target) }
+      self.cancel(withList: slot, .requested, &tape)
     case .unknown(let order):
       let isStamped = cancel.targetStamp.value != 0
       let isNothing = cancel.target == .client(.none)
@@ -74,7 +79,7 @@ extension MatchingEngine {
 
   @inline(__always) func book(of slot: UInt32) -> UInt32 {
     let order = orders[slot]
-    return order.isWaiting ? stops.pages.row(of: order.level) / 2 : ladder.pages.row(of: order.level)
+    return order.isWaiting ? stops.pages.row(of: order.level) / Queue.waitingRows : ladder.pages.row(of: order.level)
   }
 
   // MARK: Tombstones
@@ -96,11 +101,13 @@ extension MatchingEngine {
   }
 
   /// The entry `dot` is being applied: no cancel waits for it any more.
-  /// - Returns: true if it is an order that its own account had cancelled.
+  /// - Returns: true if it is an order or a list that its own account had cancelled.
   @inline(never) mutating func liftTombstones(of dot: Dot, _ command: EngineCommand?) -> Bool {
     var isEntombed = false
-    if case .order(let order) = command {
-      isEntombed = lists.tombstone(dot, account: order.account.value) != noSlot
+    switch command {
+    case .order(let order): isEntombed = lists.tombstone(dot, account: order.account.value) != noSlot
+    case .list(let list): isEntombed = lists.tombstone(dot, account: list.account.value) != noSlot
+    default: break
     }
     while true {
       let stone = lists.tombstone(dot, account: nil)

@@ -11,8 +11,8 @@ extension MatchingEngine {
     index.set(incoming.dot, to: slot)
     controls.add(openOrders: 1, of: incoming.account)
     undoLog.push(UndoRecord(.inserted, slot: slot))
-    if UInt64(bitPattern: incoming.displayLots) | incoming.expiry != 0 {
-      setTerms(slot, display: incoming.displayLots, expiry: incoming.expiry)
+    if UInt64(bitPattern: incoming.displayLots) | incoming.expiry != 0 || !incoming.protection.isNone {
+      setTerms(slot, of: incoming)
     }
   }
 
@@ -35,9 +35,10 @@ extension MatchingEngine {
     return slot
   }
 
-  @inline(never) private mutating func setTerms(_ slot: UInt32, display: Int64, expiry: UInt64) {
-    let open = orders[slot].openLots
-    let terms = OrderTerms(displayLots: display, visibleLots: min(display, open), expiry: expiry)
+  @inline(never) private mutating func setTerms(_ slot: UInt32, of incoming: borrowing Incoming) {
+    var terms = OrderTerms(incoming)
+    terms.visibleLots = min(incoming.displayLots, incoming.openLots)
+    if terms.listRecord != noSlot { ids.retain(terms.listRecord) }
     orders[slot].terms = orders.terms.insert(terms)
     enterTerms(slot)
   }
@@ -100,7 +101,8 @@ extension MatchingEngine {
     if order.block != noSlot { hasher.blocks.leave(slot, orders) }
     if order.balance != noSlot { unlock(orders.address(slot), lots: order.openLots) }
     count(stop: slot, -1)
-    stops.unlink(slot, orders.address(slot), order.side.opposite, orders)
+    if orders.terms[order.terms].group != noSlot { leaveTrail(slot) }
+    stops.unlink(slot, orders.address(slot), queue(ofWaiting: slot).ladderSide, orders)
     index.clear(cell, order.dot, from: slot)
   }
 
@@ -120,7 +122,7 @@ extension MatchingEngine {
   @inline(never) private mutating func lowerWaiting(_ slot: UInt32, _ lots: Int64) {
     let level = orders[slot].level
     stops.pages[level].subtract(lots)
-    stops.pages.mark(level, orders[slot].side.opposite)
+    stops.pages.mark(level, queue(ofWaiting: slot).ladderSide)
   }
 
   /// Lowers an order's open quantity without a trade; it keeps its place.
@@ -167,6 +169,10 @@ extension MatchingEngine {
   @inline(never) mutating func releaseExtras(of slot: UInt32) {
     let record = orders[slot].clientRecord
     if record != noSlot { ids.forget(record) }
+    guard orders[slot].terms != noSlot else { return }
+    let terms = orders.terms.address(orders[slot].terms)
+    if terms.pointee.listRecord != noSlot { ids.forget(terms.pointee.listRecord) }
+    extremes.release(terms.pointee.group)
     orders.releaseTerms(of: slot)
   }
 
@@ -191,7 +197,8 @@ extension MatchingEngine {
   mutating func undoRemove(_ slot: UInt32) {
     let order = orders[slot]
     if order.isWaiting {
-      stops.relink(slot, order.side.opposite, orders)
+      stops.relink(slot, queue(ofWaiting: slot).ladderSide, orders)
+      if orders.terms[order.terms].group != noSlot { enterTrail(slot) }
       count(stop: slot, 1)
       if orders.terms[order.terms].expiry != 0 { expiries.insert(slot, &orders) }
     } else {
@@ -215,7 +222,7 @@ extension MatchingEngine {
     if order.block != noSlot { hasher.blocks.touch(order.block) }
     if order.isWaiting {
       stops.pages[order.level].add(lots)
-      stops.pages.mark(order.level, order.side.opposite)
+      stops.pages.mark(order.level, queue(ofWaiting: slot).ladderSide)
       return
     }
     if order.flags.isIceberg { ladder.pages.hide(order.level, lots) }

@@ -19,8 +19,7 @@ extension MatchingEngine {
   /// - Precondition: the instrument is valid, and the ledger knows its assets.
   mutating func addBook(_ listing: Listing) -> UInt32 {
     ladder.append()
-    stops.append()
-    stops.append()
+    for _ in 0..<Queue.waitingRows { stops.append() }
     let book = books.append(listing.dot, listing.instrument)
     if let funding = listing.instrument.funding {
       guard let base = ledger.place(of: funding.base), let quote = ledger.place(of: funding.quote),
@@ -87,24 +86,23 @@ extension MatchingEngine {
     {
       return cause
     }
-    guard books[book].status == .postOnly, crosses(book, order.side, order.limitTicks) else { return nil }
-    return order.stopPriceTicks == 0 || isReached(order.stopPriceTicks, order.side, book) ? .wouldTrade : nil
+    return breaksPostOnly(order, in: book) ? .wouldTrade : nil
   }
 
-  /// Visits the slot of each open order of a book, stops included.
+  /// As above, of an order whose steps were checked when its list was placed.
+  func refusal(ofStarting order: Order, in book: UInt32) -> RejectCause? {
+    guard books[book].status.takesOrders else { return .notTrading }
+    guard order.priceTicks == 0 || isInBand(book, order.side, order.priceTicks) else { return .outsidePriceBand }
+    return breaksPostOnly(order, in: book) ? .wouldTrade : nil
+  }
+
+  private func breaksPostOnly(_ order: Order, in book: UInt32) -> Bool {
+    books[book].status == .postOnly && crosses(book, order.side, order.limitTicks) && !wouldWait(order, in: book)
+  }
+
+  /// Visits the slot of each open order of a book, waiting ones included.
   func forEachOrder(of book: UInt32, _ visit: (UInt32) -> Void) {
-    for queue in BookQueue.allCases {
-      let (ofStops, (row, side)) = (queue.isOfStops, place(of: queue, of: book))
-      var level = self[ofStops: ofStops].worse(row, side, than: nil)
-      while level != noSlot {
-        var slot = self[ofStops: ofStops].pages[level].head
-        while slot != noSlot {
-          visit(slot)
-          slot = orders[slot].next
-        }
-        level = self[ofStops: ofStops].worse(row, side, than: self[ofStops: ofStops].pages.price(of: level))
-      }
-    }
+    for queue in Queue.allCases { forEachOrder(in: queue, of: book, visit) }
   }
 
   /// Every instrument that was ever defined, in that order. Delisted ones may share a symbol with a later one.

@@ -23,21 +23,11 @@ extension MatchingEngine {
       return
     }
     guard controls.isEmpty || passesControls(order, dot, &tape) else { return }
-    var incoming = Incoming(
-      dot: dot, account: order.account.value, openLots: order.quantityLots, limitTicks: order.limitTicks, book: book,
-      clientRecord: record, flags: OrderFlags(order), displayLots: order.displayLots, expiry: order.expiry.value)
+    var incoming = Incoming(order, dot, book: book, record: record)
     if books[book].hasRules || order.hasQuoteValue, !isAdmitted(order, &incoming, &tape) { return }
     if order.postOnly && crosses(book, order.side, incoming.limitTicks) { return tape.refuse(dot, .wouldTrade) }
     tape.append(.accepted(order: dot))
-    if order.stopPriceTicks != 0 {
-      guard isReached(order.stopPriceTicks, order.side, book) else {
-        wait(incoming, stop: order.stopPriceTicks, limit: order.priceTicks, since: lastKey)
-        tape.append(.waiting(order: dot, openLots: order.quantityLots))
-        return
-      }
-      tape.append(.triggered(order: dot))
-    }
-    enter(&incoming, order.timeInForce, &tape)
+    start(order, &incoming, &tape)
     if triggered.count != 0 { enterTriggered(&tape) }
   }
 
@@ -109,9 +99,13 @@ extension Order {
     }
     let hasLimit = type == .limit || type == .stopLimit
     if hasLimit ? priceTicks < 1 || priceTicks > bounds.priceTicksMax : priceTicks != 0 { return .invalidPrice }
-    let hasStop = type == .stop || type == .stopLimit
-    if hasStop ? stopPriceTicks < 1 || stopPriceTicks > bounds.priceTicksMax : stopPriceTicks != 0 {
+    let stopMin: Int64 = protection.isTrailing ? 0 : 1
+    if isStop ? stopPriceTicks < stopMin || stopPriceTicks > bounds.priceTicksMax : stopPriceTicks != 0 {
       return .invalidStop
+    }
+    if protection.isTakeProfit || protection.isTrailing, !isStop { return .invalidCombination }
+    if protection.isTrailing, !Protection.trailingBasisPointsRange.contains(protection.trailingBasisPoints) {
+      return .invalidTrail
     }
     if isNotionalTooLarge(priceTicks, quantityLots) { return .notionalOverflow }
     if timeInForce != .goodTillDate && expiry != .zero { return .invalidExpiry }

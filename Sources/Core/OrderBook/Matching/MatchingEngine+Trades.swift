@@ -21,7 +21,7 @@ extension MatchingEngine {
       sweep(best.pointee.best, ticks, &incoming, &tape)
       if incoming.filledLots == filledBefore { continue }
       last = ticks
-      if waitingStops != 0 { trigger(incoming.book, ticks) }
+      if waitingStops != 0 { trigger(incoming.book, ticks, &tape) }
     }
     if last != 0 && books[incoming.book].lastTradeTicks != last {
       undoLog.push(
@@ -34,7 +34,7 @@ extension MatchingEngine {
   /// Cancels the rest of an incoming order.
   @inline(never) private func end(_ incoming: inout Incoming, _ reason: CancelCause, _ tape: inout EventTape) {
     tape.append(.cancelled(order: incoming.dot, reason: reason, openLots: incoming.openLots))
-    incoming.openLots = 0
+    (incoming.openLots, incoming.isCancelled) = (0, true)
   }
 
   /// Meets the orders of one level, first in the queue first, until either side is used up.
@@ -77,7 +77,7 @@ extension MatchingEngine {
     undoLog.push(UndoRecord(.filled, slot: slot, old: UInt64(bitPattern: lots)))
   }
 
-  /// Meets one order that may be the incoming one's own account's, an iceberg, of limited time, or funded.
+  /// Meets one order that may be the incoming one's own account's, an iceberg, of limited time, in a list, or funded.
   @inline(never) private mutating func meet(
     _ slot: UInt32, _ ticks: Int64, _ incoming: inout Incoming, _ tape: inout EventTape
   ) {
@@ -93,6 +93,7 @@ extension MatchingEngine {
     defer { if isLast { end(&incoming, .insufficientFunds, &tape) } }
     lots = min(lots, affordable)
     if lots == 0 { return }
+    if maker.terms != noSlot { endOtherLeg(of: slot, &tape) }
     incoming.openLots &-= lots
     incoming.filledLots &+= lots
     var trade = Fill(
@@ -102,6 +103,7 @@ extension MatchingEngine {
     tape.append(.filled(trade))
     if lots == maker.openLots {
       remove(slot)
+      if maker.terms != noSlot { makerEnded(slot, isFilled: true, &tape) }
     } else {
       if maker.flags.isIceberg { show(slot, visible - lots) }
       fill(slot, lots)
@@ -116,12 +118,17 @@ extension MatchingEngine {
     switch incoming.flags.selfTradePrevention {
     case .none: preconditionFailure("without self-trade prevention, a self-trade is an ordinary trade")
     case .cancelNewest: end(&incoming, .selfTrade, &tape)
-    case .cancelOldest: cancel(slot, .selfTrade, &tape)
+    case .cancelOldest: cancel(maker: slot, &tape)
     case .cancelBoth:
-      cancel(slot, .selfTrade, &tape)
+      cancel(maker: slot, &tape)
       end(&incoming, .selfTrade, &tape)
     case .decrement: decrement(slot, lots, &incoming, &tape)
     }
+  }
+
+  private mutating func cancel(maker slot: UInt32, _ tape: inout EventTape) {
+    cancel(slot, .selfTrade, &tape)
+    makerEnded(slot, isFilled: false, &tape)
   }
 
   /// Reduces both orders. One that falls below the minimum ends.
@@ -138,7 +145,9 @@ extension MatchingEngine {
     if left == 0 || isReducedTooFar(incoming.book, ticks: ticks, lots: left &+ maker.filledLots) {
       remove(slot)
       tape.append(.cancelled(order: maker.dot, reason: .selfTrade, openLots: left))
+      makerEnded(slot, isFilled: false, &tape)
     } else {
+      reduceOtherLeg(of: slot, by: lots, &tape)
       if maker.flags.isIceberg { show(slot, visible - lots) }
       reduce(slot, by: lots)
       if lots == visible { refresh(slot, &tape) }

@@ -51,8 +51,10 @@ extension MatchingEngine {
       case .adopted: hasher.keepsBalanceTries = false
       case .limited: formerLimits.removeFirst()
       case .termsChanged: formerTerms.remove(record.slot)
+      case .listPart: if record.slot != noSlot { formerParts.remove(record.slot) }
       case .removed, .cancelled, .replaced, .applied, .placed, .inserted, .filled, .reduced, .lastTrade, .laid,
-        .defined, .shown, .requeued, .freeLow, .freeHigh, .transferred, .assetAdded, .armed, .lost:
+        .defined, .shown, .requeued, .freeLow, .freeHigh, .transferred, .assetAdded, .armed, .lost, .extremeMoved,
+        .merged, .lockShared:
         break
       }
     }
@@ -104,6 +106,9 @@ extension MatchingEngine {
       ids.recount()
     case .lost: lostBeforeSecond = record.old
     case .adopted: adoption = nil
+    case .extremeMoved, .merged: undoExtreme(record)
+    case .lockShared: setSharesLock(record.slot, record.old != 0)
+    case .listPart: undoPart(record)
     case .termsChanged:
       set(formerTerms[record.slot], of: AccountID(record.old))
       formerTerms.remove(record.slot)
@@ -122,7 +127,6 @@ extension MatchingEngine {
     hasher.forget(&books[book])
     books.removeLast()
     ladder.removeLast()
-    stops.removeLast()
-    stops.removeLast()
+    for _ in 0..<Queue.waitingRows { stops.removeLast() }
   }
 }

@@ -153,6 +153,7 @@ extension MatchingEngine {
     _ entry: UnsafePointer<PackedEntry>, _ target: Dot, _ tape: inout EventTape
   ) -> EntryOutcome {
     guard target.sequence <= index.applied(target.origin), !hasDotNames || !entry.pointee.name.isNone,
+      !hasSeenLists || firstOrder(ofList: target) == noSlot,
       let row = index.rowInPlace(for: entry.pointee.dot)
     else { return applyUnusual(entry, &tape) }
     row.pointee.applied = entry.pointee.sequence

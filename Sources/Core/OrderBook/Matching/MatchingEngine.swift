@@ -18,8 +18,7 @@ import Primitives
 public struct MatchingEngine: ~Copyable {
   var books = BookTable()
   var ladder = PriceLadder()
-  /// Stops that wait, by stop price: two rows for each book, buy stops and sell stops. The best level is the first to
-  /// be triggered, so buy stops lie where asks would and sell stops where bids would.
+  /// Orders that wait for a trigger or a release: a row for each such `Queue` of each book.
   var stops = PriceLadder()
   var orders: OrderStore
   var index: DotIndex
@@ -40,11 +39,11 @@ public struct MatchingEngine: ~Copyable {
   /// The clock's second, and the number of client order id records, at the end of what is settled.
   var settledSecond: UInt64 = 0
   var settledRecords: UInt64 = 0
-  /// Stops that the entry being applied has triggered and that have not entered yet; empty between entries. Their slots
-  /// are removed ones.
+  /// What the entry being applied has triggered, in order; empty between entries. An item is the removed slot of a stop,
+  /// the slot of a list's first held order, or none for a leg that has lost to its other leg.
   var triggered = SlabList<UInt32>(capacity: 16)
   public internal(set) var restingOrders = 0
-  /// Stops whose price has not been reached.
+  /// Stops that have not triggered, and held orders.
   public internal(set) var waitingStops = 0
   /// Position after the newest undo record. Only what this is between two entries is a mark.
   public var undoMark: UInt64 { undoLog.end }
@@ -53,7 +52,7 @@ public struct MatchingEngine: ~Copyable {
   /// otherwise copy 1.2 kB for a method that only reads, and spend half of its time on checking those methods.
   private let passedByAddress: (any Sendable)? = nil
   let bounds = Bounds()
-  /// Entries stamped before this find no order to expire, no deadline and no clock to advance.
+  /// Entries stamped before this find no order to expire, no deadline, no list part and no clock to advance.
   var quietEnd: UInt64 = 0
   /// Levels of instruments whose definition was rolled back, for `takeChangedLevels`.
   var vanishedLevels: ContiguousArray<LevelChange> = []
@@ -76,6 +75,15 @@ public struct MatchingEngine: ~Copyable {
   var formerTerms = Pool<AccountTerms?>(capacity: 1)
   /// Scratch space for listing an account's orders.
   var owned = SlabList<UInt32>(capacity: 64)
+  var extremes = Extremes()
+  /// In the order of their entries: at most three of each origin.
+  var listParts: ContiguousArray<ListPart> = []
+  /// List parts from before the changes that may still be undone.
+  var formerParts = Pool<ListPart>(capacity: 1)
+  /// By dot, the place in `triggered` of each leg whose other leg may still trade first.
+  var undecidedLegs = SlotIndex()
+  /// Spares a book without lists the search for one. Time depends on it, and no answer.
+  var hasSeenLists = false
 
   private static var stampsPerSecond: UInt64 { 1000 << 16 }
 
@@ -174,10 +182,13 @@ public struct MatchingEngine: ~Copyable {
     let start = tape.end
     begin(dot, stamp, &tape)
     if command != nil { keepTime(stamp) }
+    if !listParts.isEmpty { dropStrayParts(before: command, at: dot, &tape) }
     var isEntombed = false
     if lists.awaitedDots != 0 { isEntombed = liftTombstones(of: dot, command) }
     switch command {
     case nil, .tick: break
+    case .order(let order) where order.protection.role != nil:
+      collect(ListPart(order: order, dot: dot, stamp: stamp, isCancelled: isEntombed), &tape)
     case .order(let order): place(order, dot, stamp, isEntombed, &tape)
     case .cancel(let cancel): applyCancel(cancel, dot, &tape)
     case .amend(let amend): applyAmend(amend, OrderKey(stamp: stamp, origin: dot.origin), dot, &tape)
@@ -188,7 +199,7 @@ public struct MatchingEngine: ~Copyable {
     case .cancelAfter(let after): applyCancelAfter(after, dot, &tape)
     case .rememberIDs(let count): applyLimit(count, dot, &tape)
     case .account(let change): applyAccountChange(change, dot, &tape)
-    case .list: tape.refuse(dot, .invalidList)
+    case .list(let list): applyList(list, dot, isEntombed, &tape)
     case .adoptRules:
       adoptRules()
       tape.append(.done(entry: dot))
@@ -228,7 +239,7 @@ public struct MatchingEngine: ~Copyable {
   /// After every entry, and after a rollback.
   @inline(__always) mutating func finish() {
     let (secondEnd, isLast) = secondStart.addingReportingOverflow(Self.stampsPerSecond)
-    quietEnd = isLast ? 0 : min(expiries.next, deadlines.next, secondEnd)
+    quietEnd = isLast || !listParts.isEmpty ? 0 : min(expiries.next, deadlines.next, secondEnd)
   }
 
   /// The orders whose time is up leave, in the order of (expiry, dot).
@@ -283,10 +294,24 @@ struct Incoming: ~Copyable {
   var expiry: UInt64 = 0
   /// The balance that it pays from, or none.
   var balance: UInt32 = noSlot
+  /// The record of its list's client id, or none.
+  var listRecord: UInt32 = noSlot
+  var protection = Protection()
+  /// It was ended during its match, and not by a fill.
+  var isCancelled = false
 
   @inline(__always) var side: Side { flags.side }
   @inline(__always) var isMarket: Bool { limitTicks == Self.anyAsk || limitTicks == Self.anyBid }
   /// Limits of market orders: worse than any price, better than none.
   static var anyAsk: Int64 { Int64.max - 1 }
   static var anyBid: Int64 { Int64.min + 1 }
+}
+
+extension Incoming {
+  @inline(__always) init(_ order: Order, _ dot: Dot, book: UInt32, record: UInt32) {
+    self.init(
+      dot: dot, account: order.account.value, openLots: order.quantityLots, limitTicks: order.limitTicks, book: book,
+      clientRecord: record, flags: OrderFlags(order), displayLots: order.displayLots, expiry: order.expiry.value,
+      protection: order.protection)
+  }
 }

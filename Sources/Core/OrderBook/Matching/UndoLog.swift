@@ -55,6 +55,15 @@ enum UndoKind: UInt8 {
   case termsChanged = 25
   /// `lostBeforeSecond` rose. old: its value before.
   case lost = 26
+  /// A trade moved an extreme. slot: its group; old: its price before; payload: twice the book, plus the side.
+  case extremeMoved = 27
+  /// Two groups of trailing stops became one. slot: the one that is no root any more; payload: as above.
+  case merged = 28
+  /// A leg's `sharesLock` changed. slot: the order; old: 1 if it was set.
+  case lockShared = 29
+  /// A place of `listParts` changed. old: the place; slot: the part that left it, among the former ones, or none;
+  /// payload: 1 if a part came.
+  case listPart = 30
 }
 
 /// Sixteen bytes that take one change back.
@@ -84,16 +93,16 @@ struct UndoRecord {
   @inline(__always) private static func marks(_ kind: UndoKind) -> UInt32 {
     switch kind {
     case .removed, .cancelled, .replaced: 1 << releasesBit
-    case .clock, .identified, .lifted, .relisted, .disarmed, .limited, .termsChanged: other
+    case .clock, .identified, .lifted, .relisted, .disarmed, .limited, .termsChanged, .listPart: other
     case .applied, .placed, .inserted, .filled, .reduced, .lastTrade, .laid, .defined, .shown, .requeued,
-      .freeLow, .freeHigh, .transferred, .assetAdded, .armed, .adopted, .lost:
+      .freeLow, .freeHigh, .transferred, .assetAdded, .armed, .adopted, .lost, .extremeMoved, .merged, .lockShared:
       0
     }
   }
 
   @inline(__always) var kind: UndoKind {
     // `init(rawValue:)` is a call with so many kinds. The cast is safe: they are declared in order, without gaps.
-    precondition(tag & 31 <= UndoKind.lost.rawValue, "the undo log is damaged")
+    precondition(tag & 31 <= UndoKind.listPart.rawValue, "the undo log is damaged")
     return unsafeBitCast(UInt8(truncatingIfNeeded: tag & 31), to: UndoKind.self)
   }
   @inline(__always) var payload: UInt32 { tag &>> 8 }

@@ -56,6 +56,9 @@ extension MatchingEngine {
       case .granted(let balance, _): incoming.balance = balance
       case .refused(let reason): return refuse(reason)
       }
+      if waitsUnbacked(order, in: incoming.book), !hasRoom(forUnbacked: 1, of: order.account) {
+        return refuse(.tooManyOrders)
+      }
     }
     if order.hasQuoteValue { tape.append(.sized(order: incoming.dot, quantityLots: incoming.openLots)) }
     if incoming.openLots > 0 { return true }
@@ -66,20 +69,34 @@ extension MatchingEngine {
 
   /// Judges an order of any type in a funded book.
   /// - Parameter lots: its quantity, or the one that its quote value gives.
-  private func admit(_ order: Order, _ book: UInt32, lots: Int64) -> Admission {
+  func admit(_ order: Order, _ book: UInt32, lots: Int64) -> Admission {
     let (account, side) = (order.account.value, order.side)
-    if order.priceTicks != 0 { return admit(book, account, side, order.priceTicks, lots) }
-    let best = ladder.best(book, side.opposite)
-    let ticks = order.type == .stop ? order.stopPriceTicks : best == noSlot ? 0 : ladder.pages.price(of: best)
-    let value = order.quoteValue != 0 ? UInt128(order.quoteValue) : notional(ticks, lots)
-    guard value == 0 || value >= books[book].money.valueMin else { return .refused(.belowMinimum) }
-    if side == .sell { return cover(book, account, .sell, 0, lots) }
+    if isBelowMinimum(order, in: book, lots: lots) { return .refused(.belowMinimum) }
+    if order.priceTicks != 0 || side == .sell { return cover(book, account, side, order.priceTicks, lots) }
     // A stop is judged when it triggers. A market buy needs the value that it names, or else one lot at the best price.
-    if order.type == .stop {
-      let hasRoom = isReached(ticks, side, book) || hasRoomForUnbackedOrder(of: order.account)
-      return hasRoom ? .granted(balance: noSlot) : .refused(.tooManyOrders)
-    }
-    return cover(book, account, .buy, order.quoteValue != 0 ? order.quoteValue : ticks, 1)
+    if order.type == .stop { return .granted(balance: noSlot) }
+    return cover(book, account, .buy, order.quoteValue != 0 ? order.quoteValue : worthTicks(of: order, in: book), 1)
+  }
+
+  /// False for an order that has no price yet to be judged by.
+  func isBelowMinimum(_ order: Order, in book: UInt32, lots: Int64) -> Bool {
+    let value = order.quoteValue != 0 ? UInt128(order.quoteValue) : notional(worthTicks(of: order, in: book), lots)
+    return value != 0 && value < books[book].money.valueMin
+  }
+
+  /// The price at which a new order counts; 0 if there is none.
+  private func worthTicks(of order: Order, in book: UInt32) -> Int64 {
+    if order.priceTicks != 0 { return order.priceTicks }
+    if order.type == .stop { return order.stopPriceTicks != 0 ? order.stopPriceTicks : books[book].lastTradeTicks }
+    let best = ladder.best(book, order.side.opposite)
+    return best == noSlot ? 0 : ladder.pages.price(of: best)
+  }
+
+  /// Whether a new order would stay open in a funded book without a lock.
+  func waitsUnbacked(_ order: Order, in book: UInt32) -> Bool {
+    guard books[book].money.isFunded else { return false }
+    return order.protection.role?.isHeldAtFirst == true
+      || order.type == .stop && order.side == .buy && wouldWait(order, in: book)
   }
 
   /// Judges an amend that enters an order again. The order's own lock counts as free.
@@ -152,10 +169,18 @@ extension MatchingEngine {
 
   /// What so many lots of an open order lock.
   @inline(__always) func cost(of order: UnsafeMutablePointer<OrderSlot>, lots: Int64) -> UInt128 {
+    if order.pointee.terms != noSlot, order.pointee.balance == noSlot || orders.terms[order.pointee.terms].sharesLock {
+      return 0
+    }
+    return need(of: order, lots: lots)
+  }
+
+  /// What so many lots of an order may cost, whether or not it locks that.
+  @inline(__always) func need(of order: UnsafeMutablePointer<OrderSlot>, lots: Int64) -> UInt128 {
     let level = order.pointee.level
     if order.pointee.isWaiting {
       let ticks = orders.terms[order.pointee.terms].limitTicks
-      return books.tender(stops.pages.row(of: level) / 2, order.pointee.side).units(ticks, lots)
+      return books.tender(stops.pages.row(of: level) / Queue.waitingRows, order.pointee.side).units(ticks, lots)
     }
     return books.tender(ladder.pages.row(of: level), order.pointee.side).units(ladder.pages.price(of: level), lots)
   }
@@ -180,7 +205,7 @@ extension MatchingEngine {
   mutating func reserve(forTriggered slot: UInt32, _ isReserved: Bool) {
     let order = orders.address(slot)
     guard order.pointee.balance != noSlot, seam(.triggeredLock, true) else { return }
-    let units = cost(of: order, lots: order.pointee.openLots)
+    let units = need(of: order, lots: order.pointee.openLots)
     credit(order.pointee.balance, isReserved ? 0 &- units : units)
   }
 

@@ -70,7 +70,9 @@ extension MatchingEngine {
 
   @inline(__always) func remembered(_ account: UInt64, _ name: ClientOrderID) -> NamedOrder? {
     let record = ids.find(account, name).record
-    if record != noSlot, ids.isInWindow(record, at: second) || index.slot(of: ids[record].dot) != noSlot {
+    if record != noSlot,
+      ids.isInWindow(record, at: second) || index.slot(of: ids[record].dot) != noSlot || namesOpenList(record)
+    {
       return NamedOrder(dot: ids[record].dot, fingerprint: ids[record].fingerprint)
     }
     return ownName(account, name)
@@ -114,13 +116,16 @@ extension MatchingEngine {
     let original = first.dot
     let account = order.account.value
     tape.append(.rejected(entry: dot, reason: .repeated, order: original))
-    // The first dot of an order that is here is no name of another one, whatever its node says.
-    if order.firstWord != 0, order.firstDot.sequence > index.applied(order.firstDot.origin) {
-      alias(order.firstDot, first, account)
-    }
-    alias(dot, first, account)
+    alias(dot, orFirst: order.firstDot, first, account)
     let isCancelled = liftTombstones(ofRepeat: order) || isEntombed
     if isCancelled { cancelEntombed(original, account, &tape) }
+  }
+
+  /// The dot of a repeat, and its first dot if it has one, become names of the original.
+  mutating func alias(_ dot: Dot, orFirst firstDot: Dot, _ original: NamedOrder, _ account: UInt64) {
+    // The first dot of an order that is here is no name of another one, whatever its node says.
+    if firstDot.sequence > index.applied(firstDot.origin) { alias(firstDot, original, account) }
+    alias(dot, original, account)
   }
 
   /// A dot is one more name of a record's order, unless it is somebody's name already.
@@ -143,7 +148,7 @@ extension MatchingEngine {
     let order = orders[slot]
     if order.block != noSlot { hasher.blocks.touch(order.block) }
     if order.isWaiting {
-      stops.pages.mark(order.level, order.side.opposite)
+      stops.pages.mark(order.level, queue(ofWaiting: slot).ladderSide)
     } else {
       ladder.pages.mark(order.level, order.side)
     }
@@ -152,7 +157,7 @@ extension MatchingEngine {
   private mutating func cancelEntombed(_ dot: Dot, _ account: UInt64, _ tape: inout EventTape) {
     let slot = index.slot(of: dot)
     guard slot != noSlot, orders[slot].account == account else { return }
-    cancel(slot, .tombstone, &tape)
+    cancel(withList: slot, .tombstone, &tape)
   }
 
   /// The first copy of a void order may have left its id free. Under rules 4, a cancel of that id outlasts further

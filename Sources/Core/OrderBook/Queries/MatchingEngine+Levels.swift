@@ -1,21 +1,17 @@
 import Primitives
 
-/// One of the four queues of levels that an instrument's book has, as the book hash numbers them.
+/// One of the four queues in which an instrument's orders are listed.
+///
+/// A take-profit is listed with the stops that wait for the same move of the price, which are of the other side. Held
+/// and tracking orders are listed with the stops of their own side, as one level at price 0.
 public enum BookQueue: UInt8, Hashable, Sendable, CaseIterable {
   case bids = 0
   case asks = 1
   case buyStops = 2
   case sellStops = 3
-  /// The side of its orders.
+  /// The side of its orders, apart from take-profits.
   public var side: Side { self == .bids || self == .buyStops ? .buy : .sell }
   public var isOfStops: Bool { self == .buyStops || self == .sellStops }
-  var int: Int { Int(rawValue) }
-
-  /// The book and the queue of one side of a ladder's row.
-  static func place(ofRow row: UInt32, _ side: Side, ofStops: Bool) -> (book: UInt32, queue: BookQueue) {
-    if ofStops { return (row / 2, row % 2 == 0 ? .buyStops : .sellStops) }
-    return (row, side == .buy ? .bids : .asks)
-  }
 }
 
 /// A level: what the book hash has of its orders, and what is kept beside them and follows from them.
@@ -125,12 +121,37 @@ extension MatchingEngine {
   public mutating func hashedLevels(of instrument: Dot, _ queue: BookQueue, isRaw: Bool) -> [HashedLevel] {
     // This brings the cached hashes up to date.
     if !isRaw { _ = bookHash() }
-    return books.search(instrument).map { hashedLevels($0, queue, isRaw: isRaw) } ?? []
+    guard let book = books.search(instrument) else { return [] }
+    let priced = hashedLevels(book, Queue(queue), isRaw: isRaw)
+    guard queue.isOfStops, let unpriced = hashedLevel(ofUnpriced: queue.side, in: book) else { return priced }
+    return [unpriced] + priced
   }
 
-  func hashedLevels(_ book: UInt32, _ queue: BookQueue, isRaw: Bool) -> [HashedLevel] {
-    let ofStops = queue.isOfStops
-    let (row, side) = place(of: queue, of: book)
+  /// The held and tracking orders of one side as one level, with their extremes; nil if there is none.
+  private func hashedLevel(ofUnpriced side: Side, in book: UInt32) -> HashedLevel? {
+    let slots = unpricedOrders(side, in: book)
+    if slots.isEmpty { return nil }
+    var hasher = BookHasher()
+    var lots: UInt128 = 0
+    for slot in slots {
+      hasher.put(orders[slot], orders, ids)
+      if !isHeld(slot) { hasher.block.put(extreme(of: slot)) }
+      lots &+= UInt128(truncatingIfNeeded: orders[slot].openLots)
+    }
+    return HashedLevel(priceTicks: 0, orders: slots.count, sumLots: lots, hash: hasher.block.hash(with: hasher.sha))
+  }
+
+  /// The slots of one side's tracking orders, and then of its held ones.
+  func unpricedOrders(_ side: Side, in book: UInt32) -> [UInt32] {
+    var slots: [UInt32] = []
+    for queue in [Queue(trailing: side), .held] {
+      forEachOrder(in: queue, of: book) { if orders[$0].side == side { slots.append($0) } }
+    }
+    return slots
+  }
+
+  func hashedLevels(_ book: UInt32, _ queue: Queue, isRaw: Bool) -> [HashedLevel] {
+    let (ofStops, row, side) = (queue.waits, queue.row(of: book), queue.ladderSide)
     var hasher = BookHasher()
     var found: [HashedLevel] = []
     var level = self[ofStops: ofStops].worse(row, side, than: nil)
@@ -147,11 +168,6 @@ extension MatchingEngine {
     return found.sorted { $0.priceTicks < $1.priceTicks }
   }
 
-  /// The row and the side of a ladder that a queue lies in.
-  func place(of queue: BookQueue, of book: UInt32) -> (row: UInt32, side: Side) {
-    queue.isOfStops ? (Self.stopRow(book, queue.side), queue.side.opposite) : (book, queue.side)
-  }
-
   /// The ladder of stops that wait, or that of orders that trade.
   subscript(ofStops isOfStops: Bool) -> PriceLadder {
     _read { if isOfStops { yield stops } else { yield ladder } }
@@ -161,6 +177,15 @@ extension MatchingEngine {
   /// - Complexity: O(orders of the level).
   public func orders(of instrument: Dot, _ queue: BookQueue, priceTicks: Int64) -> [RestingOrder] {
     guard queue.isOfStops else { return orders(of: instrument, queue.side, priceTicks: priceTicks) }
-    return stops(of: instrument, queue.side).filter { $0.stopPriceTicks == priceTicks }
+    guard priceTicks >= 0, let book = books.search(instrument) else { return [] }
+    if priceTicks == 0 { return unpricedOrders(queue.side, in: book).map { resting($0) } }
+    let level = stops.find(Queue(queue).row(of: book), priceTicks)
+    var found: [RestingOrder] = []
+    var slot = level == noSlot ? noSlot : stops.pages[level].head
+    while slot != noSlot {
+      found.append(resting(slot))
+      slot = orders[slot].next
+    }
+    return found
   }
 }

@@ -181,21 +181,15 @@ extension MatchingEngine {
     return out
   }
 
-  /// The stops that wait for a price, the first to be triggered first; at one price, those that wait longest.
+  /// The waiting orders of one side: stops, take-profits, tracking stops and held orders. Each kind begins with the first
+  /// to be triggered; at one price, with those that wait longest.
   public func stops(of instrument: Dot, _ side: Side, asOf stamp: Stamp = .zero) -> [RestingOrder] {
     guard let book = books.search(instrument) else { return [] }
-    let row = Self.stopRow(book, side)
-    var out: [RestingOrder] = []
-    var level = stops.best(row, side.opposite)
-    while level != noSlot {
-      var slot = stops.pages[level].head
-      while slot != noSlot {
-        out.append(resting(slot))
-        slot = orders[slot].next
-      }
-      level = stops.worse(row, side.opposite, than: stops.pages.price(of: level))
+    var slots: [UInt32] = []
+    for queue in [Queue(rises: side == .buy), Queue(rises: side != .buy)] {
+      forEachOrder(in: queue, of: book) { if orders[$0].side == side { slots.append($0) } }
     }
-    return out.filter { !$0.isDue(asOf: stamp) }
+    return (slots + unpricedOrders(side, in: book)).map { resting($0) }.filter { !$0.isDue(asOf: stamp) }
   }
 
   /// The open orders of an account, by dot, in one instrument or (none) in all.
@@ -224,18 +218,36 @@ extension MatchingEngine {
     return found
   }
 
-  private func resting(_ slot: UInt32) -> RestingOrder {
+  func resting(_ slot: UInt32) -> RestingOrder {
     let order = orders[slot]
     let terms = order.terms == noSlot ? OrderTerms() : orders.terms[order.terms]
     let name = order.clientRecord == noSlot ? ClientOrderID.none : ids[order.clientRecord].id
-    return RestingOrder(
+    var found = RestingOrder(
       dot: order.dot, instrument: books[book(of: slot)].dot, account: AccountID(order.account),
       side: order.side, type: order.flags.type, timeInForce: order.flags.timeInForce,
       selfTradePrevention: order.flags.selfTradePrevention, postOnly: order.flags.isPostOnly,
-      priceTicks: order.isWaiting ? terms.limitTicks : ladder.pages.price(of: order.level),
+      priceTicks: limitTicks(of: slot),
       openLots: order.openLots, filledLots: order.filledLots, displayLots: terms.displayLots,
       visibleLots: order.isWaiting ? 0 : orders.visibleLots(slot),
       stopPriceTicks: order.isWaiting ? terms.stopPriceTicks : 0, expiry: Stamp(terms.expiry),
       clientOrderID: name.namesDot ? .none : name)
+    guard !terms.protection.isNone else { return found }
+    (found.protection, found.isHeld, found.isTracking) = (terms.protection, isHeld(slot), terms.group != noSlot)
+    if found.isTracking { found.extremeTicks = extreme(of: slot) }
+    if terms.listRecord != noSlot { found.listClientID = ids[terms.listRecord].id }
+    return found
+  }
+}
+
+extension Order {
+  /// An open order as its entry would be, without client time.
+  init(_ resting: RestingOrder) {
+    self.init(
+      instrument: resting.instrument, account: resting.account, side: resting.side, type: resting.type,
+      timeInForce: resting.timeInForce, priceTicks: resting.priceTicks,
+      quantityLots: resting.openLots + resting.filledLots, selfTradePrevention: resting.selfTradePrevention,
+      postOnly: resting.postOnly, stopPriceTicks: resting.stopPriceTicks, displayLots: resting.displayLots,
+      expiry: resting.expiry, clientOrderID: resting.clientOrderID)
+    protection = resting.protection
   }
 }

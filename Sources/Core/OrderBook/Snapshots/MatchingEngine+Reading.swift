@@ -18,8 +18,10 @@ extension MatchingEngine {
   /// - Precondition: nothing was applied.
   mutating func read(_ reader: inout ByteReader) throws(CodecError) {
     let found = try reader.readByte("book version")
-    let withShares = found >= EngineFormat.version + EngineFormat.withShares
-    let earlier = found - (withShares ? EngineFormat.withShares : 0)
+    let withProtection = found >= EngineFormat.version + EngineFormat.withProtection
+    let rest = found - (withProtection ? EngineFormat.withProtection : 0)
+    let withShares = rest >= EngineFormat.version + EngineFormat.withShares
+    let earlier = rest - (withShares ? EngineFormat.withShares : 0)
     let hasSetLimit = earlier > EngineFormat.versionWithMoney
     let version = earlier - (hasSetLimit ? EngineFormat.withSetLimit : 0)
     let withMoney = version == EngineFormat.versionWithMoney
@@ -48,14 +50,15 @@ extension MatchingEngine {
     if withMoney { try readLedger(&reader) }
     guard adoption?.transfers ?? 0 <= transfers.count else { throw .invalid(field: "earlier transfers") }
     let books = try reader.readVarint("books", max: UInt64(Limits.instrumentsMax))
-    for _ in 0..<books { try readBook(&reader, withMoney: withMoney) }
-    guard hasMoney == withMoney else { throw .invalid(field: "book version") }
+    for _ in 0..<books { try readBook(&reader, withMoney: withMoney, withProtection: withProtection) }
+    if withProtection { try readListParts(&reader) }
+    guard hasMoney == withMoney, hasProtection == withProtection else { throw .invalid(field: "book version") }
     try checkNames()
     try checkOwnNames()
     settledSecond = second
     settledRecords = ids.total
     finish()
-    if brokenRule != nil { throw .invalid(field: "book") }
+    if brokenRule != nil || !isProtectionSound { throw .invalid(field: "book") }
   }
 
   func readAppliedDot(_ reader: inout ByteReader) throws(CodecError) -> Dot {
@@ -93,7 +96,7 @@ extension MatchingEngine {
     }
   }
 
-  private mutating func readBook(_ reader: inout ByteReader, withMoney: Bool) throws(CodecError) {
+  private mutating func readBook(_ reader: inout ByteReader, withMoney: Bool, withProtection: Bool) throws(CodecError) {
     let listing =
       try withMoney
       ? Listing(from: &reader) : Listing(dot: readAppliedDot(&reader), instrument: reader.readInstrument())
@@ -108,105 +111,13 @@ extension MatchingEngine {
     let book = addBook(listing)
     books[book].lastTradeTicks = Int64(
       try reader.readVarint("last trade price", max: UInt64(Limits.priceTicksMax)))
-    for side in Side.allCases { try readSide(book, side, waits: false, &reader) }
-    for side in Side.allCases { try readSide(book, side, waits: true, &reader) }
-  }
-
-  /// - Parameter side: of the orders.
-  private mutating func readSide(
-    _ book: UInt32, _ side: Side, waits: Bool, _ reader: inout ByteReader
-  ) throws(CodecError) {
-    // Bids and sell stops fall from one level to the next, the others rise.
-    let falls = (side == .buy) != waits
-    var ticks: Int64 = 0
-    while true {
-      let count = try reader.readVarint("orders of a level", max: UInt64(UInt32.max))
-      if count == 0 { return }
-      let step = Int64(try reader.readVarint("price", max: UInt64(Limits.priceTicksMax)))
-      let rises = ticks == 0 || !falls
-      guard step > 0, rises ? step <= Limits.priceTicksMax - ticks : step < ticks else {
-        throw .invalid(field: "price")
-      }
-      ticks = rises ? ticks + step : ticks - step
-      for _ in 0..<count { try readOrder(book, side, ticks, waits: waits, &reader) }
+    for queue in Queue.allCases where withProtection || !Queue.protective.contains(queue) {
+      try read(queue, of: book, &reader)
     }
-  }
-
-  private mutating func readOrder(
-    _ book: UInt32, _ side: Side, _ ticks: Int64, waits: Bool, _ reader: inout ByteReader
-  ) throws(CodecError) {
-    let dot = try readAppliedDot(&reader)
-    guard index.slot(of: dot) == noSlot else { throw .invalid(field: "dot") }
-    let account = try reader.readVarint("account")
-    let bits = UInt32(try reader.readVarint("order flags", max: 8191))
-    var flags = OrderFlags(bits: bits & ~(HashTag.hasName | HashTag.hasOtherNames))
-    guard flags.side == side, (flags.bits & OrderFlags.waits != 0) == waits, flags.isPossible,
-      bits & HashTag.hasOtherNames == 0 || bits & HashTag.hasName != 0
-    else {
-      throw .invalid(field: "order flags")
-    }
-    let open = try reader.readLots("open quantity")
-    guard open > 0 else { throw .invalid(field: "open quantity") }
-    let filled = try reader.readLots("filled quantity")
-    guard filled <= Limits.quantityLotsMax - open else { throw .invalid(field: "filled quantity") }
-    var terms = OrderTerms()
-    if flags.isIceberg {
-      terms.displayLots = try reader.readLots("display quantity")
-      guard terms.displayLots > 0, !hasTooManySlices(open, terms.displayLots) else {
-        throw .invalid(field: "display quantity")
-      }
-      if !waits {
-        terms.visibleLots = try reader.readLots("visible quantity")
-        guard terms.visibleLots > 0, terms.visibleLots <= min(open, terms.displayLots) else {
-          throw .invalid(field: "visible quantity")
-        }
-      }
-    }
-    if flags.timeInForce == .goodTillDate {
-      terms.expiry = try reader.readVarint("expiry")
-      guard terms.expiry > lastKey.stamp.value else { throw .invalid(field: "expiry") }
-    }
-    if waits {
-      terms.limitTicks = Int64(try reader.readVarint("limit price", max: UInt64(Limits.priceTicksMax)))
-      guard (terms.limitTicks == 0) == (flags.type == .stop) else { throw .invalid(field: "limit price") }
-      terms.sinceStamp = try reader.readVarint("waiting since", max: lastKey.stamp.value)
-      terms.sinceOrigin = try reader.readPlace().value
-    }
-    let price = waits ? terms.limitTicks : ticks
-    guard !isNotionalTooLarge(price, open) else { throw .invalid(field: "open quantity") }
-    var record = noSlot
-    if bits & HashTag.hasName != 0 {
-      record = try readNames(of: dot, account, hasOthers: bits & HashTag.hasOtherNames != 0, &reader)
-    }
-    flags.bits &= ~OrderFlags.waits
-    let incoming = Incoming(
-      dot: dot, account: account, openLots: open, filledLots: filled, limitTicks: ticks, book: book,
-      clientRecord: record, flags: flags, displayLots: terms.displayLots, expiry: terms.expiry,
-      balance: try balance(ofRestored: book, account, side, price, open))
-    if waits {
-      wait(incoming, stop: ticks, limit: terms.limitTicks, since: terms.since)
-    } else {
-      rest(incoming)
-      if terms.visibleLots > 0 { show(index.slot(of: dot), terms.visibleLots) }
-    }
-    undoLog.settle(through: undoLog.end)
-  }
-
-  /// The balance in which an order locks its money again, or none.
-  /// - Parameter ticks: 0 for a stop without a limit.
-  private func balance(
-    ofRestored book: UInt32, _ account: UInt64, _ side: Side, _ ticks: Int64, _ lots: Int64
-  ) throws(CodecError) -> UInt32 {
-    guard books[book].status != .delisted else { throw .invalid(field: "order of a delisted instrument") }
-    guard books[book].money.isFunded, side == .sell || ticks != 0 else { return noSlot }
-    guard case .granted(let balance, _) = cover(book, account, side, ticks, lots) else {
-      throw .invalid(field: "balance")
-    }
-    return balance
   }
 
   /// - Returns: the record of the first name of the order `dot`, with the others hanging on it.
-  private mutating func readNames(
+  mutating func readNames(
     of dot: Dot, _ account: UInt64, hasOthers: Bool, _ reader: inout ByteReader
   ) throws(CodecError) -> UInt32 {
     let fingerprint: UInt64 = try reader.readFixed("fingerprint")
@@ -227,8 +138,9 @@ extension MatchingEngine {
     return first
   }
 
-  private mutating func readName(
-    of dot: Dot, _ account: UInt64, _ fingerprint: UInt64, _ reader: inout ByteReader
+  /// - Parameter isShared: it is a list's name, which each of its orders repeats.
+  mutating func readName(
+    of dot: Dot, _ account: UInt64, _ fingerprint: UInt64, isShared: Bool = false, _ reader: inout ByteReader
   ) throws(CodecError) -> UInt32 {
     let age = try reader.readVarint("age of a name", max: ids.total)
     guard age > 0 else { throw .invalid(field: "age of a name") }
@@ -250,6 +162,11 @@ extension MatchingEngine {
     }
     let name = try reader.readName()
     guard !name.isNone, name.namesDot || !name.holdsDot else { throw .invalid(field: "name") }
+    if isShared, case let known = ids.find(account, name).record, known != noSlot, ids[known].ordinal == ordinal,
+      ids[known].dot == dot, ids[known].fingerprint == fingerprint, ids[known].second == at
+    {
+      return known
+    }
     let record = ids.addForgotten(
       name, dot, account: account, fingerprint: fingerprint, second: at, ordinal: ordinal)
     guard record != noSlot else { throw .invalid(field: "name") }
@@ -257,21 +174,7 @@ extension MatchingEngine {
   }
 }
 
-extension OrderFlags {
-  /// Whether an order that rests or waits can have them.
-  fileprivate var isPossible: Bool {
-    guard bits < 2048, bits &>> 6 & 7 <= UInt32(SelfTradePrevention.decrement.rawValue) else { return false }
-    if bits & Self.waits != 0 { return !isPostOnly && (type == .stop || type == .stopLimit) }
-    guard timeInForce == .goodTillCancel || timeInForce == .goodTillDate else { return false }
-    return type == .limit || type == .stopLimit && !isPostOnly
-  }
-}
-
 extension ByteReader {
-  fileprivate mutating func readLots(_ field: StaticName) throws(CodecError) -> Int64 {
-    Int64(try readVarint(field, max: UInt64(Limits.quantityLotsMax)))
-  }
-
   /// A client order id with its kind, or a dot.
   mutating func readName() throws(CodecError) -> ClientOrderID {
     let kind = try readByte("name kind")

@@ -14,6 +14,8 @@ enum EngineFormat {
   static let withSetLimit: UInt8 = 2
   /// Added under rules 4.
   static let withShares: UInt8 = 4
+  /// Added while there is a tracking stop, a held order or a list part.
+  static let withProtection: UInt8 = 8
   /// Sequences that the index of dots can hold.
   static let sequenceMax = UInt64.max >> 2
   /// A name with its second, account, fingerprint and dot.
@@ -34,7 +36,9 @@ extension MatchingEngine {
   var headBytes: [UInt8] {
     var out = ByteWriter()
     let version = hasMoney ? EngineFormat.versionWithMoney : EngineFormat.version
-    out.write(version + (hasSetIDLimit ? EngineFormat.withSetLimit : 0) + (hasShares ? EngineFormat.withShares : 0))
+    out.write(
+      version + (hasSetIDLimit ? EngineFormat.withSetLimit : 0) + (hasShares ? EngineFormat.withShares : 0)
+        + (hasProtection ? EngineFormat.withProtection : 0))
     out.writeVarint(lastKey.stamp.value)
     out.writeVarint(UInt64(lastKey.origin.value))
     out.writeVarint(second)
@@ -49,7 +53,7 @@ extension MatchingEngine {
   }
 
   func writeBooks(_ windowStart: UInt64, to out: inout PieceWriter) {
-    let hasMoney = hasMoney
+    let (hasMoney, hasProtection) = (hasMoney, hasProtection)
     out.open.writeVarint(UInt64(books.count))
     for book in 0..<books.count {
       if hasMoney {
@@ -60,11 +64,19 @@ extension MatchingEngine {
       }
       out.open.writeVarint(UInt64(bitPattern: books[book].lastTradeTicks))
       out.cut()
-      writeSide(ladder, book, .buy, windowStart, &out)
-      writeSide(ladder, book, .sell, windowStart, &out)
-      writeSide(stops, Self.stopRow(book, .buy), .sell, windowStart, &out)
-      writeSide(stops, Self.stopRow(book, .sell), .buy, windowStart, &out)
+      for queue in Queue.allCases where hasProtection || !Queue.protective.contains(queue) {
+        if queue.waits {
+          writeSide(stops, queue.row(of: book), queue.ladderSide, windowStart, &out)
+        } else {
+          writeSide(ladder, book, queue.ladderSide, windowStart, &out)
+        }
+      }
     }
+    if hasProtection { writeListParts(to: &out.open) }
+  }
+
+  var hasProtection: Bool {
+    !listParts.isEmpty || (0..<books.count).contains { book in Queue.protective.contains { !isEmpty($0, of: book) } }
   }
 
   var hasMoney: Bool { hasLedger || (0..<books.count).contains { books[$0].hasRules } }
@@ -111,18 +123,15 @@ extension MatchingEngine {
     out.write(order.dot)
     out.writeVarint(order.account)
     let record = order.clientRecord
-    let others = record == noSlot ? noSlot : ids[record].nextName
-    out.writeVarint(
-      UInt64(
-        order.flags.bits | (record != noSlot ? HashTag.hasName : 0) | (others != noSlot ? HashTag.hasOtherNames : 0)))
+    out.writeVarint(UInt64(order.formatBits(orders, ids)))
     // A damaged quantity may be below zero: that gives a state that nobody can read, and does not stop the process.
     out.writeVarint(UInt64(bitPattern: order.openLots))
     out.writeVarint(UInt64(bitPattern: order.filledLots))
-    if order.terms != noSlot { writeTerms(of: order, &out) }
+    if order.terms != noSlot { writeTerms(of: order, windowStart, &out) }
     if record != noSlot { writeNames(of: record, windowStart, &out) }
   }
 
-  private func writeTerms(of order: OrderSlot, _ out: inout ByteWriter) {
+  private func writeTerms(of order: OrderSlot, _ windowStart: UInt64, _ out: inout ByteWriter) {
     let terms = orders.terms[order.terms]
     if order.flags.isIceberg {
       out.writeVarint(UInt64(bitPattern: terms.displayLots))
@@ -134,6 +143,15 @@ extension MatchingEngine {
       out.writeVarint(terms.sinceStamp)
       out.writeVarint(UInt64(terms.sinceOrigin))
     }
+    guard !terms.protection.isNone else { return }
+    terms.protection.write(to: &out)
+    if order.isWaiting, !Queue(waitingRow: stops.pages.row(of: order.level)).isByStopPrice {
+      out.writeVarint(UInt64(bitPattern: terms.stopPriceTicks))
+    }
+    if terms.group != noSlot { out.writeVarint(UInt64(bitPattern: extremes.ticks(of: terms.group))) }
+    guard terms.protection.role != nil else { return }
+    out.write(UInt8(terms.sharesLock ? 1 : 0) | (terms.listRecord != noSlot ? 2 : 0))
+    if terms.listRecord != noSlot { writeNames(of: terms.listRecord, windowStart, &out) }
   }
 
   private func writeNames(of first: UInt32, _ windowStart: UInt64, _ out: inout ByteWriter) {

@@ -53,14 +53,7 @@ import Primitives
 
   /// An open order as a book has it at `stamp`.
   package init(_ resting: RestingOrder, at stamp: Stamp) {
-    var order = Order(
-      instrument: resting.instrument, account: resting.account, side: resting.side, type: resting.type,
-      timeInForce: resting.timeInForce, priceTicks: resting.priceTicks,
-      quantityLots: resting.openLots + resting.filledLots, selfTradePrevention: resting.selfTradePrevention,
-      postOnly: resting.postOnly, stopPriceTicks: resting.stopPriceTicks, displayLots: resting.displayLots,
-      expiry: resting.expiry, clientOrderID: resting.clientOrderID)
-    order.protection = resting.protection
-    self.init(order, resting.dot, .zero)
+    self.init(Order(resting), resting.dot, .zero)
     isHeld = resting.isHeld
     if resting.isTracking { trackingStamp = stamp }
     if resting.protection.isTrailing, !resting.isWaiting { triggeredStamp = stamp }

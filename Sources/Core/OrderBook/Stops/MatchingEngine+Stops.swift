@@ -1,0 +1,154 @@
+import Primitives
+
+/// What a waiting order keeps until it enters.
+struct Trigger {
+  /// 0 if it has no stop price.
+  var stopTicks: Int64
+  /// 0 if it becomes a market order.
+  var limitTicks: Int64
+  /// Key of the entry by which it waits. Of several stops that one trade triggers, the lowest enters first.
+  var since: OrderKey
+}
+
+/// Stops and take-profits: orders that wait until a trade reaches their trigger price.
+extension MatchingEngine {
+  /// Whether the instrument has traded at a price that reaches a stop price.
+  @inline(__always) func isReached(_ stop: Int64, rises: Bool, _ book: UInt32) -> Bool {
+    let last = books[book].lastTradeTicks
+    return last != 0 && (rises ? last >= stop : last <= stop)
+  }
+
+  /// Whether a new order would wait for a trigger.
+  func wouldWait(_ order: Order, in book: UInt32) -> Bool {
+    order.isStop
+      && (order.protection.isTrailing
+        || !isReached(order.stopPriceTicks, rises: order.protection.waitsForRise(order.side), book))
+  }
+
+  /// Lets an accepted order wait, or enter the book.
+  @inline(__always) mutating func start(_ order: Order, _ incoming: inout Incoming, _ tape: inout EventTape) {
+    if wouldWait(order, in: incoming.book) {
+      let trigger = Trigger(stopTicks: order.stopPriceTicks, limitTicks: order.priceTicks, since: lastKey)
+      return arm(incoming, trigger, &tape)
+    }
+    if order.isStop { tape.append(.triggered(order: incoming.dot)) }
+    enter(&incoming, order.timeInForce, &tape)
+  }
+
+  /// Lets a stop wait for its stop price, or track at once if it trails and needs none any more.
+  @inline(never) mutating func arm(_ incoming: borrowing Incoming, _ trigger: Trigger, _ tape: inout EventTape) {
+    let rises = incoming.protection.waitsForRise(incoming.side)
+    tape.append(.waiting(order: incoming.dot, openLots: incoming.openLots))
+    if incoming.protection.isTrailing,
+      trigger.stopTicks == 0 || isReached(trigger.stopTicks, rises: rises, incoming.book)
+    {
+      track(incoming, trigger, from: books[incoming.book].lastTradeTicks)
+      tape.append(.tracking(order: incoming.dot))
+    } else {
+      wait(incoming, trigger, in: Queue(rises: rises), at: trigger.stopTicks)
+    }
+  }
+
+  /// Puts an order at the tail of a level of waiting orders.
+  /// - Returns: its slot.
+  @discardableResult
+  mutating func wait(_ incoming: borrowing Incoming, _ trigger: Trigger, in queue: Queue, at ticks: Int64) -> UInt32 {
+    let row = queue.row(of: incoming.book)
+    let level = stops.open(row, ticks)
+    let slot = orders.allocate()
+    var terms = OrderTerms(incoming)
+    terms.trigger = trigger
+    orders[slot] = OrderSlot(
+      openLots: incoming.openLots, filledLots: incoming.filledLots, sequence: incoming.dot.sequence,
+      account: incoming.account,
+      packed: OrderSlot.pack(incoming.dot.origin, OrderFlags(bits: incoming.flags.bits | OrderFlags.waits)),
+      level: level, clientRecord: incoming.clientRecord, terms: orders.terms.insert(terms), balance: incoming.balance)
+    if incoming.balance != noSlot { lock(orders.address(slot), lots: incoming.openLots) }
+    if incoming.clientRecord != noSlot { ids.retain(incoming.clientRecord) }
+    if incoming.listRecord != noSlot { ids.retain(incoming.listRecord) }
+    stops.append(slot, orders.address(slot), queue.ladderSide, orders, row: row, ticks: ticks)
+    index.set(incoming.dot, to: slot)
+    count(stop: slot, 1)
+    controls.add(openOrders: 1, of: incoming.account)
+    if accounts.isKept { accounts.add(slot, incoming.account) }
+    if incoming.expiry != 0 { expiries.insert(slot, &orders) }
+    undoLog.push(UndoRecord(.inserted, slot: slot))
+    return slot
+  }
+
+  /// The instrument traded at this price. The stops that it triggers stop waiting, and will enter in the order of their
+  /// time. Trailing stops whose stop price it reaches begin to track.
+  @inline(never) mutating func trigger(_ book: UInt32, _ ticks: Int64, _ tape: inout EventTape) {
+    let first = triggered.count
+    if books[book].trails[.buy].newest != noSlot { follow(book, .buy, ticks) }
+    if books[book].trails[.sell].newest != noSlot { follow(book, .sell, ticks) }
+    let (rising, falling) = (Queue.rising.row(of: book), Queue.falling.row(of: book))
+    while stops.reaches(rising, .sell, ticks) { takeReached(stops.pages[stops.best(rising, .sell)].head) }
+    while stops.reaches(falling, .buy, ticks) { takeReached(stops.pages[stops.best(falling, .buy)].head) }
+    if triggered.count > first { queueReached(from: first, at: ticks, &tape) }
+  }
+
+  mutating func takeReached(_ slot: UInt32) {
+    remove(slot)
+    triggered.append(slot)
+  }
+
+  /// Sorts the stops that one trade has reached, and keeps those that it has triggered.
+  private mutating func queueReached(from first: Int, at ticks: Int64, _ tape: inout EventTape) {
+    var newest = triggered.elements[first...]
+    newest.sort {
+      let (left, right) = (orders.terms[orders[$0].terms].since, orders.terms[orders[$1].terms].since)
+      return left == right ? orders[$0].dot < orders[$1].dot : left < right
+    }
+    var kept = first
+    for place in first..<triggered.count {
+      let slot = triggered[place]
+      let terms = orders.terms[orders[slot].terms]
+      if terms.protection.isTrailing, terms.group == noSlot {
+        track(incoming(slot), terms.trigger, from: ticks)
+        if terms.sharesLock { shareLock(index.slot(of: orders[slot].dot), true) }
+        tape.append(.tracking(order: orders[slot].dot))
+        continue
+      }
+      if !terms.sharesLock { reserve(forTriggered: slot, true) }
+      if terms.protection.role?.isLeg == true { undecidedLegs.set(orders[slot].dot.slotKey, to: kept) }
+      triggered[kept] = slot
+      kept += 1
+    }
+    triggered.removeAll(after: kept)
+  }
+
+  /// The orders that this entry triggered or released enter, the first one first. They may trigger and release more.
+  @inline(never) mutating func enterTriggered(_ tape: inout EventTape) {
+    var (place, decided) = (0, 0)
+    while place < triggered.count {
+      if undecidedLegs.count != 0 { decideLegs(decided..<triggered.count, &tape) }
+      decided = triggered.count
+      let slot = triggered[place]
+      place += 1
+      if slot == noSlot { continue }
+      if queue(ofWaiting: slot) == .held {
+        release(held: slot, &tape)
+        continue
+      }
+      reserve(forTriggered: slot, false)
+      var incoming = incoming(slot)
+      tape.append(.triggered(order: incoming.dot))
+      enter(&incoming, incoming.flags.timeInForce, &tape)
+    }
+    triggered.removeAll()
+  }
+
+  /// An order that has just been removed, on its way back into the book.
+  func incoming(_ slot: UInt32) -> Incoming {
+    let order = orders[slot]
+    let terms = order.terms == noSlot ? OrderTerms() : orders.terms[order.terms]
+    let limit = order.isWaiting ? terms.limitTicks : ladder.pages.price(of: order.level)
+    return Incoming(
+      dot: order.dot, account: order.account, openLots: order.openLots, filledLots: order.filledLots,
+      limitTicks: limit != 0 ? limit : order.side == .buy ? Incoming.anyAsk : Incoming.anyBid, book: book(of: slot),
+      clientRecord: order.clientRecord, flags: OrderFlags(bits: order.flags.bits & ~OrderFlags.waits),
+      displayLots: terms.displayLots, expiry: terms.expiry, balance: order.balance, listRecord: terms.listRecord,
+      protection: terms.protection)
+  }
+}

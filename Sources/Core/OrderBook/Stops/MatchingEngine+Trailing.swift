@@ -1,0 +1,132 @@
+import Primitives
+
+/// Trailing stops that track.
+///
+/// They wait in levels by distance, oldest first. The oldest stop of a level has its furthest extreme, and so triggers
+/// first. A trade that triggers none does not look at any stop.
+extension MatchingEngine {
+  /// The ladder key of a trailing stop's trigger price: a trade triggers it if its own key is not higher.
+  @inline(__always) private static func triggerKey(_ side: Side, _ extreme: Int64, _ basisPoints: Int64) -> Int64 {
+    if extreme == 0 { return PriceLadder.noKey }
+    return PriceLadder.key(
+      Protection.trailingTicks(side, extremeTicks: extreme, basisPoints: basisPoints), side.opposite)
+  }
+
+  /// Whether a trade at this price moves an extreme.
+  @inline(__always) static func passes(_ ticks: Int64, _ extreme: Int64, _ side: Side) -> Bool {
+    extreme == 0 ? ticks != 0 : side == .sell ? ticks > extreme : ticks < extreme
+  }
+
+  /// - Precondition: the order tracks.
+  func extreme(of slot: UInt32) -> Int64 { extremes.ticks(of: orders.terms[orders[slot].terms].group) }
+
+  /// Lets a trailing stop track from a trade's price on.
+  /// - Parameter ticks: of the last trade; 0 if there was none.
+  mutating func track(_ incoming: borrowing Incoming, _ trigger: Trigger, from ticks: Int64) {
+    let distance = Int64(incoming.protection.trailingBasisPoints)
+    setExtreme(of: wait(incoming, trigger, in: Queue(trailing: incoming.side), at: distance), to: ticks)
+  }
+
+  /// Completes a stop that has just joined a trailing queue. Undoing that also undoes this.
+  mutating func setExtreme(of slot: UInt32, to ticks: Int64) {
+    let trail = books[book(of: slot)].trails[orders[slot].side]
+    orders.terms[orders[slot].terms].group = extremes.retainGroup(at: ticks, in: trail)
+    enterTrail(slot)
+  }
+
+  mutating func enterTrail(_ slot: UInt32) {
+    let (order, book) = (orders[slot], book(of: slot))
+    extremes.enter(orders.terms[order.terms].group, order.dot, &books[book].trails[order.side])
+    expectTrigger(book, order.side, extreme(of: slot), stops.pages.price(of: order.level))
+  }
+
+  mutating func leaveTrail(_ slot: UInt32) {
+    let order = orders[slot]
+    extremes.leave(orders.terms[order.terms].group, order.dot, &books[book(of: slot)].trails[order.side])
+  }
+
+  private mutating func expectTrigger(_ book: UInt32, _ side: Side, _ extreme: Int64, _ basisPoints: Int64) {
+    let known = books[book].trails[side].triggerKeyMax
+    books[book].trails[side].triggerKeyMax = max(known, Self.triggerKey(side, extreme, basisPoints))
+  }
+
+  /// Moves the extremes that a trade passes, and takes the stops that it triggers.
+  /// - Precondition: a stop of this side tracks.
+  /// - Complexity: O(1), and once for each stop when its group merges. A trade that triggers stops also searches
+  ///   the distances that are in use, of which there are fewer than 2,000.
+  @inline(never) mutating func follow(_ book: UInt32, _ side: Side, _ ticks: Int64) {
+    let newest = books[book].trails[side].newest
+    if Self.passes(ticks, extremes[newest].ticks, side) {
+      moveExtremes(book, side, to: ticks)
+      // Every extreme is at least this far now, so the stop with the least distance gives the exact bound.
+      let nearest = stops.best(Queue(trailing: side).row(of: book), .sell)
+      expectTrigger(book, side, ticks, stops.pages.price(of: nearest))
+    }
+    if books[book].trails[side].triggerKeyMax >= PriceLadder.key(ticks, side.opposite) {
+      takeTrailing(book, side, triggeredAt: ticks)
+    }
+  }
+
+  private mutating func moveExtremes(_ book: UInt32, _ side: Side, to ticks: Int64) {
+    let place = book &* 2 &+ UInt32(side.rawValue)
+    var group = books[book].trails[side].newest
+    books[book].isDirty = true
+    repeat {
+      undoLog.push(UndoRecord(.extremeMoved, slot: group, old: UInt64(extremes[group].ticks), payload: place))
+      extremes.move(group, to: ticks, &books[book].trails[side])
+      if group != books[book].trails[side].newest {
+        undoLog.push(UndoRecord(.merged, slot: extremes.mergeNewest(&books[book].trails[side]), payload: place))
+      }
+      group = extremes[books[book].trails[side].newest].older
+    } while group != noSlot && !Self.passes(extremes[group].ticks, ticks, side)
+  }
+
+  /// Undoes a record of `moveExtremes`.
+  @inline(never) mutating func undoExtreme(_ record: UndoRecord) {
+    let (book, side) = (record.payload / 2, record.payload % 2 == 0 ? Side.buy : .sell)
+    books[book].isDirty = true
+    if record.kind == .merged {
+      extremes.undoMerge(of: record.slot, &books[book].trails[side])
+    } else if seam(.extremeUndo, true) {
+      extremes.move(record.slot, to: Int64(record.old), &books[book].trails[side])
+    }
+  }
+
+  private mutating func takeTrailing(_ book: UInt32, _ side: Side, triggeredAt ticks: Int64) {
+    let (row, key) = (Queue(trailing: side).row(of: book), PriceLadder.key(ticks, side.opposite))
+    let furthest = extremes[books[book].trails[side].oldest].ticks
+    var next = PriceLadder.noKey
+    var level = stops.best(row, .sell)
+    while level != noSlot {
+      let distance = stops.pages.price(of: level)
+      // No stop of this distance or a greater one would trigger before one that stays.
+      if Self.triggerKey(side, furthest, distance) <= next { break }
+      while case let slot = stops.pages[level].head, slot != noSlot {
+        let own = Self.triggerKey(side, extreme(of: slot), distance)
+        guard own >= key else {
+          next = max(next, own)
+          break
+        }
+        takeReached(slot)
+      }
+      level = stops.worse(row, .sell, than: distance)
+    }
+    books[book].trails[side].triggerKeyMax = next
+  }
+
+  /// `Trail.checksum` from the stops themselves.
+  func recomputedChecksum(ofTrailing side: Side, in book: UInt32) -> UInt64 {
+    var sum: UInt64 = 0
+    forEachOrder(in: Queue(trailing: side), of: book) {
+      sum &+= Extremes.term(weight: Extremes.weight(of: orders[$0].dot), ticks: extreme(of: $0))
+    }
+    return sum
+  }
+}
+
+extension InlineArray<2, Trail> {
+  @inline(__always) subscript(side: Side) -> Trail {
+    get { self[Int(side.rawValue)] }
+    _modify { yield &self[Int(side.rawValue)] }
+  }
+}
