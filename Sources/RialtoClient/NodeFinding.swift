@@ -22,6 +22,8 @@ public struct NodeFinding: Codable, Equatable, Sendable {
     public var price: String
     public var openLots: Int64
     public var filledLots: Int64
+    /// In words: its list, and how it trails or takes a profit. Nil for any other order.
+    public var protection: String?
     public init(symbol: String, side: String, price: String, openLots: Int64, filledLots: Int64) {
       self.symbol = symbol
       self.side = side

@@ -238,6 +238,22 @@ struct HealthTests {
     #expect(log.open == 1)
   }
 
+  @Test func aFindingKeepsWhatATrailingStopHasSeen() throws {
+    let plain = RestingOrder(
+      dot: Dot("3-7")!, instrument: Dot("1-2")!, account: AccountID(8), side: .sell, priceTicks: 0, openLots: 5,
+      filledLots: 0, clientOrderID: .none)
+    var (tracking, held) = (plain, plain)
+    (tracking.protection.trailingBasisPoints, tracking.isTracking, tracking.extremeTicks) = (150, true, 101)
+    (held.protection.role, held.isHeld) = (.otoHeld, true)
+    var finding = Finding(number: 1, cause: .bookDamage, state: .repaired, nowMilliseconds: 1)
+    finding.differences = [(tracking, plain), (plain, held), (nil, tracking)].map {
+      OrderDifference(dot: plain.dot, here: $0, other: $1)
+    }
+    var log = FindingLog()
+    log.add(finding)
+    #expect(try FindingLog(bytes: log.bytes) == log)
+  }
+
   @Test func namesAreToldWhereTheyAreKnown() {
     var finding = Finding(number: 1, cause: .equivocation, state: .accused, nowMilliseconds: 1, origin: OriginIndex(4))
     #expect(finding.text() == "finding 1: member 4 signed two batches for one sequence; accused")

@@ -68,6 +68,7 @@ extension NodeFinding {
   private static func words(_ side: Side?) -> String {
     guard let side else { return "not there" }
     return "\(side.symbol) \(side.side) \(side.price), open \(side.openLots) lots, filled \(side.filledLots) lots"
+      + (side.protection.map { " (\($0))" } ?? "")
   }
 
   /// Whether the finding concerns the stored log rather than the book.

@@ -74,9 +74,19 @@ struct FindingFormatter {
   private func order(_ order: RestingOrder) -> NodeFinding.Side {
     let instrument = instrument(order.instrument)
     let ticks = order.priceTicks > 0 ? order.priceTicks : order.stopPriceTicks
-    return NodeFinding.Side(
+    var side = NodeFinding.Side(
       symbol: instrument?.symbol.description ?? "", side: "\(order.side)", price: price(ticks, of: instrument),
       openLots: order.openLots, filledLots: order.filledLots)
+    guard !order.protection.isNone else { return side }
+    let protection = order.protection
+    let words: [String?] = [
+      protection.isTakeProfit ? "take-profit" : nil,
+      protection.isTrailing ? "trails by \(protection.trailingBasisPoints) basis points" : nil,
+      order.isTracking ? "extreme \(price(order.extremeTicks, of: instrument))" : nil, order.isHeld ? "held" : nil,
+      protection.listKind.map { "in \($0) \(protection.list(of: order.dot))" },
+    ]
+    side.protection = words.compactMap(\.self).joined(separator: ", ")
+    return side
   }
 
   private func instrument(_ dot: Dot) -> Instrument? { instruments.first { $0.dot == dot }?.instrument }

@@ -289,13 +289,15 @@ extension Finding {
     writer.writeFields(min(differences.count, BookDifference.ordersMax))
     for difference in differences.prefix(BookDifference.ordersMax) {
       writer.write(difference.dot)
-      writer.write((difference.here == nil ? 0 : 1) | (difference.other == nil ? 0 : 2) as UInt8)
+      writer.write(Self.flags(of: difference.here) | Self.flags(of: difference.other) << 1)
       for order in [difference.here, difference.other] {
         guard let order else { continue }
         writer.writeFields(order.instrument, order.account, order.side)
         for value in [order.priceTicks, order.stopPriceTicks, order.openLots, order.filledLots, order.visibleLots] {
           writer.writeVarint(UInt64(bitPattern: value))
         }
+        guard !order.protection.isNone else { continue }
+        writer.writeFields(UInt64(order.protection.word), order.isHeld, order.isTracking, order.extremeTicks)
       }
     }
     writer.writeOptional(fill) { writer, fill in
@@ -304,6 +306,9 @@ extension Finding {
     }
     writer.writeVarint(lastSequence)
   }
+
+  /// 1 for an order, and 4 more for a protective one. Only rules 4 have those, so the record keeps its version.
+  private static func flags(of order: RestingOrder?) -> UInt8 { order.map { $0.protection.isNone ? 1 : 5 } ?? 0 }
 
   init(from reader: inout ByteReader, version: UInt8) throws(CodecError) {
     let number = try reader.readVarint("finding number")
@@ -331,9 +336,9 @@ extension Finding {
     differencesTotal = try reader.readVarint("finding differences")
     for _ in 0..<(try reader.readVarint("finding differences", max: UInt64(BookDifference.ordersMax))) {
       let dot = try reader.readDot("finding dot")
-      let flags = try reader.readFlags("finding sides", known: 3)
-      let here = flags & 1 == 0 ? nil : try Self.readOrder(dot, &reader)
-      let other = flags & 2 == 0 ? nil : try Self.readOrder(dot, &reader)
+      let flags = try reader.readFlags("finding sides", known: 15)
+      let here = flags & 1 == 0 ? nil : try Self.readOrder(dot, isProtective: flags & 4 != 0, &reader)
+      let other = flags & 2 == 0 ? nil : try Self.readOrder(dot, isProtective: flags & 8 != 0, &reader)
       differences.append(OrderDifference(dot: dot, here: here, other: other))
     }
     if version > 1 { fill = try Self.readFill(&reader) }
@@ -352,14 +357,22 @@ extension Finding {
       quantityLots: Int64(bitPattern: try reader.readVarint("finding lots")))
   }
 
-  private static func readOrder(_ dot: Dot, _ reader: inout ByteReader) throws(CodecError) -> RestingOrder {
+  private static func readOrder(
+    _ dot: Dot, isProtective: Bool, _ reader: inout ByteReader
+  ) throws(CodecError) -> RestingOrder {
     let instrument = try reader.readDot("finding dot")
     let account = AccountID(try reader.readVarint("finding account"))
     let side: Side = try reader.readCase("finding side")
     var values: [Int64] = []
     for _ in 0..<5 { values.append(Int64(bitPattern: try reader.readVarint("finding lots"))) }
-    return RestingOrder(
+    var order = RestingOrder(
       dot: dot, instrument: instrument, account: account, side: side, priceTicks: values[0], openLots: values[2],
       filledLots: values[3], visibleLots: values[4], stopPriceTicks: values[1], clientOrderID: .none)
+    guard isProtective else { return order }
+    // A damaged book may hold any bits here.
+    order.protection = Protection(word: try reader.readVarint("finding protection")) ?? Protection()
+    (order.isHeld, order.isTracking) = try (reader.readField(), reader.readField())
+    order.extremeTicks = try reader.readField()
+    return order
   }
 }
