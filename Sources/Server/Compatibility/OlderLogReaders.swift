@@ -20,6 +20,8 @@ extension EngineCommand {
     return EngineCommand.change(change).needsShares ? .tick : .change(change)
   }
 
+  fileprivate var isHiddenWithoutMoney: Bool { if case .list = self { true } else { self == .adoptRules } }
+
   /// The features that a client needs to decode it in a batch. A new command or field needs a new feature.
   var featuresToRead: Features {
     switch self {
@@ -35,24 +37,33 @@ extension EngineCommand {
 
 extension SealedBatch {
   /// The batch with the entries that 0.3.0 has in place of those of rules 4. If it changes, its signature fails.
-  /// - Returns: nil if 0.1.0 should skip it: it only adopts the rules, and that version has no entry without effect.
-  func nearest(for features: Features) -> SealedBatch? {
-    if !features.contains(.shares), let (_, rest) = AuthorPrefix.split(bytes) {
-      return SealedBatch(bytes: rest, view: view, signature: signature).nearest(for: features)
+  ///
+  /// 0.1.0 has no entry without effect. It gets the pieces around those that end a list or adopt the rules.
+  /// - Parameter from: pieces that end before this sequence are left out.
+  func nearest(for features: Features, from: UInt64) -> [SealedBatch] {
+    if features.contains(.shares) { return [self] }
+    if let (_, rest) = AuthorPrefix.split(bytes) {
+      return SealedBatch(bytes: rest, view: view, signature: signature).nearest(for: features, from: from)
     }
-    guard !features.contains(.shares), let batch = try? Batch.decode(self, previous: .zero, SHA256()),
-      !batch.entries.isOfFirstRules
-    else { return self }
-    guard features.contains(.money) else {
-      return batch.entries.allSatisfy { $0.payload == .command(.adoptRules) } ? nil : self
+    guard let batch = try? Batch.decode(self, previous: .zero, SHA256()), !batch.entries.isOfFirstRules else {
+      return [self]
     }
-    var builder = BatchBuilder(origin: batch.origin, firstSequence: batch.firstSequence)
+    var pieces = [BatchBuilder(origin: batch.origin, firstSequence: batch.firstSequence)]
     for var entry in batch.entries {
-      if case .command(let command) = entry.payload { entry.payload = .command(command.withoutShares) }
-      guard builder.canTake(stamp: entry.stamp) else { return self }
-      builder.append(entry)
+      let last = pieces.count - 1
+      if case .command(let command) = entry.payload {
+        if !features.contains(.money), command.isHiddenWithoutMoney {
+          pieces.append(BatchBuilder(origin: batch.origin, firstSequence: pieces[last].nextSequence + 1))
+          continue
+        }
+        entry.payload = .command(command.withoutShares)
+      }
+      guard pieces[last].canTake(stamp: entry.stamp) else { return [self] }
+      pieces[last].append(entry)
     }
-    return SealedBatch(bytes: builder.canonicalBytes(), view: view, signature: signature)
+    return pieces.filter { !$0.isEmpty && $0.nextSequence > from }.map {
+      SealedBatch(bytes: $0.canonicalBytes(), view: view, signature: signature)
+    }
   }
 
   /// Tells a client with these features to upgrade; nil if it can decode the batch, or if nobody can.

@@ -337,8 +337,9 @@ extension NodeDisk {
       throw RequestRefusal(.notFound, "entries of origin \(origin) up to \(base) are not kept here; ask another node")
     }
     let stored = try log.soundBatches(of: origin, from: from, through: through, bytesMax: ClientLimits.batchBytesTarget)
-    let readable = stored.prefix(ClientLimits.batchesMax).compactMap { $0.nearest(for: features) }
-    // An empty answer would end the log. A batch that is left out has one entry.
+    let nearest = stored.prefix(ClientLimits.batchesMax).flatMap { $0.nearest(for: features, from: from) }
+    let readable = nearest.prefix(ClientLimits.batchesMax)
+    // An empty answer would end the log. Only the entry at `from` can have been left out.
     if readable.isEmpty, !stored.isEmpty, from < through {
       return try logAnswer(origin, from: from + 1, through: through, for: features)
     }
