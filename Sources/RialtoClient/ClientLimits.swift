@@ -6,7 +6,7 @@ public enum ClientLimits {
   public static let levelChangesMax = 4_096
   /// Trades in one answer or market change; at most 80 bytes each.
   public static let tradesMax = 1_024
-  /// Orders in one page of open orders; at most 170 bytes each.
+  /// Orders in one page of open orders; at most 240 bytes each.
   public static let ordersPerPageMax = 1_024
   /// Fills in one order's detail, and new fills in one update; at most 34 bytes each.
   public static let fillsMax = 4_096

@@ -126,7 +126,7 @@ extension RandomMessages {
   }
 
   /// The longest ones fit into a frame.
-  @Test func theLongestFit() {
+  @Test func theLongestFit() throws {
     let most = Int64.max
     let last = Dot(origin: OriginIndex(UInt32(Limits.originsMax - 1)), sequence: 1 << 44)
     var detail = OrderDetail(
@@ -150,6 +150,23 @@ extension RandomMessages {
     #expect(entries.bytes.count <= ClientLimits.inspectionBytesMax)
     let orders = HistoryAnswer.orders(Array(repeating: order, count: HistoryWindow.countMax))
     #expect(orders.bytes.count <= ClientLimits.inspectionBytesMax)
+
+    // An order of a list has no quote value and no date. If it has traded, it refers to no other.
+    var listed = order
+    (listed.detail.quoteValue, listed.detail.expiry, listed.refersTo) = (0, .zero, .none)
+    listed.detail.protection = Protection(isTakeProfit: true, trailingBasisPoints: 2_000)
+    (listed.detail.trackingStamp, listed.detail.listClientID) = (Stamp(.max), detail.clientOrderID)
+    let page = HistoryAnswer.orders(Array(repeating: listed, count: HistoryWindow.countMax))
+    #expect(page.bytes.count <= ClientLimits.inspectionBytesMax)
+    listed.detail.extremeTicks = Limits.priceTicksMax
+    let open = QueryAnswer.orders(
+      Array(repeating: listed.detail, count: ClientLimits.ordersPerPageMax), isTruncated: true)
+    #expect(open.bytes.count <= ClientLimits.inspectionBytesMax)
+    var traded = entry
+    traded.events[0].order = listed
+    let update = AccountUpdate.entries(Array(repeating: traded, count: AccountUpdate.eventsMax))
+    #expect(update.bytes.count <= ClientLimits.inspectionBytesMax)
+    #expect(try AccountUpdate(bytes: AccountUpdate.entries([traded]).bytes) == .entries([traded]))
   }
 
   @Test func orderNumbersAreNames() {

@@ -55,12 +55,13 @@ struct ClientSessionTests {
     for position in UInt64(0)..<5_000 {
       // Far from the one before in every field that is written as a difference.
       let far: Int64 = position % 2 == 0 ? Int64.max / 4 : -(Int64.max / 4)
-      let order = Order(
+      var order = Order(
         instrument: Dot(origin: OriginIndex(65_535), sequence: .max - position), account: AccountID(.max - position),
         side: .buy, type: .stopLimit, timeInForce: .goodTillDate, priceTicks: far, quantityLots: .max,
         stopPriceTicks: -far, displayLots: .max, expiry: Stamp(.max),
         clientOrderID: ClientOrderID(String(repeating: "x", count: 36))!,
         clientTimeMilliseconds: position % 2 == 0 ? 1 << 62 : 0)
+      order.protection = Protection(isTakeProfit: true, trailingBasisPoints: 65_535)
       wide.append(.order(order))
     }
     session.take([call(wide)], nowMilliseconds: 0)
@@ -80,6 +81,22 @@ struct ClientSessionTests {
     #expect(
       try sent(session).map { if case .submit(let submit) = $0 { submit.engineCommands.count } else { 0 } }
         == [4_096, 4_096, 808])
+  }
+
+  @Test func neitherAFrameNorTheWindowCutsAList() throws {
+    let session = session()
+    let (list, max) = (aBracket().commands, Limits.clientRequestsInFlightMax)
+    func counts() throws -> [Int] {
+      try sent(session).map { if case .submit(let submit) = $0 { submit.engineCommands.count } else { 0 } }
+    }
+    let orders = Array(repeating: anOrder(1), count: Limits.requestsPerFrameMax - 2)
+    session.take([call(orders + list), call(Array(orders.dropLast(4))), call(list)], nowMilliseconds: 0)
+    #expect(try counts() == [orders.count, orders.count, list.count])
+    let rest = Array(repeating: anOrder(1), count: max - session.inFlight - 3)
+    session.take([call(rest + list)], nowMilliseconds: 0)
+    #expect(try counts().reduce(0, +) == rest.count)
+    try session.receive(.refused(RefusedRun(firstRequest: 1, refusal: RequestRefusal(.busy, ""))), nowMilliseconds: 1)
+    #expect(try counts() == [list.count] && session.inFlight == max)
   }
 
   @Test func theWindowOpensAsAnswersCome() throws {

@@ -21,14 +21,15 @@ final class StandInNode: Sendable {
   private let shared = Shared()
 
   init(
-    obstacle: String? = nil, keepsMoney: Bool = true, clusterID: Hash256 = ScriptedNode.clusterID,
+    obstacle: String? = nil, keepsMoney: Bool = true, isReleased: Bool = false,
+    clusterID: Hash256 = ScriptedNode.clusterID,
     script: @escaping Script = { _, _, _ in false }
   ) async throws {
     let shared = shared
     shared.state.withLock { $0.obstacle = obstacle }
     node = try await ScriptedNode.start(
       admission: { _ in shared.state.withLock { $0.isDead } ? Refusal(.notReady, "dead") : nil },
-      keepsMoney: keepsMoney, clusterID: clusterID
+      keepsMoney: keepsMoney, isReleased: isReleased, clusterID: clusterID
     ) { request, connection in
       let state = shared.state.withLock { $0 }
       if state.isDead { return connection.close() }

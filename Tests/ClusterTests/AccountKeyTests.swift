@@ -128,6 +128,22 @@ import Wire
     }
   }
 
+  @Test func aListIsWithinTheLimitsOrRefusedWhole() async throws {
+    try await withMarket { cluster, instrument in
+      func oco(_ account: UInt64) -> [EngineCommand] { OrderList.protecting(instrument, account: account).commands }
+      let (taken, one): ([RequestRefusalCode?], _) = (
+        [nil, nil, nil], EngineCommand.limit(instrument, .buy, 1, 1, account: 3)
+      )
+      let limited = try await refusals(connect(cluster, Self.limited), oco(3) + oco(3) + [one])
+      #expect(limited == taken + [.tooMany, .tooMany, .tooMany, nil])
+      #expect(try await refusals(connect(cluster, Self.slow), oco(4) + oco(4)) == taken + [.busy, .busy, .busy])
+      let foreign = Array(repeating: RequestRefusalCode?.some(.wrongAccount), count: 3)
+      #expect(try await refusals(connect(cluster, Self.reader), oco(1)) == foreign)
+      #expect(try await refusals(connect(cluster, Self.other), oco(1).dropLast() + oco(2).suffix(1)) == foreign)
+      #expect(try await refusals(connect(cluster, Self.other), oco(2).dropLast() + oco(1).suffix(1)) == foreign)
+    }
+  }
+
   @Test func ordersASecondComeBackEvenly() {
     var allowance = AccountAllowance(AccountLimits(ordersPerSecond: 10))
     func take(at milliseconds: Int64) -> String? {

@@ -46,6 +46,13 @@ extension RialtoClient {
     return outcome.acceptance
   }
 
+  /// Executes a list that the book must take, now or before.
+  func placed(_ list: OrderList) async throws -> ListOutcome {
+    let outcome = try await onceReady { try await execute(list, timeoutMilliseconds: 60_000) }
+    try #require(outcome.rejectCause == nil)
+    return outcome
+  }
+
   func outcome(of transfer: Transfer) async throws -> TransferOutcome {
     try await onceReady { try await self.transfer(transfer, timeoutMilliseconds: 60_000) }
   }

@@ -93,6 +93,25 @@ import Testing
     }
   }
 
+  @Test func theWindowCutsNoList() async throws {
+    try await withCluster(1) { cluster in
+      try await cluster.startAll()
+      let (client, server) = (try await cluster.connect("n1"), try cluster.server("n1"))
+      let counts = try await server.loop.submit { () -> [Int] in
+        let intake = OrderIntake(gatherMicroseconds: 0) { _ in nil }
+        let commands = (0..<100).flatMap { _ in OrderList.protecting(.none).commands }
+        for session in server.sessions.all where session.account == client.account {
+          intake.add(commands.indices, of: SubmitRequest(firstRequest: 1, commands: commands), from: session)
+        }
+        var round = RoundState()
+        round.gossipingWriters = 48
+        intake.note(round, at: .now())
+        return (intake.takeBatch(at: .now()) + intake.takeAll()).map(\.commands.count)
+      }.get()
+      #expect(counts == [129, 171], "the window has room for 128")
+    }
+  }
+
   @Test func readsOfOneAccountKeepTheirOrderAndAccountsTakeTurns() async throws {
     let loop = MultiThreadedEventLoopGroup.singleton.next()
     let done = loop.makePromise(of: String.self)

@@ -19,6 +19,18 @@ extension RialtoClient {
     }
   }
 
+  /// Submits a list and expects it to be taken.
+  func accepted(_ list: OrderList) async throws -> Acceptance {
+    try await eventually("the node takes lists") {
+      switch try await self.submit(list) {
+      case .accepted(let acceptance): return acceptance
+      case .refused(let refusal) where refusal.code == .notReady: return nil
+      case .refused(let refusal): throw refusal
+      case .unknown(let error): throw error
+      }
+    }
+  }
+
   /// Waits until the order is in this state.
   @discardableResult
   func order(_ dot: Dot, is status: OrderStatus) async throws -> OrderDetail {
@@ -67,6 +79,21 @@ extension EngineCommand {
   static func cancel(_ acceptance: Acceptance, account: UInt64 = 1) -> EngineCommand {
     .cancel(
       Cancel(account: AccountID(account), target: .dot(acceptance.dot), targetStamp: acceptance.stamp))
+  }
+}
+
+extension OrderList {
+  /// Sells 5 lots at 110, or at the market once a trade is at 90 or below.
+  static func protecting(_ instrument: Dot, account: UInt64 = 1, id: String? = nil) -> OrderList {
+    var list = OrderList.oco(
+      Order(
+        instrument: instrument, account: AccountID(account), side: .sell, priceTicks: 110, quantityLots: 5,
+        postOnly: true),
+      Order(
+        instrument: instrument, account: AccountID(account), side: .sell, type: .stop, priceTicks: 0, quantityLots: 5,
+        stopPriceTicks: 90))
+    if let id { (list.clientID, list.clientTimeMilliseconds) = (ClientOrderID(id)!, nowMilliseconds()) }
+    return list
   }
 }
 

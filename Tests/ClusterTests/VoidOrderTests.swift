@@ -56,6 +56,25 @@ import Testing
     }
   }
 
+  @Test func aVoidListIsSealedUnlessItWasPlacedElsewhere() async throws {
+    try await withThirdCutOff { cluster, instrument, _ in
+      let told = UpdateRecorder()
+      let third = try await cluster.connect("n3", onUpdates: told.record)
+      let (lost, moved) = (OrderList.protecting(instrument, id: "lost"), OrderList.protecting(instrument, id: "moved"))
+      let (lostID, movedID) = try await (third.accepted(lost).dot, third.accepted(moved).dot)
+      let first = try await cluster.connect("n1").placed(moved)
+      try await cluster.partition([])
+      for entry in [lostID] + lost.orderIDs(inList: lostID) { try await told.rejection(of: entry, for: .sealed) }
+      for (entry, original) in zip([movedID] + moved.orderIDs(inList: movedID), [first.list] + first.orders) {
+        #expect(try await told.rejection(of: entry, for: .repeated).other == original)
+      }
+      let second = try await cluster.connect("n2")
+      for order in lost.orderIDs(inList: lostID) { try await second.order(order, is: .rejected) }
+      #expect(try await second.openOrders().filter { !$0.list.isNone }.map(\.dot) == first.orders)
+      #expect(try await !second.placed(lost).isRepeat, "a sealed list leaves its client id free")
+    }
+  }
+
   @Test func voidCancelsTakeEffectBeforeVoidOrdersCanTrade() async throws {
     try await withThirdCutOff { cluster, instrument, before in
       let third = try await cluster.connect("n3")

@@ -14,7 +14,7 @@ import time
 import urllib.parse
 from pathlib import Path
 
-from raw import PATIENCE_SECONDS, TEXT, Connection, ask, frame, now, signed, succeed, wait_for
+from raw import PATIENCE_SECONDS, TEXT, Connection, ask, frame, get, now, signed, succeed, wait_for
 
 NODES = ("n1", "n2", "n3")
 ACCOUNTS = (1, 2, 3, 4)
@@ -244,11 +244,56 @@ def meet_controls(cluster, new, old):
     cluster.rialto(old, "diff", cluster.addresses["n1"], cluster.addresses["n3"])
 
 
+def meet_protection(cluster, new, old):
+    """Released commands and their gateway see a take-profit, a trailing stop and a bracket as orders that they know."""
+
+    def order(program, account, line):
+        return cluster.rialto(program, "order", *line.split(), "--account", account, "--json", at="n3")
+
+    def trade(price):
+        for account, side in ((2, "buy"), (4, "sell")):
+            order(new, account, f"place {side} 1 ADA-USD --price {price} --wait-final 60s")
+
+    def seen():
+        orders = [o for o in json.loads(order(old, 1, "show"))["orders"] if o["symbol"] == "ADA-USD"]
+        return [(o["type"], o["stop"] and float(o["stop"]), o["waiting"]) for o in orders]
+
+    def seen_by_gateway():
+        orders = succeed(http, cluster.request(1, "GET", "openOrders", symbol="ADAUSD"))
+        return [(o["type"], o["isWorking"]) for o in orders]
+
+    cluster.rialto(new, "instrument", "define", "ADA-USD", at="n3")
+    http = cluster.start_gateway(old, "protected", ["n3"])
+    wait_for("the gateway knows ADA-USD", lambda: "ADAUSD" in json.dumps(get(http, "/api/v3/exchangeInfo")))
+    assert seen_by_gateway() == []
+    trade(100)
+    for line in (
+        "place sell 1 ADA-USD --take-profit 200",
+        "place sell 1 ADA-USD --trail 20%",
+        "bracket buy 1 ADA-USD --price 95 --take-profit 150 --stop 85",
+    ):
+        order(new, 1, f"{line} --wait-final 60s")
+    before = seen()
+    assert before[:3] == [("stop", 200, True), ("stop", None, True), ("limit", None, False)], before
+    assert set(before[3:]) == {("limit", None, True), ("stop", 85, True)}, before
+    wait_for("the gateway has them", lambda: [w for _, w in seen_by_gateway()] == [False, False, True, False, False])
+    order(new, 4, "place sell 1 ADA-USD --price 95 --wait-final 60s")
+    wait_for("the gateway sees the release", lambda: ("LIMIT_MAKER", True) in seen_by_gateway())
+    stop = next(o for o in json.loads(order(old, 1, "show"))["orders"] if o["stop"] and float(o["stop"]) == 85)
+    order(new, 2, "place buy 1 ADA-USD --price 150 --wait-final 60s")
+    assert json.loads(order(old, 1, f"show {stop['id']}"))["reason"] == "requested"
+    wait_for("the gateway sees the end of the list", lambda: len(seen_by_gateway()) == 2)
+    assert "stop at 200" in cluster.rialto(old, "log", cluster.addresses["n3"])
+
+
 def refuse_controls(cluster, new):
     """The cluster has a released node, which could not read these entries."""
     for line in ("account set --account 1 --frozen yes", "instrument set BTC-USD --price-band 0.05"):
         done = cluster.run(new, *line.split(), at="n1")
         assert done.returncode == 1 and "version" in done.stderr and "no effect" in done.stderr, done
+    for line in ("place sell 1 BTC-USD --trail 1%", "oco sell 1 BTC-USD --price 300 --stop 50"):
+        done = cluster.run(new, "order", *line.split(), "--account", 1, at="n1")
+        assert done.returncode == 1 and "version" in done.stderr, done
 
 
 def place_orders(cluster, http, account, placed, is_over):
@@ -312,6 +357,7 @@ def main(new, *released):
             trade_by_commands(cluster, old)
             trade_by_gateway(cluster, old)
             print("  its commands and its gateway trade at new nodes")
+            meet_protection(cluster, new, old)
             inspect_newer_rules(cluster, new, old)
             read_newer_entries(cluster, new, old)
             meet_controls(cluster, new, old)

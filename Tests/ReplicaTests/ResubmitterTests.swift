@@ -123,6 +123,27 @@ struct ResubmitterTests {
     #expect(resubmitter.takeDoneTail() != nil)
   }
 
+  @Test func aListIsSentAgainWholeUntilItsLastEntryIsFinal() {
+    let order = Order(instrument: Self.dot(0, 1), account: AccountID(1), side: .buy, priceTicks: 1, quantityLots: 1)
+    let payloads = [Self.order()] + OrderList.oto(order, then: order).commands.map(Payload.command) + [Self.order()]
+    var resubmitter = Resubmitter(ResubmissionRecord())
+    _ = resubmitter.voided(Self.batches(0, from: 1, payloads, size: 5), isOwn: Self.isOwn)
+    func ask(atMost count: Int, at now: UInt64) -> [EngineCommand] {
+      resubmitter.nextRequest(atMost: count, nowMicroseconds: now)?.commands.items.map(\.command) ?? []
+    }
+    let before = ask(atMost: 3, at: 0)
+    #expect(before.map(\.firstDot.sequence) == [1])
+    _ = resubmitter.finalized(before[0], at: Stamp(9))
+    let list = ask(atMost: 1, at: 0)
+    #expect(list.map(\.firstDot.sequence) == [2, 3, 4])
+    for command in list.dropLast() { _ = resubmitter.finalized(command, at: Stamp(10)) }
+    _ = resubmitter.updateRecord()
+    #expect(resubmitter.record.tails.map(\.next) == [2])
+    #expect(ask(atMost: 3, at: Resubmitter.patienceMicroseconds) == list)
+    _ = resubmitter.finalized(list[2], at: Stamp(11))
+    #expect(ask(atMost: 3, at: Resubmitter.patienceMicroseconds).map(\.firstDot.sequence) == [5])
+  }
+
   @Test func aTailWithoutOwnCommandsIsNone() {
     let fill = FillAttestation(maker: Self.dot(0, 1), taker: Self.dot(0, 2), priceTicks: 1, quantityLots: 1)
     #expect(Self.resubmitter([.fill(fill), Self.order(first: Self.dot(9, 1))]).isDone)

@@ -63,9 +63,10 @@ public final class ScriptedNode: Sendable {
   ///   - admission: refuses the handshake.
   ///   - isSilent: takes connections and never says a word.
   ///   - keepsMoney: if not, clients take it for a node of 0.1.0.
+  ///   - isReleased: clients take it for a node of 0.3.0, if it keeps money.
   public static func start(
     admission: @escaping @Sendable (Hello) -> Refusal? = { _ in nil }, isSilent: Bool = false, keepsMoney: Bool = false,
-    clusterID: Hash256 = clusterID, script: @escaping Script = { _, _ in }
+    isReleased: Bool = false, clusterID: Hash256 = clusterID, script: @escaping Script = { _, _ in }
   ) async throws -> ScriptedNode {
     let record = Record()
     let server = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
@@ -73,8 +74,11 @@ public final class ScriptedNode: Sendable {
       .childChannelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {
           if isSilent { return }
+          let mark = keepsMoney ? Array("rialto.2".utf8) : []
+          let nonce =
+            keepsMoney && !isReleased ? Hello.newNonce() : mark + Array(repeating: 0x55, count: 32 - mark.count)
           let handler = ScriptedNodeHandler(
-            connection: Connection(channel: channel), record: record, keepsMoney: keepsMoney, clusterID: clusterID,
+            connection: Connection(channel: channel), record: record, nonce: nonce, clusterID: clusterID,
             admission: admission, script: script)
           try channel.pipeline.syncOperations.addHandler(handler)
         }
@@ -97,7 +101,7 @@ private final class ScriptedNodeHandler: ChannelInboundHandler {
   private var splitter = FrameSplitter()
 
   init(
-    connection: ScriptedNode.Connection, record: ScriptedNode.Record, keepsMoney: Bool, clusterID: Hash256,
+    connection: ScriptedNode.Connection, record: ScriptedNode.Record, nonce: [UInt8], clusterID: Hash256,
     admission: @escaping @Sendable (Hello) -> Refusal?, script: @escaping ScriptedNode.Script
   ) {
     self.connection = connection
@@ -105,7 +109,7 @@ private final class ScriptedNodeHandler: ChannelInboundHandler {
     self.script = script
     handshake = .responder(
       clusterID: clusterID, boot: 1, listenAddress: nil, welcome: ScriptedNode.welcome,
-      nonce: keepsMoney ? Hello.newNonce() : Array(repeating: 0x55, count: 32), signatures: ScriptedNode.key,
+      nonce: nonce, signatures: ScriptedNode.key,
       admits: { _ in true }, admission: admission)
   }
 

@@ -1,0 +1,109 @@
+import TestSupport
+import Testing
+
+@testable import RialtoClient
+
+/// Lists and protective orders at scripted nodes.
+@Suite(.endsIfItHangs) struct OrderListClientTests {
+  private static var trailing: EngineCommand {
+    var order = Order(
+      instrument: Dot("0-1")!, account: AccountID(7), side: .sell, type: .stop, priceTicks: 0, quantityLots: 1,
+      clientOrderID: ClientOrderID(1), clientTimeMilliseconds: 1)
+    order.protection = Protection(trailingBasisPoints: 150)
+    return .order(order)
+  }
+
+  /// A node whose book answers every list finally, and refers to the list `2-9`.
+  private func node(rejecting cause: RejectCause?) async throws -> StandInNode {
+    try await StandInNode { request, connection, _ in
+      guard case .submit(let submit) = request else { return false }
+      connection.accept(submit)
+      let updates = submit.engineCommands.enumerated().map { place, command in
+        OrderUpdate(
+          entry: Dot(origin: OriginIndex(1), sequence: submit.firstRequest + UInt64(place)),
+          state: cause != nil ? .rejected : command.followers > 0 ? .open : .done, reason: cause?.rawValue ?? 0,
+          other: Dot(origin: OriginIndex(2), sequence: 9 - UInt64(command.followers)), flags: .final)
+      }
+      connection.send(.updates(updates))
+      return true
+    }
+  }
+
+  private func connect(_ node: StandInNode) async throws -> RialtoClient {
+    try await RialtoClient.connect(to: node.address, account: AccountID(7), timeoutMilliseconds: Patience.milliseconds)
+  }
+
+  @Test(arguments: [nil, RejectCause.legPrices, .repeated])
+  func theOutcomeNamesTheListThatStands(cause: RejectCause?) async throws {
+    let node = try await node(rejecting: cause)
+    let outcome = try await connect(node).execute(aBracket("b"), timeoutMilliseconds: 60_000)
+    let ids = (outcome.orders + [outcome.list]).map(\.description)
+    #expect(ids == (cause == .repeated ? ["2-6", "2-7", "2-8", "2-9"] : ["1-1", "1-2", "1-3", "1-4"]))
+    #expect(outcome.isRepeat == (cause == .repeated) && outcome.rejectCause == (cause == .repeated ? nil : cause))
+    #expect(outcome.acceptance.dot == Dot("1-4") && node.commands == aBracket("b").commands)
+  }
+
+  @Test func aVoidListThrows() async throws {
+    let node = try await node(rejecting: .sealed)
+    await #expect(throws: ClientError.void(Dot("1-4")!)) {
+      try await connect(node).execute(aBracket(), timeoutMilliseconds: 60_000)
+    }
+    withExtendedLifetime(node) {}
+  }
+
+  @Test func partsOfAListAreNotSent() async throws {
+    let node = try await StandInNode()
+    let (client, list) = (try await connect(node), aBracket().commands)
+    let broken = [
+      [list[0]], Array(list.dropFirst()), [list[3]], [list[0], list[2], list[1], list[3]],
+      [list[0], list[1], anOrder(1), list[3]], list + [list[3]],
+    ]
+    for commands in broken {
+      #expect(try await client.submit(commands) == commands.map { _ in .refused(.partOfList) })
+    }
+    #expect(node.commands.isEmpty)
+  }
+
+  @Test(arguments: [true, false]) func aReleasedNodeGetsNone(keepsMoney: Bool) async throws {
+    let node = try await StandInNode(keepsMoney: keepsMoney, isReleased: true)
+    let client = try await connect(node)
+    #expect(try await client.submit(aBracket()) == .refused(.hasNoLists))
+    #expect(try await client.submit([Self.trailing]) == [.refused(.hasNoLists)])
+    await #expect(throws: ClientError.requestRefused(.hasNoLists)) { try await client.execute(aBracket()) }
+    #expect(node.commands.isEmpty)
+  }
+
+  // MARK: Moves
+
+  @Test(arguments: ["b", nil], [true, false])
+  func onlyAListWithAClientIDIsSentAgain(id: String?, isExecuted: Bool) async throws {
+    let (first, second) = (try await StandInNode(script: StandInNode.diesAtCommand), try await node(rejecting: nil))
+    let client = try await reconnectingClient(first, second)
+    var orders = aBracket().orders
+    // The ids of its orders do not make a list safe to repeat.
+    for place in orders.indices { orders[place].clientOrderID = ClientOrderID(UInt64(place + 1)) }
+    let list = id == nil ? OrderList(.otoco, orders) : aBracket(id)
+    var isLost = false
+    do {
+      if isExecuted { _ = try await client.execute(list) } else { _ = try await client.submit(list) }
+    } catch {
+      isLost = error.isLoss
+    }
+    _ = try await client.submit([anOrder(1)])
+    #expect(isLost == (id == nil))
+    #expect(second.submits.map(\.engineCommands) == (id == nil ? [] : [list.commands]) + [[anOrder(1)]])
+  }
+
+  /// The first node has refused the commands, so each of them may go to the next one.
+  @Test(arguments: [
+    aBracket("b").commands, [trailing], [.account(AccountChange(account: AccountID(7), isFrozen: true))],
+  ])
+  func aMoveBringsNothingOfRules4ToAReleasedNode(commands: [EngineCommand]) async throws {
+    let (first, second) = (try await StandInNode(), try await StandInNode(isReleased: true))
+    let client = try await reconnectingClient(first, second)
+    first.set { $0.obstacle = "catching up" }
+    let refusal: RequestRefusal = commands[0].isProtective ? .hasNoLists : .hasNoShares
+    #expect(try await client.submit(commands) == commands.map { _ in .refused(refusal) })
+    #expect(client.address == second.address && second.commands.isEmpty && !first.commands.isEmpty)
+  }
+}
