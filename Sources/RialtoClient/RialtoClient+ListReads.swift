@@ -29,7 +29,7 @@ extension RialtoClient {
   }
 
   package func lists(_ question: ListQuestion) async throws(ClientError) -> ListPage {
-    guard features.contains(.shares) else {
+    guard features.contains(.lists) else {
       throw .requestRefused(RequestRefusal(.unsupported, "this node is too old for order lists; upgrade it"))
     }
     return try await ListPage(received: record(.lists(question)))

@@ -60,7 +60,7 @@ enum StoreSchema {
   static let laterTables: [(name: String, sql: String)] = [
     (DerivedTable.accountTerms.name, accountTermsSQL), (DerivedTable.instrumentTerms.name, instrumentTermsSQL),
     (DerivedTable.adminEntries.name, adminEntriesSQL), (DerivedTable.adminCount.name, adminCountSQL),
-    (adoptionsTable, adoptionsSQL),
+    (adoptionsTable, adoptionsSQL), (DerivedTable.protection.name, protectionSQL), (DerivedTable.lists.name, listsSQL),
   ]
 
   static let preventedSQL = "prevented INTEGER NOT NULL DEFAULT 0"
@@ -283,7 +283,7 @@ enum StoreSchema {
       sequence INTEGER GENERATED ALWAYS AS (dot % \(AuditDot.originFactor)) VIRTUAL,
       stamp INTEGER NOT NULL,
       kind INTEGER NOT NULL,            -- 1 instrument, 3 cancel, 4 amend, 5 cancel-all, 8 transfer, 9 change,
-                                        -- 10 cancel-after
+                                        -- 10 cancel-after, 15 list
       account INTEGER NOT NULL,
       reason INTEGER NOT NULL,
       target INTEGER NOT NULL,          -- dot of the order concerned, if it is known

@@ -216,8 +216,8 @@ import Testing
     let own = RecentPart(present.recentFills(of: Self.instrument, for: account), window) {
       [$0.maker.account, $0.taker.account].contains(account) ? $0 : nil
     }
-    let orders = RecentOrders(
-      orders: present.orders(of: account, changedAfter: reader.store.counts().entries) { _ in true },
+    let orders = RecentRows(
+      rows: present.orders(of: account, changedAfter: reader.store.counts().entries) { _ in true },
       entriesForgotten: present.entriesForgotten(of: account))
     return [
       try unlessBehind { all.isWhole ? all.rows : try reader.trades(of: Self.instrument, window, all) },

@@ -33,6 +33,8 @@ struct FinalOrders: ~Copyable {
     /// The owner's orders form a list, in the order of their last change.
     fileprivate var older = noSlot
     fileprivate var newer = noSlot
+    /// The slot of its order list, once the book has taken that.
+    fileprivate(set) var list = noSlot
   }
 
   struct Owner {
@@ -54,6 +56,7 @@ struct FinalOrders: ~Copyable {
   var records = Rows<FinalOrder>()
   private(set) var links = Rows<Link>()
   var owners = Rows<Owner>()
+  var lists = FinalLists()
   private var byDot = SlotIndex()
   private var byAccount = SlotIndex()
   private var free = FreeSlots()
@@ -138,6 +141,11 @@ struct FinalOrders: ~Copyable {
     link(slot)
   }
 
+  mutating func join(_ slot: Int, list: UInt32) {
+    links[slot].list = list
+    lists.join(list)
+  }
+
   /// The order has just ended.
   @inline(__always) mutating func retire(_ slot: Int) { ended.append(UInt32(slot)) }
 
@@ -172,6 +180,7 @@ struct FinalOrders: ~Copyable {
   @inline(__always) private mutating func forget(_ slot: Int) {
     let owner = Int(links[slot].owner)
     owners[owner].forgottenEntry = max(owners[owner].forgottenEntry, links[slot].changedEntry)
+    if links[slot].list != noSlot { lists.leave(links[slot].list, ended: records[slot].state.changedStamp) }
     unlink(slot)
     byDot.remove(links[slot].key)
     free.insert(slot)
@@ -197,14 +206,16 @@ struct FinalOrders: ~Copyable {
   /// As in `Rows`.
   mutating func continueCopy(bytes: inout Int) -> Bool {
     owners.continueCopy(bytes: &bytes) && links.continueCopy(bytes: &bytes) && records.continueCopy(bytes: &bytes)
+      && lists.continueCopy(bytes: &bytes)
   }
 
-  /// The copy has only the owners and their lists of orders.
+  /// The copy has only the owners, their orders and their order lists.
   mutating func takeCopy() -> FinalOrders {
     var copy = FinalOrders()
     copy.owners = owners.takeCopy()
     copy.links = links.takeCopy()
     copy.records = records.takeCopy()
+    copy.lists = lists.takeCopy()
     return copy
   }
 }

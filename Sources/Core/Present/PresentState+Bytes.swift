@@ -9,7 +9,12 @@ import Primitives
 /// market    dot, symbol, flags u8 (1 has traded, 2 funded), [first stamp], last forgotten trade,
 ///           trades (if funded, each with its two fee rates), for each length: is-cut u8, candles
 /// account   number, [first stamp], entry of its last forgotten order, last trade, holdings, open orders
+/// order     the entry that changed it last, terms, state, [protection, held u8, tracking stamp], [list]
+/// list      stamp, client id, the client ids of its orders
 /// ```
+/// An order's post-only byte says whether it has protection (2), and whether its list follows (4): only one order of a
+/// list has it. A trade's side byte also has the roles of maker (× 2) and taker (× 16). Pending orders count as open.
+///
 /// Numbers are varints, and lists begin with their length. Ended orders are left out, and all but an instrument's last
 /// `Bounds.fillsOfInstrument` trades. Unlike those of a snapshot, these bytes differ from node to node.
 extension PresentState {
@@ -113,9 +118,11 @@ extension PresentState {
         out.writeQuantity(sum)
       }
     }
+    var written: Set<UInt32> = []
     out.writeList(slots.reversed().filter { !hasEnded($0) }) { out, slot in
+      let list = orders.links[slot].list
       out.writeVarint(orders.links[slot].changedEntry)
-      out.write(open: orders.records[slot])
+      out.write(open: orders.records[slot], list != noSlot && written.insert(list).inserted ? orders.lists[list] : nil)
     }
   }
 
@@ -133,13 +140,22 @@ extension PresentState {
       guard let market = market(holding.instrument) else { throw .invalid(field: "instrument") }
       holdings.put(holding, owner: owner, market: market)
     }
+    var lists: [ListState] = []
     for _ in 0..<(try reader.readCount("open orders", max: .max)) {
       let entry = try reader.readVarint("changed entry")
-      let order = try reader.readOpenOrder(of: account)
+      let order = try reader.readOpenOrder(of: account, &lists)
       guard !order.state.status.isTerminal, orders.slot(of: order.state.dot) == nil else {
         throw .invalid(field: "order")
       }
       _ = orders.add(order, owner: owner, changedEntry: entry)
+    }
+    for list in lists {
+      for member in list.orders.compactMap({ order($0)?.state }) {
+        guard member.order.account == account, member.order.protection.list(of: member.dot) == list.dot,
+          member.order.protection.listKind == list.kind
+        else { throw .invalid(field: "list") }
+      }
+      add(list)
     }
   }
 }
@@ -157,7 +173,8 @@ extension ByteWriter {
     write(trade.fill.taker)
     writeSigned(trade.fill.priceTicks)
     writeSigned(trade.fill.quantityLots)
-    write(trade.fill.takerSide.rawValue)
+    let (maker, taker) = (trade.maker.role?.rawValue ?? 0, trade.taker.role?.rawValue ?? 0)
+    write(trade.fill.takerSide.rawValue | maker << 1 | taker << 4)
     for owner in [trade.maker, trade.taker] {
       writeVarint(owner.account.value)
       write(owner.order)
@@ -165,7 +182,7 @@ extension ByteWriter {
   }
 
   /// Without its account, and without what only an ended order has.
-  fileprivate mutating func write(open final: FinalOrder) {
+  fileprivate mutating func write(open final: FinalOrder, _ list: ListState?) {
     let (state, order) = (final.state, final.state.order)
     write(order.instrument)
     write(order.side.rawValue)
@@ -174,7 +191,8 @@ extension ByteWriter {
     writeSigned(order.priceTicks)
     writeSigned(order.quantityLots)
     write(order.selfTradePrevention.rawValue)
-    write(order.postOnly)
+    let flags: UInt8 = (order.postOnly ? 1 : 0) | (order.protection.isNone ? 0 : 2) | (list == nil ? 0 : 4)
+    write(flags)
     writeSigned(order.stopPriceTicks)
     writeSigned(order.displayLots)
     writeVarint(order.expiry.value)
@@ -192,6 +210,10 @@ extension ByteWriter {
     writeVarint(state.changedStamp.value)
     writeQuantity(final.filledValue)
     writeVarint(final.fillCount)
+    if !order.protection.isNone { writeFields(order.protection, state.isHeld, state.trackingStamp) }
+    guard let list else { return }
+    writeFields(list.stamp, list.clientID)
+    for place in list.kind.roles.indices { list[clientOrderID: place].write(to: &self) }
   }
 }
 
@@ -204,24 +226,31 @@ extension ByteReader {
 
   fileprivate mutating func readTrade(of instrument: Dot) throws(CodecError) -> OwnedFill {
     let mark = try readMark()
+    let (maker, taker) = (try readDot("maker"), try readDot("taker"))
+    let (ticks, lots, shape) = (try readSigned("price"), try readSigned("quantity"), try readFlags("side", known: 127))
     let fill = StoredFill(
-      number: mark.number, instrument: instrument, maker: try readDot("maker"), taker: try readDot("taker"),
-      priceTicks: try readSigned("price"), quantityLots: try readSigned("quantity"), takerSide: try readCase("side"),
-      stamp: mark.stamp)
-    return OwnedFill(fill, maker: try readOwner(), taker: try readOwner())
+      number: mark.number, instrument: instrument, maker: maker, taker: taker, priceTicks: ticks, quantityLots: lots,
+      takerSide: shape & 1 == 0 ? .buy : .sell, stamp: mark.stamp)
+    return OwnedFill(fill, maker: try readOwner(role: shape >> 1 & 7), taker: try readOwner(role: shape >> 4))
   }
 
-  private mutating func readOwner() throws(CodecError) -> OwnedFill.Owner {
-    OwnedFill.Owner(account: AccountID(try readVarint("account")), order: try readDot("order"))
+  private mutating func readOwner(role: UInt8) throws(CodecError) -> OwnedFill.Owner {
+    OwnedFill.Owner(
+      account: AccountID(try readVarint("account")), order: try readDot("order"), role: ListRole(rawValue: role))
   }
 
-  fileprivate mutating func readOpenOrder(of account: AccountID) throws(CodecError) -> FinalOrder {
+  /// - Parameter lists: gets the list that follows the order.
+  fileprivate mutating func readOpenOrder(
+    of account: AccountID, _ lists: inout [ListState]
+  ) throws(CodecError) -> FinalOrder {
     var order = Order(
       instrument: try readDot("instrument"), account: account, side: try readCase("side"), type: try readCase("type"),
       timeInForce: try readCase("time in force"), priceTicks: try readSigned("price"),
-      quantityLots: try readSigned("quantity"), selfTradePrevention: try readCase("self-trade prevention"),
-      postOnly: try readFlag("post-only"), stopPriceTicks: try readSigned("stop price"),
-      displayLots: try readSigned("display"), expiry: try readStamp(), clientOrderID: try readClientOrderID())
+      quantityLots: try readSigned("quantity"), selfTradePrevention: try readCase("self-trade prevention"))
+    let flags = try readFlags("order flags", known: 7)
+    order.postOnly = flags & 1 != 0
+    (order.stopPriceTicks, order.displayLots) = (try readSigned("stop price"), try readSigned("display"))
+    (order.expiry, order.clientOrderID) = (try readStamp(), try readClientOrderID())
     let first = try readDot("first dot")
     guard first == .none || Order.mayBeFirst(first) else { throw .invalid(field: "first dot") }
     order.firstDot = first
@@ -232,6 +261,20 @@ extension ByteReader {
     final.state.triggeredStamp = try readStamp()
     (final.state.changedBy, final.state.changedStamp) = (try readDot("changed by"), try readStamp())
     (final.filledValue, final.fillCount) = (try readQuantity("filled value"), try readVarint("fills"))
+    if flags & 2 != 0 {
+      final.state.order.protection = try readField()
+      (final.state.isHeld, final.state.trackingStamp) = (try readFlag("held"), try readField())
+    }
+    if flags & 4 != 0 { lists.append(try readList(of: final.state)) }
     return final
+  }
+
+  private mutating func readList(of member: OrderState) throws(CodecError) -> ListState {
+    guard let role = member.order.protection.role else { throw .invalid(field: "list") }
+    var list = ListState(
+      dot: role.list(of: member.dot), stamp: try readField(), account: member.order.account,
+      instrument: member.order.instrument, kind: role.kind, clientID: try readClientOrderID())
+    for place in role.kind.roles.indices { list[clientOrderID: place] = try readClientOrderID() }
+    return list
   }
 }

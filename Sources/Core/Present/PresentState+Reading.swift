@@ -9,15 +9,15 @@ extension PresentState {
 
   // MARK: Orders
 
-  /// An order that is open or has just ended.
+  /// An order that is open, has just ended, or is pending: it awaits the entry of its list.
   package func order(_ dot: Dot) -> FinalOrder? { orders.slot(of: dot).map { orders.records[$0] } }
 
-  /// The oldest first.
+  /// The oldest first, without pending ones.
   /// - Complexity: O(n log n) for the n orders of the account that are in memory.
   package func openOrders(of account: AccountID) -> [FinalOrder] {
     guard let owner = orders.owner(account) else { return [] }
     // The orders themselves are large.
-    let open = orders.slots(of: owner).filter { !orders.records[$0].state.status.isTerminal }.map {
+    let open = orders.slots(of: owner).filter { orders.records[$0].state.status.isOpen }.map {
       (stamp: orders.records[$0].state.stamp, dot: orders.records[$0].state.dot, slot: $0)
     }
     return open.sorted { ($0.stamp, $0.dot) < ($1.stamp, $1.dot) }.map { orders.records[$0.slot] }
@@ -92,4 +92,8 @@ extension PresentState {
     guard let series = market(instrument).map({ markets[$0].series(length) }) else { return ([], false) }
     return (Array(series.candles), series.isCut)
   }
+}
+
+extension OrderStatus {
+  fileprivate var isOpen: Bool { self != .pending && !isTerminal }
 }

@@ -6,12 +6,13 @@ extension PresentState {
   /// - Parameters:
   ///   - entries: final entries through `position`; `fills` likewise.
   ///   - instruments: delisted ones too.
-  ///   - open: every order that is open there.
+  ///   - open: every order that is open or pending there.
+  ///   - lists: those of the open orders.
   ///   - beginning: nil if `replay` will be given every trade, and `note` every account. Else they get only those after
   ///     it.
   package convenience init(
     position: OrderKey, entries: UInt64, fills: UInt64, instruments: [(dot: Dot, instrument: Instrument)],
-    open: [OrderState], beginning: TradeMark?
+    open: [OrderState], lists: [ListState], beginning: TradeMark?
   ) {
     self.init()
     (self.position, self.entries, self.fills, self.beginning) = (position, entries, fills, beginning)
@@ -26,6 +27,7 @@ extension PresentState {
       let owner = orders.makeOwner(state.order.account)
       _ = orders.add(FinalOrder(state), owner: owner, changedEntry: entries)
     }
+    for list in lists { add(list) }
   }
 
   /// An account placed orders through `position`, the first one at `stamp`.

@@ -69,10 +69,11 @@ package final class PresentState {
       /// After the event. `refersTo` is an order's name.
       package let order: FinalOrder
       package let trade: OwnedFill?
+      package let listClientID: ClientOrderID
     }
 
     package let account: AccountID
-    /// By its name, if it places an order.
+    /// By its name, if it places an order or a list.
     package let entry: Dot
     package let stamp: Stamp
     /// The entry's place among all final entries, from 1.
@@ -242,11 +243,18 @@ package final class PresentState {
   }
 
   /// An account that is followed hears of each of its own entries about orders, also of one without an effect.
+  /// A list counts as one entry, its last.
   @inline(never) private func tellAuthor(of item: Item, _ news: inout News) {
     guard let author = item.pointee.trader,
       news.room > 0 || orders.owner(author).map({ orders.owners[$0].isFollowed }) == true
     else { return }
-    _ = change(of: author, by: item.pointee.cause, &news)
+    var cause = item.pointee.cause
+    if item.pointee.packed.otherPlace != nil, case .command(.list(let list)) = item.pointee.entry.payload,
+      !list.firstDot.isNone
+    {
+      cause.entry = list.firstDot
+    }
+    _ = change(of: author, by: cause, &news)
   }
 
   /// Takes any event.
@@ -261,7 +269,7 @@ package final class PresentState {
       news.changesListings = true
     case .done: conclude(item.pointee, rejection: nil, &news)
     case .rejected(let entry, let reason, let other) where orders.slot(of: entry) == nil:
-      conclude(item.pointee, rejection: (reason, other), &news)
+      if entry == cause.entry { conclude(item.pointee, rejection: (reason, other), &news) }
     case .accepted, .waiting, .triggered, .rested, .refreshed, .cancelled, .expired, .reduced, .amended, .rejected,
       .sized, .tracking, .held, .released:
       take(event, of: event.subjects.first.flatMap { orders.slot(of: $0) }, cause, &news)
@@ -285,6 +293,8 @@ package final class PresentState {
       news.changes[place].rejection = (rejection.reason, name(of: rejection.order))
     } else if case .change = command {
       news.changesListings = true
+    } else if case .list(let entry) = command {
+      if let list = ListState(entry, item.dot, position.stamp, order: { order($0)?.state.order }) { add(list) }
     }
   }
 
@@ -320,7 +330,7 @@ package final class PresentState {
     order.state.refersTo = name(of: order.state.refersTo)
     let place = change(of: order.state.order.account, by: cause, &news)
     news.room -= 1
-    told.append(Change.Step(event: event, order: order, trade: trade))
+    told.append(Change.Step(event: event, order: order, trade: trade, listClientID: listClientID(at: slot)))
     toldChanges.append(place)
   }
 
@@ -339,7 +349,8 @@ package final class PresentState {
 
   @inline(__always) private func owner(of slot: Int) -> OwnedFill.Owner {
     OwnedFill.Owner(
-      account: orders.records[slot].state.order.account, order: orders.records[slot].state.name)
+      account: orders.records[slot].state.order.account, order: orders.records[slot].state.name,
+      role: orders.records[slot].state.order.protection.role)
   }
 
   private func name(of dot: Dot) -> Dot { orders.slot(of: dot).map { orders.records[$0].state.name } ?? dot }
@@ -408,11 +419,13 @@ package final class PresentState {
 }
 
 extension AppliedRun.Item {
-  /// The account whose orders the entry is about; nil for a transfer, and for an entry of no account.
+  /// The account whose orders the entry is about; nil for a transfer, for an order of a list, and for an entry of no
+  /// account.
   @inline(__always) fileprivate var trader: AccountID? {
     if packed.otherPlace == nil { return packed.isFill ? nil : packed.accountID }
     guard case .command(let command) = entry.payload else { return nil }
     if case .transfer = command { return nil }
+    if case .order(let order) = command, order.protection.role != nil { return nil }
     return command.account
   }
 }

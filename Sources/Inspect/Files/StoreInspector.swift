@@ -161,7 +161,9 @@ public struct StoreInspector {
   }
 
   func tabledOrders() throws(StoreError) -> [ComparedOrder] {
-    try store.openOrders().map { ComparedOrder(RestingOrder($0), quantityLots: $0.order.quantityLots) }
+    try store.openOrders().filter { $0.status != .pending }.map {
+      ComparedOrder(RestingOrder($0), quantityLots: $0.order.quantityLots)
+    }
   }
 }
 
@@ -174,7 +176,9 @@ extension ComparedOrder {
     resting.account = order.account
     resting.side = order.side
     resting.priceTicks = order.priceTicks
-    resting.stopPriceTicks = order.stopPriceTicks
+    resting.stopPriceTicks = order.isTracking ? 0 : order.stopPriceTicks
+    (resting.protection, resting.isHeld, resting.isTracking) = (order.protection, order.isHeld, order.isTracking)
+    (resting.extremeTicks, resting.listClientID) = (0, .none)
     resting.openLots = order.openLots
     resting.filledLots = order.filledLots
     resting.visibleLots = order.openLots
@@ -183,15 +187,17 @@ extension ComparedOrder {
 }
 
 extension RestingOrder {
-  /// An open order as the tables have it. They do not know how much an iceberg shows.
+  /// An open order as the tables have it. They know neither how much an iceberg shows nor a stop's extreme, and
+  /// the client id of its list is left out.
   init(_ row: OrderState) {
-    let isWaiting = row.order.stopPriceTicks != 0 && row.triggeredStamp == .zero
+    let tracks = row.isWaiting && row.trackingStamp != .zero
     self.init(
       dot: row.dot, instrument: row.order.instrument, account: row.order.account, side: row.order.side,
       type: row.order.type, timeInForce: row.order.timeInForce,
       selfTradePrevention: row.order.selfTradePrevention, postOnly: row.order.postOnly,
       priceTicks: row.order.priceTicks, openLots: row.openLots, filledLots: row.filledLots,
-      displayLots: row.order.displayLots, stopPriceTicks: isWaiting ? row.order.stopPriceTicks : 0,
+      displayLots: row.order.displayLots, stopPriceTicks: row.isWaiting && !tracks ? row.order.stopPriceTicks : 0,
       expiry: row.order.expiry, clientOrderID: row.order.clientOrderID)
+    (protection, isHeld, isTracking) = (row.order.protection, row.isHeld, tracks)
   }
 }

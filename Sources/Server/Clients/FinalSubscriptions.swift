@@ -73,7 +73,9 @@ final class FinalSubscriptions {
 
   private func openOrders(of account: AccountID) -> [AccountUpdate] {
     let state = present.state
-    let orders = state.openOrders(of: account).map { AccountOrder($0, state.symbol(of: $0.state.order.instrument)) }
+    let orders = state.openOrders(of: account).map {
+      AccountOrder($0, state.symbol(of: $0.state.order.instrument), listClientID: state.listClientID(of: $0.state.dot))
+    }
     return AccountUpdate.open(orders, state.fills, through: state.position.stamp)
   }
 

@@ -28,14 +28,24 @@ extension OrderDetail {
 }
 
 extension AccountOrder {
-  init(_ order: FinalOrder, _ symbol: Symbol?) {
+  init(_ order: FinalOrder, _ symbol: Symbol?, listClientID: ClientOrderID = .none) {
     let state = order.state
     self.init(
       detail: OrderDetail(state, as: state.name, symbol, isFinal: true), filledValue: order.filledValue,
       preventedLots: state.preventedLots, triggered: state.triggeredStamp, changed: state.changedStamp,
       refersTo: state.refersTo)
+    detail.listClientID = listClientID
     // The book drops it with some later entry, but clients may have been told before.
     if state.status == .expired { changed = state.order.expiry }
+  }
+}
+
+extension ListDetail {
+  init(_ list: ListState, _ symbol: Symbol?) {
+    self.init(
+      dot: list.dot, instrument: list.instrument, symbol: symbol ?? .unknown, kind: list.kind, clientID: list.clientID,
+      stamp: list.stamp, changedStamp: list.changedStamp, isDone: list.isDone,
+      orders: list.orders.enumerated().map { Member(dot: $1, clientOrderID: list[clientOrderID: $0]) })
   }
 }
 
@@ -48,6 +58,7 @@ extension AccountTrade {
       side: isMaker ? fill.takerSide.opposite : fill.takerSide, isMaker: isMaker, priceTicks: fill.priceTicks,
       quantityLots: fill.quantityLots)
     feeRate = isMaker ? fill.fees.maker : fill.fees.taker
+    list = isMaker ? trade.maker.list : trade.taker.list
   }
 }
 
@@ -79,7 +90,9 @@ extension AccountEntry {
       let state = step.order.state
       if state.rejectCause == .repeated, state.refersTo == state.name {
         isSentAgain = true
-      } else if let event = AccountEvent(step, AccountOrder(step.order, symbol(state.order.instrument))) {
+      } else if let event = AccountEvent(
+        step, AccountOrder(step.order, symbol(state.order.instrument), listClientID: step.listClientID))
+      {
         events.append(event)
       }
     }

@@ -37,9 +37,9 @@ struct RecentPart<Row: Sendable>: Sendable {
   }
 }
 
-/// An account's orders in memory that the tables may lack, or have in an older state.
-struct RecentOrders: Sendable {
-  let orders: [FinalOrder]
+/// An account's orders or order lists in memory that the tables may lack, or have in an older state.
+struct RecentRows<Row: Sendable>: Sendable {
+  var rows: [Row]
   /// Tables with this many final entries have all others.
   let entriesForgotten: UInt64
 }
@@ -105,35 +105,53 @@ struct HistoryReader {
     return first <= last ? first...last : nil
   }
 
-  // MARK: Orders
+  // MARK: Orders and their lists
 
-  /// An account's orders in one instrument. A repetition of an order is left out.
+  /// An account's orders in one instrument. Repetitions and pending orders are left out.
   func orders(
-    of account: AccountID, in instrument: Dot, _ window: HistoryWindow, _ recent: RecentOrders
+    of account: AccountID, in instrument: Dot, _ window: HistoryWindow, _ recent: RecentRows<FinalOrder>
   ) throws -> [FinalOrder] {
+    var recent = recent
+    recent.rows.removeAll {
+      $0.state.order.instrument != instrument || $0.state.rejectCause == .repeated || $0.state.status == .pending
+    }
+    return try join(window, recent, times: { ($0.state.dot, $0.state.name, $0.state.stamp, $0.state.changedStamp) }) {
+      try store.orders(
+        of: account, in: instrument, $0, from: window.first, byNumber: $1, count: window.count,
+        fromEnd: window.isFromEnd
+      ).map(withSums)
+    }
+  }
+
+  /// An account's order lists in all instruments.
+  func lists(of account: AccountID, _ window: HistoryWindow, _ recent: RecentRows<ListState>) throws -> [ListState] {
+    try join(window, recent, times: { ($0.dot, $0.dot, $0.stamp, $0.changedStamp) }) {
+      try store.lists(of: account, $0, from: window.first, byNumber: $1, count: window.count, fromEnd: window.isFromEnd)
+    }
+  }
+
+  private func join<Row>(
+    _ window: HistoryWindow, _ recent: RecentRows<Row>,
+    times: (Row) -> (dot: Dot, name: Dot, placed: Stamp, changed: Stamp),
+    stored: (ClosedRange<Stamp>, _ byNumber: Bool) throws -> [Row]
+  ) throws -> [Row] {
     guard store.counts().entries >= recent.entriesForgotten else {
       throw HistoryGap.behind(entries: recent.entriesForgotten)
     }
     let first = window.start ?? Stamp(milliseconds: window.first > 0 ? 0 : min(window.since, HistoryWindow.timeMax))
     let last = Stamp(window.until << 16 | 0xffff)
-    let (number, byNumber) = (window.first, window.first > 0 && window.start == nil)
+    let byNumber = window.first > 0 && window.start == nil
     guard first <= last else { return [] }
-    var found: [Dot: FinalOrder] = [:]
-    for state in try store.orders(
-      of: account, in: instrument, first...last, from: number, byNumber: byNumber, count: window.count,
-      fromEnd: window.isFromEnd)
-    {
-      found[state.dot] = try withSums(state)
-    }
-    for order in recent.orders {
-      let state = order.state
-      guard state.order.instrument == instrument, (first...last).contains(state.stamp),
-        state.name.orderNumber >= number,
-        state.rejectCause != .repeated, found[state.dot]?.state.changedStamp ?? .zero <= state.changedStamp
+    var found: [Dot: Row] = [:]
+    for row in try stored(first...last, byNumber) { found[times(row).dot] = row }
+    for row in recent.rows {
+      let (dot, name, placed, changed) = times(row)
+      guard (first...last).contains(placed), name.orderNumber >= window.first,
+        found[dot].map({ times($0).changed }) ?? .zero <= changed
       else { continue }
-      found[state.dot] = order
+      found[dot] = row
     }
-    let keys = found.map { (rank: byNumber ? $1.state.name.orderNumber : $1.state.stamp.value, dot: $0) }
+    let keys = found.map { (rank: byNumber ? times($1).name.orderNumber : times($1).placed.value, dot: $0) }
       .sorted { ($0.rank, $0.dot) < ($1.rank, $1.dot) }
     let page = window.isFromEnd ? keys.suffix(window.count) : keys.prefix(window.count)
     if let beginning, first <= beginning.stamp {

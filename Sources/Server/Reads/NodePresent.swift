@@ -156,10 +156,11 @@ extension PresentState {
   /// Only the open orders of the final book. Another member has the rest.
   convenience init(finalBookOf replica: inout Replica) {
     let (key, fills) = (replica.finalKey, replica.status.finalFills)
-    let (instruments, open) = replica.withFinalBook { ($0.listings, $0.openOrders) }
+    let (instruments, open, pending) = replica.withFinalBook { ($0.listings, $0.openOrders, $0.pendingOrders) }
     self.init(
       position: key, entries: replica.finalEntries, fills: fills,
-      instruments: instruments.map { ($0.dot, $0.instrument) }, open: open.map { OrderState($0, at: key.stamp) },
+      instruments: instruments.map { ($0.dot, $0.instrument) },
+      open: open.map { OrderState($0, at: key.stamp) } + pending, lists: ListState.all(of: open),
       beginning: TradeMark(number: fills, stamp: key.stamp))
   }
 
@@ -174,9 +175,10 @@ extension PresentState {
     for place in open.indices where open[place].filledLots > 0 && open[place].stamp <= beginning?.stamp ?? .zero {
       open[place].stamp = .zero
     }
+    let lists = try Set(open.map(\.list)).subtracting([.none]).sorted().compactMap { try store.list($0) }
     self.init(
       position: store.auditPosition, entries: store.counts().entries, fills: store.counts().fills,
-      instruments: instruments, open: open,
+      instruments: instruments, open: open, lists: lists,
       beginning: beginning.map { TradeMark(number: $0.fills, stamp: $0.stamp) })
     for (account, since) in try store.accounts() { note(account, since: since) }
     try store.forEachFill(after: beginning?.fills ?? 0) { replay($0) }

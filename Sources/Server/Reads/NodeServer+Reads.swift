@@ -103,7 +103,7 @@ extension NodeServer {
       case .briefStatus:
         call.answerIfFits(QueryAnswer.status(briefStatus(isOnSameHost: call.session.connection.isOnSameHost)))
       case .history(let question): answer(question, call)
-      case .lists: call.refuse(.unsupported, "this node does not read order lists")
+      case .lists(let question): answer(question, call)
       case .money(.movements(let range)): answer(range, call)
       case .money(.externalTransfers(let search)): answer(search, call)
       case .money(let question): answer(question, call, isFinal: isFinal)
@@ -173,6 +173,13 @@ extension NodeServer {
   func answer(_ question: HistoryQuestion, _ call: ClientCall) {
     if let presentRefusal { return call.refuse(presentRefusal) }
     let read = HistoryRead(call: call) { try await question.forward(to: $0) }
+    serve(read) { [self] in try $0.answer(question, replica) }
+  }
+
+  private func answer(_ question: ListQuestion, _ call: ClientCall) {
+    if let presentRefusal { return call.refuse(presentRefusal) }
+    var read = HistoryRead(call: call) { try await question.forward(to: $0) }
+    if case .one = question { read.missing = "no such list of account \(call.session.account) is final" }
     serve(read) { [self] in try $0.answer(question, replica) }
   }
 

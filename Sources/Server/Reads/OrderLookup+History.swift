@@ -66,15 +66,16 @@ extension OrderLookup {
       }
     }
     let here = HistoryAnswer.order(
-      AccountOrder(found.order, symbol(of: state.order.instrument, replica)),
+      AccountOrder(
+        found.order, symbol(of: state.order.instrument, replica), listClientID: try listClientID(of: state, replica)),
       taken.prefix(HistoryWindow.countMax).map { AccountTrade($0, isMaker: false) })
     return state.stamp == .zero || gap == .beforeBeginning ? .askPeers(fallback: here.answer) : .answer(here.answer)
   }
 
   private func orders(in instrument: Dot, _ window: HistoryWindow, _ replica: borrowing Replica) throws -> ReadPlan {
     let (account, symbol, stamp) = (account, symbol(of: instrument, replica), replica.viewStamp)
-    let recent = RecentOrders(
-      orders: present.state.orders(of: account, changedAfter: tables.store.counts().entries) {
+    let recent = RecentRows(
+      rows: present.state.orders(of: account, changedAfter: tables.store.counts().entries) {
         $0.order.instrument == instrument
       },
       entriesForgotten: present.state.entriesForgotten(of: account))

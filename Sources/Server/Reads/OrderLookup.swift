@@ -88,6 +88,8 @@ struct OrderLookup {
     }
     let state = found.order.state
     var detail = OrderDetail(state, as: found.name, symbol(of: state.order.instrument, replica), isFinal: found.isFinal)
+    detail.listClientID = try listClientID(of: state, replica)
+    if !isFinal || !replica.hasTentative { detail.extremeTicks = extremeTicks(of: state, replica) }
     let (fills, gap) = try fills(of: found.order)
     let final = fills.map { OrderFill($0.fill, of: state.dot) }
     detail.fills = (final + found.tentativeFills).suffix(ClientLimits.fillsMax)
@@ -109,16 +111,45 @@ struct OrderLookup {
     }
     let page = orders.indices.sorted { orders[$0].state.dot < orders[$1].state.dot }.prefix(
       ClientLimits.ordersPerPageMax)
-    let details = page.map { place in
+    let isOfBook = !isFinal || !replica.hasTentative
+    var details = page.map { place in
       let (state, isFinal) = orders[place]
-      return OrderDetail(state, as: state.dot, symbol(of: state.order.instrument, replica), isFinal: isFinal)
+      var detail = OrderDetail(state, as: state.dot, symbol(of: state.order.instrument, replica), isFinal: isFinal)
+      guard !state.order.protection.isNone else { return detail }
+      let resting = isOfBook ? replica.withBook { $0.order(state.dot) } : nil
+      detail.listClientID = resting?.listClientID ?? present.state.listClientID(of: state.dot)
+      detail.extremeTicks = resting?.extremeTicks ?? 0
+      return detail
     }
+    addTentativeTracking(to: &details, replica)
     return .orders(details, isTruncated: page.count < orders.count)
+  }
+
+  /// Only the book follows the extreme of a trailing stop.
+  private func extremeTicks(of state: OrderState, _ replica: borrowing Replica) -> Int64 {
+    state.trackingStamp == .zero ? 0 : replica.withBook { $0.order(state.dot) }?.extremeTicks ?? 0
+  }
+
+  /// The book knows that a stop tracks, but not since when.
+  private func addTentativeTracking(to details: inout [OrderDetail], _ replica: borrowing Replica) {
+    var places: [Dot: Int] = [:]
+    for (place, detail) in details.enumerated() where !detail.isFinal && detail.protection.isTrailing {
+      places[detail.dot] = place
+    }
+    guard !places.isEmpty else { return }
+    let begun = replica.tentativeEvents(after: present.state.position) {
+      if case .tracking = $0 { true } else { false }
+    }
+    for case (.tracking(let dot), let cause) in begun {
+      if let place = places[dot] { details[place].trackingStamp = cause.stamp }
+    }
   }
 
   /// An order of the tentative book, with what only its entry tells.
   private func state(of resting: RestingOrder, _ replica: borrowing Replica) -> (state: OrderState, isFinal: Bool) {
-    var state = OrderState(resting, at: .zero)
+    // Any stamp but zero marks a trailing stop that has been triggered.
+    var state = OrderState(resting, at: Stamp(1))
+    state.trackingStamp = .zero
     guard let final = present.state.order(resting.dot)?.state else {
       state.stamp = replica.entry(resting.dot)?.stamp ?? .zero
       return (state, false)
@@ -126,7 +157,9 @@ struct OrderLookup {
     let isFinal =
       (final.openLots, final.filledLots, final.order.priceTicks, final.isWaiting)
       == (resting.openLots, resting.filledLots, resting.priceTicks, resting.isWaiting)
-    state.stamp = final.stamp
+      && final.status != .pending && final.isHeld == resting.isHeld
+      && (final.trackingStamp != .zero || !resting.isTracking)
+    (state.stamp, state.trackingStamp) = (final.stamp, final.trackingStamp)
     return (isFinal ? final : state, isFinal)
   }
 
@@ -144,9 +177,19 @@ struct OrderLookup {
         if case .client = reference, found.order.state.rejectCause == .sealed { found.name = found.order.state.name }
         return found.order.state.order.account == account ? found : nil
       }
-      // It is tentative, still to come, or void.
-      if !replica.isFinal(dot), replica.presentEnd(of: dot.origin).map({ dot.sequence <= $0 }) ?? true { return nil }
+      if isStillToCome(dot, replica) { return nil }
     }
+    try requireWholeHistory()
+    return nil
+  }
+
+  /// Whether an entry is tentative or has not arrived. Otherwise it is final or void.
+  func isStillToCome(_ dot: Dot, _ replica: borrowing Replica) -> Bool {
+    !replica.isFinal(dot) && replica.presentEnd(of: dot.origin).map { dot.sequence <= $0 } ?? true
+  }
+
+  /// Throws a `HistoryGap` unless memory and tables together have every order of the account.
+  func requireWholeHistory() throws {
     // A search for a name has checked the tables against the memory of its own time.
     let forgotten = searched.names.values.contains(.none) ? 0 : present.state.entriesForgotten(of: account)
     // Only the tables know void entries.
@@ -154,13 +197,13 @@ struct OrderLookup {
       throw HistoryGap.behind(entries: forgotten)
     }
     guard try disk.store.historyBeginning(asking: earliest) == nil else { throw HistoryGap.beforeBeginning }
-    return nil
   }
 
   private func find(_ dot: Dot, isFinal: Bool, _ replica: borrowing Replica) throws -> FoundOrder? {
     var found: FoundOrder
     if let final = try finalOrder(dot) {
-      found = FoundOrder(order: final, name: dot, isFinal: true)
+      // The entry of a pending order's list decides what becomes of it.
+      found = FoundOrder(order: final, name: dot, isFinal: final.state.status != .pending)
       // It has expired for good, whether or not a final entry has taken it out of the book yet.
       if found.order.state.expire(asOf: replica.viewStamp) { return found }
     } else if let entry = replica.entry(dot) {

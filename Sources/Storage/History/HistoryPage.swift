@@ -71,7 +71,7 @@ package struct HistoryPage: Hashable, Sendable {
   var position: Stamp
   /// Where the next page continues; nil after the last one.
   var next: HistoryCursor?
-  /// The key, then `DerivedTable.columns`.
+  /// The key, then `DerivedTable.columns`; for an order also its `AttachedRows`.
   var rows: [[Value]] = []
 }
 

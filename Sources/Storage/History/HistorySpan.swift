@@ -20,8 +20,7 @@ extension StoreSchema {
   static let spansTable = "history_spans"
   static let spanOrdersTable = "span_orders"
 
-  fileprivate static let orderColumns = DerivedTable.all.filter { $0.name == "orders" }.flatMap(\.columns)
-    .joined(separator: ", ")
+  fileprivate static let orderColumns = DerivedTable.orders.columns.joined(separator: ", ")
 
   static let spansSQL = """
     CREATE TABLE IF NOT EXISTS \(spansTable) (  -- before history_start, the tables have everything within these
@@ -84,7 +83,7 @@ extension Store {
     try accountFills?.catchUp(through: audit.counts.fills)
     if isAhead || end < reached { try deleteRows(after: end) }
     try setOrdersAside(where: StoreSchema.isOpenSQL)
-    for order in seed.open { try database.run("DELETE FROM orders WHERE dot = ?", [order.dot]) }
+    for dot in seed.orderDots { try database.run("DELETE FROM orders WHERE dot = ?", [dot]) }
     for table in DerivedTable.all where table.scope == .state || table.name == "instruments" {
       try database.run("DELETE FROM \(table.name)")
     }
@@ -139,6 +138,7 @@ extension Store {
   private func setOrdersAside(where condition: String) throws(StoreError) {
     try database.run(
       "INSERT OR IGNORE INTO span_orders SELECT dot, \(StoreSchema.orderColumns) FROM orders WHERE \(condition)")
+    try deleteProtection(of: "SELECT dot FROM orders WHERE \(condition)")
     try database.run("DELETE FROM orders WHERE \(condition)")
   }
 

@@ -15,7 +15,9 @@ extension Store {
   private static let countedOrdersMax: UInt64 = 20_000_000
   /// The columns that may hold something else than an integer.
   private static let looseColumns: Set = [
-    "client_order_id", "target_client_order_id", "amount", "maker_fee", "taker_fee",
+    "client_order_id", "target_client_order_id", "amount", "maker_fee", "taker_fee", "client_id", "first_id",
+    "second_id",
+    "third_id",
   ]
 
   /// - Returns: nil if the page is stored.
@@ -46,7 +48,8 @@ extension Store {
   /// - Returns: false if an order of the request still lacks its stamp.
   private func insert(_ page: HistoryPage, for request: HistoryRequest) throws -> Bool {
     guard let table = request.part.table else { return true }
-    var last = request.after
+    var (page, last) = (page, request.after)
+    let attached = table.name == "orders" ? try detach(from: &page.rows) : [:]
     for row in page.rows {
       try checkTypes(row, table)
       let cursor = table.cursor(of: row, in: request.part)
@@ -58,17 +61,34 @@ extension Store {
     else { throw PageFault.wrong("the page does not answer the request") }
     switch request.part {
     case .seededOrders:
-      return try complete(seeded: page, table) == request.dots.count { $0 <= page.next?.key ?? 0 }
+      return try complete(seeded: page, table, attached) == request.dots.count { $0 <= page.next?.key ?? 0 }
     case .fills: try insert(fills: page, request, table)
     case .fillFees:
       guard last.key <= request.through.fills else { throw PageFault.wrong("a fee is of a later fill") }
       let insert = try database.statement(table.insertSQL("OR REPLACE"))
       for row in page.rows { try insert.run(row: row) }
     case .orders, .quoteOrders, .rejections, .instrumentChanges, .cancelAfters:
-      try insert(entries: page.rows, table, through: request.through.stamp)
+      try insert(entries: page.rows, table, attached, through: request.through.stamp)
     case .checks: break
     }
     return true
+  }
+
+  /// - Returns: by the key of their order.
+  private func detach(from orders: inout [[HistoryPage.Value]]) throws -> [HistoryPage.Value: AttachedRows] {
+    var attached: [HistoryPage.Value: AttachedRows] = [:]
+    for place in orders.indices {
+      guard let rows = AttachedRows(detachingFrom: &orders[place]) else { continue }
+      try checkTypes(rows.protection, .protection)
+      if !rows.list.isEmpty { try checkTypes(rows.list, .lists) }
+      attached[orders[place][0]] = rows
+    }
+    return attached
+  }
+
+  private func insert(_ rows: AttachedRows?, ofOrder dot: Dot, isSeeded: Bool) throws {
+    guard let rows, try !store(rows, ofOrder: dot, isSeeded: isSeeded) else { return }
+    throw PageFault.wrong("the protection or the list of order \(dot) does not fit it")
   }
 
   private func checkTypes(_ row: [HistoryPage.Value], _ table: DerivedTable) throws {
@@ -86,7 +106,10 @@ extension Store {
   // MARK: Rows
 
   /// Replaces the rows that an earlier fetch has left, but none of the node's own.
-  private func insert(entries rows: [[HistoryPage.Value]], _ table: DerivedTable, through: Stamp) throws {
+  private func insert(
+    entries rows: [[HistoryPage.Value]], _ table: DerivedTable, _ attached: [HistoryPage.Value: AttachedRows],
+    through: Stamp
+  ) throws {
     let (isOrder, changed) = (table.name == "orders", table.changed ?? "stamp")
     let delete = try database.statement(
       "DELETE FROM \(table.name) WHERE dot = ? AND \(changed) <= ?\(isOrder ? " AND status > 2" : "")")
@@ -99,6 +122,7 @@ extension Store {
       try delete.run(integers: [dot.stored, through.stored])
       try insert.run(row: row)
       guard isOrder else { continue }
+      try self.insert(attached[row[0]], ofOrder: dot, isSeeded: false)
       guard let state = try order(dot), state.status.isTerminal, state.openLots == 0,
         state.order.quantityLots == state.filledLots &+ state.unfilledLots
       else { throw PageFault.wrong("the lots of order \(dot) do not add up") }
@@ -132,7 +156,9 @@ extension Store {
 
   /// Gives orders from a snapshot what the snapshot did not know.
   /// - Returns: how many of the page's orders were here, without a stamp.
-  private func complete(seeded page: HistoryPage, _ table: DerivedTable) throws -> Int {
+  private func complete(
+    seeded page: HistoryPage, _ table: DerivedTable, _ attached: [HistoryPage.Value: AttachedRows]
+  ) throws -> Int {
     let (update, prevented) = (try database.statement(Self.completingSQL(table)), table.place(of: "prevented"))
     var completed: [OrderState] = []
     for row in page.rows {
@@ -145,6 +171,7 @@ extension Store {
       guard database.changes == 1, let state = try order(dot), state.stamp != .zero else {
         throw PageFault.wrong("order \(dot) is not the one of the snapshot")
       }
+      try insert(attached[row[0]], ofOrder: dot, isSeeded: true)
       completed.append(state)
     }
     try index(orders: completed)
@@ -168,7 +195,7 @@ extension Store {
         prevented = iif(
           \(theirs("prevented")) = 0, prevented, max(0, \(theirs("quantity")) + \(theirs("prevented")) - quantity)),
         triggered = iif(
-          triggered = 0 AND \(theirs("triggered")) <= ?\(table.columns.count + 2), \(theirs("triggered")), triggered),
+          \(theirs("triggered")) BETWEEN 1 AND ?\(table.columns.count + 2), \(theirs("triggered")), triggered),
         changed_by = iif(\(isUnchanged), \(theirs("changed_by")), changed_by),
         changed_stamp = iif(\(isUnchanged), \(theirs("changed_stamp")), changed_stamp)
       WHERE dot = ?1

@@ -94,6 +94,7 @@ extension Store {
     let oldest = """
       SELECT dot FROM orders WHERE status > 2 AND changed_stamp <= ? ORDER BY changed_stamp, changed_by, dot LIMIT ?
       """
+    try deleteProtection(of: oldest, [stamp, count])
     for table in ["quote_orders", "orders"] {
       try database.run("DELETE FROM \(table) WHERE dot IN (\(oldest))", [stamp, count])
     }

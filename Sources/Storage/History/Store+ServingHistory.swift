@@ -18,15 +18,16 @@ extension Store {
     let since = min(request.since, request.through.stamp)
     var page = HistoryPage(
       begins: since > start.mark.stamp ? try mark(at: since) : start.mark, position: audit.position.stamp)
-    let select = "SELECT \(([table.key] + table.columns).joined(separator: ", ")) FROM \(table.name)"
+    let select = table.selectSQL
     let (after, first, last) = (request.after, page.begins.stamp.stored, request.through.stamp.stored)
     switch request.part {
     case .seededOrders:
       var bytes = 0
       for dot in request.dots where bytes < HistoryPage.bytesTarget {
         page.next = HistoryCursor(key: dot)
-        let row = try database.first("\(select) WHERE dot = ? AND stamp <> 0", [dot]) { table.values($0) }
-        guard let row else { continue }
+        let own = try database.first("\(select) WHERE dot = ? AND stamp <> 0", [dot]) { table.values($0) }
+        guard let own else { continue }
+        let row = try attachingProtection(to: own)
         page.rows.append(row)
         bytes += Self.byteCount(row)
       }
@@ -60,8 +61,9 @@ extension Store {
     let select = try database.statement(sql, values)
     defer { select.reset() }
     var (count, bytes) = (0, 0)
+    let attaches = try part == .orders ? hasProtection() : false
     while try select.step() {
-      let row = table.values(select)
+      let row = attaches ? try attachingProtection(to: table.values(select)) : table.values(select)
       count += 1
       if isWanted(row) {
         page.rows.append(row)
@@ -96,7 +98,7 @@ extension DerivedTable {
   /// The place of a column in a row of a page.
   func place(of column: String) -> Int { (columns.firstIndex(of: column) ?? -1) + 1 }
 
-  fileprivate func values(_ row: SQLiteStatement) -> [HistoryPage.Value] {
+  func values(_ row: SQLiteStatement) -> [HistoryPage.Value] {
     (0...columns.count).map { HistoryPage.Value(row, CInt($0)) }
   }
 

@@ -88,9 +88,9 @@ struct NewPostings {
     fills.reserveCapacity(2 * fillCount)
   }
 
-  /// It uses only what is settled when the order is placed.
+  /// It uses only what is settled when the order is placed. An order of a list is placed by the list's entry.
   @inline(__always) mutating func add(_ placed: OrderState) {
-    guard placed.dot.stored <= state.lastOrder else { return }
+    guard placed.dot.stored <= state.lastOrder, placed.status != .pending else { return }
     let (account, own, stamp) = (placed.order.account, Posting.number(of: placed.dot), placed.stamp.value)
     if placed.rejectCause != .repeated {
       let first = Posting.number(of: placed.order.firstDot)

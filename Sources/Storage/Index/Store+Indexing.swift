@@ -10,10 +10,11 @@ extension Store {
 
   func index(_ tally: AuditTally, afterFill last: UInt64) throws(StoreError) {
     if !tally.fills.isEmpty { try accountFills?.catchUp(through: last + UInt64(tally.fills.count)) }
-    guard tally.placed > 0 || !tally.fills.isEmpty else { return }
+    guard tally.placed > 0 || !tally.fills.isEmpty || !tally.formerlyPending.isEmpty else { return }
     try post { new in
       new.reserve(orders: Int(tally.placed), fills: tally.fills.count)
       for place in tally.orders.indices where tally.orders[place].isNew { new.add(tally.orders[place].state) }
+      for place in tally.formerlyPending { new.add(tally.orders[place].state) }
       for (place, (fill, stamp)) in tally.fills.enumerated() {
         new.add(
           fill: last + UInt64(place) + 1, in: fill.instrument, at: stamp, maker: tally.account(of: fill.maker),
@@ -60,6 +61,7 @@ extension Store {
         (state.stamp, state.order.account, state.order.instrument) = (row.stamp(1), AccountID(row.bits(2)), dot(3))
         state.order.firstDot = (try? row.firstDot(4)) ?? .none
         state.order.clientOrderID = (try? row.clientOrderID(5, "orders.client_order_id")) ?? .none
+        if row.int(6) == OrderStatus.pending.rawValue { state.status = .pending }
         if row.int(6) == OrderStatus.rejected.rawValue {
           state.rejectCause = try? row.value(7, "orders.reason") as RejectCause
         }

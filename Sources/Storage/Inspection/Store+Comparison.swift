@@ -192,7 +192,7 @@ extension Store {
     try fills("WHERE number >= ? ORDER BY number LIMIT ?", [Int64(clamping: number), count])
   }
 
-  /// Every order that is open, oldest first.
+  /// Every order that is open or pending, oldest first.
   /// - Complexity: O(open orders).
   package func openOrders() throws(StoreError) -> [OrderState] {
     try orders("WHERE \(StoreSchema.isOpenSQL) ORDER BY stamp, dot LIMIT ?1", max: .max)

@@ -15,14 +15,18 @@ struct AuditTally {
   private(set) var fills: ContiguousArray<(fill: Fill, stamp: Stamp)> = []
   private(set) var instruments: [(dot: Dot, instrument: Instrument, stamp: Stamp)] = []
   private(set) var rejections: [(item: AppliedRun.Item, reason: RejectCause, target: Dot)] = []
-  /// Items whose transfer, change or cancel-after took effect.
+  /// Items whose transfer, change, cancel-after or list took effect.
   private(set) var done: [AppliedRun.Item] = []
   /// Items that are admin entries if they follow the adoption of rules 4.
   private(set) var adminCandidates: [(item: AppliedRun.Item, rejection: RejectCause?)] = []
   /// Places in `orders` of those that name a quote value.
   private(set) var quoteOrders: [Int] = []
+  /// Places in `orders` of take-profits, trailing stops and orders of lists.
+  private(set) var protectedOrders: [Int] = []
+  /// Places in `orders` of older ones that awaited the entry of their list.
+  private(set) var formerlyPending: [Int] = []
   /// The older orders as they were before the run, by their place in `orders`.
-  private(set) var former: [(place: Int, priceTicks: Int64, openLots: Int64)] = []
+  private(set) var former: [(place: Int, priceTicks: Int64, activeLots: Int64)] = []
   private(set) var placed: UInt64 = 0
   private var places: DotPlaces
   private let blank = OrderState(blank: .none, openLots: 0, filledLots: 0)
@@ -44,6 +48,9 @@ struct AuditTally {
   /// The owner of an order that the run has changed; nil if the tables lack it.
   func account(of order: Dot) -> AccountID? { places[order].map { orders[$0].state.order.account } }
 
+  /// An order that the run has changed.
+  func state(of order: Dot) -> OrderState? { places[order].map { orders[$0].state } }
+
   private mutating func take(
     _ item: AppliedRun.Item, _ events: EngineEvents, _ stored: StoredOrder
   ) throws(StoreError) {
@@ -54,6 +61,7 @@ struct AuditTally {
       orders[place].state.place(item.packed)
     } else if let order = item.order {
       if order.quoteValue != 0 { quoteOrders.append(place) }
+      if !order.protection.isNone { protectedOrders.append(place) }
       orders.append((OrderState(order, cause.entry, cause.stamp), true))
     }
     let isOrder = orders.count > place
@@ -87,11 +95,18 @@ struct AuditTally {
   ) throws(StoreError) {
     if let place = places[dot] { return orders[place].state.apply(event, by: cause) }
     guard var state = try stored(dot) else { return }
-    former.append((orders.count, state.order.priceTicks, state.openLots))
+    former.append((orders.count, state.order.priceTicks, state.activeLots))
+    if !state.order.protection.isNone { protectedOrders.append(orders.count) }
+    if state.status == .pending { formerlyPending.append(orders.count) }
     state.apply(event, by: cause)
     places.set(orders.count, for: dot)
     orders.append((state, false))
   }
+}
+
+extension OrderState {
+  /// The open lots that lock funds: a pending or held order has none.
+  var activeLots: Int64 { status == .pending || isHeld ? 0 : openLots }
 }
 
 /// Consecutive items of a run. A transaction takes several parts as they are, without a copy.

@@ -55,6 +55,8 @@ public struct AuditSeed: Sendable {
   let counts: AuditCounts
   let instruments: [(dot: Dot, instrument: Instrument)]
   let open: [RestingOrder]
+  /// The orders that await the entry of their list.
+  var pending: [OrderState] = []
   var money = Money()
   var accounts: [(account: AccountID, terms: AccountTerms)] = []
   var sharesSince: Stamp?
@@ -76,7 +78,7 @@ public struct AuditSeed: Sendable {
     let listings = book.listings
     self.init(
       bases: bases, counts: counts, instruments: listings.map { ($0.dot, $0.instrument) }, open: book.openOrders)
-    accounts = book.allAccountTerms
+    (accounts, pending) = (book.allAccountTerms, book.pendingOrders)
     money.listings = listings.filter(\.hasRules)
     (sharesSince, self.adminEntries) = (book.sharesSince, adminEntries)
     money.transfers.reserveCapacity(book.transferCount)
@@ -91,6 +93,9 @@ public struct AuditSeed: Sendable {
   ) {
     (self.bases, self.counts, self.instruments, self.open) = (bases, counts, instruments, open)
   }
+
+  /// The dots of the orders that it has.
+  var orderDots: [Dot] { open.map(\.dot) + pending.map(\.dot) }
 
   /// The state of tables that hold everything that the snapshot covers.
   var state: AuditState {

@@ -23,6 +23,8 @@ struct DerivedTable {
   /// The column that says when a row changed last. Without one, the table is compared only with a whole replay.
   var changed: String? = "stamp"
 
+  var selectSQL: String { "SELECT \(([key] + columns).joined(separator: ", ")) FROM \(name)" }
+
   func insertSQL(_ onConflict: String = "") -> String {
     let all = [key] + columns
     let places = all.map { _ in "?" }
@@ -30,7 +32,8 @@ struct DerivedTable {
       "INSERT \(onConflict) INTO \(name) (\(all.joined(separator: ", "))) VALUES (\(places.joined(separator: ", ")))"
   }
 
-  static let all = ofOrders + ofMoney + [accountTerms, instrumentTerms, adminEntries, adminCount, adoptions]
+  static let all =
+    ofOrders + ofMoney + [accountTerms, instrumentTerms, adminEntries, adminCount, adoptions, protection, lists]
 
   private static let adoptions = DerivedTable(
     name: StoreSchema.adoptionsTable, key: "name", columns: ["stamp"], scope: .state)
@@ -58,23 +61,25 @@ struct DerivedTable {
       scope: .state, changed: nil),
   ]
 
+  static let orders = DerivedTable(
+    name: "orders", key: "dot",
+    columns: [
+      "stamp", "account", "client_order_id", "instrument", "side", "type", "time_in_force", "self_trade", "post_only",
+      "price", "stop_price", "quantity", "display", "expiry", "open", "filled", "unfilled", "reduced", "status",
+      "reason", "refers_to", "triggered", "first_dot", "changed_by", "changed_stamp",
+      "prevented",
+    ],
+    laterColumns: ["prevented"],
+    seededColumns: [
+      "account", "instrument", "side", "price", "quantity", "open", "filled", "unfilled", "status", "reason",
+    ], changed: "changed_stamp")
+
   private static let ofOrders = [
     DerivedTable(
       name: "instruments", key: "dot",
       columns: ["symbol", "tick_mantissa", "tick_scale", "lot_mantissa", "lot_scale", "stamp"],
       seededColumns: ["symbol", "tick_mantissa", "tick_scale", "lot_mantissa", "lot_scale"]),
-    DerivedTable(
-      name: "orders", key: "dot",
-      columns: [
-        "stamp", "account", "client_order_id", "instrument", "side", "type", "time_in_force", "self_trade", "post_only",
-        "price", "stop_price", "quantity", "display", "expiry", "open", "filled", "unfilled", "reduced", "status",
-        "reason", "refers_to", "triggered", "first_dot", "changed_by", "changed_stamp",
-        "prevented",
-      ],
-      laterColumns: ["prevented"],
-      seededColumns: [
-        "account", "instrument", "side", "price", "quantity", "open", "filled", "unfilled", "status", "reason",
-      ], changed: "changed_stamp"),
+    orders,
     DerivedTable(
       name: "fills", key: "number",
       columns: ["maker", "taker", "taker_side", "price", "quantity", "stamp", "instrument"],

@@ -22,7 +22,7 @@ extension Store {
 
   // MARK: Orders
 
-  /// An account's orders in one instrument, by stamp, then dot. A repetition of an order is left out.
+  /// An account's orders in one instrument, by stamp, then dot. Repetitions and pending orders are left out.
   /// - Parameters:
   ///   - number: leaves out orders whose `orderNumber` is lower.
   ///   - byNumber: sorts by that number instead.
@@ -43,7 +43,7 @@ extension Store {
     let found = try orders(
       """
       WHERE account = ?2 AND instrument = ?3 AND stamp BETWEEN ?4 AND ?5
-        AND \(orderNumber) >= ?6
+        AND \(orderNumber) >= ?6 AND status <> \(OrderStatus.pending.rawValue)
         AND NOT (status = \(OrderStatus.rejected.rawValue) AND reason = \(RejectCause.repeated.rawValue))
       ORDER BY \(byNumber ? orderNumber : "stamp") \(direction), dot \(direction) LIMIT ?1
       """, max: count,
@@ -141,7 +141,7 @@ extension Store {
     try database.rows(
       """
       SELECT \(Self.feeColumns), coalesce(sm.account, m.account), coalesce(sm.first_dot, m.first_dot),
-        coalesce(st.account, t.account), coalesce(st.first_dot, t.first_dot)
+        coalesce(st.account, t.account), coalesce(st.first_dot, t.first_dot), \(Self.roleColumns)
       FROM fills f LEFT JOIN fill_fees r ON r.number = f.number
       LEFT JOIN orders m ON m.dot = f.maker LEFT JOIN span_orders sm ON sm.dot = f.maker
       LEFT JOIN orders t ON t.dot = f.taker LEFT JOIN span_orders st ON st.dot = f.taker
@@ -161,7 +161,9 @@ extension Store {
 
   private static let feeColumns =
     StoredFill.columns.split(separator: ", ").map { "f.\($0), " }.joined() + "r.maker_rate, r.taker_rate"
-  static let ownedColumns = feeColumns + ", m.account, m.first_dot, t.account, t.first_dot"
+  static let ownedColumns = feeColumns + ", m.account, m.first_dot, t.account, t.first_dot, " + roleColumns
+  private static let roleColumns = ["maker", "taker"].map { "(SELECT role FROM order_protection WHERE dot = f.\($0))" }
+    .joined(separator: ", ")
   static let owners = """
     CROSS JOIN orders m ON m.dot = f.maker CROSS JOIN orders t ON t.dot = f.taker
     LEFT JOIN fill_fees r ON r.number = f.number
@@ -171,10 +173,12 @@ extension Store {
 extension OwnedFill {
   init(_ row: SQLiteStatement) throws(StoreError) {
     let fill = try StoredFill(row)
-    func owner(_ column: CInt, _ dot: Dot) throws(StoreError) -> Owner {
+    func owner(_ column: CInt, _ dot: Dot, role: CInt) throws(StoreError) -> Owner {
       let first = try row.firstDot(column + 1)
-      return Owner(account: AccountID(row.bits(column)), order: first.isNone ? dot : first)
+      return Owner(
+        account: AccountID(row.bits(column)), order: first.isNone ? dot : first,
+        role: ListRole(rawValue: UInt8(clamping: row.int(role))))
     }
-    self.init(fill, maker: try owner(10, fill.maker), taker: try owner(12, fill.taker))
+    self.init(fill, maker: try owner(10, fill.maker, role: 14), taker: try owner(12, fill.taker, role: 15))
   }
 }

@@ -53,7 +53,7 @@ extension Store {
 
   /// Whether a definition, transfer, change or cancel-after took effect. False also if the tables do not reach it.
   public func hasTakenEffect(_ dot: Dot) throws(StoreError) -> Bool {
-    let tables = ["instruments", "instrument_changes", "cancel_afters"]
+    let tables = ["instruments", "instrument_changes", "cancel_afters", "order_lists"]
     let selects = tables.map { "SELECT 1 FROM \($0) WHERE dot = ?1 UNION ALL " }.joined()
     let others = """
       SELECT 1 FROM transfers WHERE dot = ?1 AND reason = 0

@@ -78,7 +78,7 @@ extension Store {
   func orders(
     _ rest: String, max count: Int, _ values: [any SQLiteValue] = []
   ) throws(StoreError) -> [OrderState] {
-    try database.rows(
+    var found = try database.rows(
       """
       SELECT dot, stamp, account, client_order_id, instrument, side, type, time_in_force, self_trade, post_only,
         price, stop_price, quantity, display, expiry, open, filled, unfilled, reduced, status, reason, refers_to,
@@ -87,6 +87,8 @@ extension Store {
       FROM orders \(rest)
       """, [count] + values
     ) { try OrderState($0) }
+    try addProtection(to: &found)
+    return found
   }
 }
 

@@ -174,17 +174,24 @@ extension Store {
   private func noteLocks(
     _ tally: AuditTally, _ funded: inout FundedInstruments, _ changes: inout BalanceChanges
   ) throws(StoreError) {
-    func lock(_ order: Order, ticks: Int64, lots: Int64, isReleased: Bool) throws(StoreError) {
+    // The legs of an OCO share the larger lock. If that changes, the run has changed both.
+    var legs: [Dot: UInt128] = [:]
+    func lock(_ state: OrderState, ticks: Int64, lots: Int64, isReleased: Bool) throws(StoreError) {
+      let order = state.order
       guard lots != 0, let terms = try funded.terms(of: order.instrument) else { return }
-      let units = terms.cost(order.side, ticks, lots)
+      var units = terms.cost(order.side, ticks, lots)
+      if order.protection.role?.isLeg == true, let other = legs.updateValue(units, forKey: state.list) {
+        units -= min(units, other)
+      }
       changes[order.account, terms.asset(paidBy: order.side)].locked &+= isReleased ? 0 &- units : units
     }
     for (place, ticks, lots) in tally.former {
-      try lock(tally.orders[place].state.order, ticks: ticks, lots: lots, isReleased: true)
+      try lock(tally.orders[place].state, ticks: ticks, lots: lots, isReleased: true)
     }
+    legs = [:]
     for place in tally.orders.indices where tally.orders[place].state.openLots != 0 {
       let state = tally.orders[place].state
-      try lock(state.order, ticks: state.order.priceTicks, lots: state.openLots, isReleased: false)
+      try lock(state, ticks: state.order.priceTicks, lots: state.activeLots, isReleased: false)
     }
   }
 

@@ -30,6 +30,7 @@ extension Store {
       next.counts.fills += UInt64(tally.fills.count)
       for (dot, instrument, stamp) in tally.instruments { try writeInstrument(dot, instrument, stamp) }
       try writeOrders(tally)
+      try writeProtection(tally)
       try writeFills(tally, after: audit.counts.fills)
       try index(tally, afterFill: audit.counts.fills)
       try writeRejections(tally)
@@ -77,6 +78,9 @@ extension Store {
     for (dot, instrument) in seed.instruments { try writeInstrument(dot, instrument, stamp) }
     try Self.newOrders.run(seed.open.count, in: database) { $1.put(OrderState(seed.open[$0], at: stamp)) }
     try index(orders: seed.open.lazy.map { OrderState($0, at: stamp) })
+    try Self.newOrders.run(seed.pending.count, in: database) { $1.put(seed.pending[$0]) }
+    let protected = seed.open.filter { !$0.protection.isNone }
+    try insertProtection(of: protected.map { OrderState($0, at: stamp) } + seed.pending, ListState.all(of: protected))
     try insert(seed.money)
     for (account, terms) in seed.accounts { try put(terms, of: account) }
     if let stamp = seed.sharesSince { try insert(sharesSince: stamp) }
@@ -92,7 +96,7 @@ extension Store {
       for table in DerivedTable.all where table.scope == .state || table.name == "instruments" {
         try database.run("DELETE FROM \(table.name)")
       }
-      for order in seed.open { try database.run("DELETE FROM orders WHERE dot = ?", [order.dot]) }
+      for dot in seed.orderDots { try database.run("DELETE FROM orders WHERE dot = ?", [dot]) }
       for table in DerivedTable.all where table.scope == .entries {
         var next: Int64 = 0
         for (place, base) in seed.bases.enumerated() {
@@ -178,14 +182,21 @@ extension Store {
       """, [dot, instrument.symbol.description, tick.mantissa, tick.scale, lot.mantissa, lot.scale, stamp])
   }
 
-  /// Reads open orders with the columns that events change, and those that say whose they are. The rest is blank.
+  /// Reads open orders with the columns that events change, and those that say whose they are. The rest is blank,
+  /// except in protective orders.
   private func storedOrders() throws(StoreError) -> AuditTally.StoredOrder {
     let row = try database.statement(
       """
       SELECT price, quantity, open, filled, reduced, prevented, triggered, account, instrument, side
       FROM orders WHERE dot = ?
       """)
-    return { (dot) throws(StoreError) in
+    let protected = try hasProtection() ? database.statement("SELECT 1 FROM order_protection WHERE dot = ?") : nil
+    return { [self] (dot) throws(StoreError) in
+      if let protected {
+        defer { protected.reset() }
+        _ = dot.bind(to: protected.handle, at: 1)
+        if try protected.step(), let whole = try soundOrder(dot) { return whole }
+      }
       defer { row.reset() }
       _ = dot.bind(to: row.handle, at: 1)
       guard try row.step() else { return nil }
@@ -195,6 +206,16 @@ extension Store {
       (state.order.account, state.order.side) = (AccountID(row.bits(7)), row.int(9) == 0 ? .buy : .sell)
       state.order.instrument = AuditDot.decode(row.int(8)) ?? .none
       return state
+    }
+  }
+
+  /// Nil also for a damaged row: the node keeps running, and `verify` reports the consequences.
+  private func soundOrder(_ dot: Dot) throws(StoreError) -> OrderState? {
+    do {
+      return try order(dot)
+    } catch {
+      guard case .damagedAudit = error else { throw error }
+      return nil
     }
   }
 
@@ -302,7 +323,7 @@ extension BulkInsert.Row {
     put(fill.takerSide.rawValue.stored, fill.priceTicks, fill.quantityLots, fill.stamp.stored)
   }
 
-  @inline(__always) fileprivate mutating func put(_ first: Int64, _ second: Int64, _ third: Int64, _ fourth: Int64) {
+  @inline(__always) mutating func put(_ first: Int64, _ second: Int64, _ third: Int64, _ fourth: Int64) {
     put(first)
     put(second)
     put(third)

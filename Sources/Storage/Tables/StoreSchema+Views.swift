@@ -7,7 +7,7 @@ extension StoreSchema {
   /// Makes the views that the file lacks, and replaces those of another version.
   static func refreshViews(_ database: SQLiteConnection) throws(StoreError) {
     var changes: [String] = []
-    for (name, select) in views + moneyViews + termViews {
+    for (name, select) in views + moneyViews + termViews + protectionViews {
       let sql = "CREATE VIEW \(name) AS \(compact(select))"
       guard try database.string("SELECT sql FROM sqlite_master WHERE name = ?", [name]) != sql else { continue }
       changes += ["DROP VIEW IF EXISTS \(name)", sql]
@@ -103,7 +103,7 @@ extension StoreSchema {
       \(dot("dot")) AS id,
       \(time("stamp")) AS time,
       CASE kind WHEN 1 THEN 'instrument' WHEN 3 THEN 'cancel' WHEN 4 THEN 'amend' WHEN 8 THEN 'transfer'
-        WHEN 9 THEN 'change' WHEN 10 THEN 'cancel-after' ELSE 'cancel-all' END AS kind,
+        WHEN 9 THEN 'change' WHEN 10 THEN 'cancel-after' WHEN 15 THEN 'list' ELSE 'cancel-all' END AS kind,
       \(unsigned("account")) AS account,
       \(name("reason", RejectCause.self)) AS reason,
       CASE WHEN target > 0 THEN \(dot("target")) END AS target,

@@ -177,8 +177,14 @@ package struct OwnedFill: Hashable, Sendable {
     package var account: AccountID
     /// `OrderState.name` of the order.
     package var order: Dot
+    package var role: ListRole?
 
-    package init(account: AccountID, order: Dot) { (self.account, self.order) = (account, order) }
+    package init(account: AccountID, order: Dot, role: ListRole? = nil) {
+      (self.account, self.order, self.role) = (account, order, role)
+    }
+
+    /// The order's list; none if it is in no list.
+    package var list: Dot { role?.list(of: order) ?? .none }
   }
 
   package var fill: StoredFill

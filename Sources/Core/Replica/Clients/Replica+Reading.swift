@@ -174,11 +174,18 @@ extension Replica {
   /// - Complexity: O(tentative events).
   package func tentativeEvents(of dot: Dot, after position: OrderKey) -> [(event: EngineEvent, cause: OrderState.Cause)]
   {
+    tentativeEvents(after: position) {
+      let (first, second) = $0.subjects
+      return first == dot || second == dot
+    }
+  }
+
+  package func tentativeEvents(
+    after position: OrderKey, where isMeant: (EngineEvent) -> Bool
+  ) -> [(event: EngineEvent, cause: OrderState.Cause)] {
     var found: [(event: EngineEvent, cause: OrderState.Cause)] = []
     for index in orderedLog.tailIndex(above: position)..<orderedLog.tail.count {
-      for event in orderedLog.events(ofTail: index) {
-        let (first, second) = event.subjects
-        guard first == dot || second == dot else { continue }
+      for event in orderedLog.events(ofTail: index) where isMeant(event) {
         found.append(
           (event, OrderState.Cause(entry: orderedLog.tail[index].dot, stamp: orderedLog.tail[index].key.stamp)))
       }

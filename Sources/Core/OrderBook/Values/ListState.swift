@@ -1,0 +1,82 @@
+import Primitives
+
+/// An order list that the book has taken, as a node's memory and its tables know it.
+///
+/// Only `changedStamp` and `isDone` ever change, and both follow from the list's orders.
+package struct ListState: Hashable, Sendable {
+  package static let ordersMax = 3
+
+  package var dot: Dot
+  /// The stamp of the list's entry. Zero if a snapshot gave the list: then its ended orders lack their client ids.
+  package var stamp: Stamp
+  package var account: AccountID
+  package var instrument: Dot
+  package var kind: ListKind
+  package var clientID: ClientOrderID
+  /// The stamp of the entry that changed one of its orders last.
+  package var changedStamp: Stamp
+  package var isDone = false
+  /// The client ids of its orders. They are no array, so that a list is a plain value.
+  private var (firstID, secondID, thirdID) = (ClientOrderID.none, ClientOrderID.none, ClientOrderID.none)
+
+  package init(
+    dot: Dot, stamp: Stamp, account: AccountID, instrument: Dot, kind: ListKind, clientID: ClientOrderID
+  ) {
+    (self.dot, self.stamp, self.account, self.instrument) = (dot, stamp, account, instrument)
+    (self.kind, self.clientID, changedStamp) = (kind, clientID, stamp)
+  }
+
+  /// The list that an entry has placed.
+  /// - Parameter order: finds one of its orders.
+  /// - Returns: nil if it finds none.
+  package init?<Failure>(
+    _ entry: ListEntry, _ dot: Dot, _ stamp: Stamp, order: (Dot) throws(Failure) -> Order?
+  ) throws(Failure) {
+    self.init(
+      dot: dot, stamp: stamp, account: entry.account, instrument: .none, kind: entry.kind, clientID: entry.clientID)
+    for (place, member) in orders.enumerated() {
+      guard let found = try order(member) else { continue }
+      (instrument, self[clientOrderID: place]) = (found.instrument, found.clientOrderID)
+    }
+    if instrument.isNone { return nil }
+  }
+
+  /// The lists of a book's open orders.
+  package static func all(of open: [RestingOrder]) -> [ListState] {
+    var (lists, places): ([ListState], [Dot: Int]) = ([], [:])
+    for order in open {
+      guard let role = order.protection.role else { continue }
+      let dot = role.list(of: order.dot)
+      let place = places[dot] ?? lists.count
+      if place == lists.count {
+        places[dot] = place
+        lists.append(
+          ListState(
+            dot: dot, stamp: .zero, account: order.account, instrument: order.instrument, kind: role.kind,
+            clientID: order.listClientID))
+      }
+      lists[place][clientOrderID: role.kind.roles.count - Int(role.distance)] = order.clientOrderID
+    }
+    return lists
+  }
+
+  /// The dots of its orders, ascending.
+  package var orders: [Dot] { kind.roles.map { $0.order(of: dot) } }
+
+  /// - Parameter place: in `orders`.
+  package subscript(clientOrderID place: Int) -> ClientOrderID {
+    get { place == 0 ? firstID : place == 1 ? secondID : thirdID }
+    set {
+      switch place {
+      case 0: firstID = newValue
+      case 1: secondID = newValue
+      default: thirdID = newValue
+      }
+    }
+  }
+}
+
+extension MatchingEngine {
+  /// The orders that await their list's entry.
+  package var pendingOrders: [OrderState] { [] }
+}

@@ -1,0 +1,38 @@
+import OrderBook
+import Primitives
+
+/// The lists of the orders in memory. A list stays as long as one of its orders, and is found through them.
+struct FinalLists: ~Copyable {
+  private var rows = Rows<(list: ListState, orders: Int)>()
+  private var free = FreeSlots()
+
+  /// Its `changedStamp` and `isDone` lack the orders that are still in memory.
+  subscript(slot: UInt32) -> ListState { rows[Int(slot)].list }
+
+  /// - Returns: its slot. An order MUST `join` it.
+  mutating func add(_ list: ListState) -> UInt32 {
+    guard let slot = free.takeLowest() else { return UInt32(rows.append((list, 0))) }
+    rows[slot] = (list, 0)
+    return UInt32(slot)
+  }
+
+  mutating func join(_ slot: UInt32) { rows[Int(slot)].orders += 1 }
+
+  /// Memory forgets one of the list's orders, which ended at this stamp.
+  @inline(never) mutating func leave(_ slot: UInt32, ended stamp: Stamp) {
+    let slot = Int(slot)
+    let changed = max(rows[slot].list.changedStamp, stamp)
+    rows[slot].list.changedStamp = changed
+    rows[slot].orders -= 1
+    if rows[slot].orders == 0 { free.insert(slot) }
+  }
+
+  /// As in `Rows`.
+  mutating func continueCopy(bytes: inout Int) -> Bool { rows.continueCopy(bytes: &bytes) }
+
+  mutating func takeCopy() -> FinalLists {
+    var copy = FinalLists()
+    copy.rows = rows.takeCopy()
+    return copy
+  }
+}

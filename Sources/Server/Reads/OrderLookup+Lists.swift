@@ -1,0 +1,96 @@
+import OrderBook
+import Present
+import Primitives
+import Replica
+import RialtoClient
+import Storage
+
+/// Questions about final order lists. Memory has every open one.
+extension OrderLookup {
+  func answer(_ question: ListQuestion, _ replica: borrowing Replica) throws -> ReadPlan {
+    switch question {
+    case .one(let reference):
+      let found = try list(reference, replica).map { [$0] } ?? []
+      let answer = ListPage(found, present.state.symbol(of:)).answer
+      return found.first?.stamp == .zero ? .askPeers(fallback: answer) : .answer(answer)
+    case .open(let after):
+      let lists = present.state.openLists(of: account, after: after, count: ListPage.countMax + 1)
+      var page = ListPage(Array(lists.prefix(ListPage.countMax)), present.state.symbol(of:))
+      page.isTruncated = page.lists.count < lists.count
+      return .answer(page.answer)
+    case .all(let window):
+      let recent = RecentRows(
+        rows: present.state.lists(of: account, changedAfter: tables.store.counts().entries),
+        entriesForgotten: present.state.entriesForgotten(of: account))
+      let symbols = Dictionary(uniqueKeysWithValues: replica.listings.map { ($0.dot, $0.instrument.symbol) })
+      return .readTables(earliest: earliest) { [account] reader in
+        ListPage(try reader.lists(of: account, window, recent)) { symbols[$0] }.answer
+      }
+    }
+  }
+
+  /// The client id of an order's list, whether that is final or not.
+  func listClientID(of order: OrderState, _ replica: borrowing Replica) throws -> ClientOrderID {
+    guard !order.list.isNone, order.status != .rejected else { return .none }
+    if let list = try present.state.list(order.list) ?? tables.store.list(order.list) { return list.clientID }
+    guard case .command(.list(let entry))? = replica.entry(order.list)?.payload else { return .none }
+    return entry.clientID
+  }
+
+  /// - Returns: nil if it is certain that no such list is final.
+  private func list(_ reference: OrderReference, _ replica: borrowing Replica) throws -> ListState? {
+    var dots: [Dot]
+    switch reference {
+    case .dot(let dot):
+      // The entry of a repeat is another name for the first list.
+      let rejection = try tables.store.rejection(dot)
+      let first = replica.withBook { $0.order(account: account, named: dot) }
+      dots = [dot] + [first, rejection?.reason == .repeated ? rejection?.target : nil].compactMap(\.self)
+    case .client(let id):
+      let newer = present.state.lists(of: account, changedAfter: tables.store.counts().entries)
+      let named = try newer.filter { $0.clientID == id } + [tables.store.list(account: account, clientID: id)]
+      dots = named.compactMap(\.self).sorted { $0.stamp > $1.stamp }.map(\.dot)
+      if let remembered = replica.withBook({ $0.order(account: account, clientOrderID: id) }) {
+        dots.insert(remembered, at: 0)
+      }
+    }
+    for dot in dots {
+      if let found = try finalList(dot) { return found.account == account ? found : nil }
+    }
+    if case .dot(let dot) = reference, isStillToCome(dot, replica) { return nil }
+    try requireWholeHistory()
+    return nil
+  }
+
+  private func finalList(_ dot: Dot) throws -> ListState? {
+    if let list = present.state.list(dot) { return list }
+    guard let row = try tables.store.list(dot) else { return nil }
+    // Its rows are being dropped or fetched.
+    if row.isDone, row.changedStamp <= (try disk.store.historyBeginning()?.stamp ?? .zero) { return nil }
+    // Memory has every open list, so this one has ended since its rows were written.
+    guard row.isDone || disk.store.counts().entries >= present.state.entries else {
+      throw HistoryGap.behind(entries: present.state.entriesForgotten(of: row.account))
+    }
+    return row
+  }
+}
+
+extension ListPage {
+  fileprivate init(_ lists: [ListState], _ symbol: (Dot) -> Symbol?) {
+    self.init(lists.map { ListDetail($0, symbol($0.instrument)) })
+  }
+
+  fileprivate var answer: QueryAnswer { .record(bytes) }
+}
+
+extension ListQuestion {
+  /// Asks a peer the same question.
+  func forward(to client: RialtoClient) async throws -> QueryAnswer {
+    let page = try await client.lists(self)
+    // The peer may be behind this node, or may know the list only from a snapshot, too.
+    if case .one = self, page.lists.first?.stamp ?? .zero == .zero {
+      throw ClientError.requestRefused(RequestRefusal(.notFound, "no such list"))
+    }
+    return page.answer
+  }
+}

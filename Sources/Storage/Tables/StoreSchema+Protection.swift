@@ -1,0 +1,86 @@
+import OrderBook
+
+/// The tables and views of take-profits, trailing stops and order lists. Other orders have no row in them.
+extension StoreSchema {
+  static let protectionSQL = """
+    CREATE TABLE order_protection (     -- each take-profit, trailing stop and order of a list; `orders` has the rest
+      \(dotSQL),
+      stamp INTEGER NOT NULL,           -- as in orders
+      take_profit INTEGER NOT NULL,
+      trail INTEGER NOT NULL,           -- basis points, or 0
+      list INTEGER NOT NULL,            -- dot, or 0. A list that the book refused is in rejections
+      role INTEGER NOT NULL,            -- 1, 2 legs of an OCO; 3, 4 orders of an OTO; 5 to 7 of an OTOCO; or 0
+      held INTEGER NOT NULL,            -- it waits for the working order of its list, or ended while it did
+      tracking INTEGER NOT NULL,        -- stamp of the entry with which it began to track, or 0
+      changed_stamp INTEGER NOT NULL    -- as in orders
+    )
+    """
+
+  static let listsSQL = """
+    CREATE TABLE order_lists (          -- those that the book took; their orders have the dots before theirs
+      \(dotSQL),
+      stamp INTEGER NOT NULL,           -- 0 if a snapshot gave it
+      account INTEGER NOT NULL,
+      instrument INTEGER NOT NULL,
+      kind INTEGER NOT NULL,            -- 1 OCO, 2 OTO, 3 OTOCO
+      client_id,                        -- integer, text or nothing
+      first_id, second_id, third_id     -- the client ids of its orders, whose rows may be dropped before this one
+    );
+    CREATE INDEX order_lists_by_stamp ON order_lists (account, stamp);
+    CREATE INDEX order_lists_by_number ON order_lists (account, sequence, origin);
+    CREATE INDEX order_lists_by_client_id ON order_lists (account, client_id, stamp) WHERE client_id NOT NULL
+    """
+
+  /// Completes `SELECT …` to read the orders `o` of the list `l`.
+  static let ordersOfListSQL =
+    "FROM orders o WHERE o.dot BETWEEN l.dot - CASE l.kind WHEN \(ListKind.otoco.rawValue) THEN 3 ELSE 2 END "
+    + "AND l.dot - 1"
+
+  static let protectionViews = [
+    ("order_protection_readable", readableProtectionSQL), ("order_lists_readable", readableListsSQL),
+  ]
+
+  private static let readableProtectionSQL = """
+    SELECT
+      \(dot("p.dot")) AS id,
+      CASE WHEN o.stamp > 0 THEN \(time("o.stamp")) END AS time,
+      \(unsigned("o.account")) AS account,
+      CASE WHEN take_profit THEN 'take-profit' WHEN o.type IN (2, 3) THEN 'stop-loss' END AS kind,
+      nullif(trail, 0) AS trail_bps,
+      CASE WHEN tracking > 0 THEN \(time("tracking")) END AS tracking,
+      CASE held WHEN 0 THEN 'no' ELSE 'yes' END AS held,
+      CASE WHEN list > 0 THEN \(dot("list")) END AS list,
+      CASE role \(ListRole.allCases.map { "WHEN \($0.rawValue) THEN '\($0.word)' " }.joined())END AS role
+    FROM order_protection p JOIN orders o ON o.dot = p.dot
+    """
+
+  private static let readableListsSQL = """
+    SELECT
+      \(dot("l.dot")) AS id,
+      CASE WHEN l.stamp > 0 THEN \(time("l.stamp")) END AS time,
+      \(unsigned("l.account")) AS account,
+      \(printable("l.client_id")) AS client_id,
+      i.symbol AS symbol,
+      CASE l.kind WHEN 1 THEN 'oco' WHEN 2 THEN 'oto' ELSE 'otoco' END AS kind,
+      CASE WHEN EXISTS (SELECT 1 \(ordersOfListSQL) AND o.status < 3) THEN 'open' ELSE 'done' END AS status,
+      (SELECT \(time("max(o.changed_stamp)")) \(ordersOfListSQL)) AS changed
+    FROM order_lists l LEFT JOIN instruments i ON i.dot = l.instrument
+    """
+}
+
+extension DerivedTable {
+  static let protection = DerivedTable(
+    name: "order_protection", key: "dot",
+    columns: ["stamp", "take_profit", "trail", "list", "role", "held", "tracking", "changed_stamp"],
+    seededColumns: ["take_profit", "trail", "list", "role", "held"], changed: "changed_stamp")
+
+  static let lists = DerivedTable(
+    name: "order_lists", key: "dot",
+    columns: ["stamp", "account", "instrument", "kind", "client_id", "first_id", "second_id", "third_id"],
+    seededColumns: ["account", "instrument", "kind", "client_id"])
+}
+
+extension ListRole {
+  /// Its name in SQL views and exports.
+  package var word: String { isWorking ? "working" : isLeg ? "leg" : "follower" }
+}
