@@ -2,6 +2,7 @@
 # Keeps a table in PostgreSQL up to date with a cluster. Each row arrives once, whatever crashes.
 #   postgres.sh fills|orders|transfers|admin --to a:7001,b:7001,c:7001
 # Options go to `rialto export`. PGHOST, PGUSER and PGDATABASE name the database, as for psql.
+# With --protection the table `orders` gets further columns. They are empty in the rows that it has already.
 set -uo pipefail
 
 table=${1:-}
@@ -34,8 +35,15 @@ inserts() {
 }
 
 columns="number bigint PRIMARY KEY, cursor text, time timestamptz, $columns"
+schema="CREATE TABLE IF NOT EXISTS $table ($columns)"
+if [[ $table == orders && " $* " == *' --protection '* ]]; then
+  for column in 'take_profit boolean' 'trail_bps integer' 'tracking timestamptz' 'held boolean' 'list text' \
+    'list_kind text' 'list_role text' 'list_client_id text'; do
+    schema+="; ALTER TABLE orders ADD COLUMN IF NOT EXISTS $column"
+  done
+fi
 while true; do
-  sql --command "CREATE TABLE IF NOT EXISTS $table ($columns)" &&
+  sql --command "$schema" &&
     cursor=$(sql --command "SELECT cursor FROM $table ORDER BY number DESC LIMIT 1") &&
     rialto export "$@" --format jsonl --follow --after "${cursor:-0}" | inserts | sql --file -
   sleep 2

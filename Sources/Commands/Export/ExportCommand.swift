@@ -25,6 +25,9 @@ struct ExportCommand: AsyncParsableCommand, ReviewsOptions {
 
       \(columns)
 
+      With --protection, orders also have \(ExportQuestion.protectionColumns.joined(separator: ", ")). Without it, a \
+      take-profit or a trailing stop looks like a stop. The cursors are the same.
+
       Examples:
         rialto export fills --format csv > fills.csv
         rialto export orders --after 1200@9f3c01ab --follow --to a:7001,b:7001,c:7001
@@ -49,6 +52,7 @@ struct ExportCommand: AsyncParsableCommand, ReviewsOptions {
       nodes' rows.
       """)
   var allowIncomplete = false
+  @Flag(help: "Add the columns of take-profits, trailing stops and order lists to orders.") var protection = false
   @Option(help: ArgumentHelp("Read this data directory instead of asking a node.", valueName: "dir"))
   var data: String?
   @Option(
@@ -62,6 +66,7 @@ struct ExportCommand: AsyncParsableCommand, ReviewsOptions {
     guard data == nil || !follow else { throw ValidationError("--follow needs running nodes: give --to, not --data.") }
     guard format == .csv || !noHeader else { throw ValidationError("--no-header needs --format csv.") }
     guard table == .orders || !allowIncomplete else { throw ValidationError("--allow-incomplete is for orders only.") }
+    guard table == .orders || !protection else { throw ValidationError("--protection is for orders only.") }
   }
 
   func review(_ options: inout OptionReview) {
@@ -69,7 +74,8 @@ struct ExportCommand: AsyncParsableCommand, ReviewsOptions {
   }
 
   func run() async throws {
-    let question = ExportQuestion(table, format ?? .jsonl, after: after, allowsIncomplete: allowIncomplete)
+    var question = ExportQuestion(table, format ?? .jsonl, after: after, allowsIncomplete: allowIncomplete)
+    question.addsProtection = protection
     let sink = ExportSink(question, writesHeader: format == .csv && !noHeader)
     defer { sink.endProgress() }
     if let data { return try DirectoryExport(data, sink).run() }

@@ -74,15 +74,26 @@ package struct ExportQuestion: Hashable, Sendable, ByteRecord, ByteMessage {
   package var mark: ExportMark?
   /// Whether an order may lack what a snapshot does not hold.
   package var allowsIncomplete: Bool
+  /// Whether orders get the further columns of take-profits, trailing stops and lists.
+  package var addsProtection = false
 
   package init(_ table: ExportTable, _ format: ExportFormat, after: ExportCursor, allowsIncomplete: Bool = false) {
     (self.table, self.format, self.after, self.allowsIncomplete) = (table, format, after, allowsIncomplete)
   }
 
   package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
-    try self.init(field(\.table), field(\.format), after: field(\.after), allowsIncomplete: field(\.allowsIncomplete))
-    mark = try field(\.mark)
+    let (table, code) = try (field(\.table), field(\.formatCode))
+    let isWide = table == .orders && code > Self.protectionOffset
+    guard let format = ExportFormat(rawValue: isWide ? code - Self.protectionOffset : code) else {
+      throw .unknown(field: "format", value: UInt64(code))
+    }
+    try self.init(table, format, after: field(\.after), allowsIncomplete: field(\.allowsIncomplete))
+    (mark, addsProtection) = (try field(\.mark), isWide)
   }
+
+  private static let protectionOffset: UInt8 = 2
+  /// The further columns are formats of their own, which earlier versions refuse.
+  private var formatCode: UInt8 { format.rawValue + (addsProtection ? Self.protectionOffset : 0) }
 }
 
 /// The next rows, perhaps none.

@@ -88,7 +88,8 @@ package struct ExportReader: Sendable {
       guard row.stamp != .zero || question.allowsIncomplete else { throw Detour(.incomplete(row.dot)) }
       // A later entry may define the instrument that such an order named.
       let isUnknown = row.rejectCause == .unknownInstrument
-      text.add(row, cursor, isUnknown ? nil : try instruments.known(row.order.instrument))
+      let list = question.addsProtection && !row.list.isNone ? try store.list(row.list) : nil
+      text.add(row, cursor, isUnknown ? nil : try instruments.known(row.order.instrument), list)
       return RowKey(row)
     }
   }
@@ -141,7 +142,7 @@ package struct ExportReader: Sendable {
     stamp: (Row) -> Stamp, add: (inout ExportText, Row, ExportCursor) throws -> RowKey?
   ) throws -> ExportPage {
     var page = ExportPage(last: question.after, mark: mark)
-    var text = ExportText(question.table, question.format)
+    var text = ExportText(question)
     var taken = 0
     for row in rows {
       guard stamp(row) <= releasedThrough, text.bytes.count < ExportPage.textBytesTarget else { break }

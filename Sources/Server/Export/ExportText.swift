@@ -3,6 +3,7 @@ import Foundation
 import OrderBook
 import Primitives
 import RialtoClient
+import Storage
 
 extension ExportTable {
   package var columns: [String] {
@@ -29,20 +30,29 @@ extension ExportTable {
   }
 }
 
+extension ExportQuestion {
+  package static let protectionColumns = [
+    "take_profit", "trail_bps", "tracking", "held", "list", "list_kind", "list_role", "list_client_id",
+  ]
+
+  package var columns: [String] { table.columns + (addsProtection ? Self.protectionColumns : []) }
+}
+
 /// Writes rows as lines of JSON or CSV. A row's text depends on nothing that changes later, or differs between nodes.
 struct ExportText {
   private(set) var bytes: [UInt8] = []
   private let format: ExportFormat
+  private let addsProtection: Bool
   /// The bytes before each column's value.
   private let prefixes: [[UInt8]]
   private var column = 0
   /// Times without their fraction, by second.
   private var seconds: [UInt64: String] = [:]
 
-  init(_ table: ExportTable, _ format: ExportFormat) {
-    self.format = format
-    prefixes = table.columns.enumerated().map { place, name in
-      switch format {
+  init(_ question: ExportQuestion) {
+    (format, addsProtection) = (question.format, question.addsProtection)
+    prefixes = question.columns.enumerated().map { place, name in
+      switch question.format {
       case .jsonl: Array("\(place == 0 ? "{" : ",")\"\(name)\":".utf8)
       case .csv: Array((place == 0 ? "" : ",").utf8)
       }
@@ -82,8 +92,10 @@ struct ExportText {
     end()
   }
 
-  /// - Parameter instrument: nil if the order named none that existed. Its ticks and lots then have no meaning.
-  mutating func add(_ state: OrderState, _ cursor: ExportCursor, _ instrument: Instrument?) {
+  /// - Parameters:
+  ///   - instrument: nil if the order named none that existed. Its ticks and lots then have no meaning.
+  ///   - list: nil unless the book took the order's list, and the question asks for it.
+  mutating func add(_ state: OrderState, _ cursor: ExportCursor, _ instrument: Instrument?, _ list: ListState?) {
     let order = state.order
     func price(_ ticks: Int64) -> String? { ticks == 0 ? nil : instrument?.tick.decimal(ticks) }
     begin(cursor, state.changedStamp)
@@ -108,7 +120,20 @@ struct ExportText {
     put(instrument?.lot.decimal(state.filledLots))
     put("\(state.status)")
     put(state.rejectCause.map { "\($0)" } ?? state.cancelCause.map { "\($0)" })
+    if addsProtection { putProtection(of: state, list) }
     end()
+  }
+
+  private mutating func putProtection(of state: OrderState, _ list: ListState?) {
+    let protection = state.order.protection
+    put(bare: protection.isTakeProfit.description)
+    put(bare: protection.isTrailing ? protection.trailingBasisPoints.description : nil)
+    put(time: state.trackingStamp)
+    put(bare: state.isHeld.description)
+    put(state.list.isNone ? nil : state.list.description)
+    put(protection.listKind?.description)
+    put(protection.role?.word)
+    put(text: list.flatMap { $0.clientID.isNone ? nil : $0.clientID.description })
   }
 
   mutating func add(_ record: TransferRecord, _ cursor: ExportCursor) {
