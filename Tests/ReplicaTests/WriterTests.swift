@@ -45,6 +45,19 @@ struct WriterTests {
     #expect(cluster.nodes[2].refused == [.notReady])
   }
 
+  @Test func aWriterHasMoreTimeForAnOrderThatTriggersVeryManyStops() throws {
+    guard case .order(let bid) = order else { preconditionFailure("it is an order") }
+    var (stop, ask) = (bid, bid)
+    (stop.type, stop.priceTicks, stop.stopPriceTicks) = (.stop, 0, bid.priceTicks)
+    (ask.side, ask.quantityLots) = (.sell, 20_001)
+    cluster.submit([.order(ask)], to: 0)
+    for _ in 0..<10 { cluster.submit(Array(repeating: .order(stop), count: 2_000), to: 0) }
+    #expect(cluster.rest())
+    muteThird(true)
+    let took = try #require(trade(for: 1_000) { status(0).writers.count == 2 })
+    #expect((200...400).contains(took))
+  }
+
   @Test func aWriterThatHearsNothingIsDroppedAlthoughItPromises() throws {
     cluster.submit([order], to: 2)
     cluster.cut = [2, 1_002]

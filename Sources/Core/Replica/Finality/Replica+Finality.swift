@@ -5,8 +5,10 @@ import Primitives
 /// Entries on their way through the book: applied, rolled back, final, reported.
 extension Replica {
   mutating func apply(through stamp: Stamp, atMost count: Int = Replica.applicationsPerStepMax) {
-    let first = orderedLog.tail.count
-    guard orderedLog.apply(through: stamp, atMost: count) > 0, clients.orders.count > 0 else { return }
+    let (first, start) = (orderedLog.tail.count, orderedLog.tape.end)
+    guard orderedLog.apply(through: stamp, atMost: count) > 0 else { return }
+    writers.lag.expectStall(forWords: orderedLog.tape.end - start)
+    guard clients.orders.count > 0 else { return }
     for index in first..<orderedLog.tail.count {
       if clients.orders.awaitsCopies { followCopy(orderedLog.tail[index].dot) }
       clients.orders.applied(orderedLog.tail[index].dot, events: orderedLog.events(ofTail: index))

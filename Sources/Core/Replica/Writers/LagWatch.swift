@@ -16,6 +16,8 @@ struct LagWatch: Sendable {
   static let stallHalfLifeMicroseconds: UInt64 = 1_000_000
   /// And time for each entry that was waiting before the batch.
   static let backlogMicrosecondsPerEntry: UInt64 = 20
+  /// What a node spends on a word of the book's events once they are final. A fill has ten words.
+  static let finalizingNanosecondsPerWord: UInt64 = 250
 
   /// The batch that is being timed.
   struct Round: Sendable {
@@ -72,6 +74,13 @@ struct LagWatch: Sendable {
     } else if gap > recentStall {
       stall = (gap, now)
     }
+  }
+
+  /// This node has applied entries with so many words of events. If those are very many, each member will stall when
+  /// it makes them final, and some before this node does. That counts like a stall of its own.
+  mutating func expectStall(forWords words: UInt64) {
+    let stall = words * Self.finalizingNanosecondsPerWord / 1_000
+    if stall > max(Self.lookMicrosecondsMax, recentStall) { self.stall = (stall, lookedMicroseconds ?? 0) }
   }
 
   /// - Parameter spare: how many members a majority can do without.
