@@ -75,8 +75,3 @@ package struct ListState: Hashable, Sendable {
     }
   }
 }
-
-extension MatchingEngine {
-  /// The orders that await their list's entry.
-  package var pendingOrders: [OrderState] { [] }
-}
