@@ -8,7 +8,8 @@ struct BenchCommand: AsyncParsableCommand {
     commandName: "bench",
     abstract: "Measure parts of Rialto on this machine.",
     subcommands: [
-      All.self, Engine.self, Funds.self, Stages.self, Converge.self, Scale.self, Detect.self, Sick.self, Join.self,
+      All.self, Engine.self, Funds.self, Stops.self, Stages.self, Converge.self, Scale.self, Detect.self, Sick.self,
+      Join.self,
       Latency.self, Replicate.self, Growth.self, Soak.self, HTTP.self, Diff.self, Backups.self, EngineChild.self,
       ReplicateChild.self,
     ])
