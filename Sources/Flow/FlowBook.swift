@@ -15,19 +15,19 @@ final class FlowBook {
     var stop: (side: Side, priceTicks: Int64)?
   }
 
-  /// Orders come from one origin, so that their sequences run parallel to their ids; other entries from a second one.
+  /// Orders and lists come from one origin, so that their sequences run parallel to their ids; other entries from a second one.
   private static let orderOrigin = OriginIndex(0)
   private static let otherOrigin = OriginIndex(1)
   static let instrument = Dot(origin: otherOrigin, sequence: 1)
-  private static let settleEveryOperations: UInt64 = 256
+  private static let settleEveryRows: UInt64 = 256
 
   @exclusivity(unchecked) private(set) var engine = MatchingEngine(origins: 2)
   /// The events of the last entry.
   @exclusivity(unchecked) private(set) var tape = EventTape()
   private let firstID: UInt64
   @exclusivity(unchecked) private var otherEntries: UInt64 = 1
-  /// Counts from 1. Operation n has the stamp 2n + 1, and orders that are due before it expire at 2n.
-  @exclusivity(unchecked) private var operationNumber: UInt64 = 1
+  /// Counts from 1. Row n has the stamp 2n + 1, and orders that are due before it expire at 2n.
+  @exclusivity(unchecked) private var rowNumber: UInt64 = 1
   /// By the sequence of the order's dot.
   @exclusivity(unchecked) private var placeBySequence = SequenceTable<Place>()
   /// Places in the order in which they were taken, including some that have been given up since.
@@ -40,12 +40,17 @@ final class FlowBook {
     engine.apply(.instrument(Instrument(symbol: symbol)), at: Self.instrument, stamp: Stamp(1), into: &tape)
   }
 
-  /// Resting orders and waiting stops.
+  /// Resting orders, waiting stops and held orders.
   var count: Int { placeBySequence.count }
 
   func best(_ side: Side) -> Int64? { engine.levels(of: Self.instrument, side, limit: 1).first?.priceTicks }
 
+  var lastTradeTicks: Int64? { engine.lastTradePrice(of: Self.instrument) }
+
   func id(of order: RestingOrder) -> UInt64 { firstID + order.dot.sequence - 1 }
+
+  /// - Precondition: the order is in a list.
+  func listID(of order: RestingOrder) -> UInt64 { firstID + order.protection.list(of: order.dot).sequence - 1 }
 
   func isOpen(id: UInt64) -> Bool { placeBySequence[id - firstID + 1] != nil }
 
@@ -65,19 +70,33 @@ final class FlowBook {
     return nil
   }
 
-  /// Removes the orders that expire before the next operation. One operation counts as one millisecond.
-  func expire() { apply(nil, at: nextOtherDot(), stamp: Stamp(2 * operationNumber)) }
+  /// Removes the orders that expire before the next operation. One row counts as one millisecond.
+  func expire() { apply(nil, at: nextOtherDot(), stamp: Stamp(2 * rowNumber)) }
 
-  /// - Precondition: the ids of new orders count up from `firstID` without a gap.
+  /// - Precondition: the ids of new orders count up from `firstID` without a gap. A list's id follows
+  ///   those of its orders.
   func apply(_ operation: FlowOperation) {
+    if operation.kind.isList { return applyList(operation) }
     let order = Dot(origin: Self.orderOrigin, sequence: operation.id &- firstID &+ 1)
-    let now = Stamp(2 * operationNumber)
+    let now = Stamp(2 * rowNumber)
     let command = operation.command(
       instrument: Self.instrument, account: AccountID(1), targetStamp: now, clientTimeMilliseconds: 0,
       expiry: operation.expiry(after: now, unit: 2), namedBy: order)
-    apply(command, at: operation.kind.isOrder ? order : nextOtherDot(), stamp: Stamp(now.value + 1))
-    if operationNumber % Self.settleEveryOperations == 0 { engine.settle(through: engine.undoMark) }
-    operationNumber += 1
+    applyRow(command, at: operation.kind.isOrder ? order : nextOtherDot())
+  }
+
+  @inline(never) private func applyList(_ operation: FlowOperation) {
+    let list = operation.list(
+      instrument: Self.instrument, account: AccountID(1), clientTimeMilliseconds: 0, hasIDs: false)
+    for (command, row) in zip(list?.commands ?? [], operation.orders + [operation]) {
+      applyRow(command, at: Dot(origin: Self.orderOrigin, sequence: row.id - firstID + 1))
+    }
+  }
+
+  private func applyRow(_ command: EngineCommand, at dot: Dot) {
+    apply(command, at: dot, stamp: Stamp(2 * rowNumber + 1))
+    if rowNumber % Self.settleEveryRows == 0 { engine.settle(through: engine.undoMark) }
+    rowNumber += 1
   }
 
   private func nextOtherDot() -> Dot {
@@ -95,19 +114,21 @@ final class FlowBook {
       if case .refreshed(let order, _) = event { enqueue(order) }
       if let ticks = tradedTicks.take() { removeStops(triggeredAt: ticks, in: events) }
       switch event {
-      case .rested(let order, _): enqueue(order)
+      case .rested(let order, _), .held(let order): enqueue(order)
       case .waiting(let order, _): enqueue(order, stop: engine.order(order))
       case .cancelled(let order, _, _), .expired(let order, _): placeBySequence[order.sequence] = nil
       case .filled(let fill):
         if fill.makerOpenLots == 0 { placeBySequence[fill.maker.sequence] = nil }
         tradedTicks = fill.priceTicks
       case .amended(let order, _, _, _, _):
-        // If the order has lost its place, further events say what became of it.
+        // If the order has lost its place, further events say what became of it. The legs of an OCO keep theirs.
         var rest = events
-        if rest.next() != nil { placeBySequence[order.sequence] = nil }
-      case .triggered(let order): placeBySequence[order.sequence] = nil
-      case .accepted, .refreshed, .reduced, .rejected, .instrumentDefined, .sized, .done, .tracking, .held, .released:
-        break
+        switch rest.next() {
+        case nil, .amended?: break
+        default: placeBySequence[order.sequence] = nil
+        }
+      case .triggered(let order), .released(let order): placeBySequence[order.sequence] = nil
+      case .accepted, .refreshed, .reduced, .rejected, .instrumentDefined, .sized, .done, .tracking: break
       }
     }
   }

@@ -57,13 +57,18 @@ public struct FlowColumns: OptionSet, Hashable, Sendable {
   package static let feeRounding = FlowColumns(rawValue: 2)
   /// Those of an operator's controls.
   package static let controls = FlowColumns(rawValue: 4)
+  /// The distance of a trailing stop.
+  package static let trail = FlowColumns(rawValue: 8)
 
   public var columns: [FlowColumn] { FlowColumn.allCases.filter { !$0.isRequired && contains(FlowColumns($0)) } }
 }
 
 extension FlowOperation {
   /// The columns without which the operation could not be written.
-  public var columns: FlowColumns {
+  public var columns: FlowColumns { kind.isList ? orders.reduce(ownColumns) { $0.union($1.ownColumns) } : ownColumns }
+
+  /// Those of its own row.
+  var ownColumns: FlowColumns {
     var columns = FlowColumns()
     if account != nil { columns.insert(FlowColumns(.account)) }
     if !hasDefaultTimeInForce { columns.insert(FlowColumns(.timeInForce)) }
@@ -75,6 +80,7 @@ extension FlowOperation {
     if stopPriceTicks != 0 { columns.insert(FlowColumns(.stop)) }
     if selfTradePrevention != .none { columns.insert(FlowColumns(.selfTradePrevention)) }
     if postOnly { columns.insert(FlowColumns(.postOnly)) }
+    if trailingBasisPoints != 0 { columns.insert(.trail) }
     return columns
   }
 

@@ -71,40 +71,44 @@ public enum FlowFile {
     try read(bytes).operations
   }
 
-  /// Appends `operation` as one line. Fields that its kind ignores stay empty, and so do those that are as usual.
+  /// Appends `operation` as one line, and then the orders of a list. Fields that its kind ignores stay empty, and so
+  /// do those that are as usual.
   /// - Precondition: `columns` has all that the operation needs.
   public static func write(
     _ operation: FlowOperation, columns: FlowColumns = [], units: FlowUnits = FlowUnits(), to out: inout [UInt8]
   ) {
     precondition(operation.columns.isSubset(of: columns), "a column is missing")
     let comma = UInt8(ascii: ",")
-    out.append(operation.kind.rawValue)
+    if operation.kind.isProtective { out += operation.kind.word.utf8 } else { out.append(operation.kind.rawValue) }
     out.append(comma)
     if operation.kind.usesID { out.append(contentsOf: "\(operation.id)".utf8) }
     if let transfer = operation.transfer { out.append(contentsOf: transfer.id.utf8) }
     out.append(comma)
     if operation.kind.usesSide { out.append(operation.side == .buy ? UInt8(ascii: "B") : UInt8(ascii: "S")) }
     out.append(comma)
-    let mayOmit = operation.kind.mayOmitValues
-    if operation.kind.usesPrice, !mayOmit || operation.priceTicks != 0 {
+    if operation.kind.usesPrice, !operation.kind.mayOmitPrice || operation.priceTicks != 0 {
       out.append(contentsOf: operation.text(of: .price, units).utf8)
     }
     out.append(comma)
-    if operation.kind.usesQuantity, !mayOmit || operation.quantityLots != 0 {
+    if operation.kind.usesQuantity, !operation.kind.mayOmitQuantity || operation.quantityLots != 0 {
       out.append(contentsOf: operation.text(of: .quantity, units).utf8)
     }
     if !columns.isEmpty {
-      let needed = operation.columns
+      let needed = operation.ownColumns
       for column in columns.columns {
         out.append(comma)
         if needed.contains(FlowColumns(column)) { out.append(contentsOf: operation.text(of: column, units).utf8) }
       }
-      for column in columns.contains(.ledger) ? columns.ledgerColumns : [] {
+      for column in columns.isDisjoint(with: [.ledger, .trail]) ? [] : columns.ledgerColumns {
         out.append(comma)
+        if column == .trail, needed.contains(.trail) { out += "\(operation.trailingBasisPoints)".utf8 }
         out.append(contentsOf: (operation.terms?.text(of: column, units) ?? "").utf8)
       }
     }
     out.append(UInt8(ascii: "\n"))
+    if operation.kind.isList {
+      for order in operation.orders { write(order, columns: columns, units: units, to: &out) }
+    }
   }
 
   /// A whole file: the header with the columns that some operation needs, then one line an operation.

@@ -106,7 +106,8 @@ struct FlowHeader {
   private mutating func addRowNames(_ rows: FlowRows) {
     var rows = rows
     guard let fields = try? rows.next(), fields.count == columns.count + 1, let place = columns.firstIndex(of: .op),
-      !FlowOperation.Kind.isLetter(rows.word(fields[place])), FlowOperation.Kind.isLetter(rows.word(fields[place + 1]))
+      FlowOperation.Kind(word: rows.word(fields[place])) == nil,
+      FlowOperation.Kind(word: rows.word(fields[place + 1])) != nil
     else { return }
     columns.insert(nil, at: 0)
     names.insert("", at: 0)

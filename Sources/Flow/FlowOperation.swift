@@ -1,12 +1,12 @@
 import OrderBook
 import Primitives
 
-/// One row of an order flow: what one client asks for, named by an integer id of its own.
+/// One row of an order flow, or a list with the rows of its orders: what one client asks for, named by an integer id.
 ///
 /// Fields that mean nothing for `kind` are canonical: side `.buy`, numbers 0, everything else its default. So two
 /// operations are equal exactly if they ask for the same.
 public struct FlowOperation: Hashable, Sendable {
-  /// The type of operation; the raw value is the byte in column `op`.
+  /// The type of operation; the raw value is the byte in column `op`, unless that has a `word` of several letters.
   public enum Kind: UInt8, Hashable, Sendable, CaseIterable {
     /// `L`: limit order, good till cancelled unless it says otherwise; with a stop price a stop-limit order.
     case limit = 76
@@ -45,6 +45,12 @@ public struct FlowOperation: Hashable, Sendable {
     case accountChange = 78
     /// `G`: the instrument's grid of steps, and its price bands.
     case gridChange = 71
+    /// `TP`: take-profit; it needs a stop price, a trailing distance or both. Without a price it enters as a market order.
+    case takeProfit = 1
+    /// `TS`: trailing stop; a stop price says when tracking begins. Without a price it enters as a market order.
+    case trailingStop
+    /// `OCO`, `OTO` and `OTOCO`: a list of the orders in the rows below. Ignores everything but id and account.
+    case oco, oto, otoco
   }
 
   /// The content of an operation whose kind `hasTerms`.
@@ -86,7 +92,9 @@ public struct FlowOperation: Hashable, Sendable {
     var lifetimeMilliseconds: Int64
     var displayLots: Int64
     var stopPriceTicks: Int64
+    var trailingBasisPoints: Int64
     var terms: Terms?
+    var orders: [FlowOperation]
   }
 
   /// The order's account; nil leaves the choice to the caller. Ids of different accounts are different ids.
@@ -100,6 +108,10 @@ public struct FlowOperation: Hashable, Sendable {
   public var displayLots: Int64 { rare?.displayLots ?? 0 }
   /// Ticks: what the last trade must reach before the order enters; 0 if it does not wait.
   public var stopPriceTicks: Int64 { rare?.stopPriceTicks ?? 0 }
+  /// The distance at which a take-profit or a trailing stop follows the trades; 0 if it does not.
+  public var trailingBasisPoints: Int64 { rare?.trailingBasisPoints ?? 0 }
+  /// The orders of a list; none for other kinds.
+  public var orders: [FlowOperation] { rare?.orders ?? [] }
   public var terms: Terms? { rare?.terms }
   public var transfer: Transfer? { if case .transfer(let transfer)? = terms { transfer } else { nil } }
 
@@ -115,14 +127,16 @@ public struct FlowOperation: Hashable, Sendable {
   }
 
   /// - Parameter timeInForce: nil for what `kind` stands for; looked at only where `kind` leaves a choice.
-  /// - Precondition: there are `terms` exactly if the kind `hasTerms`.
+  /// - Precondition: there are `terms` exactly if the kind `hasTerms`. Only a list has `orders`, and they have its
+  ///   account.
   public init(
     _ kind: Kind, id: UInt64, side: Side = .buy, priceTicks: Int64 = 0, quantityLots: Int64 = 0,
     account: AccountID? = nil, timeInForce: TimeInForce? = nil, lifetimeMilliseconds: Int64 = 0,
     displayLots: Int64 = 0, stopPriceTicks: Int64 = 0, selfTradePrevention: SelfTradePrevention = .none,
-    postOnly: Bool = false, terms: Terms? = nil, line: Int = 0
+    postOnly: Bool = false, trailingBasisPoints: Int64 = 0, terms: Terms? = nil, orders: [FlowOperation] = [],
+    line: Int = 0
   ) {
-    precondition(kind.hasTerms == (terms != nil))
+    precondition(kind.hasTerms == (terms != nil) && (orders.isEmpty || kind.isList))
     let isOrder = kind.isOrder
     self.kind = kind
     self.id = kind.usesID ? id : 0
@@ -136,82 +150,17 @@ public struct FlowOperation: Hashable, Sendable {
     let timeInForce = kind.choosesTimeInForce ? timeInForce ?? fallback : fallback
     self.timeInForce = timeInForce
     let lifetime = timeInForce == .goodTillDate || kind == .cancelAfter ? lifetimeMilliseconds : 0
-    let isUsual = account == nil && terms == nil && lifetime == 0 && (!isOrder || displayLots | stopPriceTicks == 0)
+    let trail = kind.mayTrail ? trailingBasisPoints : 0
+    let isUsual =
+      account == nil && terms == nil && lifetime | trail == 0 && (!isOrder || displayLots | stopPriceTicks == 0)
+      && orders.isEmpty
     extra =
       isUsual
       ? .none
       : .some(
         Rare(
           account: account, lifetimeMilliseconds: lifetime, displayLots: isOrder ? displayLots : 0,
-          stopPriceTicks: isOrder ? stopPriceTicks : 0, terms: terms))
-  }
-}
-
-extension FlowOperation.Kind {
-  public var isOrder: Bool {
-    switch self {
-    case .limit, .market, .immediateOrCancel, .fillOrKill, .quoteOrder: true
-    case .cancel, .replace, .amend, .partialCancel, .cancelAll, .cancelAfter, .deposit, .withdrawal, .payment, .change,
-      .accountChange, .gridChange:
-      false
-    }
-  }
-
-  public var isCancel: Bool { self == .cancel || self == .cancelAll }
-
-  public var isAmend: Bool { self == .replace || self == .amend || self == .partialCancel }
-
-  public var isTransfer: Bool { self == .deposit || self == .withdrawal || self == .payment }
-
-  /// Whether it changes the terms of the instrument or of an account.
-  public var isChange: Bool { self == .change || hasControlColumns }
-
-  var hasControlColumns: Bool { self == .accountChange || self == .gridChange }
-
-  public var hasTerms: Bool { isTransfer || isChange || self == .quoteOrder }
-
-  /// Whether a word in small letters stands for an operation.
-  static func isLetter(_ word: String) -> Bool { allCases.contains { $0.letter.lowercased() == word } }
-
-  public var letter: Character { Character(UnicodeScalar(rawValue)) }
-
-  /// Whether it names an order. A transfer's id is in its terms.
-  public var usesID: Bool { isOrder || isAmend || self == .cancel }
-
-  public var usesSide: Bool { isOrder }
-
-  public var usesPrice: Bool { self == .replace || self == .amend || isOrder && self != .market && self != .quoteOrder }
-
-  public var usesQuantity: Bool { isAmend || isOrder && self != .quoteOrder }
-
-  /// Whether the operation looks at a column that every file has.
-  func uses(_ column: FlowColumn) -> Bool {
-    switch column {
-    case .op: true
-    case .id: usesID || isTransfer
-    case .side: usesSide
-    case .price: usesPrice
-    case .quantity: usesQuantity
-    case .account, .timeInForce, .expire, .display, .stop, .selfTradePrevention, .postOnly: false
-    }
-  }
-
-  /// Whether a price or quantity of 0 stands for what there is already.
-  var mayOmitValues: Bool { self == .amend }
-
-  /// Whether column `tif` decides; the other orders are named for theirs.
-  var choosesTimeInForce: Bool { self == .limit || self == .market || self == .quoteOrder }
-
-  /// The default time in force. A stop waits until it is cancelled, so it is good till cancelled.
-  func timeInForce(isStop: Bool) -> TimeInForce {
-    switch self {
-    case .limit, .cancel, .replace, .amend, .partialCancel, .cancelAll, .cancelAfter, .deposit, .withdrawal, .payment,
-      .change, .accountChange, .gridChange:
-      .goodTillCancel
-    case .market, .quoteOrder: isStop ? .goodTillCancel : .immediateOrCancel
-    case .immediateOrCancel: .immediateOrCancel
-    case .fillOrKill: .fillOrKill
-    }
+          stopPriceTicks: isOrder ? stopPriceTicks : 0, trailingBasisPoints: trail, terms: terms, orders: orders))
   }
 }
 
@@ -225,6 +174,7 @@ extension FlowOperation {
   ///   - clientTimeMilliseconds: when the client made the order, milliseconds since 1970.
   ///   - expiry: when an order with `goodTillDate` leaves; nil counts its lifetime from the client's time.
   ///   - dot: names the order in place of the client order id.
+  /// - Precondition: it is no list. `list(instrument:account:clientTimeMilliseconds:hasIDs:)` serves those.
   package func command(
     instrument: Dot, account: AccountID, targetStamp: Stamp, clientTimeMilliseconds: UInt64, expiry: Stamp? = nil,
     namedBy dot: Dot? = nil
@@ -257,17 +207,26 @@ extension FlowOperation {
       return .cancelAfter(CancelAfter(account: account, milliseconds: UInt64(clamping: lifetimeMilliseconds)))
     case .deposit, .withdrawal, .payment, .change, .accountChange, .gridChange:
       return ledgerCommand(instrument: instrument)
-    case .limit, .market, .immediateOrCancel, .fillOrKill, .quoteOrder:
-      var order = Order(
-        instrument: instrument, account: account, side: side, type: type, timeInForce: timeInForce,
-        priceTicks: priceTicks, quantityLots: quantityLots, selfTradePrevention: selfTradePrevention,
-        postOnly: postOnly, stopPriceTicks: stopPriceTicks, displayLots: displayLots,
-        expiry: timeInForce == .goodTillDate
-          ? expiry ?? self.expiry(after: Self.stamp(clientTimeMilliseconds)) : .zero,
-        clientOrderID: name, clientTimeMilliseconds: clientTimeMilliseconds)
-      if kind == .quoteOrder, case .quote(_, let value)? = terms { order.quoteValue = value }
-      return .order(order)
+    case .limit, .market, .immediateOrCancel, .fillOrKill, .quoteOrder, .takeProfit, .trailingStop:
+      return .order(order(instrument, account, name, clientTimeMilliseconds, expiry))
+    case .oco, .oto, .otoco: preconditionFailure("a list has several commands")
     }
+  }
+
+  @inline(__always) func order(
+    _ instrument: Dot, _ account: AccountID, _ name: ClientOrderID, _ clientTimeMilliseconds: UInt64, _ expiry: Stamp?
+  ) -> Order {
+    var order = Order(
+      instrument: instrument, account: account, side: side, type: type, timeInForce: timeInForce,
+      priceTicks: priceTicks, quantityLots: quantityLots, selfTradePrevention: selfTradePrevention,
+      postOnly: postOnly, stopPriceTicks: stopPriceTicks, displayLots: displayLots,
+      expiry: timeInForce == .goodTillDate ? expiry ?? self.expiry(after: Self.stamp(clientTimeMilliseconds)) : .zero,
+      clientOrderID: name, clientTimeMilliseconds: clientTimeMilliseconds)
+    if kind == .quoteOrder, case .quote(_, let value)? = terms { order.quoteValue = value }
+    if kind.mayTrail {
+      order.protection = Protection(isTakeProfit: kind == .takeProfit, trailingBasisPoints: Int(trailingBasisPoints))
+    }
+    return order
   }
 
   @inline(never) private func ledgerCommand(instrument: Dot) -> EngineCommand {
@@ -301,17 +260,22 @@ extension FlowOperation {
   }
 
   private func renamed(_ kind: Kind, _ id: UInt64, _ quantityLots: Int64) -> FlowOperation {
+    copy(kind, id, quantityLots, account)
+  }
+
+  func copy(_ kind: Kind, _ id: UInt64, _ quantityLots: Int64, _ account: AccountID?) -> FlowOperation {
     FlowOperation(
       kind, id: id, side: side, priceTicks: priceTicks, quantityLots: quantityLots, account: account,
       timeInForce: timeInForce, lifetimeMilliseconds: lifetimeMilliseconds, displayLots: displayLots,
-      stopPriceTicks: stopPriceTicks, selfTradePrevention: selfTradePrevention, postOnly: postOnly, terms: terms,
-      line: line)
+      stopPriceTicks: stopPriceTicks, selfTradePrevention: selfTradePrevention, postOnly: postOnly,
+      trailingBasisPoints: trailingBasisPoints, terms: terms, orders: orders, line: line)
   }
 
   /// The order type; meaningless unless the operation is an order.
   public var type: OrderType {
     switch kind {
     case .market, .quoteOrder: stopPriceTicks == 0 ? .market : .stop
+    case .takeProfit, .trailingStop: priceTicks == 0 ? .stop : .stopLimit
     default: stopPriceTicks == 0 ? .limit : .stopLimit
     }
   }

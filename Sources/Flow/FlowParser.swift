@@ -3,11 +3,11 @@ import Primitives
 
 /// One pass over the rows of a flow file. Valid only while its buffer is.
 struct FlowParser {
-  private typealias Field = FlowRows.Field
-  private typealias Fields = UnsafeMutableBufferPointer<Field>
+  typealias Field = FlowRows.Field
+  typealias Fields = UnsafeMutableBufferPointer<Field>
 
-  private var rows: FlowRows
-  private var numbers: FlowNumbers
+  var rows: FlowRows
+  var numbers: FlowNumbers
   private let header: FlowHeader
   private(set) var units: FlowUnits
   /// Whether the caller has said what the units are: then the file's own tick and lot are no matter.
@@ -19,13 +19,15 @@ struct FlowParser {
   private var instruments: [Field?]
   private var hasLedgerRows = false
   private var hasControlRows = false
+  private var hasTrailRows = false
+  private let hasTrailColumn: Bool
   /// Each `LedgerColumn`'s first value that its row does not use. It is an error only if the column is read.
   private var strays: [(column: LedgerColumn, error: FlowFileError)] = []
   /// About the first transfer of an asset that the file's instrument does not trade: it may be misspelt.
   private var assetNote: String?
   /// About the row `T`.
   private var unitNotes: [String] = []
-  /// By operation's letter: a bit for each column in which it has skipped a value, and the first such line.
+  /// By the raw value of an operation: a bit for each column in which it has skipped a value, and the first such line.
   private var skipped = [(columns: UInt16, line: Int)](repeating: (0, 0), count: 128)
 
   /// Memory of what an operation keeps apart: an account, a stop price and so on.
@@ -44,6 +46,7 @@ struct FlowParser {
     hasGivenUnits = units != nil
     numbers = FlowNumbers(separator: rows.separator)
     hasFurther = header.columns.contains { $0.map { !$0.isRequired } ?? false }
+    hasTrailColumn = header.ledgerPositions.contains { $0.column == .trail }
     instruments = header.instrumentPositions.map { _ in nil }
   }
 
@@ -51,8 +54,8 @@ struct FlowParser {
     header.notes(isRead) + unitNotes + [assetNote, numbers.note].compactMap(\.self)
       + skipped.enumerated().filter { $0.element.columns != 0 }.map { letter, found in
         let names = FlowColumn.allCases.filter { found.columns & 1 << $0.index != 0 }.map(\.rawValue)
-        return
-          "op \(UnicodeScalar(UInt8(letter))) ignores \(names.joined(separator: ", ")); first in line \(found.line)"
+        let word = FlowOperation.Kind(rawValue: UInt8(letter))?.word ?? "T"
+        return "op \(word) ignores \(names.joined(separator: ", ")); first in line \(found.line)"
       }
   }
 
@@ -63,7 +66,7 @@ struct FlowParser {
 
   mutating func parse(memoryBytesMax: Int) throws(FlowFileError) -> ContiguousArray<FlowOperation> {
     var operations = ContiguousArray<FlowOperation>()
-    let rowBytes = MemoryLayout<FlowOperation>.stride + (hasFurther ? Self.furtherBytes : 0)
+    let rowBytes = MemoryLayout<FlowOperation>.stride + (hasFurther || hasTrailColumn ? Self.furtherBytes : 0)
     operations.reserveCapacity(try rows.countRows(bytesEach: rowBytes, memoryBytesMax: memoryBytesMax))
     // By column rather than by position; then one for all that are passed over, those that name instruments, and those
     // of rows about money.
@@ -76,18 +79,28 @@ struct FlowParser {
     for (place, position) in header.instrumentPositions.enumerated() { slots[position] = Self.columnCount + 1 + place }
     for (place, column) in header.ledgerPositions.enumerated() { slots[column.position] = firstLedgerSlot + place }
     let hasLedgerColumns = !header.ledgerPositions.isEmpty
+    var list: ListRows?
     while let row = try rows.next(UnsafeBufferPointer(slots), into: fields) {
       for position in row.count..<slots.count { fields[slots[position]] = 0..<0 }
       guard let kind = try kind(fields[0]) else {
-        if !rows.isBlankRow { try readUnits(row, fields, isFirst: operations.isEmpty) }
+        if !rows.isBlankRow { try readUnits(row, fields, isFirst: operations.isEmpty && list == nil) }
         continue
       }
       if row.count < slots.count { try checkShortRow(row, kind, fields) }
       if !instruments.isEmpty { try checkInstrument(fields) }
       if hasLedgerColumns { checkLedgerColumns(kind, fields) }
-      let isPlain = !hasFurther && !kind.hasTerms && kind != .cancelAfter
-      operations.append(isPlain ? try operation(kind, fields) : try furtherOperation(kind, fields))
+      let isPlain = !hasFurther && !kind.hasTerms && kind != .cancelAfter && !kind.mayTrail
+      let operation = isPlain ? try operation(kind, fields) : try furtherOperation(kind, fields)
+      if list == nil, !kind.isList {
+        operations.append(operation)
+      } else if list == nil {
+        list = ListRows(operation)
+      } else if let whole = try list?.add(operation) {
+        operations.append(whole)
+        list = nil
+      }
     }
+    if let list { throw list.unfinished }
     if let error = header.repeatedLedgerColumn(isRead) ?? strays.first(where: { isRead($0.column) })?.error {
       throw error
     }
@@ -104,7 +117,7 @@ struct FlowParser {
     let used = FlowColumn.allCases.filter { $0.isRequired && kind.uses($0) }
     let mayHaveShifted = FlowColumn.allCases.contains { !$0.isRequired && !rows.isBlank(fields[$0.index]) }
     let lacksValue = absent.contains { column in column.map { used.contains($0) } ?? false }
-    if row.isLast || mayHaveShifted || lacksValue || kind.hasTerms {
+    if row.isLast || mayHaveShifted || lacksValue || kind.hasTerms || kind.mayTrail {
       throw FlowFileError(line: rows.line, column: header.names[row.count], .missingField)
     }
   }
@@ -177,10 +190,12 @@ struct FlowParser {
   ) throws(FlowFileError) -> FlowOperation {
     let line = rows.line
     if !kind.usesSide || !kind.usesPrice || !kind.usesQuantity || !kind.usesID { try checkUnused(kind, fields) }
-    if kind.mayOmitValues {
+    if kind.mayOmitPrice {
       return FlowOperation(
-        kind, id: try id(fields), priceTicks: try amountOrZero(fields, .price),
-        quantityLots: try amountOrZero(fields, .quantity), line: line)
+        kind, id: try id(fields), side: kind.usesSide ? try side(fields) : .buy,
+        priceTicks: try amountOrZero(fields, .price),
+        quantityLots: try kind.mayOmitQuantity ? amountOrZero(fields, .quantity) : amount(fields, .quantity), line: line
+      )
     }
     return FlowOperation(
       kind, id: kind.usesID ? try id(fields) : 0, side: kind.usesSide ? try side(fields) : .buy,
@@ -200,6 +215,7 @@ struct FlowParser {
     let stop = try amountOrZero(fields, .stop)
     let selfTradePrevention = try selfTradePrevention(fields)
     let postOnly = try postOnly(fields)
+    let trail = try kind.mayTrail ? trailingBasisPoints(kind, fields, stop: stop) : 0
     if kind.isOrder, lifetime != 0 && timeInForce != .goodTillDate {
       throw conflict(.expire, fields, "needs tif GTD; write GTD there, or leave this field empty")
     }
@@ -220,8 +236,19 @@ struct FlowParser {
     return FlowOperation(
       kind, id: plain.id, side: plain.side, priceTicks: plain.priceTicks, quantityLots: plain.quantityLots,
       account: account, timeInForce: timeInForce, lifetimeMilliseconds: lifetime, displayLots: display,
-      stopPriceTicks: stop, selfTradePrevention: selfTradePrevention, postOnly: postOnly, terms: plain.terms,
-      line: rows.line)
+      stopPriceTicks: stop, selfTradePrevention: selfTradePrevention, postOnly: postOnly,
+      trailingBasisPoints: trail, terms: plain.terms, line: rows.line)
+  }
+
+  private mutating func trailingBasisPoints(
+    _ kind: FlowOperation.Kind, _ fields: Fields, stop: Int64
+  ) throws(FlowFileError) -> Int64 {
+    hasTrailRows = true
+    let trail = try ledgerRow(fields).trailingBasisPoints(of: kind, &numbers)
+    guard trail != 0 || stop != 0 else {
+      throw lacking(.stop, fields, expected: "the price that triggers the take-profit, unless it has a trail_bps")
+    }
+    return trail
   }
 
   /// Fields that the operation ignores are empty, or what their column holds: anything else is a row that has shifted.
@@ -237,7 +264,7 @@ struct FlowParser {
     } catch {
       guard case .invalid(let expected) = error.problem else { throw error }
       var error = error
-      error.problem = .invalid(expected: expected + "; it stays empty for \(kind.letter)")
+      error.problem = .invalid(expected: expected + "; it stays empty for \(kind.word)")
       throw error
     }
   }
@@ -248,15 +275,18 @@ struct FlowParser {
 extension FlowParser {
   private var firstLedgerSlot: Int { Self.columnCount + 1 + instruments.count }
 
-  private func isRead(_ column: LedgerColumn) -> Bool { column.isControl ? hasControlRows : hasLedgerRows }
+  private func isRead(_ column: LedgerColumn) -> Bool {
+    column == .trail ? hasTrailRows : column.isControl ? hasControlRows : hasLedgerRows
+  }
 
   private func ledgerRow(_ fields: Fields) -> LedgerRow {
     LedgerRow(rows: rows, fields: zip(header.ledgerPositions, fields[firstLedgerSlot...]).map { ($0.column, $1) })
   }
 
   @inline(never) private mutating func checkLedgerColumns(_ kind: FlowOperation.Kind, _ fields: Fields) {
-    guard strays.allSatisfy(\.column.isControl), !fields[firstLedgerSlot...].allSatisfy(\.isEmpty) else { return }
-    strays += ledgerRow(fields).strays(besides: kind.ledgerColumns + strays.map(\.column), op: kind.letter)
+    guard hasTrailColumn || strays.allSatisfy(\.column.isControl), !fields[firstLedgerSlot...].allSatisfy(\.isEmpty)
+    else { return }
+    strays += ledgerRow(fields).strays(besides: kind.ledgerColumns + strays.map(\.column), op: kind.word)
   }
 
   private mutating func ledgerOperation(
@@ -293,134 +323,5 @@ extension FlowParser {
     header.columns.contains(column)
       ? invalid(column, fields, expected: expected)
       : FlowFileError(line: rows.line, column: column.rawValue, .absentColumn)
-  }
-}
-
-// MARK: - Values
-
-extension FlowParser {
-  /// - Returns: nil for an empty field, and for the letter of a definition.
-  @inline(__always) private func kind(_ field: Field) throws(FlowFileError) -> FlowOperation.Kind? {
-    if field.count == 1, let kind = FlowOperation.Kind(rawValue: rows.bytes[field.lowerBound]) { return kind }
-    return try spelledKind(field)
-  }
-
-  @inline(never) private func spelledKind(_ field: Field) throws(FlowFileError) -> FlowOperation.Kind? {
-    let trimmed = rows.trimmed(field)
-    if trimmed.isEmpty, rows.isBlankRow { return nil }
-    if trimmed.count == 1 {
-      let letter = rows.bytes[trimmed.lowerBound] & 0xdf
-      if letter == Self.unitsLetter { return nil }
-      if let kind = FlowOperation.Kind(rawValue: letter) { return kind }
-    }
-    let letters = FlowOperation.Kind.allCases.map { "\($0.letter)" }.joined(separator: ", ")
-    throw rows.error(FlowColumn.op.rawValue, trimmed, .invalid(expected: "one of \(letters)"))
-  }
-
-  @inline(__always) private func side(_ fields: Fields) throws(FlowFileError) -> Side {
-    let field = fields[FlowColumn.side.index]
-    if field.count == 1 {
-      if rows.bytes[field.lowerBound] == UInt8(ascii: "B") { return .buy }
-      if rows.bytes[field.lowerBound] == UInt8(ascii: "S") { return .sell }
-    }
-    return try spelledSide(fields)
-  }
-
-  @inline(never) private func spelledSide(_ fields: Fields) throws(FlowFileError) -> Side {
-    switch rows.word(fields[FlowColumn.side.index]) {
-    case "b", "buy", "bid": return .buy
-    case "s", "sell", "ask", "offer": return .sell
-    default: throw invalid(.side, fields, expected: "B or S")
-    }
-  }
-
-  @inline(__always) private mutating func id(_ fields: Fields) throws(FlowFileError) -> UInt64 {
-    UInt64(try integer(fields, .id, from: 0))
-  }
-
-  @inline(__always) private mutating func integer(
-    _ fields: Fields, _ column: FlowColumn, from minimum: Int64
-  ) throws(FlowFileError) -> Int64 {
-    if let value = FlowNumbers.digits(rows.bytes, fields[column.index]) { return value }
-    let value = try numbers.count(fields[column.index], in: rows, column: column.rawValue, expected: Self.integers)
-    guard value >= minimum else { throw invalid(column, fields, expected: Self.integers) }
-    return value
-  }
-
-  private static let integers = "an integer from 0 to \(FlowFile.integerMax)"
-
-  private mutating func integerOrZero(_ fields: Fields, _ column: FlowColumn) throws(FlowFileError) -> Int64 {
-    isMissing(fields, column) ? 0 : try integer(fields, column, from: -FlowFile.integerMax)
-  }
-
-  /// A price in ticks, or a quantity in lots. The engine rejects those below 1.
-  @inline(__always) private mutating func amount(
-    _ fields: Fields, _ column: FlowColumn
-  ) throws(FlowFileError) -> Int64 {
-    let field = fields[column.index]
-    let increment = units.increment(of: column)
-    if let increment {
-      if let value = numbers.decimal(rows.bytes, field, of: increment) { return value }
-    } else if let value = FlowNumbers.digits(rows.bytes, field) {
-      return value
-    }
-    return try numbers.count(
-      field, in: rows, column: column.rawValue, of: increment, isAmount: true, expected: Self.range(increment))
-  }
-
-  private mutating func amountOrZero(_ fields: Fields, _ column: FlowColumn) throws(FlowFileError) -> Int64 {
-    isMissing(fields, column) ? 0 : try amount(fields, column)
-  }
-
-  private static func range(_ increment: Increment?) -> String {
-    guard let increment else { return "an integer from 1 to \(FlowFile.integerMax)" }
-    return "a number from \(increment.decimal(Int64(1))) to \(increment.decimal(FlowFile.integerMax))"
-  }
-
-  /// - Returns: nil for what the operation stands for.
-  private func timeInForce(_ fields: Fields, _ kind: FlowOperation.Kind) throws(FlowFileError) -> TimeInForce? {
-    if isMissing(fields, .timeInForce) { return nil }
-    let word = rows.word(fields[FlowColumn.timeInForce.index])
-    guard let found = TimeInForce.allCases.first(where: { $0.word == word }) else {
-      throw invalid(.timeInForce, fields, expected: "one of GTC, IOC, FOK, GTD")
-    }
-    let own = kind.timeInForce(isStop: false)
-    guard !kind.isOrder || kind.choosesTimeInForce || found == own else {
-      throw conflict(
-        .timeInForce, fields,
-        "contradicts op \(kind.letter), which is \(own.fileName); use op L, or leave this field empty")
-    }
-    return found
-  }
-
-  private func selfTradePrevention(_ fields: Fields) throws(FlowFileError) -> SelfTradePrevention {
-    if isMissing(fields, .selfTradePrevention) { return .none }
-    let word = rows.word(fields[FlowColumn.selfTradePrevention.index])
-    let names = SelfTradePrevention.allCases
-    guard let found = names.first(where: { $0.fileName == word }) else {
-      let list = names.map(\.fileName).joined(separator: ", ")
-      throw invalid(.selfTradePrevention, fields, expected: "one of \(list)")
-    }
-    return found
-  }
-
-  private func postOnly(_ fields: Fields) throws(FlowFileError) -> Bool {
-    if isMissing(fields, .postOnly) { return false }
-    if let flag = rows.flag(fields[FlowColumn.postOnly.index]) { return flag }
-    throw invalid(.postOnly, fields, expected: "0, 1, false or true")
-  }
-
-  /// Whether a field is empty, or holds what some tools write for nothing.
-  @inline(__always) private func isMissing(_ fields: Fields, _ column: FlowColumn) -> Bool {
-    let field = fields[column.index]
-    return field.isEmpty || !(48..<58).contains(rows.bytes[field.lowerBound]) && rows.isMissing(field)
-  }
-
-  private func invalid(_ column: FlowColumn, _ fields: Fields, expected: String) -> FlowFileError {
-    rows.error(column.rawValue, fields[column.index], .invalid(expected: expected))
-  }
-
-  private func conflict(_ column: FlowColumn, _ fields: Fields, _ explanation: String) -> FlowFileError {
-    rows.error(column.rawValue, fields[column.index], .conflict(explanation))
   }
 }

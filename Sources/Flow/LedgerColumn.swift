@@ -1,6 +1,6 @@
 import OrderBook
 
-/// The columns of rows about money and terms, by header name.
+/// The columns of rows about money, terms and trailing, by header name.
 ///
 /// Exports of orders have columns such as `amount` and `status`, too. So a file without such rows skips them.
 enum LedgerColumn: String, CaseIterable {
@@ -27,6 +27,8 @@ enum LedgerColumn: String, CaseIterable {
   case fillBidUp = "fill_bid_up"
   case fillAskDown = "fill_ask_down"
   case fillAskUp = "fill_ask_up"
+  /// A file skips it unless it has a row `TP` or `TS`.
+  case trail = "trail_bps"
 
   /// The word that removes a term. Some tools write `none` for an empty field.
   static let off = "off"
@@ -40,9 +42,14 @@ enum LedgerColumn: String, CaseIterable {
   /// A file skips such a column unless it has a row `N` or `G`.
   var isControl: Bool {
     switch self {
-    case .asset, .amount, .toAccount, .status, .base, .quote, .makerFee, .takerFee, .minNotional, .feeRounding: false
+    case .asset, .amount, .toAccount, .status, .base, .quote, .makerFee, .takerFee, .minNotional, .feeRounding, .trail:
+      false
     default: true
     }
+  }
+
+  fileprivate var group: FlowColumns {
+    isControl ? .controls : self == .feeRounding ? .feeRounding : self == .trail ? .trail : .ledger
   }
 
   var bound: PriceBound? { Self.ofBounds.firstIndex(of: self).map { PriceBound.allCases[$0] } }
@@ -51,9 +58,7 @@ enum LedgerColumn: String, CaseIterable {
 extension FlowColumns {
   /// The columns to write. A band is written as its bounds.
   var ledgerColumns: [LedgerColumn] {
-    LedgerColumn.allCases.filter {
-      $0 != .priceBand && contains($0.isControl ? .controls : $0 == .feeRounding ? .feeRounding : .ledger)
-    }
+    LedgerColumn.allCases.filter { $0 != .priceBand && contains($0.group) }
   }
 }
 
@@ -66,8 +71,9 @@ extension FlowOperation.Kind {
     case .gridChange: [.priceStep, .quantityStep, .priceBand] + LedgerColumn.ofBounds
     case .accountChange: [.frozen, .makerFee, .takerFee, .maxOpenOrders]
     case .quoteOrder: [.amount]
+    case .takeProfit, .trailingStop: [.trail]
     case .limit, .market, .immediateOrCancel, .fillOrKill, .cancel, .replace, .amend, .partialCancel, .cancelAll,
-      .cancelAfter:
+      .cancelAfter, .oco, .oto, .otoco:
       []
     }
   }

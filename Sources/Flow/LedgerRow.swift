@@ -15,7 +15,7 @@ struct LedgerRow {
   }
 
   /// The errors for values in columns other than these.
-  func strays(besides used: [LedgerColumn], op: Character) -> [(column: LedgerColumn, error: FlowFileError)] {
+  func strays(besides used: [LedgerColumn], op: String) -> [(column: LedgerColumn, error: FlowFileError)] {
     fields.filter { !used.contains($0.column) && !rows.isMissing($0.field) }.map {
       ($0.column, failure($0.column, .conflict("means nothing for op \(op); leave this field empty")))
     }
@@ -77,6 +77,17 @@ struct LedgerRow {
       throw failure(.amount, .conflict("is out of range: it must be 1 to 2^62 times tick times lot"))
     }
     return .quote(amount, value: value)
+  }
+
+  /// - Returns: 0 for a take-profit that does not trail.
+  func trailingBasisPoints(of kind: FlowOperation.Kind, _ numbers: inout FlowNumbers) throws(FlowFileError) -> Int64 {
+    if kind == .takeProfit, self[.trail] == nil { return 0 }
+    let range = Protection.trailingBasisPointsRange
+    let expected = "basis points from \(range.lowerBound) to \(range.upperBound), such as 150 for 1.5 %"
+    let count = try numbers.count(
+      try required(.trail, expected), in: rows, column: LedgerColumn.trail.rawValue, expected: expected)
+    guard count != 0 || kind == .takeProfit else { throw failure(.trail, .invalid(expected: expected)) }
+    return count
   }
 
   /// An id is text, even if it looks like a number: `007` and `7` are two transfers.

@@ -16,6 +16,8 @@ public struct RandomFlow: Sequence, Sendable {
     case basic
     /// Also stops, icebergs, post-only and good-till-date orders, from several accounts with self-trade prevention.
     case all
+    /// Also take-profits, trailing stops and order lists.
+    case protective
   }
 
   /// The shape of the flow. Shares are per thousand operations.
@@ -35,21 +37,23 @@ public struct RandomFlow: Sequence, Sendable {
     let replacePermille: UInt64 = 15
     /// The most orders that are open at once, including waiting stops.
     public var restingOrdersMax: Int
-    /// With `Mix.all`, the first of `accountCount` accounts; with `Mix.basic` operations name none.
+    /// The first of `accountCount` accounts; with `Mix.basic` operations name none.
     public var firstAccount: UInt64
 
     public static let midPriceTicksMin: Int64 = 16
     public static let accountCount: UInt64 = 4
 
     /// The defaults suit `BTC-USD` with a tick of 0.01 and a lot of 0.00000001.
+    /// - Parameter midPriceTicks: nil for 6,000,000. `Mix.protective` takes 20,000: the price moves by ticks, and would
+    ///   otherwise never move as far as a stop must trail.
     public init(
-      firstID: UInt64 = 1, midPriceTicks: Int64 = 6_000_000, quantityUnitLots: Int64 = 50_000,
+      firstID: UInt64 = 1, midPriceTicks: Int64? = nil, quantityUnitLots: Int64 = 50_000,
       cancelPermille: UInt64 = 450, restingOrdersMax: Int = 4_096, mix: Mix = .basic, firstAccount: UInt64 = 1
     ) {
       self.mix = mix
       self.firstAccount = firstAccount
       self.firstID = firstID
-      self.midPriceTicks = midPriceTicks
+      self.midPriceTicks = midPriceTicks ?? (mix == .protective ? 20_000 : 6_000_000)
       self.quantityUnitLots = quantityUnitLots
       self.cancelPermille = cancelPermille
       self.restingOrdersMax = restingOrdersMax
@@ -68,7 +72,7 @@ public struct RandomFlow: Sequence, Sendable {
     public var accounts: [AccountID] {
       switch mix {
       case .basic: []
-      case .all: (0..<Self.accountCount).map { AccountID(firstAccount + $0) }
+      case .all, .protective: (0..<Self.accountCount).map { AccountID(firstAccount + $0) }
       }
     }
   }

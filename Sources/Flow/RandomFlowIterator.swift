@@ -44,14 +44,15 @@ public struct RandomFlowIterator: IteratorProtocol {
     return operation
   }
 
-  private var isMixOfAll: Bool { configuration.mix == .all }
+  /// The protective mix includes `Mix.all`.
+  private var isMixOfAll: Bool { configuration.mix != .basic }
 
-  /// The basic mix draws no number for what it lacks.
+  /// A mix draws no number for what it lacks.
   private mutating func drawOperation() -> FlowOperation {
     if isMixOfAll, generator.chance(1, of: Self.cancelAllOneIn) {
       return FlowOperation(.cancelAll, id: 0, account: drawAccount())
     }
-    if drawsCancel(), let id = pickTarget() { return cancel(id) }
+    if drawsCancel(), let id = pickTarget() { return cancelOfOrderOrList(id) }
     return drawOther { $0.pickTarget() }
   }
 
@@ -63,6 +64,7 @@ public struct RandomFlowIterator: IteratorProtocol {
     let draw = generator.below(Swift.max(1, 1_000 - configuration.cancelPermille))
     var bound = configuration.replacePermille
     if draw < bound, let target = pickTarget(&self).flatMap(market.order(id:)) {
+      if !target.protection.isNone { return reduction(of: target) }
       return isMixOfAll && generator.chance(1, of: Self.amendOneIn) ? amendment(of: target) : replacement(of: target)
     }
     bound += configuration.marketPermille
@@ -71,6 +73,7 @@ public struct RandomFlowIterator: IteratorProtocol {
     if draw < bound { return taker(.immediateOrCancel) }
     bound += configuration.fillOrKillPermille
     if draw < bound { return taker(.fillOrKill) }
+    if configuration.mix == .protective, let operation = drawProtective() { return operation }
     return isMixOfAll ? limitOrStop() : limit()
   }
 

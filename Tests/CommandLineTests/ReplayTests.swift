@@ -31,7 +31,7 @@ struct ReplayTests {
     }
     return Result(
       trades: body(trades), events: body(events), book: body(replay.bookCSV()),
-      stops: body(replay.stopsCSV(operations)), counts: replay.counts, restingOrders: replay.restingOrders,
+      stops: body(replay.stopsCSV()), counts: replay.counts, restingOrders: replay.restingOrders,
       waitingStops: replay.waitingStops)
   }
 

@@ -200,7 +200,7 @@ struct FlowColumnTests {
   }
 
   static func arbitrary(_ generator: inout SeededGenerator, line: Int) -> FlowOperation {
-    let kinds = FlowOperation.Kind.allCases.filter { !$0.hasTerms && $0 != .cancelAfter }
+    let kinds = FlowOperation.Kind.allCases.filter { !$0.hasTerms && $0 != .cancelAfter && !$0.isProtective }
     func integer(_ generator: inout SeededGenerator) -> Int64 {
       if generator.chance(1, of: 3) { return 0 }
       let magnitude = Int64(generator.below(1 << 62) >> generator.below(62))

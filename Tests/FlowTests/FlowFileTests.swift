@@ -96,9 +96,9 @@ struct FlowFileErrorTests {
   @Test(
     "each malformed field names line, column and value",
     arguments: [
-      ("Z,1,B,1,1", "op", "Z", "one of L, M, I, F, C, R, A, P, X, K, Q, D, W, Y, U, N, G"),
-      ("LL,1,B,1,1", "op", "LL", "one of L, M, I, F, C, R, A, P, X, K, Q, D, W, Y, U, N, G"),
-      (",1,B,1,1", "op", "", "one of L, M, I, F, C, R, A, P, X, K, Q, D, W, Y, U, N, G"),
+      ("Z,1,B,1,1", "op", "Z", "one of L, M, I, F, C, R, A, P, X, K, Q, D, W, Y, U, N, G, TP, TS, OCO, OTO, OTOCO"),
+      ("LL,1,B,1,1", "op", "LL", "one of L, M, I, F, C, R, A, P, X, K, Q, D, W, Y, U, N, G, TP, TS, OCO, OTO, OTOCO"),
+      (",1,B,1,1", "op", "", "one of L, M, I, F, C, R, A, P, X, K, Q, D, W, Y, U, N, G, TP, TS, OCO, OTO, OTOCO"),
       ("L,x,B,1,1", "id", "x", "an integer from 0 to 4611686018427387904"),
       ("L,-1,B,1,1", "id", "-1", "an integer from 0 to 4611686018427387904"),
       ("C,,,,", "id", "", "an integer from 0 to 4611686018427387904"),
@@ -161,7 +161,7 @@ struct FlowFileErrorTests {
 @Suite("Flow file: properties")
 struct FlowFilePropertyTests {
   private static func arbitrary(_ generator: inout SeededGenerator, line: Int) -> FlowOperation {
-    let kinds = FlowOperation.Kind.allCases.filter { !$0.hasTerms && $0 != .cancelAfter }
+    let kinds = FlowOperation.Kind.allCases.filter { !$0.hasTerms && $0 != .cancelAfter && !$0.isProtective }
     func integer(_ generator: inout SeededGenerator) -> Int64 {
       let magnitude = Int64(generator.below(1 << 62) >> generator.below(62))
       return generator.chance(1, of: 4) ? -magnitude : magnitude

@@ -154,9 +154,9 @@ struct RandomFlowTests {
   func identifiers(mix: RandomFlow.Mix) {
     var next: UInt64 = 1 << 40
     let flow = RandomFlow(seed: 5, configuration: RandomFlow.Configuration(firstID: next, mix: mix))
-    for operation in flow.prefix(50_000) {
+    for operation in flow.prefix(mix == .protective ? 10_000 : 50_000).flatMap({ $0.orders + [$0] }) {
       if !operation.kind.usesID { continue }
-      if !operation.kind.isOrder {
+      if !operation.kind.isOrder, !operation.kind.isList {
         #expect(operation.id >= 1 << 40 && operation.id < next)
       } else {
         #expect(operation.id == next)
@@ -171,7 +171,8 @@ struct RandomFlowTests {
       midPriceTicks: RandomFlow.Configuration.midPriceTicksMin, mix: mix)
     configuration.quantityUnitLots = 1
     #expect(configuration.isValid)
-    for operation in RandomFlow(seed: 1, configuration: configuration).prefix(50_000) where operation.kind == .limit {
+    let operations = RandomFlow(seed: 1, configuration: configuration).prefix(mix == .protective ? 10_000 : 50_000)
+    for operation in operations.flatMap({ $0.orders + [$0] }) where operation.kind == .limit {
       #expect(operation.priceTicks > 0 && operation.quantityLots > 0)
       #expect(operation.stopPriceTicks >= 0)
     }

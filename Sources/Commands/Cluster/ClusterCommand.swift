@@ -57,7 +57,7 @@ extension ClusterCommand {
     @Option(help: "Nodes to run.") var nodes = 3
     @Option(help: "Duration of a random flow, in seconds.") var seconds: Int?
     @Option(help: "'random', or a CSV file of operations.") var flow = "random"
-    @Option(help: "Order types of the random flow: basic, or all (from four accounts).")
+    @Option(help: "Order types of the random flow: basic, all (from four accounts), or protective (also lists).")
     var mix: RandomFlow.Mix = .basic
     @Flag(help: "Run the random flow with money: deposits first, then fees, and an audit at the end.") var funded =
       false

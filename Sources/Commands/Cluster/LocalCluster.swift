@@ -108,7 +108,7 @@ package final class Acknowledged: Sendable {
   package var all: [Order] { orders.withLock { $0 } }
 
   package func add(_ operation: FlowOperation, _ acceptance: Acceptance) {
-    guard operation.kind.isOrder else { return }
-    orders.withLock { $0.append((acceptance.dot, operation.account ?? ClusterRun.account, operation.id)) }
+    let account = operation.account ?? ClusterRun.account
+    orders.withLock { $0 += operation.placedOrders(at: acceptance.dot).map { ($0.dot, account, $0.id) } }
   }
 }

@@ -13,7 +13,8 @@ struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
       FLOW is 'random' or a CSV file as 'rialto replay' reads it. A random flow looks like a market: a random-walk mid \
       price with bursts, sizes with a heavy tail, about 45 % cancels; the same --seed gives the same flow. With --mix \
       all it also has stops, icebergs, post-only and good-till-date orders of four accounts with self-trade \
-      prevention. With --funded it trades a funded instrument, and first deposits enough for its accounts.
+      prevention. --mix protective adds take-profits, trailing stops and order lists, and starts at a price of 20,000 \
+      ticks. With --funded it trades a funded instrument, and first deposits enough for its accounts.
 
       A file's numbers are ticks and lots of the instrument; with --tick and --lot, or a first row that says them, \
       they are decimals. Partial cancels and reused ids are resolved first, as if the flow were applied in order. For \
@@ -29,7 +30,8 @@ struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
       Operations go to the given nodes in turn. Without --rate, as fast as answers come, with up to 1,000 unanswered \
       at each node. An operation that a node could not take is retried; a client order id takes effect once. A failing \
       node is reported and retried with backoff. The flow ends after ten seconds without any node. With --pace tables \
-      it runs at the highest rate that the history tables of the given nodes can follow.
+      it runs at the highest rate that the history tables of the given nodes can follow. A list goes to one node \
+      with all its orders, and is one operation for --count and --rate.
 
       Rejections are counted by reason. A random flow has some, as any market does: a cancel arrives after the trade, \
       or a short-lived order too late. Those are not failures.
@@ -57,12 +59,12 @@ struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
   @Option(help: "Stop after this many operations.") var count: Int?
   @Flag(help: "Wait for each answer and pass its stamp on, so that the flow's order is the total order.")
   var causal = false
-  @Option(help: "Which orders a random flow has: basic or all.") var mix: RandomFlow.Mix = .basic
+  @Option(help: "Which orders a random flow has: basic, all or protective.") var mix: RandomFlow.Mix = .basic
   @Flag(help: "Run the random flow with money: deposits first, then fees of 0.1 % and 0.2 %.") var funded = false
   @Option(
     name: .customLong("account"),
     help: ArgumentHelp(
-      "Account in whose name the orders are placed; the first of four with --mix all. (default: 1)",
+      "Account in whose name the orders are placed; the first of four, unless --mix is basic. (default: 1)",
       valueName: "account"))
   var givenAccount: UInt64?
   @Option(
@@ -95,7 +97,7 @@ struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
     try pace.check(rate: rate, isCausal: causal)
     if !configuration.isValid {
       let least = RandomFlow.Configuration.midPriceTicksMin
-      throw ValidationError("--mid must be \(least) to 2^60, --first-id at most 2^61, and so --account with --mix all.")
+      throw ValidationError("--mid must be \(least) to 2^60, --first-id at most 2^61, and so --account with --mix.")
     }
     if isRandom { try flowFile.checkUnused() }
     if mix != .basic, !isRandom { throw ValidationError("--mix is for a random flow; a file brings its own orders.") }
@@ -129,7 +131,7 @@ struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
 
   private var configuration: RandomFlow.Configuration {
     var configuration = RandomFlow.Configuration(firstID: firstID ?? 1, mix: mix)
-    if mix == .all { configuration.firstAccount = account }
+    if mix != .basic { configuration.firstAccount = account }
     if let mid { configuration.midPriceTicks = mid }
     return configuration
   }

@@ -72,7 +72,7 @@ struct FlowFileOptions: ParsableArguments {
         content.operations, reusesIDs: reuseIds, account: account, run: run, units: content.units,
         checkMemory: memory.check)
     }
-    let count = content.operations.count
+    let count = content.operations.reduce(0) { $0 + $1.rowCount }
     try AvailableMemory.require(
       count * Self.sendingBytes, "\(path == "-" ? "stdin" : path) has \(count.counted("row"))")
     return content

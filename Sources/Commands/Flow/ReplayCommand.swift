@@ -15,7 +15,11 @@ struct ReplayCommand: ParsableCommand, ReviewsOptions {
         M  market order (price ignored)
         I  limit order, immediate or cancel
         F  limit order, fill or kill
-        C  cancel order id
+        TP take-profit: waits until a trade reaches 'stop', from below for a sell
+        TS trailing stop, at the distance 'trail_bps'. Without a price, TP and TS
+           enter as market orders
+        OCO, OTO, OTOCO  a list with this id; its 2 or 3 orders are the next rows
+        C  cancel order id; of a list, or an order in one, the whole list
         R  replace order id: this price and open quantity, last in its queue
         A  amend order id: this price, this total quantity (with what has
            traded), or both; an empty field stays as it is. With less quantity
@@ -45,13 +49,15 @@ struct ReplayCommand: ParsableCommand, ReviewsOptions {
       Further columns, where a file needs them; an empty field means the default:
         account    whose order it is (1); ids of two accounts are two ids, and
                    a cancel, replace or amend must name the order's account
-        tif        GTC, IOC, FOK or GTD, for L and M
+        tif        GTC, IOC, FOK or GTD, for L, M, TP and TS
         expire     with GTD: the order expires before the row that comes so many
                    rows later (on a cluster: after so many milliseconds)
         display    iceberg: how much of the quantity the book shows; at least
                    a thousandth of it
         stop       trigger price: L becomes a stop-limit order, M a stop order,
                    which waits until a trade reaches the price
+        trail_bps  for TS and TP: the distance in basis points, 10 to 2000; 'stop'
+                   is then optional, and says when tracking begins
         stp        self-trade prevention: none, cancel_newest, cancel_oldest,
                    cancel_both or decrement
         post_only  1: rejected if it would trade at once
@@ -62,6 +68,13 @@ struct ReplayCommand: ParsableCommand, ReviewsOptions {
         L,1,B,99,20,5,
         M,2,S,,4,,99
         L,3,S,99,8,,
+
+      A bracket buys at 100, and then sells at 110 or 1.5 % below the highest trade:
+        op,id,side,price,qty,stop,trail_bps
+        OTOCO,1,,,,,
+        L,2,B,100,5,,
+        TP,3,S,,5,110,
+        TS,4,S,,5,,150
 
       A row T with the columns base and quote defines a funded instrument. The result then has balances and an audit:
         op,id,side,price,qty,account,asset,amount,base,quote,taker_fee
@@ -130,6 +143,10 @@ struct ReplayCommand: ParsableCommand, ReviewsOptions {
     if oldRules, let row = operations.first(where: \.setsControls) {
       throw CommandError("line \(row.line) sets terms that version 0.3.0 lacks", advice: "leave --old-rules out")
     }
+    if oldRules, let row = operations.first(where: \.kind.isProtective) {
+      throw CommandError(
+        "line \(row.line) has op \(row.kind.word), which version 0.3.0 lacks", advice: "leave --old-rules out")
+    }
     let memory = try ReplayMemory(operations, file: file, reusesIDs: flowFile.reuseIds)
     let files = try outputs.opened()
     var replay = Replay(reusesIDs: flowFile.reuseIds, units: content.units)
@@ -144,7 +161,7 @@ struct ReplayCommand: ParsableCommand, ReviewsOptions {
     let duration = ContinuousClock.now - start
     let bookHash = replay.bookHash()
     try files.book?.write(replay.bookCSV())
-    try files.stops?.write(replay.stopsCSV(operations))
+    try files.stops?.write(replay.stopsCSV())
     try files.commit()
     for note in replay.rejections.notes(reusesIDs: flowFile.reuseIds) {
       Output.note("\(file == "-" ? "stdin" : file):\(note)")

@@ -21,6 +21,9 @@ struct ReplayMemory {
   private let name: String
   private let room: AvailableMemory
   private var idBytes = 0
+  private var rows = 0
+  private var lowest = Int64.max
+  private var highest: Int64 = 0
   /// Upper bounds, from the prices and icebergs of the whole file.
   private var levelsMax = 0
   private var refreshesMax = (each: 0, all: 0)
@@ -33,22 +36,28 @@ struct ReplayMemory {
   ) throws {
     name = file == "-" ? "stdin" : file
     self.room = room
-    var (lowest, highest) = (Int64.max, Int64(0))
+    // With lists, the replay keeps a copy of all rows in the order of their entries.
+    let hasLists = operations.contains(where: \.kind.isList)
     for operation in operations {
-      if keepsCopy { idBytes += MemoryLayout<FlowOperation>.stride * (operation.columns.isEmpty ? 1 : 3) }
-      if operation.priceTicks > 0 {
-        (lowest, highest) = (min(lowest, operation.priceTicks), max(highest, operation.priceTicks))
-      }
-      if operation.kind.isTransfer { idBytes += Self.transferBytes }
-      guard operation.kind.isOrder else { continue }
-      idBytes += Self.orderBytes + (reusesIDs || operation.lifetimeMilliseconds != 0 ? Self.lookupBytes : 0)
-      if operation.stopPriceTicks != 0 { levelsMax += 1 }
-      guard operation.displayLots > 0, operation.quantityLots > 0 else { continue }
-      let refreshes = min(Int(operation.quantityLots / operation.displayLots), Int(Limits.icebergSlicesMax))
-      refreshesMax = (max(refreshesMax.each, refreshes), refreshesMax.all + refreshes)
+      if hasLists { idBytes += operation.rowCount * MemoryLayout<FlowOperation>.stride }
+      add(operation, reusesIDs: reusesIDs, keepsCopy: keepsCopy)
+      for order in operation.orders { add(order, reusesIDs: reusesIDs, keepsCopy: keepsCopy) }
     }
-    if highest > 0 { levelsMax += 2 * min(operations.count, Int(highest - lowest) + 1) }
+    if highest > 0 { levelsMax += 2 * min(rows, Int(highest - lowest) + 1) }
     guard idBytes <= room.bytes else { throw room.refusal("\(name) needs \(idBytes.byteText) for its orders") }
+  }
+
+  private mutating func add(_ row: FlowOperation, reusesIDs: Bool, keepsCopy: Bool) {
+    rows += 1
+    if keepsCopy { idBytes += MemoryLayout<FlowOperation>.stride * (row.columns.isEmpty ? 1 : 3) }
+    if row.priceTicks > 0 { (lowest, highest) = (min(lowest, row.priceTicks), max(highest, row.priceTicks)) }
+    if row.kind.isTransfer { idBytes += Self.transferBytes }
+    guard row.kind.isOrder || row.kind.isList else { return }
+    idBytes += Self.orderBytes + (reusesIDs || row.lifetimeMilliseconds != 0 ? Self.lookupBytes : 0)
+    if row.stopPriceTicks != 0 || row.trailingBasisPoints != 0 { levelsMax += 1 }
+    guard row.displayLots > 0, row.quantityLots > 0 else { return }
+    let refreshes = min(Int(row.quantityLots / row.displayLots), Int(Limits.icebergSlicesMax))
+    refreshesMax = (max(refreshesMax.each, refreshes), refreshesMax.all + refreshes)
   }
 
   /// - Parameter line: of the next operation.

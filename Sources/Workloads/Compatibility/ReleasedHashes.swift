@@ -12,7 +12,7 @@ extension Replay {
     _ operations: ContiguousArray<FlowOperation>, reusesIDs: Bool, units: FlowUnits, checkMemory: MemoryCheck?
   ) throws -> Bool {
     guard let funding = units.funding else { return false }
-    if operations.contains(where: \.setsControls) { return true }
+    if operations.contains(where: { $0.setsControls || $0.kind.isProtective }) { return true }
     let hasTerms = funding != Funding(base: funding.base, quote: funding.quote)
     guard hasTerms || operations.contains(where: { $0.kind == .change || $0.stopPriceTicks != 0 }) else { return false }
     func results(_ part: ContiguousArray<FlowOperation>, adopts: Bool) throws -> (ReplayCounts, Hash256, [Balance]) {

@@ -85,10 +85,11 @@ extension FlowDriver {
       return .unknown(error)
     }
     do throws(ClientError) {
-      let asked = command(pending, targetStamp: state.last)
-      let command = state.orders?.naming(asked, pending.operation, settings.account) ?? asked
-      let outcomes = try await client.submit([command], after: state.last)
-      return outcomes.first ?? .unknown(.protocolViolation("a submission was not answered"))
+      let commands = (listCommands(pending) ?? [command(pending, targetStamp: state.last)]).map {
+        state.orders?.naming($0, pending.operation, settings.account) ?? $0
+      }
+      let outcomes = try await client.submit(commands, after: state.last)
+      return outcomes.last ?? .unknown(.protocolViolation("a submission was not answered"))
     } catch {
       return .unknown(error)
     }

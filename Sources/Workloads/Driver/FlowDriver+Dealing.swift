@@ -171,14 +171,37 @@ extension FlowDriver {
     return start + Int64(number / rate) * 1_000_000 + Int64(number % rate) * 1_000_000 / Int64(rate)
   }
 
+  private func commands(of batch: [FlowPending]) -> [EngineCommand] {
+    var commands: [EngineCommand] = []
+    commands.reserveCapacity(batch.count)
+    for index in batch.indices {
+      if batch[index].operation.kind.isList {
+        commands += listCommands(batch[index]) ?? []
+      } else {
+        commands.append(command(batch[index], targetStamp: batch[index].targetStamp))
+      }
+    }
+    return commands
+  }
+
+  /// The outcome of each operation's last command.
+  private static func outcomes(of batch: [FlowPending], among all: [Outcome]) -> [Outcome] {
+    var end = 0
+    return batch.map {
+      end += $0.operation.rowCount
+      return all[end - 1]
+    }
+  }
+
   private func send(_ batch: [FlowPending], on lane: FlowLane) {
     let client = lane.begin(batch.count)
     let threshold = outstandingPerLaneMax * 3 / 4
-    let commands = batch.indices.map { command(batch[$0], targetStamp: batch[$0].targetStamp) }
-    let answers = BatchAnswers(count: batch.count)
+    let commands = commands(of: batch)
+    let answers = BatchAnswers(count: commands.count)
     let isSample = pacer != nil && lane.beginSample(everyMicroseconds: Self.sampleMicroseconds * Int64(groups.count))
     client.submit(commands) { [self] position, outcome in
-      guard let outcomes = answers.add(outcome, at: position) else { return }
+      guard let all = answers.add(outcome, at: position) else { return }
+      let outcomes = all.count == batch.count ? all : Self.outcomes(of: batch, among: all)
       if isSample { Task { await lane.endSample(outcomes[0], since: batch[0].dueMicroseconds, at: client) } }
       if let onAccepted = settings.onAccepted {
         for case (let pending, .accepted(let entry)) in zip(batch, outcomes) { onAccepted(pending.operation, entry) }

@@ -193,6 +193,15 @@ package final class FlowDriver: Sendable {
     return groups.contains { $0.lanes.allSatisfy { lanes[$0].isGivenUp(failingSince: limit) } }
   }
 
+  /// The commands of a list go to one node in one frame. The last one's outcome is that of the operation.
+  /// - Returns: nil if the operation is no list.
+  func listCommands(_ pending: FlowPending) -> [EngineCommand]? {
+    pending.operation.list(
+      instrument: settings.instrument, account: settings.account, clientTimeMilliseconds: pending.clientTimeMilliseconds
+    )?.commands
+  }
+
+  /// - Precondition: the operation is no list.
   func command(_ pending: FlowPending, targetStamp: Stamp) -> EngineCommand {
     pending.operation.command(
       instrument: settings.instrument, account: settings.account, targetStamp: targetStamp,

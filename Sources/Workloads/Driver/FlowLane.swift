@@ -208,10 +208,10 @@ final class FlowLane: Sendable {
 extension FlowLane.State {
   fileprivate mutating func accept(_ pending: FlowPending, as entry: Acceptance, by sender: RialtoClient, waited: Int64)
   {
-    counts.accept(entry.dot, microseconds: UInt64(max(0, waited)))
+    counts.accept(entry.dot, rows: pending.operation.rowCount, microseconds: UInt64(max(0, waited)))
     if pending.operation.kind.isCancel { counts.cancels += 1 }
     if pending.operation.kind.isAmend { counts.amends += 1 }
-    if pending.isUncertain { counts.perhapsTwice += 1 }
+    if pending.isUncertain { counts.perhapsTwice += pending.operation.rowCount }
     guard client === sender else { return }
     if backoff != nil { backoff = nil }
     newest = max(newest, entry.stamp)

@@ -12,9 +12,11 @@ struct FlowOrders {
   private var entries: [Name: Dot] = [:]
 
   mutating func add(_ operation: FlowOperation, _ entry: Dot, _ account: AccountID) {
-    guard operation.kind.isOrder else { return }
-    let name = Name(account: operation.account ?? account, id: operation.id)
-    entries[name] = entries[name] == nil ? entry : Dot.none
+    let list = operation.kind.isList ? [(id: operation.id, dot: entry)] : []
+    for (id, dot) in operation.placedOrders(at: entry) + list {
+      let name = Name(account: operation.account ?? account, id: id)
+      entries[name] = entries[name] == nil ? dot : Dot.none
+    }
   }
 
   /// The same command, naming an order of the flow by its entry: if the book has rejected it, nothing else is found.

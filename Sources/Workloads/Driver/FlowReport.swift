@@ -30,13 +30,13 @@ package struct FlowRejections: Sendable {
 
 /// The outcomes of the operations that a driver sent to one node, or to all.
 package struct FlowCounts: Sendable {
-  /// Durable on the node's disk, whatever the book makes of it.
+  /// Durable on the node's disk, whatever the book makes of it. A list counts with all its rows, as in `rejections`.
   package var accepted = 0
   /// Among those accepted.
   package var cancels = 0
   package var amends = 0
   package var rejections = FlowRejections()
-  /// Accepted operations that had been sent before without an answer: the book may have them twice.
+  /// Accepted rows that had been sent before without an answer: the book may have them twice.
   package var perhapsTwice = 0
   /// Had no effect, and were not retried.
   package var refused = 0
@@ -58,8 +58,8 @@ package struct FlowCounts: Sendable {
     if firstRefusal == nil { firstRefusal = refusal }
   }
 
-  package mutating func accept(_ dot: Dot, microseconds: UInt64) {
-    accepted += 1
+  package mutating func accept(_ dot: Dot, rows: Int = 1, microseconds: UInt64) {
+    accepted += rows
     latency.record(microseconds)
     acknowledge(dot)
   }
@@ -128,9 +128,11 @@ package struct FlowReport: Sendable {
 
   package var isGood: Bool { total.refused == 0 && total.unknown == 0 && unsent == 0 && !isCutShort }
 
-  /// Rejections that any market with several entry points has: a change overtakes its order or comes after the trade, a
-  /// short life is over on the way, a price has moved.
-  private static let usualReasons: [RejectCause] = [.notOpen, .unknownOrder, .invalidExpiry, .wouldTrade]
+  /// Rejections that any market with several entry points has: a change overtakes its order or another change, or
+  /// comes after the trade; a short life is over on the way; a price has moved.
+  private static let usualReasons: [RejectCause] = [
+    .notOpen, .unknownOrder, .invalidExpiry, .wouldTrade, .legPrices, .onlyReducible,
+  ]
 
   /// Operations that the book was to do and has not done.
   ///

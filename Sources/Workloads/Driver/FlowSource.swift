@@ -59,7 +59,8 @@ package struct FlowSource: @unchecked Sendable, IteratorProtocol {
     if case .random(let flow) = kind, flow.configuration.mix == .basic { return columns }
     var probe = self
     probe.opening = []
-    let most = isRandom ? FlowColumns.all : [.all, .ledger, .feeRounding, .controls]
+    var most: FlowColumns = [.all, .ledger, .feeRounding, .controls, .trail]
+    if case .random(let flow) = kind { most = flow.configuration.mix == .all ? .all : [.all, .trail] }
     var seen = 0
     while seen < count, !columns.isSuperset(of: most), let operation = probe.next() {
       columns.formUnion(operation.columns)
@@ -86,6 +87,8 @@ package struct FlowSource: @unchecked Sendable, IteratorProtocol {
       let operation = operations[place]
       if operation.kind.isOrder {
         placed[operation.account ?? account, default: []].insert(operation.id)
+      } else if operation.kind.isList {
+        placed[operation.account ?? account, default: []].formUnion(operation.orders.map(\.id) + [operation.id])
       } else if operation.kind == .cancel, placed[operation.account ?? account]?.contains(operation.id) != true {
         strangers.insert(place)
       }

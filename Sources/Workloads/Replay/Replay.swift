@@ -4,67 +4,6 @@ import OrderBook
 import Primitives
 import RialtoClient
 
-/// How often something happened, by its reason.
-package struct ReasonCounts<Reason: OpenEnum>: Equatable {
-  /// By raw value: a newer node may give any.
-  private var counts = [Int](repeating: 0, count: 256)
-
-  package init() {}
-
-  package subscript(_ reason: Reason) -> Int { counts[Int(reason.rawValue)] }
-  package mutating func add(_ reason: Reason) { counts[Int(reason.rawValue)] += 1 }
-  package mutating func merge(_ other: Self) { for place in counts.indices { counts[place] += other.counts[place] } }
-  package var total: Int { counts.reduce(0, +) }
-
-  /// The reasons that there were, the most frequent first.
-  private var found: [(reason: Reason, count: Int)] {
-    let reasons = (UInt8.min...UInt8.max).map { Reason(rawValue: $0) }
-    return reasons.filter { self[$0] > 0 }.map { ($0, self[$0]) }.sorted { $0.count > $1.count }
-  }
-
-  /// `12: requested 9, market 3`; `0` if there are none.
-  package var text: String {
-    let list = found.map { "\($0.reason) \($0.count.grouped)" }.joined(separator: ", ")
-    return list.isEmpty ? "0" : "\(total.grouped): \(list)"
-  }
-
-  package var json: JSONLine {
-    var line = JSONLine()
-    for (reason, count) in found { line.add("\(reason)", count) }
-    return line
-  }
-}
-
-package struct ReplayCounts: Equatable {
-  package var trades = 0
-  package var tradedLots: UInt128 = 0
-  /// Orders that were taken, whatever became of them then.
-  package var accepted = 0
-  package var cancelled = ReasonCounts<CancelCause>()
-  package var expired = 0
-  package var triggered = 0
-  package var refreshed = 0
-  /// Lots that self-trade prevention took off orders without a trade.
-  package var reducedLots: UInt128 = 0
-  package var rejected = ReasonCounts<RejectCause>()
-
-  package mutating func add(_ event: EngineEvent) {
-    switch event {
-    case .accepted: accepted += 1
-    case .filled(let fill):
-      trades += 1
-      tradedLots += UInt128(fill.quantityLots)
-    case .cancelled(_, let reason, _): cancelled.add(reason)
-    case .expired: expired += 1
-    case .triggered: triggered += 1
-    case .refreshed: refreshed += 1
-    case .reduced(_, let lots, _): reducedLots += UInt128(lots)
-    case .rejected(_, let reason, _): rejected.add(reason)
-    case .waiting, .tracking, .held, .released, .rested, .amended, .instrumentDefined, .sized, .done: break
-    }
-  }
-}
-
 /// A flow, applied to one engine in the file's order.
 package struct Replay: ~Copyable {
   /// Throws if a book of so many orders may not fit into memory at this line of the file.
@@ -82,6 +21,9 @@ package struct Replay: ~Copyable {
   private var tape = EventTape()
   /// As of the event that was read last. The engine is up to a round ahead.
   private var market = ReplayRejections.Market()
+  /// The flow's rows in the order of their entries, in which a list follows its orders.
+  private var rows = ContiguousArray<FlowOperation>()
+  private var nextSequence = Self.firstSequence
   private var lines: [UInt8] = []
   private var eventEnds: [UInt64] = []
   private let reusesIDs: Bool
@@ -101,20 +43,20 @@ package struct Replay: ~Copyable {
     let id: UInt64
   }
 
-  /// One origin, whose first entry defines the instrument; operation n is entry n + 2.
+  /// One origin, whose first entry defines the instrument; `rows[n]` is entry n + 2.
   private static let origin = OriginIndex(0)
   private static let instrument = Dot(origin: origin, sequence: 1)
   private static let adoption = Dot(origin: OriginIndex(1), sequence: 1)
   private static let firstSequence: UInt64 = 2
   /// The account of operations that name none.
   private let account: AccountID
-  /// Stamps depend on the operation's number alone, so that the same file gives the same book hash anywhere.
+  /// Stamps depend on the row's number alone, so that the same file gives the same book hash anywhere.
   ///
-  /// The next operation has the next stamp: a file of any length lies within a few seconds, so that no client order id
-  /// is forgotten on the way. An operation is one millisecond of an order's lifetime nevertheless.
+  /// The next row has the next stamp: a file of any length lies within a few seconds, so that no client order id
+  /// is forgotten on the way. A row is one millisecond of an order's lifetime nevertheless.
   private static let start = Stamp(milliseconds: 1_000_000_000)
   /// The book counts a cancel-after in whole milliseconds. So in a flow that has one, stamps are a millisecond apart.
-  private var stampsPerOperation: UInt64 = 1
+  private var stampsPerRow: UInt64 = 1
   private let units: FlowUnits
   /// Operations between two looks at the tape, and two settlings of the undo log.
   private static let operationsPerRound = 4_096
@@ -171,23 +113,26 @@ package struct Replay: ~Copyable {
     engine.apply(.instrument(instrument), at: Self.instrument, stamp: Self.start, into: &tape)
     tape.removeAll()
     if operations.contains(where: { $0.kind == .cancelAfter }) {
-      stampsPerOperation = FlowOperation.stampsPerMillisecond
+      stampsPerRow = FlowOperation.stampsPerMillisecond
     }
-    if reusesIDs { nextName = firstName(operations) }
+    let hasLists = operations.contains(where: \.kind.isList)
+    rows = hasLists ? ContiguousArray(operations.lazy.flatMap { $0.orders + [$0] }) : operations
+    if reusesIDs { nextName = firstName() }
     var next = 0
     while next < operations.count {
       let first = next
       let end = min(next + Self.operationsPerRound, operations.count)
-      try checkMemory?(restingOrders + waitingStops + end - first, operations[first].line)
+      try checkMemory?(
+        restingOrders + waitingStops + operations[first..<end].reduce(0) { $0 + $1.rowCount }, operations[first].line)
       while next < end {
-        apply(operations[next], number: next)
+        apply(operations[next])
         if events != nil { eventEnds.append(tape.end) }
         next += 1
       }
-      read(operations)
+      readTape()
       lines.withUnsafeBytes { hasher.update($0) }
       try trades?(lines)
-      if let events { try events(eventLines(operations, first: first)) }
+      if let events { try events(eventLines(first: first)) }
       tape.removeAll()
       lines.removeAll(keepingCapacity: true)
       eventEnds.removeAll(keepingCapacity: true)
@@ -196,34 +141,56 @@ package struct Replay: ~Copyable {
   }
 
   /// Without a run's number the ids come from the flow, so that the same file gives the same book hash.
-  private func firstName(_ operations: ContiguousArray<FlowOperation>) -> UInt64 {
+  private func firstName() -> UInt64 {
     var ids = SpareIDs()
-    if let run { ids.add(run) } else { for operation in operations { ids.add(operation) } }
+    if let run { ids.add(run) } else { for row in rows { ids.add(row) } }
     return ids.start
   }
 
-  private mutating func apply(_ written: FlowOperation, number: Int) {
-    let sequence = UInt64(number) + Self.firstSequence
-    let stamp = Stamp(Self.start.value + sequence * stampsPerOperation)
+  private var nextStamp: Stamp { Stamp(Self.start.value + nextSequence * stampsPerRow) }
+
+  private func row(of entry: Dot) -> FlowOperation { rows[Int(entry.sequence - Self.firstSequence)] }
+
+  private mutating func apply(_ written: FlowOperation) {
+    if written.kind.isList { return applyList(written) }
+    let stamp = nextStamp
     let operation = reusesIDs || written.kind == .partialCancel ? resolve(written, at: stamp) : written
     resolved?.append(operation)
     // Everything before has been applied, so a target that is not known by then never was.
     let command = operation.command(
       instrument: Self.instrument, account: account, targetStamp: Stamp(stamp.value - 1),
       clientTimeMilliseconds: stamp.milliseconds, expiry: expiry(of: operation, at: stamp))
-    engine.apply(command, at: Dot(origin: Self.origin, sequence: sequence), stamp: stamp, into: &tape)
+    apply(command)
   }
 
-  /// Gives an order a name of its own if its id had another one that has ended, and a partial cancel its quantity.
+  @inline(never) private mutating func applyList(_ written: FlowOperation) {
+    let stamp = nextStamp
+    var operation = written
+    if reusesIDs {
+      let orders = written.orders.map { resolve($0, at: stamp) }
+      operation = FlowOperation(
+        list: written.kind, id: resolve(written, at: stamp).id, account: written.account, orders, line: written.line)
+    }
+    resolved?.append(operation)
+    let list = operation.list(instrument: Self.instrument, account: account, clientTimeMilliseconds: stamp.milliseconds)
+    for command in list?.commands ?? [] { apply(command) }
+  }
+
+  @inline(__always) private mutating func apply(_ command: EngineCommand) {
+    engine.apply(command, at: Dot(origin: Self.origin, sequence: nextSequence), stamp: nextStamp, into: &tape)
+    nextSequence += 1
+  }
+
+  /// Gives an order or list a name of its own if its id had another one that has ended, and a partial cancel its quantity.
   private mutating func resolve(_ operation: FlowOperation, at stamp: Stamp) -> FlowOperation {
     let account = operation.account ?? account
     let name = Name(account: account, id: operation.id)
     var id = otherNames[name] ?? operation.id
     var order: RestingOrder?
     let known = engine.order(account: account, clientOrderID: ClientOrderID(id))
-    if let known { order = engine.order(known, asOf: stamp) }
-    if stampsPerOperation > 1, let deadline = engine.deadline(of: account), deadline.stamp <= stamp { order = nil }
-    if reusesIDs, operation.kind.isOrder, order == nil, known != nil || run != nil {
+    if let known { order = engine.order(known, asOf: stamp) ?? openOrder(ofList: known, for: operation) }
+    if stampsPerRow > 1, let deadline = engine.deadline(of: account), deadline.stamp <= stamp { order = nil }
+    if reusesIDs, operation.kind.isOrder || operation.kind.isList, order == nil, known != nil || run != nil {
       id = nextName
       nextName += 1
       otherNames[name] = id
@@ -231,42 +198,51 @@ package struct Replay: ~Copyable {
     return operation.resolved(id: id, order: order)
   }
 
+  /// A list keeps its id while one of its orders is open. A partial cancel cannot name a list.
+  private func openOrder(ofList entry: Dot, for operation: FlowOperation) -> RestingOrder? {
+    guard operation.kind != .partialCancel, row(of: entry).kind.isList else { return nil }
+    return row(of: entry).placedOrders(at: entry).compactMap { engine.order($0.dot) }.first
+  }
+
   /// A row that comes again is the same order sent again: it keeps its first expiry.
   private mutating func expiry(of operation: FlowOperation, at stamp: Stamp) -> Stamp {
     guard operation.timeInForce == .goodTillDate, operation.lifetimeMilliseconds != 0 else { return .zero }
     let name = Name(account: operation.account ?? account, id: operation.id)
     if let first = dated[name], first.lifetime == operation.lifetimeMilliseconds { return first.expiry }
-    let expiry = operation.expiry(after: stamp, unit: stampsPerOperation)
+    let expiry = operation.expiry(after: stamp, unit: stampsPerRow)
     if dated[name] == nil { dated[name] = (operation.lifetimeMilliseconds, expiry) }
     return expiry
   }
 
-  private mutating func read(_ operations: ContiguousArray<FlowOperation>) {
-    func fileID(_ dot: Dot) -> UInt64 { operations[Int(dot.sequence - Self.firstSequence)].id }
+  /// Whether the entry is an order of a list.
+  private func isInList(_ entry: Dot) -> Bool {
+    let later = rows[Int(entry.sequence - Self.firstSequence + 1)...].prefix(FlowOperation.Kind.otoco.orderCount)
+    return later.enumerated().contains { $0.offset < $0.element.kind.orderCount }
+  }
+
+  private mutating func readTape() {
     for event in tape.run(from: tape.start, to: tape.end) {
       counts.add(event)
       if case .rejected(let entry, let reason, _) = event, entry.sequence >= Self.firstSequence {
-        rejections.add(reason, operations[Int(entry.sequence - Self.firstSequence)], in: market)
-      } else if case .done(let entry) = event,
-        case .change(let change)? = operations[Int(entry.sequence - Self.firstSequence)].terms
-      {
+        if !isInList(entry) { rejections.add(reason, row(of: entry), in: market) }
+      } else if case .done(let entry) = event, case .change(let change)? = row(of: entry).terms {
         market.terms = change.terms.applied(to: market.terms)
         market.status = change.tradingStatus ?? market.status
       }
       guard case .filled(let fill) = event else { continue }
       market.lastTradeTicks = fill.priceTicks
-      lines.appendDecimal(fileID(fill.maker), then: ",")
-      lines.appendDecimal(fileID(fill.taker), then: ",")
+      lines.appendDecimal(row(of: fill.maker).id, then: ",")
+      lines.appendDecimal(row(of: fill.taker).id, then: ",")
       lines.appendDecimal(fill.priceTicks, then: ",")
       lines.appendDecimal(fill.quantityLots, then: "\n")
     }
   }
 
   /// The events of a round whose first operation is operation `first`, counted from 0.
-  private func eventLines(_ operations: ContiguousArray<FlowOperation>, first: Int) -> [UInt8] {
+  private func eventLines(first: Int) -> [UInt8] {
     func fileID(_ dot: Dot) -> String? {
       guard dot.sequence >= Self.firstSequence else { return nil }
-      let operation = operations[Int(dot.sequence - Self.firstSequence)]
+      let operation = row(of: dot)
       if operation.kind.isChange || operation.kind == .cancelAfter { return nil }
       return operation.transfer?.id.description ?? "\(operation.id)"
     }
@@ -285,8 +261,8 @@ package struct Replay: ~Copyable {
   package func bookCSV() -> [UInt8] { Array(("side,price,orders,qty\n" + engine.levelsCSV(of: Self.instrument)).utf8) }
 
   /// `side,stop,price,qty,id`: the stops that wait.
-  package func stopsCSV(_ operations: ContiguousArray<FlowOperation>) -> [UInt8] {
-    let stops = engine.stopsCSV(of: Self.instrument) { "\(operations[Int($0.sequence - Self.firstSequence)].id)" }
+  package func stopsCSV() -> [UInt8] {
+    let stops = engine.stopsCSV(of: Self.instrument) { "\(row(of: $0).id)" }
     return Array(("side,stop,price,qty,id\n" + stops).utf8)
   }
 }

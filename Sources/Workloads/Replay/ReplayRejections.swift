@@ -29,6 +29,7 @@ package struct ReplayRejections: Sendable {
   package func notes(reusesIDs: Bool) -> [String] {
     first.enumerated().compactMap { place, found in
       guard let (operation, market) = found, let reason = RejectCause(known: UInt8(place / 2)) else { return nil }
+      if operation.kind.isList { return "\(operation.line): \(Self.text(reason, list: operation, reusesIDs))" }
       let text =
         operation.transfer.map { Self.text(reason, $0) } ?? Self.text(reason, operation, in: market)
         ?? Self.text(reason, operation, reusesIDs)
@@ -53,6 +54,24 @@ package struct ReplayRejections: Sendable {
     case .tooManyTransfers: "the ledger has reached its limit of transfer ids"
     default: "transfer \(transfer.id) is rejected: \(reason)"
     }
+  }
+
+  private static func text(_ reason: RejectCause, list: FlowOperation, _ reusesIDs: Bool) -> String {
+    let cause =
+      switch reason {
+      case .legPrices: "its legs are in the wrong order, or the last trade is not strictly between them"
+      case .repeated: "the same list was placed before"
+      case .duplicateID: "its id, or that of one of its orders, is taken" + (reusesIDs ? "" : "; \(rule)")
+      case .insufficientFunds: "the account's free money does not cover it; deposit more in a row D above it"
+      case .invalidTrail: trailRule
+      default: "\(reason)"
+      }
+    return "list \(list.id) is rejected with all its orders: \(cause)"
+  }
+
+  private static var trailRule: String {
+    let range = Protection.trailingBasisPointsRange
+    return "trail_bps must be \(range.lowerBound) to \(range.upperBound)"
   }
 
   /// Nil unless the instrument's controls explain the reason.
@@ -96,6 +115,9 @@ package struct ReplayRejections: Sendable {
     case .invalidExpiry: return "an order with tif GTD needs an expire above 0"
     case .invalidStop:
       return "stop \(operation.stopPriceTicks) is out of range: it is 1 to \(Limits.priceTicksMax) ticks"
+    case .invalidTrail: return "\(trailRule), and is \(operation.trailingBasisPoints)"
+    case .onlyReducible:
+      return "order \(operation.id) trails or is in a list, so only a lower quantity is possible; use op A or P"
     case .invalidCombination: return "tif, stop, display and post_only of this row do not go together"
     case .insufficientFunds:
       return "the account's free money does not cover order \(operation.id); deposit more in a row D above it"
@@ -104,8 +126,8 @@ package struct ReplayRejections: Sendable {
     case .notFunded: return "only a funded instrument has fees and a minimum; name base and quote in a first row T"
     case .frozen: return "its account is frozen, by a row N above"
     case .tooManyOrders:
-      return "its account has reached its max_open_orders, or has \(AccountTerms().unbackedOrdersMax) stop buys that "
-        + "lock no money"
+      return "its account has reached its max_open_orders, or has \(AccountTerms().unbackedOrdersMax) stop buys and "
+        + "held orders that lock no money"
     case .tooManyCancelAfters: return "more than \(Limits.cancelAftersMax.grouped) accounts have a cancel-after"
     default: return nil
     }
