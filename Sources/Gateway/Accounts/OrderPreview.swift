@@ -54,6 +54,8 @@ extension AccountUsage {
 }
 
 extension Trading {
+  private static let rulesOfProtection: UInt8 = 4
+
   func testOrder(_ call: Call) async throws(APIError) -> JSON {
     let market = try await marketData.market(call)
     let preview = try await preview(try orderRequest(call, market).order, in: market)
@@ -64,12 +66,20 @@ extension Trading {
   }
 
   func preview(_ order: Order, in known: Market) async throws(APIError) -> OrderPreview {
+    if !order.protection.isNone { try await requireProtection(for: order.account) }
     let conditions = try await conditions(of: order.account, in: known.dot)
     var market = known
     if let listing = conditions.listing { market.update(listing) }
     var preview = OrderPreview(order: order, market: market, conditions: conditions)
     if preview.needsBestPrice { preview.bestTicks = try await marketData.bestTicks(of: market, for: order.side) }
     return preview
+  }
+
+  /// A node refuses take-profits and trailing stops until the cluster has the rules for them.
+  private func requireProtection(for account: AccountID) async throws(APIError) {
+    let rules = try await ask(account) { (client) throws(ClientError) in try await client.briefStatus().rules }
+    if rules ?? 0 >= Self.rulesOfProtection { return }
+    throw .unavailable("Take-profits and trailing stops need version 0.4.0 on every node.")
   }
 
   /// The book has one reason for the cap and for the share of unbacked orders. The API has a filter for each.

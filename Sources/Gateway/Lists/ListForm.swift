@@ -8,7 +8,7 @@ enum ListForm: Sendable {
 
   static let above = Names(prefix: "above", side: "side", quantity: "quantity")
   static let below = Names(prefix: "below", side: "side", quantity: "quantity")
-  static let working = Names(prefix: "working", side: "workingSide", quantity: "workingQuantity")
+  static let working = Names(prefix: "working", side: "workingSide", quantity: "workingQuantity", mayBeStop: false)
   static let pending = Names(prefix: "pending", side: "pendingSide", quantity: "pendingQuantity")
   static let pendingAbove = Names(prefix: "pendingAbove", side: "pendingSide", quantity: "pendingQuantity")
   static let pendingBelow = Names(prefix: "pendingBelow", side: "pendingSide", quantity: "pendingQuantity")
@@ -33,10 +33,11 @@ enum ListForm: Sendable {
 }
 
 extension OrderFields.Names {
-  fileprivate init(prefix: String, side: String, quantity: String) {
+  fileprivate init(prefix: String, side: String, quantity: String, mayBeStop: Bool = true) {
     self.init(
       side: side, type: prefix + "Type", quantity: quantity, price: prefix + "Price", stopPrice: prefix + "StopPrice",
       trailingDelta: prefix + "TrailingDelta", timeInForce: prefix + "TimeInForce", iceberg: prefix + "IcebergQty",
       clientOrderID: prefix + "ClientOrderId")
+    if !mayBeStop { (stopPrice, trailingDelta) = ("", "") }
   }
 }
