@@ -34,7 +34,8 @@ import Testing
     return reply
   }
 
-  /// Requests that together have all parameters of an operation. `NUMBER` and `NAME` stand for an open order.
+  /// Requests that together have all parameters of an operation. `NUMBER` and `NAME` stand for an open order,
+  /// or `LIST` and `NAME` for an open list.
   private static func examples(of operation: Operation) -> [String] {
     let rows = "symbol=AB&startTime=1&endTime=9999999999999&limit=5"
     let markets = ["symbol=AB&symbolStatus=TRADING", "symbols=%5B%22AB%22%5D"]
@@ -43,6 +44,7 @@ import Testing
     let orders = [
       "type=MARKET&quoteOrderQty=10&newOrderRespType=ACK&selfTradePreventionMode=NONE&newClientOrderId=new-NAME",
       "type=STOP_LOSS_LIMIT&quantity=2&price=9&stopPrice=9&icebergQty=1&timeInForce=GTD&goodTillDate=9999999999999",
+      "type=TAKE_PROFIT&quantity=2&stopPrice=3&trailingDelta=100",
     ].map { $0 + "&symbol=AB&side=BUY&finalWithin=10000" }
     let cancel =
       "&cancelReplaceMode=STOP_ON_FAILURE&cancelOrderId=NUMBER&cancelOrigClientOrderId=NAME&cancelNewClientOrderId=c"
@@ -65,6 +67,10 @@ import Testing
     case .cancelOrder: return [order + "&newClientOrderId=c&cancelRestrictions=ONLY_NEW&finalWithin=10000"]
     case .cancelOpenOrders: return ["symbol=AB&finalWithin=10000"]
     case .amendOrder: return [order + "&newQty=1&newClientOrderId=NAME&finalWithin=10000"]
+    case .placeOCO, .placeDeprecatedOCO, .placeOTO, .placeOTOCO: return listExamples(of: operation)
+    case .orderList: return ["orderListId=LIST&origClientOrderId=NAME"]
+    case .cancelList: return ["symbol=AB&orderListId=LIST&listClientOrderId=NAME&newClientOrderId=c&finalWithin=10000"]
+    case .allLists: return ["startTime=1&endTime=2&limit=5", "fromId=1"]
     case .allOrders: return [rows + "&orderId=NUMBER"]
     case .accountTrades: return [rows + "&orderId=NUMBER&fromId=1"]
     case .changes: return ["before=3&limit=5"]
@@ -93,6 +99,29 @@ import Testing
     }
   }
 
+  /// The last trade is at 6.
+  private static func listExamples(of operation: Operation) -> [String] {
+    func order(_ prefix: String, _ type: String, at price: Int) -> String {
+      let trigger = type == "LIMIT" ? [] : ["StopPrice=\(price)", "TrailingDelta=100"]
+      let terms = ["Type=\(type)", "Price=\(price)", "TimeInForce=GTC", "IcebergQty=1", "ClientOrderId=\(prefix)-NAME"]
+      return (terms + trigger).map { "&" + prefix + $0 }.joined()
+    }
+    let (stop, profit) = ("STOP_LOSS_LIMIT", "TAKE_PROFIT_LIMIT")
+    let working =
+      "workingSide=BUY&workingQuantity=2&pendingSide=SELL&pendingQuantity=2" + order("working", "LIMIT", at: 5)
+    let terms =
+      switch operation {
+      case .placeOCO: "side=SELL&quantity=2" + order("above", profit, at: 20) + order("below", stop, at: 3)
+      case .placeOTO: working + order("pending", stop, at: 3)
+      case .placeOTOCO: working + order("pendingAbove", profit, at: 20) + order("pendingBelow", stop, at: 3)
+      default:
+        "side=SELL&quantity=2&price=20&limitClientOrderId=a&limitIcebergQty=1&stopPrice=3&trailingDelta=100"
+          + "&stopClientOrderId=b&stopIcebergQty=1&stopLimitPrice=3&stopLimitTimeInForce=GTC"
+      }
+    let common = "&symbol=AB&listClientOrderId=list-NAME&newOrderRespType=ACK&selfTradePreventionMode=NONE"
+    return [terms + common + "&finalWithin=10000"]
+  }
+
   @Test func everyOperationReadsAllItsParametersAndNamesOthers() async throws {
     try await withMarket { http in
       // The reference price needs a trade.
@@ -112,8 +141,12 @@ import Testing
           continue
         }
         for (place, var query) in examples.enumerated() {
-          if query.contains("NAME") || query.contains("NUMBER") {
-            let name = "\(operation)\(place)"
+          let name = "\(operation)\(place)"
+          if query.contains("LIST") {
+            let oco = "symbol=AB&side=SELL&quantity=2&price=20&stopPrice=3&listClientOrderId=\(name)"
+            let open = try await done(http, "POST", "order/oco", oco)
+            query = query.replacing("NAME", with: name).replacing("LIST", with: open["orderListId"])
+          } else if query.contains("NAME") || query.contains("NUMBER") {
             let open = try await done(
               http, "POST", "order", Self.limit + "&side=BUY&price=6&quantity=2&newClientOrderId=\(name)")
             query = query.replacing("NAME", with: name).replacing("NUMBER", with: open["orderId"])

@@ -22,7 +22,11 @@ struct HTTPTrader: Sendable {
     /// A member of an object as text; empty if there is none.
     subscript(_ name: String) -> String { (json as? [String: Any])?[name].map { "\($0)" } ?? "" }
     var rows: [Any] { json as? [Any] ?? [] }
-    func column(_ name: String) -> [String] { rows.map { ($0 as? [String: Any])?[name].map { "\($0)" } ?? "" } }
+    /// - Parameter member: the array of an object; nil for an answer that is an array itself.
+    func column(_ name: String, in member: String? = nil) -> [String] {
+      let rows = member.map { (json as? [String: Any])?[$0] as? [Any] ?? [] } ?? rows
+      return rows.map { ($0 as? [String: Any])?[name].map { "\($0)" } ?? "" }
+    }
 
     /// Free and locked together, of the answer about an account.
     func balance(_ asset: String) -> Double? {
