@@ -15,7 +15,7 @@ final class FlowBook {
     var stop: (side: Side, priceTicks: Int64)?
   }
 
-  /// Orders and lists come from one origin, so that their sequences run parallel to their ids; other entries from a second one.
+  /// Orders and lists come from one origin, so their sequences run parallel to their ids. Other entries have another.
   private static let orderOrigin = OriginIndex(0)
   private static let otherOrigin = OriginIndex(1)
   static let instrument = Dot(origin: otherOrigin, sequence: 1)

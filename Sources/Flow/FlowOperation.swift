@@ -45,7 +45,7 @@ public struct FlowOperation: Hashable, Sendable {
     case accountChange = 78
     /// `G`: the instrument's grid of steps, and its price bands.
     case gridChange = 71
-    /// `TP`: take-profit; it needs a stop price, a trailing distance or both. Without a price it enters as a market order.
+    /// `TP`: take-profit, with a stop price, a trailing distance or both. Without a price it enters as a market order.
     case takeProfit = 1
     /// `TS`: trailing stop; a stop price says when tracking begins. Without a price it enters as a market order.
     case trailingStop

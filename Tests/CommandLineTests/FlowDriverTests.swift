@@ -116,6 +116,39 @@ struct FlowDriverTests {
     await node.stop()
   }
 
+  /// One node refuses its first frames, and the other one hangs up once.
+  @Test(arguments: [true, false]) func aListIsAlwaysSentWhole(isCausal: Bool) async throws {
+    let flow = RandomFlow(seed: 3, configuration: RandomFlow.Configuration(mix: .protective))
+    let lists = flow.prefix(600).filter { $0.kind.isList || $0.kind == .limit }.map {
+      $0.kind.isList ? FlowOperation(list: $0.kind, id: $0.id, $0.orders) : FlowOperation(.limit, id: $0.id)
+    }
+    let shy = try await ScriptedNode.trading { $0 < 3 ? .refuse(Self.full) : .accept }
+    let rude = try await ScriptedNode.trading { $0 == 0 ? .hangUp : .accept }
+    let driver = try await Self.driver([("shy", shy), ("rude", rude)], isCausal: isCausal)
+    let report = await driver.verdicts(on: await driver.run(FlowSource(ContiguousArray(lists))))
+    #expect(report.isGood && report.total.retried > 0)
+    #expect(report.total.accepted == lists.reduce(0) { $0 + $1.rowCount })
+    let frames = shy.frames + rude.frames
+    #expect(frames.allSatisfy { $0.hasWholeLists })
+    let sent = frames.joined().compactMap { if case .list(let list) = $0 { list.clientID } else { nil } }
+    #expect(Set(sent) == Set(lists.filter(\.kind.isList).map { ClientOrderID($0.id) }) && sent.count > 20)
+    await shy.stop()
+    await rude.stop()
+  }
+
+  @Test func aCancelNamesTheEntryOfAListOrOfItsOrder() async throws {
+    let node = try await ScriptedNode.trading { _ in .accept }
+    let driver = try await Self.driver([("a", node)], isCausal: true)
+    let rows = "op,id,side,price,qty\nOTO,7,,,\nL,8,B,50,5\nL,9,S,60,5\nC,8\nC,9\nC,7\n"
+    _ = await driver.verdicts(on: await driver.run(FlowSource(try FlowFile.parse(Array(rows.utf8)))))
+    let targets = node.commands.compactMap { command -> UInt64? in
+      if case .cancel(let cancel) = command, case .dot(let dot) = cancel.target { dot.sequence } else { nil }
+    }
+    let first = try #require(targets.first)
+    #expect(targets == [first, first + 1, first + 2] && node.frameSizes == [3, 1, 1, 1])
+    await node.stop()
+  }
+
   /// Its id may be that of somebody's order; then the book has rejected the flow's.
   @Test func aCancelNamesTheEntryOfAnOrderOfTheFlow() async throws {
     let node = try await ScriptedNode.trading { _ in .accept }
@@ -276,7 +309,7 @@ extension ScriptedNode {
   }
 
   /// The commands of each frame, in order.
-  private var frames: [[EngineCommand]] {
+  fileprivate var frames: [[EngineCommand]] {
     asked.compactMap { if case .submit(let submit) = $0 { submit.engineCommands } else { nil } }
   }
   fileprivate var frameSizes: [Int] { frames.map(\.count) }

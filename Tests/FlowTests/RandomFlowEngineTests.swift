@@ -7,10 +7,10 @@ import Testing
 /// A random flow follows its orders by dot; an engine that gets them by client order id must see the same market.
 @Suite("Random flow and engine")
 struct RandomFlowEngineTests {
-  /// An engine to which a flow is applied, operation n as entry n + 1.
+  /// An engine to which a flow is applied, row n as entry n + 1.
   private struct Market: ~Copyable {
     var engine = MatchingEngine()
-    private var tape = EventTape()
+    private(set) var tape = EventTape()
     private(set) var fills: UInt64 = 0
     private var ids: [UInt64] = [0]
     static let instrument = Dot(origin: OriginIndex(0), sequence: 1)
@@ -23,20 +23,27 @@ struct RandomFlowEngineTests {
 
     /// - Returns: why it was rejected, if it was.
     mutating func apply(_ operation: FlowOperation) -> RejectCause? {
-      let sequence = UInt64(ids.count) + 1
-      ids.append(operation.id)
-      let stamp = Stamp(Self.start.value + sequence)
-      let command = operation.command(
-        instrument: Self.instrument, account: AccountID(1), targetStamp: Stamp(stamp.value - 1),
-        clientTimeMilliseconds: stamp.milliseconds, expiry: operation.expiry(after: stamp, unit: 1))
+      let stamp = Stamp(Self.start.value + UInt64(ids.count) + 1)
+      let list = operation.list(
+        instrument: Self.instrument, account: AccountID(1), clientTimeMilliseconds: stamp.milliseconds)
+      let commands =
+        list?.commands ?? [
+          operation.command(
+            instrument: Self.instrument, account: AccountID(1), targetStamp: Stamp(stamp.value - 1),
+            clientTimeMilliseconds: stamp.milliseconds, expiry: operation.expiry(after: stamp, unit: 1))
+        ]
       tape.removeAll()
-      engine.apply(command, at: Dot(origin: OriginIndex(0), sequence: sequence), stamp: stamp, into: &tape)
+      for (command, row) in zip(commands, operation.orders + [operation]) {
+        ids.append(row.id)
+        let dot = Dot(origin: OriginIndex(0), sequence: UInt64(ids.count))
+        engine.apply(command, at: dot, stamp: Stamp(Self.start.value + dot.sequence), into: &tape)
+      }
       var reason: RejectCause?
       for event in tape.all {
         if case .filled = event { fills += 1 }
         if case .rejected(_, let why, _) = event { reason = why }
       }
-      if sequence % 4_096 == 0 { engine.settle(through: engine.undoMark) }
+      if ids.count % 4_096 == 0 { engine.settle(through: engine.undoMark) }
       return reason
     }
 
@@ -114,5 +121,32 @@ struct RandomFlowEngineTests {
       }
     }
     #expect(market.fills > 1_000 && wouldTrade < 400)
+  }
+
+  @Test("the protective mix has all its kinds, and they trigger, track and release", arguments: [1, 2] as [UInt64])
+  func agreeOnProtectiveOrders(seed: UInt64) throws {
+    var flow = RandomFlow(seed: seed, configuration: RandomFlow.Configuration(mix: .protective)).makeIterator()
+    var market = Market()
+    var kinds: [FlowOperation.Kind: Int] = [:]
+    var trailing: Set<Dot> = []
+    var (trailed, released, legs, refused) = (0, 0, 0, 0)
+    for number in 1..<20_000 {
+      let operation = flow.nextOperation()
+      kinds[operation.kind, default: 0] += 1
+      if let reason = market.apply(operation) {
+        try #require(reason == .wouldTrade || reason == .legPrices, "operation \(number), \(operation): \(reason)")
+        refused += 1
+      }
+      for event in market.tape.all {
+        if case .tracking(let order) = event { trailing.insert(order) }
+        if case .triggered(let order) = event, trailing.contains(order) { trailed += 1 }
+        if case .released = event { released += 1 }
+        if case .cancelled(_, .otherLeg, _) = event { legs += 1 }
+      }
+      let open = market.engine.restingOrders + market.engine.waitingStops
+      try #require(flow.market.count == open && flow.restingOrders + flow.waitingStops == open, "operation \(number)")
+    }
+    #expect(FlowOperation.Kind.allCases.filter(\.isProtective).allSatisfy { kinds[$0, default: 0] > 200 }, "\(kinds)")
+    #expect(trailed > 50 && released > 100 && legs > 100 && refused < 300, "\(trailed) \(released) \(legs) \(refused)")
   }
 }

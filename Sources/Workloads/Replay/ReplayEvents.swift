@@ -5,7 +5,7 @@ import Primitives
 ///
 /// | column | |
 /// |---|---|
-/// | `operation` | the operation that was being applied; the first one, on line 2 of the file, is 1. A list counts once |
+/// | `operation` | the operation that was being applied; the file's first one is 1, and a list counts once |
 /// | `event` | the name of an `EngineEvent` |
 /// | `order` | file id of the order concerned; of a fill, the maker; of a rejection or `done`, the row's id |
 /// | `price` | of a fill; of an amended order, its limit price |
