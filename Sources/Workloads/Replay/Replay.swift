@@ -181,7 +181,7 @@ package struct Replay: ~Copyable {
     nextSequence += 1
   }
 
-  /// Gives an order or list a name of its own if its id had another one that has ended, and a partial cancel its quantity.
+  /// Renames an order or list whose id belonged to one that has ended, and gives a partial cancel its quantity.
   private mutating func resolve(_ operation: FlowOperation, at stamp: Stamp) -> FlowOperation {
     let account = operation.account ?? account
     let name = Name(account: account, id: operation.id)
@@ -279,14 +279,17 @@ extension MatchingEngine {
     return text
   }
 
-  /// The stops that wait, a line each: buys, then sells, the first to trigger first; no price for a stop that will be a
-  /// market order.
+  /// The waiting and held orders, a line each: buys, then sells, in the order of `stops(of:_:)`. A price that an order
+  /// lacks stays empty. A stop that tracks shows the price that would trigger it now.
   package func stopsCSV(of instrument: Dot, prefix: String = "", id: (Dot) -> String) -> String {
     var text = ""
     for (side, letter) in [(Side.buy, "B"), (Side.sell, "S")] {
       for order in stops(of: instrument, side) {
-        let price = order.type == .stop ? "" : "\(order.priceTicks)"
-        text += "\(prefix)\(letter),\(order.stopPriceTicks),\(price),\(order.openLots),\(id(order.dot))\n"
+        let stop =
+          order.isTracking
+          ? order.protection.trailingTicks(side, extremeTicks: order.extremeTicks) : order.stopPriceTicks
+        let prices = [stop, order.priceTicks].map { $0 == 0 ? "" : "\($0)" }.joined(separator: ",")
+        text += "\(prefix)\(letter),\(prices),\(order.openLots),\(id(order.dot))\n"
       }
     }
     return text
