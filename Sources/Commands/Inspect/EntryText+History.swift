@@ -49,7 +49,14 @@ extension EntryText {
     var parts = [order.side.word, "open", quantity(order.openLots, of: order.instrument)]
     parts += ["filled", quantity(order.filledLots, of: order.instrument)]
     if order.priceTicks != 0 { parts.append("at \(price(order.priceTicks, of: order.instrument))") }
-    if order.isWaiting { parts.append("waiting for \(price(order.stopPriceTicks, of: order.instrument))") }
+    if order.protection.isTakeProfit { parts.append("take-profit") }
+    if order.stopPriceTicks != 0 { parts.append("waiting for \(price(order.stopPriceTicks, of: order.instrument))") }
+    if let trail = order.protection.trailText { parts.append("trailing \(trail)") }
+    if order.isTracking || order.extremeTicks != 0 {
+      let extreme = order.extremeTicks == 0 ? "none" : price(order.extremeTicks, of: order.instrument)
+      parts.append("\(order.side.extremeWords) \(extreme)")
+    }
+    if order.isHeld { parts.append("held") }
     if order.displayLots != 0 {
       let (visible, display) = (order.visibleLots, order.displayLots)
       parts.append("showing \(quantity(visible, of: order.instrument)) of \(quantity(display, of: order.instrument))")
@@ -60,6 +67,8 @@ extension EntryText {
       text += ", quantity \(quantity(compared.quantityLots, of: order.instrument))"
     }
     if !order.clientOrderID.isNone { text += ", id \(order.clientOrderID)" }
+    if let role = order.protection.role { text += ", \(role.words)" }
+    if !order.listClientID.isNone { text += ", list's id \(order.listClientID)" }
     return text
   }
 
@@ -76,6 +85,9 @@ extension EntryText {
   }
 
   func text(_ level: LevelName) -> String {
+    if level.priceTicks == 0, level.queue.kind.isOfStops {
+      return "\(symbol(level.queue.instrument)), held and tracking \(level.queue.kind.side.word)s"
+    }
     let kind =
       switch level.queue.kind {
       case .bids: "bids"
@@ -85,6 +97,11 @@ extension EntryText {
       }
     return "\(symbol(level.queue.instrument)), \(kind), \(price(level.priceTicks, of: level.queue.instrument))"
   }
+}
+
+extension Side {
+  /// The name of the extreme that a trailing stop of this side follows.
+  var extremeWords: String { self == .sell ? "highest trade" : "lowest trade" }
 }
 
 extension Author {

@@ -38,9 +38,9 @@ public struct BookCapture: Sendable {
   ) {
     ledger = LedgerCapture(image, hashes: nil, isWhole: true)
     let sha = SHA256()
-    var orders = Dictionary(grouping: open) { Self.level(of: $0.resting) }
+    var orders = Dictionary(grouping: open, by: \.resting.level)
     var queues: [QueueName: [HashedLevel]] = [:]
-    for name in Set(open.map { Self.level(of: $0.resting) }).sorted() {
+    for name in Set(open.map(\.resting.level)).sorted() {
       let sorted = orders[name, default: []].sorted { $0.resting.dot < $1.resting.dot }
       orders[name] = sorted
       var writer = ByteWriter()
@@ -80,14 +80,6 @@ public struct BookCapture: Sendable {
     var capture = self
     capture.summary.id = id
     return capture
-  }
-
-  /// Where an order stands.
-  private static func level(of order: RestingOrder) -> LevelName {
-    let kind: BookQueue =
-      order.isWaiting ? (order.side == .buy ? .buyStops : .sellStops) : (order.side == .buy ? .bids : .asks)
-    return LevelName(
-      QueueName(order.instrument, kind), priceTicks: order.isWaiting ? order.stopPriceTicks : order.priceTicks)
   }
 
   // MARK: Answers
@@ -210,5 +202,13 @@ public struct ComparedOrder: Hashable, Sendable {
   public init(_ resting: RestingOrder, quantityLots: Int64? = nil) {
     self.resting = resting
     self.quantityLots = quantityLots ?? resting.openLots &+ resting.filledLots
+  }
+
+  /// The order without the fields of take-profits, trailing stops and lists.
+  package var withoutProtection: ComparedOrder {
+    var plain = self
+    (plain.resting.protection, plain.resting.listClientID) = (Protection(), .none)
+    (plain.resting.isHeld, plain.resting.isTracking, plain.resting.extremeTicks) = (false, false, 0)
+    return plain
   }
 }

@@ -45,6 +45,12 @@ extension DivergenceSearch {
       found.append(contentsOf: prices.map { LevelName(queue, priceTicks: $0) })
       return
     }
+    if [one, other].contains(where: { $0.levels > 0 && $0.lowest == 0 }) {
+      // Held and tracking orders are listed at price 0, which no range of prices includes.
+      let level = LevelName(queue, priceTicks: 0)
+      let (mine, theirs) = try await ask(pair) { .level(book: $0, level) }
+      if mine != theirs { found.append(level) }
+    }
     guard found.count < Self.levelsMax, bounds.lowest <= bounds.highest else { return }
     let low = UInt64(clamping: bounds.lowest) - 1
     let prices =

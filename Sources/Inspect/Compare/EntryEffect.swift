@@ -11,7 +11,7 @@ public struct EntryEffect: Hashable, Sendable, ByteRecord {
   public var target = Dot.none
   /// The instrument of an order, or of an amend outside its band, with its present terms.
   public var listing: Listing?
-  /// The money that an order locks now; nil if its instrument is not funded.
+  /// The money that an order locks now, together with the other leg of its OCO; nil if its instrument is not funded.
   public var locked: Amount?
   /// The order's own fee rate in each of its oldest fills.
   public var rates: [FeeRate] = []

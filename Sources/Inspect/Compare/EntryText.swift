@@ -167,6 +167,19 @@ public struct EntryText: Sendable {
   }
 
   public func describe(_ order: Order) -> String {
+    var text = terms(of: order)
+    if let role = order.protection.role { text += ", \(role.words)" }
+    text += ", account \(order.account)"
+    if !order.clientOrderID.isNone { text += ", client order id \(order.clientOrderID)" }
+    if !order.firstDot.isNone { text += ", sent again for \(order.firstDot)" }
+    if order.voidAge != 0, order.voidAge != Order.voidAgeMax {
+      text += " after \(Stamp(order.voidAge).milliseconds) ms"
+    }
+    return text
+  }
+
+  /// An order without its owner, its ids and its part in a list.
+  package func terms(of order: Order) -> String {
     let (size, symbol) = (quantity(order.quantityLots, of: order.instrument), symbol(order.instrument))
     let wanted =
       order.quoteValue == 0 ? "\(size) \(symbol)" : "\(symbol) for \(value(order.quoteValue, of: order.instrument))"
@@ -174,10 +187,8 @@ public struct EntryText: Sendable {
     switch order.type {
     case .limit: words.append("limit \(price(order.priceTicks, of: order.instrument))")
     case .market: words.append("market")
-    case .stop: words.append("stop at \(price(order.stopPriceTicks, of: order.instrument))")
-    case .stopLimit:
-      words.append("stop at \(price(order.stopPriceTicks, of: order.instrument))")
-      words.append("limit \(price(order.priceTicks, of: order.instrument))")
+    case .stop: words.append(trigger(of: order))
+    case .stopLimit: words += [trigger(of: order), "limit \(price(order.priceTicks, of: order.instrument))"]
     }
     switch order.timeInForce {
     case .goodTillCancel: break
@@ -191,13 +202,13 @@ public struct EntryText: Sendable {
     if order.selfTradePrevention != .none {
       text += ", self-trade: " + order.selfTradePrevention.word.replacing("-", with: " ")
     }
-    text += ", account \(order.account)"
-    if !order.clientOrderID.isNone { text += ", client order id \(order.clientOrderID)" }
-    if !order.firstDot.isNone { text += ", sent again for \(order.firstDot)" }
-    if order.voidAge != 0, order.voidAge != Order.voidAgeMax {
-      text += " after \(Stamp(order.voidAge).milliseconds) ms"
-    }
     return text
+  }
+
+  private func trigger(of order: Order) -> String {
+    let (kind, stop) = (order.protection.stopWord, price(order.stopPriceTicks, of: order.instrument))
+    guard let trail = order.protection.trailText else { return "\(kind) at \(stop)" }
+    return "\(kind) trailing \(trail)" + (order.stopPriceTicks == 0 ? "" : " from \(stop)")
   }
 
   private func describe(_ amend: Amend, _ instrument: Dot?) -> String {
@@ -221,6 +232,26 @@ public struct EntryText: Sendable {
 extension TermChange where Value: CustomStringConvertible {
   /// The new value, or `none`; nil if the term is kept.
   fileprivate var word: String? { self == .keep ? nil : applied(to: nil)?.description ?? "none" }
+}
+
+extension Protection {
+  /// The name of an order with a trigger, and of the option that gives its price.
+  package var stopWord: String { isTakeProfit ? "take-profit" : "stop" }
+
+  /// `1.5%`; nil if the order does not trail.
+  package var trailText: String? {
+    guard isTrailing else { return nil }
+    let (whole, rest) = trailingBasisPoints.quotientAndRemainder(dividingBy: 100)
+    return rest == 0 ? "\(whole)%" : "\(whole).\(rest / 10)\(rest % 10 == 0 ? "" : "\(rest % 10)")%"
+  }
+}
+
+extension ListRole {
+  /// `first leg of an otoco`
+  package var words: String {
+    let part = isWorking ? "working order" : !isLeg ? "second order" : distance == 2 ? "first leg" : "second leg"
+    return "\(part) of an \(kind)"
+  }
 }
 
 extension Transfer.Kind {

@@ -123,6 +123,14 @@ extension OrderOutcome: ByteRecord {
       status: field(\.status), reason: field(\.reason), openLots: field(\.openLots), filledLots: field(\.filledLots),
       changedBy: field(\.changedBy), changedStamp: field(\.changedStamp), triggeredStamp: field(\.triggeredStamp),
       fills: field.list(\.fills, "fills", max: Self.fillsMax), fillsTotal: field(\.fillsTotal))
+    wait = try field.optional(\.wait, if: field.reader.remaining > 0)
+  }
+}
+
+extension OrderOutcome.Wait: ByteRecord {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    (isHeld, trackingStamp) = try (field(\.isHeld), field(\.trackingStamp))
+    try field.require(isHeld || trackingStamp != .zero, "wait")
   }
 }
 
@@ -184,12 +192,20 @@ extension HashedLevel: ByteRecord {
 }
 
 /// Quantities are signed: a damaged order may hold anything.
+///
+/// Bit 1 beside the post-only flag announces the fields of take-profits, trailing stops and lists. Other orders keep
+/// the bytes that released programs read and hash.
 extension ComparedOrder: ByteRecord {
+  private var flags: UInt8 { (resting.postOnly ? 1 : 0) | (self == withoutProtection ? 0 : 2) }
+
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    let (dot, instrument, account) = try (field(\.resting.dot), field(\.resting.instrument), field(\.resting.account))
+    let (side, type, timeInForce) = try (field(\.resting.side), field(\.resting.type), field(\.resting.timeInForce))
+    let prevention = try field(\.resting.selfTradePrevention)
+    let flags = try field.flags("flag", known: 3, \.flags)
     resting = try RestingOrder(
-      dot: field(\.resting.dot), instrument: field(\.resting.instrument), account: field(\.resting.account),
-      side: field(\.resting.side), type: field(\.resting.type), timeInForce: field(\.resting.timeInForce),
-      selfTradePrevention: field(\.resting.selfTradePrevention), postOnly: field(\.resting.postOnly),
+      dot: dot, instrument: instrument, account: account, side: side, type: type, timeInForce: timeInForce,
+      selfTradePrevention: prevention, postOnly: flags & 1 != 0,
       priceTicks: field(\.resting.priceTicks), openLots: field(\.resting.openLots),
       filledLots: field(\.resting.filledLots), displayLots: field(\.resting.displayLots),
       visibleLots: field(\.resting.visibleLots) as Int64, stopPriceTicks: field(\.resting.stopPriceTicks),
@@ -197,5 +213,10 @@ extension ComparedOrder: ByteRecord {
     quantityLots = try field(\.quantityLots)
     resting.expiry = try field(\.resting.expiry)
     resting.clientOrderID = try field(\.resting.clientOrderID)
+    guard flags & 2 != 0 else { return }
+    (resting.protection, resting.isHeld) = try (field(\.resting.protection), field(\.resting.isHeld))
+    (resting.isTracking, resting.extremeTicks) = try (field(\.resting.isTracking), field(\.resting.extremeTicks))
+    resting.listClientID = try field(\.resting.listClientID)
+    try field.require(self != withoutProtection, "protection")
   }
 }

@@ -47,6 +47,20 @@ public struct OrderOutcome: Hashable, Sendable {
     public var attestedStamp: Stamp
   }
 
+  /// How an order waits, or has waited, other than for a stop price.
+  package struct Wait: Hashable, Sendable {
+    /// The working order of its list has not released it.
+    package var isHeld: Bool
+    /// When a trailing stop began to track; zero if it has not.
+    package var trackingStamp: Stamp
+
+    /// Nil if the order has done neither.
+    init?(_ order: OrderState) {
+      guard order.isHeld || order.trackingStamp != .zero else { return nil }
+      (isHeld, trackingStamp) = (order.isHeld, order.trackingStamp)
+    }
+  }
+
   public static let fillsMax = 64
 
   public var status: OrderStatus
@@ -56,11 +70,13 @@ public struct OrderOutcome: Hashable, Sendable {
   public var filledLots: Int64
   public var changedBy: Dot
   public var changedStamp: Stamp
-  /// When a stop was triggered; zero if it was not.
+  /// When a stop was triggered, or a held order of another type was released; zero if it was not.
   public var triggeredStamp: Stamp
   /// The oldest ones.
   public var fills: [AttestedFill]
   public var fillsTotal: UInt64
+  /// Released programs neither send nor read it.
+  package var wait: Wait?
 }
 
 /// The fate of an entry that is void because its log was sealed before it.

@@ -31,7 +31,13 @@ extension EntryEffect {
   private mutating func addMoney(of state: OrderState, _ store: Store) throws(StoreError) -> Amount? {
     guard let instrument = listing?.instrument, instrument.funding != nil else { return nil }
     let side = state.order.side
-    locked = instrument.lock(side, priceTicks: state.order.priceTicks, lots: state.openLots)
+    locked = instrument.lock(side, priceTicks: state.order.priceTicks, lots: state.isHeld ? 0 : state.openLots)
+    if let role = state.order.protection.role, role.isLeg, !state.isHeld, state.openLots > 0,
+      let other = try store.order(role.otherLeg(of: state.dot)),
+      let need = instrument.lock(side, priceTicks: other.order.priceTicks, lots: other.openLots)
+    {
+      locked = locked.map { max($0, need) }
+    }
     var (paid, rebates): (UInt128, UInt128) = (0, 0)
     for fill in try store.fills(of: state.dot) {
       let rate = fill.maker == state.dot ? fill.fees.maker : fill.fees.taker

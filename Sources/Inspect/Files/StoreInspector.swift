@@ -85,7 +85,7 @@ public struct StoreInspector {
       status: order.status, reason: order.cancelCause?.rawValue ?? order.rejectCause?.rawValue ?? 0,
       openLots: order.openLots, filledLots: order.filledLots, changedBy: order.changedBy,
       changedStamp: order.changedStamp, triggeredStamp: order.triggeredStamp, fills: attested,
-      fillsTotal: UInt64(fills.count))
+      fillsTotal: UInt64(fills.count), wait: OrderOutcome.Wait(order))
   }
 
   /// The entry with which the taker's home node published a fill: it lies behind the taker in the same log.

@@ -201,7 +201,10 @@ extension Answer {
   func known(to features: Features) -> Answer {
     guard !features.isCurrent else { return self }
     switch self {
-    case .fate(var outcome?) where outcome.reason != 0:
+    case .orders(let orders, let isMore): return .orders(orders.map(\.withoutProtection), isMore: isMore)
+    case .fate(var outcome?):
+      outcome.wait = nil
+      guard outcome.reason != 0 else { return .fate(outcome) }
       let rejection = outcome.status == .rejected ? RejectCause(rawValue: outcome.reason) : nil
       outcome.reason = features.reason(rejection, CancelCause(rawValue: outcome.reason)) ?? 0
       return .fate(outcome)
