@@ -139,10 +139,10 @@ struct OrderPlaceTests {
       dot: record.dot, stamp: Stamp(1), symbol: record.instrument.symbol, account: AccountID(1), side: .buy,
       type: .limit, timeInForce: .goodTillCancel, priceTicks: 2_005, quantityLots: 5, openLots: 5, filledLots: 0,
       status: .open)
-    #expect(OrderShowCommand.terms(detail, record.instrument) == ["100.25 gtc"])
+    #expect(ShownOrder(detail, record.instrument).terms == ["100.25 gtc"])
     detail.type = .stop
     detail.stopPriceTicks = 1_980
-    #expect(OrderShowCommand.terms(detail, record.instrument) == ["market gtc", "stop 99.00"])
+    #expect(ShownOrder(detail, record.instrument).terms == ["market gtc", "stop 99.00"])
     detail.type = .stopLimit
     detail.timeInForce = .goodTillDate
     detail.expiry = Stamp(milliseconds: 1_795_284_000_250)
@@ -150,7 +150,7 @@ struct OrderPlaceTests {
     detail.postOnly = true
     detail.selfTradePrevention = .decrement
     #expect(
-      OrderShowCommand.terms(detail, record.instrument) == [
+      ShownOrder(detail, record.instrument).terms == [
         "100.25 gtd", "stop 99.00", "until 2026-11-21T18:00:00.250Z", "shows 0.002", "post-only",
         "self-trade prevention decrement",
       ])

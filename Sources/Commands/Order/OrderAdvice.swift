@@ -8,6 +8,8 @@ struct OrderAdvice {
   let side: Side
   let account: AccountID
   let client: RialtoClient
+  /// Set if the advice is for a whole list.
+  var list: OrderList?
 
   private var symbol: Symbol { listing.instrument.symbol }
 
@@ -15,12 +17,17 @@ struct OrderAdvice {
     if cause == .wouldTrade, listing.tradingStatus == .postOnly {
       return CommandError("the order would have traded", advice: "\(symbol) is post-only now: give a price that rests.")
     }
+    if cause == .wouldTrade, list != nil {
+      return CommandError(
+        "the post-only order at --price would have traded", advice: "Give a price that rests; see `rialto book`.")
+    }
     guard var error = cause.explanation(account: account) else { return nil }
     switch cause {
     case .offPriceStep: error.advice = "The price step of \(symbol) is now \(listing.priceStep)."
     case .offQuantityStep: error.advice = "The quantity step of \(symbol) is now \(listing.quantityStep)."
     case .outsidePriceBand:
       error.advice = await band("may have a limit price", listing.terms.bands.limitPrices) ?? error.advice
+    case .legPrices: error.advice = await legs() ?? error.advice
     case .tooManyOrders: error.advice = [await caps(), error.advice].compactMap(\.self).joined(separator: " ")
     default: break
     }
@@ -51,16 +58,33 @@ struct OrderAdvice {
 
   private func band(_ verb: String, _ prices: (Side, Int64) -> ClosedRange<Int64>) async -> String? {
     guard let last = await conditions()?.lastTradeTicks, last > 0 else { return nil }
-    let (band, tick) = (prices(side, last), listing.instrument.tick)
-    let end = band.upperBound < Limits.priceTicksMax ? "to \(tick.decimal(band.upperBound))" : "up"
-    return "The last trade is now \(tick.decimal(last)), so a \(side.word) \(verb) "
-      + "from \(tick.decimal(band.lowerBound)) \(end)."
+    let tick = listing.instrument.tick
+    let hasBothSides = list?.orders.contains { $0.side != side && $0.priceTicks != 0 } ?? false
+    let ranges = (hasBothSides ? [side, side.opposite] : [side]).map { side in
+      let band = prices(side, last)
+      let end = band.upperBound < Limits.priceTicksMax ? "to \(tick.decimal(band.upperBound))" : "up"
+      return "a \(side.word) \(verb) from \(tick.decimal(band.lowerBound)) \(end)"
+    }
+    return "The last trade is now \(tick.decimal(last)), so \(ranges.joined(separator: ", and "))."
+  }
+
+  private func legs() async -> String? {
+    guard let last = await conditions()?.lastTradeTicks, last > 0 else { return nil }
+    let (above, below) = side == .sell ? ("target", "stop") : ("stop", "target")
+    return "The last trade is now \(listing.instrument.tick.decimal(last)): a \(side.word) needs its \(above) above "
+      + "that, and its \(below) below."
   }
 
   private func caps() async -> String? {
     guard let used = await conditions()?.usage else { return nil }
     let open = used.terms.openOrdersMax.map { "\(used.openOrders.grouped) of \($0.grouped) open orders, and " } ?? ""
     return "It now has \(open)\(used.unbackedOrders.grouped) of \(used.terms.unbackedOrdersMax.grouped) "
-      + "stop buys without a --price."
+      + "stop buys without a --price and held orders."
+  }
+}
+
+extension OrderAdvice {
+  init(listing: Listing, list: OrderList, client: RialtoClient) {
+    self.init(listing: listing, side: list.orders[0].side, account: list.orders[0].account, client: client, list: list)
   }
 }

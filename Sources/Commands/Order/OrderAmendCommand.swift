@@ -9,6 +9,8 @@ struct OrderAmendCommand: AsyncParsableCommand, ReviewsOptions {
       queue. After any other change it moves to the back of a queue, and may trade. If the new total does not exceed \
       the filled part, the order is cancelled.
 
+      An order of a list, or a trailing stop that waits, can only shrink. The two legs of an OCO shrink together.
+
       Examples:
         rialto order amend 2-1841 --quantity 0.4 --to 127.0.0.1:7001
         rialto order amend --client-id my-order-7 --price 64100 \\
@@ -36,8 +38,12 @@ struct OrderAmendCommand: AsyncParsableCommand, ReviewsOptions {
   func run() async throws {
     let reference = try target.required()
     let client = try await submission.nodes.connectToAny()
-    let answer = try await ask(for: reference, at: client)
+    let answer = try await askForOrderOrList(reference, at: client)
     guard let order = answer.order else { throw answer.explained() }
+    if answer.isList, let kind = order.protection.listKind {
+      let orders = kind.roles.map { $0.order(of: order.list).description }
+      throw CommandError("\(order.list) is a list", advice: "name one of its orders: \(orders.joined(separator: ", "))")
+    }
     let listing = try await Instruments.listing("\(order.symbol)", at: client)
     let instrument = listing.instrument
     // With its stamp, so that the change comes after the order everywhere.
@@ -47,6 +53,9 @@ struct OrderAmendCommand: AsyncParsableCommand, ReviewsOptions {
     let advice = OrderAdvice(listing: listing, side: order.side, account: client.account, client: client)
     try await submission.submit(.amend(amend), to: client, advice: advice) { told in
       told.tell("amend", of: order.dot.description, json: submission.json)
+      if let role = order.protection.role, role.isLeg, told.isGood, !submission.json {
+        Output.note("this also applies to its other leg \(role.otherLeg(of: order.dot)), if that is open")
+      }
       // The amend is done even if the band has then ended the order.
       guard told.isGood, !listing.terms.bands.isEmpty, let amended = try? await client.order(.dot(order.dot)),
         amended.cancelCause == .priceBand, let text = await advice.explanation(of: amended)
@@ -60,8 +69,8 @@ struct OrderCancelAllCommand: AsyncParsableCommand, ReviewsOptions {
   static let configuration = CommandConfiguration(
     commandName: "cancel-all", abstract: "Cancel all orders of the account.",
     discussion: """
-      Waiting stops are cancelled too. Orders that other nodes accept at the same moment may rank later, and then \
-      stay.
+      Waiting stops and held orders are cancelled too. Orders that other nodes accept at the same moment may rank \
+      later, and then stay.
 
       Examples:
         rialto order cancel-all --to 127.0.0.1:7001

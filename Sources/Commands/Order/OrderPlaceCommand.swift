@@ -16,6 +16,11 @@ struct OrderPlaceCommand: AsyncParsableCommand, ReviewsOptions {
       cluster's clock. A --post-only order is rejected if it would trade at once. --stp decides what happens if the \
       order would trade with another order of the same account.
 
+      --take-profit waits in the other direction: a sell for a trade at or above its price, a buy at or below. --trail \
+      makes a trailing stop: a sell triggers once the price has fallen that far from its highest trade, a buy once it \
+      has risen that far from its lowest. Tracking begins at once, or at the --stop or --take-profit price. Both enter \
+      as market orders unless you give a --price. For a stop-loss and a take-profit together, see `order oco`.
+
       With --market --in-quote the number is an amount of the quote currency: the order spends or receives at most \
       that much before fees. In a funded instrument the account's free money must cover the order.
 
@@ -25,6 +30,8 @@ struct OrderPlaceCommand: AsyncParsableCommand, ReviewsOptions {
         rialto order place buy 100 BTC-USD --market --in-quote --account 7
         rialto order place sell 2 --price 64000 --tif fok --to 127.0.0.1:7001
         rialto order place sell 1 --market --stop 63000 --to 127.0.0.1:7001
+        rialto order place sell 1 BTC-USD --take-profit 70000
+        rialto order place sell 1 BTC-USD --trail 1.5%
         rialto order place buy 9 --price 64000 --display 0.5 --expire 30s \\
           --to 127.0.0.1:7001
         rialto order place buy 1 --price 63990 --post-only --stp decrement \\
@@ -45,6 +52,12 @@ struct OrderPlaceCommand: AsyncParsableCommand, ReviewsOptions {
   @Flag(help: "Place a market order; any unfilled part is cancelled.") var market = false
   @Flag(help: "With --market: the quantity is an amount of the quote currency.") var inQuote = false
   @Option(help: "Stop price: wait until a trade reaches it.") var stop: String?
+  @Option(help: ArgumentHelp("Wait until a trade reaches this price, which is better than now.", valueName: "price"))
+  var takeProfit: String?
+  @Option(
+    help: ArgumentHelp("Trailing stop: follow the best trade at this distance, such as 1.5%.", valueName: "percent"),
+    transform: Trail.parse)
+  var trail: Trail?
   @Option(help: "Time in force. (default: gtc; ioc with --market; gtd with --expire)") var tif: TimeInForce?
   @Option(help: ArgumentHelp("When the order expires.", valueName: "duration or time")) var expire: String?
   @Option(help: "Iceberg order: show at most this quantity at a time.") var display: String?
@@ -55,7 +68,12 @@ struct OrderPlaceCommand: AsyncParsableCommand, ReviewsOptions {
   @OptionGroup var submission: SubmissionOptions
 
   func validate() throws {
-    guard market != (price != nil) else {
+    guard stop == nil || takeProfit == nil else {
+      throw ValidationError(
+        "One order cannot have both --stop and --take-profit. Use `rialto order oco` for a position that you hold, "
+          + "or `rialto order bracket` to open one.")
+    }
+    guard isMarket != (price != nil) else {
       throw ValidationError(
         stop == nil
           ? "Give a limit --price, or --market."
@@ -70,27 +88,33 @@ struct OrderPlaceCommand: AsyncParsableCommand, ReviewsOptions {
     if let flaw { throw ValidationError(flaw) }
   }
 
+  /// Whether it waits for a trigger.
+  private var waits: Bool { stop != nil || takeProfit != nil || trail != nil }
+  /// A take-profit or a trailing stop needs no `--market`.
+  private var isMarket: Bool { market || price == nil && (takeProfit != nil || trail != nil) }
+
   /// `--tif`, or its default for this kind of order.
   private var timeInForce: TimeInForce {
     if let tif { return tif }
     if expire != nil { return .goodTillDate }
-    return market && stop == nil ? .immediateOrCancel : .goodTillCancel
+    return market && !waits ? .immediateOrCancel : .goodTillCancel
   }
 
   /// The message for an invalid combination of options. The book would reject it with less advice.
   private var flaw: String? {
     let rests = timeInForce == .goodTillCancel || timeInForce == .goodTillDate
-    if inQuote, !market || stop != nil { return "--in-quote is for --market orders without --stop." }
-    if market, stop == nil, rests {
+    let triggers = "--stop, --take-profit or --trail"
+    if inQuote, !market || waits { return "--in-quote is for --market orders without \(triggers)." }
+    if market, !waits, rests {
       return "A market order does not wait: --tif must be ioc or fok, and --expire needs --price or --stop."
     }
     if timeInForce == .goodTillDate, expire == nil {
       return "--tif gtd needs --expire, such as 30s or 2026-11-21T18:00:00Z."
     }
     if timeInForce != .goodTillDate, expire != nil { return "--expire is for --tif gtd; leave --tif out." }
-    if postOnly, market || stop != nil { return "--post-only is for limit orders without --stop." }
+    if postOnly, market || waits { return "--post-only is for limit orders without \(triggers)." }
     if postOnly, !rests { return "--post-only is for orders that rest: --tif must be gtc or gtd." }
-    if display != nil, market { return "--display is for limit orders: give a --price." }
+    if display != nil, isMarket { return "--display is for limit orders: give a --price." }
     if display != nil, !rests { return "--display is for orders that rest: --tif must be gtc or gtd." }
     return nil
   }
@@ -135,14 +159,17 @@ struct OrderPlaceCommand: AsyncParsableCommand, ReviewsOptions {
   /// - Throws: `CommandError` for what is not on the instrument's grid, or out of range.
   func order(_ record: InstrumentRecord, account: AccountID, nowMilliseconds: UInt64) throws -> Order {
     let (instrument, lot) = (record.instrument, record.instrument.lot)
+    let protection = Protection(isTakeProfit: takeProfit != nil, trailingBasisPoints: trail?.basisPoints ?? 0)
     var order = Order(
       instrument: record.dot, account: account, side: side,
-      type: market ? (stop == nil ? .market : .stop) : (stop == nil ? .limit : .stopLimit), timeInForce: timeInForce,
+      type: isMarket ? (waits ? .stop : .market) : (waits ? .stopLimit : .limit), timeInForce: timeInForce,
       priceTicks: try instrument.ticks(price, "price") ?? 0,
       quantityLots: try instrument.lots(inQuote ? nil : quantity, "quantity") ?? 0,
-      selfTradePrevention: stp ?? .none, postOnly: postOnly, stopPriceTicks: try instrument.ticks(stop, "stop") ?? 0,
+      selfTradePrevention: stp ?? .none, postOnly: postOnly,
+      stopPriceTicks: try instrument.ticks(stop ?? takeProfit, protection.stopWord) ?? 0,
       displayLots: try instrument.lots(display, "display") ?? 0,
       expiry: try expire.flatMap { Expiry($0) }?.stamp(nowMilliseconds: nowMilliseconds) ?? .zero)
+    order.protection = protection
     if inQuote { order.quoteValue = try quoteValue(in: record.instrument) }
     if order.displayLots > order.quantityLots {
       throw CommandError(

@@ -21,8 +21,16 @@ struct SubmissionOptions: ParsableArguments {
   ) async throws {
     let told = try await Submission.submit(command, to: client, waitingFor: waitFinal)
     try await tell(told)
+    let order: Order? = if case .order(let order) = command { order } else { nil }
+    try await finish(told, order, at: client, advice: advice)
+  }
+
+  /// Explains a result that is not good, and closes the connection.
+  /// - Parameter order: has the client time of the submitted order or list.
+  /// - Throws: as `submit`.
+  func finish(_ told: Submission, _ order: Order?, at client: RialtoClient, advice: OrderAdvice?) async throws {
     told.explainIfTentative(waitFinal)
-    if case .order(let order) = command, let reason = told.update?.rejectCause,
+    if let order, let reason = told.update?.rejectCause,
       let cause = ClockDifference.words(reason, of: order, stamp: told.stamp)
     {
       Output.errorLine("rejected: \(cause)")
@@ -49,7 +57,7 @@ struct Submission {
   var fills: [OrderFill] = []
   /// The connection ended before enough was said.
   var isCutOff = false
-  /// The original order, if this one is a repeat.
+  /// The original order if this one is a repeat; for a list, the first order of the original.
   var first: OrderDetail?
 
   private static let updateMillisecondsMax = 2_000
@@ -58,12 +66,19 @@ struct Submission {
   static func submit(
     _ command: EngineCommand, to client: RialtoClient, waitingFor wait: TimeSpan? = nil
   ) async throws -> Submission {
-    let outcomes = try await client.submit([command])
-    switch outcomes.first {
+    var submission = try await follow(client.submit([command]).first, at: client, waitingFor: wait)
+    if let repeated = submission.repeated { submission.first = try? await client.order(.dot(repeated)) }
+    return submission
+  }
+
+  /// Waits for the updates of an entry that has been submitted.
+  static func follow(
+    _ outcome: Outcome?, at client: RialtoClient, waitingFor wait: TimeSpan?
+  ) async throws -> Submission {
+    switch outcome {
     case .accepted(let acceptance)?:
       var submission = Submission(dot: acceptance.dot, stamp: acceptance.stamp)
       await submission.follow(client, wait)
-      if let repeated = submission.repeated { submission.first = try? await client.order(.dot(repeated)) }
       return submission
     case .refused(let refusal)?:
       throw ExitCode.notGood("the node refused: \(refusal)")

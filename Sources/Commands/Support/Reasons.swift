@@ -7,7 +7,7 @@ extension RejectCause {
   /// Whether an instrument's steps or bands have caused it.
   var isOfTradingTerms: Bool { self == .offPriceStep || self == .offQuantityStep || self == .outsidePriceBand }
 
-  /// The cause and the next step, for the rejections that have to do with money or terms; nil for the others.
+  /// The cause and the next step, for the rejections that have to do with money, terms or lists; nil for the others.
   func explanation(account: AccountID) -> CommandError? {
     switch self {
     case .insufficientFunds:
@@ -60,12 +60,29 @@ extension RejectCause {
       CommandError(
         "\(Limits.cancelAftersMax.grouped) accounts have a cancel-after, which is the limit",
         advice: "Try again later, or give the orders an --expire.")
+    case .invalidTrail:
+      CommandError("the trailing distance is out of range", advice: "Give a --trail from 0.1% to 20%.")
+    case .invalidList:
+      CommandError(
+        "the orders do not make a list of their kind, or a part of the list is missing",
+        advice: "None of them was placed. `rialto order oco --help` describes the legs.")
+    case .legPrices:
+      CommandError(
+        "the last trade is not strictly between the prices of the two legs",
+        advice: "A sell needs its target above the last trade and its stop below; a buy needs the reverse.")
+    case .onlyReducible:
+      CommandError(
+        "an amend may only reduce the quantity of an order of a list, or of a trailing stop that waits",
+        advice: "For any other change, cancel it and place it again.")
     default: nil
     }
   }
 }
 
 extension CancelCause {
+  /// Whether the book refused a held order after its working order was filled.
+  var isOfRelease: Bool { self == .releaseUnfunded || self == .releaseRefused }
+
   /// Nil for a reason that the order's own terms explain.
   var explanation: String? {
     switch self {
@@ -74,6 +91,12 @@ extension CancelCause {
     case .cancelAfter: "the account did not renew its cancel-after in time"
     case .frozen: "an admin froze the account"
     case .priceBand: "its next fill would have been outside the price band"
+    case .otherLeg: "the other leg of its OCO traded, triggered or ended"
+    case .workingOrderEnded: "the working order of its list ended before it was completely filled"
+    case .releaseUnfunded: "the account's free money did not cover the held orders when they were released"
+    case .releaseRefused:
+      "the held orders failed a check when they were released: the instrument's status, price band or minimum, or "
+        + "post-only"
     default: nil
     }
   }
