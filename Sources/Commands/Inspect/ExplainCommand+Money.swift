@@ -6,12 +6,12 @@ import RialtoClient
 
 /// An order's locks, fees and rebates, the reason for its end, and the outcome of a command that is no order.
 extension ExplainCommand.Lifecycle {
-  private var order: Order? {
+  var order: Order? {
     if case .command(.order(let order)) = entry.payload { order } else { nil }
   }
 
   /// The word that begins the report.
-  var title: String { order == nil ? "entry" : "order" }
+  var title: String { order != nil ? "order" : list != nil ? "list" : "entry" }
 
   /// `done` or `rejected (…)` for a command that is no order; nil if the tables do not say.
   var commandStatus: String? { effect?.rejection.map { "rejected (\($0))" } ?? (effect?.isDone == true ? "done" : nil) }
@@ -21,6 +21,7 @@ extension ExplainCommand.Lifecycle {
     guard case .command(let command) = entry.payload else {
       return ["not an order, so the tables have no status for it"]
     }
+    if let list, commandStatus == "done" { return ["now            placed; \(list.progress)"] }
     if let commandStatus { return ["now            \(commandStatus)"] + reasonLines }
     switch command {
     case .order: return ["not final yet: nothing is in the tables"]
@@ -36,7 +37,7 @@ extension ExplainCommand.Lifecycle {
   var reasonLines: [String] {
     var words: String?
     if let outcome, outcome.status == .cancelled {
-      words = CancelCause(known: outcome.reason).flatMap(Self.words)
+      words = CancelCause(known: outcome.reason).flatMap { list?.words(for: $0, of: dot) ?? Self.words($0) }
     } else if let reason = outcome.flatMap({ RejectCause(known: $0.reason) }) ?? effect?.rejection {
       words = self.words(reason)
     }
@@ -61,6 +62,7 @@ extension ExplainCommand.Lifecycle {
     case .cancelAfter: "the account did not renew its cancel-after in time"
     case .frozen: "an admin froze its account"
     case .priceBand: "its next fill was further from the last trade than the instrument's band allowed"
+    case .otherLeg, .workingOrderEnded, .releaseUnfunded, .releaseRefused: reason.explanation
     default: nil
     }
   }
@@ -72,6 +74,9 @@ extension ExplainCommand.Lifecycle {
     switch reason {
     case .repeated where isTransfer: return "entry \(first) is the same transfer; its outcome stands"
     case .duplicateID where isTransfer: return "entry \(first) took that id for a different transfer"
+    case .repeated where list != nil && order == nil: return "entry \(first) is the same list; its outcome stands"
+    case .invalidTrail, .invalidList, .legPrices, .onlyReducible:
+      return reason.explanation(account: AccountID(0))?.message
     case .insufficientFunds: return "the account's free balance did not cover it at its place in the log" + needText
     case .belowMinimum: return "it was worth less than the instrument's minimum, or than one lot"
     case .notTrading: return "the instrument was cancel-only or delisted"
@@ -96,7 +101,7 @@ extension ExplainCommand.Lifecycle {
 
   /// Empty where the need depended on the book.
   private var needText: String {
-    guard let order, order.quoteValue == 0, order.side == .sell || order.priceTicks > 0,
+    guard let order, list == nil, order.quoteValue == 0, order.side == .sell || order.priceTicks > 0,
       let instrument = effect?.listing?.instrument, let asset = lockedAsset,
       let amount = instrument.lock(order.side, priceTicks: order.priceTicks, lots: order.quantityLots)
     else { return "" }
@@ -113,7 +118,9 @@ extension ExplainCommand.Lifecycle {
   var moneyLines: [String] {
     var lines: [String] = []
     if let locked = effect?.locked, let asset = lockedAsset, outcome?.status.isTerminal == false {
-      lines.append("locks          \(locked) \(asset)")
+      let note =
+        outcome?.wait?.isHeld == true ? " while it is held" : list?.sharesLock(dot) == true ? ", for both legs" : ""
+      lines.append("locks          \(locked) \(asset)\(note)")
     }
     if let fees = effect?.fees, let asset = feeAsset, outcome?.fillsTotal ?? 0 > 0 {
       lines.append("fees           \(fees) \(asset)")

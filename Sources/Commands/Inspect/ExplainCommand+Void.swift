@@ -21,6 +21,7 @@ extension ExplainCommand {
 
     /// The outcome of a void order whose log was signed twice.
     static let notAgain = "not sent again, since its node has signed that log twice: place it again"
+    private static let listNotAgain = "rejected (sealed): the book never takes a void list, so place it again"
 
     /// Why there is no other entry for it; nil if there is one.
     var reason: String? {
@@ -30,12 +31,13 @@ extension ExplainCommand {
       if isForked { return Self.notAgain }
       switch command {
       case .order(let order):
+        if order.protection.listKind != nil { return Self.listNotAgain }
         guard order.isResubmittable else {
           return "rejected (sealed): only limit orders that may rest are sent again"
         }
         if order.expiry != .zero, order.expiry <= now { return "expired before it was sent again" }
         return "not sent again yet: its node does that as soon as it reaches a writer"
-      case .list: return "rejected (sealed): a void list is never placed, so place it again"
+      case .list: return Self.listNotAgain
       case .cancel: return "sent again under another number, as all cancels are"
       case .transfer: return "rejected (sealed): no money moved and its id is still free, so send it again"
       case .instrument, .amend, .cancelAll, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account:

@@ -13,6 +13,8 @@ struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
       the report shows the order's lock, fees and rebates. If a freeze, cap, step or band stopped the order, the \
       report names the change that set it. The entry of a transfer or another command works as ORDER too.
 
+      For a list, or one of its orders, the report shows all the list's orders, and why a leg has ended.
+
       If a view change cut the order off its node's log, the report shows the void entry, followed by the resubmitted \
       entry or the reason for the rejection.
 
@@ -45,6 +47,10 @@ struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
     var fork: Divergence.Fork?
     /// Set if the order was first in a log that a view change cut off.
     var past: VoidHistory?
+    /// Set for a list's entry, and for its orders.
+    var list: ListHistory?
+    /// The present extreme of a trailing stop, if the node tells it to this account.
+    var extremeTicks: Int64?
   }
 
   func review(_ options: inout OptionReview) {
@@ -96,8 +102,12 @@ struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
     if case .effect(let effect) = try await source.ask(.effect(now)) { lifecycle.effect = effect }
     lifecycle.traces = try await traces(source, now, entry.stamp)
     lifecycle.fork = fork
+    try await lifecycle.addProtection(from: source)
     if past == nil, case .command(.order(let order)) = entry.payload, !order.firstDot.isNone {
       past = try await self.past(of: order.firstDot, source, overview)
+    }
+    if past == nil, case .command(.list(let list)) = entry.payload, !list.firstDot.isNone {
+      past = try await self.past(of: list.firstDot, source, overview)
     }
     lifecycle.past = past
     Output.result(asJSON: json, Self.json(lifecycle, text), Self.lines(lifecycle, text))
@@ -161,7 +171,7 @@ struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
         "'\(order)' is neither an order id nor a client order id",
         advice: "an order id is origin-sequence; a client order id has at most \(Limits.clientOrderIDBytesMax) bytes")
     }
-    return try await ask(for: .client(id), at: client).order?.dot
+    return try await askForOrderOrList(.client(id), at: client).dot
   }
 
   private func traces(_ source: NodeSource, _ dot: Dot, _ stamp: Stamp) async throws -> [EntryTrace] {
@@ -233,13 +243,14 @@ struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
       }
     }
     lines.append("")
-    guard let outcome = lifecycle.outcome else { return lines + lifecycle.commandLines }
-    lines.append(
-      "now            \(statusText(outcome)); last changed by \(outcome.changedBy), "
-        + EntryText.time(outcome.changedStamp)
-    )
-    lines += lifecycle.reasonLines + lifecycle.moneyLines
-    if outcome.triggeredStamp != .zero { lines.append("triggered      \(EntryText.time(outcome.triggeredStamp))") }
+    lines += lifecycle.outcome.map { Self.lines($0, lifecycle, text) } ?? lifecycle.commandLines
+    return lines + (lifecycle.list?.lines(text) ?? [])
+  }
+
+  private static func lines(_ outcome: OrderOutcome, _ lifecycle: Lifecycle, _ text: EntryText) -> [String] {
+    let changed = "last changed by \(outcome.changedBy), \(EntryText.time(outcome.changedStamp))"
+    var lines = ["now            \(outcome.statusText); \(changed)"]
+    lines += lifecycle.reasonLines + lifecycle.moneyLines + lifecycle.waitLines(text)
     for (place, attested) in outcome.fills.enumerated() {
       lines.append("fill \("\(attested.fill.number)".padded(9)) \(text.text(attested.fill))")
       if let fee = lifecycle.fee(of: attested.fill, at: place) {
@@ -259,22 +270,13 @@ struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
     return lines
   }
 
-  private static func statusText(_ outcome: OrderOutcome) -> String {
-    switch outcome.status {
-    case .pending, .open, .filled, .expired: "\(outcome.status)"
-    case .partiallyFilled: "partially filled"
-    case .cancelled: "cancelled\(CancelCause(known: outcome.reason).map { " (\($0))" } ?? "")"
-    case .rejected: "rejected\(RejectCause(known: outcome.reason).map { " (\($0))" } ?? "")"
-    }
-  }
-
   private static func json(_ lifecycle: Lifecycle, _ text: EntryText) -> JSONLine {
     let stored = lifecycle.batch.batch
     let batch = JSONLine([
       "first": stored.firstSequence, "last": stored.lastSequence, "hash": stored.hash.description,
       "signed": lifecycle.batch.isSigned,
     ])
-    let status: String? = lifecycle.outcome.map(statusText) ?? lifecycle.commandStatus
+    let status: String? = lifecycle.outcome?.statusText ?? lifecycle.commandStatus
     var line = JSONLine([
       "order": lifecycle.dot.description, "entry": text.text(lifecycle.entry), "entered_at": stored.name,
       "stamp": lifecycle.entry.stamp.description, "batch": batch, "before": lifecycle.past.map { json($0, text) },
@@ -282,6 +284,7 @@ struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
       "status": status,
     ])
     line.add(present: lifecycle.moneyMembers)
+    line.add(present: lifecycle.protectionMembers(text))
     line.add(present: ["sent_by": lifecycle.entry.author?.json])
     guard let outcome = lifecycle.outcome else { return line }
     let fills = outcome.fills.enumerated().map { place, attested -> JSONLine in
@@ -314,5 +317,16 @@ struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
       "price_ticks": fill.priceTicks, "quantity_lots": fill.quantityLots,
       "attestation": attested.attestation?.description,
     ])
+  }
+}
+
+extension OrderOutcome {
+  var statusText: String {
+    switch status {
+    case .pending, .open, .filled, .expired: "\(status)"
+    case .partiallyFilled: "partially filled"
+    case .cancelled: "cancelled\(CancelCause(known: reason).map { " (\($0))" } ?? "")"
+    case .rejected: "rejected\(RejectCause(known: reason).map { " (\($0))" } ?? "")"
+    }
   }
 }
