@@ -4,6 +4,9 @@ import Primitives
 import Storage
 
 /// Commands of all kinds around one price, as the book takes them; the same for the same seed.
+///
+/// Seeds above 100 add take-profits, trailing stops and order lists, whose entries alternate with those of other
+/// origins. Seeds above 200 also fund the instrument.
 struct CommandFlow: ~Copyable {
   static let instrument = Dot(origin: OriginIndex(0), sequence: 1)
   private var engine = MatchingEngine()
@@ -12,7 +15,14 @@ struct CommandFlow: ~Copyable {
   private var milliseconds: UInt64 = 1_700_000_000_000
   private var placed: [(dot: Dot, order: Order)] = []
 
+  private let (hasLists, isFunded): (Bool, Bool)
+  /// By origin, the entries that its list still lacks.
+  private var unsent: [[EngineCommand]] = [[], [], []]
+  private var lastList: OrderList?
+
   var openOrders: [RestingOrder] { engine.openOrders }
+  var pendingOrders: [OrderState] { engine.pendingOrders }
+  var balances: [Balance] { engine.allBalances }
 
   var stamp: Stamp { Stamp(milliseconds: milliseconds) }
   /// Where the logs end, as a snapshot would say now.
@@ -20,13 +30,32 @@ struct CommandFlow: ~Copyable {
 
   func auditSeed(_ counts: AuditCounts) -> AuditSeed { AuditSeed(bases: bases, counts: counts, book: engine) }
 
-  init(seed: UInt64) { generator = SeededGenerator(seed: seed) }
+  init(seed: UInt64) { (generator, hasLists, isFunded) = (SeededGenerator(seed: seed), seed > 100, seed > 200) }
 
   mutating func run(_ entries: Int) -> AppliedRun {
     var run = AppliedRun()
-    if sequences[0] == 0 { apply(.instrument(Instrument(symbol: TestCluster.symbol)), at: 0, &run) }
-    for _ in 0..<entries { apply(command(), at: Int(generator.below(3)), &run) }
+    if sequences[0] == 0 { for command in opening { apply(command, at: 0, &run) } }
+    for _ in 0..<entries {
+      guard hasLists else {
+        apply(command(), at: Int(generator.below(3)), &run)
+        continue
+      }
+      let origin = Int(generator.below(3))
+      if unsent[origin].isEmpty, generator.chance(1, of: 4) { unsent[origin] = protectiveCommands() }
+      apply(unsent[origin].isEmpty ? command() : unsent[origin].removeFirst(), at: origin, &run)
+    }
     return run
+  }
+
+  private var opening: [EngineCommand] {
+    guard isFunded else { return [.instrument(Instrument(symbol: TestCluster.symbol))] }
+    return [.instrument(.funded)]
+      + (1...4).flatMap { account -> [EngineCommand] in
+        [
+          .transfer(Transfer(.deposit, 150_000, of: account, id: "usd\(account)")),
+          .transfer(Transfer(.deposit, 150, btc, of: account, id: "btc\(account)")),
+        ]
+      }
   }
 
   private mutating func apply(_ command: EngineCommand?, at origin: Int, _ run: inout AppliedRun) {
@@ -93,5 +122,50 @@ struct CommandFlow: ~Copyable {
       order.firstDot = Dot(origin: OriginIndex(7), sequence: generator.below(1 << 30) + 1)
     }
     return order
+  }
+}
+
+extension CommandFlow {
+  /// A stop, or a list. Some lists are repeats, and some lack their last entry.
+  private mutating func protectiveCommands() -> [EngineCommand] {
+    let (owner, lots) = (account(), Int64(generator.pick(1...6)))
+    let side: Side = generator.chance(1, of: 2) ? .buy : .sell
+    let working = order(owner, side.opposite, lots, ticks: 1_000 + Int64(generator.pick(0...10)))
+    let (stop, target) = (leg(owner, side, lots, isTarget: false), leg(owner, side, lots, isTarget: true))
+    var list: OrderList
+    switch generator.below(8) {
+    case 0: return [.order(generator.chance(1, of: 2) ? stop : target)]
+    case 1: return lastList?.commands ?? []
+    case 2: list = .oto(working, then: generator.chance(1, of: 2) ? stop : target)
+    case 3, 4: list = .oco(stop, target)
+    default: list = .otoco(working, then: target, or: stop)
+    }
+    if generator.chance(3, of: 4) { (list.clientID, list.clientTimeMilliseconds) = (name(), milliseconds) }
+    lastList = list
+    return generator.chance(1, of: 12) ? list.commands.dropLast() : list.commands
+  }
+
+  private mutating func name() -> ClientOrderID { ClientOrderID("n\(generator.below(1 << 40))")! }
+
+  private mutating func order(_ owner: AccountID, _ side: Side, _ lots: Int64, ticks: Int64) -> Order {
+    Order(
+      instrument: Self.instrument, account: owner, side: side, priceTicks: ticks, quantityLots: lots,
+      selfTradePrevention: SelfTradePrevention.allCases[generator.pick(0...4)], clientOrderID: name(),
+      clientTimeMilliseconds: milliseconds)
+  }
+
+  private mutating func leg(_ owner: AccountID, _ side: Side, _ lots: Int64, isTarget: Bool) -> Order {
+    let distance = Int64(generator.pick(1...7))
+    let ticks = 1_005 + (isTarget == (side == .sell) ? distance : -distance)
+    var leg = order(owner, side, lots, ticks: ticks)
+    leg.postOnly = isTarget && generator.chance(1, of: 2)
+    guard !leg.postOnly else { return leg }
+    (leg.type, leg.stopPriceTicks) = (generator.chance(1, of: 3) ? .stop : .stopLimit, ticks)
+    if leg.type == .stop { leg.priceTicks = 0 }
+    leg.protection.isTakeProfit = isTarget
+    guard generator.chance(1, of: 2) else { return leg }
+    leg.protection.trailingBasisPoints = generator.pick(10...90)
+    if !isTarget, generator.chance(1, of: 2) { leg.stopPriceTicks = 0 }
+    return leg
   }
 }

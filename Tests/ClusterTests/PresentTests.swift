@@ -34,6 +34,9 @@ import Testing
     #expect((one.position, one.entries, one.fills) == (other.position, other.entries, other.fills))
     for account in Self.accounts {
       #expect(one.openOrders(of: account) == other.openOrders(of: account))
+      #expect(
+        one.openLists(of: account, after: .none, count: .max) == other.openLists(of: account, after: .none, count: .max)
+      )
       #expect(one.holdings(of: account) == other.holdings(of: account) && !one.holdings(of: account).isEmpty)
     }
     for length in CandleLength.allCases {
@@ -81,7 +84,7 @@ import Testing
   }
 
   /// From all entries, from its own bytes, or from the tables: it is the same, and it has the book's open orders.
-  @Test(arguments: 1...8 as ClosedRange<UInt64>) func everySourceGivesTheSame(seed: UInt64) throws {
+  @Test(arguments: Array(1...8) + [101, 102] as [UInt64]) func everySourceGivesTheSame(seed: UInt64) throws {
     try withStore { store in
       var flow = CommandFlow(seed: seed)
       let whole = small()
@@ -114,7 +117,7 @@ import Testing
     }
   }
 
-  @Test(arguments: 1...4 as ClosedRange<UInt64>) func anImageShowsThePresentOfItsLastStep(seed: UInt64) {
+  @Test(arguments: [1, 2, 3, 4, 101] as [UInt64]) func anImageShowsThePresentOfItsLastStep(seed: UInt64) {
     var flow = CommandFlow(seed: seed)
     let present = small()
     _ = present.take(flow.run(500))
@@ -167,7 +170,7 @@ import Testing
   }
 
   /// However far the tables are behind, a list is the true one or is refused.
-  @Test(arguments: 1...6 as ClosedRange<UInt64>) func listsAreWholeOrRefused(seed: UInt64) throws {
+  @Test(arguments: Array(1...6) + [101] as [UInt64]) func listsAreWholeOrRefused(seed: UInt64) throws {
     try withStore { store in
       var flow = CommandFlow(seed: seed)
       let present = small()
@@ -234,6 +237,7 @@ import Testing
       Array(window.isFromEnd ? rows.suffix(window.count) : rows.prefix(window.count))
     }
     let orders = try everyOrder(store).filter { $0.order.account == account && $0.rejectCause != .repeated }
+      .filter { $0.status != .pending }
     let (dots, fills) = (Set(orders.map(\.dot)), try store.fills(from: 1, count: .max).filter(window.holds))
     let inTime = orders.filter { (window.since...window.until).contains($0.stamp.milliseconds) }
     let byNumber = orders.sorted { ($0.name.orderNumber, $0.dot) < ($1.name.orderNumber, $1.dot) }
