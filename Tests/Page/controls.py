@@ -7,7 +7,7 @@ import subprocess
 from urllib.parse import parse_qsl, urlsplit
 
 from money import HOSTILE_ID, REFUSED, command, enter_key, move
-from playwright.sync_api import Locator, expect
+from playwright.sync_api import Locator, Route, expect
 from support import RIALTO, Screen, rialto
 
 PHONES = [(390, 664), (360, 640)]
@@ -43,11 +43,33 @@ def statement(screen: Screen, button: Locator) -> list[dict[str, str]]:
     return list(csv.DictReader(download.value.path().read_text().splitlines()))
 
 
+def typing_wins(screen: Screen) -> None:
+    """A value that arrives while the user fills in a form never mixes with the typed text."""
+    # An answer about the account would draw the transfer form. Without one, leaving the amount draws it first.
+    held: list[Route] = []
+    screen.page.route("**/api/v3/account?*", lambda route: held.append(route))
+    screen.until("the page asks for its account", lambda: held)
+    screen("#transfer [name=amount]").fill("10")
+    command("instrument define SOL-USD --funded --lot 0.01 --maker-fee 0.001 --taker-fee 0.002")
+    expect(screen("#instrument")).to_contain_text("SOL-USD")
+    screen("#transfer [name=asset]").fill("SOL")
+    assert (typed := screen("#transfer [name=asset]").input_value()) == "SOL", typed
+    screen.page.unroute("**/api/v3/account?*")
+
+    view(screen, "Operator")
+    minimum = screen("#instrument-terms [name=minNotional]")
+    minimum.select_text()
+    command("instrument set SOL-USD --min-notional 2")
+    expect(minimum).to_have_value("2")
+    screen.page.keyboard.type("3")
+    assert (typed := minimum.input_value()) == "3", typed
+    screen("#instrument-terms .discard").press("Enter")
+    expect(screen("#no-keys")).to_contain_text("secure")
+    screen.expect_no_errors(allowed=REFUSED)
+
+
 def account_terms(screen: Screen) -> None:
     """An operator funds an account and changes terms. Only edits are sent, and a bad value is shown at its form."""
-    command("instrument define SOL-USD --funded --lot 0.01 --maker-fee 0.001 --taker-fee 0.002")
-    view(screen, "Operator")
-    expect(screen("#no-keys")).to_contain_text("secure")
     expect(screen("#subject-name")).to_have_text("Account 7")
     submit(screen, "subject-terms", takerFee="lots")
     expect(screen("#subject-note")).to_contain_text("takerFee")
@@ -133,6 +155,8 @@ def freeze(screen: Screen) -> None:
         for key in ["Enter", "Tab", "Enter"]:
             screen.page.keyboard.press(key)
         expect(screen("#subject-state")).to_have_text(state)
+        # A refresh may show the state before the answer comes, and the page takes one change at a time.
+        expect(screen("#freeze-note")).to_be_empty()
         expect(screen("#place")).to_have_attribute("aria-disabled", is_closed)
     assert len([url for url in screen.requests if "frozen=true" in url]) == 1
     expect(screen.order("resting")).to_contain_text("the account is frozen")
@@ -188,4 +212,4 @@ def manage_keys(screen: Screen, admin: dict[str, str]) -> None:
     expect(screen("#new-key-secret")).to_have_value("")
 
 
-SCENARIOS = [account_terms, steps_and_bands, phones, freeze, keys]
+SCENARIOS = [typing_wins, account_terms, steps_and_bands, phones, freeze, keys]

@@ -55,6 +55,7 @@ def pasted_commands(screen: Screen) -> None:
     expect(screen("#status")).to_have_text("trading")
     expect(screen("#fees")).to_have_text("0.1 % / 0.2 %")
     expect(screen("#minimum")).to_have_text("5 USD")
+    expect(screen("#transfer [name=asset]")).to_have_value("USD")
 
 
 def locks_and_fees(screen: Screen) -> None:

@@ -28,6 +28,12 @@ function show(target, text, className) {
   if (className !== undefined) set(target, "className", className);
 }
 
+/** Fills an empty field, unless the user is in its form. */
+// Never call this while drawing. Leaving a field may draw, and no element has the focus until the next one gets it.
+function suggest(field, value) {
+  if (!field.value && !field.form.contains(document.activeElement)) field.value = value;
+}
+
 /** Shows one child for each item. An item keeps its element, so focus and selection survive a refresh. */
 function showList(parent, items, keyOf, create, update) {
   const previous = parent.childrenByKey ?? new Map();

@@ -62,10 +62,6 @@ function drawTransferForm() {
 
   const assets = facts?.rialto.ledgerAssets ?? [];
   showList(byId("assets"), assets, String, asset => new Option(asset));
-  const isUntouched = !transferForm.asset.value && document.activeElement !== transferForm.asset;
-  if (isUntouched && !transferForm.asset.wasSuggested && market.instrument?.funded) {
-    Object.assign(transferForm.asset, { value: market.instrument.quote, wasSuggested: true });
-  }
 }
 
 /** Why the form cannot be sent; empty if it can. The node checks all of this again. */

@@ -54,6 +54,7 @@ function chooseInstrument() {
   market = emptyMarket(instruments.find(({ id }) => id === byId("instrument").value));
   drawPicker(market.instrument);
   resetTicket(market.instrument);
+  if (market.instrument.funded) suggest(transferForm.asset, market.instrument.quote);
   noteOrder(keyTrouble, "warn");
   drawMarket();
   drawNow(drawInstrumentForm);

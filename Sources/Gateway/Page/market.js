@@ -54,6 +54,7 @@ function watchMarket() {
     await loadHistory(fresh).catch(retry);
     if (socket !== marketSocket) return;
     market = fresh;
+    suggestPrice();
     drawMarket();
   };
 }
@@ -61,6 +62,7 @@ function watchMarket() {
 function takeMarketEvent(state, event) {
   if (event.bids) {
     state.top = event;
+    suggestPrice();
     drawSoon(drawLadder, drawEmptyState);
   } else if (event.e === "aggTrade") {
     takeTrades(state, [event]);
@@ -171,7 +173,6 @@ function drawLadder() {
   if (entry && !ladder.querySelector("[tabindex='0']")) entry.tabIndex = 0;
   const spread = bids.length && asks.length ? `spread ${difference(asks[0][0], bids[0][0])}` : "no spread";
   show(byId("spread"), entry ? `↑ asks  ${spread}  bids ↓` : "The book is empty.");
-  if (entry) suggestPrice(entry.firstChild.textContent);
 }
 
 function moveInLadder(event) {

@@ -78,7 +78,11 @@ const isEdited = field => field.value.trim() !== field.given;
 function fillTerms(form, owner, terms) {
   for (const field of fieldsOf(form)) {
     const given = trimZeros(String(terms[field.name] ?? ""));
-    if (form.owner !== owner || !isEdited(field)) set(field, "value", given);
+    if ((form.owner !== owner || !isEdited(field)) && field.value !== given) {
+      field.value = given;
+      // The user may be about to type over the old value, and must not append to the new one.
+      if (field === document.activeElement) field.select?.();
+    }
     field.given = given;
   }
   form.owner = owner;

@@ -225,12 +225,13 @@ function resetTicket({ base, quote, lot, quantityStep }) {
   wantsPriceSuggestion = true;
 }
 
-function suggestPrice(price) {
-  if (wantsPriceSuggestion && !ticket.price.value && document.activeElement !== ticket.price) {
-    ticket.price.value = priceOnStep(price);
-    drawTicket();
-  }
+/** Offers the book's first best price, once for each choice of an instrument. */
+function suggestPrice() {
+  const [price] = market.top.bids[0] ?? market.top.asks[0] ?? [];
+  if (!wantsPriceSuggestion || !price) return;
   wantsPriceSuggestion = false;
+  suggest(ticket.price, priceOnStep(price));
+  drawTicket();
 }
 
 function takePrice(price) {
