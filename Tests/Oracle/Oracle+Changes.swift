@@ -50,19 +50,26 @@ extension Oracle {
   }
 
   /// The order meant; or nil once it has been rejected, or if nobody knows it (then `unknown` is told its dot).
+  /// - Parameter takesLists: a list stands for its first open order.
   private mutating func find(
-    _ target: OrderReference, _ account: AccountID, _ entry: Dot, unknown: (inout Oracle, Dot) -> Void
+    _ target: OrderReference, _ account: AccountID, _ entry: Dot, takesLists: Bool = false,
+    unknown: (inout Oracle, Dot) -> Void
   ) -> Place? {
+    func notOpen(_ dot: Dot) -> Place? {
+      let first = takesLists ? members(of: dot).first : nil
+      if let first, first.account == account { return place(of: first.dot) }
+      reject(entry, first == nil ? .notOpen : .notOwner, dot)
+      return nil
+    }
     switch target {
     case .dot(let dot):
       if let place = place(of: dot) {
         if self[place].account == account { return place }
         reject(entry, .notOwner, dot)
       } else if let first = taken(account, .dot(dot)) {
-        if let place = place(of: first.dot) { return place }
-        reject(entry, .notOpen, first.dot)
-      } else if dot.sequence <= applied[dot.origin, default: 0] {
-        reject(entry, .notOpen, dot)
+        return place(of: first.dot) ?? notOpen(first.dot)
+      } else if isApplied(dot) {
+        return notOpen(dot)
       } else {
         unknown(&self, dot)
       }
@@ -71,22 +78,23 @@ extension Oracle {
         unknown(&self, .none)
         return nil
       }
-      if let place = place(of: first.dot) { return place }
-      reject(entry, .notOpen, first.dot)
+      return place(of: first.dot) ?? notOpen(first.dot)
     }
     return nil
   }
 
   mutating func apply(_ cancel: Cancel, _ dot: Dot) {
-    let found = find(cancel.target, cancel.account, dot) { oracle, order in
+    if let index = parts.firstIndex(where: { cancel.target == .dot($0.dot) && $0.order.account == cancel.account }) {
+      parts[index].isCancelled = true
+      return
+    }
+    let found = find(cancel.target, cancel.account, dot, takesLists: true) { oracle, order in
       let isNothing = cancel.target == .client(.none)
       let isKnown = cancel.targetStamp != .zero
       if isKnown || isNothing { oracle.reject(dot, .unknownOrder, order) }
       if !isKnown && !isNothing || cancel.target == .dot(order) { oracle.layStone(cancel) }
     }
-    guard let place = found else { return }
-    events.append(.cancelled(order: self[place].dot, reason: .requested, openLots: self[place].openLots))
-    remove(place)
+    if let place = found { self.cancel(withList: self[place], .requested) }
   }
 
   mutating func apply(_ all: CancelAll, _ dot: Dot, _ stamp: Stamp) {
@@ -98,10 +106,11 @@ extension Oracle {
     cancel(orders(of: all.account).filter { all.instrument.isNone || $0.instrument == all.instrument }, .cancelAll)
   }
 
-  /// Cancels open orders, by dot.
+  /// Cancels open or triggered orders, by dot.
   mutating func cancel(_ orders: [RestingOrder], _ reason: CancelCause) {
     for order in orders.sorted(by: { $0.dot < $1.dot }) {
       if let place = place(of: order.dot) { remove(place) }
+      steps.removeAll { if case .enter(let other) = $0.step { other.dot == order.dot } else { false } }
       events.append(.cancelled(order: order.dot, reason: reason, openLots: order.openLots))
     }
   }
@@ -110,7 +119,7 @@ extension Oracle {
     let found = find(amend.target, amend.account, dot) { $0.reject(dot, .unknownOrder, $1) }
     guard let place = found else { return }
     var order = self[place]
-    let hasLimit = order.type != .stop
+    let hasLimit = order.type == .limit || order.type == .stopLimit
     if let price = amend.priceTicks, !hasLimit || !Self.isPlausible(price) {
       return reject(dot, .invalidPrice, order.dot)
     }
@@ -120,36 +129,45 @@ extension Oracle {
       if !Self.isPlausible(quantity) || total > 1 << 62 { return reject(dot, .invalidQuantity, order.dot) }
       open = Int64(total) - order.filledLots
     }
-    if open <= 0 {
-      remove(place)
-      events.append(.cancelled(order: order.dot, reason: .requested, openLots: order.openLots))
-      return
-    }
+    if open <= 0 { return cancel(withList: order, .requested) }
     if let cause = books[place.book].offStep(amend.priceTicks ?? 0, amend.quantityLots ?? 0) {
       return reject(dot, cause, order.dot)
     }
     let price = amend.priceTicks ?? order.priceTicks
     if hasLimit && Self.overflows(price, open) { return reject(dot, .notionalOverflow, order.dot) }
-    if Self.showsTooLittle(open, order.displayLots) { return reject(dot, .invalidDisplay, order.dot) }
     let keepsPlace = price == order.priceTicks && open <= order.openLots && !amend.forfeitsPriority
+    if !keepsPlace && (!order.list.isNone || order.protection.isTrailing && place.isWaiting) {
+      return reject(dot, .onlyReducible, order.dot)
+    }
+    if Self.showsTooLittle(open, order.displayLots) { return reject(dot, .invalidDisplay, order.dot) }
     let openBefore = order.openLots
     order.priceTicks = price
     order.openLots = open
     if !keepsPlace, let reason = refusal(of: order, replacing: self[place], place.book) {
       return reject(dot, reason, order.dot)
     }
-    if open < openBefore && isReducedTooFar(order, place.book) { return reject(dot, .belowMinimum, order.dot) }
-    if order.postOnly && !keepsPlace && wouldTrade(order, place.book) { return reject(dot, .wouldTrade, order.dot) }
-    if breaksPostOnly(order, place.book) { return reject(dot, .wouldTrade, order.dot) }
-    events.append(
-      .amended(order: order.dot, by: dot, priceTicks: price, openLots: open, reducedLots: openBefore - open))
-    if keepsPlace {
-      order.visibleLots = min(order.visibleLots, open)
-      self[place] = order
-      return
+    var otherLeg = otherLeg(of: order)
+    otherLeg?.openLots = open
+    let changed = [order, otherLeg].compactMap { $0 }
+    if open < openBefore && changed.contains(where: { isReducedTooFar($0, place.book) }) {
+      return reject(dot, .belowMinimum, order.dot)
     }
+    if order.postOnly && !keepsPlace && wouldTrade(order, place.book) { return reject(dot, .wouldTrade, order.dot) }
+    if books[place.book].status == .postOnly && !place.isWaiting && wouldTrade(order, place.book) {
+      return reject(dot, .wouldTrade, order.dot)
+    }
+    for var order in changed {
+      events.append(
+        .amended(
+          order: order.dot, by: dot, priceTicks: order.priceTicks, openLots: open, reducedLots: openBefore - open))
+      order.visibleLots = min(order.visibleLots, open)
+      if keepsPlace, let place = self.place(of: order.dot) { self[place] = order }
+    }
+    if keepsPlace { return }
     remove(place)
-    if place.isWaiting { wait(order, place.book, key) } else { enter(order, place.book, depth: 0) }
+    guard place.isWaiting else { return enter(order, place.book, depth: 0) }
+    wait(order, place.book, key)
+    events.append(.waiting(order: order.dot, openLots: open))
   }
 
   // MARK: What it holds
@@ -159,7 +177,7 @@ extension Oracle {
     books.flatMap { book in book.resting.flatMap { $0 } + book.stops.flatMap { $0 }.map(\.order) }
   }
 
-  /// Every stop that waits.
+  /// Every order that waits.
   package var waiting: [Waiting] { books.flatMap { $0.stops.flatMap { $0 } } }
 
   package var restingOrders: Int { books.reduce(0) { $0 + $1.resting[0].count + $1.resting[1].count } }
@@ -177,9 +195,12 @@ extension Oracle {
     return books[book].resting[side.int].filter { $0.priceTicks == priceTicks }
   }
 
+  /// Stop-losses, take-profits, tracking stops and held orders, each in the order of their queue.
   package func stops(of instrument: Dot, _ side: Side) -> [RestingOrder] {
     guard let book = book(instrument) else { return [] }
-    return books[book].stops[side.int].map(\.order)
+    let queues: [WaitingQueue] =
+      side == .buy ? [.rising, .falling, .trailingBuys] : [.falling, .rising, .trailingSells]
+    return (queues + [.held]).flatMap { books[book].waiting(in: $0) }.map(\.order).filter { $0.side == side }
   }
 
   package func lastTradePrice(of instrument: Dot) -> Int64? { book(instrument).flatMap { books[$0].lastTrade } }

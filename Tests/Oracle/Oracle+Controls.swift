@@ -37,7 +37,7 @@ extension Oracle {
   func exceedsCap(_ order: RestingOrder) -> Bool {
     guard let cap = terms(of: order.account).openOrdersMax else { return false }
     let mayRest = order.type == .limit && [.goodTillCancel, .goodTillDate].contains(order.timeInForce)
-    return (mayRest || order.isWaiting) && orders(of: order.account).count >= cap
+    return (mayRest || order.isStop) && orders(of: order.account).count >= cap
   }
 
   /// An account's own rate comes before the instrument's, and a rebate is at most the taker's rate.
@@ -67,21 +67,23 @@ extension Oracle {
   /// Why the instrument's status, steps or band forbid a new order.
   func breach(by order: RestingOrder, _ book: Int) -> RejectCause? {
     if books[book].isHalted { return .notTrading }
-    if let cause = books[book].offStep(order.priceTicks, order.openLots) { return cause }
-    if let cause = books[book].offStep(order.stopPriceTicks, order.displayLots) { return cause }
-    if !books[book].allowsLimit(of: order) { return .outsidePriceBand }
-    return breaksPostOnly(order, book) ? .wouldTrade : nil
+    return books[book].refusal(byTermsOf: order) ?? (breaksPostOnly(order, book) ? .wouldTrade : nil)
   }
 
-  /// Would the order meet another one at once, although the instrument is post-only?
+  /// Would a new order meet another one at once, although the instrument is post-only?
   func breaksPostOnly(_ order: RestingOrder, _ book: Int) -> Bool {
-    let enters = !order.isWaiting || books[book].lastTrade.map { Self.isReached(order, at: $0) } == true
+    let enters = !order.isStop || triggersAtOnce(order, book)
     return books[book].status == .postOnly && enters && wouldTrade(order, book)
   }
 }
 
 extension Oracle.Book {
   var isHalted: Bool { status == .cancelOnly || status == .delisted }
+
+  func refusal(byTermsOf order: RestingOrder) -> RejectCause? {
+    offStep(order.priceTicks, order.openLots) ?? offStep(order.stopPriceTicks, order.displayLots)
+      ?? (allowsLimit(of: order) ? nil : .outsidePriceBand)
+  }
 
   func offStep(_ price: Int64, _ lots: Int64) -> RejectCause? {
     if !price.isMultiple(of: terms.priceStepTicks) { return .offPriceStep }

@@ -6,7 +6,7 @@ extension Oracle {
   /// What `MatchingEngine.bookHash` must give.
   /// - Complexity: O(book, and client order ids in the window).
   package func bookHash() -> Hash256 {
-    var root = Node(11)
+    var root = HashNode(11)
     root.writer.writeFixed(UInt32(books.count))
     for book in books { root.writer.write(node(book)) }
     root.writer.write(idsNode)
@@ -15,12 +15,25 @@ extension Oracle {
       for hash in [ledger.balances, ledger.transfers, ledger.deadlines] { root.writer.write(hash) }
     }
     if let adoption { root.writer.write(termsNode(adoption)) }
+    if !parts.isEmpty { root.writer.write([21] + partBytes) }
     return root.hash
+  }
+
+  private var partBytes: [UInt8] {
+    var writer = ByteWriter()
+    writer.writeVarint(UInt64(parts.count))
+    for part in parts {
+      var context = CommandContext()
+      for number in [UInt64(part.dot.origin.value), part.dot.sequence, part.stamp.value] { writer.writeVarint(number) }
+      writer.write(UInt8(part.isCancelled ? 1 : 0))
+      writer.write(command: .order(part.order), &context)
+    }
+    return writer.bytes
   }
 
   private func termsNode(_ adoption: (stamp: Stamp, transfers: Int)) -> Hash256 {
     let leaves = ownTerms.map { account, terms in
-      var leaf = Node(16)
+      var leaf = HashNode(16)
       leaf.writer.writeFixed(account.value)
       for cap in [terms.unbackedOrdersMax, terms.paymentsMax, terms.refusedPaymentsMax] { leaf.writer.writeVarint(cap) }
       leaf.writer.write(UInt8(terms.isFrozen ? 1 : 0))
@@ -30,7 +43,7 @@ extension Oracle {
       }
       return (price: account.value, hash: leaf.hash)
     }
-    var node = Node(17)
+    var node = HashNode(17)
     node.writer.writeFixed(adoption.stamp.value)
     node.writer.writeFixed(UInt64(adoption.transfers))
     node.writer.writeFixed(UInt64(leaves.count))
@@ -39,7 +52,7 @@ extension Oracle {
   }
 
   private func node(_ book: Book) -> Hash256 {
-    var node = Node(5)
+    var node = HashNode(5)
     node.put(book.dot)
     node.put(padded: book.instrument.symbol.description)
     for increment in [book.instrument.tick, book.instrument.lot] {
@@ -50,10 +63,7 @@ extension Oracle {
     for side in Side.allCases {
       node.writer.write(sideNode(side.rawValue, book.resting[side.int].map { ($0, $0.priceTicks, nil) }))
     }
-    for side in Side.allCases {
-      let stops = book.stops[side.int].map { ($0.order, $0.order.stopPriceTicks, $0.key as OrderKey?) }
-      node.writer.write(stops.isEmpty ? .zero : sideNode(side.rawValue + 2, stops))
-    }
+    for queue in [WaitingQueue.rising, .falling] { node.writer.write(sideNode(queue, book)) }
     let hasTerms = book.terms != TradingTerms()
     if book.status != .trading || book.instrument.funding != nil || hasTerms { node.writer.write(book.status.rawValue) }
     if let funding = book.instrument.funding {
@@ -67,7 +77,22 @@ extension Oracle {
       for step in [book.terms.priceStepTicks, book.terms.quantityStepLots] { node.writer.writeSigned(step) }
       for bound in PriceBound.allCases { node.put(optional: book.terms.bands[bound].map { UInt64($0.millionths) }) }
     }
+    guard book.stops.joined().contains(where: { $0.order.isHeld || $0.order.isTracking }) else { return node.hash }
+    node.writer.write(UInt8(20))
+    for queue in [WaitingQueue.trailingBuys, .trailingSells, .held] { node.writer.write(sideNode(queue, book)) }
+    for stops in book.stops {
+      var sum: UInt64 = 0
+      for stop in stops.map(\.order) where stop.isTracking {
+        sum &+= (Self.mix(stop.dot) | 1) &* Self.mix(UInt64(stop.extremeTicks) + 1)
+      }
+      node.writer.writeFixed(sum)
+    }
     return node.hash
+  }
+
+  private func sideNode(_ queue: WaitingQueue, _ book: Book) -> Hash256 {
+    let orders: [Placed] = book.waiting(in: queue).map { ($0.order, $0.order.waitingPlace.level, $0.key) }
+    return orders.isEmpty ? .zero : sideNode(queue.rawValue, orders)
   }
 
   /// An order, the price of its level, and its time key if it waits.
@@ -81,7 +106,7 @@ extension Oracle {
       queues[queues.count - 1].append(order)
     }
     let levels = queues.map { (price: UInt64($0[0].level), hash: levelNode($0)) }.sorted { $0.price < $1.price }
-    var node = Node(4)
+    var node = HashNode(4)
     node.writer.write(number)
     node.writer.writeFixed(UInt64(levels.count))
     node.writer.write(Self.trieNode(levels, tier: 31) ?? .zero)
@@ -89,7 +114,7 @@ extension Oracle {
   }
 
   /// One tier at a time, every digit: a node with one child is that child, and so one level is its own top node.
-  private static func trieNode(_ levels: [(price: UInt64, hash: Hash256)], tier: Int) -> Hash256? {
+  static func trieNode(_ levels: [(price: UInt64, hash: Hash256)], tier: Int) -> Hash256? {
     if levels.count < 2 { return levels.first?.hash }
     var bitmap: UInt8 = 0
     var children: [Hash256] = []
@@ -100,7 +125,7 @@ extension Oracle {
       children.append(child)
     }
     if children.count == 1 { return children[0] }
-    var node = Node(3)
+    var node = HashNode(3)
     node.writer.write([UInt8(tier), bitmap])
     for child in children { node.writer.write(child) }
     return node.hash
@@ -108,7 +133,7 @@ extension Oracle {
 
   private func levelNode(_ queue: [Placed]) -> Hash256 {
     let blocks = Self.blocks(queue[...], tag: 1, dot: \.order.dot) { put($0.order, $0.key, &$1) }
-    var node = Node(2)
+    var node = HashNode(2)
     node.writer.writeFixed(queue[0].level)
     node.writer.writeFixed(UInt64(queue.count))
     node.writer.writeFixed(queue.reduce(UInt128(0)) { $0 + UInt128($1.order.openLots) })
@@ -116,7 +141,7 @@ extension Oracle {
     return node.hash
   }
 
-  private func put(_ order: RestingOrder, _ key: OrderKey?, _ node: inout Node) {
+  private func put(_ order: RestingOrder, _ key: OrderKey?, _ node: inout HashNode) {
     // While it is open, no other order can take its names.
     let names = names(of: order.dot)
     let others = names.dropFirst().reversed()
@@ -126,6 +151,7 @@ extension Oracle {
     if key != nil { flags += 1024 }
     if !names.isEmpty { flags += 2048 }
     if !others.isEmpty { flags += 4096 }
+    if !order.protection.isNone { flags += 8192 }
     node.put(order.dot)
     node.writer.writeFixed(order.account.value)
     node.writer.writeFixed(order.openLots)
@@ -140,6 +166,16 @@ extension Oracle {
       node.writer.writeFixed(order.priceTicks)
       node.writer.writeFixed(key.stamp.value)
       node.writer.writeFixed(key.origin.value)
+    }
+    if !order.protection.isNone {
+      node.writer.writeFixed(Self.word(order.protection))
+      if key != nil { node.writer.writeFixed(order.stopPriceTicks) }
+    }
+    if !order.list.isNone {
+      node.put(order.listClientID)
+      if !order.listClientID.isNone, let name = self.names(of: order.list).first {
+        node.writer.writeFixed(Self.fingerprint(name.content))
+      }
     }
     if let first = names.first {
       node.put(first.name)
@@ -160,6 +196,16 @@ extension Oracle {
     return flags
   }
 
+  private static func word(_ protection: Protection) -> UInt32 {
+    (protection.isTakeProfit ? 1 : 0) + 2 * UInt32(protection.role?.rawValue ?? 0)
+      + 256 * UInt32(protection.trailingBasisPoints)
+  }
+
+  private static func fingerprint(_ content: Content) -> UInt64 {
+    let prints = content.orders.map { fingerprint($0) }
+    return content.kind.map { mix([UInt64($0.rawValue)] + prints) } ?? prints[0]
+  }
+
   /// Tells orders that were sent under one id from each other: every field goes into it but the client's time.
   private static func fingerprint(_ order: Order) -> UInt64 {
     let flags = flags(order.side, order.postOnly, order.timeInForce, order.type, order.selfTradePrevention)
@@ -173,10 +219,11 @@ extension Oracle {
       fields.append(order.expiry.value)
     }
     if order.quoteValue != 0 { fields.append(UInt64(bitPattern: order.quoteValue)) }
+    if !order.protection.isNone { fields.append(UInt64(word(order.protection))) }
     return mix(fields)
   }
 
-  private static func mix(_ fields: [UInt64]) -> UInt64 {
+  static func mix(_ fields: [UInt64]) -> UInt64 {
     fields.reduce(0) { mix($0 &* 0x9E37_79B9_7F4A_7C15 &+ $1 &+ 1) }
   }
 
@@ -197,11 +244,11 @@ extension Oracle {
       seconds.append(records)
       rest = rest.dropFirst(records.count)
     }
-    var node = Node(8)
+    var node = HashNode(8)
     node.writer.writeFixed(UInt64(window.count))
     node.writer.writeFixed(UInt32(seconds.count))
     for records in seconds {
-      var bucket = Node(7)
+      var bucket = HashNode(7)
       bucket.writer.writeFixed(records[records.startIndex].second)
       bucket.writer.writeFixed(UInt64(records.count))
       bucket.put(
@@ -228,7 +275,7 @@ extension Oracle {
   private var listsNode: Hash256 {
     let lost: [[UInt64]] = losses.map { [$0.second, $0.account.value, $0.stoneSecond, 0, 0, 0, 0] }
     let names = ownNames.map { Self.words(of: taken[$0]) }
-    var node = Node(18)
+    var node = HashNode(18)
     for list in [stones.map(Self.words(ofStone:)), ownStones.map(Self.words(ofStone:)), names, lost] {
       let mixes: [UInt64] = list.map { Self.mix($0) }
       var sum: UInt64 = 0
@@ -267,11 +314,11 @@ extension Oracle {
   }
 
   private var stonesNode: Hash256 {
-    var node = Node(10)
+    var node = HashNode(10)
     node.writer.writeFixed(UInt64(stones.count))
     let blocks = stride(from: 0, to: stones.count, by: 64).map { start in
       let run = stones[start..<min(start + 64, stones.count)]
-      var block = Node(9)
+      var block = HashNode(9)
       block.writer.writeFixed(UInt32(run.count))
       for stone in run {
         block.writer.writeFixed(stone.second)
@@ -292,7 +339,7 @@ extension Oracle {
   }
 
   private static func blocks<T>(
-    _ items: ArraySlice<T>, tag: UInt8, dot: (T) -> Dot, put: (T, inout Node) -> Void
+    _ items: ArraySlice<T>, tag: UInt8, dot: (T) -> Dot, put: (T, inout HashNode) -> Void
   ) -> [Hash256] {
     var out: [Hash256] = []
     var start = items.startIndex
@@ -300,7 +347,7 @@ extension Oracle {
       let count = index + 1 - start
       let isLast = index + 1 == items.endIndex
       if !isLast && count < 64 && !endsBlock(dot(items[index])) { continue }
-      var node = Node(tag)
+      var node = HashNode(tag)
       node.writer.writeFixed(UInt32(count))
       for item in items[start...index] { put(item, &node) }
       out.append(node.hash)
@@ -309,140 +356,9 @@ extension Oracle {
     return out
   }
 
-  private static func endsBlock(_ dot: Dot) -> Bool {
-    mix(dot.sequence &+ UInt64(dot.origin.value) &* 0x9E37_79B9_7F4A_7C15) % 16 == 0
+  private static func endsBlock(_ dot: Dot) -> Bool { mix(dot) % 16 == 0 }
+
+  private static func mix(_ dot: Dot) -> UInt64 {
+    mix(dot.sequence &+ UInt64(dot.origin.value) &* 0x9E37_79B9_7F4A_7C15)
   }
-}
-
-/// The ledger's part of the hash.
-extension Oracle {
-  /// What `MatchingEngine.ledgerHashes` must give.
-  package func ledgerHashes() -> LedgerHashes? {
-    if vaults.isEmpty && transfers.isEmpty && deadlines.isEmpty { return nil }
-    return LedgerHashes(
-      balances: hasShares ? balanceSumNode : balancesNode, transfers: transfersNode, deadlines: deadlinesNode)
-  }
-
-  private var balanceSumNode: Hash256 {
-    var node = Node(19)
-    var sum: UInt64 = 0
-    node.writer.writeFixed(UInt32(vaults.count))
-    for (place, vault) in vaults.enumerated() {
-      node.put(padded: vault.asset.description)
-      node.writer.writeFixed(vault.supply.narrow)
-      for balance in balances(in: vault.asset) {
-        var words = [UInt64(place), balance.account.value]
-        for units in [balance.free.units, balance.locked.units] {
-          words += [UInt64(truncatingIfNeeded: units), UInt64(units >> 64)]
-        }
-        sum &+= Self.mix(words)
-      }
-    }
-    node.writer.writeFixed(sum)
-    return node.hash
-  }
-
-  private var balancesNode: Hash256 {
-    var node = Node(13)
-    node.writer.writeFixed(UInt32(vaults.count))
-    for vault in vaults {
-      let leaves = balances(in: vault.asset).map { balance in
-        var leaf = Node(12)
-        leaf.writer.writeFixed(balance.account.value)
-        leaf.writer.writeFixed(balance.free.units)
-        leaf.writer.writeFixed(balance.locked.units)
-        return (price: balance.account.value, hash: leaf.hash)
-      }
-      node.put(padded: vault.asset.description)
-      node.writer.writeFixed(vault.supply.narrow)
-      node.writer.writeFixed(UInt64(leaves.count))
-      node.writer.write(Self.trieNode(leaves, tier: 31) ?? .zero)
-    }
-    return node.hash
-  }
-
-  /// A chain with one link for each 64 records, and a last one for the rest, even if that is none.
-  private var transfersNode: Hash256 {
-    var chain = Hash256.zero
-    for start in stride(from: 0, through: transfers.count, by: 64) {
-      var link = Node(14)
-      link.writer.write(chain)
-      for record in transfers[start...].prefix(64) { link.put(record) }
-      chain = link.hash
-    }
-    return chain
-  }
-
-  private var deadlinesNode: Hash256 {
-    var node = Node(15)
-    node.writer.writeFixed(UInt32(deadlines.count))
-    for deadline in deadlines {
-      node.writer.writeFixed(deadline.account.value)
-      node.writer.writeFixed(deadline.stamp.value)
-      node.put(deadline.entry)
-    }
-    return node.hash
-  }
-}
-
-private struct Node {
-  var writer = ByteWriter()
-  init(_ tag: UInt8) { writer.write(tag) }
-
-  mutating func put(_ dot: Dot) {
-    writer.writeFixed(dot.sequence)
-    writer.writeFixed(dot.origin.value)
-  }
-
-  mutating func put(_ hashes: [Hash256]) {
-    writer.writeFixed(UInt32(hashes.count))
-    for hash in hashes { writer.write(hash) }
-  }
-
-  mutating func put(optional number: UInt64?) {
-    writer.write(UInt8(number == nil ? 0 : 1))
-    if let number { writer.writeVarint(number) }
-  }
-
-  /// A symbol or an asset.
-  mutating func put(padded name: String) {
-    writer.write(Array(name.utf8) + [UInt8](repeating: 0, count: 16 - name.utf8.count))
-  }
-
-  /// As a snapshot has it.
-  mutating func put(_ record: TransferRecord) {
-    let transfer = record.transfer
-    writer.writePrefixed(transfer.id.utf8)
-    for account in [transfer.ends.from, transfer.ends.to] { put(optional: account?.value) }
-    writer.writeVarint(UInt64(transfer.amount.units % (1 << 64)))
-    writer.writeVarint(UInt64(transfer.amount.units / (1 << 64)))
-    writer.writePrefixed(Array(transfer.asset.description.utf8))
-    writer.writeVarint(UInt64(record.entry.origin.value))
-    writer.writeVarint(record.entry.sequence)
-    writer.writeVarint(record.stamp.value)
-    writer.write(record.rejectCause.map { [1, $0.rawValue] } ?? [0])
-  }
-
-  /// A name of an order.
-  mutating func put(_ name: OrderReference) {
-    switch name {
-    case .client(let id): put(id)
-    case .dot(let dot):
-      writer.write(3)
-      put(dot)
-    }
-  }
-
-  mutating func put(_ id: ClientOrderID) {
-    writer.write(id.kind.rawValue)
-    switch id.kind {
-    case .none: break
-    case .integer: writer.writeFixed(id.integer ?? 0)
-    case .text:
-      writer.write(UInt8(id.utf8.count))
-      writer.write(id.utf8)
-    }
-  }
-
-  var hash: Hash256 { SHA256().hash(writer.bytes) }
 }

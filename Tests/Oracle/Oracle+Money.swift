@@ -29,15 +29,17 @@ extension Oracle {
     vault(asset).flatMap { vaults[$0].holdings.first { $0.account == account }?.total } ?? .zero
   }
 
-  /// Open orders lock money, and so do triggered stops that have not entered yet.
+  /// Open orders lock money, and so do triggered stops that have not entered yet. Held orders lock nothing, and the
+  /// legs of an OCO lock the larger of their needs.
   private func locked(_ account: AccountID, _ asset: Asset) -> Wide {
     var sum = Wide.zero
     for book in books {
       for side in Side.allCases where book.instrument.asset(paidBy: side) == asset {
-        for order in book.resting[side.int] where order.account == account { sum = sum + book.instrument.lock(order) }
-        for stop in book.stops[side.int] + triggered.map(\.stop)
-        where stop.order.account == account && stop.order.instrument == book.dot && stop.order.side == side {
-          sum = sum + book.instrument.lock(stop.order)
+        let all = book.resting[side.int] + book.stops[side.int].map(\.order) + triggered
+        let mine = all.filter { $0.account == account && $0.instrument == book.dot && $0.side == side && !$0.isHeld }
+        for order in mine {
+          let legs = order.isLeg ? mine.filter { $0.isLeg && $0.list == order.list } : [order]
+          if legs[0].dot == order.dot { sum = sum + legs.reduce(.zero) { max($0, book.instrument.lock($1)) } }
         }
       }
     }
@@ -96,21 +98,29 @@ extension Oracle {
   /// - Parameter quoteValue: as the order names it; `order` has the quantity that follows from it.
   func refusal(of order: RestingOrder, quoteValue: Int64, _ book: Int) -> RejectCause? {
     let instrument = books[book].instrument
-    guard let funding = instrument.funding, let asset = instrument.asset(paidBy: order.side) else { return nil }
+    guard let asset = instrument.asset(paidBy: order.side) else { return nil }
     let best = books[book].resting[order.side.opposite.int].first?.priceTicks
-    let worth: Wide? =
-      switch order.type {
-      case .limit, .stopLimit: instrument.worth(order.priceTicks, order.openLots)
-      case .stop: instrument.worth(order.stopPriceTicks, order.openLots)
-      case .market:
-        quoteValue != 0 ? instrument.worth(quoteValue, 1) : best.map { instrument.worth($0, order.openLots) }
-      }
-    if let worth, worth < Wide(funding.minNotional) { return .belowMinimum }
+    if isBelowMinimum(order, quoteValue: quoteValue, book) { return .belowMinimum }
     var needed = instrument.lock(order)
     if order.type == .market && order.side == .buy {
       needed = instrument.worth(quoteValue != 0 ? quoteValue : best ?? 0, 1)
     }
     return needed > free(order.account, asset) ? .insufficientFunds : nil
+  }
+
+  /// False for a new order that has no price to count at.
+  func isBelowMinimum(_ order: RestingOrder, quoteValue: Int64, _ book: Int) -> Bool {
+    let instrument = books[book].instrument
+    guard let funding = instrument.funding else { return false }
+    if quoteValue != 0 { return instrument.worth(quoteValue, 1) < Wide(funding.minNotional) }
+    let best = books[book].resting[order.side.opposite.int].first?.priceTicks
+    guard let price = order.type == .market ? best : price(of: order, book) else { return false }
+    return instrument.worth(price, order.openLots) < Wide(funding.minNotional)
+  }
+
+  /// Its limit price, or else its stop price, or else the last trade.
+  private func price(of order: RestingOrder, _ book: Int) -> Int64? {
+    [order.priceTicks, order.stopPriceTicks].first { $0 != 0 } ?? books[book].lastTrade
   }
 
   /// Why an amend cannot make `order` of `old`, and enter it again.
@@ -124,11 +134,10 @@ extension Oracle {
     return instrument.lock(order) > free(order.account, asset) + instrument.lock(old) ? .insufficientFunds : nil
   }
 
-  /// Whether the minimum forbids reducing an order to this. Its filled lots count, and a stop has its stop price.
+  /// Whether the minimum forbids reducing an order to this. Its filled lots count.
   func isReducedTooFar(_ order: RestingOrder, _ book: Int) -> Bool {
     let instrument = books[book].instrument
-    guard hasShares, let funding = instrument.funding else { return false }
-    let price = order.type == .stop ? order.stopPriceTicks : order.priceTicks
+    guard hasShares, let funding = instrument.funding, let price = price(of: order, book) else { return false }
     return instrument.worth(price, order.openLots + order.filledLots) < Wide(funding.minNotional)
   }
 

@@ -25,11 +25,7 @@ extension Oracle {
       if order.firstDot.isNone { return reject(dot, .frozen) }
       return events += [.accepted(order: dot), .cancelled(order: dot, reason: .frozen, openLots: order.quantityLots)]
     }
-    var open = RestingOrder(
-      dot: dot, instrument: order.instrument, account: order.account, side: order.side, type: order.type,
-      timeInForce: order.timeInForce, selfTradePrevention: order.selfTradePrevention, postOnly: order.postOnly,
-      priceTicks: order.priceTicks, openLots: order.quantityLots, filledLots: 0, displayLots: order.displayLots,
-      stopPriceTicks: order.stopPriceTicks, expiry: order.expiry, clientOrderID: order.clientOrderID)
+    var open = Self.opened(order, dot)
     if exceedsCap(open) { return reject(dot, .tooManyOrders) }
     if let reason = breach(by: open, book) { return reject(dot, reason) }
     if order.quoteValue != 0 {
@@ -37,17 +33,22 @@ extension Oracle {
       open.openLots = lots
     }
     if let reason = refusal(of: open, quoteValue: order.quoteValue, book) { return reject(dot, reason) }
-    if isOneTooMany(open, book) { return reject(dot, .tooManyOrders) }
+    if exceedsUnbackedShare([open], held: 0, book) { return reject(dot, .tooManyOrders) }
     if order.postOnly && wouldTrade(open, book) { return reject(dot, .wouldTrade) }
     if order.quoteValue != 0 { events.append(.sized(order: dot, quantityLots: open.openLots)) }
     events.append(.accepted(order: dot))
     if open.openLots == 0 { return events.append(.cancelled(order: dot, reason: .market, openLots: 0)) }
-    if open.isWaiting {
-      guard let last = books[book].lastTrade, Self.isReached(open, at: last) else { return wait(open, book, key) }
-      events.append(.triggered(order: dot))
-      open.stopPriceTicks = 0
-    }
-    enter(open, book, depth: 0)
+    start(open, book, key, depth: 0)
+  }
+
+  static func opened(_ order: Order, _ dot: Dot) -> RestingOrder {
+    var open = RestingOrder(
+      dot: dot, instrument: order.instrument, account: order.account, side: order.side, type: order.type,
+      timeInForce: order.timeInForce, selfTradePrevention: order.selfTradePrevention, postOnly: order.postOnly,
+      priceTicks: order.priceTicks, openLots: order.quantityLots, filledLots: 0, displayLots: order.displayLots,
+      stopPriceTicks: order.stopPriceTicks, expiry: order.expiry, clientOrderID: order.clientOrderID)
+    open.protection = order.protection
+    return open
   }
 
   /// A cancel that waited for a name of a repeat takes the first order out.
@@ -56,8 +57,7 @@ extension Oracle {
     if hasShares, order.voidAge != 0 { names.clientOrderID = .none }
     let isCancelled = liftStones(of: names)
     guard isEntombed || isCancelled, let place = place(of: first), self[place].account == order.account else { return }
-    events.append(.cancelled(order: first, reason: .tombstone, openLots: self[place].openLots))
-    remove(place)
+    cancel(withList: self[place], .tombstone)
   }
 
   /// Why the order could never be taken, whatever the book holds.
@@ -68,7 +68,11 @@ extension Oracle {
     if order.quoteValue != 0 && (order.type != .market || order.quantityLots != 0) { return .invalidCombination }
     if !isPlausible(order.quoteValue != 0 ? order.quoteValue : order.quantityLots) { return .invalidQuantity }
     if hasLimit ? !isPlausible(order.priceTicks) : order.priceTicks != 0 { return .invalidPrice }
-    if isStop ? !isPlausible(order.stopPriceTicks) : order.stopPriceTicks != 0 { return .invalidStop }
+    let trail = order.protection.trailingBasisPoints
+    let needsStop = isStop && (trail == 0 || order.stopPriceTicks != 0)
+    if needsStop ? !isPlausible(order.stopPriceTicks) : order.stopPriceTicks != 0 { return .invalidStop }
+    if !isStop && (order.protection.isTakeProfit || trail != 0) { return .invalidCombination }
+    if trail != 0 && (trail < 10 || trail > 2_000) { return .invalidTrail }
     if hasLimit && overflows(order.priceTicks, order.quantityLots) { return .notionalOverflow }
     if order.timeInForce != .goodTillDate && order.expiry != .zero { return .invalidExpiry }
     if order.displayLots < 0 || order.displayLots > order.quantityLots { return .invalidDisplay }
@@ -112,7 +116,18 @@ extension Oracle {
 
   /// Trades the order, and lets the rest of it rest if it may. Where it enters in a cascade of stops is its `depth`.
   mutating func enter(_ order: RestingOrder, _ book: Int, depth: Int) {
-    var order = order
+    var after = order
+    tradeAndRest(&after, book, depth: depth)
+    if order.isWorking, !isOpen(order.dot) {
+      let isFilled = events.contains {
+        if case .filled(let fill) = $0 { fill.taker == order.dot && fill.takerOpenLots == 0 } else { false }
+      }
+      if isFilled { steps.append((.release(list: order.list), depth + 1)) } else { endDependants(of: order) }
+    }
+    decideTriggeredLegs()
+  }
+
+  private mutating func tradeAndRest(_ order: inout RestingOrder, _ book: Int, depth: Int) {
     if order.timeInForce == .fillOrKill && !wouldFill(order, book) {
       if order.selfTradePrevention != .none { tallyKilled(order, book) }
       var unbounded = self
@@ -191,14 +206,23 @@ extension Oracle {
     let side = taker.side.opposite.int
     let reference = books[book].lastTrade
     var refreshes: [Dot] = []
+    // The price of its fills that the stops have not seen yet.
+    var traded: Int64?
+    defer { if let traded { trigger(book, at: traded, depth: depth + 1) } }
     while taker.openLots > 0, var maker = books[book].resting[side].first {
+      if let price = traded, price != maker.priceTicks {
+        trigger(book, at: price, depth: depth + 1)
+        traded = nil
+      }
       if !Self.isWithinLimit(taker, maker.priceTicks) { return false }
       if !books[book].allowsFill(at: maker.priceTicks, by: taker.side, reference: reference) {
         events.append(.cancelled(order: taker.dot, reason: .priceBand, openLots: taker.openLots))
         return true
       }
       let isSelfTrade = taker.selfTradePrevention != .none && maker.account == taker.account
+      let filledBefore = taker.filledLots
       let isEnded = isSelfTrade ? prevent(&taker, &maker, book) : trade(&taker, &maker, book, depth: depth)
+      if taker.filledLots > filledBefore { traded = maker.priceTicks }
       if maker.openLots == 0 {
         books[book].resting[side].removeFirst()
       } else if maker.visibleLots == 0 {
@@ -227,10 +251,11 @@ extension Oracle {
     let wanted = min(taker.openLots, maker.visibleLots)
     let lots = affordable(wanted, at: maker.priceTicks, by: taker, book)
     if lots < wanted {
-      let holders = triggered.map(\.stop.order).filter { $0.side == .buy && $0.type == .stopLimit }.map(\.account)
+      let holders = triggered.filter { $0.side == .buy && $0.type == .stopLimit }.map(\.account)
       if holders.contains(taker.account) { tally.starvedByTriggered += 1 }
     }
     if lots == 0 { return true }
+    endOtherLeg(of: maker)
     taker.openLots -= lots
     taker.filledLots += lots
     maker.openLots -= lots
@@ -245,7 +270,7 @@ extension Oracle {
     }
     events.append(.filled(fill))
     settle(fill, maker: maker.account, taker: taker.account, book)
-    trigger(book, at: maker.priceTicks, depth: depth + 1)
+    if maker.isWorking && maker.openLots == 0 { steps.append((.release(list: maker.list), depth + 1)) }
     return lots < wanted
   }
 
@@ -258,6 +283,7 @@ extension Oracle {
     case .cancelOldest, .cancelBoth:
       events.append(.cancelled(order: maker.dot, reason: .selfTrade, openLots: maker.openLots))
       maker.openLots = 0
+      endDependants(of: maker)
       return taker.selfTradePrevention == .cancelBoth
     case .decrement:
       let lots = min(taker.openLots, maker.visibleLots)
@@ -269,6 +295,9 @@ extension Oracle {
       if maker.openLots == 0 || isReducedTooFar(maker, book) {
         events.append(.cancelled(order: maker.dot, reason: .selfTrade, openLots: maker.openLots))
         maker.openLots = 0
+        endDependants(of: maker)
+      } else {
+        reduceOtherLeg(of: maker, by: lots)
       }
       return taker.openLots == 0 || taker.priceTicks != 0 && isReducedTooFar(taker, book)
     }

@@ -17,17 +17,15 @@ extension Oracle {
   }
 
   private func unbackedOrders(of account: AccountID) -> Int {
-    books.filter { $0.instrument.funding != nil }.flatMap { $0.stops[Side.buy.int] }
-      .count { $0.order.account == account && $0.order.type == .stop }
+    books.filter { $0.instrument.funding != nil }.flatMap { $0.stops.joined().map(\.order) }
+      .count { $0.account == account && ($0.isHeld || $0.type == .stop && $0.side == .buy) }
   }
 
-  /// Would it wait without locking anything, beside as many others as its account may have?
-  func isOneTooMany(_ order: RestingOrder, _ book: Int) -> Bool {
-    guard hasShares, books[book].instrument.funding != nil, order.type == .stop, order.side == .buy else {
-      return false
-    }
-    if let last = books[book].lastTrade, Self.isReached(order, at: last) { return false }
-    return unbackedOrders(of: order.account) >= terms(of: order.account).unbackedOrdersMax
+  /// Would more of an account's orders wait without locking anything than it may have, with these new ones?
+  func exceedsUnbackedShare(_ orders: [RestingOrder], held: Int, _ book: Int) -> Bool {
+    let new = held + orders.count { $0.type == .stop && $0.side == .buy && !triggersAtOnce($0, book) }
+    guard hasShares, books[book].instrument.funding != nil, new > 0 else { return false }
+    return unbackedOrders(of: orders[0].account) + new > terms(of: orders[0].account).unbackedOrdersMax
   }
 
   /// What `MatchingEngine.usage` must give.

@@ -1,47 +1,131 @@
 import OrderBook
 import Primitives
 
-/// Stops: how they wait, and what happens when a trade reaches their price.
+/// Stops, take-profits and trailing stops: how they wait, and what happens when a trade reaches them.
 extension Oracle {
-  /// Has a trade at `price` reached the stop?
-  static func isReached(_ stop: RestingOrder, at price: Int64) -> Bool {
-    stop.side == .buy ? price >= stop.stopPriceTicks : price <= stop.stopPriceTicks
+  /// What an entry still has to do when its incoming order is done.
+  enum Step: Sendable {
+    case enter(RestingOrder)
+    case release(list: Dot)
   }
 
-  /// Puts the stop behind all that trigger before it. While it waits the book shows nothing of it.
+  /// Stops that were triggered and have not entered yet.
+  var triggered: [RestingOrder] { steps.compactMap { if case .enter(let order) = $0.step { order } else { nil } } }
+
+  /// Has a trade at `price` reached the order's stop price?
+  static func isReached(_ stop: RestingOrder, at price: Int64) -> Bool {
+    stop.waitsForRise ? price >= stop.stopPriceTicks : price <= stop.stopPriceTicks
+  }
+
+  /// Is `price` as far from the order's extreme as it trails? Compares in ten-thousandths, so nothing is rounded.
+  private static func hasTurned(_ stop: RestingOrder, at price: Int64) -> Bool {
+    let (scaled, extreme) = (Int128(price) * 10_000, Int128(stop.extremeTicks))
+    let distance = Int128(stop.protection.trailingBasisPoints)
+    return stop.side == .sell ? scaled <= extreme * (10_000 - distance) : scaled >= extreme * (10_000 + distance)
+  }
+
+  /// Would the stop enter at once if it were placed now?
+  func triggersAtOnce(_ stop: RestingOrder, _ book: Int) -> Bool {
+    stop.isStop && !stop.protection.isTrailing && books[book].lastTrade.map { Self.isReached(stop, at: $0) } == true
+  }
+
+  /// Places an order that has been accepted or released.
+  mutating func start(_ order: RestingOrder, _ book: Int, _ key: OrderKey, depth: Int) {
+    var order = order
+    if order.isStop && !triggersAtOnce(order, book) {
+      events.append(.waiting(order: order.dot, openLots: order.openLots))
+      let last = books[book].lastTrade
+      if order.protection.isTrailing, order.stopPriceTicks == 0 || last.map({ Self.isReached(order, at: $0) }) == true {
+        track(&order, from: last ?? 0)
+      }
+      return wait(order, book, key)
+    }
+    if order.isStop { events.append(.triggered(order: order.dot)) }
+    order.stopPriceTicks = 0
+    enter(order, book, depth: depth)
+  }
+
+  private mutating func track(_ stop: inout RestingOrder, from price: Int64) {
+    (stop.isTracking, stop.extremeTicks) = (true, price)
+    events.append(.tracking(order: stop.dot))
+  }
+
+  /// While an order waits the book shows nothing of it.
   mutating func wait(_ order: RestingOrder, _ book: Int, _ key: OrderKey) {
     var order = order
     order.visibleLots = 0
-    let queue = books[book].stops[order.side.int]
-    let isLater: (Waiting) -> Bool = {
-      order.side == .buy
-        ? $0.order.stopPriceTicks > order.stopPriceTicks : $0.order.stopPriceTicks < order.stopPriceTicks
-    }
-    books[book].stops[order.side.int].insert(
-      Waiting(order: order, key: key), at: queue.firstIndex(where: isLater) ?? queue.count)
-    events.append(.waiting(order: order.dot, openLots: order.openLots))
+    arrivals += 1
+    books[book].stops[order.side.int].append(Waiting(order: order, key: key, arrival: arrivals))
   }
 
-  /// There was a trade: stops whose price it reached wait no longer, but stand in line to enter.
+  /// An incoming order has made its trades at one price: extremes move, and the stops that it reaches stand in line.
   mutating func trigger(_ book: Int, at price: Int64, depth: Int) {
     var reached: [Waiting] = []
-    for side in 0...1 where books[book].stops[side].contains(where: { Self.isReached($0.order, at: price) }) {
-      reached += books[book].stops[side].filter { Self.isReached($0.order, at: price) }
-      books[book].stops[side].removeAll { Self.isReached($0.order, at: price) }
+    for side in 0...1 {
+      for index in books[book].stops[side].indices where !books[book].stops[side][index].order.isHeld {
+        var stop = books[book].stops[side][index]
+        if stop.order.isTracking {
+          let old = stop.order.extremeTicks
+          if old == 0 || (stop.order.side == .sell ? price > old : price < old) { stop.order.extremeTicks = price }
+          books[book].stops[side][index] = stop
+        }
+        if stop.order.isTracking ? Self.hasTurned(stop.order, at: price) : Self.isReached(stop.order, at: price) {
+          reached.append(stop)
+        }
+      }
     }
-    for stop in reached.sorted(by: { $0.key < $1.key }) { triggered.append((stop, depth)) }
+    for var stop in reached.sorted(by: { ($0.key, $0.order.dot) < ($1.key, $1.order.dot) }) {
+      if let place = place(of: stop.order.dot) { remove(place) }
+      if stop.order.protection.isTrailing && !stop.order.isTracking {
+        track(&stop.order, from: price)
+        wait(stop.order, book, stop.key)
+      } else {
+        steps.append((.enter(stop.order), depth))
+      }
+    }
   }
 
-  /// The entry's own order is done with: the stops that it triggered enter, and those that they trigger, and so on.
-  mutating func enterTriggered() {
-    while !triggered.isEmpty {
-      let (stop, depth) = triggered.removeFirst()
-      var order = stop.order
-      order.stopPriceTicks = 0
-      events.append(.triggered(order: order.dot))
+  /// The entry's own order is done with: the orders that it has triggered or released enter, then theirs, and so on.
+  mutating func takeSteps(_ key: OrderKey) {
+    while !steps.isEmpty {
+      let (step, depth) = steps.removeFirst()
       tally.deepestCascade = max(tally.deepestCascade, depth)
-      guard let book = book(order.instrument) else { continue }
-      enter(order, book, depth: depth)
+      switch step {
+      case .release(let list): release(list, key, depth: depth)
+      case .enter(var order):
+        (order.stopPriceTicks, order.isTracking, order.extremeTicks) = (0, false, 0)
+        events.append(.triggered(order: order.dot))
+        if let book = book(order.instrument) { enter(order, book, depth: depth) }
+      }
     }
   }
+}
+
+/// The queues in which the book hash and the queries have waiting orders. No rule reads them.
+enum WaitingQueue: UInt8 {
+  case rising = 2
+  case falling, trailingBuys, trailingSells, held
+}
+
+extension Oracle.Book {
+  /// By level, the first to be triggered first; then by arrival.
+  func waiting(in queue: WaitingQueue) -> [Oracle.Waiting] {
+    let sign: Int64 = queue == .falling ? -1 : 1
+    return stops.joined().filter { $0.order.waitingPlace.queue == queue }.sorted {
+      (sign * $0.order.waitingPlace.level, $0.arrival) < (sign * $1.order.waitingPlace.level, $1.arrival)
+    }
+  }
+}
+
+extension RestingOrder {
+  var waitingPlace: (queue: WaitingQueue, level: Int64) {
+    if isHeld { return (.held, 1) }
+    if isTracking { return (side == .buy ? .trailingBuys : .trailingSells, Int64(protection.trailingBasisPoints)) }
+    return (waitsForRise ? .rising : .falling, stopPriceTicks)
+  }
+
+  var isStop: Bool { type == .stop || type == .stopLimit }
+  var isStopLoss: Bool { isStop && !protection.isTakeProfit }
+  /// Whether a rising price reaches its stop price.
+  var waitsForRise: Bool { side == .buy ? !protection.isTakeProfit : protection.isTakeProfit }
 }

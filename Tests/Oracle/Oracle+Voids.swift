@@ -5,14 +5,13 @@ import Primitives
 extension Oracle {
   /// Whether the order's first dot is a name already, or an entry that is here.
   func isKnown(_ order: Order) -> Bool {
-    taken(order.account, .dot(order.firstDot)) != nil
-      || order.firstDot.sequence <= applied[order.firstDot.origin, default: 0]
+    taken(order.account, .dot(order.firstDot)) != nil || isApplied(order.firstDot)
   }
 
   /// - Returns: true if the order has ended without reaching the book.
   mutating func endsVoid(_ order: Order, _ dot: Dot, _ stamp: Stamp) -> Bool {
     if order.voidAge == 0 || isKnown(order) { return false }
-    if taken(order.account, order.clientOrderID)?.content == Self.content(order) { return false }
+    if taken(order.account, order.clientOrderID)?.content == .order(order) { return false }
     let mayRest = order.type == .limit && [.goodTillCancel, .goodTillDate].contains(order.timeInForce)
     if mayRest, Self.isOver(order, stamp) {
       events += [.accepted(order: dot), .expired(order: dot, openLots: order.quantityLots)]
@@ -21,7 +20,7 @@ extension Oracle {
     } else {
       return false
     }
-    take(.dot(order.firstDot), dot, Self.content(order))
+    take(.dot(order.firstDot), dot, .order(order))
     removeStones { $0.account == order.account && $0.target == .dot(order.firstDot) }
     return true
   }
@@ -54,7 +53,7 @@ extension Oracle {
       kept.firstStamp = max(kept.firstStamp, earlier.firstStamp)
     }
     let owner = Order(instrument: .none, account: all.account, side: .buy, priceTicks: 0, quantityLots: 0)
-    append(Taken(dot: dot, name: .dot(.none), content: owner, second: second, cancelAll: kept))
+    append(Taken(dot: dot, name: .dot(.none), content: .order(owner), second: second, cancelAll: kept))
   }
 
   func precedesCancelAll(_ order: Order, _ stamp: Stamp) -> Bool {

@@ -6,11 +6,13 @@ import Primitives
 /// Written from the rules, not from the engine. It undoes nothing: taking back is keeping a copy. It forgets nothing
 /// either: an order leaves half a kilobyte. Dictionaries answer questions here; nothing goes through one.
 package struct Oracle: Sendable {
-  /// A stop whose price has not been reached.
+  /// A stop that has not been triggered, or a held order.
   package struct Waiting: Equatable, Sendable {
     package var order: RestingOrder
     /// Key of the entry by which it began to wait where it waits now.
     package var key: OrderKey
+    /// Rises with each order that begins to wait or to track.
+    var arrival: Int
   }
   /// One instrument.
   package struct Book: Sendable {
@@ -21,7 +23,7 @@ package struct Oracle: Sendable {
     package var lastTrade: Int64?
     /// By side. The order in which they trade: best price first, then the one that came first.
     package var resting: [[RestingOrder]] = [[], []]
-    /// By side. The order in which they trigger: first price to be reached first, then the one that came first.
+    /// By side, in the order in which they came here.
     package var stops: [[Waiting]] = [[], []]
   }
   /// What an order is known by: its client order id, or a dot that is not its own.
@@ -29,12 +31,30 @@ package struct Oracle: Sendable {
     var account: AccountID
     var name: OrderReference
   }
-  /// A name that an order has taken.
+  /// What a name stands for: an order, or the orders of a list. Copies differ in nothing that it keeps.
+  struct Content: Equatable, Sendable {
+    /// Nil for one order.
+    var kind: ListKind?
+    var orders: [Order]
+
+    var account: AccountID { orders[0].account }
+
+    static func order(_ order: Order) -> Content { list(nil, [order]) }
+
+    static func list(_ kind: ListKind?, _ orders: [Order]) -> Content {
+      var content = Content(kind: kind, orders: orders)
+      for index in orders.indices {
+        (content.orders[index].clientTimeMilliseconds, content.orders[index].clientOrderID) = (0, .none)
+        (content.orders[index].firstDot, content.orders[index].voidAge) = (.none, 0)
+      }
+      return content
+    }
+  }
+  /// A name that an order or a list has taken.
   package struct Taken: Sendable {
     package var dot: Dot
     var name: OrderReference
-    /// Without the client's time and the first dot.
-    package var content: Order
+    var content: Content
     package var second: UInt64
     /// Set if this is no order's name but a cancel-all; `content` then has only its account.
     var cancelAll: CancelAll?
@@ -77,8 +97,11 @@ package struct Oracle: Sendable {
   var ownTerms: [(account: AccountID, terms: AccountTerms)] = []
   var applied: [OriginIndex: UInt64] = [:]
   var second: UInt64 = 0
-  /// Stops whose price was reached and that have not entered yet, each with its depth in the cascade.
-  var triggered: [(stop: Waiting, depth: Int)] = []
+  /// In the order of their entries.
+  var parts: [Part] = []
+  var arrivals = 0
+  /// First in, first out; each with its depth in the cascade.
+  var steps: [(step: Step, depth: Int)] = []
   /// Of the last entry.
   package internal(set) var events: [EngineEvent] = []
   /// What became of every order there ever was; no rule reads it.
@@ -97,11 +120,14 @@ package struct Oracle: Sendable {
     applied[dot.origin] = dot.sequence
     if command != nil { second = stamp.second }
     forgetOld()
+    rejectStrays(before: command, dot, stamp)
     let entombers = removeStones { $0.target == .dot(dot) }.map(\.account)
     let key = OrderKey(stamp: stamp, origin: dot.origin)
     switch command {
     case nil, .tick: break
     case .instrument(let instrument): define(instrument, dot)
+    case .order(let order) where order.protection.role != nil:
+      collect(Part(order: order, dot: dot, stamp: stamp, isCancelled: entombers.contains(order.account)))
     case .order(let order): place(order, dot, key, isEntombed: entombers.contains(order.account))
     case .cancel(let cancel): apply(cancel, dot)
     case .amend(let amend): apply(amend, dot, key)
@@ -114,9 +140,9 @@ package struct Oracle: Sendable {
       events.append(.done(entry: dot))
     case .account(let change): apply(change, dot, stamp)
     case .cancelAfter(let after): apply(after, dot, stamp)
-    case .list: reject(dot, .invalidList)
+    case .list(let list): apply(list, dot, key, isEntombed: entombers.contains(list.account))
     }
-    enterTriggered()
+    takeSteps(key)
     bookLots(of: command, dot)
     return events
   }
@@ -133,8 +159,14 @@ package struct Oracle: Sendable {
   /// The order that has a name, its own dot apart, if that is remembered.
   package func taken(_ account: AccountID, _ name: OrderReference) -> Taken? {
     guard let index = lastTaken[Name(account: account, name: name)] else { return nil }
-    return isRecent(index) || liveOwnNames.contains(index) || isOpen(taken[index].dot) ? taken[index] : nil
+    let found = taken[index]
+    if isRecent(index) || liveOwnNames.contains(index) || isOpen(found.dot) { return found }
+    // A list keeps its client id while one of its orders is open.
+    return found.content.kind != nil && members(of: found.dot).contains { name == .client($0.listClientID) }
+      ? found : nil
   }
+
+  func isApplied(_ dot: Dot) -> Bool { dot.sequence <= applied[dot.origin, default: 0] }
 
   func isRecent(_ index: Int) -> Bool {
     taken[index].second + 600 >= second && taken.count - index <= idsMax && index >= idsSet?.forgotten ?? 0
@@ -142,7 +174,7 @@ package struct Oracle: Sendable {
 
   /// - Returns: why the order cannot have its names, and which order has one of them.
   mutating func takeNames(_ order: Order, _ dot: Dot, _ stamp: Stamp) -> (reason: RejectCause, first: Dot)? {
-    let content = Self.content(order)
+    let content = Content.order(order)
     // The first dot of an order with an age counts before its id, which another order may have taken since.
     let isKnown = order.voidAge != 0 && isKnown(order)
     let names = isKnown ? [.dot(order.firstDot)] : Self.names(order)
@@ -152,31 +184,28 @@ package struct Oracle: Sendable {
       {
         return (.duplicateID, same.dot)
       }
-      let isHere = order.firstDot.sequence <= applied[order.firstDot.origin, default: 0]
-      for name in order.firstDot.isNone || isHere ? [dot] : [order.firstDot, dot]
-      where taken(order.account, .dot(name)) == nil {
-        take(.dot(name), first.dot, first.content)
-      }
+      alias(dot, firstDot: order.firstDot, of: first)
       return (.repeated, first.dot)
     }
-    if !order.firstDot.isNone, order.firstDot.sequence <= applied[order.firstDot.origin, default: 0] {
-      return (.repeated, order.firstDot)
-    }
+    if !order.firstDot.isNone, isApplied(order.firstDot) { return (.repeated, order.firstDot) }
     if Self.isOver(order, stamp) { return (.invalidExpiry, .none) }
-    if !order.clientOrderID.isNone {
-      if order.clientTimeMilliseconds > stamp.milliseconds + 500 { return (.clientTimeAhead, .none) }
-      if order.clientTimeMilliseconds + 599_500 < stamp.milliseconds { return (.stale, .none) }
+    if !order.clientOrderID.isNone, let reason = Self.untimely(order.clientTimeMilliseconds, stamp) {
+      return (reason, .none)
     }
     for name in names { take(name, dot, content) }
     return nil
   }
 
-  static func content(_ order: Order) -> Order {
-    var content = order
-    content.clientTimeMilliseconds = 0
-    content.firstDot = .none
-    content.voidAge = 0
-    return content
+  static func untimely(_ clientTimeMilliseconds: UInt64, _ stamp: Stamp) -> RejectCause? {
+    if clientTimeMilliseconds > stamp.milliseconds + 500 { return .clientTimeAhead }
+    return clientTimeMilliseconds + 599_500 < stamp.milliseconds ? .stale : nil
+  }
+
+  /// A repeat's dot becomes a name of the first one. So does its first dot, unless that entry is here.
+  mutating func alias(_ dot: Dot, firstDot: Dot, of first: Taken) {
+    for name in isApplied(firstDot) ? [dot] : [firstDot, dot] where taken(first.content.account, .dot(name)) == nil {
+      take(.dot(name), first.dot, first.content)
+    }
   }
 
   /// The names that an order brings, its own dot apart.
@@ -186,7 +215,7 @@ package struct Oracle: Sendable {
   }
 
   /// The order `dot` has this name from now on; an open one at most sixteen.
-  mutating func take(_ name: OrderReference, _ dot: Dot, _ content: Order) {
+  mutating func take(_ name: OrderReference, _ dot: Dot, _ content: Content) {
     if names(of: dot).count >= 16 && isOpen(dot) { return }
     lastTaken[Name(account: content.account, name: name)] = taken.count
     append(Taken(dot: dot, name: name, content: content, second: second))
@@ -246,6 +275,8 @@ extension Oracle {
     package var starvedByTriggered = 0
     /// Void orders that came again after their account's cancel-after had fired.
     package var voidsAfterDeadline = 0
+    /// Legs that were triggered and never entered, because the other leg traded or triggered first.
+    package var triggeredLegsEnded = 0
 
     package init() {}
   }
