@@ -53,7 +53,7 @@ struct Seeds {
     switch target.name {
     case "batch": golden
     case "command": commands.map(Self.encode)
-    case "ledger": (commands + [Self.trading]).map(Self.encode)
+    case "ledger": (commands + [Self.trading, Self.protecting]).map(Self.encode)
     case "peer": (peerMessages + writerMessages).map { [$0.frameType] + $0.body } + archiveFrames
     case "snapshot": snapshotParts
     // A batch of one byte, the end of a log, and a record.
@@ -190,7 +190,9 @@ extension Seeds {
       engine.write(to: &out)
       parts.append([0] + out.finish().flatMap { $0 })
     }
-    parts.append([0] + LedgerChecks.bytes(of: LedgerChecks.engine(after: Self.trading)))
+    for run in [Self.trading, Self.protecting] {
+      parts.append([0] + LedgerChecks.bytes(of: LedgerChecks.engine(after: run)))
+    }
     var list = CheckpointList()
     for number in [UInt64(3), 4, 9, 200] {
       list.append(
@@ -222,6 +224,28 @@ extension Seeds {
       .cancelAfter(CancelAfter(account: account, milliseconds: 600)), .tick,
       .change(InstrumentChange(instrument: instrument, status: .cancelOnly, minNotional: Amount(units: 5))),
     ]
+  }
+
+  /// Likewise: a trailing stop, a list of each kind, trades that move and release them, and half of one more list.
+  private static var protecting: [EngineCommand] {
+    func order(_ side: Side, limit: Int64 = 0, stop: Int64? = nil, _ protection: Protection = Protection()) -> Order {
+      var order = Order(
+        instrument: Dot(origin: OriginIndex(0), sequence: 1), account: AccountID(7), side: side,
+        type: stop == nil ? .limit : .stop, priceTicks: limit, quantityLots: 5, stopPriceTicks: stop ?? 0)
+      order.protection = protection
+      return order
+    }
+    let trailing = order(.sell, stop: 0, Protection(trailingBasisPoints: 500))
+    let takeProfit = order(.sell, stop: 120, Protection(isTakeProfit: true))
+    var oco = OrderList.oco(takeProfit, order(.sell, stop: 80))
+    (oco.clientID, oco.clientTimeMilliseconds) = (ClientOrderID(1), 1_700_000_000_000)
+    let lists = [
+      oco, .oto(order(.buy, limit: 90), then: trailing),
+      .otoco(order(.buy, limit: 100), then: takeProfit, or: trailing),
+    ]
+    let trades = [order(.sell, limit: 100), order(.sell, limit: 103), order(.buy, limit: 103)]
+    return [.adoptRules, .order(trailing)] + lists.flatMap(\.commands) + trades.map { .order($0) }
+      + lists[2].commands.prefix(2)
   }
 
   /// Orders of the kinds that stay.
