@@ -25,6 +25,7 @@ struct EngineState: Equatable {
   var audits: [AssetAudit]
   var transfers: Int
   var deadlines: [Deadline]
+  var listParts: [UInt8]?
 
   init(_ engine: inout MatchingEngine) {
     restingOrders = engine.restingOrders
@@ -32,7 +33,7 @@ struct EngineState: Equatable {
     tombstones = engine.tombstones.count
     instruments = engine.instruments.map(\.dot)
     (listings, balances, audits) = (engine.listings, engine.allBalances, engine.auditFunds())
-    (transfers, deadlines) = (engine.transferCount, engine.allDeadlines)
+    (transfers, deadlines, listParts) = (engine.transferCount, engine.allDeadlines, engine.listPartBytes)
     lastTrades = []
     sides = []
     for dot in instruments {

@@ -12,6 +12,8 @@ struct RoughComparison: ~Copyable {
   struct Tally {
     var entries = 0
     var fills = 0
+    var triggered = 0
+    var released = 0
     var rollbacks = 0
     var restarts = 0
     var slicedSnapshots = 0
@@ -89,6 +91,8 @@ struct RoughComparison: ~Copyable {
     if events != expected { return "gave \(events), the oracle \(expected)" }
     tally.entries += 1
     for case .filled in events { tally.fills += 1 }
+    for case .triggered in events { tally.triggered += 1 }
+    for case .released in events { tally.released += 1 }
     let newest = engine.undoLog[engine.undoMark - 1]
     if [.placed, .cancelled, .replaced].contains(newest.kind), engine.orders[newest.slot].balance != noSlot {
       tally.short += 1

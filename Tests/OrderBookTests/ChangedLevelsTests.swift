@@ -12,7 +12,7 @@ import Testing
     var priceTicks: Int64
   }
 
-  @Test(arguments: [FlowProfile.mixed, .icebergs, .expiries, .far]) func changesAddUpToTheBook(
+  @Test(arguments: [FlowProfile.mixed, .icebergs, .expiries, .far, .lists]) func changesAddUpToTheBook(
     on profile: FlowProfile
   ) {
     let failure = explore(profile, seeds: 60_001...60_015, entries: 300) { entries, seed in

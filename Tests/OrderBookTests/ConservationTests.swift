@@ -22,7 +22,8 @@ import Testing
     return tracker.difference(book)
   }
 
-  @Test(arguments: FlowProfile.all + [.money]) func everyLotIsAccountedFor(on profile: FlowProfile) {
+  @Test(arguments: FlowProfile.all + [.money] + FlowProfile.protective)
+  func everyLotIsAccountedFor(on profile: FlowProfile) {
     let failure = explore(profile, seeds: 40_001...40_060, entries: 400) { entries, _ in
       Self.problem(entries, in: MatchingEngine())
     }
@@ -37,7 +38,8 @@ import Testing
   }
 
   /// The oracle's own account of every order, open or ended, is what its events say; and it holds what they leave open.
-  @Test(arguments: FlowProfile.all + [.money]) func theOracleKeepsAccountAsTheTrackerDoes(on profile: FlowProfile) {
+  @Test(arguments: FlowProfile.all + [.money] + FlowProfile.protective)
+  func theOracleKeepsAccountAsTheTrackerDoes(on profile: FlowProfile) {
     let failure = explore(profile, seeds: 42_001...42_010, entries: 400) { entries, _ in
       var tracker = LotTracker()
       var oracle = Oracle()

@@ -15,7 +15,7 @@ import Testing
 
   private static let events = [
     "accepted", "waiting", "triggered", "rested", "refreshed", "filled", "cancelled", "expired", "reduced", "amended",
-    "rejected", "instrumentDefined", "sized", "done",
+    "rejected", "instrumentDefined", "sized", "done", "tracking", "held", "released",
   ]
   private static let situations = [
     "cascade of 3", "iceberg refreshed 3 times by one order", "fill-or-kill filled",
@@ -52,17 +52,23 @@ import Testing
     + [
       RejectCause.invalidPrice, .invalidQuantity, .invalidDisplay, .unknownOrder, .notOwner, .notOpen, .wouldTrade,
       .notionalOverflow, .insufficientFunds, .belowMinimum, .notTrading, .offPriceStep, .offQuantityStep,
-      .outsidePriceBand,
+      .outsidePriceBand, .onlyReducible,
     ].map { "amend rejected: \($0)" }
     + moneyRejections
     + CancelCause.allCases.map { "cancelled: \($0)" }
     + SelfTradePrevention.allCases.filter { $0 != .none }.map { "prevented: \($0)" }
-    + situations
+    + situations + ProtectionCoverage.required
 
   @Test func flowsReachEverything() {
     var counts = Counts()
     for profile in FlowProfile.all + [.deep, .deepIcebergs] + FlowProfile.funded + FlowProfile.controlled {
       for seed in 1...UInt64(30) {
+        var flow = RandomFlow(seed: seed, profile)
+        Self.run(flow.entries(400), &counts)
+      }
+    }
+    for profile in FlowProfile.protective {
+      for seed in 1...UInt64(20) {
         var flow = RandomFlow(seed: seed, profile)
         Self.run(flow.entries(400), &counts)
       }
@@ -93,6 +99,7 @@ import Testing
         see(event, entry, before, oracle, &counts)
         seeMoney(event, entry, before, &counts)
         seeControls(event, entry, before, &counts)
+        if let situation = ProtectionCoverage.situation(event, entry, before) { counts.see(situation) }
       }
       seeTogether(events, before, &counts)
       if entry.stamp == last { counts.see("two entries of one stamp") }
@@ -103,6 +110,7 @@ import Testing
       counts.see("fill-or-kill killed, for what is hidden comes behind an own order", oracle.tally.killedByTurn)
       counts.see("buy starved by a triggered stop", oracle.tally.starvedByTriggered)
       counts.see("void order after a cancel-after", oracle.tally.voidsAfterDeadline)
+      counts.see(ProtectionCoverage.triggeredLegEnded, oracle.tally.triggeredLegsEnded)
       for (mode, times) in oracle.tally.selfTrades { counts.see("prevented: \(mode)", times) }
       oracle.tally = Oracle.Tally()
     }
@@ -141,10 +149,10 @@ import Testing
     case .amended(let dot, _, let price, _, _):
       counts.see("amended")
       if let order = before.order(dot) { seeAmended(order, price, after, &counts) }
-    case .rejected(_, let reason, _):
+    case .rejected(let by, let reason, _):
       counts.see("rejected")
       counts.see("rejected: \(reason)")
-      if isAmend { counts.see("amend rejected: \(reason)") }
+      if isAmend && by == entry.dot { counts.see("amend rejected: \(reason)") }
     case .instrumentDefined: counts.see("instrumentDefined")
     case .sized: counts.see("sized")
     case .done: counts.see("done")
@@ -179,9 +187,9 @@ import Testing
       if before.books.contains(where: { $0.instrument.symbol == instrument.symbol }) {
         counts.see("symbol defined again")
       }
-    case (.rejected(_, let reason, _), .transfer): counts.see("transfer rejected: \(reason)")
-    case (.rejected(_, let reason, _), .change): counts.see("change rejected: \(reason)")
-    case (.rejected(_, let reason, _), .cancelAfter): counts.see("cancel-after rejected: \(reason)")
+    case (.rejected(entry.dot, let reason, _), .transfer): counts.see("transfer rejected: \(reason)")
+    case (.rejected(entry.dot, let reason, _), .change): counts.see("change rejected: \(reason)")
+    case (.rejected(entry.dot, let reason, _), .cancelAfter): counts.see("cancel-after rejected: \(reason)")
     default: break
     }
   }
@@ -196,7 +204,7 @@ import Testing
     case (.rejected(_, .tooManyOrders, _), .order(let order)) where order.type != .stop: counts.see("order at its cap")
     case (.rejected(_, .wouldTrade, _), .order(let order)) where !order.postOnly:
       counts.see("order in a post-only book")
-    case (.rejected(_, let reason, _), .account): counts.see("account change rejected: \(reason)")
+    case (.rejected(entry.dot, let reason, _), .account): counts.see("account change rejected: \(reason)")
     case (.cancelled(_, .frozen, _), .order): counts.see("void order of a frozen account")
     case (.cancelled(entry.dot, .priceBand, _), .order(let order)) where order.timeInForce == .fillOrKill:
       counts.see("fill-or-kill beyond the band")

@@ -81,7 +81,8 @@ import Testing
     return settled > entries.count / 40 ? nil : "hardly ever restored"
   }
 
-  @Test(arguments: FlowProfile.all) func continuesAsIfNothingHadHappened(profile: FlowProfile) throws {
+  @Test(arguments: FlowProfile.all + [.lists, .listNames])
+  func continuesAsIfNothingHadHappened(profile: FlowProfile) throws {
     for seed in 1...UInt64(12) {
       var flow = RandomFlow(seed: seed, profile)
       let idsMax = seed % 3 == 0 ? 5 : Limits.clientOrderIDsMax

@@ -72,7 +72,8 @@ import Testing
     return nil
   }
 
-  @Test(arguments: FlowProfile.all + [.money]) func rollbackRestoresExactly(on profile: FlowProfile) {
+  @Test(arguments: FlowProfile.all + [.money, .lists, .trails, .listNames])
+  func rollbackRestoresExactly(on profile: FlowProfile) {
     let failure = explore(profile, seeds: 50_001...50_020, entries: 200) { entries, seed in
       Self.difference(
         entries, seed: seed, idsMax: seed % 2 == 0 ? 4 : Limits.clientOrderIDsMax, settling: seed % 4 < 3)
@@ -87,7 +88,7 @@ import Testing
     #expect(failure == nil, "\(failure ?? "")")
   }
 
-  @Test(arguments: FlowProfile.all + FlowProfile.funded + FlowProfile.controlled)
+  @Test(arguments: FlowProfile.all + FlowProfile.funded + FlowProfile.controlled + FlowProfile.protective)
   func everythingCanBeRolledBack(on profile: FlowProfile) {
     var flow = RandomFlow(seed: 77, profile)
     var engine = MatchingEngine()

@@ -37,7 +37,7 @@ struct Extremes: ~Copyable {
     var newer = noSlot
   }
 
-  private var groups = Pool<Group>(capacity: 4)
+  var groups = Pool<Group>(capacity: 4)
 
   subscript(group: UInt32) -> Group { groups[group] }
   /// Groups in memory.
