@@ -110,12 +110,15 @@ def steps_and_bands(screen: Screen) -> None:
     expect(screen("#orders small")).to_have_text([re.compile("^open.*resting"), re.compile("^filled.*making")])
     expect(screen("#fill-band")).to_have_text("95.00 to 105.00")
     screen("[name=price]").fill("105.2")
-    expect(screen("#ticket-warning")).to_have_text("The price must be a multiple of 0.5.")
+    expect(screen.message("price")).to_have_text("Must be a multiple of 0.5.")
     screen("[name=price]").press("ArrowUp")
     expect(screen("[name=price]")).to_have_value("105.50")
-    screen("#place").press("Enter")
-    for note in ["#ticket-warning", "#order-note"]:
-        expect(screen(note)).to_have_text("The price is outside the band (50.00 to 105.00).")
+    # The form warns, and the book refuses.
+    for tone in ["warn", "bad"]:
+        expect(screen.message("price")).to_have_class(tone)
+        expect(screen.message("price")).to_have_text("The price is outside the band (50.00 to 105.00).")
+        if tone == "warn":
+            screen("#place").press("Enter")
     assert "rebate" in [row["type"] for row in statement(screen, screen("#own-statement"))]
     screen.expect_no_errors(allowed=REFUSED)
 
@@ -134,7 +137,7 @@ def phones(screen: Screen) -> None:
             expect(screen(part)).to_be_in_viewport(ratio=1)
     expect(screen("#ticket-warning")).to_contain_text("Post-only")
     screen.place("Sell", "0.5", "90", "taking")
-    expect(screen("#order-note")).to_contain_text("would trade")
+    expect(screen.message("price")).to_contain_text("would trade")
     screen.place("Sell", "0.5", "200", "posted")
     expect(screen("#last-order")).to_have_text("Sell 0.5 SOL-USD at 200.00: open, final")
     expect(screen("#last-order")).to_be_in_viewport(ratio=1)

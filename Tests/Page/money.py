@@ -63,9 +63,7 @@ def locks_and_fees(screen: Screen) -> None:
     screen.place("Sell", "1.5", "100.10", "ask")
     expect(screen("#ticket-facts")).to_contain_text("Value 150.15 USD")
     expect_balance(screen, "BTC", "0.5", "1.5")
-    screen.page.get_by_role("radio", name="Buy").check()
-    screen.page.get_by_role("radio", name="Market").check()
-    screen("#ticket [name=amount]").fill("50.05")
+    screen.fill("Buy", "MARKET", amount="50.05")
     expect(screen("[name=quantity]")).to_have_value("")
     screen("[name=client]").fill("spend")
     screen("#place").click()
@@ -80,7 +78,8 @@ def refused_orders(screen: Screen) -> None:
     """The page says why the ledger refuses an order."""
     for quantity, price, words in [("1", "4.99", "worth at least 5 USD"), ("2000", "99", "99,999.94995 USD free")]:
         screen.place("Buy", quantity, price, f"refused-{quantity}")
-        expect(screen("#order-note")).to_contain_text(words)
+        expect(screen("[name=quantity]")).to_have_attribute("aria-invalid", "true")
+        expect(screen.message("quantity")).to_contain_text(words)
     screen.expect_no_errors(allowed=REFUSED)
 
 

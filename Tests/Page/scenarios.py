@@ -6,10 +6,11 @@ import time
 
 import controls
 import money
+import tickets
 from playwright.sync_api import expect
 from support import Screen, chromium, flow, get, node, rialto, running
 
-PAGE_BYTES_MAX = 350_000
+PAGE_BYTES_MAX = 370_000
 REFUSED = r"status of 40[01]"
 DISCONNECTED = r"net::ERR_|WebSocket connection"
 HOSTILE_IDS = ["<script>alert(1)</script>", "<img src=x onerror=alert(1)>", "\"'`&amp;%41+ =", "🦊" * 9]
@@ -39,7 +40,7 @@ def empty_cluster(screen):
     expect(screen("#no-market")).to_contain_text(f"rialto flow random --to {node('n1')['address']} --rate 50")
 
 
-scenarios += money.SCENARIOS + controls.SCENARIOS
+scenarios += money.SCENARIOS + controls.SCENARIOS + tickets.SCENARIOS
 
 
 @scenario
@@ -92,9 +93,12 @@ def trade_and_cancel(screen):
 @scenario
 def errors_in_words(screen):
     """Refusals are told in words."""
-    for quantity, price, words in [("1", "1.001", "multiple of 0.01"), ("many", "1", "decimal numbers")]:
+    for quantity, price, field, words in [
+        ("1", "1.001", "price", "multiple of 0.01"),
+        ("many", "1", "quantity", "decimal number"),
+    ]:
         screen.place("Buy", quantity, price, "refused")
-        expect(screen("#order-note")).to_contain_text(words)
+        expect(screen.message(field)).to_contain_text(words)
     screen("#key-summary").click()
     for secret, words in [("wrong", "The secret does not match this API key."), ("demo-7", "")]:
         screen("#secret").fill(secret)

@@ -107,16 +107,28 @@ class Screen:
     def order(self, client_id):
         return self("#orders li", has_text=client_id)
 
+    def fill(self, side, kind, **fields):
+        """Fills in the order form. `kind` and the choices of lists are the values of their options."""
+        self("#ticket").get_by_role("radio", name=side).check()
+        for name, value in {"type": kind, **fields}.items():
+            field = self(f"#ticket [name={name}]")
+            if value in (True, False):
+                field.set_checked(value)
+            elif field.evaluate("field => field.tagName") == "SELECT":
+                field.select_option(value)
+            else:
+                field.fill(value)
+
     def place(self, side, quantity, price, client_id):
         """Fills in the form and sends it. Without a price the order is a market order."""
-        self.page.get_by_role("radio", name=side).check()
-        self.page.get_by_role("radio", name="Limit" if price else "Market").check()
-        if price:
-            self("[name=price]").fill(price)
-        self("[name=quantity]").fill(quantity)
-        self("[name=client]").fill(client_id)
+        prices = {"price": price} if price else {}
+        self.fill(side, "LIMIT" if price else "MARKET", **prices, quantity=quantity, client=client_id)
         self("#place").click()
         return self.order(client_id)
+
+    def message(self, field):
+        """The text at a field of the order form."""
+        return self(f"#{field}-message")
 
     def demo(self, name):
         """Presses a button of the demo cluster and waits for its answer."""

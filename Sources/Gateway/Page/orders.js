@@ -1,4 +1,4 @@
-// The user's own orders: signing, the order form, and the list in which an order turns from tentative to final.
+// The user's own orders: signing, following them, and the list in which an order turns from tentative to final.
 
 // Finality takes a few milliseconds. The list holds the tentative look long enough to be seen, and tells the true time.
 const tentativeHoldMilliseconds = 600;
@@ -19,22 +19,27 @@ const reasonWords = {
   EXECUTION_RULE_PRICE_RANGE_EXCEEDED: "stopped at the price band", OUTSIDE_PRICE_BAND: "outside the price band",
   OFF_PRICE_STEP: "not a multiple of the price step", OFF_QUANTITY_STEP: "not a multiple of the quantity step",
   TOO_MANY_ORDERS: "the account has too many open orders", WOULD_MATCH_IMMEDIATELY: "post-only, but it would trade",
+  UNFILLED_IOC_QUANTITY_EXPIRED: "the rest could not trade at once", GOOD_TILL_DATE: "its date has come",
+  UNFILLED_FOK_ORDER_EXPIRED: "it could not trade whole", OCO_TRIGGER: "the other leg traded, triggered or ended",
+  OTO_PHASE_ONE_EXPIRED: "the first order ended unfilled", RELEASE_UNFUNDED: "not enough free money on release",
+  RELEASE_REFUSED: "the book refused it on release", REJECTED: "the book refused it on release",
+  LEG_PRICES: "the last trade is not between the legs",
 };
+const listWords = { OCO: "OCO", OTO: "OTO", OTOCO: "bracket" };
 
-const ticket = byId("ticket").elements;
 /** By order id, oldest first. */
 const orders = new Map();
 /** When this page sent an order, by client id, until the node reports that order. */
 const sendTimes = new Map();
 /** The current attempt to follow the account. Answers to an older one are dropped. */
 let orderWatch = null;
-/** The client id of the newest order from the form. A phone shows that order below the button. */
-let lastClientId = "";
-let wantsPriceSuggestion = false;
 /** Why the key cannot be used; empty if it can. */
 let keyTrouble = "";
 
 const isOpen = order => ["PENDING_NEW", "NEW", "PARTIALLY_FILLED"].includes(order.status);
+/** The known orders of an order's list, by id; only that order if it has no list. */
+const listOf = order => !order.listKind ? [order] : [...orders.values()]
+  .filter(({ orderListId }) => orderListId === order.orderListId).sort((one, other) => one.orderId - other.orderId);
 const reasonInWords = reason => reasonWords[reason] ?? reason.toLowerCase().replaceAll("_", " ");
 const noteOrder = (text, tone = "") => show(byId("order-note"), text, `note ${tone}`);
 
@@ -80,6 +85,8 @@ function explain({ code, message }) {
   if (message.includes("PERCENT_PRICE")) return explainBand();
   if (message.includes("immediately match")) return `${name} is post-only, and this order would trade at once.`;
   if (message.includes("disabled on this account")) return frozenNotice;
+  if (message.includes("relationship of the prices")) return "The last trade must lie between the target and the stop.";
+  if (message.includes("MAX_NUM_ALGO_ORDERS")) return "The account has too many orders that lock no money.";
   if (message.includes("MAX_NUM_ORDERS")) return "The account has too many open orders. Cancel one first.";
   if (message.includes("NOTIONAL")) return explainValue();
   if (message.includes("insufficient balance")) return explainShortfall();
@@ -87,7 +94,6 @@ function explain({ code, message }) {
   if (message.includes("'quoteOrderQty'")) {
     return `The amount must be a positive decimal number with at most ${decimalsOf(tick) + decimalsOf(lot)} decimals.`;
   }
-  if (message.includes("newClientOrderId")) return "A client id may have at most 36 bytes.";
   if (message.includes("Duplicate")) return "Another order has this client id.";
   return {
     1007: "The node accepted the request, but it is not final yet.",
@@ -99,12 +105,13 @@ function explain({ code, message }) {
 }
 
 function explainValue() {
-  const { funded, minNotional, quote } = market.instrument, value = ticketValue();
+  const { funded, minNotional, quote } = market.instrument, drafts = readOrders();
   const hasMinimum = funded && !isZero(minNotional);
-  if (hasMinimum && (!value || isLess(value, minNotional))) {
+  if (hasMinimum && drafts.map(worthOf).some(value => !value || isLess(value, minNotional))) {
     return `An order must be worth at least ${formatMoney(minNotional, quote)}.`;
   }
-  return ticketAmount() ? "The amount pays for no lot, or is too large." : "Price times quantity is too large.";
+  if (drafts[0].quoteOrderQty) return "The amount pays for no lot, or is too large.";
+  return "Price times quantity is too large.";
 }
 
 function explainShortfall(side = ticket.side.value, { base, quote } = market.instrument) {
@@ -177,7 +184,7 @@ async function loadOrders(watch) {
   }
 }
 
-const fromAnswer = answer => ({ ...answer, ...answer.rialto });
+const fromAnswer = answer => ({ reason: answer.expiryReason, ...answer, ...answer.rialto });
 
 function takeOrder(update, isCatchingUp = false) {
   const now = performance.now();
@@ -193,7 +200,10 @@ function takeOrder(update, isCatchingUp = false) {
   if (order.final && !(order.isCancelling && isOpen(order))) {
     order.finalAfter = isCatchingUp ? undefined : now - order.sentAt;
     order.sentAt = undefined;
-    if (order.status === "REJECTED" && order.reason) noteOrder(explainRejection(order), "bad");
+    // All orders of a list are rejected for one reason.
+    if (order.status === "REJECTED" && order.reason && listOf(order)[0] === order) {
+      tellRefusal(order.clientOrderId, order.reason, explainRejection(order));
+    }
   }
   // A short delay keeps drawing out of the time that is being measured.
   setTimeout(drawNow, 30, drawOrders);
@@ -207,106 +217,12 @@ function changeKey() {
   account = emptyAccount();
   byId("audit").hidden = true;
   keyTrouble = "";
+  attempt = null;
   noteOrder("");
   resetTransfer();
   resetOperator();
   drawNow(drawOrders, drawBalances, drawActivity, drawTicket, drawTransferForm, drawCancelAfter);
   watchOrders();
-}
-
-// The form
-
-function resetTicket({ base, quote, lot, quantityStep }) {
-  show(byId("base"), `(${base})`);
-  for (const id of ["quote", "amount-asset"]) show(byId(id), `(${quote})`);
-  const usual = decimalsOf(lot) > 1 ? fromUnits(unitsOf(lot), 1) : lot;
-  ticket.quantity.value = trimZeros(roundToStep(usual, quantityStep, true));
-  ticket.price.value = ticket.amount.value = "";
-  wantsPriceSuggestion = true;
-}
-
-/** Offers the book's first best price, once for each choice of an instrument. */
-function suggestPrice() {
-  const [price] = market.top.bids[0] ?? market.top.asks[0] ?? [];
-  if (!wantsPriceSuggestion || !price) return;
-  wantsPriceSuggestion = false;
-  suggest(ticket.price, priceOnStep(price));
-  drawTicket();
-}
-
-function takePrice(price) {
-  ticket.type.value = "LIMIT";
-  ticket.price.value = priceOnStep(price);
-  drawTicket();
-}
-
-/** The amount of the quote asset that a market order names instead of a quantity; empty if it names none. */
-const ticketAmount = () => ticket.type.value === "MARKET" ? ticket.amount.value.trim() : "";
-
-/** The order's value in the quote asset; null if only the book can tell. */
-function ticketValue() {
-  const [price, quantity] = [ticket.price.value.trim(), ticket.quantity.value.trim()];
-  if (ticket.type.value === "MARKET") return isDecimal(ticketAmount()) ? ticketAmount() : null;
-  return isDecimal(price) && isDecimal(quantity) ? product(price, quantity) : null;
-}
-
-/** A market order has an amount or a quantity, so typing one clears the other. */
-function onTicketInput({ target }) {
-  if (target === ticket.amount) ticket.quantity.value = "";
-  if (target === ticket.quantity) ticket.amount.value = "";
-  drawTicket();
-}
-
-function drawTicket() {
-  const isMarket = ticket.type.value === "MARKET", isBuy = ticket.side.value === "BUY";
-  set(ticket.price, "disabled", isMarket);
-  set(ticket.price.parentElement, "hidden", isMarket);
-  set(ticket.amount.parentElement, "hidden", !isMarket);
-  set(ticket.quantity, "required", !ticketAmount());
-  set(ticket.quantity, "placeholder", isMarket ? "or an amount" : "");
-  show(byId("place"), isBuy ? "Place buy order" : "Place sell order");
-  if (!market.instrument) return;
-  const { base, quote, funded } = market.instrument;
-  const value = ticketValue(), balance = funded && account.balances.get(isBuy ? quote : base);
-  const facts = [
-    value && `Value ${formatMoney(value, quote)}`, balance && `Free ${formatMoney(balance.free, balance.asset)}`,
-  ];
-  const closure = ticketClosure();
-  show(byId("ticket-facts"), facts.filter(Boolean).join(" · "));
-  show(byId("ticket-warning"), closure || ticketWarning());
-  drawTerms();
-  set(byId("place"), "ariaDisabled", String(Boolean(closure)));
-}
-
-async function placeOrder() {
-  if (connection === "gone") return noteOrder("The node is gone. Use the page of another node.", "bad");
-  if (!market.instrument) return noteOrder(marketTrouble || "Define an instrument first.", "bad");
-  if (!takesOrders(market.instrument)) return noteOrder(explain({ message: "Market is closed" }), "bad");
-  const clientId = lastClientId = ticket.client.value || randomId();
-  const parameters = {
-    symbol: market.instrument.symbol, side: ticket.side.value, type: ticket.type.value,
-    newClientOrderId: clientId, finalWithin: 0,
-    ...ticketAmount() ? { quoteOrderQty: ticketAmount() } : { quantity: ticket.quantity.value.trim() },
-    ...ticket.type.value === "LIMIT" && { price: ticket.price.value.trim(), timeInForce: "GTC" },
-  };
-  const watch = orderWatch;
-  const earlier = new Set(orders.keys());
-  noteOrder("");
-  try {
-    const onSend = () => sendTimes.set(clientId, performance.now());
-    const answer = await signedRequest("POST", "api/v3/order", parameters, { onSend });
-    if (earlier.has(answer.orderId)) noteOrder("The node already has this order. A client id takes effect once.");
-    // Events may overtake the answer, and are newer then.
-    if (!orders.has(answer.orderId) && watch === orderWatch) takeOrder(fromAnswer(answer));
-    setTimeout(recoverOrder, retryMilliseconds, answer.orderId);
-    if (ticket.client.value === clientId) ticket.client.value = "";
-  } catch (error) {
-    const isUnknown = sendTimes.has(clientId) && !error.code;
-    // With the same client id, a second try cannot place the order twice.
-    if (isUnknown) ticket.client.value = clientId;
-    noteOrder(explain(error) + (isUnknown ? " Send the order again: its client id takes effect once." : ""), "bad");
-  }
-  sendTimes.delete(clientId);
 }
 
 /** An order that was placed while the stream was still opening may have turned final unheard. */
@@ -316,72 +232,109 @@ function recoverOrder(orderId) {
   if (order && !order.final && !hasHadEvent && orderWatch) loadOrders(orderWatch).catch(() => {});
 }
 
+/** The book cancels all open orders of a list together. */
 async function cancelOrder(orderId) {
   const order = orders.get(orderId);
   if (!order || order.isCancelling) return;
-  order.isCancelling = true;
+  const doomed = listOf(order).filter(isOpen);
+  const mark = values => doomed.forEach(one => Object.assign(one, values));
+  mark({ isCancelling: true });
   noteOrder("");
   try {
     const parameters = { symbol: order.symbol, orderId };
-    await signedRequest("DELETE", "api/v3/order", parameters, { onSend: () => order.sentAt = performance.now() });
+    await signedRequest("DELETE", "api/v3/order", parameters, { onSend: () => mark({ sentAt: performance.now() }) });
+    if (doomed.length > 1) noteOrder(`The whole ${listWords[order.listKind]} is cancelled.`);
   } catch (error) {
     const isPending = error.code === -1007;
-    if (!isPending) order.sentAt = undefined;
+    if (!isPending) mark({ sentAt: undefined });
     noteOrder(explain(error), isPending ? "warn" : "bad");
   }
-  order.isCancelling = false;
+  mark({ isCancelling: false });
 }
 
 // The list
 
+/** Open orders come first, newest on top. The orders of a list stay together until all have ended. */
 function drawOrders() {
-  const all = [...orders.values()].reverse();
-  const ended = all.filter(order => order.final && !isOpen(order)).sort((a, b) => b.heardAt - a.heardAt);
-  for (const order of ended.slice(endedOrdersKept)) orders.delete(order.orderId);
-  const kept = [...all.filter(order => !order.final || isOpen(order)), ...ended.slice(0, endedOrdersKept)];
+  const groups = new Map();
+  for (const order of orders.values()) {
+    const key = order.listKind ? order.orderListId : order.orderId;
+    groups.set(key, [...groups.get(key) ?? [], order].sort((one, other) => one.orderId - other.orderId));
+  }
+  const all = [...groups.values()].reverse(), isLive = group => group.some(order => !order.final || isOpen(order));
+  const heardAt = group => Math.max(...group.map(order => order.heardAt));
+  const ended = all.filter(group => !isLive(group)).sort((one, other) => heardAt(other) - heardAt(one));
+  for (const order of ended.slice(endedOrdersKept).flat()) orders.delete(order.orderId);
+  const kept = [...all.filter(isLive), ...ended.slice(0, endedOrdersKept)].flat();
   const cut = kept.length > ordersShown ? `; first ${ordersShown} shown` : "";
   show(byId("open-count"), `${formatCount(kept.filter(isOpen).length)} open${cut}`);
-  const create = ({ orderId }) => {
-    const row = fromTemplate("order");
-    row.querySelector("button").onclick = () => cancelOrder(orderId);
-    return row;
-  };
   show(byId("last-order"), "");
-  showList(byId("orders"), kept.slice(0, ordersShown), order => order.orderId, create, drawOrder);
+  showList(byId("orders"), kept.slice(0, ordersShown), order => order.orderId, createOrderRow, drawOrder);
+}
+
+function createOrderRow({ orderId }) {
+  const row = fromTemplate("order"), cancel = row.querySelector("button");
+  cancel.onclick = () => cancelOrder(orderId);
+  cancel.onfocus = cancel.onblur = cancel.onpointerenter = cancel.onpointerleave = markDoomedRows;
+  return row;
+}
+
+/** Shows which orders would go, while the pointer or the focus is on the button that cancels their list. */
+function markDoomedRows() {
+  const aimed = byId("orders").querySelector("li:has(button:is(:hover, :focus-visible))")?.dataset.list;
+  for (const row of byId("orders").children) {
+    row.classList.toggle("doomed", Boolean(aimed) && row.dataset.list === aimed && !row.classList.contains("ended"));
+  }
 }
 
 function holdTentativeLook(order) {
   order.needsHold = false;
-  order.isHeld = true;
+  order.looksTentative = true;
   setTimeout(() => {
-    order.isHeld = false;
+    order.looksTentative = false;
     drawNow(drawOrders);
   }, tentativeHoldMilliseconds);
 }
 
+function stateInWords(order) {
+  if (!isOpen(order)) return statusWords[order.status];
+  if (order.held) return "held until the first order is filled";
+  if (!triggerOf(order)) return statusWords[order.status];
+  if (order.isWorking) return `triggered, ${statusWords[order.status]}`;
+  return order.trailingTime > 0 ? `tracking since ${formatTime(order.trailingTime)}` : "waiting";
+}
+
+/** An order's id is its number in two parts: the origin, which has the lowest 16 bits, and the sequence. */
+const idOfNumber = number => `${BigInt(number) & 0xffffn}-${BigInt(number) >> 16n}`;
+
 function drawOrder(row, order) {
-  const [title, badge, details, cancel] = row.children;
+  const [title, badge, terms, details, cancel] = row.children;
   if (order.needsHold) holdTentativeLook(order);
-  const looksFinal = order.final && !order.isHeld;
+  const looksFinal = order.final && !order.looksTentative;
   const { name = order.symbol, quote = "" } = instrumentOf(order.symbol) ?? {};
-  const terms = !isZero(order.origQuoteOrderQty) ? `${name} for ${formatMoney(order.origQuoteOrderQty, quote)}`
+  const size = !isZero(order.origQuoteOrderQty) ? `${name} for ${formatMoney(order.origQuoteOrderQty, quote)}`
     : `${trimZeros(order.origQty)} ${name} at ${isZero(order.price) ? "market" : order.price}`;
-  show(title, `${order.side === "BUY" ? "Buy" : "Sell"} ${terms}`);
+  show(title, `${order.side === "BUY" ? "Buy" : "Sell"} ${size}`);
+  const list = order.listKind && `${listWords[order.listKind]} ${idOfNumber(order.orderListId)}`;
+  show(terms, [list, triggerOf(order), ...conditionsOf(order)].filter(Boolean).join(" · "));
   const after = order.finalAfter === undefined ? "" : ` after ${formatDuration(order.finalAfter)}`;
   show(badge, looksFinal ? `final${after}` : "tentative", `badge ${looksFinal ? "good" : "warn"}`);
   set(badge, "title", after && "Measured in this browser, from sending the request to hearing that it is final");
   const isTold = order.status === "FILLED" && isZero(order.origQuoteOrderQty);
   const traded = !isZero(order.executedQty) && !isTold && `${trimZeros(order.executedQty)} traded`;
   const reason = order.reason && reasonInWords(order.reason);
-  const facts = [statusWords[order.status], traded, reason, order.correction && "corrected", order.id];
+  const facts = [stateInWords(order), traded, reason, order.correction && "corrected", order.id];
   show(details, [...facts, order.clientOrderId].filter(Boolean).join(" · "));
   if (order.clientOrderId === lastClientId) {
     const fate = [...facts.slice(0, 3), looksFinal ? "final" : "tentative"];
     show(byId("last-order"), `${title.textContent}: ${fate.filter(Boolean).join(", ")}`);
   }
   set(row.dataset, "final", String(looksFinal));
-  set(cancel, "ariaLabel", `Cancel order ${order.id}`);
-  set(row, "className", isOpen(order) ? "" : "ended");
+  if (list) set(row.dataset, "list", list);
+  show(cancel, list ? "Cancel list" : "Cancel");
+  set(cancel, "ariaLabel", list ? `Cancel list: all orders of ${list}` : `Cancel order ${order.id}`);
+  row.classList.toggle("ended", !isOpen(order));
+  if (!isOpen(order)) row.classList.toggle("doomed", false);
   set(row.dataset, "status", order.status);
   if (!isOpen(order) && document.activeElement === cancel) byId("orders-title").focus();
   set(cancel, "hidden", !isOpen(order));

@@ -118,7 +118,10 @@ byId("ladder").onclick = ({ target }) => {
   const level = target.closest("button");
   if (level) takePrice(level.firstChild.textContent);
 };
-byId("ticket").oninput = onTicketInput;
+byId("ticket").oninput = onTicketEdit;
+byId("ticket").addEventListener("focusin", ({ target }) => {
+  if (target.dataset.step === "price") lastPriceField = target;
+});
 byId("ticket").onkeydown = stepTicket;
 byId("zoom-in").onclick = () => zoomCandles(1);
 byId("zoom-out").onclick = () => zoomCandles(-1);
@@ -176,6 +179,7 @@ matchMedia("(prefers-color-scheme: dark)").onchange = () => {
 document.onvisibilitychange = () => document.hidden ? disconnect() : connect();
 
 readColours();
+buildTicket();
 drawTicket();
 resetTransfer();
 showView();

@@ -27,20 +27,6 @@ function ticketClosure() {
   return closures[market.instrument.status] ?? "";
 }
 
-/** Why the book is likely to reject the order in the form; empty if there is no such reason. */
-function ticketWarning() {
-  const { priceStep, quantityStep, status } = market.instrument;
-  const price = ticket.type.value === "LIMIT" ? ticket.price.value.trim() : "";
-  const isOff = (text, step) => isDecimal(text) && isLess(roundToStep(text, step), text);
-  if (isOff(price, priceStep)) return `The price must be a multiple of ${trimZeros(priceStep)}.`;
-  if (isOff(ticket.quantity.value.trim(), quantityStep)) {
-    return `The quantity must be a multiple of ${trimZeros(quantityStep)}.`;
-  }
-  const [low, high] = bandOf("limit", ticket.side.value);
-  if (isDecimal(price) && (low && isLess(price, low) || high && isLess(high, price))) return explainBand();
-  return status === "POST_ONLY" ? "Post-only: an order that would trade at once is rejected." : "";
-}
-
 function explainBand(side = ticket.side.value) {
   return `The price is outside the band (${formatBand(bandOf("limit", side)) ?? "around the last trade"}).`;
 }
@@ -51,15 +37,14 @@ function priceOnStep(price) {
   return isZero(rounded) ? market.instrument.priceStep : rounded;
 }
 
-/** The arrow keys move the price or the quantity to the next step. */
-function stepTicket(event) {
-  const { target, key } = event, step = market.instrument?.[`${target.name}Step`];
-  if (!step || !["ArrowUp", "ArrowDown"].includes(key) || !isDecimal(target.value)) return;
-  event.preventDefault();
-  const isUp = key === "ArrowUp";
-  const next = difference(roundToStep(target.value, step, !isUp), isUp ? `-${step}` : step);
-  if (isLess("0", next)) target.value = next;
-  drawTicket();
+/** The least that is left of what an order receives. It may trade as a maker or, unless post-only, as a taker. */
+function afterFee(received, { type }) {
+  const { funded, makerFee, takerFee } = market.instrument, own = account.facts?.rialto ?? {};
+  const rates = [own.makerFee ?? makerFee, ...type === "LIMIT_MAKER" ? [] : [own.takerFee ?? takerFee]];
+  // A negative rate is a rebate, which is paid in the other asset.
+  const charged = rates.filter(rate => funded && isDecimal(rate));
+  const rate = charged.reduce((most, one) => isLess(most, one) ? one : most, "0");
+  return difference(received, product(received, rate));
 }
 
 function drawTerms() {
