@@ -247,7 +247,7 @@ package struct SimulationProfile: Hashable, Sendable {
     case attestations
     /// An operator changes terms while nodes crash and the network splits. It always has funds.
     case controls
-    /// Clients use take-profits, trailing stops and lists under such an operator, while nodes also join and are restored.
+    /// Clients use take-profits, trailing stops and lists under that operator. Nodes also join, and are restored.
     case protection
 
     var kinds: [FaultKind] {

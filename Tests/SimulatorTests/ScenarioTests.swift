@@ -128,6 +128,9 @@ import Testing
       ("upgrade-to-rules-4", .neverAdoptsRules), ("upgrade-to-rules-4", .raisesRulesEarly),
       ("freeze-across-a-partition", .keepsFrozenOrders), ("freeze-across-a-partition", .outlivesFreeze),
       ("freeze-across-a-partition", .paysWhileFrozen), ("cap-across-a-partition", .exceedsCap),
+      ("oco-across-a-partition", .keepsOtherLeg), ("oco-across-a-partition", .dropsLegLock),
+      ("list-sent-to-three-nodes", .repeatsLists), ("list-sent-to-three-nodes", .cancelsOneOfList),
+      ("late-entry-takes-back-an-extreme", .undoKeepsExtreme), ("bracket-through-a-restore", .releasesUnfilled),
     ])
   func brokenVariants(name: String, defect: Defect?) throws {
     #expect(try ScenarioRun.run(Self.text(name), defect: defect).failure != nil)
@@ -174,6 +177,7 @@ import Testing
       ("at 2 s heal\nat 1 s heal", "line 2: expected a time that is not before the step above, found ‘s’"),
       ("at 0 s n4 buy 1 @ 1", "line 1: expected a node, a fault, heal, start or expect, found ‘n4’"),
       ("at 0 s n1 buy 1", "line 1: expected @, market, stop, take-profit or trail, found the end of the line"),
+      ("at 0 s n1 oco: sell 1 stop 9", "line 1: expected ‘,’, found the end of the line"),
       ("at 0 s n1 buy ten @ 1", "line 1: expected a quantity, found ‘ten’"),
       ("at 0 s n1 buy 1 @ 1 id 0-1", "line 1: expected an id of at most 36 bytes that is no dot, found ‘0-1’"),
       ("at 0 s n1 deposit -1 USD id d", "line 1: expected an amount such as 12.5, found ‘-1’"),

@@ -4,8 +4,8 @@ import OrderBook
 import Primitives
 import Replica
 
-/// Every acknowledged order, list and cancel that became void comes again, unchanged. No order takes effect after a cancel of
-/// it, however long ago, before its own void cancel, or after its account's later cancel-all.
+/// Every acknowledged order, list and cancel that became void comes again, unchanged. No order takes effect after a
+/// cancel of it, however long ago, before its own void cancel, or after its account's later cancel-all.
 ///
 /// A log that ends under the first rules gives less: only cancels, and limit orders that may still rest, come again.
 /// The checker uses what clients were told and final entries, not the rules that the book has for names.

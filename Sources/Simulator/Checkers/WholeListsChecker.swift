@@ -1,8 +1,8 @@
 import OrderBook
 import Primitives
 
-/// A list is placed all or none, and a void one never. It ends whole: a cancel leaves none of its orders, and a leg that
-/// trades, triggers or ends leaves no other leg. Two open legs have one quantity.
+/// A list is placed all or none, and a void one never. It ends whole: a cancel leaves none of its orders, and a leg
+/// that trades, triggers or ends leaves no other leg. Two open legs have one quantity.
 struct WholeListsChecker: Checker {
   let name = "whole lists"
   /// The causes that are meant for every order of a list.
