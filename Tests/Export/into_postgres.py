@@ -109,7 +109,11 @@ def running(log: str, *command: str) -> Iterator[None]:
 
 
 def recipe(table: str, nodes: list[str]) -> contextlib.AbstractContextManager[None]:
-    return running(f"{table}.log", str(RECIPE), table, "--to", ",".join(nodes))
+    return running(f"{table}.log", str(RECIPE), *rows_of(table), "--to", ",".join(nodes))
+
+
+def rows_of(table: str) -> list[str]:
+    return [table, "--protection"] if table == "orders" else [table]
 
 
 def trade_through_crashes(database: Database, nodes: list[str]) -> None:
@@ -130,14 +134,14 @@ def trade_through_crashes(database: Database, nodes: list[str]) -> None:
 
 
 def check_rows(table: str, nodes: list[str]) -> None:
-    texts = {run("rialto", "export", table, "--to", node) for node in nodes}
+    texts = {run("rialto", "export", *rows_of(table), "--to", node) for node in nodes}
     assert len(texts) == 1, f"the nodes export different {table}"
     rows = [json.loads(line) for line in texts.pop().splitlines()]
     wait_for(f"all {table} arrive", lambda: count(table) >= len(rows))
     assert sql(f"SELECT count(*), min(number), max(number) FROM {table}") == [[str(len(rows)), "1", str(len(rows))]]
     assert list(json.loads(run("psql", "-XAtc", f"SELECT to_json(t) FROM {table} t LIMIT 1"))) == list(rows[0])
     # The other format, by COPY, must give the same table.
-    Path("rows.csv").write_text(run("rialto", "export", table, "--format", "csv", "--data", "cluster/n2"))
+    Path("rows.csv").write_text(run("rialto", "export", *rows_of(table), "--format", "csv", "--data", "cluster/n2"))
     sql(f"CREATE TABLE copied_{table} (LIKE {table})")
     sql(f"\\copy copied_{table} FROM rows.csv CSV HEADER")
     assert sql(f"(TABLE {table} EXCEPT TABLE copied_{table}) LIMIT 3") == []
@@ -162,6 +166,8 @@ def check(database: Database) -> None:
     nodes = [node["address"] for node in result("cluster", "up", "--no-http")["nodes"]]
     trade_through_crashes(database, nodes)
     nodes = [node["address"] for node in result("cluster", "status")["nodes"]]
+    result("funds", "deposit", "1", "BTC", "--account", "4", "--id", "protected")
+    result("order", "oco", "sell", "1", "--price", "9000000", "--trail", "20%", "--account", "4")
     # Open orders could still expire while the nodes are compared.
     for account in range(1, 5):
         subprocess.run(["rialto", "order", "cancel-all", "--account", str(account)], capture_output=True, check=False)
@@ -172,6 +178,8 @@ def check(database: Database) -> None:
             check_rows(table, nodes)
     assert count("fills") == result("status", "--to", nodes[1])["nodes"][0]["fills"]
     assert sql("SELECT id FROM transfers WHERE type = 'withdrawal'") == [[ODD_ID]]
+    legs = sql("SELECT list_kind, trail_bps FROM orders WHERE list NOTNULL ORDER BY 2")
+    assert legs == [["oco", "2000"], ["oco", ""]], legs
     check_sums(nodes[1])
 
 
