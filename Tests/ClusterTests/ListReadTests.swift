@@ -77,6 +77,17 @@ import Testing
     }
   }
 
+  @Test func aWorkingOrderHasTheTradesThatItMadeOnArrival() async throws {
+    try await withCluster(1) { cluster in
+      try await cluster.startAll()
+      let (instrument, client) = (try await cluster.defineInstrument(), try await cluster.connect("n1"))
+      try await cluster.connect("n1", account: 2).settled(.limit(instrument, .sell, 100, 5, account: 2))
+      let working = Order(instrument: instrument, account: AccountID(1), side: .buy, priceTicks: 100, quantityLots: 5)
+      let placed = try await client.placed(.oto(working, then: OrderList.protecting(instrument).orders[0]))
+      #expect(try await client.finalOrder(.dot(placed.orders[0]))?.trades.map(\.list) == [placed.list])
+    }
+  }
+
   @Test func listsOutliveARestartAndTheMemberThatWroteThem() async throws {
     try await withCluster(1) { cluster in
       try await cluster.start("n1", snapshotSeconds: 1, retainedEntries: 0)

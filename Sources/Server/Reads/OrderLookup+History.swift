@@ -55,21 +55,25 @@ extension OrderLookup {
       return .answer(HistoryAnswer.order(nil, []).answer)
     }
     let state = found.order.state
+    // An order of a list enters the book with the list's entry.
+    let list = try list(of: state)
+    let arrival = list?.stamp ?? state.stamp
     let (fills, gap) = try fills(of: found.order)
-    var taken = fills.filter { $0.fill.taker == state.dot && $0.fill.stamp == state.stamp }
+    var taken = fills.filter { $0.fill.taker == state.dot && $0.fill.stamp == arrival }
     if let gap, gap != .beforeBeginning {
       // Its first fills are the ones that count here, and tables that lack later ones may have them.
       let stored = try storedFills(of: state.dot)
-      guard stored.stamp > state.stamp else { throw gap }
+      guard stored.stamp > arrival else { throw gap }
       taken = stored.owned.filter {
-        $0.fill.taker == state.dot && $0.fill.stamp == state.stamp
+        $0.fill.taker == state.dot && $0.fill.stamp == arrival
       }
     }
     let here = HistoryAnswer.order(
       AccountOrder(
-        found.order, symbol(of: state.order.instrument, replica), listClientID: try listClientID(of: state, replica)),
+        found.order, symbol(of: state.order.instrument, replica), listClientID: list?.clientID ?? .none),
       taken.prefix(HistoryWindow.countMax).map { AccountTrade($0, isMaker: false) })
-    return state.stamp == .zero || gap == .beforeBeginning ? .askPeers(fallback: here.answer) : .answer(here.answer)
+    return state.stamp == .zero || arrival == .zero || gap == .beforeBeginning
+      ? .askPeers(fallback: here.answer) : .answer(here.answer)
   }
 
   private func orders(in instrument: Dot, _ window: HistoryWindow, _ replica: borrowing Replica) throws -> ReadPlan {

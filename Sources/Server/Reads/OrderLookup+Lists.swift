@@ -29,10 +29,16 @@ extension OrderLookup {
     }
   }
 
+  /// Nil unless a final entry has placed the order in a list.
+  func list(of order: OrderState) throws -> ListState? {
+    if order.list.isNone { return nil }
+    return try present.state.list(order.list) ?? tables.store.list(order.list)
+  }
+
   /// The client id of an order's list, whether that is final or not.
   func listClientID(of order: OrderState, _ replica: borrowing Replica) throws -> ClientOrderID {
     guard !order.list.isNone, order.status != .rejected else { return .none }
-    if let list = try present.state.list(order.list) ?? tables.store.list(order.list) { return list.clientID }
+    if let list = try list(of: order) { return list.clientID }
     guard case .command(.list(let entry))? = replica.entry(order.list)?.payload else { return .none }
     return entry.clientID
   }
