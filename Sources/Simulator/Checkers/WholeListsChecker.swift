@@ -76,10 +76,10 @@ struct WholeListsChecker: Checker {
       return "\(open.dot) stays open, although its list \(list.dot) was cancelled (\(cause))"
     }
     for (leg, other) in zip(list.legs, list.legs.reversed()) where other.isOpen {
-      if leg.hasTraded || leg.isTriggered || !leg.isOpen {
+      if leg.hasTraded || leg.isTriggered || !leg.isOpen && !other.hasTraded && !other.isTriggered {
         return "\(other.dot) stays open, although its other leg has traded, triggered or ended"
       }
-      if leg.openLots != other.openLots { return "the legs \(leg.dot) and \(other.dot) differ in quantity" }
+      if leg.isOpen, leg.openLots != other.openLots { return "the legs \(leg.dot) and \(other.dot) differ in quantity" }
     }
     return nil
   }
