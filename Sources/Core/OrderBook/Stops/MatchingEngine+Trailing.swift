@@ -36,13 +36,15 @@ extension MatchingEngine {
 
   mutating func enterTrail(_ slot: UInt32) {
     let (order, book) = (orders[slot], book(of: slot))
+    books[book].isDirty = true
     extremes.enter(orders.terms[order.terms].group, order.dot, &books[book].trails[order.side])
     expectTrigger(book, order.side, extreme(of: slot), stops.pages.price(of: order.level))
   }
 
   mutating func leaveTrail(_ slot: UInt32) {
-    let order = orders[slot]
-    extremes.leave(orders.terms[order.terms].group, order.dot, &books[book(of: slot)].trails[order.side])
+    let (order, book) = (orders[slot], book(of: slot))
+    books[book].isDirty = true
+    extremes.leave(orders.terms[order.terms].group, order.dot, &books[book].trails[order.side])
   }
 
   private mutating func expectTrigger(_ book: UInt32, _ side: Side, _ extreme: Int64, _ basisPoints: Int64) {
