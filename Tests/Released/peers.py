@@ -270,7 +270,7 @@ def meet_protection(cluster, new, old):
     for line in (
         "place sell 1 ADA-USD --take-profit 200",
         "place sell 1 ADA-USD --trail 20%",
-        "bracket buy 1 ADA-USD --price 95 --take-profit 150 --stop 85",
+        "bracket buy 1 ADA-USD --price 95 --exit-price 150 --stop 85",
     ):
         order(new, 1, f"{line} --wait-final 60s")
     before = seen()

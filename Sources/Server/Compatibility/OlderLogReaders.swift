@@ -41,7 +41,7 @@ extension SealedBatch {
   /// 0.1.0 has no entry without effect. It gets the pieces around those that end a list or adopt the rules.
   /// - Parameter from: pieces that end before this sequence are left out.
   func nearest(for features: Features, from: UInt64) -> [SealedBatch] {
-    if features.contains(.shares) { return [self] }
+    if features.contains(.lists) { return [self] }
     if let (_, rest) = AuthorPrefix.split(bytes) {
       return SealedBatch(bytes: rest, view: view, signature: signature).nearest(for: features, from: from)
     }
