@@ -115,13 +115,14 @@ struct OrderListOptionsTests {
       try review(options, stepLots: stepLots).shortfall(free: Amount(decimal: free), AccountTerms()) ?? "none"
     }
     let buy = "buy 1 --price 60 --stop 55"
-    #expect(try shortfall(buy).hasSuffix("Keep 0.002 BTC more free, or give --exit-quantity 0.998"))
+    #expect(try shortfall(buy).hasSuffix("0.002 BTC more free, or replace the list by one with --exit-quantity 0.998"))
     #expect(try shortfall(buy + " --post-only").hasSuffix("--exit-quantity 0.999"))
     #expect(try shortfall(buy, stepLots: 10).hasSuffix("--exit-quantity 0.990"))
     #expect(try shortfall(buy, free: "0.002") == "none" && shortfall(buy + " --exit-quantity 0.998") == "none")
     let sell = "sell 1 --price 1000 --take-profit 900 --stop 1100"
     #expect(try shortfall(sell).hasPrefix("the exits need 1100 USD, but the entry leaves only about 998 USD"))
     #expect(try shortfall(sell, free: "102") == "none")
+    #expect(try shortfall("sell 1 --price 1000 --trail 5%").hasPrefix("the exits need 1050 USD"))
   }
 
   @Test func exitsOnTheWrongSideOfTheEntryAreFound() throws {

@@ -56,6 +56,8 @@ struct ProtectionCommandTests {
       let (list, legs) = try await market.place(line)
       try #require(legs.count == 2)
       try await market.expect("order " + line, says: "repeats \(list), which stands", legs[1])
+      let other = "order " + line.replacing("65000", with: "66000")
+      try await market.expect(other, code: 1, says: "duplicateID", "a new --client-id")
       try await market.expect("order show", says: "trail 1.5%: 61070", "70000", "\(list) (oco, client id pair)")
       try await market.expect("order amend \(list) --quantity 0.5", code: 2, says: "name one of its orders: \(legs[0])")
       try await market.expect("order amend \(legs[0]) --quantity 0.5", says: "other leg \(legs[1])")
@@ -63,7 +65,7 @@ struct ProtectionCommandTests {
       try await cluster.command("order place buy 0.1 --price 65000 --account 8 --wait-final 60s")
       try await market.expect("order show \(legs[1])", says: "cancelled (otherLeg)", "partiallyFilled, filled 0.100")
       try await market.expect("explain \(legs[1])", says: "its other leg \(legs[0]) traded")
-      try await market.expect("explain pair", says: "list \(list) ", "placed; 1 of its 2 orders is open")
+      try await market.expect("explain pair", says: "entry \(list)   oco list", "placed; 1 of its 2 orders is open")
       try await market.expect("order cancel --client-id pair --wait-final 60s", says: "\(list)  cancel done")
       #expect(try await market.json("order show --client-id pair")["done"] as? Bool == true)
 

@@ -52,9 +52,9 @@ extension EntryText {
     if order.protection.isTakeProfit { parts.append("take-profit") }
     if order.stopPriceTicks != 0 { parts.append("waiting for \(price(order.stopPriceTicks, of: order.instrument))") }
     if let trail = order.protection.trailText { parts.append("trailing \(trail)") }
-    if order.isTracking || order.extremeTicks != 0 {
-      let extreme = order.extremeTicks == 0 ? "none" : price(order.extremeTicks, of: order.instrument)
-      parts.append("\(order.side.extremeWords) \(extreme)")
+    if order.isTracking { parts.append("tracking") }
+    if order.extremeTicks != 0 {
+      parts.append("\(order.side.extremeWords) \(price(order.extremeTicks, of: order.instrument))")
     }
     if order.isHeld { parts.append("held") }
     if order.displayLots != 0 {

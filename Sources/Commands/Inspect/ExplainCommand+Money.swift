@@ -11,7 +11,7 @@ extension ExplainCommand.Lifecycle {
   }
 
   /// The word that begins the report.
-  var title: String { order != nil ? "order" : list != nil ? "list" : "entry" }
+  var title: String { order == nil ? "entry" : "order" }
 
   /// `done` or `rejected (…)` for a command that is no order; nil if the tables do not say.
   var commandStatus: String? { effect?.rejection.map { "rejected (\($0))" } ?? (effect?.isDone == true ? "done" : nil) }
@@ -74,6 +74,7 @@ extension ExplainCommand.Lifecycle {
     switch reason {
     case .repeated where isTransfer: return "entry \(first) is the same transfer; its outcome stands"
     case .duplicateID where isTransfer: return "entry \(first) took that id for a different transfer"
+    case .sealed where list != nil: return "the book never takes a void list, so place it again"
     case .repeated where list != nil && order == nil: return "entry \(first) is the same list; its outcome stands"
     case .invalidTrail, .invalidList, .legPrices, .onlyReducible:
       return reason.explanation(account: AccountID(0))?.message

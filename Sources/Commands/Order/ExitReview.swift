@@ -47,7 +47,7 @@ struct ExitReview {
   /// - Parameter free: of the asset that the exits pay with.
   func shortfall(free: Amount, _ terms: AccountTerms) -> String? {
     // A buy without a limit locks nothing, but fills only as far as the money reaches.
-    let ticks = exits.map { $0.priceTicks != 0 ? $0.priceTicks : $0.stopPriceTicks }.max() ?? 0
+    let ticks = exits.map(expectedTicks).max() ?? 0
     let (side, lots) = (exits[0].side, exits[0].quantityLots)
     guard let asset, let proceeds = proceeds(terms), let need = instrument.lock(side, priceTicks: ticks, lots: lots),
       free.units + proceeds < need.units
@@ -55,9 +55,17 @@ struct ExitReview {
     let have = Amount(units: free.units + proceeds)
     let step = listing.terms.quantityStepLots
     let fitting = Int64(have.units / (need.units / UInt128(lots))) / step * step
-    let smaller = fitting == 0 ? "" : ", or give --exit-quantity \(instrument.lot.decimal(fitting))"
+    let quantity = instrument.lot.decimal(fitting)
+    let smaller = fitting == 0 ? "" : ", or replace the list by one with --exit-quantity \(quantity)"
     return "the exits need \(need) \(asset), but the entry leaves only about \(have) \(asset) free after fees, so the "
       + "position may be left unprotected. Keep \(Amount(units: need.units - have.units)) \(asset) more free\(smaller)"
+  }
+
+  /// An exit's limit, or else the price that would trigger it right after the entry.
+  private func expectedTicks(of exit: Order) -> Int64 {
+    if exit.priceTicks != 0 { return exit.priceTicks }
+    let start = exit.stopPriceTicks != 0 ? exit.stopPriceTicks : entry.priceTicks
+    return exit.protection.trailingTicks(exit.side, extremeTicks: start)
   }
 
   /// The least that the entry receives after its fee, in units of 10^-18.

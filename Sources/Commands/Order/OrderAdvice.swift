@@ -17,10 +17,7 @@ struct OrderAdvice {
     if cause == .wouldTrade, listing.tradingStatus == .postOnly {
       return CommandError("the order would have traded", advice: "\(symbol) is post-only now: give a price that rests.")
     }
-    if cause == .wouldTrade, list != nil {
-      return CommandError(
-        "the post-only order at --price would have traded", advice: "Give a price that rests; see `rialto book`.")
-    }
+    if let error = list?.explanation(of: cause) { return error }
     guard var error = cause.explanation(account: account) else { return nil }
     switch cause {
     case .offPriceStep: error.advice = "The price step of \(symbol) is now \(listing.priceStep)."
@@ -86,5 +83,21 @@ struct OrderAdvice {
 extension OrderAdvice {
   init(listing: Listing, list: OrderList, client: RialtoClient) {
     self.init(listing: listing, side: list.orders[0].side, account: list.orders[0].account, client: client, list: list)
+  }
+}
+
+extension OrderList {
+  /// Nil unless the cause needs other words for a list than for an order.
+  fileprivate func explanation(of cause: RejectCause) -> CommandError? {
+    switch cause {
+    case .wouldTrade:
+      CommandError(
+        "the post-only order at --price would have traded", advice: "Give a price that rests; see `rialto book`.")
+    case .duplicateID:
+      CommandError("a different list or order has the id \(clientID)", advice: "Give this one a new --client-id.")
+    case .sealed:
+      CommandError("the others continued without its node, so the list is void", advice: "Place it again.")
+    default: nil
+    }
   }
 }

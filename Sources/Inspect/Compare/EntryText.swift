@@ -120,7 +120,7 @@ public struct EntryText: Sendable {
   }
 
   private static func describe(_ list: ListEntry) -> String {
-    "list \(list.kind) of the \(list.kind.roles.count) orders before it, account \(list.account)"
+    "\(list.kind) list of the \(list.kind.roles.count) orders before it, account \(list.account)"
       + (list.clientID.isNone ? "" : ", client id \(list.clientID)")
       + (list.firstDot.isNone ? "" : ", sent again for \(list.firstDot)")
   }
