@@ -14,8 +14,8 @@ struct WholeListsChecker: Checker {
   }
 
   private var lists = FinalLists()
-  /// The list that each client id stands for, be it the list's own or one of its orders'. Looked up only.
-  private var listByName: [Name: Dot] = [:]
+  /// The client ids of lists and of their orders. Looked up only.
+  private var dotByName: [Name: Dot] = [:]
   /// Orders with a role whose list entry is not final yet.
   private var undecided: [Dot] = []
 
@@ -50,22 +50,24 @@ struct WholeListsChecker: Checker {
       causes.allSatisfy({ $0 == item.rejection })
     else { return "the list is placed in part: \(item.events)" }
     guard isTaken else { return nil }
-    for id in item.placed.map(\.order.clientOrderID) + [entry.clientID] where !id.isNone {
-      listByName[Name(account: entry.account, id: id)] = item.dot
+    for (dot, id) in item.placed.map({ ($0.dot, $0.order.clientOrderID) }) + [(item.dot, entry.clientID)]
+    where !id.isNone {
+      dotByName[Name(account: entry.account, id: id)] = dot
     }
     return entry.firstDot.isNone ? nil : "the void list \(entry.firstDot) is placed"
   }
 
-  /// A cancel of any name of a list leaves none of its orders open, whatever the book answers.
+  /// A cancel of a list, or of one of its open orders, takes effect, whatever the book answers. `remnant` checks the rest.
+  /// An order that has ended no longer names its list: a late cancel of a filled working order leaves its exits.
   private func missedCancel(_ item: FinalEntry) -> String? {
     guard case .cancel(let cancel)? = item.entry.command else { return nil }
     let dot: Dot? =
       switch cancel.target {
       case .dot(let dot): dot
-      case .client(let id): listByName[Name(account: cancel.account, id: id)]
+      case .client(let id): dotByName[Name(account: cancel.account, id: id)]
       }
     guard let list = dot.flatMap(lists.list(of:)), list.entry.account == cancel.account,
-      let open = list.members.first(where: \.isOpen)
+      let open = list.members.first(where: { $0.isOpen && (dot == list.dot || dot == $0.dot) })
     else { return nil }
     return "\(open.dot) stays open after a cancel of its list \(list.dot)"
   }
