@@ -155,8 +155,8 @@ extension Simulation {
     if now < process.dozesUntil, process.runtime.replica.mayDoze, !process.runtime.isKeepingSnapshot { return }
     process.dozesUntil = now + Replica.dozeMicroseconds
     closeSilent(node, process)
-    // A log is cut only below the history, and a script with snapshots relies on that cut.
-    if isHealing || recorder != nil && profile.snapshotSeconds > 0 { process.catchUpHistory() }
+    // A log is cut only below the history, and a join from a snapshot relies on that cut.
+    if isHealing || profile.hasProtection || recorder != nil && profile.snapshotSeconds > 0 { process.catchUpHistory() }
     process.runtime.keepSnapshots()
     if !node.disk.isUnreadable {
       process.runtime.scrubLog(bytesMax: Self.scrubBytes, passMicroseconds: profile.scrubMicroseconds)

@@ -157,7 +157,7 @@ struct ProtectiveTraders {
     var exit = first
     if generator.chance(5, of: 6) { exit.side = first.side.opposite }
     // More than the working order brings: its release may lack the money.
-    if generator.chance(1, of: 5) { exit.quantityLots *= 10 }
+    if generator.chance(1, of: 6) { exit.quantityLots *= 100 }
     if kind == .otoco { orders += legs(exit, around: lastTicks) }
     if kind == .oto { orders.append(held(exit, around: lastTicks)) }
     for index in orders.indices { name(&orders[index], now) }
