@@ -60,11 +60,14 @@ async def with_python_binance(node, market):
         API_URL = f"http://{node}/api"
         WS_API_URL = f"ws://{node}/ws-api/v3"
 
+    class Sockets(BinanceSocketManager):
+        STREAM_URL = f"ws://{node}/"
+
     key = await market.customer(1)
     client = await Client.create(key, key)
     oco = {"symbol": market.name, "side": "SELL", "quantity": 1, "aboveType": "LIMIT_MAKER", "abovePrice": 110}
     oco |= {"belowType": "STOP_LOSS", "belowStopPrice": 90}
-    async with BinanceSocketManager(client).user_socket() as own:
+    async with Sockets(client).user_socket() as own:
 
         async def status():
             event = await until(own, lambda event: event["e"] == "listStatus")
@@ -163,10 +166,9 @@ async def is_equal(question, expected):
 async def order_lists(nodes):
     """python-binance, binance-sdk-spot and ccxt: order lists, take-profits and trailing stops"""
 
-    async def use(library, node):
+    # In turn: loading ccxt blocks the event loop for longer than the others wait for a socket.
+    for library, node in zip((with_python_binance, with_connector, with_ccxt), nodes, strict=True):
         await library(node, await Market(node, next(accounts) % 1_000_000).open())
-
-    await asyncio.gather(*map(use, (with_python_binance, with_connector, with_ccxt), nodes))
 
 
 run(order_lists)
