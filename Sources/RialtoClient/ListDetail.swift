@@ -60,6 +60,7 @@ public struct ListDetail: Hashable, Sendable, ByteRecord {
 /// | 2 | a list by its client id | length · bytes |
 /// | 3 | open lists, ascending by id | dot to start after, none at first |
 /// | 4 | lists, open or done | `HistoryWindow` |
+/// | 5 | the same by time, from a stamp on | `HistoryWindow` · stamp |
 package enum ListQuestion: Hashable, Sendable, ByteCodable {
   case one(OrderReference)
   case open(after: Dot)
@@ -70,7 +71,9 @@ package enum ListQuestion: Hashable, Sendable, ByteCodable {
     case .one(.dot(let dot)): writer.writeKind(1, dot)
     case .one(.client(let id)): writer.writeKind(2, id)
     case .open(let after): writer.writeKind(3, after)
-    case .all(let window): writer.writeKind(4, window)
+    case .all(let window):
+      writer.writeKind(window.start == nil ? 4 : 5, window)
+      window.start?.write(to: &writer)
     }
   }
 
@@ -80,6 +83,10 @@ package enum ListQuestion: Hashable, Sendable, ByteCodable {
     case 2: self = .one(.client(try reader.readSomeClientOrderID()))
     case 3: self = .open(after: try reader.readEntry("list id"))
     case 4: self = .all(try reader.readField())
+    case 5:
+      var window = try HistoryWindow(from: &reader)
+      window.start = try Stamp(from: &reader)
+      self = .all(window)
     case let kind: throw .unknown(field: "list question", value: UInt64(kind))
     }
   }
