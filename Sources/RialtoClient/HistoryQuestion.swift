@@ -74,7 +74,7 @@ public struct HistoryWindow: Hashable, Sendable, ByteRecord {
   public var until: UInt64
   /// 1 to `countMax`.
   public var count: Int
-  /// Applies only to orders and lists: they are listed by time from this stamp, and `first` only leaves out lower numbers.
+  /// Only for orders and lists: they come by time from this stamp, and `first` only leaves out lower numbers.
   package var start: Stamp?
 
   public init(first: UInt64 = 0, since: UInt64 = 0, until: UInt64 = Self.timeMax, count: Int = 500) {
