@@ -157,6 +157,7 @@ def oco(screen: Screen) -> None:
     expect(screen("#orders .doomed")).to_have_count(2)
     cancel(screen, "pair.2", "waiting", r"OCO \d+-\d+ · stop at ≤ 95.00")
     expect_order(screen, "pair.1", "cancelled")
+    expect(screen.order("pair")).to_have_count(2)
     expect(screen("#order-note")).to_have_text("The whole OCO is cancelled.")
 
     send(screen, "Sell", "OCO", "exit", lossType="TRAILING", lossTrail="10")
@@ -164,16 +165,19 @@ def oco(screen: Screen) -> None:
     other("buy", "0.399", "110")
     expect_order(screen, "exit.1", "filled")
     expect_order(screen, "exit.2", OTHER_LEG)
+    expect_balance(screen, "ADA", "0")
     screen.expect_no_errors(allowed=REFUSED + "|net::ERR_FAILED")
 
 
 def bracket(screen: Screen) -> None:
     """The keyboard alone places a bracket. It sells what the buy's fee leaves, and its exits wait for the buy."""
-    expect_balance(screen, "ADA", "0")
     screen.load()
     expect(screen("#ticket-facts")).to_contain_text("Free")
     screen("#ticket [name=type]").focus()
-    screen.page.keyboard.type("B\t100\t1\t\t\t120\t\t90\tguard\n")
+    for text in ["B", "100", "1", "", "", "120", "", "90"]:
+        screen.page.keyboard.type(text)
+        screen.page.keyboard.press("Tab")
+    screen.page.keyboard.type("guard\n")
     expect(screen("#ticket-sentence")).to_have_text(
         "Buy 1 ADA at 100 or less. Once all of it is filled, sell 0.998 ADA at 120 or more, or at market when a trade "
         "is at or below 90. The first of the two to trade or trigger ends the other."

@@ -187,6 +187,11 @@ async function loadOrders(watch) {
 const fromAnswer = answer => ({ reason: answer.expiryReason, ...answer, ...answer.rialto });
 
 function takeOrder(update, isCatchingUp = false) {
+  // A repeat is only another name for the first order, and no event tells that it is final.
+  if (update.reason === "REPEATED") {
+    orders.delete(update.orderId);
+    return drawSoon(drawOrders);
+  }
   const now = performance.now();
   const order = orders.get(update.orderId) ?? { sentAt: sendTimes.get(update.clientOrderId) };
   sendTimes.delete(update.clientOrderId);
