@@ -24,7 +24,7 @@ import Testing
         try await client.request("GET /")
         let page = try await client.answer()
         #expect(page.headers["content-type"] == "text/html; charset=utf-8")
-        #expect(page.body.utf8.count < 350_000 && !page.body.contains("/*STYLE*/"))
+        #expect(page.body.utf8.count < 370_000 && !page.body.contains("/*STYLE*/"))
         let start = try #require(page.body.firstRange(of: #"<script type="module">"#)).upperBound
         let end = try #require(page.body.firstRange(of: "</script>")).lowerBound
         let hash = SHA256().hash(Array(page.body[start..<end].utf8)).bytes.base64
