@@ -62,6 +62,7 @@ def fields_and_flaws(screen: Screen) -> None:
     command("instrument define ADA-USD --funded --lot 0.001 --maker-fee 0.001 --taker-fee 0.002")
     for account, amount, asset in [(7, 1000, "USD"), (20, 100000, "USD"), (20, 100, "ADA")]:
         command(f"funds deposit {amount} {asset} --account {account} --id tickets-{account}-{asset}")
+    command("account set --account 7 --maker-fee none")
     view(screen, "Trade")
     expect(screen("#instrument")).to_contain_text("ADA-USD")
     trade_at(screen, "100")
@@ -138,7 +139,7 @@ def triggers(screen: Screen) -> None:
 
 def oco(screen: Screen) -> None:
     """An OCO locks its coins once, and a retry places it once. One leg ends the other; a cancel ends both."""
-    send(screen, "Sell", "OCO", "late", quantity="0.399", profitPrice="110", lossTrigger="105")
+    send(screen, "Sell", "OCO", "crossed", quantity="0.399", profitPrice="110", lossTrigger="105")
     expect(screen.message("lossTrigger")).to_have_text("Must be below the last trade, 100.00.")
     expect(screen("#order-note")).to_contain_text("last trade")
 
