@@ -104,15 +104,15 @@ struct AccountFeedTests {
       )
     }
 
-    /// - Returns: the positions of the commands or lists, each time that one is accepted.
-    func submit(_ groups: [[EngineCommand]]) async throws -> AsyncStream<Int> {
+    /// - Returns: the positions of the commands, each time that one is accepted.
+    func submit(_ commands: [EngineCommand]) async throws -> AsyncStream<Int> {
       let (accepted, writer) = AsyncStream.makeStream(of: Int.self)
       connection.start()
       try await connection.node()
       lane = connection.open(AccountID(7), onUpdates: { _ in }, onEvent: { _ in })
-      for (position, commands) in groups.enumerated() {
+      for (position, command) in commands.enumerated() {
         let waiter = Waiter()
-        lane?.submit(commands, for: waiter, until: .distantFuture) { outcome in
+        lane?.submit([command], for: waiter, until: .distantFuture) { outcome in
           if case .accepted = outcome { writer.yield(position) } else { waiter.isAwaited = false }
         }
       }
@@ -122,8 +122,8 @@ struct AccountFeedTests {
     func close() async { await connection.close() }
   }
 
-  private func node(isCaughtUp: Bool, isCurrent: Bool = false) async throws -> StandInNode {
-    try await StandInNode(keepsMoney: isCurrent) { request, link, _ in
+  private func node(isCaughtUp: Bool) async throws -> StandInNode {
+    try await StandInNode(keepsMoney: false) { request, link, _ in
       if case .subscribe(let subscribe) = request {
         let open = AccountUpdate.open([], isTruncated: false, trades: 0, through: .zero)
         link.send(.answer(request: subscribe.request, .subscribed))
@@ -148,28 +148,13 @@ struct AccountFeedTests {
     withExtendedLifetime(old) {}
   }
 
-  @Test func aListIsSentAgainWhole() async throws {
-    let first = try await node(isCaughtUp: true, isCurrent: true)
-    let second = try await node(isCaughtUp: true, isCurrent: true)
-    second.set { $0.isDead = true }
-    let trader = Trader([first.address, second.address])
-    let list = aBracket("b").commands
-    var accepted = try await trader.submit([list]).makeAsyncIterator()
-    #expect(await accepted.next() == 0)
-    second.set { $0.isDead = false }
-    first.set { $0.isDead = true }
-    #expect(await accepted.next() == 0)
-    #expect(second.submits.map(\.engineCommands) == [list])
-    await trader.close()
-  }
-
   @Test(arguments: [true, false])
   func aCancelAllIsSentAgainOnlyIfItCannotBecomeFinal(isCaughtUp: Bool) async throws {
     let (first, second) = (try await node(isCaughtUp: true), try await node(isCaughtUp: isCaughtUp))
     second.set { $0.isDead = true }
     let trader = Trader([first.address, second.address])
     let cancel = Cancel(account: AccountID(7), target: .client(ClientOrderID(1)))
-    var accepted = try await trader.submit([[.cancelAll(CancelAll(account: AccountID(7)))], [.cancel(cancel)]])
+    var accepted = try await trader.submit([.cancelAll(CancelAll(account: AccountID(7))), .cancel(cancel)])
       .makeAsyncIterator()
     #expect(await [accepted.next(), accepted.next()] == [0, 1])
     second.set { $0.isDead = false }

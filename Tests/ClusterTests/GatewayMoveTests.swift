@@ -93,6 +93,25 @@ import Testing
     }
   }
 
+  @Test func aVoidListIsSentAgainWhole() async throws {
+    try await withGatewayOfThird { cluster, _, http, _ in
+      #expect(try await http.place("BUY", 1, at: 5, as: Self.account)["status"] == "NEW")
+      try await cutThird(true, cluster)
+      let terms =
+        "symbol=\(TestCluster.symbol)&side=SELL&quantity=1&aboveType=LIMIT_MAKER&abovePrice=110&belowType=STOP_LOSS"
+        + "&belowStopPrice=90&finalWithin=10000"
+      async let list = http.ask("POST", "orderList/oco", terms, as: Self.account)
+      let third = try await cluster.connect("n3")
+      try await eventually("n3 has taken the list") { try await third.status().tentative >= 3 }
+      try await cutThird(false, cluster)
+      let answer = try await list
+      #expect(answer.column("status", in: "orderReports") == ["NEW", "NEW"], "\(answer)")
+      let direct = try await cluster.connect("n1", account: UInt64(Self.account))
+      try await eventually("the void list has come again") { try await direct.status().orders == 5 }
+      #expect(try await direct.openOrders().count == 3)
+    }
+  }
+
   @Test func aVoidOrderIsPlacedOnceAndNoEntryIsMissed() async throws {
     try await withGatewayOfThird { cluster, gateway, http, instrument in
       #expect(try await http.place("BUY", 1, at: 5, as: Self.account)["status"] == "NEW")
