@@ -111,8 +111,13 @@ extension MatchingEngine {
       else { throw .invalid(field: "list part") }
       let before = listParts.last { $0.dot.origin == dot.origin }
       let isInOrder = role.isFirst ? before == nil : follows(order, at: dot) && before?.dot.sequence == dot.sequence - 1
-      guard isInOrder else { throw .invalid(field: "list part") }
+      guard isInOrder, index.slot(of: dot) == noSlot else { throw .invalid(field: "list part") }
       listParts.append(ListPart(order: order, dot: dot, stamp: stamp, isCancelled: isCancelled))
+    }
+    // Any other entry of its origin would have ended a part.
+    for part in listParts {
+      let newest = listParts.last { $0.dot.origin == part.dot.origin }
+      guard newest?.dot.sequence == index.applied(part.dot.origin) else { throw .invalid(field: "list part") }
     }
   }
 }

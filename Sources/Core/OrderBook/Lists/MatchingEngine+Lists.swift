@@ -121,7 +121,7 @@ extension MatchingEngine {
     guard let role = protection(of: slot).role else { return true }
     let (order, terms) = (orders[slot], orders.terms[orders[slot].terms])
     let list = role.list(of: order.dot)
-    guard isApplied(list) else { return false }
+    guard isApplied(list), !role.isWorking || order.flags.type == .limit else { return false }
     let slots = role.kind.roles.map { list.sequence > $0.distance ? index.slot(of: $0.order(of: list)) : noSlot }
     let isWorking = role.kind != .oco && slots[0] != noSlot
     for (other, otherRole) in zip(slots, role.kind.roles) where isWorking || other != noSlot {
@@ -135,7 +135,15 @@ extension MatchingEngine {
     let sharer = legThatSharesLock(slots[slots.count - 2], slots[slots.count - 1])
     return terms.sharesLock == (sharer == slot) && order.side == orders[other].side
       && order.openLots == orders[other].openLots && order.filledLots == 0
-      && (order.isWaiting || orders[other].isWaiting)
+      && (isPair(stop: slot, target: other) || isPair(stop: other, target: slot))
+  }
+
+  /// Whether two open orders are the legs that an OCO must have.
+  private func isPair(stop: UInt32, target: UInt32) -> Bool {
+    let flags = orders[target].flags
+    return orders[stop].isWaiting && Order(resting(stop)).isStopLoss
+      && (flags.isPostOnly
+        ? flags.timeInForce == .goodTillCancel : orders[target].isWaiting && protection(of: target).isTakeProfit)
   }
 
   func isHeld(_ slot: UInt32) -> Bool { orders[slot].isWaiting && queue(ofWaiting: slot) == .held }
