@@ -88,7 +88,7 @@ package struct ExportReader: Sendable {
       guard row.stamp != .zero || question.allowsIncomplete else { throw Detour(.incomplete(row.dot)) }
       // A later entry may define the instrument that such an order named.
       let isUnknown = row.rejectCause == .unknownInstrument
-      let list = question.addsProtection && !row.list.isNone ? try store.list(row.list) : nil
+      let list = question.addsProtection && !row.takenList.isNone ? try store.list(row.takenList) : nil
       text.add(row, cursor, isUnknown ? nil : try instruments.known(row.order.instrument), list)
       return RowKey(row)
     }

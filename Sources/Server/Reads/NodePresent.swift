@@ -175,7 +175,7 @@ extension PresentState {
     for place in open.indices where open[place].filledLots > 0 && open[place].stamp <= beginning?.stamp ?? .zero {
       open[place].stamp = .zero
     }
-    let lists = try Set(open.map(\.list)).subtracting([.none]).sorted().compactMap { try store.list($0) }
+    let lists = try Set(open.map(\.takenList)).subtracting([.none]).sorted().compactMap { try store.list($0) }
     self.init(
       position: store.auditPosition, entries: store.counts().entries, fills: store.counts().fills,
       instruments: instruments, open: open, lists: lists,

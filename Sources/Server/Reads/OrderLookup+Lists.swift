@@ -31,7 +31,7 @@ extension OrderLookup {
 
   /// Nil unless a final entry has placed the order in a list.
   func list(of order: OrderState) throws -> ListState? {
-    if order.list.isNone { return nil }
+    if order.takenList.isNone { return nil }
     return try present.state.list(order.list) ?? tables.store.list(order.list)
   }
 

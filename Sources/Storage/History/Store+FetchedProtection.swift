@@ -25,6 +25,9 @@ extension Store {
   /// An order's row for a page.
   func attachingProtection(to order: [HistoryPage.Value]) throws(StoreError) -> [HistoryPage.Value] {
     guard let protection = try row(order[0], of: .protection) else { return order }
+    // As `OrderState.takenList`.
+    let status = order[DerivedTable.orders.place(of: "status")].integer
+    if [OrderStatus.pending, .rejected].contains(where: { $0.rawValue.stored == status }) { return order + protection }
     return order + protection + (try row(protection[DerivedTable.protection.place(of: "list")], of: .lists) ?? [])
   }
 

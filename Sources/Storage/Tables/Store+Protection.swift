@@ -90,7 +90,7 @@ extension Store {
     let delete = try database.statement(
       """
       DELETE FROM order_lists WHERE dot = ?1 AND NOT EXISTS (
-        SELECT 1 FROM order_protection p WHERE p.dot BETWEEN ?1 - \(ListState.ordersMax) AND ?1 AND p.list = ?1)
+        SELECT 1 FROM order_lists l, order_protection p WHERE l.dot = ?1 AND p.dot \(StoreSchema.isOfListSQL))
       """)
     for list in lists { try delete.run(integers: [list]) }
   }

@@ -31,10 +31,10 @@ extension StoreSchema {
     CREATE INDEX order_lists_by_client_id ON order_lists (account, client_id, stamp) WHERE client_id NOT NULL
     """
 
+  /// Follows a dot: it is that of an order of the list `l`.
+  static let isOfListSQL = "BETWEEN l.dot - CASE l.kind WHEN \(ListKind.otoco.rawValue) THEN 3 ELSE 2 END AND l.dot - 1"
   /// Completes `SELECT …` to read the orders `o` of the list `l`.
-  static let ordersOfListSQL =
-    "FROM orders o WHERE o.dot BETWEEN l.dot - CASE l.kind WHEN \(ListKind.otoco.rawValue) THEN 3 ELSE 2 END "
-    + "AND l.dot - 1"
+  static let ordersOfListSQL = "FROM orders o WHERE o.dot \(isOfListSQL)"
 
   static let protectionViews = [
     ("order_protection_readable", readableProtectionSQL), ("order_lists_readable", readableListsSQL),

@@ -75,6 +75,8 @@ import Primitives
   package var reason: UInt8 { cancelCause?.rawValue ?? rejectCause?.rawValue ?? 0 }
   /// The name of its list; none if it is in no list.
   package var list: Dot { order.protection.list(of: name) }
+  /// Its list, if the book has taken that. A rejected order may name a list that is not its own.
+  package var takenList: Dot { status == .pending || status == .rejected ? .none : list }
   /// It is open but not in a level: a stop that has not been triggered, or a held order.
   package var isWaiting: Bool {
     (order.stopPriceTicks != 0 || order.protection.isTrailing || isHeld) && triggeredStamp == .zero
