@@ -78,7 +78,8 @@ import Testing
       #expect(seeded.map(\.dot) == lists.map(\.dot) && seeded.map(\.clientID) == lists.map(\.clientID))
     }
 
-    #expect(try joined.fetch(from: whole) == .done)
+    let step = try joined.fetch(from: whole)
+    try #require(step == .done)
     let later = flow.run(300)
     for tables in [whole, joined] { try tables.store.writeAudit(later) }
     #expect(try joined.rows() == whole.rows())

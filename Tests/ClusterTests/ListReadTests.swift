@@ -106,7 +106,7 @@ import Testing
       try await eventually("n2 has the history") {
         cluster.log.contains("this node's history is whole") && cluster.log.contains("have come from another member")
       }
-      try await expectWriters(cluster, ["n1", "n2"])
+      try await expectMembers(cluster, ["n1", "n2"])
       for name in ["n1", "n2"] {
         let client = try await cluster.connect(name)
         #expect(try await client.list(.dot(done)) == expected.all[0], "\(name)")

@@ -9,10 +9,12 @@ import Testing
 @Suite struct ProtectionTablesTests {
   private static let instrument = Dot("0-1")!
 
+  private static let start: UInt64 = 1_700_000_000_000
+
   private static func order(_ account: UInt64, _ side: Side, _ ticks: Int64, id: String = "") -> Order {
     Order(
       instrument: instrument, account: AccountID(account), side: side, priceTicks: ticks, quantityLots: 5,
-      clientOrderID: ClientOrderID(id) ?? .none)
+      clientOrderID: ClientOrderID(id) ?? .none, clientTimeMilliseconds: id.isEmpty ? 0 : start)
   }
 
   private static func stop(at ticks: Int64, _ protection: Protection = Protection()) -> Order {
@@ -27,14 +29,14 @@ import Testing
     target.postOnly = true
     var bracket = OrderList.otoco(
       order(7, .buy, 100, id: "in"), then: target, or: stop(at: 0, Protection(trailingBasisPoints: 150)))
-    bracket.clientID = ClientOrderID("bracket")!
+    (bracket.clientID, bracket.clientTimeMilliseconds) = (ClientOrderID("bracket")!, start)
     var commands: [EngineCommand] = [.instrument(Instrument(symbol: Symbol("A-B")!))] + bracket.commands
     commands += [.order(order(8, .sell, 100))] + OrderList.oco(target, stop(at: 105)).commands
     commands += [.order(stop(at: 120, Protection(isTakeProfit: true))), .order(order(8, .buy, 110))]
     var engine = MatchingEngine()
     return commands.enumerated().map { place, command in
       let dot = Dot(origin: OriginIndex(0), sequence: UInt64(place) + 1)
-      let entry = Entry(stamp: Stamp(milliseconds: 10 * dot.sequence), payload: .command(command))
+      let entry = Entry(stamp: Stamp(milliseconds: start + 10 * dot.sequence), payload: .command(command))
       var tape = EventTape()
       engine.apply(command, at: dot, stamp: entry.stamp, into: &tape)
       var run = AppliedRun()
@@ -46,7 +48,7 @@ import Testing
   private func lines(_ store: Store, _ columns: String, _ view: String) throws -> [String] {
     let joined = columns.split(separator: " ").map { "coalesce(\($0), '-')" }.joined(separator: " || ' ' || ")
     return try store.database.rows("SELECT \(joined) FROM \(view)_readable") {
-      $0.string(0).replacing("1970-01-01T00:00:00", with: "")
+      $0.string(0).replacing("2023-11-14T22:13:20", with: "")
     }
   }
 
@@ -77,7 +79,7 @@ import Testing
   @Test func anOpenListOutlastsItsEndedOrders() throws {
     let (store, runs) = (try TemporaryDirectory().open(), Self.runs())
     func prune(through milliseconds: UInt64) throws {
-      let stamp = Stamp(milliseconds: milliseconds)
+      let stamp = Stamp(milliseconds: Self.start + milliseconds)
       store.logBases[OriginIndex(9)] = LogBase(head: Head(sequence: 1, hash: .zero), stamp: stamp)
       while try store.prune(through: stamp, unneeded: [], keepsVoid: false, rowsMax: 1) {}
     }
