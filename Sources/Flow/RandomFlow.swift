@@ -44,7 +44,7 @@ public struct RandomFlow: Sequence, Sendable {
     public static let accountCount: UInt64 = 4
 
     /// The defaults suit `BTC-USD` with a tick of 0.01 and a lot of 0.00000001.
-    /// - Parameter midPriceTicks: nil for 6,000,000. `Mix.protective` takes 20,000: the price moves by ticks, and would
+    /// - Parameter midPriceTicks: nil for 6,000,000. `Mix.protective` takes 5,000: the price moves by ticks, and would
     ///   otherwise never move as far as a stop must trail.
     public init(
       firstID: UInt64 = 1, midPriceTicks: Int64? = nil, quantityUnitLots: Int64 = 50_000,
@@ -53,7 +53,7 @@ public struct RandomFlow: Sequence, Sendable {
       self.mix = mix
       self.firstAccount = firstAccount
       self.firstID = firstID
-      self.midPriceTicks = midPriceTicks ?? (mix == .protective ? 20_000 : 6_000_000)
+      self.midPriceTicks = midPriceTicks ?? (mix == .protective ? 5_000 : 6_000_000)
       self.quantityUnitLots = quantityUnitLots
       self.cancelPermille = cancelPermille
       self.restingOrdersMax = restingOrdersMax

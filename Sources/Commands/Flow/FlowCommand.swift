@@ -13,7 +13,7 @@ struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
       FLOW is 'random' or a CSV file as 'rialto replay' reads it. A random flow looks like a market: a random-walk mid \
       price with bursts, sizes with a heavy tail, about 45 % cancels; the same --seed gives the same flow. With --mix \
       all it also has stops, icebergs, post-only and good-till-date orders of four accounts with self-trade \
-      prevention. --mix protective adds take-profits, trailing stops and order lists, and starts at a price of 20,000 \
+      prevention. --mix protective adds take-profits, trailing stops and order lists, and starts at a price of 5,000 \
       ticks. With --funded it trades a funded instrument, and first deposits enough for its accounts.
 
       A file's numbers are ticks and lots of the instrument; with --tick and --lot, or a first row that says them, \
