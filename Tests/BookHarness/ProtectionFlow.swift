@@ -34,6 +34,7 @@ struct ProtectionFlow {
   /// - Returns: nil if the entry is the other flow's.
   mutating func command(_ dot: Dot, _ stamp: Stamp, _ instrument: Dot, _ account: AccountID) -> EngineCommand? {
     if !sent.isEmpty, happens(profile.lists / 4) { return happens(500) ? cancel(dot) : amend() }
+    if !sent.isEmpty, happens(profile.lists / 4) { return sweep() }
     guard happens(profile.lists) else { return nil }
     var (list, first) = (newList(instrument, account), Dot.none)
     if !sent.isEmpty, happens(120) { (first, list) = earlierList() }
@@ -43,6 +44,11 @@ struct ProtectionFlow {
     if happens(profile.resubmitted / 2) { commands = void(commands, first: happens(300) ? first : .none) }
     if happens(2 * profile.invalid) { garble(&commands) }
     sent = sent.suffix(11) + [(Dot(origin: dot.origin, sequence: dot.sequence + UInt64(list.orders.count)), list)]
+    if !first.isNone, happens(400) {
+      // A cancel awaits one of the copy's entries.
+      let target = Dot(origin: dot.origin, sequence: dot.sequence + UInt64(generator.pick(1...commands.count)))
+      commands.insert(.cancel(Cancel(account: list.orders[0].account, target: .dot(target))), at: 0)
+    }
     unsent[dot.origin.int] = commands
     return continueList(of: dot.origin.int)
   }
@@ -219,7 +225,18 @@ struct ProtectionFlow {
     }
   }
 
-  // MARK: Cancels and amends
+  // MARK: Commands that aim at lists
+
+  /// An order that takes from the side of a recent OCO, often of the same account. A sell that sweeps from a high bid
+  /// to a low one can reach both legs.
+  private mutating func sweep() -> EngineCommand {
+    let leg = sent.last { $0.list.kind == .oco }?.list.orders[0] ?? sent[0].list.orders[0]
+    return .order(
+      Order(
+        instrument: leg.instrument, account: leg.account, side: leg.side.opposite, timeInForce: .immediateOrCancel,
+        priceTicks: leg.side == .sell ? 1000 + profile.prices : 999, quantityLots: Int64(generator.pick(1...8)),
+        selfTradePrevention: pick([.none, .cancelOldest, .decrement, .decrement, .decrement])))
+  }
 
   /// One of the names of a recent list, or of one of its orders.
   private mutating func target() -> (account: AccountID, name: OrderReference) {

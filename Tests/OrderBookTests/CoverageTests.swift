@@ -68,7 +68,7 @@ import Testing
       }
     }
     for profile in FlowProfile.protective {
-      for seed in 1...UInt64(20) {
+      for seed in 1...UInt64(24) {
         var flow = RandomFlow(seed: seed, profile)
         Self.run(flow.entries(400), &counts)
       }

@@ -13,7 +13,7 @@ enum ProtectionCoverage {
     .clientTimeAhead, .frozen, .tooManyOrders, .notTrading, .offPriceStep, .offQuantityStep, .outsidePriceBand,
     .belowMinimum, .insufficientFunds, .wouldTrade,
   ]
-  private static let endings: [CancelCause] = [.requested, .cancelAll, .cancelAfter, .frozen, .delisted, .tombstone]
+  private static let endings: [CancelCause] = [.requested, .cancelAll, .cancelAfter, .frozen, .delisted]
 
   static let required =
     refusals.map { "list rejected: \($0)" } + endings.map { "held order cancelled: \($0)" }
@@ -21,7 +21,7 @@ enum ProtectionCoverage {
       triggeredLegEnded, "take-profit triggered", "trailing stop triggered", "tracking begun by a trade",
       "leg triggered at its release", "release by another order", "other leg reduced", "other leg amended",
       "stray order rejected by its origin", "stray order rejected by another origin", "list cancelled before it came",
-      "list cancelled by its id",
+      "list cancelled by its id", "list cancelled through its copy",
     ]
 
   static func situation(_ event: EngineEvent, _ entry: Entry, _ before: Oracle) -> String? {
@@ -32,8 +32,8 @@ enum ProtectionCoverage {
       return "stray order rejected by another origin"
     case (.rejected(let dot, .invalidList, _), .order) where dot != entry.dot:
       return "stray order rejected by its origin"
-    case (.cancelled(let dot, .tombstone, _), .list) where before.order(dot) == nil:
-      return "list cancelled before it came"
+    case (.cancelled(let dot, .tombstone, _), .list):
+      return before.order(dot) == nil ? "list cancelled before it came" : "list cancelled through its copy"
     case (.cancelled(let dot, .requested, _), .cancel(let cancel))
     where cancel.target == before.order(dot).map { .client($0.listClientID) }:
       return "list cancelled by its id"

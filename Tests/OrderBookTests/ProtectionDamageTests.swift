@@ -69,9 +69,12 @@ import Testing
     var flow = RandomFlow(seed: 4, .fundedLists)
     var engine = MatchingEngine()
     var tape = EventTape()
-    for entry in flow.entries(200) { engine.apply(entry.command, at: entry.dot, stamp: entry.stamp, into: &tape) }
+    for _ in 0..<2_000 where engine.waitingStops < 10 {
+      let entry = flow.next()
+      engine.apply(entry.command, at: entry.dot, stamp: entry.stamp, into: &tape)
+    }
     let (bytes, later, waiting) = (StateTests.bytes(engine), flow.entries(30), engine.waitingStops)
-    #expect(waiting > 3)
+    #expect(waiting >= 10)
     var refused = 0
     // The books come last.
     for place in bytes.indices.suffix(400) {
