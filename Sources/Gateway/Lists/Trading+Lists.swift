@@ -53,7 +53,7 @@ extension Trading {
     case .final(let entry, _, _): reports = try await self.reports(of: list, in: entry)
     case .taken(let acceptance):
       guard request.acceptsTentative else { throw .timeout }
-      let first = try await first(repeatedBy: request.list, market)
+      let first = try await first(repeatedBy: request.list, market, sentAs: acceptance.dot)
       reports = first ?? list.tentativeOrders(acceptance, market.instrument.symbol).map { ($0, []) }
     case .failed(let error): throw error
     }
@@ -81,10 +81,14 @@ extension Trading {
   }
 
   /// The orders of the list that has this one's client id, as far as that is known before the book has said so.
+  /// - Parameter sentAs: the id that this list has got. A list does not repeat itself.
   /// - Throws: -2010 if they have other terms.
-  private func first(repeatedBy list: OrderList, _ market: Market) async throws(APIError) -> [PlacedList.Report]? {
+  private func first(
+    repeatedBy list: OrderList, _ market: Market, sentAs: Dot = .none
+  ) async throws(APIError) -> [PlacedList.Report]? {
     let account = list.orders[0].account
     guard !list.clientID.isNone, let first = await first(listNamed: list.clientID, of: account) else { return nil }
+    if first.dot == sentAs { return nil }
     let asked = list.tentativeOrders(Acceptance(dot: first.dot, stamp: .zero), market.instrument.symbol)
     guard first.kind == list.kind else { throw .duplicate }
     var reports: [PlacedList.Report] = []
