@@ -57,7 +57,7 @@ struct WholeListsChecker: Checker {
     return entry.firstDot.isNone ? nil : "the void list \(entry.firstDot) is placed"
   }
 
-  /// A cancel of a list, or of one of its open orders, takes effect, whatever the book answers. `remnant` checks the rest.
+  /// A cancel of a list, or of one of its open orders, takes effect. `remnant` checks the other orders.
   /// An order that has ended no longer names its list: a late cancel of a filled working order leaves its exits.
   private func missedCancel(_ item: FinalEntry) -> String? {
     guard case .cancel(let cancel)? = item.entry.command else { return nil }
