@@ -21,7 +21,10 @@ struct OrderListOptionsTests {
   }
 
   private func parse(_ line: String) throws -> any ParsableCommand {
-    try OrderCommand.parseAsRoot(line.split(separator: " ").map(String.init) + ["--to", "127.0.0.1:7001"])
+    // Parsing from the root would check the options of every subcommand for each line.
+    let words = line.split(separator: " ").map(String.init)
+    let command = OrderCommand.configuration.subcommands.first { $0._commandName == words[0] } ?? OrderCommand.self
+    return try command.parseAsRoot(words.dropFirst() + ["--to", "127.0.0.1:7001"])
   }
 
   private func list(_ line: String) throws -> OrderList {
@@ -90,7 +93,7 @@ struct OrderListOptionsTests {
   ])
   func flaws(line: String, advice: String) {
     let error = #expect(throws: (any Error).self) { try parse(line) }
-    let text = error.map { OrderCommand.fullMessage(for: $0) } ?? ""
+    let text = error.map { OrderCommand.message(for: $0) } ?? ""
     #expect(text.contains(advice), "\(text)")
   }
 
