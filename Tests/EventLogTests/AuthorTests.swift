@@ -62,7 +62,7 @@ import Testing
   }
 
   @Test func aReaderWithoutPrefixesCanCheckTheRest() throws {
-    let ((prefix, rest), sha) = (try #require(AuthorPrefix.split(bytes(alice))), SHA256())
+    let ((prefix, rest), sha) = (try #require(HashChain.splitPrefix(bytes(alice))), SHA256())
     let before = HashChain.link(previous: .zero, bytes: prefix, sha)
     #expect(rest == bytes(nil))
     #expect(

@@ -35,7 +35,7 @@ struct RefusalTests {
   }
 
   @Test func everyUnknownVersionAsksForAnUpgrade() {
-    for version in UInt8.min...UInt8.max where version != 1 && version != AuthorPrefix.mark {
+    for version in UInt8.min...UInt8.max where ![1, AuthorPrefix.mark, ProtectionPrefix.mark].contains(version) {
       let error = CodecError.unknown(field: "batch version", value: UInt64(version))
       #expect(refusal([version, 0, 1, 1, 9, 0x56]) == error)
       #expect(throws: error) { try BatchHeader(canonicalBytes: [version]) }

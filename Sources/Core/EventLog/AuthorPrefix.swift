@@ -9,12 +9,6 @@ package enum AuthorPrefix {
   /// No batch version and no payload begins with it.
   package static let mark: UInt8 = 0xF0
 
-  /// Nil if the bytes do not begin with a whole prefix.
-  package static func split(_ bytes: [UInt8]) -> (prefix: [UInt8], rest: [UInt8])? {
-    guard bytes.count >= 2, bytes[0] == mark, bytes.count > 2 + Int(bytes[1]) else { return nil }
-    return (Array(bytes[..<(2 + Int(bytes[1]))]), Array(bytes[(2 + Int(bytes[1]))...]))
-  }
-
   static func bytes(of author: Author) -> [UInt8] {
     var names = ByteWriter()
     names.writeFields(author.key, author.via)

@@ -98,9 +98,9 @@ public enum HashChain {
 
   private static let linkTag = Array("rialto.batch.1".utf8)
 
-  /// `SHA-256("rialto.batch.1" ‖ previous hash ‖ canonical bytes)`. An `AuthorPrefix` is linked first, by itself.
+  /// `SHA-256("rialto.batch.1" ‖ previous hash ‖ canonical bytes)`. A prefix is linked first, by itself.
   public static func link(previous: Hash256, bytes: [UInt8], _ sha: SHA256) -> Hash256 {
-    guard let (prefix, rest) = AuthorPrefix.split(bytes) else { return link(previous, bytes, sha) }
+    guard let (prefix, rest) = splitPrefix(bytes) else { return link(previous, bytes, sha) }
     return link(link(previous, prefix, sha), rest, sha)
   }
 

@@ -22,6 +22,7 @@ public struct BatchBuilder: Sendable {
   public private(set) var entries = EntryList()
   private var body = ByteWriter(reserving: 4096)
   private var prefix: [UInt8] = []
+  private var protection = ProtectionPrefix()
   private var context = PayloadContext()
   /// The last entry's stamp, and the second in which all entries lie.
   private var lastStamp = Stamp.zero
@@ -45,7 +46,7 @@ public struct BatchBuilder: Sendable {
   public func canTake(stamp: Stamp, count: Int = 1) -> Bool {
     guard !entries.isEmpty else { return true }
     return entries.count + count <= Limits.batchEntriesMax && second == stamp.second
-      && prefix.count + body.count + count * Self.entryBytesMax <= Limits.batchBytesMax - 64
+      && prefix.count + protection.count + body.count + count * Self.entryBytesMax <= Limits.batchBytesMax - 64
   }
 
   /// Takes the entry in its canonical form: `entries` holds exactly what a reader of the bytes gets.
@@ -85,8 +86,8 @@ public struct BatchBuilder: Sendable {
     let dot = Dot(origin: origin, sequence: nextSequence)
     let gap = advance(to: stamp)
     if gap > 0 { body.writeVarint(gap) }
+    body.write(payload: protection.take(from: payload, at: entries.count), &context)
     entries.append(payload, at: dot, stamp)
-    body.write(payload: payload, &context)
   }
 
   /// - Returns: how much later it is than the entry's before; 0 if there is none.
@@ -106,8 +107,9 @@ public struct BatchBuilder: Sendable {
   /// - Precondition: not empty.
   public func canonicalBytes() -> [UInt8] {
     precondition(!isEmpty)
-    var writer = ByteWriter(reserving: prefix.count + body.count + 32)
+    var writer = ByteWriter(reserving: prefix.count + protection.count + body.count + 40)
     writer.write(prefix)
+    writer.write(protection.bytes)
     writer.write(Self.formatVersion)
     writer.writeVarint(UInt64(origin.value))
     writer.writeVarint(firstSequence)
@@ -193,19 +195,29 @@ extension ByteReader {
       quantityLots: try readSigned("fill quantity"))
   }
 
-  mutating func readBatchHeader() throws(CodecError) -> BatchHeader {
+  mutating func readBatchHeader() throws(CodecError) -> BatchHeader { try readStart().header }
+
+  /// - Returns: also the bytes of the records of a `ProtectionPrefix`, which last as long as the reader's.
+  private mutating func readStart() throws(CodecError) -> (header: BatchHeader, records: UnsafeRawBufferPointer?) {
     var version = try readByte("batch version")
     var author: Author?
-    if version == AuthorPrefix.mark { (author, version) = try (readAuthor(), readByte("batch version")) }
+    var records: UnsafeRawBufferPointer?
+    if version == AuthorPrefix.mark {
+      (author, version) = try (readAuthor(), readByte("batch version"))
+    } else if version == ProtectionPrefix.mark {
+      let length: UInt32 = try readFixed("protection")
+      (records, version) = try (readRaw(Int(length), "protection"), readByte("batch version"))
+    }
     guard version == BatchBuilder.formatVersion else { throw .unknown(field: "batch version", value: UInt64(version)) }
     let origin = try readVarint("batch origin", max: UInt64(Limits.originsMax - 1))
     let first = try readVarint("batch sequence", max: UInt64.max >> 1)
     guard first > 0 else { throw .invalid(field: "batch sequence") }
     let count = try readVarint("batch count", max: UInt64(Limits.batchEntriesMax))
     guard count > 0 else { throw .invalid(field: "batch count") }
-    return BatchHeader(
+    let header = BatchHeader(
       origin: OriginIndex(UInt32(origin)), firstSequence: first, count: Int(count),
       firstStamp: Stamp(try readVarint("batch stamp")), author: author)
+    return (header, records)
   }
 }
 
@@ -238,13 +250,15 @@ extension ByteReader {
   /// A whole batch: header, entries, and nothing after them.
   public mutating func readBatch() throws(CodecError) -> (BatchHeader, EntryList) {
     guard remaining <= Limits.batchBytesMax else { throw .invalid(field: "batch bytes") }
-    let header = try readBatchHeader()
+    let (header, recordBytes) = try readStart()
+    let records = try recordBytes.map(ProtectionPrefix.records(in:)) ?? []
+    guard records.last?.place ?? 0 < header.count else { throw .invalid(field: "protection") }
     // No entry is shorter than a byte: a count cannot make this reserve for more entries than could be there.
     guard header.count <= remaining else { throw .truncated(field: "batch entries") }
     var packed = ContiguousArray(repeating: PackedEntry.blank, count: header.count)
     var others: ContiguousArray<Payload> = []
     let attestations = try packed.withUnsafeMutableBufferPointer { (packed) throws(CodecError) in
-      try readEntries(header, into: packed, &others)
+      try readEntries(header, records[...], into: packed, &others)
     }
     try expectEnd()
     guard packed[header.count - 1].entryStamp.second == header.firstStamp.second else {
@@ -260,10 +274,11 @@ extension ByteReader {
 
   /// - Returns: how many are no commands.
   private mutating func readEntries(
-    _ header: BatchHeader, into packed: UnsafeMutableBufferPointer<PackedEntry>,
-    _ others: inout ContiguousArray<Payload>
+    _ header: BatchHeader, _ records: ArraySlice<ProtectionPrefix.Record>,
+    into packed: UnsafeMutableBufferPointer<PackedEntry>, _ others: inout ContiguousArray<Payload>
   ) throws(CodecError) -> Int {
     var (context, stamp, attestations) = (PayloadContext(), header.firstStamp, 0)
+    var (records, recorded) = (records, records.first?.place ?? -1)
     for index in packed.indices {
       if index > 0 {
         let delta = try readVarint("stamp delta")
@@ -273,6 +288,12 @@ extension ByteReader {
       }
       let dot = Dot(origin: header.origin, sequence: header.firstSequence &+ UInt64(index))
       let head = try readByte("payload kind")
+      if index == recorded {
+        packed[index] = PackedEntry(otherAt: dot, stamp: stamp, place: others.count)
+        others.append(try records.removeFirst().completing(try readPayload(head: head, &context)))
+        recorded = records.first?.place ?? -1
+        continue
+      }
       if try readPacked(head: head, into: &packed[index], &context.command, at: dot, stamp: stamp) { continue }
       if head == EntryKind.fill.rawValue << 4 {
         packed[index] = PackedEntry(try readFill(&context), at: dot, stamp: stamp)
@@ -280,6 +301,7 @@ extension ByteReader {
       } else {
         packed[index] = PackedEntry(otherAt: dot, stamp: stamp, place: others.count)
         others.append(try readPayload(head: head, &context))
+        guard !others[others.count - 1].needsRecord else { throw .invalid(field: "protection") }
         if head == EntryKind.checkpoint.rawValue << 4 { attestations += 1 }
       }
     }

@@ -213,10 +213,10 @@ extension Answer {
       effect.rejection = features.known(effect.rejection)
       effect.controls = nil
       return .effect(effect)
-    case .batch(let batch?): return .batch(batch.withoutAuthor)
-    case .damaged(let batch?): return .damaged(batch.withoutAuthor)
+    case .batch(let batch?): return .batch(batch.withoutPrefix)
+    case .damaged(let batch?): return .damaged(batch.withoutPrefix)
     case .past(var entry?):
-      entry.batch = entry.batch?.withoutAuthor
+      entry.batch = entry.batch?.withoutPrefix
       return .past(entry)
     case .items(var items):
       for place in items.indices { items[place].item = items[place].item.known(to: features) }

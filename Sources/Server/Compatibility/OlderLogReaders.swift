@@ -9,10 +9,6 @@ import RialtoClient
 
 extension EngineCommand {
   fileprivate var withoutShares: EngineCommand {
-    if case .order(var order) = self {
-      order.protection = Protection()
-      return .order(order)
-    }
     guard case .change(var change) = self else { return needsShares ? .tick : self }
     (change.makesFeesExact, change.terms) = (false, TradingTermsChange())
     change.tradingStatus = change.tradingStatus.map { TradingStatus($0.nearest) }
@@ -20,7 +16,7 @@ extension EngineCommand {
     return EngineCommand.change(change).needsShares ? .tick : .change(change)
   }
 
-  fileprivate var isHiddenWithoutMoney: Bool { if case .list = self { true } else { self == .adoptRules } }
+  fileprivate var isHiddenWithoutMoney: Bool { self == .tick || self == .adoptRules }
 
   /// The features that a client needs to decode it in a batch. A new command or field needs a new feature.
   var featuresToRead: Features {
@@ -38,11 +34,11 @@ extension EngineCommand {
 extension SealedBatch {
   /// The batch with the entries that 0.3.0 has in place of those of rules 4. If it changes, its signature fails.
   ///
-  /// 0.1.0 has no entry without effect. It gets the pieces around those that end a list or adopt the rules.
+  /// 0.1.0 has no entry without effect. It gets the pieces around them.
   /// - Parameter from: pieces that end before this sequence are left out.
   func nearest(for features: Features, from: UInt64) -> [SealedBatch] {
     if features.contains(.lists) { return [self] }
-    if let (_, rest) = AuthorPrefix.split(bytes) {
+    if let (_, rest) = HashChain.splitPrefix(bytes) {
       return SealedBatch(bytes: rest, view: view, signature: signature).nearest(for: features, from: from)
     }
     guard let batch = try? Batch.decode(self, previous: .zero, SHA256()), !batch.entries.isOfFirstRules else {
@@ -85,9 +81,9 @@ extension SealedBatch {
 }
 
 extension StoredBatch {
-  /// The author's prefix joins the chain before the batch, so its hash and its signature stay valid.
-  var withoutAuthor: StoredBatch {
-    guard let (prefix, rest) = AuthorPrefix.split(sealed.bytes) else { return self }
+  /// Its prefix joins the chain before the batch, so its hash and its signature stay valid.
+  var withoutPrefix: StoredBatch {
+    guard let (prefix, rest) = HashChain.splitPrefix(sealed.bytes) else { return self }
     var batch = self
     batch.previous = HashChain.link(previous: previous, bytes: prefix, SHA256())
     batch.sealed = SealedBatch(bytes: rest, view: sealed.view, signature: sealed.signature)

@@ -203,8 +203,9 @@ extension NodeServer {
 
 extension ClientCall {
   fileprivate func send(_ answer: Answer, checksBatches: Bool = true) {
+    let answer = answer.known(to: session.features)
     if checksBatches, let refusal = answer.refusal(for: session.features) { return refuse(refusal) }
-    let bytes = answer.known(to: session.features).bytes
+    let bytes = answer.bytes
     answerIfFits(bytes.count <= ClientLimits.inspectionBytesMax ? .record(bytes) : nil)
   }
 }
