@@ -81,9 +81,11 @@ struct RefusalTests {
       if shape >> 12 & 1 == 1 { bytes.append(2) }
       // No order has both a display quantity and a quote value.
       let both: CodecError? = shape & 0x2400 == 0x2400 ? .invalid(field: "quote value") : nil
-      #expect(refusal(bytes) == (valid ? both : .invalid(field: "order shape")), "shape \(shape)")
-      accepted += valid && both == nil ? 1 : 0
+      // A batch has an order's protection in its prefix.
+      let flaw = both ?? (shape >> 14 == 1 ? .invalid(field: "protection") : nil)
+      #expect(refusal(bytes) == (valid ? flaw : .invalid(field: "order shape")), "shape \(shape)")
+      accepted += valid && flaw == nil ? 1 : 0
     }
-    #expect(accepted == 4 * 4 * 5 * 2 * 3 * 3 * 3 * 2)
+    #expect(accepted == 4 * 4 * 5 * 2 * 3 * 3 * 3)
   }
 }

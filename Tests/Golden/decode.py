@@ -116,6 +116,7 @@ class State:
         self.instrument = (0, 0)
         self.account = self.price = self.shape = self.id = self.time = self.target = 0
         self.maker = self.taker = self.fill_price = 0
+        self.protection = ""
 
     def moves(self, name, reader, field):
         """Reads `field`, which moves `name`; modulo 2^64."""
@@ -253,8 +254,7 @@ def read_remember_ids(reader: Reader, state: State, flags: int) -> str:
     return f"remember-ids max={reader.varint('ids at most')}"
 
 
-def read_protection(reader: Reader) -> str:
-    word = reader.varint("protection", 1, (1 << 24) - 1)
+def protection_text(word: int) -> str:
     if word & 0xF0:
         raise Refused("invalid", "protection")
     trail, role = word >> 8, word >> 1 & 7
@@ -262,7 +262,7 @@ def read_protection(reader: Reader) -> str:
     return out + (f" trail={trail}" if trail else "") + (f" role={role}" if role else "")
 
 
-def read_list(reader: Reader, state: State, flags: int) -> str:
+def read_list(reader: Reader) -> str:
     out = f"list account={reader.varint('account')} kind={reader.u8('list kind')}"
     name, time = read_name(reader, "list id"), reader.varint("client time")
     first = reader.varint("first dot", high=ORIGINS_MAX - 1), reader.varint("first dot")
@@ -271,6 +271,33 @@ def read_list(reader: Reader, state: State, flags: int) -> str:
     if name != b"":
         out += f" id={id_text(name)} time={time}"
     return out + (f" first={dot_text(first)}" if first[1] else "")
+
+
+def split_prefix(data: bytes) -> tuple[bytes, bytes]:
+    """A batch's protection prefix, empty if it has none, and the rest."""
+    length = 5 + int.from_bytes(data[1:5], "little") if data[:1] == b"\xf1" else 0
+    return data[:length], data[length:]
+
+
+def read_records(prefix: bytes) -> dict[int, str]:
+    """By the place of its entry, the text of each record."""
+    reader = Reader(prefix[5:])
+    records: dict[int, str] = {}
+    while prefix and (reader.left() or not records):
+        place = reader.varint("protection", max(records, default=-1) + 1, BATCH_ENTRIES_MAX - 1)
+        word = reader.varint("protection", high=(1 << 24) - 1)
+        records[place] = protection_text(word) if word else read_list(reader)
+    return records
+
+
+def read_entry(reader: Reader, state: State, record: str) -> str:
+    """The payload that comes next, completed by its record."""
+    state.protection = record
+    text: str = read_payload(reader, state)
+    is_list = record.startswith("list ")
+    if record and not (text == "tick" if is_list else text.startswith("order ")):
+        raise Refused("invalid", "protection")
+    return record if is_list else text
 
 
 def read_instrument(reader, state, flags):
@@ -294,7 +321,7 @@ def read_order(reader, state, flags):
     shape = state.shape
     kind, time, prevention = shape & 3, shape >> 2 & 3, shape >> 4 & 7
     id_kind = shape >> 8 & 3
-    if prevention > 4 or id_kind > 2 or shape >> 11 & ~8 not in (0, 1, 3, 4, 5, 7):
+    if prevention > 4 or id_kind > 2 or shape >> 11 not in (0, 1, 3, 4, 5, 7):
         raise Refused("invalid", "shape")
     if not flags & 2:
         state.instrument = another(reader.dot("instrument"), state.instrument, "instrument")
@@ -310,8 +337,7 @@ def read_order(reader, state, flags):
         if shape >> 10 & 1:
             raise Refused("invalid", "quote value")
         out += f" value={another(reader.signed('quote value'), 0, 'quote value')}"
-    if shape >> 14 & 1:
-        out += read_protection(reader)
+    out += state.protection
     if time == 3:
         out += f" expiry={stamp_text(reader.varint('expiry'))}"
     if prevention:
@@ -395,13 +421,13 @@ PAYLOADS = {
     1: (read_instrument, 1), 2: (read_order, 15), 3: (read_cancel, 7), 4: (read_amend, 7), 5: (read_cancel_all, 7),
     6: (read_fill, 0), 7: (read_checkpoint, 0), 8: (read_transfer, 0), 9: (read_change, 3),
     10: (read_cancel_after, 0), 11: (read_tick, 0), 12: (read_adopt_rules, 0), 13: (read_remember_ids, 0),
-    14: (read_account_change, 0), 15: (read_list, 1),
+    14: (read_account_change, 0),
 }
 
 
 def read_payload(reader, state):
     head = reader.u8("kind")
-    if head >> 4 not in PAYLOADS or (head >> 4 >= 12 and head & 15 != PAYLOADS[head >> 4][1]):
+    if head >> 4 not in PAYLOADS or (head >> 4 >= 12 and head & 15):
         raise Refused("unknown", f"kind {head >> 4}")
     read, flags = PAYLOADS[head >> 4]
     if head & 15 & ~flags:
@@ -411,9 +437,10 @@ def read_payload(reader, state):
 
 def decode(data):
     """The readable lines of a batch, header first."""
-    reader = Reader(data)
     if len(data) > BATCH_BYTES_MAX:
         raise Refused("invalid", "batch bytes")
+    prefix, rest = split_prefix(data)
+    reader, records = Reader(rest), read_records(prefix)
     version = reader.u8("version")
     if version != 1:
         raise Refused("unknown", f"version {version}")
@@ -431,7 +458,9 @@ def decode(data):
             stamp += reader.varint("stamp delta", 1)
             if stamp > U64:
                 raise Refused("invalid", "stamp delta")
-        lines.append(f"entry {stamp_text(stamp)} {read_payload(reader, state)}")
+        lines.append(f"entry {stamp_text(stamp)} {read_entry(reader, state, records.pop(index, ''))}")
+    if records:
+        raise Refused("invalid", "protection")
     if reader.left():
         raise Refused("trailing", f"{reader.left()} bytes")
     if (stamp >> 16) // 1000 != second:
@@ -517,7 +546,8 @@ class Checker:
             self.same(f"batch {name}, first sequence", first, self.next)
         self.next = first + int(field(lines, "count"))
         self.same(f"batch {name}, previous hash", field(lines, "previous"), self.previous)
-        self.previous = hashlib.sha256(b"rialto.batch.1" + bytes.fromhex(self.previous) + data).hexdigest()
+        for link in filter(None, split_prefix(data)):
+            self.previous = hashlib.sha256(b"rialto.batch.1" + bytes.fromhex(self.previous) + link).hexdigest()
         self.same(f"batch {name}, hash", field(lines, "hash"), self.previous)
 
     def check_head(self, lines, long):

@@ -284,6 +284,11 @@ def meet_protection(cluster, new, old):
     assert json.loads(order(old, 1, f"show {stop['id']}"))["reason"] == "requested"
     wait_for("the gateway sees the end of the list", lambda: len(seen_by_gateway()) == 2)
     assert "stop at 200" in cluster.rialto(old, "log", cluster.addresses["n3"])
+    take_profit = next(
+        o["id"] for o in json.loads(order(old, 1, "show"))["orders"] if o["stop"] and float(o["stop"]) == 200
+    )
+    explained = json.loads(cluster.rialto(old, "explain", take_profit, "--json", at="n3"))
+    assert explained["batch"]["signed"] and "stop at 200" in explained["entry"], explained
 
 
 def refuse_controls(cluster, new):

@@ -1,0 +1,39 @@
+import EventLog
+import OrderBook
+import Primitives
+import Testing
+
+/// Released programs read a batch without its prefix.
+struct ProtectionPrefixTests {
+  private static let bid = Order(
+    instrument: Dot(origin: OriginIndex(0), sequence: 1), account: AccountID(7), side: .buy, priceTicks: 10,
+    quantityLots: 1)
+
+  private func bytes(_ commands: [EngineCommand]) -> [UInt8] {
+    var builder = BatchBuilder(origin: OriginIndex(1), firstSequence: 1)
+    for (place, command) in commands.enumerated() { builder.append(command, stamp: Stamp(UInt64(place + 1))) }
+    return builder.canonicalBytes()
+  }
+
+  @Test func theRestIsTheBatchOfTheNearestCommandsWithTheSameHash() throws {
+    let order = EngineCommand.order(Self.bid)
+    let commands = [order] + OrderList.oto(Self.bid, then: Self.bid).commands + [order]
+    let (whole, sha) = (bytes(commands), SHA256())
+    #expect(try decode(whole).get().entries.map(\.payload) == commands.map(Payload.command))
+    let (prefix, rest) = try #require(HashChain.splitPrefix(whole))
+    #expect(rest == bytes([order, order, order, .tick, order]))
+    let between = HashChain.link(previous: .zero, bytes: prefix, sha)
+    #expect(HashChain.link(previous: between, bytes: rest, sha) == HashChain.link(previous: .zero, bytes: whole, sha))
+  }
+
+  /// The batch has an order and a tick.
+  @Test(
+    arguments: [[1, 1], [2, 1], [0, 1, 0, 1], [0, 0, 7, 1, 0, 0, 0, 0], [1, 0, 7, 1, 0, 5, 0, 0]] as [[UInt8]])
+  func aRecordThatFitsNoEntryIsRefused(records: [UInt8]) {
+    func batch(_ records: [UInt8]) -> [UInt8] {
+      [ProtectionPrefix.mark, UInt8(records.count), 0, 0, 0] + records + bytes([.order(Self.bid), .tick])
+    }
+    #expect(refusal(batch([0, 1, 1, 0, 7, 1, 0, 0, 0, 0])) == nil)
+    #expect(refusal(batch(records)) == .invalid(field: "protection"))
+  }
+}
