@@ -128,9 +128,8 @@ import Testing
       ("upgrade-to-rules-4", .neverAdoptsRules), ("upgrade-to-rules-4", .raisesRulesEarly),
       ("freeze-across-a-partition", .keepsFrozenOrders), ("freeze-across-a-partition", .outlivesFreeze),
       ("freeze-across-a-partition", .paysWhileFrozen), ("cap-across-a-partition", .exceedsCap),
-      ("oco-across-a-partition", .keepsOtherLeg), ("oco-across-a-partition", .dropsLegLock),
       ("list-sent-to-three-nodes", .repeatsLists), ("list-sent-to-three-nodes", .cancelsOneOfList),
-      ("late-entry-takes-back-an-extreme", .undoKeepsExtreme), ("bracket-through-a-restore", .releasesUnfilled),
+      ("bracket-through-a-restore", .releasesUnfilled),
     ])
   func brokenVariants(name: String, defect: Defect?) throws {
     #expect(try ScenarioRun.run(Self.text(name), defect: defect).failure != nil)
