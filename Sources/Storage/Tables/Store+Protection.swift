@@ -74,7 +74,7 @@ extension Store {
     try Self.newLists.run(lists.count, in: database) { $1.put(lists[$0]) }
   }
 
-  /// - Parameter orders: the protective ones of a snapshot. A list that the tables have stays, since they know more about it.
+  /// - Parameter orders: the protective ones of a snapshot. A list stays as it is if the tables have it.
   func insertProtection(of orders: [OrderState], _ lists: [ListState]) throws(StoreError) {
     try writeProtection(orders.count) { orders[$0] }
     try Self.seededLists.run(lists.count, in: database) { $1.put(lists[$0]) }
