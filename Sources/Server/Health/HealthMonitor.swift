@@ -214,8 +214,8 @@ extension RefusalReason {
     case .olderRules:
       RequestRefusal(
         .unsupported,
-        "this command or kind of order needs version 0.4.0 on every node, observers included; `rialto status` names those to upgrade "
-          + "or start")
+        "this command or kind of order needs version 0.4.0 on every node, observers included; `rialto status` names "
+          + "those to upgrade or start")
     }
   }
 }

@@ -20,7 +20,7 @@ struct ResubmissionChecker: Checker {
   /// The newest second at which a name was cancelled, by final cancels that were accepted. Looked up only, as below.
   private var cancelled: [Name: UInt64] = [:]
   /// Final orders and lists, by the first dot that they ever had.
-  private var orders: Set<Dot> = []
+  private var orderDots: Set<Dot> = []
   /// The names of final cancels, accepted or not. Any node may have logged them.
   private var cancels: Set<Name> = []
   /// Final cancel-alls that have a first stamp.
@@ -77,7 +77,7 @@ struct ResubmissionChecker: Checker {
   /// A cancel of any name of a list or of its orders cancels them all, also if it comes first.
   private mutating func follow(_ list: ListEntry, _ item: FinalEntry, _ world: Simulation) -> String? {
     if !list.firstDot.isNone {
-      orders.insert(list.firstDot)
+      orderDots.insert(list.firstDot)
       guard world.views.isVoid(list.firstDot) else {
         return "\(item.dot) resubmits \(list.firstDot), which is not void"
       }
@@ -100,7 +100,7 @@ struct ResubmissionChecker: Checker {
   ) -> String? {
     let isCopy = !order.firstDot.isNone
     if isCopy {
-      orders.insert(order.firstDot)
+      orderDots.insert(order.firstDot)
       if let text = difference(order, dot, stamp, world) { return text }
     }
     var isOpen = false
@@ -187,12 +187,12 @@ struct ResubmissionChecker: Checker {
     let isUnderFirstRules = endedUnderFirstRules.contains(void.dot.origin)
     switch void.command {
     case .order(var order):
-      if orders.contains(void.dot) { return false }
+      if orderDots.contains(void.dot) { return false }
       guard isUnderFirstRules else { return true }
       let isOver = order.timeInForce == .goodTillDate && order.expiry <= newest
       order.voidAge = newest.value - min(newest.value, void.stamp.value)
       return order.isResubmittable && !isOver && order.cancellableSince(at: newest) != nil
-    case .list: return !orders.contains(void.dot)
+    case .list: return !orderDots.contains(void.dot)
     case .cancel(let cancel):
       return !cancels.contains(Name(account: cancel.account, reference: cancel.target))
     case .cancelAll(let all):

@@ -112,13 +112,13 @@ extension OrderList {
   var fingerprint: UInt64 {
     var print = Fingerprint()
     print.take(UInt64(kind.rawValue))
-    for order in orders { print.take(order.fingerprint) }
+    for order in members { print.take(order.fingerprint) }
     return print.bits
   }
 
   /// Its own client id and those of its orders, each with its client's time.
   fileprivate var names: [(id: ClientOrderID, milliseconds: UInt64)] {
-    ([(clientID, clientTimeMilliseconds)] + orders.map { ($0.clientOrderID, $0.clientTimeMilliseconds) })
+    ([(clientID, clientTimeMilliseconds)] + members.map { ($0.clientOrderID, $0.clientTimeMilliseconds) })
       .filter { !$0.0.isNone }
   }
 }

@@ -75,8 +75,8 @@ extension MatchingEngine {
   }
 
   /// An incoming order is done, so no fill can overtake the legs that it has triggered. Each ends its other leg.
-  @inline(never) mutating func decideLegs(_ places: Range<Int>, _ tape: inout EventTape) {
-    for place in places {
+  @inline(never) mutating func decideLegs(_ range: Range<Int>, _ tape: inout EventTape) {
+    for place in range {
       let slot = triggered[place]
       guard slot != noSlot, undecidedLegs.slot(of: orders[slot].dot) != nil else { continue }
       undecidedLegs.remove(orders[slot].dot.slotKey)

@@ -39,8 +39,8 @@ public struct MatchingEngine: ~Copyable {
   /// The clock's second, and the number of client order id records, at the end of what is settled.
   var settledSecond: UInt64 = 0
   var settledRecords: UInt64 = 0
-  /// What the entry being applied has triggered, in order; empty between entries. An item is the removed slot of a stop,
-  /// the slot of a list's first held order, or none for a leg that has lost to its other leg.
+  /// What the entry being applied has triggered, in order; empty between entries. An item is the removed slot of a
+  /// stop, the slot of a list's first held order, or none for a leg that has lost to its other leg.
   var triggered = SlabList<UInt32>(capacity: 16)
   public internal(set) var restingOrders = 0
   /// Stops that have not triggered, and held orders.

@@ -181,8 +181,8 @@ extension MatchingEngine {
     return out
   }
 
-  /// The waiting orders of one side: stops, take-profits, tracking stops and held orders. Each kind begins with the first
-  /// to be triggered; at one price, with those that wait longest.
+  /// The waiting orders of one side: stops, take-profits, tracking stops and held orders. Each kind begins with the
+  /// first to be triggered; at one price, with those that wait longest.
   public func stops(of instrument: Dot, _ side: Side, asOf stamp: Stamp = .zero) -> [RestingOrder] {
     guard let book = books.search(instrument) else { return [] }
     var slots: [UInt32] = []

@@ -34,8 +34,8 @@ package struct ListState: Hashable, Sendable {
   ) throws(Failure) {
     self.init(
       dot: dot, stamp: stamp, account: entry.account, instrument: .none, kind: entry.kind, clientID: entry.clientID)
-    for (place, member) in orders.enumerated() {
-      guard let found = try order(member) else { continue }
+    for (place, role) in kind.roles.enumerated() {
+      guard let found = try order(role.order(of: dot)) else { continue }
       (instrument, self[clientOrderID: place]) = (found.instrument, found.clientOrderID)
     }
     if instrument.isNone { return nil }

@@ -97,7 +97,8 @@ package enum ListRole: UInt8, Hashable, Sendable, CaseIterable {
 public struct OrderList: Hashable, Sendable {
   public let kind: ListKind
   /// In the order in which they get their ids.
-  public let orders: [Order]
+  public var orders: [Order] { members }
+  let members: [Order]
   /// Makes the list take effect once, however often it is sent. It must differ from the account's client order ids.
   public var clientID = ClientOrderID.none
   /// When the client made the list, in milliseconds since 1970. Give it with a client id.
@@ -119,7 +120,7 @@ public struct OrderList: Hashable, Sendable {
   package init(_ kind: ListKind, _ orders: [Order]) {
     precondition(!orders.isEmpty && orders.count == kind.roles.count, "a list has one order for each role")
     self.kind = kind
-    self.orders = zip(orders, kind.roles).map { order, role in
+    members = zip(orders, kind.roles).map { order, role in
       var order = order
       order.protection.role = role
       return order
@@ -130,7 +131,7 @@ public struct OrderList: Hashable, Sendable {
   package var commands: [EngineCommand] {
     let entry = ListEntry(
       account: orders[0].account, kind: kind, clientID: clientID, clientTimeMilliseconds: clientTimeMilliseconds)
-    return orders.map { .order($0) } + [.list(entry)]
+    return members.map { .order($0) } + [.list(entry)]
   }
 
   /// The two legs of its OCO; nil if it has none.
@@ -139,14 +140,14 @@ public struct OrderList: Hashable, Sendable {
   /// Why no book would take the list; nil if one might.
   public var flaw: RejectCause? {
     let bounds = Bounds()
-    for order in orders { if let cause = order.flaw(bounds) { return cause } }
+    for order in members { if let cause = order.flaw(bounds) { return cause } }
     let first = orders[0]
-    let isUniform = orders.allSatisfy {
+    let isUniform = members.allSatisfy {
       $0.account == first.account && $0.instrument == first.instrument && $0.timeInForce != .goodTillDate
         && !$0.hasQuoteValue
     }
     guard isUniform, kind == .oco || first.type == .limit else { return .invalidList }
-    let names = (orders.map(\.clientOrderID) + [clientID]).filter { !$0.isNone }
+    let names = (members.map(\.clientOrderID) + [clientID]).filter { !$0.isNone }
     guard Set(names).count == names.count else { return .duplicateID }
     guard let (one, other) = legs else { return nil }
     let (stop, target) = one.isStopLoss ? (one, other) : (other, one)
@@ -159,7 +160,7 @@ public struct OrderList: Hashable, Sendable {
   /// Whether the last trade lies strictly between the legs of an OCO. True for other kinds, and without a trade.
   /// - Parameter lastTradeTicks: 0 if there was none.
   public func surrounds(lastTradeTicks: Int64) -> Bool {
-    kind != .oco || lastTradeTicks == 0 || orders.allSatisfy { $0.isBeyond(lastTradeTicks) }
+    kind != .oco || lastTradeTicks == 0 || members.allSatisfy { $0.isBeyond(lastTradeTicks) }
   }
 }
 
