@@ -23,6 +23,8 @@ struct CascadeRun: Sendable {
   private static let dealer = AccountID(1_000_000)
   /// Covers the checkpoint of the order's second.
   private static let aftermath = Duration.seconds(2)
+  /// The other client stops after this long, even if the tables still lag. An overloaded cluster would never catch up.
+  private static let tablesSecondsMax = 10
   private static let warmUp = Duration.milliseconds(500)
 
   let stops: Int
@@ -152,7 +154,9 @@ struct CascadeRun: Sendable {
           let order = try await send([limit(.sell, Self.bidTicks, Self.stopLots, instrument)], dealer)
           report.finalMicroseconds = await Self.times(untilFinal: order, since: began, at: clients)
           try await Task.sleep(for: Self.aftermath)
-          try await cluster.waitForTables(within: UInt64(Self.rate))
+          _ = try await poll(seconds: Self.tablesSecondsMax, everyMilliseconds: 100) {
+            try await cluster.all(isBrief: true) { status, _ in status.auditLag <= Self.rate } ? true : nil
+          }
         }
       }
     }
