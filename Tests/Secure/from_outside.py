@@ -85,6 +85,13 @@ def commands_with_and_without_keys(cluster):
     assert json.loads(shown)["account"] == 7, shown
     cluster.add_key("blind", 7, "--scopes", "trade")
     cluster.rialto("order", "cancel", placed, "--to", cluster.address("n2"), key="blind.key")
+    at = ("--to", cluster.address("n2"), "--wait-final", "60s")
+    legs = ("sell", "1", "BTC-USD", "--price", "9000000", "--trail", "20%")
+    cluster.rialto("order", "oco", *legs, "--client-id", "exit", *at, key="blind.key")
+    cluster.rialto("order", "cancel", "--client-id", "exit", *at, key="blind.key")
+    assert "cancelled" in cluster.rialto("order", "show", "--client-id", "exit", *at[:2], key="reader.key")
+    cluster.rialto("order", "cancel", "--client-id", "unknown", *at, key="blind.key", code=1)
+    cluster.rialto("order", "cancel", "--client-id", "future", "--in-advance", *at, key="blind.key")
     gateway = ("gateway", "--http=127.0.0.1:0", "--to", cluster.address("n2"))
     assert "scope admin" in cluster.rialto(*gateway, key="trader.key", code=2)
     assert "scope admin" in cluster.rialto("invite", "--name=x", "--to", cluster.address("n2"), key="trader.key", code=2)

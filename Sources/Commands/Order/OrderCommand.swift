@@ -112,20 +112,23 @@ struct OrderCancelCommand: AsyncParsableCommand, ReviewsOptions {
     let reference = try target.required()
     let client = try await submission.nodes.connectToAny()
     var answer = try await askForOrderOrList(reference, at: client)
-    if answer.order == nil, !inAdvance, case .client = reference {
+    // Only the book can tell whether the id is a list's. With a stamp, it rejects an unknown one.
+    let isBlind = answer.mayBeList && !inAdvance
+    if answer.order == nil, !inAdvance, !isBlind, case .client = reference {
       try await client.warnIfStale()
       // A later order may reuse the id, so leave no cancel waiting for it.
       throw answer.explained()
     }
     // With its stamp, so that the cancel comes after the order everywhere. A node that knows an order knows its list.
-    let cancel = Cancel(account: client.account, target: reference, targetStamp: answer.order?.stamp ?? .zero)
+    let stamp = answer.order?.stamp ?? (isBlind ? max(client.welcome.stamp, Stamp(1)) : .zero)
+    let cancel = Cancel(account: client.account, target: reference, targetStamp: stamp)
     try await submission.submit(.cancel(cancel), to: client) { told in
       // Meanwhile it may have come.
       if answer.order == nil { answer = try await askForOrderOrList(reference, at: client) }
       let name = answer.dot?.description ?? target.order ?? target.clientID ?? ""
       let list = answer.order.flatMap(ShownList.init(of:))
       guard submission.json else {
-        let isAhead = answer.order == nil && told.isGood
+        let isAhead = answer.order == nil && !isBlind && told.isGood
         let outcome = isAhead ? "\(answer.text); it is cancelled if it arrives" : "cancel \(told.stateWord)"
         Output.result("\(name)  \(outcome), \(told.finalityWord)")
         if let list, told.isGood { Output.note("this cancels every open order of list \(list.name)") }
@@ -133,7 +136,7 @@ struct OrderCancelCommand: AsyncParsableCommand, ReviewsOptions {
       }
       var line = told.json
       line.add("order", name)
-      line.add("known", answer.order != nil)
+      line.add("known", answer.order != nil || isBlind && told.isGood)
       line.add(present: ["list": list?.dot.description])
       Output.result(line.text)
     }

@@ -61,12 +61,19 @@ struct OrderAnswer {
   var order: OrderDetail?
   /// The reference names the list of `order`.
   var isList = false
+  /// Nothing was found, but the key may not look for lists.
+  var mayBeList = false
+  /// No list that the book has taken has this client id. A rejected one may.
+  var isListUnseen = false
   var text = ""
 
   /// The id of what was asked for.
   var dot: Dot? { order.map { isList ? $0.list : $0.dot } }
 
-  func explained() -> ExitCode { .notGood("\(text); check --account, or ask the node that accepted it") }
+  func explained() -> ExitCode {
+    let lists = isListUnseen ? ". A list that was rejected or void is found only by its id" : ""
+    return .notGood("\(text); check --account, or ask the node that accepted it\(lists)")
+  }
 }
 
 func ask(
@@ -84,7 +91,7 @@ func ask(
 func askForOrderOrList(
   _ reference: OrderReference, at client: RialtoClient, _ level: ReadLevel = .tentative
 ) async throws -> OrderAnswer {
-  let answer = try await ask(for: reference, at: client, level)
+  var answer = try await ask(for: reference, at: client, level)
   guard answer.order == nil, client.features.contains(.lists) else { return answer }
   var member: OrderDetail?
   switch reference {
@@ -95,12 +102,19 @@ func askForOrderOrList(
     if member?.protection.list(of: before) != dot { member = nil }
   case .dot: break
   case .client(let id):
-    member = try await client.openOrders(level: level).last { $0.listClientID == id }
+    do throws(ClientError) {
+      member = try await client.openOrders(level: level).last { $0.listClientID == id }
+    } catch {
+      guard case .requestRefused(let refusal) = error, refusal.code == .wrongAccount else { throw error }
+      answer.mayBeList = true
+      return answer
+    }
     // A node whose history is too short may refuse this; the first answer then stands.
     if member == nil, let last = try? await client.list(reference)?.orders.last {
       member = try await ask(for: .dot(last.dot), at: client, level).order
       member?.listClientID = id
     }
+    answer.isListUnseen = true
   }
   return member.map { OrderAnswer(order: $0, isList: true) } ?? answer
 }
