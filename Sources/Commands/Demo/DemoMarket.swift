@@ -20,7 +20,7 @@ struct DemoMarket: Sendable {
   }()
 
   static let all = [
-    DemoMarket("BTC", lotDecimals: 8, price: 60_000, allowance: 2),
+    DemoMarket("BTC", lotDecimals: 8, price: 60_000, allowance: 5),
     DemoMarket("ETH", lotDecimals: 6, price: 3_000, allowance: 30),
     DemoMarket("SOL", lotDecimals: 5, price: 150, allowance: 500),
   ]
