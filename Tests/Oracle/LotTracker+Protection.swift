@@ -89,7 +89,9 @@ extension LotTracker {
       try expect(order.isHeld ? !working.isTerminal : working == .filled, "\(order), its working order is \(working)")
     }
     guard let other = otherLeg(of: order) else { return }
-    let hasWon = order.isTriggered || order.lots.filled > 0
+    // Like a fill, a decrement wins against a trigger by the same incoming order.
+    let hasWon =
+      order.isTriggered || order.lots.filled > 0 || order.lots.reduced > other.lots.reduced && other.status.isTerminal
     try expect(other.status.isTerminal == hasWon, "\(order), but its other leg is \(other)")
     try expect(hasWon || other.open == order.open, "\(order), but its other leg has \(other.open)")
   }
