@@ -247,25 +247,30 @@ enum RefusedVectors {
     RefusedVector("tick-flags", .invalid(field: "command flags"), entry: [0xb1], accepted: [0xb0]),
   ]
 
-  private static let protected: [UInt8] = [0x26, 0, 0x40, 2, 2]
+  /// A batch of one entry, with one record for it.
+  private static func prefixed(_ record: [UInt8], _ entry: [UInt8]) -> [UInt8] {
+    [ProtectionPrefix.mark, UInt8(1 + record.count), 0, 0, 0, 0] + record + [1, 0, 1, 1, 9] + entry
+  }
+
+  private static func order(with record: [UInt8]) -> [UInt8] { prefixed(record, [0x2e, 2, 2]) }
+  private static func list(_ fields: [UInt8]) -> [UInt8] { prefixed([0] + fields, [0xb0]) }
 
   static let protection: [RefusedVector] = [
-    RefusedVector("order-without-its-protection", .truncated(field: "protection"), entry: protected),
+    RefusedVector("protection-within-the-batch", .invalid(field: "protection"), entry: [0x26, 0, 0x40, 2, 2, 1]),
     RefusedVector(
-      "protection-of-nothing", .invalid(field: "protection"), entry: protected + [0], accepted: protected + [1]),
+      "protection-of-a-tick", .invalid(field: "protection"), prefixed([1], [0xb0]), accepted: order(with: [1])),
     RefusedVector(
-      "protection-bit-4", .invalid(field: "protection"), entry: protected + [0x10], accepted: protected + [0x0f]),
+      "protection-bit-4", .invalid(field: "protection"), order(with: [0x10]), accepted: order(with: [0x0f])),
     RefusedVector(
-      "trail-past-16-bits", .invalid(field: "protection"), entry: protected + varint(1 << 24),
-      accepted: protected + varint(0xffff << 8)),
+      "trail-past-16-bits", .invalid(field: "protection"), order(with: varint(1 << 24)),
+      accepted: order(with: varint(0xffff << 8))),
     RefusedVector(
-      "list-with-the-head-of-an-author", .unknown(field: "payload kind", value: 15), entry: [0xf0, 7, 1, 0, 0, 0, 0],
-      accepted: [0xf1, 7, 1, 0, 0, 0, 0]),
+      "list-with-the-head-of-an-author", .unknown(field: "payload kind", value: 15), entry: [0xf0, 7, 1, 0, 0, 0, 0]),
     RefusedVector(
-      "list-with-a-time-and-no-id", .invalid(field: "list"), entry: [0xf1, 7, 1, 0, 5, 0, 0],
-      accepted: [0xf1, 7, 1, 1, 65, 5, 0, 0]),
+      "list-with-a-time-and-no-id", .invalid(field: "protection"), list([7, 1, 0, 5, 0, 0]),
+      accepted: list([7, 1, 1, 65, 5, 0, 0])),
     RefusedVector(
-      "list-whose-first-dot-has-sequence-0", .invalid(field: "list"), entry: [0xf1, 7, 1, 0, 0, 3, 0],
-      accepted: [0xf1, 7, 1, 0, 0, 3, 1]),
+      "list-whose-first-dot-has-sequence-0", .invalid(field: "protection"), list([7, 1, 0, 0, 3, 0]),
+      accepted: list([7, 1, 0, 0, 3, 1])),
   ]
 }
