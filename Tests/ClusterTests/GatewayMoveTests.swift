@@ -93,21 +93,27 @@ import Testing
     }
   }
 
-  @Test func aVoidListIsSentAgainWhole() async throws {
+  /// The gateway sends it again if it moves before the book has sealed it. Otherwise its client must.
+  @Test func aVoidListIsPlacedOnceOrSaysThatItIsNot() async throws {
     try await withGatewayOfThird { cluster, _, http, _ in
       #expect(try await http.place("BUY", 1, at: 5, as: Self.account)["status"] == "NEW")
       try await cutThird(true, cluster)
       let terms =
         "symbol=\(TestCluster.symbol)&side=SELL&quantity=1&aboveType=LIMIT_MAKER&abovePrice=110&belowType=STOP_LOSS"
-        + "&belowStopPrice=90&finalWithin=10000"
+        + "&belowStopPrice=90&listClientOrderId=exit&finalWithin=10000"
       async let list = http.ask("POST", "orderList/oco", terms, as: Self.account)
       let third = try await cluster.connect("n3")
       try await eventually("n3 has taken the list") { try await third.status().tentative >= 3 }
       try await cutThird(false, cluster)
       let answer = try await list
-      #expect(answer.column("status", in: "orderReports") == ["NEW", "NEW"], "\(answer)")
       let direct = try await cluster.connect("n1", account: UInt64(Self.account))
-      try await eventually("the void list has come again") { try await direct.status().orders == 5 }
+      _ = try await [direct, third].rested()
+      let isPlaced = answer.column("status", in: "orderReports") == ["NEW", "NEW"]
+      #expect(isPlaced || answer["code"] == "-1001", "\(answer)")
+      #expect(try await direct.openOrders().count == (isPlaced ? 3 : 1), "\(answer)")
+      let again = try await http.ask("POST", "orderList/oco", terms, as: Self.account)
+      #expect(again.column("status", in: "orderReports") == ["NEW", "NEW"], "\(again)")
+      _ = try await [direct, third].rested()
       #expect(try await direct.openOrders().count == 3)
     }
   }

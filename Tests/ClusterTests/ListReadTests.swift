@@ -160,7 +160,7 @@ import Testing
     try await withCluster(1) { cluster in
       try await cluster.startAll()
       _ = try await place(at: cluster, cluster.defineInstrument())
-      _ = try await [cluster.connect("n1")].rested()
+      _ = try await [cluster.connect("n1")].quiet()
       try await cluster.stop("n1")
       let directory = cluster.directory("n1")
       let file = try SQLiteConnection(directory + "/" + Store.fileName)
