@@ -86,7 +86,12 @@ import Testing
       _ = try await cluster.defineInstrument()
       let client = try await cluster.connect("n1")
       _ = try await [client].quiet()
-      try await eventually("an idle cluster closes its last second") { try await client.backup { _ in }.isCut }
+      try await eventually("an idle cluster closes its last second") {
+        // As the command does. A checkpoint reaches the file with the next commit, and a new promise causes one.
+        let now = Stamp(milliseconds: try await client.clock().nowMilliseconds)
+        _ = try await client.finalStamp(level: .atLeast(now, waitMilliseconds: 60_000))
+        return try await client.backup { _ in }.isCut
+      }
       try await cluster.stop("n2")
       let file = cluster.directory("backup")
       let outcome = try await rialto("backup", file, "--json", "--to", "\(cluster.address("n1"))")
