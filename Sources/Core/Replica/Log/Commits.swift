@@ -22,6 +22,8 @@ struct Commits: Sendable {
   /// The next commit ends a log, or comes before a snapshot is installed: nothing later may join it.
   private var isClosing = false
   private var heads: [(origin: OriginIndex, sequence: UInt64)] = []
+  /// The logs that the next commit cuts. It does so after it has written its batches.
+  private(set) var cuts: [OriginIndex] = []
   private var underWay: [UnderWay] = []
   /// No promise above this was ever sent.
   var durableCeiling: Stamp
@@ -53,6 +55,7 @@ struct Commits: Sendable {
     func cutting(_ heads: [(origin: OriginIndex, sequence: UInt64)]) -> [(origin: OriginIndex, sequence: UInt64)] {
       heads.map { ($0.origin, $0.origin == origin ? min($0.sequence, end) : $0.sequence) }
     }
+    cuts.append(origin)
     heads = cutting(heads)
     for index in underWay.indices { underWay[index].heads = cutting(underWay[index].heads) }
   }
@@ -60,6 +63,7 @@ struct Commits: Sendable {
   mutating func start() -> CommitNumber {
     underWay.append(UnderWay(number: next, heads: heads, ceiling: pendingCeiling, isClosing: isClosing))
     heads.removeAll(keepingCapacity: true)
+    cuts.removeAll(keepingCapacity: true)
     pendingCeiling = nil
     isDue = false
     isClosing = false

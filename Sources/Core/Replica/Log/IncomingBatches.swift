@@ -57,7 +57,9 @@ extension Replica {
       incoming.duplicates += 1
       return gossip.receiveDuplicate(origin, through: header.lastSequence, from: peer)
     }
-    guard takesForked(header) else { return }
+    // A later view may have reopened the log in the turn that cut it. That commit would cut this batch off again, so
+    // repair fetches it afterwards.
+    guard !commits.cuts.contains(origin), takesForked(header) else { return }
     let source = BatchSource(peer: peer, origin: peers.origin(of: peer))
     if header.firstSequence > held + 1 {
       orderedLog[origin].keepOrphan(sealed, first: header.firstSequence, last: header.lastSequence, from: source)
