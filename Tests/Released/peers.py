@@ -362,10 +362,10 @@ def main(new, *released):
             trade_by_commands(cluster, old)
             trade_by_gateway(cluster, old)
             print("  its commands and its gateway trade at new nodes")
-            meet_protection(cluster, new, old)
             inspect_newer_rules(cluster, new, old)
             read_newer_entries(cluster, new, old)
             meet_controls(cluster, new, old)
+            meet_protection(cluster, new, old)
         with cluster_of(old, is_secure) as cluster:
             trade_by_commands(cluster, new)
             trade_by_gateway(cluster, new)
