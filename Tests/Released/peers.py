@@ -365,6 +365,8 @@ def main(new, *released):
             inspect_newer_rules(cluster, new, old)
             read_newer_entries(cluster, new, old)
             meet_controls(cluster, new, old)
+        # The log above has entries of 0.3.0, at which the log command of 0.1.0 stops.
+        with cluster_of(new, is_secure) as cluster:
             meet_protection(cluster, new, old)
         with cluster_of(old, is_secure) as cluster:
             trade_by_commands(cluster, new)
