@@ -77,7 +77,7 @@ final class Submission: FinalityWaiter, @unchecked Sendable {
   /// Ends it with an error that says that nothing has happened, unless an earlier node may have taken it.
   func refuse(_ error: APIError) { end(.failed(wasSentBefore ? .timeout : error)) }
 
-  /// Of its order or list; nil if it places neither.
+  /// The client id of its order or list; nil if it places neither.
   var clientOrderID: ClientOrderID? {
     if case .order(let order) = command { order.clientOrderID } else { list?.clientID }
   }

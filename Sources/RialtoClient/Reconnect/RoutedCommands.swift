@@ -68,7 +68,7 @@ final class RoutedSubmission: RoutedCall, @unchecked Sendable {
 }
 
 extension Outcome {
-  /// Of a command that a connection has not taken.
+  /// The outcome of a command that a connection has not taken.
   init(unsent error: ClientError) {
     if case .requestRefused(let refusal) = error {
       self = .refused(refusal)
