@@ -1,3 +1,5 @@
+import Primitives
+
 /// How long a candle lasts. Intervals are counted from 1970 in UTC; weeks begin on Monday, months on their first day.
 enum CandleInterval: String, CaseIterable, Sendable {
   case second = "1s"
@@ -46,12 +48,12 @@ enum CandleInterval: String, CaseIterable, Sendable {
   /// Number of the interval that a time lies in.
   func period(of milliseconds: UInt64) -> UInt64 {
     let period = (milliseconds + offset) / length
-    return self == .month ? Self.month(ofDay: period) : period
+    return self == .month ? Months.month(ofDay: period) : period
   }
 
   /// When an interval begins.
   func opening(of period: UInt64) -> UInt64 {
-    let start = self == .month ? Self.firstDay(ofMonth: period) : period
+    let start = self == .month ? Months.firstDay(ofMonth: period) : period
     return max(start * length, offset) - offset
   }
 
@@ -63,21 +65,4 @@ enum CandleInterval: String, CaseIterable, Sendable {
 
   /// The last millisecond of an interval.
   func closing(of period: UInt64) -> UInt64 { opening(of: period + 1) - 1 }
-
-  // Years are counted from March on, so that the day that some of them have more is their last one.
-  // Source: Howard Hinnant, "chrono-Compatible Low-Level Date Algorithms".
-  private static let daysBefore1970: UInt64 = 719_468
-  private static let monthsBefore1970: UInt64 = 1_970 * 12 - 2
-
-  private static func month(ofDay day: UInt64) -> UInt64 {
-    let (era, rest) = (day + daysBefore1970).quotientAndRemainder(dividingBy: 146_097)
-    let year = (rest - rest / 1_460 + rest / 36_524 - rest / 146_096) / 365
-    let dayOfYear = rest - (365 * year + year / 4 - year / 100)
-    return (era * 400 + year) * 12 + (5 * dayOfYear + 2) / 153 - monthsBefore1970
-  }
-
-  private static func firstDay(ofMonth month: UInt64) -> UInt64 {
-    let (year, month) = (month + monthsBefore1970).quotientAndRemainder(dividingBy: 12)
-    return 365 * year + year / 4 - year / 100 + year / 400 + (153 * month + 2) / 5 - daysBefore1970
-  }
 }
