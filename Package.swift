@@ -112,6 +112,7 @@ let package = Package(
     .target(
       name: "Transport", dependencies: ["Primitives", "Wire", nioCore, nioPosix], path: "Sources/Protocol/Transport",
       swiftSettings: strict),
+    .target(name: "FIX", dependencies: ["Primitives", deque], path: "Sources/Protocol/FIX", swiftSettings: strict),
     .target(
       name: "RialtoClient",
       dependencies: ["Primitives", "OrderBook", "Wire", "COpenSSL", "CSodium", deque, nioCore, nioPosix],
@@ -136,12 +137,12 @@ let package = Package(
         "RialtoClient", "Formats", "Provisioning", "Resources", nioCore, nioPosix, log,
       ],
       swiftSettings: strict),
-    // HTTP, WebSocket, metrics and the page: a client of a node, like any other.
+    // HTTP, WebSocket, FIX, metrics and the page: a client of a node, like any other.
     .target(
       name: "Gateway",
       dependencies: [
         "RialtoClient", "OrderBook", "Primitives", "Resources", "COpenSSL", "CPage", nioCore, nioPosix, nioHTTP,
-        nioWebSocket, log, "Formats", "Reports",
+        nioWebSocket, log, "Formats", "Reports", "FIX",
       ],
       exclude: [
         "page.html", "page.css", "base.js", "amounts.js", "instruments.js", "market.js", "orders.js", "account.js",
@@ -195,7 +196,7 @@ let package = Package(
       name: "Load",
       dependencies: [
         "Convergence", "Measuring", "PeerSystems", "Pipeline", "Workloads", "RialtoClient", "Flow", "OrderBook",
-        "Formats", "Primitives", "Wire", deque, nioCore,
+        "FIX", "Formats", "Primitives", "Wire", deque, nioCore,
       ],
       path: "Benchmarks/Load", swiftSettings: strict),
     // Clocks, percentiles, the kernel's counters, sockets and errors, for all benchmarks.
@@ -247,6 +248,7 @@ let package = Package(
       swiftSettings: strict),
     .testTarget(
       name: "OrderBookTests", dependencies: ["BookHarness", "OrderBook", "Oracle", "Primitives"], swiftSettings: tests),
+    .testTarget(name: "FIXTests", dependencies: ["FIX", "Primitives"], swiftSettings: tests),
     .testTarget(name: "FlowTests", dependencies: ["Flow"], swiftSettings: tests),
     .testTarget(name: "EventLogTests", dependencies: ["EventLog"], swiftSettings: tests),
     .testTarget(

@@ -1,0 +1,39 @@
+import DequeModule
+
+/// The receiving half of a session: the next MsgSeqNum, and the messages that have come before their turn.
+struct FIXSequence: Sendable {
+  var expected = 1
+  /// Ascending by number.
+  private var early: Deque<(number: Int, message: FIXMessage)> = []
+  private var earlyBytes = 0
+  /// A ResendRequest is under way for the messages below this number.
+  private var requestedBelow = 0
+
+  var hasGap: Bool { !early.isEmpty }
+
+  /// - Returns: false if too much waits.
+  mutating func keep(_ message: FIXMessage, number: Int) -> Bool {
+    let place = early.lastIndex { $0.number <= number }
+    if let place, early[place].number == number { return true }
+    early.insert((number, message), at: (place ?? -1) + 1)
+    earlyBytes += message.byteCount
+    return earlyBytes <= FIXLimits.earlyBytesMax
+  }
+
+  /// The kept message whose turn has come. It drops those that a SequenceReset has skipped.
+  mutating func takeDue() -> FIXMessage? {
+    while let (number, message) = early.first, number <= expected {
+      early.removeFirst()
+      earlyBytes -= message.byteCount
+      if number == expected { return message }
+    }
+    return nil
+  }
+
+  /// - Returns: true once for each gap.
+  mutating func takeNewGap() -> Bool {
+    guard let first = early.first, first.number > expected, expected >= requestedBelow else { return false }
+    requestedBelow = first.number
+    return true
+  }
+}
