@@ -6,7 +6,7 @@ import Testing
 
 /// What the clients of a node that is cut off are told.
 @Suite(.endsIfItHangs) struct StaleNodeTests {
-  private final class Follower: AccountFollower {
+  private final class Follower: SocketFollower {
     let cause = Mutex<String?>(nil)
     func send(_ event: SocketEvent) {}
     func lose() {}
@@ -66,7 +66,7 @@ import Testing
 }
 
 extension Trading {
-  fileprivate func follow(_ account: AccountID, _ follower: any AccountFollower) async throws {
+  fileprivate func follow(_ account: AccountID, _ follower: any SocketFollower) async throws {
     try await sessionForFollower(account).follow(follower)
   }
 }

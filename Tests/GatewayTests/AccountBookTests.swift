@@ -20,6 +20,18 @@ struct AccountBookTests {
     }
   }
 
+  @Test func aRenamedOrderIsKnownOnlyByItsNewID() {
+    let order = AccountOrder.limit("1-2", .buy, priceTicks: 5, lots: 3, name: "old")
+    var (book, renamed) = (AccountBook([order]), order)
+    renamed.detail.clientOrderID = ClientOrderID("new")!
+    #expect(book.names(replacedBy: [AccountEvent(.amended, renamed)]) == [order.dot: "old"])
+    var ended = book
+    book.take([AccountEvent(.amended, renamed)])
+    #expect(book[.client(ClientOrderID("new")!)] == renamed && !book.has(ClientOrderID("old")!))
+    ended.take([AccountEvent(.amended, renamed), AccountEvent(.cancelled, renamed.cancelled())])
+    #expect(!ended.has(ClientOrderID("old")!) && !ended.has(ClientOrderID("new")!))
+  }
+
   @Test func openOrdersAreKnownByTheirNames() {
     let order = AccountOrder.limit("0-7", .buy, priceTicks: 100, lots: 5, name: "mine")
     var book = AccountBook([order])

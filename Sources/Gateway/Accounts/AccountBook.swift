@@ -52,6 +52,16 @@ struct AccountBook: Sendable {
 
   // MARK: Events
 
+  /// The present names of the orders that these events will rename.
+  func names(replacedBy events: [AccountEvent]) -> [Dot: String] {
+    var names: [Dot: String] = [:]
+    for place in events.indices where events[place].kind == .amended {
+      guard let old = orders[events[place].order.dot], old.name != events[place].order.name else { continue }
+      names[old.dot] = old.name
+    }
+    return names
+  }
+
   /// - Parameter events: those of one entry.
   /// - Returns: the lists that they start or end, as they are at that moment.
   @discardableResult mutating func take(_ events: [AccountEvent]) -> [ListDetail] {
@@ -83,13 +93,13 @@ struct AccountBook: Sendable {
     let isOpen = !order.detail.status.isTerminal
     let before = isOpen ? orders.updateValue(order, forKey: order.dot) : orders.removeValue(forKey: order.dot)
     guard isOpen || before != nil else { return }
-    if !id.isNone {
-      if isOpen {
-        dots[id] = order.dot
-      } else if let place = dots.index(forKey: id), dots[place].value == order.dot {
-        dots.remove(at: place)
-      }
+    // An amend may have given it another id.
+    if let former = before?.detail.clientOrderID, !isOpen || former != id, let place = dots.index(forKey: former),
+      dots[place].value == order.dot
+    {
+      dots.remove(at: place)
     }
+    if isOpen, !id.isNone { dots[id] = order.dot }
     if order.detail.expiry != .zero { dates[order.dot] = isOpen ? order.detail.expiry : nil }
     // The two legs of an OCO lock the larger of their needs.
     let other = order.otherLeg.flatMap { orders[$0]?.locked } ?? (0, 0)

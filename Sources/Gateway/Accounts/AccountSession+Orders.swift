@@ -47,10 +47,13 @@ extension AccountSession {
   }
 
   /// Includes orders that are not final yet; oldest first.
-  var openOrders: [AccountOrder] {
-    let orders = book.orders.values + tentativeOrders
+  var openOrders: [AccountOrder] { (book.orders.values + tentativeOrders).oldestFirst }
+}
+
+extension [AccountOrder] {
+  var oldestFirst: [AccountOrder] {
     // The orders themselves are large.
-    let ages = orders.map(\.age)
-    return ages.indices.sorted { ages[$0] < ages[$1] }.map { orders[$0] }
+    let ages = map(\.age)
+    return ages.indices.sorted { ages[$0] < ages[$1] }.map { self[$0] }
   }
 }

@@ -29,7 +29,8 @@ final class AccountSession: @unchecked Sendable {
   private(set) var openings = 0
   private var readyWaiters: [CheckedContinuation<APIError?, Never>] = []
 
-  private(set) var followers: [any AccountFollower] = [] { didSet { countFollowed() } }
+  private(set) var followers: [any SocketFollower] = [] { didSet { countFollowed() } }
+  private(set) var entryFollowers: [any EntryFollower] = [] { didSet { countFollowed() } }
   /// Streams that also receive the tentative states of orders.
   private(set) var watchers: [any OrderWatcher] = [] { didSet { countFollowed() } }
   private(set) var isFollowed = false
@@ -202,10 +203,11 @@ final class AccountSession: @unchecked Sendable {
     counts.entries += 1
     sessions.isFinalityStopped = false
     changed = entry.stamp
+    let formerNames = isFollowed ? book.names(replacedBy: entry.events) : [:]
     let lists = book.take(entry.events)
     let submission = entry.isTruncated ? tentative[entry.entry] : removeTentative(entry.entry)
     if isFollowed {
-      notifyFollowers(.entry(entry, lists: lists, cancel: submission?.name ?? APINames.name(of: entry.entry)))
+      notifyFollowers(.entry(EntryNews(entry: entry, lists: lists, formerNames: formerNames, submission: submission)))
     }
     guard let submission else { return }
     if entry.isTruncated || !submission.events.isEmpty { submission.events += entry.events }
@@ -232,15 +234,19 @@ final class AccountSession: @unchecked Sendable {
 
   // MARK: Followers
 
-  func follow(_ sink: any AccountFollower) { followers.append(sink) }
+  var allFollowers: [any AccountFollower] { followers as [any AccountFollower] + entryFollowers }
+
+  func follow(_ sink: any SocketFollower) { followers.append(sink) }
+  func follow(entries sink: any EntryFollower) { entryFollowers.append(sink) }
 
   func unfollow(_ sink: any AccountFollower) {
     lastUsedMilliseconds = Uptime.milliseconds
     followers.removeAll { $0 === sink }
+    entryFollowers.removeAll { $0 === sink }
   }
 
   private func countFollowed() {
-    guard isFollowed == (followers.isEmpty && watchers.isEmpty) else { return }
+    guard isFollowed == (followers.isEmpty && entryFollowers.isEmpty && watchers.isEmpty) else { return }
     isFollowed.toggle()
     sessions.followed += isFollowed ? 1 : -1
   }
@@ -271,6 +277,7 @@ final class AccountSession: @unchecked Sendable {
     unreported = []
     funds.take()?.cancel()
     for follower in exchange(&followers, with: []) { follower.lose() }
+    for follower in exchange(&entryFollowers, with: []) { follower.lose() }
     for stream in watchers { stream.close() }
   }
 
@@ -310,7 +317,7 @@ final class AccountSession: @unchecked Sendable {
     guard isReady, book.isDue(atMilliseconds: now) else { return false }
     for event in book.expire(through: finalStamp) where isFollowed {
       let entry = AccountEntry(entry: event.order.dot, stamp: event.order.changed, events: [event])
-      notifyFollowers(.entry(entry, lists: [], cancel: ""))
+      notifyFollowers(.entry(EntryNews(entry: entry)))
     }
     return true
   }

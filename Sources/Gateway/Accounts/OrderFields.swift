@@ -50,11 +50,22 @@ struct OrderFields {
     clientOrderID = try parameters.clientOrderID(names.clientOrderID)
   }
 
+  /// For a protocol that has read the values itself. A term that the order does not have is 0.
+  init(
+    _ id: ClientOrderID, _ side: Side, _ kind: APINames.Kind, _ timeInForce: TimeInForce, priceTicks: Int64,
+    stopPriceTicks: Int64, lots: Int64, displayLots: Int64
+  ) {
+    (clientOrderID, self.side, self.kind, self.timeInForce) = (id, side, kind, timeInForce)
+    (price, stopPrice, quantity, display, trailingDelta) = (priceTicks, stopPriceTicks, lots, displayLots, 0)
+    isIceberg = displayLots != 0
+  }
+
   var mayRest: Bool { kind.hasPrice && (timeInForce == .goodTillCancel || timeInForce == .goodTillDate) }
 
   /// - Throws: the first filter that it fails.
   func order(
-    in market: Market, of account: AccountID, _ common: CommonOrderFields, expiry: Stamp = .zero
+    in market: Market, of account: AccountID, _ prevention: SelfTradePrevention, clientTimeMilliseconds: UInt64,
+    expiry: Stamp = .zero
   ) throws(APIError) -> Order {
     if isIceberg && !mayRest { throw .combination }
     guard let price, let stopPrice else { throw .priceFilter }
@@ -67,9 +78,9 @@ struct OrderFields {
     if isIceberg && (quantity - 1) / display >= Limits.icebergSlicesMax { throw .icebergParts }
     var order = Order(
       instrument: market.dot, account: account, side: side, type: kind.type, timeInForce: timeInForce,
-      priceTicks: price, quantityLots: quantity, selfTradePrevention: common.prevention, postOnly: kind.postOnly,
+      priceTicks: price, quantityLots: quantity, selfTradePrevention: prevention, postOnly: kind.postOnly,
       stopPriceTicks: stopPrice, displayLots: display, expiry: expiry, clientOrderID: clientOrderID,
-      clientTimeMilliseconds: common.clientTimeMilliseconds)
+      clientTimeMilliseconds: clientTimeMilliseconds)
     order.protection = Protection(isTakeProfit: kind.isTakeProfit, trailingBasisPoints: Int(trailingDelta))
     return order
   }

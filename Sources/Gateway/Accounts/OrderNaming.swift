@@ -5,6 +5,8 @@ struct OrderNaming: Sendable {
   private let dot: Dot?
   private let name: String?
 
+  init(_ dot: Dot?, name: String?) { (self.dot, self.name) = (dot, name) }
+
   /// - Parameters:
   ///   - number: name of the parameter for the order's number.
   ///   - name: name of the parameter for its client order id.

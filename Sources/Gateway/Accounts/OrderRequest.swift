@@ -13,6 +13,12 @@ struct OrderRequest: Sendable {
   /// Whether the client has chosen that time, and so knows that the answer may not be final.
   var acceptsTentative: Bool
 
+  /// For a client that takes only final answers.
+  init(_ order: Order, finalWithinMilliseconds: UInt64) {
+    (self.order, self.finalWithinMilliseconds) = (order, finalWithinMilliseconds)
+    (responseType, acceptsTentative) = (.full, false)
+  }
+
   /// - Parameter now: the node's time, in milliseconds since 1970.
   /// - Throws: the first error that needs no book to find: parameter errors first, then tick and lot errors.
   init(
@@ -26,7 +32,8 @@ struct OrderRequest: Sendable {
     let common = try CommonOrderFields(parameters, nowMilliseconds: now)
     responseType = common.responseType ?? (kind.type == .market || kind.type == .limit && !kind.postOnly ? .full : .ack)
     (finalWithinMilliseconds, acceptsTentative) = (common.finalWithinMilliseconds, common.acceptsTentative)
-    order = try fields.order(in: market, of: account, common, expiry: expiry)
+    order = try fields.order(
+      in: market, of: account, common.prevention, clientTimeMilliseconds: common.clientTimeMilliseconds, expiry: expiry)
     guard let quoteAmount else { return }
     guard let value = instrument.quoteValue(of: quoteAmount), value > 0 else { throw .notional }
     order.quoteValue = value

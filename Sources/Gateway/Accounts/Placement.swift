@@ -8,11 +8,13 @@ final class Placement: Sendable {
   /// None if the gateway has made up the id.
   let givenID: ClientOrderID
   let acceptsTentative: Bool
+  /// The credit that it reserves until it is final.
+  let hold: Hold
   private let responseType: OrderRequest.ResponseType
   private let orderCount: Int
 
-  init(_ order: Order, of request: OrderRequest, in market: Market, orderCount: Int) {
-    (self.order, self.market, self.orderCount) = (order, market, orderCount)
+  init(_ order: Order, of request: OrderRequest, in market: Market, hold: Hold, orderCount: Int) {
+    (self.order, self.market, self.hold, self.orderCount) = (order, market, hold, orderCount)
     (givenID, responseType) = (request.order.clientOrderID, request.responseType)
     acceptsTentative = request.acceptsTentative
   }

@@ -2,11 +2,19 @@ import RialtoClient
 
 /// Something final that the followers of an account must learn.
 enum AccountNews {
-  /// - Parameters:
-  ///   - lists: those that it has started or ended.
-  ///   - cancel: the entry's name, if it is a cancel.
-  case entry(AccountEntry, lists: [ListDetail], cancel: String)
+  case entry(EntryNews)
   case funds(FundsUpdate)
+}
+
+/// A final entry, with what the account's session knows about it.
+struct EntryNews {
+  let entry: AccountEntry
+  /// Those that it has started or ended.
+  var lists: [ListDetail] = []
+  /// The names that it has replaced, by order.
+  var formerNames: [Dot: String] = [:]
+  /// Nil unless it has come through this gateway.
+  var submission: Submission?
 }
 
 /// Events about an account's orders and balances, sent as they become final.
@@ -26,6 +34,14 @@ extension Trading {
     }
   }
 
+  /// An account's session, for an `EntryFollower`.
+  func sessionForEntries(_ account: AccountID) async throws(APIError) -> AccountSession {
+    try await requireCurrent()
+    let session = try await session(account)
+    try accounts.checkRoom(toFollow: session)
+    return session
+  }
+
   func publish(_ news: AccountNews, in session: AccountSession) {
     if session.unreported.isEmpty, knowsMarkets(of: news) { return report(news, in: session) }
     session.unreported.append(news)
@@ -33,8 +49,8 @@ extension Trading {
   }
 
   private func knowsMarkets(of news: AccountNews) -> Bool {
-    guard case .entry(let entry, _, _) = news else { return true }
-    return entry.events.allSatisfy { catalog.markets[$0.order.instrumentName] != nil }
+    guard case .entry(let news) = news else { return true }
+    return news.entry.events.allSatisfy { catalog.markets[$0.order.instrumentName] != nil }
   }
 
   /// An instrument was defined a moment ago. News queues until it is known here, so that it stays in order.
@@ -48,7 +64,7 @@ extension Trading {
 
   private func report(_ news: AccountNews, in session: AccountSession) {
     switch news {
-    case .entry(let entry, let lists, let cancel): report(entry, lists, cancel, in: session)
+    case .entry(let news): report(news, in: session)
     case .funds(let update): report(update, in: session)
     }
   }
@@ -66,9 +82,12 @@ extension Trading {
     session.publish(.position(balances, changed: update.stamp, sentMilliseconds: now))
   }
 
-  private func report(_ entry: AccountEntry, _ lists: [ListDetail], _ cancel: String, in session: AccountSession) {
+  private func report(_ news: EntryNews, in session: AccountSession) {
+    let (entry, lists) = (news.entry, news.lists)
     notifyWatchers(of: session, entry)
+    for follower in session.entryFollowers { follower.take(news, catalog.markets) }
     guard !session.followers.isEmpty else { return }
+    let cancel = news.submission?.name ?? APINames.name(of: entry.entry)
     var assets: [String] = []
     let now = catalog.milliseconds
     func publishLists(done: Bool) {

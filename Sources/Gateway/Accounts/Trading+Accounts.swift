@@ -171,7 +171,7 @@ extension Trading {
     return JSON.array { json in for (market, trade) in rows { json.element(trade.json(market)) } }
   }
 
-  private func trades(
+  func trades(
     of account: AccountID, in market: Market, order: Dot, _ window: HistoryWindow
   ) async throws(APIError) -> [AccountTrade] {
     try await ask(account) { (client) throws(ClientError) in

@@ -14,6 +14,12 @@ struct Cancellation: Sendable {
   }
 }
 
+extension Cancel {
+  init(of order: AccountOrder) {
+    self.init(account: order.detail.account, target: .dot(order.dot), targetStamp: order.detail.stamp)
+  }
+}
+
 /// Cancelling orders and lists.
 extension Trading {
   func cancelOrder(_ call: Call) async throws(APIError) -> JSON {
@@ -35,10 +41,9 @@ extension Trading {
       request.order.fits(order, market), !order.detail.status.isTerminal
     else { throw .unknownToCancel }
     guard request.allows(order) else { throw .cancelRestricted }
-    let cancel = Cancel(account: account, target: .dot(order.dot), targetStamp: order.detail.stamp)
     let list = order.detail.list
     let orders = order.detail.protection.listKind?.roles.map { $0.order(of: list) } ?? [order.dot]
-    return try await send(cancel, ending: orders, of: list, request, market)
+    return try await send(Cancel(of: order), ending: orders, of: list, request, market)
   }
 
   func cancelList(

@@ -66,7 +66,7 @@ extension Trading {
         (try? await Task.sleep(for: .milliseconds(Self.streamGraceMilliseconds))) != nil,
         let cause = await upstream.connection.staleness()
       else { return }
-      for follower in accounts.all.values.flatMap(\.followers) { follower.turnAway(because: cause) }
+      for follower in accounts.all.values.flatMap(\.allFollowers) { follower.turnAway(because: cause) }
     }
   }
 }

@@ -20,8 +20,7 @@ extension Trading {
     do throws(APIError) {
       try access.check(call)
       let request = try orderRequest(call, market)
-      try checkRoom(for: request.order.clientOrderID, in: session)
-      let placement = try admit(request, market, session, counted: nil)
+      guard let placement = try admit(request, market, session) else { throw .funds }
       let submission = Submission(
         .order(placement.order), market.instrument.symbol, withinMilliseconds: request.finalWithinMilliseconds
       ) { @Sendable [self] completion in
@@ -60,19 +59,21 @@ extension Trading {
 
   /// - Parameter counted: the account's orders in these ten seconds, if this one is among them already.
   func place(_ request: OrderRequest, _ market: Market, counted: Int? = nil) async throws(APIError) -> Answer {
-    let (order, checksCredit) = (request.order, checksCredit(in: market))
-    if checksCredit, order.type == .market { try await marketData.synchronizeBooks() }
-    let session = checksCredit ? try await sessionWithBalances(order.account) : try await session(order.account)
-    try checkRoom(for: order.clientOrderID, in: session)
-    let hold = checksCredit ? hold(for: order, market, in: session) : (0, 0)
-    // An open order that is sent again has been paid for, and the book rejects any other one with its id.
-    if hold == nil, session.book[.client(order.clientOrderID)] == nil {
-      return try await answer(unpaid: request, market, session)
+    let session = try await session(for: request, market)
+    guard let placement = try admit(request, market, session, counted: counted) else {
+      let (first, trades) = try await first(repeatedByUnpaid: request, market, session)
+      return Answer(first.placed(market, request.responseType, trades))
     }
-    let placement = try admit(request, market, session, counted: counted)
     let completion = await submit(
-      .order(placement.order), market, holding: hold ?? (0, 0), within: request.finalWithinMilliseconds, session)
+      .order(placement.order), market, holding: placement.hold, within: request.finalWithinMilliseconds, session)
     return try await answer(placement, completion, session)
+  }
+
+  /// The account's session, once the gateway knows all that `admit` needs.
+  func session(for request: OrderRequest, _ market: Market) async throws(APIError) -> AccountSession {
+    guard checksCredit(in: market) else { return try await session(request.order.account) }
+    if request.order.type == .market { try await marketData.synchronizeBooks() }
+    return try await sessionWithBalances(request.order.account)
   }
 
   /// The ledger checks the orders of a funded instrument.
@@ -80,6 +81,10 @@ extension Trading {
 
   func checkRoom(for id: ClientOrderID, in session: AccountSession) throws(APIError) {
     if let refusal = session.refusal { throw refusal }
+    try checkName(id, in: session)
+  }
+
+  func checkName(_ id: ClientOrderID, in session: AccountSession) throws(APIError) {
     // An open order without an id goes by such a name.
     if let dot = APINames.entry(named: id), session.book[.dot(dot)]?.detail.clientOrderID.isNone == true {
       throw .duplicate
@@ -95,16 +100,21 @@ extension Trading {
     }
   }
 
-  /// Counts an order against its account's limits. The caller must send it before it suspends.
-  private func admit(
-    _ request: OrderRequest, _ market: Market, _ session: AccountSession, counted: Int?
-  ) throws(APIError) -> Placement {
+  /// Checks and counts an order of any protocol. The caller must send it before it suspends.
+  /// - Returns: nil if the account's credit does not cover it.
+  func admit(
+    _ request: OrderRequest, _ market: Market, _ session: AccountSession, counted: Int? = nil
+  ) throws(APIError) -> Placement? {
     var order = request.order
+    try checkRoom(for: order.clientOrderID, in: session)
+    let hold = checksCredit(in: market) ? hold(for: order, market, in: session) : (0, 0)
+    // An open order that is sent again has been paid for, and the book rejects any other one with its id.
+    if hold == nil, session.book[.client(order.clientOrderID)] == nil { return nil }
     let count = if let counted { counted } else { try access.countOrders(1, of: order.account) }
     countPace(in: session)
     // With an id it can be sent again.
     if order.clientOrderID.isNone { order.clientOrderID = accounts.makeClientOrderID() }
-    return Placement(order, of: request, in: market, orderCount: count)
+    return Placement(order, of: request, in: market, hold: hold ?? (0, 0), orderCount: count)
   }
 
   private func answer(
@@ -127,9 +137,9 @@ extension Trading {
   }
 
   /// An order that the account cannot pay for is never sent, but it may repeat one that has ended.
-  private func answer(
-    unpaid request: OrderRequest, _ market: Market, _ session: AccountSession
-  ) async throws(APIError) -> Answer {
+  func first(
+    repeatedByUnpaid request: OrderRequest, _ market: Market, _ session: AccountSession
+  ) async throws(APIError) -> (AccountOrder, [AccountTrade]) {
     guard let first = await first(named: request.order.clientOrderID, in: session) else { throw .funds }
     let asked = AccountOrder(tentative: request.order, Acceptance(dot: .none, stamp: .zero), market.instrument.symbol)
     guard first.hasTerms(of: asked) else { throw .duplicate }
@@ -137,7 +147,7 @@ extension Trading {
       try await client.finalOrder(.dot(first.dot))
     }
     guard final != nil || first.detail.isFinal || request.acceptsTentative else { throw .timeout }
-    return Answer((final?.order ?? first).placed(market, request.responseType, final?.trades ?? []))
+    return (final?.order ?? first, final?.trades ?? [])
   }
 
   /// The order that has a client order id, as far as that is known before the book has said so.

@@ -3,12 +3,12 @@ import RialtoClient
 /// Orders, money and events of all accounts that trade through the gateway. Its caller has checked their keys.
 actor Trading {
   let configuration: GatewayConfiguration
-  let executor: LoopExecutor
+  nonisolated let executor: LoopExecutor
   let upstream: Upstream
-  let marketData: MarketData
-  let access: Access
-  let accounts: AccountSessions
-  let slicer: TimeSlicer
+  nonisolated let marketData: MarketData
+  nonisolated let access: Access
+  nonisolated let accounts: AccountSessions
+  nonisolated let slicer: TimeSlicer
   /// Asks the node why commands are late.
   var examination: Task<Void, Never>?
   var freshnessCheck: Task<Void, Never>?
@@ -43,11 +43,21 @@ actor Trading {
 
 /// Takes the final events of an account, on the gateway's event loop.
 protocol AccountFollower: AnyObject, Sendable {
-  func send(_ event: SocketEvent)
   /// It has missed events that no later one replaces, and gets no more.
   func lose()
   /// The node is stale, so events may be overdue.
   func turnAway(because cause: String)
+}
+
+/// Takes the events of orders and balances as JSON, which is encoded once for all of them.
+protocol SocketFollower: AccountFollower {
+  func send(_ event: SocketEvent)
+}
+
+/// Takes the entries themselves, and nothing about balances.
+protocol EntryFollower: AccountFollower {
+  /// - Parameter markets: they include the instruments of all its orders.
+  func take(_ news: EntryNews, _ markets: Markets)
 }
 
 /// Takes the tentative and final states of an account's orders, on the gateway's event loop.

@@ -8,9 +8,7 @@ enum Decimal {
   /// - Returns: nil if it is off the grid, or more than 2^62.
   /// - Throws: -1100 if it is no plain decimal.
   static func count(_ text: String, of increment: Increment, _ name: String) throws(APIError) -> Int64? {
-    guard let value = try number(text, name).units(decimals: Int(increment.scale)) else { return nil }
-    let (count, rest) = value.quotientAndRemainder(dividingBy: UInt128(increment.mantissa))
-    return rest == 0 && count <= 1 << 62 ? Int64(count) : nil
+    try number(text, name).count(of: increment)
   }
 
   /// - Throws: -1100 if it is no plain decimal; -1111 if it has more decimals than these, or than an amount has.
@@ -64,5 +62,14 @@ enum Decimal {
   static func padded(_ text: String, to count: Int) -> String {
     let present = decimals(of: text)
     return present >= count ? text : text + (present == 0 ? "." : "") + String(repeating: "0", count: count - present)
+  }
+}
+
+extension DecimalText {
+  /// - Returns: nil if it is off the grid, or more than 2^62 increments.
+  func count(of increment: Increment) -> Int64? {
+    guard let value = units(decimals: Int(increment.scale)) else { return nil }
+    let (count, rest) = value.quotientAndRemainder(dividingBy: UInt128(increment.mantissa))
+    return rest == 0 && count <= 1 << 62 ? Int64(count) : nil
   }
 }

@@ -10,13 +10,21 @@ extension Trading {
     }
     let account = try call.signer()
     try access.refuseReplay(call.parameters, of: account)
-    let outcome = try await execute(.cancelAfter(CancelAfter(account: account, milliseconds: timeout)), for: call)
-    if let rejection = outcome.rejectCause { throw rejection.apiError }
-    let start = outcome.acceptance.stamp.milliseconds
+    let command = EngineCommand.cancelAfter(CancelAfter(account: account, milliseconds: timeout))
+    let start = try await apply(command, as: account).milliseconds
     return JSON.object { json in
       json[time: "time"] = start
       json.write(cancelTime: timeout == 0 ? nil : start + timeout)
     }
+  }
+
+  /// Executes an account's own command, and returns its stamp.
+  /// - Throws: also if the book rejects it.
+  @discardableResult
+  func apply(_ command: EngineCommand, as account: AccountID) async throws(APIError) -> Stamp {
+    let outcome = try await execute(as: account) { (client) throws(ClientError) in try await client.execute(command) }
+    if let rejection = outcome.rejectCause { throw rejection.apiError }
+    return outcome.acceptance.stamp
   }
 
   func execute(_ command: EngineCommand, for call: Call) async throws(APIError) -> FinalOutcome {

@@ -21,7 +21,11 @@ extension ListRequest {
     let common = try CommonOrderFields(parameters, nowMilliseconds: now)
     let clientID = try parameters.clientOrderID("listClientOrderId")
     var list = OrderList(
-      kind, try fields.map { (fields) throws(APIError) in try fields.order(in: market, of: account, common) })
+      kind,
+      try fields.map { (fields) throws(APIError) in
+        try fields.order(
+          in: market, of: account, common.prevention, clientTimeMilliseconds: common.clientTimeMilliseconds)
+      })
     (list.clientID, list.clientTimeMilliseconds) = (clientID, common.clientTimeMilliseconds)
     if let flaw = list.flaw { throw flaw.apiError }
     self.init(

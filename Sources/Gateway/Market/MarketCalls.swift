@@ -15,7 +15,7 @@ extension MarketData {
     return known
   }
 
-  private func market(_ name: String) async throws(APIError) -> Market {
+  func market(_ name: String) async throws(APIError) -> Market {
     if let known = catalog.liveMarket(name) { return known }
     // It may have been defined a moment ago.
     try await synchronize(withInstruments: true)

@@ -35,6 +35,8 @@ actor MarketData {
   private(set) var tape = TradeSequence()
   var recentTrades: [Dot: RecentTrades] = [:]
   var followers = MarketFollowers()
+  /// By instrument.
+  private var watchers: [Dot: [ObjectIdentifier: any MarketWatcher]] = [:]
   /// Only of instruments whose candles or tickers somebody has asked for.
   var candleBooks: [Dot: CandleBook] = [:]
   /// Instruments whose candles lack older trades, in turn.
@@ -212,6 +214,17 @@ actor MarketData {
   func addSocket() { demand.addSocket() }
   func removeSocket() { demand.removeSocket(atMilliseconds: Uptime.milliseconds) }
 
+  /// A watcher counts as a socket.
+  func watch(_ instrument: Dot, _ watcher: any MarketWatcher) {
+    watchers[instrument, default: [:]][ObjectIdentifier(watcher)] = watcher
+    addSocket()
+  }
+
+  func unwatch(_ instrument: Dot, _ watcher: any MarketWatcher) {
+    watchers[instrument]?[ObjectIdentifier(watcher)] = nil
+    removeSocket()
+  }
+
   // MARK: Updates from the node
 
   private func take(_ final: Catalog) {
@@ -245,6 +258,7 @@ actor MarketData {
       return
     }
     newestUpdate = max(newestUpdate, book.update)
+    for (_, watcher) in watchers[asked.dot] ?? [:] { watcher.noteBookChange() }
     guard book.bestUpdate == book.update else { return }
     for feed in followers.feed(asked.dot, .bookTicker) { publish(feed, asked, now) }
   }
@@ -261,6 +275,7 @@ actor MarketData {
       rest = rest.dropFirst(run.count)
       recentTrades[first.instrument, default: RecentTrades()].add(run)
       candleBooks[first.instrument]?.add(run)
+      for (_, watcher) in watchers[first.instrument] ?? [:] { watcher.take(run) }
       publish(run, of: first.instrument, mayContinue: mayContinue && rest.isEmpty)
     }
   }
@@ -293,7 +308,10 @@ actor MarketData {
       // The market must not wait for history that the node lacks.
       guard case .requestRefused = error else { throw error }
     }
-    if trades == nil { (recentTrades, candleBooks) = ([:], [:]) }
+    if trades == nil {
+      (recentTrades, candleBooks) = ([:], [:])
+      for watcher in watchers.values.flatMap(\.values) { watcher.missTrades() }
+    }
     take(tape.fill(trades ?? []))
   }
 

@@ -2,7 +2,7 @@ import NIOCore
 import OrderBook
 
 /// An account's events on one socket, in the wrapper that its client expects. Belongs to the gateway's event loop.
-final class AccountSink: AccountFollower, @unchecked Sendable {
+final class AccountSink: SocketFollower, @unchecked Sendable {
   let account: AccountID
   private let socket: WebSocket
   private let frame: (SocketEvent) -> ByteBuffer

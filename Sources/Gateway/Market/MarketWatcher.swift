@@ -1,0 +1,11 @@
+import RialtoClient
+
+/// Follows one instrument, and writes its own messages. It is called on the gateway's event loop.
+protocol MarketWatcher: AnyObject, Sendable {
+  /// It reads the book when it has time.
+  func noteBookChange()
+  /// Final trades, each once and in order.
+  func take(_ trades: ArraySlice<StoredFill>)
+  /// Some trades happened while no node was connected, and will never be told.
+  func missTrades()
+}
