@@ -2,7 +2,7 @@ import NIOCore
 import NIOPosix
 import RialtoClient
 
-/// Speaks HTTP and WebSocket for a node, as a client of it.
+/// Speaks HTTP, WebSocket and FIX for a node, as a client of it.
 ///
 /// It passes calls on to its parts, which do not know it. One event loop is the executor of all of them: a call from
 /// one to another, or from a channel's handler with `assumeIsolated`, stays on the thread, and so does an `await`.
@@ -20,7 +20,9 @@ public actor Gateway {
   nonisolated let cluster: ClusterReporter
   nonisolated let statements: StatementDownloads
   let origins: OriginPolicy
-  private(set) var listener: HTTPListener?
+  private(set) var listener: Listener?
+  /// With the port that it has.
+  package private(set) var fixAddress: Address?
 
   var catalog: MarketCatalog { marketData.catalog }
 
@@ -57,14 +59,23 @@ public actor Gateway {
   }
 
   private func open() async throws -> Address {
-    let (listener, address) = try await HTTPListener.open(configuration.listen, for: self)
+    let listener = Listener(self)
     self.listener = listener
+    let address: Address?
+    do {
+      (address, fixAddress) = try await listener.open(
+        http: configuration.servesHTTP ? configuration.listen : nil, fix: configuration.fix)
+    } catch {
+      await listener.close()
+      self.listener = nil
+      throw error
+    }
     upstream.connection.start()
     await marketData.start { [cluster, trading] id in
       await cluster.survey.keep(to: id)
       await trading.noteNewNode()
     }
-    return address
+    return address ?? configuration.listen
   }
 
   /// Tells the sockets, then closes everything.
@@ -77,11 +88,14 @@ public actor Gateway {
   private func close() async {
     verifier.stop()
     await listener?.close()
-    listener = nil
+    let tasks = listener.take()?.fix.tasks
+    // The orders of lost FIX sessions are being cancelled.
+    await tasks?.wait(milliseconds: 1_000, trading)
     await statements.stop()
     await trading.stop()
     await marketData.stop()
     await cluster.stop()
+    await tasks?.wait(milliseconds: Listener.stoppingSeconds * 1_000, trading)
   }
 
   /// Replaces the keys. Sockets and listen keys of one that is gone or has changed end.
@@ -151,7 +165,7 @@ public actor Gateway {
   /// Answers a call, whichever way it came.
   func answer(_ call: Call) async throws(APIError) -> Answer {
     try access.check(call)
-    let holder = try access.begin(call)
+    let holder = try access.begin(call.operation, of: call.account?.account)
     defer { access.end(holder) }
     guard call.operation.readsAccounts else { return try await dispatch(call) }
     try await trading.requireCurrent()

@@ -6,6 +6,10 @@ import RialtoClient
 public struct GatewayConfiguration: Sendable {
   /// Port 0 lets the system pick one.
   public var listen: Address
+  /// If false, `listen` is not used.
+  package var servesHTTP = true
+  /// Where it speaks FIX. Beyond loopback that needs `tls`.
+  package var fix: Address?
   /// Nodes to ask; of several, the next one is taken when one is lost.
   public var nodes: [Address]
   /// The gateway runs in the process of its only node. While that is no writer, it uses a member that is.

@@ -88,6 +88,14 @@ final class Access: @unchecked Sendable {
     return try keys.key(name, for: scopes)
   }
 
+  /// For a protocol that carries the secret itself.
+  /// - Throws: as `key`, with one error for an unknown key and a wrong secret.
+  func key(_ name: String, secret: ArraySlice<UInt8>) throws(APIError) -> AccountKey {
+    let key = try key(name, for: [])
+    guard keys.isSecret(secret, of: key) else { throw .permission }
+    return key
+  }
+
   /// The key for which the `SignatureVerifier` must see a request first; nil if it need not.
   func publicKey(_ name: String?, signing parameters: Parameters) -> (key: AccountPublicKey, account: AccountID)? {
     guard let name, let key = keys[name], let publicKey = key.publicKey, parameters.peek("signature") != nil else {
@@ -105,9 +113,9 @@ final class Access: @unchecked Sendable {
   }
 
   /// Demo keys trade for everybody, so only this machine may reach them.
-  func restrictDemoKeys(listeningOn address: SocketAddress) {
+  func restrictDemoKeys(isLoopback: Bool) {
     guard keys.takesDemoKeys else { return }
-    if address.isLoopback {
+    if isLoopback {
       logger.info("the gateway accepts demo keys: demo-N signs for account N, with the key itself as the secret")
     } else {
       keys = KeyRing([])
@@ -127,15 +135,18 @@ final class Access: @unchecked Sendable {
   func keyRestrictions(_ call: Call) -> JSON {
     let lacking: [StaticString] = [
       "ipRestrict", "permitsUniversalTransfer", "enableMargin", "enableFutures", "enableVanillaOptions",
-      "enablePortfolioMarginTrading", "enableFixApiTrade", "enableFixReadOnly",
+      "enablePortfolioMarginTrading",
     ]
     let scopes = call.account?.scopes ?? []
+    let hasFIX = configuration.fix != nil && call.account?.hasSecret == true
     return JSON.object { json in
       json["enableReading"] = true
       json["enableSpotAndMarginTrading"] = scopes.allows(.orders)
       json["enableInternalTransfer"] = scopes.contains(.trade)
       json["enableWithdrawals"] = scopes.contains(.admin)
       for name in lacking { json[name] = false }
+      json["enableFixApiTrade"] = hasFIX && scopes.allows(.orders)
+      json["enableFixReadOnly"] = hasFIX
     }
   }
 
@@ -200,9 +211,9 @@ final class Access: @unchecked Sendable {
   }
 
   /// Counts a call as unanswered, until `end`. New orders have a limit of their own in their account's session.
-  func begin(_ call: Call) throws(APIError) -> CommandHolder? {
-    if call.operation == .placeOrder || call.operation.placesList { return nil }
-    let holder = CommandHolder(call.account?.account, cancels: call.operation.cancels)
+  func begin(_ operation: Operation, of account: AccountID?) throws(APIError) -> CommandHolder? {
+    if operation == .placeOrder || operation.placesList { return nil }
+    let holder = CommandHolder(account, cancels: operation.cancels)
     guard calls.take(for: holder) else { throw .crowded }
     return holder
   }
@@ -219,7 +230,11 @@ final class Access: @unchecked Sendable {
   /// The checks that come before those of the operation itself.
   func check(_ call: Call) throws(APIError) {
     try call.operation.check(call.parameters)
-    if let shortageForOrders, call.operation.placesOrder { throw .unavailable(shortageForOrders) }
+    try checkMemory(for: call.operation)
+  }
+
+  func checkMemory(for operation: Operation) throws(APIError) {
+    if let shortageForOrders, operation.placesOrder { throw .unavailable(shortageForOrders) }
   }
 
   // MARK: The certificate

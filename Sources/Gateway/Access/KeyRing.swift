@@ -63,6 +63,12 @@ struct KeyRing {
     return key
   }
 
+  /// Compares hashes, so that its time tells nothing about the secret.
+  func isSecret(_ given: ArraySlice<UInt8>, of key: AccountKey) -> Bool {
+    func code(_ bytes: ArraySlice<UInt8>) -> Hash256 { hmac.code(of: [bytes], secret: key.secret) }
+    return key.hasSecret && code(given).equalsInConstantTime(code(key.secret[...]))
+  }
+
   /// - Throws: -1102 without a signature, -1022 if it is not the HMAC of the payload.
   func check(_ signature: String?, of payload: [ArraySlice<UInt8>], by key: AccountKey) throws(APIError) {
     guard let signature else { throw .missing("signature") }

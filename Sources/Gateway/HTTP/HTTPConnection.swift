@@ -45,7 +45,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
   let decoder: ByteToMessageHandler<RequestDecoder>
   private let requests = RequestDecoder()
   private let gateway: Gateway
-  private let listener: HTTPListener
+  private let listener: Listener
   private var context: ChannelHandlerContext?
   private var state = State.idle {
     didSet { since = .now() }
@@ -62,7 +62,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
   private var awaitsUpgrade = false
   private var hasHeardPart = false
 
-  init(_ gateway: Gateway, _ listener: HTTPListener, _ address: ClientAddress) {
+  init(_ gateway: Gateway, _ listener: Listener, _ address: ClientAddress) {
     self.gateway = gateway
     self.listener = listener
     self.address = address

@@ -14,7 +14,12 @@ extension Gateway {
     metrics.counters(
       "rialto_http_refusals_total", "Requests refused for a missing permission or an exceeded limit.",
       by: "reason", access.refusals.totals)
-    metrics.gauge("rialto_http_connections", "Open connections for HTTP and WebSocket.", listener?.connectionCount ?? 0)
+    metrics.gauge(
+      "rialto_http_connections", "Open connections for HTTP, WebSocket and FIX.", listener?.connectionCount ?? 0)
+    metrics.gauge("rialto_fix_sessions", "FIX sessions that have shown a valid key.", listener?.fix.count ?? 0)
+    metrics.family(
+      "rialto_fix_slow_readers_total", "counter", "FIX sessions that were logged out because too much was unsent.",
+      [([:], "\(listener?.fix.slowReaders ?? 0)")])
     metrics.gauge(
       "rialto_certificate_expiry_timestamp_seconds", "When the certificate for HTTPS expires; 0 without one.",
       access.tls?.validity?.until ?? 0)

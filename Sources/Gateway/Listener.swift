@@ -33,12 +33,14 @@ protocol ListenerConnection: AnyObject {
   func stop()
 }
 
-/// Accepts and supervises connections. Belongs to the gateway's event loop.
-final class HTTPListener: @unchecked Sendable {
+/// Accepts and supervises the connections of all ports, which share their limits.
+///
+/// Belongs to the gateway's event loop.
+final class Listener: @unchecked Sendable {
   /// A node beside the gateway needs files, too.
   private let connectionsMax = min(
     ControlGroup.own.fit(16_384, unitBytes: 16_384, parts: 2),
-    HTTPListener.filesMax - min(HTTPListener.filesMax / 2, 4_096))
+    Listener.filesMax - min(Listener.filesMax / 2, 4_096))
   /// At the limit, a holder with more connections gives way.
   private static let share = 64
   /// The search for that holder passes over all connections, so it makes room for several.
@@ -53,7 +55,10 @@ final class HTTPListener: @unchecked Sendable {
   private typealias Entry = (channel: any Channel, connection: any ListenerConnection, since: NIODeadline)
 
   private let gateway: Gateway
-  private var serverChannel: (any Channel)?
+  private var serverChannels: [any Channel] = []
+  private(set) lazy var fix = FIXLogons(gateway.trading) { [weak self] (holder) throws(APIError) in
+    try self?.makeRoomToListen(for: holder)
+  }
   private var connections: [ObjectIdentifier: Entry] = [:]
   /// By the count that was asked for: the newcomers for which a search has found no room in this second.
   private var turnedAway: [Int: Set<ConnectionHolder?>] = [:]
@@ -110,7 +115,7 @@ final class HTTPListener: @unchecked Sendable {
     }
   }
 
-  private init(_ gateway: Gateway) { self.gateway = gateway }
+  init(_ gateway: Gateway) { self.gateway = gateway }
 
   /// How many files this process may have open.
   private static var filesMax: Int {
@@ -119,13 +124,38 @@ final class HTTPListener: @unchecked Sendable {
     return Int(clamping: limit.rlim_cur)
   }
 
-  /// - Returns: the listener, and where it listens.
+  /// The protocol of a port, by the option that opens it.
+  private enum Port: String {
+    case http = "--http"
+    case fix = "--fix"
+
+    func failure(_ error: any Error, at address: Address) -> GatewayError {
+      GatewayError("cannot listen on \(address): \(ErrorText.words(error)). Try another \(rawValue), or port 0")
+    }
+  }
+
+  /// - Returns: where it listens.
   /// - Throws: `GatewayError`.
-  static func open(_ address: Address, for gateway: Gateway) async throws -> (HTTPListener, Address) {
-    let listener = HTTPListener(gateway)
+  func open(http: Address?, fix: Address?) async throws -> (http: Address?, fix: Address?) {
+    var places: [(Port, Address, SocketAddress)] = []
+    // All addresses decide about the demo keys, before any takes a connection.
+    for case (let port, let address?) in [(Port.http, http), (.fix, fix)] {
+      let place = try Result { try SocketAddress.makeAddressResolvingHost(address.host, port: Int(address.port)) }
+        .mapError { port.failure($0, at: address) }.get()
+      guard port == .http || place.isLoopback || gateway.configuration.tls != nil else {
+        throw GatewayError("--fix \(address) needs --tls-cert, because a Logon carries its key's secret")
+      }
+      places.append((port, address, place))
+    }
+    let isLoopback = places.allSatisfy(\.2.isLoopback)
+    try await gateway.loop.submit { self.start(isLoopback: isLoopback) }.get()
+    var bound: [Port: Address] = [:]
+    for (port, address, place) in places { bound[port] = try await bind(port, address, place) }
+    return (bound[.http], bound[.fix])
+  }
+
+  private func bind(_ port: Port, _ address: Address, _ place: SocketAddress) async throws -> Address {
     do {
-      let place = try SocketAddress.makeAddressResolvingHost(address.host, port: Int(address.port))
-      try await gateway.loop.submit { gateway.access.restrictDemoKeys(listeningOn: place) }.get()
       let serverChannel = try await ServerBootstrap(group: gateway.loop)
         .serverChannelOption(.backlog, value: 1_024)
         .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
@@ -140,19 +170,17 @@ final class HTTPListener: @unchecked Sendable {
         .childChannelOption(.recvAllocator, value: FixedSizeRecvByteBufferAllocator(capacity: 4_096))
         .childChannelOption(.maxMessagesPerRead, value: 1)
         .childChannelOption(.writeBufferWaterMark, value: .init(low: 8 * 1024, high: 32 * 1024))
-        .childChannelInitializer { channel in channel.eventLoop.makeCompletedFuture { try listener.take(channel) } }
+        .childChannelInitializer { channel in channel.eventLoop.makeCompletedFuture { try self.take(channel, port) } }
         .bind(to: place).get()
-      try await gateway.loop.submit { listener.start(serverChannel) }.get()
-      return (
-        listener, Address(host: address.host, port: UInt16(serverChannel.localAddress?.port ?? Int(address.port)))
-      )
+      try await gateway.loop.submit { self.serverChannels.append(serverChannel) }.get()
+      return Address(host: address.host, port: UInt16(serverChannel.localAddress?.port ?? Int(address.port)))
     } catch {
-      throw GatewayError("cannot listen on \(address): \(ErrorText.words(error)). Try another --http, or port 0")
+      throw port.failure(error, at: address)
     }
   }
 
-  private func start(_ serverChannel: any Channel) {
-    self.serverChannel = serverChannel
+  private func start(isLoopback: Bool) {
+    gateway.access.restrictDemoKeys(isLoopback: isLoopback)
     gateway.access.checkCertificate()
     clock = gateway.loop.scheduleRepeatedTask(initialDelay: .seconds(1), delay: .seconds(1)) { _ in self.check() }
   }
@@ -160,6 +188,7 @@ final class HTTPListener: @unchecked Sendable {
   private func check() {
     let now = NIODeadline.now()
     gateway.access.tick(now)
+    fix.cancelOnDisconnect.tick()
     turnedAway = [:]
     let bytesMax = gateway.access.memoryShortage == nil ? Self.waitingBytesMax : Self.waitingBytesMaxIfShort
     var slow: [(bytes: Int, channel: any Channel)] = []
@@ -175,14 +204,20 @@ final class HTTPListener: @unchecked Sendable {
     }
   }
 
-  private func take(_ channel: any Channel) throws {
+  private func take(_ channel: any Channel, _ port: Port) throws {
     guard shrink(to: connectionsMax - 1, for: nil) else { throw GatewayError("too many connections") }
-    let connection = HTTPConnection(gateway, self, ClientAddress(channel.remoteAddress))
-    if let tls = gateway.access.tls {
-      try channel.pipeline.syncOperations.addHandler(TLSHandler(tls))
+    let (pipeline, address) = (channel.pipeline.syncOperations, ClientAddress(channel.remoteAddress))
+    if let tls = gateway.access.tls { try pipeline.addHandler(TLSHandler(tls)) }
+    switch port {
+    case .http:
+      let connection = HTTPConnection(gateway, self, address)
+      try pipeline.addHandlers([connection.decoder, connection])
+      watch(channel, connection)
+    case .fix:
+      let connection = FIXConnection(fix, address)
+      try pipeline.addHandler(connection)
+      watch(channel, connection)
     }
-    try channel.pipeline.syncOperations.addHandlers([connection.decoder, connection])
-    watch(channel, connection)
     let id = ObjectIdentifier(channel)
     channel.closeFuture.whenComplete { _ in self.connections[id] = nil }
   }
@@ -194,7 +229,7 @@ final class HTTPListener: @unchecked Sendable {
 
   /// Takes no more connections, and ends all there are.
   func close() async {
-    try? await serverChannel?.close()
+    for channel in serverChannels { try? await channel.close() }
     try? await gateway.loop.flatSubmit {
       self.isClosing = true
       for (_, connection, _) in self.connections.values { connection.stop() }

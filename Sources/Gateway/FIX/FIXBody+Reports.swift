@@ -1,0 +1,195 @@
+import FIX
+import RialtoClient
+
+/// ExecutionReports and TradeCaptureReports. An ExecID is made only of replicated values, so all nodes give the same.
+extension FIXBody {
+  static let noSymbol = "[N/A]"
+
+  /// - Parameter cancel: the ClOrdID of the request that has cancelled the order, if the report goes to its sender.
+  init(report event: AccountEvent, of news: EntryNews, _ market: Market, cancel: String?) {
+    let (order, type) = (event.order, event.execType)
+    self.init(order, named: cancel ?? order.name, market, execType: type, id: event.execID(in: news.entry.entry))
+    switch event.kind {
+    case _ where type == "D":
+      add(.execRestatementReason, event.kind == .prevented ? 5 : 99)
+      add(.text, event.restatement)
+    case .amended: add(.origClOrdID, news.formerNames[order.dot] ?? order.name)
+    case .cancelled where cancel != nil: add(.origClOrdID, order.name)
+    case .traded:
+      guard let trade = event.trade else { break }
+      add(priceAndQuantityOf: trade, market)
+      add(.lastLiquidityInd, trade.isMaker ? 1 : 2)
+      add(feeOf: trade, market)
+    default: add(remarkOn: order)
+    }
+  }
+
+  init(status order: AccountOrder, _ market: Market) {
+    self.init(order, named: order.name, market, execType: "I", id: "0")
+    add(remarkOn: order)
+  }
+
+  init(reportWithoutOrder request: FIXMessage, execType: String, id: String) {
+    self.init(.executionReport)
+    add(.orderID, "NONE")
+    echo(.clOrdID, of: request)
+    add(.execID, id)
+    add(.execType, execType)
+    add(.ordStatus, "8")
+    add(.symbol, request.symbol ?? Self.noSymbol)
+    add(.side, request.text(.side) ?? "7")
+    for tag: FIXTag in [.leavesQty, .cumQty, .avgPx] { add(tag, 0) }
+  }
+
+  private init(_ order: AccountOrder, named name: String, _ market: Market, execType: String, id: String) {
+    let detail = order.detail
+    self.init(.executionReport)
+    add(.orderID, order.dot.orderNumber)
+    add(.clOrdID, name)
+    add(.execID, id)
+    add(.execType, execType)
+    add(.ordStatus, detail.fixStatus)
+    add(.account, detail.account.value)
+    add(.symbol, market.instrument.symbol.description)
+    add(.side, detail.side.fixCode)
+    add(.orderQty, market.quantity(detail.quantityLots))
+    add(.ordType, detail.type.fixCode)
+    add(.timeInForce, detail.timeInForce.fixCode)
+    if detail.priceTicks != 0 { add(.price, market.price(detail.priceTicks)) }
+    if detail.stopPriceTicks != 0 { add(.stopPx, market.price(detail.stopPriceTicks)) }
+    if detail.expiry != .zero { add(.expireTime, FIXTime(detail.expiry)) }
+    if detail.postOnly { add(.execInst, 6) }
+    if detail.displayLots != 0 { add(.maxFloor, market.quantity(detail.displayLots)) }
+    if detail.quoteValue != 0 { add(.cashOrderQty, order.originalMoney(market)) }
+    if !detail.list.isNone { add(.listID, detail.list.orderNumber) }
+    if order.workingTime < 0, !detail.status.isTerminal { add(.workingIndicator, false) }
+    add(.leavesQty, detail.status.isTerminal ? "0" : market.quantity(detail.openLots))
+    add(.cumQty, market.quantity(detail.filledLots))
+    add(.avgPx, order.averagePrice(market))
+    add(.transactTime, FIXTime(order.changed))
+  }
+
+  /// Says why an order has ended, or what FIX has no tag for.
+  private mutating func add(remarkOn order: AccountOrder) {
+    let detail = order.detail
+    if let cause = detail.rejectCause {
+      add(.ordRejReason, cause.apiError.orderRejectReason)
+      add(.text, cause.fixText)
+    } else if let cause = detail.cancelCause {
+      add(.text, "\(cause)")
+    } else if detail.protection.isTakeProfit || detail.protection.isTrailing {
+      let trail = detail.protection.isTrailing ? ", trailing by \(detail.protection.trailingBasisPoints) bp" : ""
+      add(.text, (detail.protection.isTakeProfit ? "take-profit" : "stop-loss") + trail)
+    }
+  }
+
+  // MARK: Fills
+
+  /// - Parameter result: TradeRequestResult (749).
+  init(acknowledging request: FIXMessage, result: Int) {
+    self.init(.tradeRequestAck)
+    echo(.tradeRequestID, .tradeRequestType, of: request)
+    add(.tradeRequestResult, result)
+    add(.tradeRequestStatus, result == 0 ? 0 : 2)
+    add(.symbol, request.symbol ?? Self.noSymbol)
+  }
+
+  init(_ trade: AccountTrade, _ market: Market, for request: FIXMessage, count: Int, isLast: Bool) {
+    self.init(.tradeReport)
+    add(.tradeReportID, trade.execID)
+    echo(.tradeRequestID, of: request)
+    add(.execID, trade.execID)
+    add(.execType, "F")
+    add(.totNumTradeReports, count)
+    if isLast { add(.lastRptRequested, true) }
+    add(.previouslyReported, true)
+    add(.symbol, market.instrument.symbol.description)
+    add(priceAndQuantityOf: trade, market)
+    add(.tradeDate, dateOf: FIXTime(trade.stamp))
+    add(.transactTime, FIXTime(trade.stamp))
+    add(.noSides, 1)
+    add(.side, trade.side.fixCode)
+    add(.orderID, trade.order.orderNumber)
+    add(feeOf: trade, market)
+  }
+
+  private mutating func add(priceAndQuantityOf trade: AccountTrade, _ market: Market) {
+    add(.lastPx, market.price(trade.priceTicks))
+    add(.lastQty, market.quantity(trade.quantityLots))
+  }
+
+  private mutating func add(feeOf trade: AccountTrade, _ market: Market) {
+    add(.commission, trade.commission(market))
+    add(.commType, 3)
+    add(.commCurrency, trade.commissionAsset(market))
+    guard let (asset, amount) = trade.rebate(in: market.instrument) else { return }
+    add(.noMiscFees, 1)
+    add(.miscFeeAmt, "-\(amount)")
+    add(.miscFeeCurr, asset.description)
+    add(.miscFeeType, 4)
+  }
+}
+
+extension AccountTrade {
+  /// A self-trade gives its account two fills with one number.
+  fileprivate var execID: String { String(number) + (side == .buy ? "-B" : "-S") }
+}
+
+extension AccountEvent {
+  /// ExecType (150). FIX 4.4 has none for a trigger, so that restates the order.
+  fileprivate var execType: String {
+    switch kind {
+    case .placed: "0"
+    case .traded: "F"
+    case .amended: beginsTracking || isRelease ? "D" : "5"
+    case .triggered, .prevented: "D"
+    case .cancelled: "4"
+    case .expired: "C"
+    case .rejected: "8"
+    }
+  }
+
+  fileprivate var restatement: String {
+    beginsTracking ? "tracking" : isRelease ? "released" : kind == .triggered ? "triggered" : "selfTrade"
+  }
+
+  fileprivate func execID(in entry: Dot) -> String {
+    if let trade { return trade.execID }
+    let once = String(order.dot.orderNumber) + "-" + execType
+    return switch kind {
+    case .prevented: "\(once)-\(entry.orderNumber)-\(order.detail.openLots)"
+    case .triggered, .amended: "\(once)-\(execType == "D" ? restatement : String(entry.orderNumber))"
+    case .placed, .traded, .cancelled, .expired, .rejected: once
+    }
+  }
+}
+
+extension AccountOrder {
+  private static let averageDecimals = 8
+  private static let averageFactor: UInt128 = 100_000_000
+
+  /// 0 without fills, and if the node lacks the first ones.
+  fileprivate func averagePrice(_ market: Market) -> String {
+    guard detail.filledLots > 0, detail.stamp != .zero else { return "0" }
+    let (lots, tick) = (UInt128(detail.filledLots), market.instrument.tick)
+    let (ticks, rest) = filledValue.quotientAndRemainder(dividingBy: lots)
+    if rest == 0 { return market.price(Int64(clamping: ticks)) }
+    return Increment.decimal(
+      ticks * Self.averageFactor + (rest * Self.averageFactor + lots / 2) / lots, times: UInt128(tick.mantissa),
+      decimals: Int(tick.scale) + Self.averageDecimals)
+  }
+}
+
+extension RejectCause {
+  /// Its name, and HTTP's sentence unless that speaks of HTTP's parameters.
+  var fixText: String {
+    let sentence =
+      switch self {
+      case .stale: "TransactTime (60) is too old to tell whether this repeats an order."
+      case .invalidExpiry: "ExpireTime (126) has passed."
+      case .onlyReducible: "Only the quantity of this order can change, and only downwards."
+      default: apiError.message
+      }
+    return "\(self): \(sentence)"
+  }
+}

@@ -1,0 +1,155 @@
+import FIX
+import RialtoClient
+
+/// A FIX client that has shown its key: admits its requests, keeps them in order, and reports its account's orders.
+///
+/// Belongs to the gateway's event loop.
+final class FIXClient: @unchecked Sendable {
+  static let unansweredMax = CallSession.inFlightMax
+
+  let key: AccountKey
+  let compID: String
+  let connection: FIXConnection
+  let subscriptions: FIXSubscriptions
+  private let trading: Trading
+  private let tasks: TradingTasks
+
+  private var unanswered = 0
+  /// How many unanswered requests give an order each ClOrdID.
+  private var newIDs: [ClientOrderID: Int] = [:]
+  /// A request that names one of those, and waits for its answer.
+  private var deferred: FIXMessage?
+  /// Tasks that no later request may overtake.
+  private var holds = 0
+  /// The open orders that it has placed; nil if its key may read all.
+  private var ownOrders: Set<Dot>?
+
+  init(_ key: AccountKey, compID: String, on connection: FIXConnection, _ trading: Trading, _ tasks: TradingTasks) {
+    (self.key, self.compID, self.connection, self.trading, self.tasks) = (key, compID, connection, trading, tasks)
+    subscriptions = FIXSubscriptions(of: key.account, on: connection, trading.marketData, trading.slicer)
+    ownOrders = key.scopes.allows(.read) ? nil : []
+  }
+
+  var account: AccountID { key.account }
+  var isAnswered: Bool { unanswered == 0 && takesRequests }
+  var takesRequests: Bool {
+    unanswered < Self.unansweredMax && deferred == nil && holds == 0 && !subscriptions.owesSnapshots
+  }
+
+  // MARK: Requests
+
+  /// Continues the work that had to wait.
+  func resume(_ trading: isolated Trading) {
+    if let message = deferred.take() { take(message, trading) }
+    subscriptions.resume()
+  }
+
+  func take(_ message: FIXMessage, _ trading: isolated Trading) {
+    let request = FIXRequest(message, of: self)
+    if let named = message.clientOrderID(request.namingTag), newIDs[named] != nil { return deferred = message }
+    unanswered += 1
+    if !request.newID.isNone { newIDs[request.newID, default: 0] += 1 }
+    do throws(APIError) {
+      try admit(request)
+      switch request.kind {
+      case .newOrder, .cancel, .replace, .massCancel: try trading.command(request)
+      case .orderStatus: later(request) { (trading) throws(APIError) in try await trading.tellStatus(request) }
+      case .massStatus: first(request) { (trading) throws(APIError) in try await trading.tellOpenOrders(request) }
+      case .trades: first(request) { (trading) throws(APIError) in try await trading.tellTrades(request) }
+      case .marketData:
+        first(request) { [self] (trading) throws(APIError) in
+          try await subscriptions.take(message, trading.marketData)
+          finish(request)
+        }
+      }
+    } catch {
+      refuse(request, error)
+    }
+  }
+
+  private func admit(_ request: FIXRequest) throws(APIError) {
+    let (access, operation, message) = (trading.access, request.operation, request.message)
+    try access.countRequest(of: connection.address, operation) { _ in key }
+    access.noteRequest(of: account)
+    guard key.scopes.allows(operation.permission.scopes) else { throw .lacking(operation.permission.scopes) }
+    if let tag = message.unsupportedTag { throw .rejected("Tag \(tag) is not supported in this message.") }
+    if let named = message.text(.account), named != account.description {
+      throw .value(of: .account, mustBe: "\(account), the key's account")
+    }
+    if operation.permission == .orders, message.clientOrderID(.clOrdID) == nil {
+      throw .value(of: .clOrdID, mustBe: "at most \(Limits.clientOrderIDBytesMax) bytes")
+    }
+    try access.checkMemory(for: operation)
+    request.holder = try access.begin(operation, of: account)
+  }
+
+  /// The rest of a request. It MUST see to the request's end, or throw.
+  typealias Work = @Sendable (isolated Trading) async throws(APIError) -> Void
+
+  /// Continues a request in a task, while later requests are served.
+  func later(_ request: FIXRequest, _ work: @escaping Work) {
+    tasks.run { [self] trading in
+      do throws(APIError) { try await work(trading) } catch { refuse(request, error) }
+    }
+  }
+
+  /// Continues a request in a task, for which later requests wait.
+  func first(_ request: FIXRequest, _ work: @escaping Work) {
+    holds += 1
+    later(request) { [self] (trading) throws(APIError) in
+      defer {
+        holds -= 1
+        connection.wake()
+      }
+      try await work(trading)
+    }
+  }
+
+  /// - Parameter answer: nil if it has been sent, as the reports of a command's entry have.
+  func finish(_ request: FIXRequest, _ answer: FIXBody? = nil) {
+    if let answer { connection.send(answer) }
+    unanswered -= 1
+    if let count = newIDs.removeValue(forKey: request.newID), count > 1 { newIDs[request.newID] = count - 1 }
+    trading.access.end(request.holder)
+    connection.wake()
+  }
+
+  func refuse(_ request: FIXRequest, _ error: APIError) {
+    trading.access.note(error, from: connection.address)
+    // FIX has no answer that means "unknown": a client takes any of them for a refusal.
+    if error == .timeout, request.operation.permission == .orders {
+      let id = request.message.text(.clOrdID) ?? ""
+      connection.logOut("The outcome of request \(id) is unknown. Log on again, and ask for your orders.")
+    }
+    // A refusal names the status that the last report has told.
+    if let book = trading.accounts.all[account]?.book {
+      let references = request.order.map { [.dot($0.dot)] } ?? request.references
+      request.order = references.lazy.compactMap { book[$0] }.first ?? request.order
+    }
+    finish(request, request.refusal(error, number: trading.accounts.makeClientOrderID()))
+  }
+
+  /// Reports an order from now on, even if the key may not read.
+  func adopt(_ order: AccountOrder) { if !order.detail.status.isTerminal { ownOrders?.insert(order.dot) } }
+}
+
+extension FIXClient: EntryFollower {
+  func take(_ news: EntryNews, _ markets: Markets) {
+    let request = (news.submission?.sender as? FIXRequest).flatMap { $0.client === self ? $0 : nil }
+    for event in news.entry.events where event.order.detail.rejectCause != .repeated {
+      let dot = event.order.dot
+      let isNamed = request?.order?.dot == dot
+      if ownOrders != nil {
+        if request != nil, dot == news.entry.entry { ownOrders?.insert(dot) }
+        guard isNamed || request?.kind == .massCancel || ownOrders?.contains(dot) == true else { continue }
+        if event.order.detail.status.isTerminal { ownOrders?.remove(dot) }
+      }
+      guard let market = markets[event.order.instrumentName] else { continue }
+      let cancel = isNamed && event.order.detail.cancelCause == .requested ? request?.message.text(.clOrdID) : nil
+      connection.send(FIXBody(report: event, of: news, market, cancel: cancel))
+    }
+  }
+
+  func lose() { connection.logOut("Reports were missed. Log on again, and ask for your orders.") }
+  func turnAway(because cause: String) { connection.logOut("The node is out of date (\(cause)); use another one.") }
+}

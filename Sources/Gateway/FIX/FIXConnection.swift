@@ -1,0 +1,221 @@
+import FIX
+import NIOCore
+import RialtoClient
+
+/// Runs a `FIXSession` on a socket, and keeps a slow or greedy client from delaying others.
+///
+/// Belongs to the gateway's event loop. Its callers may be in the middle of any work: `send` and `logOut` only take
+/// notes, and a later turn acts on them.
+final class FIXConnection: ChannelDuplexHandler, @unchecked Sendable {
+  typealias InboundIn = ByteBuffer
+  typealias OutboundIn = Never
+  typealias OutboundOut = ByteBuffer
+
+  /// With so many unsent bytes, a client may ask nothing more.
+  static let congestedBytes = 1024 * 1024
+  static let unsentBytesMax = WebSocket.waitingBytesMax
+  /// A turn ends when it has written this much.
+  private static let turnBytes = 64 * 1024
+  /// The loop looks at its sockets only while no task is due.
+  private static let pause = TimeAmount.microseconds(50)
+
+  let address: ClientAddress
+  private let logons: FIXLogons
+  private var context: ChannelHandlerContext?
+  private var session = FIXSession(.now)
+  private var outbox = FIXOutbox()
+  private var client: FIXClient?
+  private var timer: Scheduled<Void>?
+  private var isWritable = true
+  private var isTurnDue = false
+  private var isReadHeld = false
+  /// The session has dealt with all bytes so far.
+  private var needsInput = true
+  private var lacksTLS = false
+  /// Set once the session is to end after its last answer.
+  private var departure: Departure?
+  private var endedAt: NIODeadline?
+
+  private enum Departure { case clientLogsOut, gatewayStops }
+
+  init(_ logons: FIXLogons, _ address: ClientAddress) { (self.logons, self.address) = (logons, address) }
+
+  var hasEnded: Bool { session.phase == .ended }
+  /// Whether a message would have to wait.
+  var isBehind: Bool { !isWritable || !outbox.isEmpty || session.outputBytes >= Self.turnBytes }
+
+  // MARK: Sending
+
+  func accept(_ logon: FIXMessage) {
+    session.accept(logon, .now)
+    wake()
+  }
+
+  func send(_ body: FIXBody) {
+    if hasEnded { return }
+    if isBehind { outbox.append(body) } else { session.send(body, .now) }
+    if outbox.bytes > Self.unsentBytesMax {
+      logons.countSlowReader()
+      logOut("The client reads too slowly: over \(Self.unsentBytesMax >> 20) MiB are unsent.")
+    }
+    wake()
+  }
+
+  /// Sends a message for each row. Later messages follow the last one.
+  func send<Row>(_ rows: [Row], _ message: @escaping (Row, _ isLast: Bool) -> FIXBody) {
+    if !hasEnded { outbox.append(rows, message) }
+    wake()
+  }
+
+  /// Ends the session at once, and drops the unsent messages.
+  func logOut(_ text: String?) {
+    session.logOut(text, .now)
+    wake()
+  }
+
+  /// Asks for a turn.
+  func wake() {
+    guard let context, !exchange(&isTurnDue, with: true) else { return }
+    context.eventLoop.execute { self.takeTurn() }
+  }
+
+  // MARK: Turns
+
+  private func takeTurn() {
+    guard let context, endedAt == nil else { return }
+    isTurnDue = true
+    let now = FIXSession.Moment.now
+    while !hasEnded, isWritable, session.outputBytes < Self.turnBytes, let body = outbox.popFirst() {
+      session.send(body, now)
+    }
+    logons.trading.assumeIsolated { serve(now, $0) }
+    if let departure, client?.isAnswered != false, outbox.isEmpty {
+      session.logOut(departure == .gatewayStops ? "The gateway is stopping; connect to another one." : nil, now)
+    }
+    if hasEnded { return end(context) }
+    isTurnDue = isWritable && isBehind
+    if isTurnDue { context.eventLoop.scheduleTask(in: Self.pause) { self.takeTurn() } }
+    if isWritable, session.outputBytes > 0 { context.writeAndFlush(takeOutput(), promise: nil) }
+    if needsInput, exchange(&isReadHeld, with: false) { context.read() }
+  }
+
+  private func takeOutput() -> NIOAny { Self.wrapOutboundOut(ByteBuffer(bytes: session.takeOutput())) }
+
+  private var takesRequests: Bool {
+    departure == nil && client?.takesRequests != false && session.outputBytes < Self.turnBytes
+      && outbox.bytes < Self.congestedBytes && outbox.seriesBytes == 0
+  }
+
+  private func serve(_ now: FIXSession.Moment, _ trading: isolated Trading) {
+    if !hasEnded { client?.resume(trading) }
+    while !needsInput, session.phase != .authenticating, takesRequests {
+      switch session.step(now) {
+      case nil: needsInput = true
+      case .handled: break
+      case .logon(let logon): logOn(logon, trading)
+      case .request(let request): client?.take(request, trading)
+      case .logout: departure = .clientLogsOut
+      }
+    }
+  }
+
+  private func logOn(_ logon: FIXMessage, _ trading: isolated Trading) {
+    do throws(APIError) {
+      if lacksTLS { throw APIError(400, APIError.withoutTLS.code, "This port speaks TLS.") }
+      client = try logons.admit(logon, on: self)
+      if client == nil { session.close() }
+    } catch {
+      trading.access.note(error, from: address)
+      logOut(error.message)
+    }
+  }
+
+  /// A close with unread input would reset the connection, and the client might never see its Logout.
+  private func end(_ context: ChannelHandlerContext) {
+    release()
+    guard session.outputBytes > 0 else { return context.close(promise: nil) }
+    context.writeAndFlush(takeOutput(), promise: nil)
+    context.close(mode: .output, promise: nil)
+    context.read()
+  }
+
+  private func release() {
+    session.close()
+    (endedAt, outbox) = (.now(), FIXOutbox())
+    timer.take()?.cancel()
+    if let client = client.take() { logons.remove(client, hasLoggedOut: departure == .clientLogsOut) }
+  }
+
+  private func tick() {
+    noteUnreadInput()
+    timer = session.tick(.now).flatMap { due in
+      context?.eventLoop.scheduleTask(deadline: .uptimeNanoseconds(UInt64(due) * 1_000_000)) { self.tick() }
+    }
+    wake()
+  }
+
+  /// The client's heartbeats may be among the unread bytes. That excuses only a client that reads.
+  private func noteUnreadInput() { if isWritable, !needsInput { session.noteAlive(.now) } }
+
+  // MARK: The channel
+
+  func handlerAdded(context: ChannelHandlerContext) {
+    self.context = context
+    tick()
+  }
+
+  func handlerRemoved(context: ChannelHandlerContext) {
+    self.context = nil
+    release()
+  }
+
+  func read(context: ChannelHandlerContext) {
+    if needsInput || hasEnded { context.read() } else { isReadHeld = true }
+  }
+
+  func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+    Self.unwrapInboundIn(data).withUnsafeReadableBytes { session.receive($0) }
+    needsInput = false
+    if !isTurnDue { takeTurn() }
+  }
+
+  func channelWritabilityChanged(context: ChannelHandlerContext) {
+    isWritable = context.channel.isWritable
+    noteUnreadInput()
+    if isWritable { wake() }
+  }
+
+  func errorCaught(context: ChannelHandlerContext, error: any Error) { context.close(promise: nil) }
+
+  func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+    if let settled = event as? TLSHandler.Settled { lacksTLS = settled.binding == nil }
+    guard event as? ChannelEvent == .inputClosed else { return }
+    // Its last message may be a Logout.
+    takeTurn()
+    context.close(promise: nil)
+  }
+}
+
+extension FIXConnection: ListenerConnection {
+  var holder: ConnectionHolder { client.map { .account($0.account) } ?? .address(address) }
+  var isIdle: Bool { client == nil }
+  var waitingBytes: Int { outbox.bytes + outbox.seriesBytes + session.outputBytes }
+
+  func check(_ now: NIODeadline) {
+    if let endedAt, now - endedAt > .seconds(WebSocket.closingSeconds) { context?.close(promise: nil) }
+    if logons.trading.access.memoryShortage != nil { session.forgetReports() }
+    client?.subscriptions.check()
+  }
+
+  func stop() {
+    departure = departure ?? .gatewayStops
+    wake()
+  }
+}
+
+extension FIXSession.Moment {
+  /// Clients compare SendingTime with their own clocks, and the cluster's time may be ahead of those.
+  fileprivate static var now: Self {
+    Self(FIXTime(milliseconds: NodeClock.machineMilliseconds), uptimeMilliseconds: Uptime.milliseconds)
+  }
+}

@@ -1,0 +1,47 @@
+import FIX
+import NIOCore
+
+/// Messages that wait for a client to read. They have no numbers yet, so a Logout can take their place.
+struct FIXOutbox {
+  private enum Item {
+    case one(FIXBody)
+    /// A long answer, which is written only as fast as it is read.
+    case series(AnyIterator<FIXBody>, bytes: Int)
+  }
+
+  private var items = CircularBuffer<Item>()
+  /// Those of single messages.
+  private(set) var bytes = 0
+  /// The memory that the rows of long answers take.
+  private(set) var seriesBytes = 0
+
+  var isEmpty: Bool { items.isEmpty }
+
+  mutating func append(_ body: FIXBody) {
+    items.append(.one(body))
+    bytes += body.bytes.count
+  }
+
+  mutating func append<Row>(_ rows: [Row], _ message: @escaping (Row, _ isLast: Bool) -> FIXBody) {
+    let bodies = rows.indices.lazy.map { message(rows[$0], $0 == rows.count - 1) }
+    let size = rows.count * MemoryLayout<Row>.stride
+    items.append(.series(AnyIterator(bodies.makeIterator()), bytes: size))
+    seriesBytes += size
+  }
+
+  mutating func popFirst() -> FIXBody? {
+    while let item = items.first {
+      switch item {
+      case .one(let body):
+        items.removeFirst()
+        bytes -= body.bytes.count
+        return body
+      case .series(let bodies, let size):
+        if let body = bodies.next() { return body }
+        items.removeFirst()
+        seriesBytes -= size
+      }
+    }
+    return nil
+  }
+}

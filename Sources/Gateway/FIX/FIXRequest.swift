@@ -1,0 +1,63 @@
+import FIX
+import RialtoClient
+
+/// A request of a FIX client, until it is answered. Belongs to the gateway's event loop.
+final class FIXRequest: @unchecked Sendable {
+  enum Kind { case newOrder, cancel, replace, massCancel, orderStatus, massStatus, trades, marketData }
+
+  let message: FIXMessage
+  let kind: Kind
+  let client: FIXClient
+  /// The ClOrdID that it gives to an order; else none.
+  let newID: ClientOrderID
+  /// Its place among the gateway's unanswered calls.
+  var holder: CommandHolder?
+  /// The order that it names, as it was last seen.
+  var order: AccountOrder?
+
+  /// - Precondition: the session has passed it on as a request.
+  init(_ message: FIXMessage, of client: FIXClient) {
+    (self.message, self.client) = (message, client)
+    kind =
+      switch message.type {
+      case .newOrder: .newOrder
+      case .cancel: .cancel
+      case .replace: .replace
+      case .massCancel: .massCancel
+      case .orderStatus: .orderStatus
+      case .massStatus: .massStatus
+      case .tradeRequest: .trades
+      case .marketDataRequest: .marketData
+      default: preconditionFailure("a message type with a layout is not served")
+      }
+    newID = kind == .newOrder || kind == .replace ? message.clientOrderID(.clOrdID) ?? .none : .none
+  }
+
+  /// The operation of HTTP whose permission and limits it has.
+  var operation: Operation {
+    switch kind {
+    case .newOrder: .placeOrder
+    case .cancel: .cancelOrder
+    case .replace: .amendOrder
+    case .massCancel: .cancelOpenOrders
+    case .orderStatus: .order
+    case .massStatus: .openOrders
+    case .trades: .accountTrades
+    case .marketData: .depth
+    }
+  }
+
+  /// The tag with the ClOrdID of the order that it names.
+  var namingTag: FIXTag { kind == .orderStatus ? .clOrdID : .origClOrdID }
+
+  /// The orders that it may name. Some initiators fill OrderID with a placeholder until they know it.
+  var references: [OrderReference] {
+    let dot = message.text(.orderID).flatMap { UInt64($0) }.flatMap { Dot(orderNumber: $0) }
+    return OrderNaming(dot, name: message.text(namingTag)).references
+  }
+}
+
+extension FIXMessage {
+  /// Nil if it is missing or too long.
+  func clientOrderID(_ tag: FIXTag) -> ClientOrderID? { self[tag]?.withUnsafeBytes { ClientOrderID(bytes: $0) } }
+}

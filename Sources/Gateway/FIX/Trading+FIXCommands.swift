@@ -1,0 +1,158 @@
+import FIX
+import RialtoClient
+
+/// Orders, cancels and replaces over FIX. A command that takes effect is answered by the reports of its entry.
+extension Trading {
+  private static let finalWithinMilliseconds = Parameters.finalWithinMillisecondsMax
+
+  /// Needs no task if the instrument and the account's session are at hand.
+  func command(_ request: FIXRequest) throws(APIError) {
+    if request.kind == .massCancel { try request.message.checkScope(.massCancelRequestType) }
+    let (account, name) = (request.client.account, request.message.symbol)
+    let market = name.flatMap(catalog.liveMarket)
+    if market != nil || name == nil, let session = readySession(account) {
+      return try command(request, market, session)
+    }
+    request.client.first(request) { (trading) throws(APIError) in
+      let market = try await trading.market(request)
+      try trading.command(request, market, try await trading.session(account))
+    }
+  }
+
+  /// Nil if the request names none.
+  func market(_ request: FIXRequest) async throws(APIError) -> Market? {
+    if let name = request.message.symbol { try await marketData.market(name) } else { nil }
+  }
+
+  private func command(_ request: FIXRequest, _ market: Market?, _ session: AccountSession) throws(APIError) {
+    if request.kind == .massCancel { return try cancelAll(request, market, session) }
+    guard let market else { throw .symbol }
+    guard request.kind == .newOrder else { return try change(request, market, session) }
+    let order = OrderRequest(
+      try request.message.order(request.newID, in: market, of: session.account, nowMilliseconds: catalog.milliseconds),
+      finalWithinMilliseconds: Self.finalWithinMilliseconds)
+    guard checksCredit(in: market) else { return try place(order, request, market, session) }
+    request.client.first(request) { (trading) throws(APIError) in
+      try trading.place(order, request, market, try await trading.session(for: order, market))
+    }
+  }
+
+  /// - Parameter conclude: gets the final entry, after its reports were sent. It must not call the session.
+  private func send(
+    _ command: EngineCommand, _ request: FIXRequest, _ market: Market?, _ session: AccountSession,
+    hold: Hold = (0, 0), conclude: @escaping (AccountEntry) -> Void
+  ) throws(APIError) {
+    // While the request waited, its key may have been removed, or the lost session's orders cancelled.
+    guard !request.client.connection.hasEnded else { throw .closing }
+    let submission = Submission(
+      command, market?.instrument.symbol ?? .any,
+      name: request.kind == .newOrder ? nil : request.message.text(.clOrdID),
+      withinMilliseconds: Self.finalWithinMilliseconds
+    ) { completion in
+      do throws(APIError) { conclude(try completion.finalEntry().0) } catch { request.client.refuse(request, error) }
+    }
+    (submission.sender, submission.hold) = (request, hold)
+    session.send(submission)
+    session.sendEarlyIfMany()
+  }
+
+  // MARK: NewOrderSingle
+
+  private func place(
+    _ order: OrderRequest, _ request: FIXRequest, _ market: Market, _ session: AccountSession
+  ) throws(APIError) {
+    let client = request.client
+    guard let placement = try admit(order, market, session) else {
+      return client.later(request) { (trading) throws(APIError) in
+        try await trading.answerRepeat(request, of: try await trading.first(repeatedByUnpaid: order, market, session).0)
+      }
+    }
+    try send(.order(placement.order), request, market, session, hold: placement.hold) { entry in
+      guard let state = entry.state(of: entry.entry) else { return client.refuse(request, .timeout) }
+      guard state.detail.rejectCause == .repeated else { return client.finish(request) }
+      client.later(request) { (trading) throws(APIError) in
+        try await trading.answerRepeat(request, of: try await trading.original(repeatedBy: state, client.account).0)
+      }
+    }
+  }
+
+  private func answerRepeat(_ request: FIXRequest, of first: AccountOrder) async throws(APIError) {
+    // The request has taken effect, so no error may say that nothing has happened.
+    guard let market = try? await marketData.market(first.instrumentName), let order = try? await reported(first) else {
+      throw .timeout
+    }
+    if request.kind == .newOrder { request.client.adopt(order) }
+    request.client.finish(request, FIXBody(status: order, market))
+  }
+
+  // MARK: OrderCancelRequest and OrderCancelReplaceRequest
+
+  private func change(_ request: FIXRequest, _ market: Market, _ session: AccountSession) throws(APIError) {
+    let references = request.references
+    if let open = references.lazy.compactMap({ session.book[$0] }).first {
+      return try change(open, request, market, session)
+    }
+    request.client.later(request) { (trading) throws(APIError) in
+      var found = try await trading.find(references, of: session.account)
+      // A repeated replace may name an id that the book has forgotten.
+      if found == nil, request.kind == .replace {
+        found = try await trading.find([.client(request.newID)], of: session.account)
+      }
+      guard let found else { throw .unknownToCancel }
+      try trading.change(found, request, market, try await trading.session(session.account))
+    }
+  }
+
+  private func change(
+    _ order: AccountOrder, _ request: FIXRequest, _ market: Market, _ session: AccountSession
+  ) throws(APIError) {
+    let (message, client, own) = (request.message, request.client, catalog.markets.namesake(of: market, with: order))
+    request.order = order
+    guard order.isIn(own) else { throw .value(of: .symbol, mustBe: "that of the order") }
+    guard try message.side() == order.detail.side else { throw .value(of: .side, mustBe: "that of the order") }
+    if let id = message.clientOrderID(.origClOrdID), let named = session.book[.client(id)], named.dot != order.dot {
+      throw .rejected("OrderID (37) and OrigClOrdID (41) name different orders.")
+    }
+    let command: EngineCommand
+    if request.kind == .replace {
+      // Even if the order has ended, only the book knows whether this is a repeat.
+      try checkName(request.newID, in: session)
+      command = .amend(try message.amend(order, in: own, renamingTo: request.newID))
+    } else {
+      guard !order.detail.status.isTerminal else { throw .unknownToCancel }
+      command = .cancel(Cancel(of: order))
+    }
+    try send(command, request, own, session) { entry in
+      let cause = entry.rejectCause
+      if cause == nil, entry.state(of: order.dot) != nil { return client.finish(request) }
+      client.later(request) { (trading) throws(APIError) in
+        if cause == .repeated { return try await trading.answerRepeat(request, of: order) }
+        request.order = (try? await trading.reported(order)) ?? order
+        guard let cause, cause.apiError != .unknownToCancel else { throw .unknownToCancel }
+        throw cause == .duplicateID ? .duplicate : .rejected(cause.fixText)
+      }
+    }
+  }
+
+  // MARK: OrderMassCancelRequest
+
+  private func cancelAll(_ request: FIXRequest, _ market: Market?, _ session: AccountSession) throws(APIError) {
+    let all = CancelAll(account: session.account, instrument: market?.dot ?? .none)
+    try send(.cancelAll(all), request, market, session) { entry in
+      if let cause = entry.rejectCause { return request.client.refuse(request, cause.apiError) }
+      let report = FIXBody(.massCancelReport) { report in
+        report.echo(.clOrdID, .massCancelRequestType, .symbol, of: request.message)
+        report.add(.orderID, entry.entry.orderNumber)
+        report.add(.massCancelResponse, request.message.text(.massCancelRequestType))
+        report.add(.totalAffectedOrders, entry.events.count { $0.order.detail.cancelCause == .cancelAll })
+        report.add(.transactTime, FIXTime(entry.stamp))
+      }
+      request.client.finish(request, report)
+    }
+  }
+}
+
+extension Symbol {
+  /// Only the submission of an order or a list reads its symbol.
+  fileprivate static let any = Symbol("ANY")!
+}

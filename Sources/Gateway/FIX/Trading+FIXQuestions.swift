@@ -1,0 +1,120 @@
+import FIX
+import RialtoClient
+
+/// The questions with which a FIX client recovers after a reconnect.
+extension Trading {
+  private static let tradesMax = 100_000
+  /// A second look finds an order that has ended during the first.
+  private static let looksMax = 3
+
+  func tellStatus(_ request: FIXRequest) async throws(APIError) {
+    let account = request.client.account
+    try await requireMajority(for: account)
+    var report: FIXBody
+    if let order = try await awaitOrder(request.references, of: account) {
+      let market = try await marketData.market(order.instrumentName)
+      report = FIXBody(status: try await reported(order), market)
+    } else {
+      report = FIXBody(reportWithoutOrder: request.message, execType: "I", id: "0")
+      report.add(.ordRejReason, 5)
+      report.add(.text, APIError.unknownOrder.message)
+    }
+    report.echo(.ordStatusReqID, of: request.message)
+    request.client.finish(request, report)
+  }
+
+  /// An order as the account's reports have left it, so that its status is neither behind them nor ahead.
+  /// The caller must send it before it suspends.
+  func reported(_ found: AccountOrder) async throws(APIError) -> AccountOrder {
+    var order = found
+    let account = found.detail.account
+    for _ in 0..<Self.looksMax {
+      // The node sends the account's waiting entries before the pong.
+      try await ask(account) { (client) throws(ClientError) in try await client.ping() }
+      let session = try await session(account)
+      if let open = session.book[.dot(order.dot)] { return open }
+      if order.detail.isFinal, order.detail.status.isTerminal { return order }
+      order = try await awaitOrder([.dot(order.dot)], of: account) ?? order
+    }
+    throw .notReady("The order is not final yet; ask again.")
+  }
+
+  func tellOpenOrders(_ request: FIXRequest) async throws(APIError) {
+    let (message, client) = (request.message, request.client)
+    try message.checkScope(.massStatusReqType)
+    let (only, side) = (try await market(request), message.has(.side) ? try message.side() : nil)
+    try await requireMajority(for: client.account)
+    try await marketData.synchronize(withInstruments: true)
+    let session = try await session(client.account)
+    func numbered(_ report: consuming FIXBody, of count: Int, isLast: Bool) -> FIXBody {
+      report.echo(.massStatusReqID, of: message)
+      report.add(.totNumReports, count)
+      if isLast { report.add(.lastRptRequested, true) }
+      return report
+    }
+    // The orders and their place among the reports are taken in one step.
+    let isTaken = slicer.run(for: client.account) { [catalog] in
+      let markets = catalog.markets
+      let orders = session.book.orders.values.filter {
+        only.map($0.isIn) ?? true && side ?? $0.detail.side == $0.detail.side
+      }
+      // An order whose instrument is not known yet has not been reported either.
+      let known = orders.filter { markets[$0.instrumentName] != nil }.oldestFirst
+      client.connection.send(known) { order, isLast in
+        numbered(FIXBody(status: order, markets[order.instrumentName]!), of: known.count, isLast: isLast)
+      }
+      let none = numbered(FIXBody(reportWithoutOrder: message, execType: "I", id: "0"), of: 0, isLast: true)
+      client.finish(request, known.isEmpty ? none : nil)
+      return true
+    }
+    if !isTaken { throw .crowded }
+  }
+
+  func tellTrades(_ request: FIXRequest) async throws(APIError) {
+    let (message, client) = (request.message, request.client)
+    let (period, only) = (try message.tradePeriod(), try await market(request))
+    try await requireMajority(for: client.account)
+    try await marketData.synchronize(withInstruments: true)
+    let markets = only.map { [$0] + catalog.markets.namesakes(of: $0) } ?? catalog.markets.includingDelisted
+    var rows: [(market: Int, trade: AccountTrade)] = []
+    for (place, market) in markets.enumerated() {
+      var window = period
+      while !client.connection.hasEnded {
+        let page = try await trades(of: client.account, in: market, order: .none, window)
+        rows += page.map { (place, $0) }
+        guard rows.count <= Self.tradesMax else {
+          throw .rejected("There are more than \(Self.tradesMax) fills; ask for a shorter time.")
+        }
+        // A node never parts the two sides of a self-trade, so a full page may be one row short.
+        guard page.count >= window.count - 1, let last = page.last else { break }
+        window.first = last.number + 1
+      }
+    }
+    try await requireCurrent()
+    rows.sort { $0.trade.number < $1.trade.number }
+    var ack = FIXBody(acknowledging: message, result: 0)
+    ack.add(.totNumTradeReports, rows.count)
+    client.finish(request, ack)
+    client.connection.send(rows) { [count = rows.count] row, isLast in
+      FIXBody(row.trade, markets[row.market], for: message, count: count, isLast: isLast)
+    }
+  }
+}
+
+extension FIXMessage {
+  /// The first page that a TradeCaptureReportRequest asks for.
+  fileprivate func tradePeriod() throws(APIError) -> HistoryWindow {
+    guard integer(.tradeRequestType) ?? 0 <= 1 else { throw .value(of: .tradeRequestType, mustBe: "0 or 1") }
+    guard integer(.subscriptionRequestType) ?? 0 == 0 else {
+      throw .value(of: .subscriptionRequestType, mustBe: "0; new fills come as ExecutionReports")
+    }
+    let times = all(.transactTime).compactMap { FIXTime($0)?.milliseconds }
+    let days = all(.tradeDate).compactMap { FIXTime(date: $0)?.milliseconds }
+    guard max(times.count, days.count) <= 2, times.isEmpty || times.count >= days.count else {
+      throw .value(of: .noDates, mustBe: "a start and perhaps an end, both with TransactTime (60) or both without")
+    }
+    let end = times.dropFirst().first ?? days.dropFirst().first.map { $0 + FIXTime.dayMilliseconds - 1 }
+    return HistoryWindow(
+      since: max(times.first ?? days.first ?? 0, 1), until: end ?? .max, count: HistoryWindow.countMax)
+  }
+}
