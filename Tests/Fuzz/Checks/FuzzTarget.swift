@@ -93,6 +93,7 @@ struct FuzzTarget: Sendable {
       check: AccessChecks.any),
     FuzzTarget(
       "keys", input: "which u8 (message between members, request, outcome), its bytes", check: KeyChecks.message),
+    FuzzTarget("fix", input: "lines: a type and fields, or ! and raw bytes", check: FIXChecks.session),
   ]
 }
 

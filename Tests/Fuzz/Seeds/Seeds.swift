@@ -59,6 +59,7 @@ struct Seeds {
     // A batch of one byte, the end of a log, and a record.
     case "journal": [[1, 0, 1, 1, 0] + [UInt8](repeating: 3, count: 112) + [1, 9, 1, 2, 5, 1, 1, 97, 1, 98, 0]]
     case "vector": [[0, 0], [1, 7, 0], [3, 1, 0, 0x80, 1, 2, 5, 6]]
+    case "fix": FIXChecks.seeds
     case "frame": frameStreams
     case "hello": handshakeMessages
     case "handshake": handshakes
