@@ -170,7 +170,7 @@ extension MatchingEngine {
     if terms.expiry != 0 { seen.expiring += 1 }
     try ensure((terms.expiry != 0) == (order.flags.timeInForce == .goodTillDate), "an order's expiry is not its own")
     try ensure((terms.expiryPlace != 0) == (terms.expiry != 0), "an order's expiry is not awaited")
-    seen.refer(to: terms.listRecord)
+    seen.refer(to: terms.secondRecord)
     var group = terms.group
     while group != noSlot, seen.groups.insert(group).inserted { group = extremes[group].parent }
     if order.isWaiting {

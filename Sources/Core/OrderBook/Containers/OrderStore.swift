@@ -92,7 +92,7 @@ struct OrderTerms {
   /// While it tracks: its group in `Extremes`.
   var group: UInt32 = noSlot
   /// The record of its list's client id, or none.
-  var listRecord: UInt32 = noSlot
+  var secondRecord: UInt32 = noSlot
   var protection = Protection()
   /// It is a leg that locks nothing, because the lock of its other leg covers it.
   var sharesLock = false
@@ -111,7 +111,7 @@ struct OrderTerms {
 extension OrderTerms {
   init(_ incoming: borrowing Incoming) {
     self.init(
-      displayLots: incoming.displayLots, expiry: incoming.expiry, listRecord: incoming.listRecord,
+      displayLots: incoming.displayLots, expiry: incoming.expiry, secondRecord: incoming.secondRecord,
       protection: incoming.protection)
   }
 }

@@ -70,8 +70,8 @@ struct BookHasher: ~Copyable {
     block.put(terms.protection.word)
     if flags.bits & OrderFlags.waits != 0 { block.put(terms.stopPriceTicks) }
     guard terms.protection.role != nil else { return }
-    block.put(terms.listRecord == noSlot ? ClientOrderID.none : ids[terms.listRecord].id)
-    if terms.listRecord != noSlot { block.put(ids[terms.listRecord].fingerprint) }
+    block.put(terms.secondRecord == noSlot ? ClientOrderID.none : ids[terms.secondRecord].id)
+    if terms.secondRecord != noSlot { block.put(ids[terms.secondRecord].fingerprint) }
   }
 
   /// The top node of each queue's kept trie, or zero.

@@ -249,7 +249,7 @@ extension MatchingEngine {
     let tracks =
       orders[slot].isWaiting && orders[slot].level / LevelPages.width < stops.pages.end
       && queue(ofWaiting: slot).isTrailing
-    return terms.pointee.listRecord < ids.recordsEnd
+    return terms.pointee.secondRecord < ids.recordsEnd
       && (tracks ? extremes.isReadable(terms.pointee.group) : terms.pointee.group == noSlot)
   }
 

@@ -103,7 +103,7 @@ extension MatchingEngine {
   /// Whether a record is the client id of a list that has an open order.
   @inline(never) func namesOpenList(_ record: UInt32) -> Bool {
     let slot = firstOrder(ofList: ids[record].dot)
-    return slot != noSlot && orders.terms[orders[slot].terms].listRecord == record
+    return slot != noSlot && orders.terms[orders[slot].terms].secondRecord == record
   }
 }
 

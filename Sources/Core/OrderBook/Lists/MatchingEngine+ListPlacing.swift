@@ -11,7 +11,7 @@ struct ListMember {
 
   func incoming(in book: UInt32) -> Incoming {
     var incoming = Incoming(order, dot, book: book, record: record)
-    (incoming.balance, incoming.listRecord) = (balance, listRecord)
+    (incoming.balance, incoming.secondRecord) = (balance, listRecord)
     return incoming
   }
 }
@@ -65,7 +65,7 @@ extension MatchingEngine {
       members.append(
         ListMember(
           order: Order(held), dot: held.dot, record: orders[slot].clientRecord,
-          listRecord: orders.terms[orders[slot].terms].listRecord))
+          listRecord: orders.terms[orders[slot].terms].secondRecord))
       remove(slot)
     }
     if let cause = admit(&members[...], to: book) {

@@ -126,7 +126,7 @@ extension MatchingEngine {
     let isWorking = role.kind != .oco && slots[0] != noSlot
     for (other, otherRole) in zip(slots, role.kind.roles) where isWorking || other != noSlot {
       guard other != noSlot, protection(of: other).role == otherRole, orders[other].account == order.account,
-        book(of: other) == book(of: slot), orders.terms[orders[other].terms].listRecord == terms.listRecord,
+        book(of: other) == book(of: slot), orders.terms[orders[other].terms].secondRecord == terms.secondRecord,
         isHeld(other) == (isWorking && otherRole.isHeldAtFirst)
       else { return false }
     }

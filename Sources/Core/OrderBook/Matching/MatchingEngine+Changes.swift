@@ -38,7 +38,7 @@ extension MatchingEngine {
   @inline(never) private mutating func setTerms(_ slot: UInt32, of incoming: borrowing Incoming) {
     var terms = OrderTerms(incoming)
     terms.visibleLots = min(incoming.displayLots, incoming.openLots)
-    if terms.listRecord != noSlot { ids.retain(terms.listRecord) }
+    if terms.secondRecord != noSlot { ids.retain(terms.secondRecord) }
     orders[slot].terms = orders.terms.insert(terms)
     enterTerms(slot)
   }
@@ -171,7 +171,7 @@ extension MatchingEngine {
     if record != noSlot { ids.forget(record) }
     guard orders[slot].terms != noSlot else { return }
     let terms = orders.terms.address(orders[slot].terms)
-    if terms.pointee.listRecord != noSlot { ids.forget(terms.pointee.listRecord) }
+    if terms.pointee.secondRecord != noSlot { ids.forget(terms.pointee.secondRecord) }
     extremes.release(terms.pointee.group)
     orders.releaseTerms(of: slot)
   }

@@ -295,7 +295,7 @@ struct Incoming: ~Copyable {
   /// The balance that it pays from, or none.
   var balance: UInt32 = noSlot
   /// The record of its list's client id, or none.
-  var listRecord: UInt32 = noSlot
+  var secondRecord: UInt32 = noSlot
   var protection = Protection()
   /// It was ended during its match, and not by a fill.
   var isCancelled = false

@@ -234,7 +234,7 @@ extension MatchingEngine {
     guard !terms.protection.isNone else { return found }
     (found.protection, found.isHeld, found.isTracking) = (terms.protection, isHeld(slot), terms.group != noSlot)
     if found.isTracking { found.extremeTicks = extreme(of: slot) }
-    if terms.listRecord != noSlot { found.listClientID = ids[terms.listRecord].id }
+    if terms.secondRecord != noSlot { found.listClientID = ids[terms.secondRecord].id }
     return found
   }
 }

@@ -61,7 +61,7 @@ extension MatchingEngine {
     let incoming = Incoming(
       dot: dot, account: account, openLots: open, filledLots: filled, limitTicks: ticks, book: book,
       clientRecord: record, flags: flags, displayLots: terms.displayLots, expiry: terms.expiry, balance: balance,
-      listRecord: terms.listRecord, protection: terms.protection)
+      secondRecord: terms.secondRecord, protection: terms.protection)
     if queue.waits { wait(incoming, terms.trigger, in: queue, at: ticks) } else { rest(incoming) }
     let slot = index.slot(of: dot)
     if terms.visibleLots > 0 { show(slot, terms.visibleLots) }
@@ -130,8 +130,8 @@ extension MatchingEngine {
     terms.sharesLock = bits & 1 != 0
     guard bits & 2 != 0 else { return }
     let fingerprint: UInt64 = try reader.readFixed("fingerprint")
-    terms.listRecord = try readName(of: terms.protection.list(of: dot), account, fingerprint, isShared: true, &reader)
-    guard !ids[terms.listRecord].id.holdsDot else { throw .invalid(field: "name") }
+    terms.secondRecord = try readName(of: terms.protection.list(of: dot), account, fingerprint, isShared: true, &reader)
+    guard !ids[terms.secondRecord].id.holdsDot else { throw .invalid(field: "name") }
   }
 
   /// The balance in which an order locks its money again, or none.

@@ -150,8 +150,8 @@ extension MatchingEngine {
     }
     if terms.group != noSlot { out.writeVarint(UInt64(bitPattern: extremes.ticks(of: terms.group))) }
     guard terms.protection.role != nil else { return }
-    out.write(UInt8(terms.sharesLock ? 1 : 0) | (terms.listRecord != noSlot ? 2 : 0))
-    if terms.listRecord != noSlot { writeNames(of: terms.listRecord, windowStart, &out) }
+    out.write(UInt8(terms.sharesLock ? 1 : 0) | (terms.secondRecord != noSlot ? 2 : 0))
+    if terms.secondRecord != noSlot { writeNames(of: terms.secondRecord, windowStart, &out) }
   }
 
   private func writeNames(of first: UInt32, _ windowStart: UInt64, _ out: inout ByteWriter) {

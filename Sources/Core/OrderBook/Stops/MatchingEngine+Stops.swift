@@ -65,7 +65,7 @@ extension MatchingEngine {
       level: level, clientRecord: incoming.clientRecord, terms: orders.terms.insert(terms), balance: incoming.balance)
     if incoming.balance != noSlot { lock(orders.address(slot), lots: incoming.openLots) }
     if incoming.clientRecord != noSlot { ids.retain(incoming.clientRecord) }
-    if incoming.listRecord != noSlot { ids.retain(incoming.listRecord) }
+    if incoming.secondRecord != noSlot { ids.retain(incoming.secondRecord) }
     stops.append(slot, orders.address(slot), queue.ladderSide, orders, row: row, ticks: ticks)
     index.set(incoming.dot, to: slot)
     count(stop: slot, 1)
@@ -148,7 +148,7 @@ extension MatchingEngine {
       dot: order.dot, account: order.account, openLots: order.openLots, filledLots: order.filledLots,
       limitTicks: limit != 0 ? limit : order.side == .buy ? Incoming.anyAsk : Incoming.anyBid, book: book(of: slot),
       clientRecord: order.clientRecord, flags: OrderFlags(bits: order.flags.bits & ~OrderFlags.waits),
-      displayLots: terms.displayLots, expiry: terms.expiry, balance: order.balance, listRecord: terms.listRecord,
+      displayLots: terms.displayLots, expiry: terms.expiry, balance: order.balance, secondRecord: terms.secondRecord,
       protection: terms.protection)
   }
 }
