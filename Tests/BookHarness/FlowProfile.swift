@@ -46,6 +46,8 @@ struct FlowProfile: Sendable, CustomTestStringConvertible {
   var idLimits: UInt64 = 0
   /// Lists, on top of the commands above. With any, most stops are take-profits or trail.
   var lists: UInt64 = 0
+  /// Amends that give a new client order id.
+  var renames: UInt64 = 0
 
   /// Rules 4 are adopted in most seeds, as they are in flows with money.
   var withShares = false
@@ -174,4 +176,13 @@ struct FlowProfile: Sendable, CustomTestStringConvertible {
     withControls: true)
 
   static let protective = [lists, trails, listNames, fundedLists, controlledLists]
+
+  /// Orders that change their ids, among void orders, while few ids are remembered.
+  static let renames = FlowProfile(
+    name: "renames", withAges: true, orders: 40, cancels: 14, amends: 44, pauses: 20, resubmitted: 200, idLimits: 25,
+    renames: 700, withShares: true)
+  /// The same with money, lists and trailing stops.
+  static let fundedRenames = FlowProfile(
+    name: "funded renames", prices: 12, money: MoneyProfile(), orders: 50, cancels: 8, amends: 40, stops: 14,
+    stopLimits: 14, pauses: 30, lists: 60, renames: 700)
 }

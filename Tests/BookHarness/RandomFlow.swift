@@ -30,6 +30,8 @@ struct RandomFlow {
   /// The newest orders, and the newest that show less than they have or wait.
   private var placed: [(dot: Dot, order: Order)] = []
   private var special: [(dot: Dot, order: Order)] = []
+  /// The newest amends with a new id.
+  private var renamings: [Amend] = []
 
   init(seed: UInt64, _ profile: FlowProfile = .mixed) {
     generator = SeededGenerator(seed: seed)
@@ -102,7 +104,7 @@ struct RandomFlow {
       return .order(order)
     }
     if takes(profile.cancels) { return .cancel(cancel()) }
-    if takes(profile.amends) { return .amend(amend()) }
+    if takes(profile.amends) { return .amend(profile.renames > 0 && happens(profile.renames) ? renaming() : amend()) }
     if takes(profile.cancelAlls) {
       var all = CancelAll(account: account(), instrument: generator.chance(1, of: 2) ? .none : instrument())
       if profile.withAges { all.firstStamp = Stamp(stamp.value - min(stamp.value, age())) }
@@ -324,6 +326,19 @@ struct RandomFlow {
         Dot(origin: OriginIndex(UInt32(origin)), sequence: sequences[origin] + 1 + generator.below(6)))
     }
     return .dot(placed[generator.pick(0...placed.count - 1)].dot)
+  }
+
+  /// Now and then an earlier one again, or the next one of its order.
+  private mutating func renaming() -> Amend {
+    var amend = amend()
+    if !renamings.isEmpty, generator.chance(1, of: 2) {
+      let earlier = renamings[generator.pick(0...renamings.count - 1)]
+      if generator.chance(1, of: 3) { return earlier }
+      (amend.account, amend.target) = (earlier.account, .client(earlier.newClientOrderID))
+    }
+    amend.newClientOrderID = id()
+    renamings = renamings.suffix(7) + [amend]
+    return amend
   }
 
   private mutating func amend() -> Amend {

@@ -26,9 +26,21 @@ struct ProtectionPrefixTests {
     #expect(HashChain.link(previous: between, bytes: rest, sha) == HashChain.link(previous: .zero, bytes: whole, sha))
   }
 
+  @Test func aNewIDOfAnAmendIsInThePrefixOnly() throws {
+    var amend = Amend(account: AccountID(0), target: .dot(Self.bid.instrument), priceTicks: nil, quantityLots: nil)
+    let plain = bytes([.amend(amend)])
+    amend.newClientOrderID = ClientOrderID("A")!
+    let whole = [ProtectionPrefix.mark, 4, 0, 0, 0, 0, 16, 1, 65] + plain
+    #expect(bytes([.amend(amend)]) == whole)
+    #expect(try decode(whole).get().entries.map(\.payload) == [.command(.amend(amend))])
+    #expect(refusal([ProtectionPrefix.mark, 3, 0, 0, 0, 0, 16, 0] + plain) == .invalid(field: "protection"))
+    #expect(refusal([1, 0, 1, 1, 9, 0x48, 1, 65, 0x44, 0, 2, 0]) == .invalid(field: "protection"))
+  }
+
   /// The batch has an order and a tick.
   @Test(
-    arguments: [[1, 1], [2, 1], [0, 1, 0, 1], [0, 0, 7, 1, 0, 0, 0, 0], [1, 0, 7, 1, 0, 5, 0, 0]] as [[UInt8]])
+    arguments: [[1, 1], [2, 1], [0, 16, 1, 65], [0, 1, 0, 1], [0, 0, 7, 1, 0, 0, 0, 0], [1, 0, 7, 1, 0, 5, 0, 0]]
+      as [[UInt8]])
   func aRecordThatFitsNoEntryIsRefused(records: [UInt8]) {
     func batch(_ records: [UInt8]) -> [UInt8] {
       [ProtectionPrefix.mark, UInt8(records.count), 0, 0, 0] + records + bytes([.order(Self.bid), .tick])

@@ -95,11 +95,13 @@ struct RandomPayloads {
   }
 
   mutating func amend() -> Amend {
-    Amend(
+    var amend = Amend(
       account: account(), target: target(), targetStamp: stamp(),
       priceTicks: generator.chance(1, of: 2) ? nil : signed(),
       quantityLots: generator.chance(1, of: 2) ? nil : signed(),
       quantityMeaning: generator.chance(1, of: 2) ? .total : .open, forfeitsPriority: generator.chance(1, of: 2))
+    amend.newClientOrderID = anyClientOrderID()
+    return amend
   }
 
   mutating func symbol() -> Symbol {

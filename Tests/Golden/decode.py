@@ -286,7 +286,10 @@ def read_records(prefix: bytes) -> dict[int, str]:
     while prefix and (reader.left() or not records):
         place = reader.varint("protection", max(records, default=-1) + 1, BATCH_ENTRIES_MAX - 1)
         word = reader.varint("protection", high=(1 << 24) - 1)
-        records[place] = protection_text(word) if word else read_list(reader)
+        if word == 16 and reader.left() and (name := read_name(reader, "client order id")) != b"":
+            records[place] = f" new-id={id_text(name)}"
+        else:
+            records[place] = protection_text(word) if word else read_list(reader)
     return records
 
 
@@ -294,6 +297,10 @@ def read_entry(reader: Reader, state: State, record: str) -> str:
     """The payload that comes next, completed by its record."""
     state.protection = record
     text: str = read_payload(reader, state)
+    if record.startswith(" new-id="):
+        if not text.startswith("amend "):
+            raise Refused("invalid", "protection")
+        return text + record
     is_list = record.startswith("list ")
     if record and not (text == "tick" if is_list else text.startswith("order ")):
         raise Refused("invalid", "protection")

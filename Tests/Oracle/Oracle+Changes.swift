@@ -116,6 +116,7 @@ extension Oracle {
   }
 
   mutating func apply(_ amend: Amend, _ dot: Dot, _ key: OrderKey) {
+    if rejectsTakenID(of: amend, dot) { return }
     let found = find(amend.target, amend.account, dot) { $0.reject(dot, .unknownOrder, $1) }
     guard let place = found else { return }
     var order = self[place]
@@ -139,10 +140,12 @@ extension Oracle {
     if !keepsPlace && (!order.list.isNone || order.protection.isTrailing && place.isWaiting) {
       return reject(dot, .onlyReducible, order.dot)
     }
+    if amend.renames && !order.list.isNone { return reject(dot, .onlyReducible, order.dot) }
     if Self.showsTooLittle(open, order.displayLots) { return reject(dot, .invalidDisplay, order.dot) }
     let openBefore = order.openLots
     order.priceTicks = price
     order.openLots = open
+    if amend.renames { order.clientOrderID = amend.newClientOrderID }
     if !keepsPlace, let reason = refusal(of: order, replacing: self[place], place.book) {
       return reject(dot, reason, order.dot)
     }
@@ -163,6 +166,7 @@ extension Oracle {
       order.visibleLots = min(order.visibleLots, open)
       if keepsPlace, let place = self.place(of: order.dot) { self[place] = order }
     }
+    if amend.renames, takeID(of: amend, for: order.dot) { return cancel([order], .tombstone) }
     if keepsPlace { return }
     remove(place)
     guard place.isWaiting else { return enter(order, place.book, depth: 0) }

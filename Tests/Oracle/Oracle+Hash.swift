@@ -152,6 +152,8 @@ extension Oracle {
     if !names.isEmpty { flags += 2048 }
     if !others.isEmpty { flags += 4096 }
     if !order.protection.isNone { flags += 8192 }
+    let newID = newID(of: order.dot)
+    if newID != nil { flags += 16_384 }
     node.put(order.dot)
     node.writer.writeFixed(order.account.value)
     node.writer.writeFixed(order.openLots)
@@ -177,9 +179,9 @@ extension Oracle {
         node.writer.writeFixed(Self.fingerprint(name.content))
       }
     }
-    if let first = names.first {
-      node.put(first.name)
-      node.writer.writeFixed(Self.fingerprint(first.content))
+    for case let taken? in [newID, names.first] {
+      node.put(taken.name)
+      node.writer.writeFixed(Self.fingerprint(taken.content))
     }
     if !others.isEmpty { node.writer.writeFixed(UInt32(others.count)) }
     for other in others { if case .dot(let dot) = other.name { node.put(dot) } }
@@ -202,6 +204,12 @@ extension Oracle {
   }
 
   private static func fingerprint(_ content: Content) -> UInt64 {
+    if let amend = content.amend {
+      var changes: UInt64 = amend.priceTicks == nil ? 0 : 1
+      if amend.quantityLots != nil { changes += amend.quantityMeaning == .open ? 6 : 2 }
+      if amend.forfeitsPriority { changes += 8 }
+      return mix([changes, UInt64(bitPattern: amend.priceTicks ?? 0), UInt64(bitPattern: amend.quantityLots ?? 0)])
+    }
     let prints = content.orders.map { fingerprint($0) }
     return content.kind.map { mix([UInt64($0.rawValue)] + prints) } ?? prints[0]
   }

@@ -36,6 +36,8 @@ package struct Oracle: Sendable {
     /// Nil for one order.
     var kind: ListKind?
     var orders: [Order]
+    /// Set for an id that an amend gave: its changes, without target and id. `orders` then has only its account.
+    var amend: Amend?
 
     var account: AccountID { orders[0].account }
 
@@ -160,7 +162,9 @@ package struct Oracle: Sendable {
   package func taken(_ account: AccountID, _ name: OrderReference) -> Taken? {
     guard let index = lastTaken[Name(account: account, name: name)] else { return nil }
     let found = taken[index]
-    if isRecent(index) || liveOwnNames.contains(index) || isOpen(found.dot) { return found }
+    if isRecent(index) || liveOwnNames.contains(index) { return found }
+    // Of the ids that amends gave, an open order keeps only the newest.
+    if let open = order(found.dot), found.content.amend == nil || name == .client(open.clientOrderID) { return found }
     // A list keeps its client id while one of its orders is open.
     return found.content.kind != nil && members(of: found.dot).contains { name == .client($0.listClientID) }
       ? found : nil
@@ -221,8 +225,8 @@ package struct Oracle: Sendable {
     append(Taken(dot: dot, name: name, content: content, second: second))
   }
 
-  /// Every name that an order has taken, oldest first.
-  func names(of dot: Dot) -> [Taken] { taken.filter { $0.dot == dot } }
+  /// Every name that an order has taken, oldest first, except those that amends gave.
+  func names(of dot: Dot) -> [Taken] { taken.filter { $0.dot == dot && $0.content.amend == nil } }
 
   // MARK: Tombstones
 

@@ -43,9 +43,14 @@ public struct AppliedRun: Sendable {
       return order
     }
 
-    /// Every amend of a log is packed.
+    /// Its amend, if that gives the order a new client order id. Every other amend of a log is packed.
+    @usableFromInline package var renaming: Amend? {
+      if case .command(.amend(let amend))? = other?.payload, amend.renames { amend } else { nil }
+    }
+
     @inlinable package var cause: OrderState.Cause {
-      OrderState.Cause(entry: dot, stamp: packed.entryStamp, givesQuantity: packed.amendsQuantity)
+      let givesQuantity = packed.otherPlace == nil ? packed.amendsQuantity : renaming?.quantityLots != nil
+      return OrderState.Cause(entry: dot, stamp: packed.entryStamp, givesQuantity: givesQuantity)
     }
 
     public static func == (left: Item, right: Item) -> Bool {

@@ -1,28 +1,42 @@
 import OrderBook
 import Primitives
 
-/// The bytes before a batch that has protective orders or lists: `0xF1 · length u32 · records`.
+/// The bytes before a batch that has protective orders, lists or amends with a new id:
+/// `0xF1 · length u32 · records`.
 ///
 /// Customers share batches, and released programs must still read and check those of their own orders. So the batch
-/// itself has each such command in its nearest form, and a record adds the rest: `place varint · protection`, or
-/// `place varint · 0 · list entry` for a tick. Like an `AuthorPrefix`, it is a link of its own in the hash chain.
+/// itself has each such command in its nearest form, and a record adds the rest: `place varint · protection`,
+/// `place varint · 0 · list entry` for a tick, or `place varint · 16 · id` for an amend. Like an `AuthorPrefix`, it is
+/// a link of its own in the hash chain.
 package struct ProtectionPrefix: Sendable {
   package static let mark: UInt8 = 0xF1
   static let headBytes = 5
 
+  /// Begins the record of a new id. No protection has this bit.
+  private static let newIDMark: UInt8 = 16
+
+  enum Addition {
+    case protection(Protection)
+    case list(ListEntry)
+    case newID(ClientOrderID)
+  }
+
   struct Record {
     let place: Int
-    let protection: Protection
-    let list: ListEntry?
+    let addition: Addition
 
     /// The entry's payload, from its nearest form.
     func completing(_ payload: Payload) throws(CodecError) -> Payload {
-      if let list, payload == .command(.tick) { return .command(.list(list)) }
-      guard list == nil, case .command(.order(var order)) = payload, order.protection.isNone else {
-        throw .invalid(field: "protection")
+      switch (addition, payload) {
+      case (.list(let list), .command(.tick)): return .command(.list(list))
+      case (.protection(let protection), .command(.order(var order))) where order.protection.isNone:
+        order.protection = protection
+        return .command(.order(order))
+      case (.newID(let id), .command(.amend(var amend))) where !amend.renames:
+        amend.newClientOrderID = id
+        return .command(.amend(amend))
+      default: throw .invalid(field: "protection")
       }
-      order.protection = protection
-      return .command(.order(order))
     }
   }
 
@@ -52,6 +66,11 @@ package struct ProtectionPrefix: Sendable {
       records.writeFields(place, order.protection)
       order.protection = Protection()
       return .command(.order(order))
+    case .command(.amend(var amend)) where amend.renames:
+      records.writeVarint(UInt64(place))
+      records.writeKind(Self.newIDMark, amend.newClientOrderID)
+      amend.newClientOrderID = .none
+      return .command(.amend(amend))
     case .command, .fill, .checkpoint: return payload
     }
   }
@@ -62,14 +81,26 @@ package struct ProtectionPrefix: Sendable {
       var found: [Record] = []
       repeat {
         let place = Int(try reader.readVarint("protection", max: UInt64(Limits.batchEntriesMax - 1)))
-        let protection = try Protection(from: &reader)
-        let list = protection.isNone ? try ListEntry(from: &reader) : nil
-        guard place > found.last?.place ?? -1, list.map({ EngineCommand.list($0).canonical == .list($0) }) ?? true
-        else { throw .invalid(field: "protection") }
-        found.append(Record(place: place, protection: protection, list: list))
+        let addition = try readAddition(&reader)
+        guard place > found.last?.place ?? -1 else { throw .invalid(field: "protection") }
+        found.append(Record(place: place, addition: addition))
       } while reader.remaining > 0
       return found
     }
+  }
+
+  private static func readAddition(_ reader: inout ByteReader) throws(CodecError) -> Addition {
+    if reader.nextTwo.map(UInt8.init(truncatingIfNeeded:)) == newIDMark {
+      _ = try reader.readByte("protection")
+      let id = try reader.readClientOrderID()
+      guard !id.isNone else { throw .invalid(field: "protection") }
+      return .newID(id)
+    }
+    let protection = try Protection(from: &reader)
+    guard protection.isNone else { return .protection(protection) }
+    let list = try ListEntry(from: &reader)
+    guard EngineCommand.list(list).canonical == .list(list) else { throw .invalid(field: "protection") }
+    return .list(list)
   }
 }
 
@@ -79,6 +110,7 @@ extension Payload {
     switch self {
     case .command(.list): true
     case .command(.order(let order)): !order.protection.isNone
+    case .command(.amend(let amend)): amend.renames
     case .command, .fill, .checkpoint: false
     }
   }

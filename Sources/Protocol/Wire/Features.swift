@@ -29,7 +29,7 @@ package struct Features: OptionSet, Hashable, Sendable, ByteMessage {
   /// The node judges whether its state is current, and denies a transfer only with a majority behind it.
   package static let freshness = Features(rawValue: 1 << 11)
   package static let progress = Features(rawValue: 1 << 12)
-  /// It knows take-profits, trailing stops and order lists.
+  /// It knows take-profits, trailing stops, order lists and amends with a new client order id.
   package static let lists = Features(rawValue: 1 << 13)
 
   /// Every client of this program names these.

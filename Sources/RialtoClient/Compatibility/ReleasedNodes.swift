@@ -30,6 +30,9 @@ extension RequestRefusal {
   static let hasNoLists = RequestRefusal(
     .unsupported, "this node's version has no take-profits, trailing stops or order lists; upgrade every member")
 
+  static let renamesNoOrders = RequestRefusal(
+    .unsupported, "this node's version cannot give an order a new client order id; upgrade every member")
+
   static let hasNoShares = RequestRefusal(
     .unsupported,
     "this node's version has no exact fees, terms of accounts, steps, price bands or status post-only; "
@@ -46,6 +49,7 @@ extension Features {
   func refusal(of commands: [EngineCommand]) -> RequestRefusal? {
     if contains(.lists) { return nil }
     if commands.contains(where: \.isProtective) { return .hasNoLists }
+    for case .amend(let amend) in commands where amend.renames { return .renamesNoOrders }
     guard contains(.money) else { return commands.allSatisfy(\.isOfFirstRules) ? nil : .keepsNoMoney }
     return contains(.shares) || !commands.contains(where: \.needsShares) ? nil : .hasNoShares
   }

@@ -66,7 +66,8 @@ extension EngineCommand {
     case .order(let order): !order.clientOrderID.isNone
     case .list(let list): !list.clientID.isNone
     case .transfer(let transfer): !transfer.id.isNone
-    case .instrument, .cancel, .amend, .cancelAll, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account:
+    case .amend(let amend): amend.renames
+    case .instrument, .cancel, .cancelAll, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account:
       false
     }
   }

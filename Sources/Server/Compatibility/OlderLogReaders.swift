@@ -21,7 +21,8 @@ extension EngineCommand {
   /// The features that a client needs to decode it in a batch. A new command or field needs a new feature.
   var featuresToRead: Features {
     switch self {
-    case .instrument, .cancel, .amend: needsShares ? .shares : isOfFirstRules ? [] : .money
+    case .amend(let amend): amend.renames ? [.shares, .lists] : []
+    case .instrument, .cancel: needsShares ? .shares : isOfFirstRules ? [] : .money
     case .list: [.shares, .lists]
     case .order(let order) where !order.protection.isNone: [.shares, .lists]
     case .order(let order): isOfFirstRules && order.voidAge == 0 ? [] : .money

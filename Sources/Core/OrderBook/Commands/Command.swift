@@ -45,7 +45,8 @@ import Primitives
     case .change(let change):
       change.makesFeesExact || !change.terms.isEmpty || change.tradingStatus == .postOnly || change.hasNegativeRate
     case .instrument(let instrument): instrument.funding?.hasNegativeRate == true
-    case .cancel, .amend, .cancelAll, .transfer, .cancelAfter, .tick, .rememberIDs: false
+    case .amend(let amend): amend.renames
+    case .cancel, .cancelAll, .transfer, .cancelAfter, .tick, .rememberIDs: false
     }
   }
 
@@ -54,7 +55,8 @@ import Primitives
     switch self {
     case .instrument(let instrument): instrument.funding == nil
     case .order(let order): order.quoteValue == 0 && order.protection.isNone
-    case .cancel, .amend, .cancelAll: true
+    case .amend(let amend): !amend.renames
+    case .cancel, .cancelAll: true
     case .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account, .list: false
     }
   }
@@ -224,10 +226,10 @@ public struct Cancel: Hashable, Sendable {
   }
 }
 
-/// Changes price or quantity of a resting order, which keeps its identity.
+/// Changes price, quantity or client order id of a resting order, which keeps its dot.
 ///
-/// Lowering the quantity keeps its place in the queue; anything else, or `forfeitsPriority`, enters it again (it may
-/// trade).
+/// A lower quantity or a new id keeps its place in the queue; anything else, or `forfeitsPriority`, enters it again (it
+/// may trade).
 public struct Amend: Hashable, Sendable {
   public enum QuantityMeaning: UInt8, Hashable, Sendable {
     /// The new total, filled part included.
@@ -263,6 +265,8 @@ public struct Amend: Hashable, Sendable {
     self.quantityMeaning = quantityMeaning
     self.forfeitsPriority = forfeitsPriority
   }
+
+  @inlinable package var renames: Bool { !newClientOrderID.isNone }
 }
 
 /// Cancels every resting order of an account, in one instrument or (`instrument` is none) in all.

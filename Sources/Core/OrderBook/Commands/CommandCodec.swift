@@ -123,7 +123,9 @@ extension ByteWriter {
     case .adoptRules: write(EntryKind.adoptRules.rawValue << 4)
     case .order(let order): write(order, &context)
     case .cancel(let cancel): write(PackedEntry(cancel, .none, .zero), &context)
-    case .amend(let amend): write(PackedEntry(amend, .none, .zero), &context)
+    case .amend(let amend):
+      if amend.renames { writeKind(EntryKind.amend.rawValue << 4 | 8, amend.newClientOrderID) }
+      write(PackedEntry(amend, .none, .zero), &context)
     case .cancelAll(let all):
       let sameAccount = all.account == context.account
       let flags: UInt8 = (all.firstStamp != .zero ? 1 : 0) | (all.instrument.isNone ? 2 : 0) | (sameAccount ? 4 : 0)
@@ -206,7 +208,8 @@ extension ByteReader {
       guard head & 15 == 0 else { throw .invalid(field: "command flags") }
       return kind == .tick ? .tick : .adoptRules
     case .order: return .order(try readOrder(head, &context))
-    case .cancel, .amend: preconditionFailure("these are always packed")
+    case .amend: return .amend(try readRenaming(head, &context))
+    case .cancel: preconditionFailure("a cancel is always packed")
     case .cancelAll: return .cancelAll(try readCancelAll(head, &context))
     case .fill, .checkpoint: return nil
     }
@@ -216,6 +219,19 @@ extension ByteReader {
   @inline(never) private mutating func readRecord<Record: ByteCodable>(_ head: UInt8) throws(CodecError) -> Record {
     guard head & 15 == 0 else { throw .invalid(field: "command flags") }
     return try Record(from: &self)
+  }
+
+  /// A new client order id, and then the rest of its amend as a command of its own.
+  private mutating func readRenaming(_ head: UInt8, _ context: inout CommandContext) throws(CodecError) -> Amend {
+    let id: ClientOrderID = try readRecord(head & ~8)
+    let next = try readByte("payload kind")
+    var packed = PackedEntry.blank
+    guard !id.isNone, try readPacked(head: next, into: &packed, &context, at: .none, stamp: .zero),
+      packed.kind == .amend
+    else { throw .invalid(field: "amend flags") }
+    var amend = packed.amend
+    amend.newClientOrderID = id
+    return amend
   }
 
   private mutating func readCancelAll(_ head: UInt8, _ context: inout CommandContext) throws(CodecError) -> CancelAll {

@@ -127,6 +127,7 @@ extension ByteReader {
       entry.traits = UInt32(PackedEntry.Kind.cancel.rawValue)
       try readTarget(head, into: &entry, &context)
     case EntryKind.amend.rawValue:
+      guard head & 8 == 0 else { return false }
       try readTarget(head, into: &entry, &context)
       try readChanges(into: &entry, &context)
     default: return false

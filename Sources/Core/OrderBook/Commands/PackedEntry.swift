@@ -4,8 +4,8 @@ import Primitives
 /// An entry of a log as the engine, the codec and the hashes read it fastest: plain words, which are used where they
 /// lie.
 ///
-/// Most entries fit in it: every cancel and amend, and every limit or market order that has no date, display, list or
-/// first dot. Any other data is kept beside it (`EntryBatch`).
+/// Most entries fit in it: every cancel, every amend without a new id, and every limit or market order that has no
+/// date, display, list or first dot. Any other data is kept beside it (`EntryBatch`).
 #if RIALTO_DEPENDENCY
   @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
 #endif
@@ -128,7 +128,7 @@ public struct PackedEntry: Sendable {
     switch command {
     case .some(.order(let order)) where order.fitsPacked: self.init(startOf: order, dot, stamp)
     case .some(.cancel(let cancel)) where cancel.target.fitsPacked: self.init(cancel, dot, stamp)
-    case .some(.amend(let amend)) where amend.target.fitsPacked: self.init(amend, dot, stamp)
+    case .some(.amend(let amend)) where amend.target.fitsPacked && !amend.renames: self.init(amend, dot, stamp)
     default: self.init(otherAt: dot, stamp: stamp, place: Int(other))
     }
   }

@@ -20,7 +20,7 @@ struct OrderSlot {
   var previous: UInt32 = noSlot
   var next: UInt32 = noSlot
   var clientRecord: UInt32 = noSlot
-  /// The slot of the order's optional terms (display, expiry, trigger, list), or none.
+  /// The slot of the order's optional terms (display, expiry, trigger, list, new id), or none.
   var terms: UInt32 = noSlot
   /// Block of its level whose hash is kept, or none.
   var block: UInt32 = noSlot
@@ -75,7 +75,7 @@ struct OrderFlags {
   }
 }
 
-/// The terms that only icebergs, stops, good-till-date orders and orders of lists have.
+/// The terms that only icebergs, stops, good-till-date orders, renamed orders and orders of lists have.
 struct OrderTerms {
   /// Largest visible quantity; 0 for an order that shows everything.
   var displayLots: Int64 = 0
@@ -91,12 +91,13 @@ struct OrderTerms {
   var expiryPlace: UInt32 = 0
   /// While it tracks: its group in `Extremes`.
   var group: UInt32 = noSlot
-  /// The record of its list's client id, or none.
+  /// The record of its list's client id; outside a list, that of the id that an amend gave it last; or none.
   var secondRecord: UInt32 = noSlot
   var protection = Protection()
   /// It is a leg that locks nothing, because the lock of its other leg covers it.
   var sharesLock = false
 
+  var isRenamed: Bool { secondRecord != noSlot && protection.role == nil }
   var since: OrderKey { OrderKey(stamp: Stamp(sinceStamp), origin: OriginIndex(sinceOrigin)) }
 
   var trigger: Trigger {

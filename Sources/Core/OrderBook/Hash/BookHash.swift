@@ -31,6 +31,7 @@ enum HashTag {
   static let hasName: UInt32 = 2048
   static let hasOtherNames: UInt32 = 4096
   static let hasProtection: UInt32 = 8192
+  static let isRenamed: UInt32 = 16_384
   static let dotName: UInt8 = 3
   static let cancelAllName: UInt8 = 4
 

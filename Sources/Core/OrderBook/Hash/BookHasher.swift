@@ -66,10 +66,11 @@ struct BookHasher: ~Copyable {
       block.put(terms.sinceStamp)
       block.put(terms.sinceOrigin)
     }
-    guard !terms.protection.isNone else { return }
-    block.put(terms.protection.word)
-    if flags.bits & OrderFlags.waits != 0 { block.put(terms.stopPriceTicks) }
-    guard terms.protection.role != nil else { return }
+    if !terms.protection.isNone {
+      block.put(terms.protection.word)
+      if flags.bits & OrderFlags.waits != 0 { block.put(terms.stopPriceTicks) }
+    }
+    guard terms.protection.role != nil || terms.isRenamed else { return }
     block.put(terms.secondRecord == noSlot ? ClientOrderID.none : ids[terms.secondRecord].id)
     if terms.secondRecord != noSlot { block.put(ids[terms.secondRecord].fingerprint) }
   }
@@ -191,7 +192,9 @@ extension OrderSlot {
     if clientRecord != noSlot {
       bits |= HashTag.hasName | (ids[clientRecord].nextName != noSlot ? HashTag.hasOtherNames : 0)
     }
-    if terms != noSlot, !orders.terms[terms].protection.isNone { bits |= HashTag.hasProtection }
+    guard terms != noSlot else { return bits }
+    if !orders.terms[terms].protection.isNone { bits |= HashTag.hasProtection }
+    if orders.terms[terms].isRenamed { bits |= HashTag.isRenamed }
     return bits
   }
 }

@@ -242,7 +242,7 @@ extension MatchingEngine {
     return false
   }
 
-  /// Whether the list's name and the extreme that an order's terms name may be read.
+  /// Whether the second record and the extreme that an order's terms name may be read.
   func areLinksOfTermsSound(_ slot: UInt32) -> Bool {
     guard orders[slot].terms != noSlot else { return true }
     let terms = orders.terms.address(orders[slot].terms)
@@ -310,7 +310,7 @@ extension MatchingEngine {
 
   private func areTermsSound(_ slot: UInt32, _ order: OrderSlot, _ ticks: Int64) -> Bool {
     let isDated = order.packed >> 20 & 12 == UInt32(TimeInForce.goodTillDate.rawValue) << 2
-    let needs = order.isWaiting || order.flags.isIceberg || isDated || !protection(of: slot).isNone
+    let needs = order.isWaiting || order.flags.isIceberg || isDated || !protection(of: slot).isNone || isRenamed(slot)
     guard needs == (order.terms != noSlot) else { return false }
     guard needs else { return true }
     let terms = orders.terms[order.terms]

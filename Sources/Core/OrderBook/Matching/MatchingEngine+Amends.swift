@@ -1,11 +1,12 @@
 import Primitives
 
 extension MatchingEngine {
-  /// Changes price or quantity.
+  /// Changes price, quantity or client order id.
   ///
   /// An order keeps its place if its price stays and its open quantity does not grow, unless the amend forfeits that.
   /// - Parameter key: the amend's own.
   mutating func applyAmend(_ amend: Amend, _ key: OrderKey, _ dot: Dot, _ tape: inout EventTape) {
+    if amend.renames, rejectsTakenID(of: amend, dot, &tape) { return }
     let slot: UInt32
     switch resolve(amend.target, amend.account.value) {
     case .resting(let found): slot = found
@@ -31,6 +32,7 @@ extension MatchingEngine {
     if !keepsPlace, terms.protection.role != nil || terms.protection.isTrailing && order.isWaiting {
       return tape.refuse(dot, .onlyReducible, order.dot)
     }
+    if amend.renames, terms.protection.role != nil { return tape.refuse(dot, .onlyReducible, order.dot) }
     if hasTooManySlices(open, terms.displayLots) { return tape.refuse(dot, .invalidDisplay, order.dot) }
     if !keepsPlace, books[book(of: slot)].hasRules, let reason = refusal(ofReplacing: slot, ticks: ticks, open: open) {
       return tape.refuse(dot, reason, order.dot)
@@ -45,6 +47,13 @@ extension MatchingEngine {
     let isPostOnly = order.flags.isPostOnly || books[book(of: slot)].status == .postOnly && !order.isWaiting
     if isPostOnly, !keepsPlace, crosses(book(of: slot), order.side, ticks) {
       return tape.refuse(dot, .wouldTrade, order.dot)
+    }
+    if amend.renames, rename(slot, by: amend) {
+      // The cancel has overtaken the amend, so the order must not trade at its new price.
+      tape.append(
+        .amended(order: order.dot, by: dot, priceTicks: ticks, openLots: open, reducedLots: order.openLots - open))
+      remove(slot)
+      return tape.append(.cancelled(order: order.dot, reason: .tombstone, openLots: open))
     }
     guard keepsPlace else { return replace(slot, by: dot, ticks: ticks, open: open, since: key, &tape) }
     shrink(slot, to: open, by: dot, &tape)

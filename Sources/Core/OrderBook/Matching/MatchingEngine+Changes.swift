@@ -11,7 +11,9 @@ extension MatchingEngine {
     index.set(incoming.dot, to: slot)
     controls.add(openOrders: 1, of: incoming.account)
     undoLog.push(UndoRecord(.inserted, slot: slot))
-    if UInt64(bitPattern: incoming.displayLots) | incoming.expiry != 0 || !incoming.protection.isNone {
+    if UInt64(bitPattern: incoming.displayLots) | incoming.expiry | UInt64(incoming.secondRecord) != 0
+      || !incoming.protection.isNone
+    {
       setTerms(slot, of: incoming)
     }
   }

@@ -52,6 +52,7 @@ extension MatchingEngine {
       case .limited: formerLimits.removeFirst()
       case .termsChanged: formerTerms.remove(record.slot)
       case .listPart: if record.slot != noSlot { formerParts.remove(record.slot) }
+      case .renamed: if record.slot != noSlot { ids.forget(record.slot) }
       case .removed, .cancelled, .replaced, .applied, .placed, .inserted, .filled, .reduced, .lastTrade, .laid,
         .defined, .shown, .requeued, .freeLow, .freeHigh, .transferred, .assetAdded, .armed, .lost, .extremeMoved,
         .merged, .lockShared:
@@ -109,6 +110,7 @@ extension MatchingEngine {
     case .extremeMoved, .merged: undoExtreme(record)
     case .lockShared: setSharesLock(record.slot, record.old != 0)
     case .listPart: undoPart(record)
+    case .renamed: undoRename(record)
     case .termsChanged:
       set(formerTerms[record.slot], of: AccountID(record.old))
       formerTerms.remove(record.slot)

@@ -294,7 +294,7 @@ struct Incoming: ~Copyable {
   var expiry: UInt64 = 0
   /// The balance that it pays from, or none.
   var balance: UInt32 = noSlot
-  /// The record of its list's client id, or none.
+  /// As in `OrderTerms`.
   var secondRecord: UInt32 = noSlot
   var protection = Protection()
   /// It was ended during its match, and not by a fill.

@@ -64,6 +64,9 @@ enum UndoKind: UInt8 {
   /// A place of `listParts` changed. old: the place; slot: the part that left it, among the former ones, or none;
   /// payload: 1 if a part came.
   case listPart = 30
+  /// An amend gave an order a new client order id. slot: its second record before, or none; old: the order; payload: 1
+  /// if it had no terms.
+  case renamed = 31
 }
 
 /// Sixteen bytes that take one change back.
@@ -93,7 +96,7 @@ struct UndoRecord {
   @inline(__always) private static func marks(_ kind: UndoKind) -> UInt32 {
     switch kind {
     case .removed, .cancelled, .replaced: 1 << releasesBit
-    case .clock, .identified, .lifted, .relisted, .disarmed, .limited, .termsChanged, .listPart: other
+    case .clock, .identified, .lifted, .relisted, .disarmed, .limited, .termsChanged, .listPart, .renamed: other
     case .applied, .placed, .inserted, .filled, .reduced, .lastTrade, .laid, .defined, .shown, .requeued,
       .freeLow, .freeHigh, .transferred, .assetAdded, .armed, .adopted, .lost, .extremeMoved, .merged, .lockShared:
       0
@@ -101,9 +104,8 @@ struct UndoRecord {
   }
 
   @inline(__always) var kind: UndoKind {
-    // `init(rawValue:)` is a call with so many kinds. The cast is safe: they are declared in order, without gaps.
-    precondition(tag & 31 <= UndoKind.listPart.rawValue, "the undo log is damaged")
-    return unsafeBitCast(UInt8(truncatingIfNeeded: tag & 31), to: UndoKind.self)
+    // `init(rawValue:)` is a call with so many kinds. The cast is safe: all 32 are declared, in order.
+    unsafeBitCast(UInt8(truncatingIfNeeded: tag & 31), to: UndoKind.self)
   }
   @inline(__always) var payload: UInt32 { tag &>> 8 }
   /// 1 if an order's slot is let go when it is settled, else 0.

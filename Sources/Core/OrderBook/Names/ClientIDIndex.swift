@@ -30,8 +30,9 @@ struct ClientIDRecord {
 /// The names of orders by (account, name), and in order of acceptance.
 ///
 /// Most orders have one name here or none; further ones hang on the first. A name counts here if and only if its
-/// order rests, or its record is in the window: its second is at most 600 before the clock's, and `limit` has room for
-/// it. The window is computed, never carried out: what has left it is deleted only when that can no longer be undone.
+/// open order keeps it, or its record is in the window: its second is at most 600 before the clock's, and `limit` has
+/// room for it. The window is computed, never carried out: what has left it is deleted only when that can no longer be
+/// undone.
 struct ClientIDIndex: ~Copyable {
   static var windowSeconds: UInt64 { 600 }
   /// A walk along the ring asks for the record that comes this much later.

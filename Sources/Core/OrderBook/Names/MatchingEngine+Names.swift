@@ -71,7 +71,7 @@ extension MatchingEngine {
   @inline(__always) func remembered(_ account: UInt64, _ name: ClientOrderID) -> NamedOrder? {
     let record = ids.find(account, name).record
     if record != noSlot,
-      ids.isInWindow(record, at: second) || index.slot(of: ids[record].dot) != noSlot || namesOpenList(record)
+      ids.isInWindow(record, at: second) || namesOpenOrder(record) || namesOpenList(record)
     {
       return NamedOrder(dot: ids[record].dot, fingerprint: ids[record].fingerprint)
     }
@@ -137,12 +137,14 @@ extension MatchingEngine {
     // An open order keeps its names. Those of one that has ended are forgotten one by one.
     let head = slot == noSlot ? noSlot : orders[slot].clientRecord
     if head != noSlot, ids.names(of: head) >= Limits.namesPerOrderMax { return }
+    // An order can forge the fingerprint of an amend. A snapshot could not hold such a name.
+    if slot != noSlot, isRenamed(slot), head == noSlot || ids[head].fingerprint != order.fingerprint { return }
     _ = addName(ClientOrderID(naming: dot), order.dot, account, order.fingerprint, of: head)
     touch(order.dot)
   }
 
   /// Records that a hashed field of an open order has changed, though none of its quantities has.
-  private mutating func touch(_ dot: Dot) {
+  mutating func touch(_ dot: Dot) {
     let slot = index.slot(of: dot)
     if slot == noSlot { return }
     let order = orders[slot]

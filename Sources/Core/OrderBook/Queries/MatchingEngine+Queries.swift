@@ -221,7 +221,6 @@ extension MatchingEngine {
   func resting(_ slot: UInt32) -> RestingOrder {
     let order = orders[slot]
     let terms = order.terms == noSlot ? OrderTerms() : orders.terms[order.terms]
-    let name = order.clientRecord == noSlot ? ClientOrderID.none : ids[order.clientRecord].id
     var found = RestingOrder(
       dot: order.dot, instrument: books[book(of: slot)].dot, account: AccountID(order.account),
       side: order.side, type: order.flags.type, timeInForce: order.flags.timeInForce,
@@ -230,11 +229,11 @@ extension MatchingEngine {
       openLots: order.openLots, filledLots: order.filledLots, displayLots: terms.displayLots,
       visibleLots: order.isWaiting ? 0 : orders.visibleLots(slot),
       stopPriceTicks: order.isWaiting ? terms.stopPriceTicks : 0, expiry: Stamp(terms.expiry),
-      clientOrderID: name.namesDot ? .none : name)
+      clientOrderID: terms.isRenamed ? ids[terms.secondRecord].id : placedID(of: slot))
     guard !terms.protection.isNone else { return found }
     (found.protection, found.isHeld, found.isTracking) = (terms.protection, isHeld(slot), terms.group != noSlot)
     if found.isTracking { found.extremeTicks = extreme(of: slot) }
-    if terms.secondRecord != noSlot { found.listClientID = ids[terms.secondRecord].id }
+    if terms.secondRecord != noSlot, !terms.isRenamed { found.listClientID = ids[terms.secondRecord].id }
     return found
   }
 }

@@ -62,6 +62,7 @@ extension MatchingEngine {
   /// Checks that an own name of an open order is one that the order itself lists.
   func checkOwnNames() throws(CodecError) {
     for slot in 1..<lists.end where lists[slot].list == .ownNames && index.slot(of: lists[slot].dot) != noSlot {
+      if mayBeReplacedID(lists[slot].id, of: index.slot(of: lists[slot].dot)) { continue }
       let record = ids.find(lists[slot].account, lists[slot].id).record
       guard ids[record].dot == lists[slot].dot else { throw .invalid(field: "name") }
     }

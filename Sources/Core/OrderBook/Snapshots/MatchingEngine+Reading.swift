@@ -86,11 +86,13 @@ extension MatchingEngine {
     }
   }
 
-  /// Checks that each name that the window holds for an open order is one that the order itself lists.
+  /// Checks that each name that the window holds for an open order is one that the order lists, or a replaced id.
   private func checkNames() throws(CodecError) {
     for ordinal in ids.first..<ids.total {
       let record = ids[ids.record(at: ordinal)]
-      if record.references == 0, record.head == noSlot, index.slot(of: record.dot) != noSlot {
+      if record.references == 0, record.head == noSlot, case let slot = index.slot(of: record.dot), slot != noSlot,
+        !mayBeReplacedID(record.id, of: slot)
+      {
         throw .invalid(field: "name")
       }
     }

@@ -29,7 +29,7 @@ extension MatchingEngine {
     let dot = try readAppliedDot(&reader)
     guard index.slot(of: dot) == noSlot else { throw .invalid(field: "dot") }
     let account = try reader.readVarint("account")
-    let bits = UInt32(try reader.readVarint("order flags", max: 16_383))
+    let bits = UInt32(try reader.readVarint("order flags", max: 32_767))
     var flags = OrderFlags(bits: bits & (HashTag.hasName - 1))
     guard flags.isPossible(in: queue), bits & HashTag.hasOtherNames == 0 || bits & HashTag.hasName != 0 else {
       throw .invalid(field: "order flags")
@@ -40,6 +40,10 @@ extension MatchingEngine {
     guard filled <= Limits.quantityLotsMax - open else { throw .invalid(field: "filled quantity") }
     var terms = try readTerms(flags, openLots: open, &reader)
     if queue.isByStopPrice { terms.stopPriceTicks = ticks }
+    if bits & HashTag.isRenamed != 0 {
+      terms.secondRecord = try readNames(of: dot, account, hasOthers: false, &reader)
+      guard !ids[terms.secondRecord].id.holdsDot else { throw .invalid(field: "name") }
+    }
     var extreme: Int64 = 0
     if bits & HashTag.hasProtection != 0 {
       extreme = try readProtection(&terms, flags, queue, &reader)
@@ -52,6 +56,7 @@ extension MatchingEngine {
     var record = noSlot
     if bits & HashTag.hasName != 0 {
       record = try readNames(of: dot, account, hasOthers: bits & HashTag.hasOtherNames != 0, &reader)
+      guard record != terms.secondRecord else { throw .invalid(field: "name") }
     }
     guard books[book].status != .delisted else { throw .invalid(field: "order of a delisted instrument") }
     let locked = terms.sharesLock ? 0 : open
@@ -125,6 +130,7 @@ extension MatchingEngine {
   private mutating func readList(
     _ terms: inout OrderTerms, of dot: Dot, _ account: UInt64, _ reader: inout ByteReader
   ) throws(CodecError) {
+    guard terms.secondRecord == noSlot else { throw .invalid(field: "order flags") }
     hasSeenLists = true
     let bits = try reader.readVarint("list flags", max: 3)
     terms.sharesLock = bits & 1 != 0

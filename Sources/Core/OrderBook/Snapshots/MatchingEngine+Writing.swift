@@ -143,6 +143,7 @@ extension MatchingEngine {
       out.writeVarint(terms.sinceStamp)
       out.writeVarint(UInt64(terms.sinceOrigin))
     }
+    if terms.isRenamed { writeNames(of: terms.secondRecord, windowStart, &out) }
     guard !terms.protection.isNone else { return }
     terms.protection.write(to: &out)
     if order.isWaiting, !Queue(waitingRow: stops.pages.row(of: order.level)).isByStopPrice {

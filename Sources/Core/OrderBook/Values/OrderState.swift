@@ -3,7 +3,7 @@ import Primitives
 /// An order's state, derived from the book's events.
 ///
 /// `apply` is the only code that turns events into a state. Reports to clients, the open orders in a node's memory and
-/// the rows of its tables all come from it.
+/// the rows of its tables all come from it. Only a new client order id comes from its amend instead: no event has it.
 @usableFromInline package struct OrderState: Hashable, Sendable {
   @usableFromInline package var dot: Dot
   /// The stamp of the order's entry. Zero if a snapshot gave the order: snapshots do not say when it came.

@@ -80,9 +80,9 @@ extension Replica {
     guard !clock.isTooFarAhead(latest) else { return refuse(.stampAhead) }
     clock.merge(latest)
     announceTerm()
-    // Released clients cannot check the signature of a batch that has an entry of rules 4. Orders are too many to get
-    // a signature each.
-    let standsAlone = count == 1 && submission.commands[0].needsShares && !submission.commands[0].isOrder
+    // Released clients cannot check the signature of a batch that has an entry of rules 4. Orders and amends are too
+    // many to get a signature each.
+    let standsAlone = count == 1 && submission.commands[0].needsShares && !submission.commands[0].isOrderOrAmend
     if standsAlone { sealOpenBatch() }
     var next = 0
     while next < count { next = log(submission, from: next, as: me) }
@@ -332,6 +332,8 @@ extension EngineCommand {
       false
     }
   }
+
+  fileprivate var isOrderOrAmend: Bool { if case .amend = self { true } else { isOrder } }
 
   /// A stamp that this command must be later than; zero if it names none.
   var targetStamp: Stamp {
