@@ -61,6 +61,7 @@ enum StoreSchema {
     (DerivedTable.accountTerms.name, accountTermsSQL), (DerivedTable.instrumentTerms.name, instrumentTermsSQL),
     (DerivedTable.adminEntries.name, adminEntriesSQL), (DerivedTable.adminCount.name, adminCountSQL),
     (adoptionsTable, adoptionsSQL), (DerivedTable.protection.name, protectionSQL), (DerivedTable.lists.name, listsSQL),
+    (DerivedTable.renamedOrders.name, renamedOrdersSQL),
   ]
 
   static let preventedSQL = "prevented INTEGER NOT NULL DEFAULT 0"

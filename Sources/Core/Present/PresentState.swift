@@ -270,8 +270,14 @@ package final class PresentState {
     case .done: conclude(item.pointee, rejection: nil, &news)
     case .rejected(let entry, let reason, let other) where orders.slot(of: entry) == nil:
       if entry == cause.entry { conclude(item.pointee, rejection: (reason, other), &news) }
-    case .accepted, .waiting, .triggered, .rested, .refreshed, .cancelled, .expired, .reduced, .amended, .rejected,
-      .sized, .tracking, .held, .released:
+    case .amended(let order, _, _, _, _):
+      guard let slot = orders.slot(of: order) else { return }
+      if item.pointee.packed.otherPlace != nil, let amend = item.pointee.renaming {
+        orders.records[slot].state.order.clientOrderID = amend.newClientOrderID
+      }
+      take(event, of: slot, cause, &news)
+    case .accepted, .waiting, .triggered, .rested, .refreshed, .cancelled, .expired, .reduced, .rejected, .sized,
+      .tracking, .held, .released:
       take(event, of: event.subjects.first.flatMap { orders.slot(of: $0) }, cause, &news)
     }
   }

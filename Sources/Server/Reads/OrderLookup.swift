@@ -158,6 +158,7 @@ struct OrderLookup {
       (final.openLots, final.filledLots, final.order.priceTicks, final.isWaiting)
       == (resting.openLots, resting.filledLots, resting.priceTicks, resting.isWaiting)
       && final.status != .pending && final.isHeld == resting.isHeld
+      && final.order.clientOrderID == resting.clientOrderID
       && (final.trackingStamp != .zero || !resting.isTracking)
     (state.stamp, state.trackingStamp) = (final.stamp, final.trackingStamp)
     return (isFinal ? final : state, isFinal)
@@ -216,6 +217,9 @@ struct OrderLookup {
     for (event, cause) in replica.tentativeEvents(of: dot, after: present.state.position) {
       found.isFinal = false
       found.order.state.apply(event, by: cause)
+      if case .amended = event, case .command(.amend(let amend))? = replica.entry(cause.entry)?.payload, amend.renames {
+        found.order.state.order.clientOrderID = amend.newClientOrderID
+      }
       if case .filled(let fill) = event { found.tentativeFills.append(OrderFill(fill, of: dot)) }
     }
     return found

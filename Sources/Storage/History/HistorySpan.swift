@@ -139,6 +139,7 @@ extension Store {
     try database.run(
       "INSERT OR IGNORE INTO span_orders SELECT dot, \(StoreSchema.orderColumns) FROM orders WHERE \(condition)")
     try deleteProtection(of: "SELECT dot FROM orders WHERE \(condition)")
+    try database.run("DELETE FROM renamed_orders WHERE dot IN (SELECT dot FROM orders WHERE \(condition))")
     try database.run("DELETE FROM orders WHERE \(condition)")
   }
 

@@ -1,29 +1,39 @@
 import OrderBook
 import Primitives
 
-/// The rows that travel with a protective order: its row of `order_protection`, and that of its list if it has one.
+/// The rows that travel with an order: those of `order_protection`, `order_lists` and `renamed_orders`.
 ///
 /// They follow the order's own values in the same row of a page, so an order never arrives without them. Other orders
-/// keep the width that released nodes demand, and no such node is in a cluster with protective orders.
+/// keep the width that released nodes demand, and no such node is in a cluster with such rows.
 struct AttachedRows {
+  /// Each is empty if there is none. No order has both of the last two.
   let protection: [HistoryPage.Value]
-  /// Empty if there is none.
   let list: [HistoryPage.Value]
+  let rename: [HistoryPage.Value]
 
   /// Cuts them off an order's row.
   /// - Returns: nil if the row has no such width.
   init?(detachingFrom row: inout [HistoryPage.Value]) {
     let own = DerivedTable.orders.columns.count + 1
     let end = own + DerivedTable.protection.columns.count + 1
-    guard row.count >= end else { return nil }
-    (protection, list) = (Array(row[own..<end]), Array(row[end...]))
+    let renameWidth = DerivedTable.renamedOrders.columns.count + 1
+    let isRenamed = [own, end].contains(row.count - renameWidth)
+    guard row.count >= end || isRenamed else { return nil }
+    rename = isRenamed ? row.suffix(renameWidth) : []
+    row.removeLast(rename.count)
+    (protection, list) = (Array(row.prefix(end).dropFirst(own)), Array(row.dropFirst(end)))
     row.removeLast(row.count - own)
   }
 }
 
 extension Store {
   /// An order's row for a page.
-  func attachingProtection(to order: [HistoryPage.Value]) throws(StoreError) -> [HistoryPage.Value] {
+  func attachingRows(to order: [HistoryPage.Value]) throws(StoreError) -> [HistoryPage.Value] {
+    let rename = try row(order[0], of: .renamedOrders) ?? []
+    return try attachingProtection(to: order) + rename
+  }
+
+  private func attachingProtection(to order: [HistoryPage.Value]) throws(StoreError) -> [HistoryPage.Value] {
     guard let protection = try row(order[0], of: .protection) else { return order }
     // As `OrderState.takenList`.
     let status = order[DerivedTable.orders.place(of: "status")].integer
@@ -38,11 +48,18 @@ extension Store {
   /// Stores the rows of an order that has ended, or completes those of one that a snapshot gave.
   ///
   /// The member may be ahead of these tables or behind them. So an order that is here keeps its `held`, and takes no
-  /// stamp and no list that these tables have not reached.
+  /// stamp, no list and no rename that these tables have not reached.
   /// - Returns: false if the rows do not fit the order.
   /// - Precondition: the order's own row is stored.
   func store(_ rows: AttachedRows, ofOrder dot: Dot, isSeeded: Bool) throws(StoreError) -> Bool {
     let (table, reached) = (DerivedTable.protection, audit.position.stamp.stored)
+    if let key = rows.rename.first {
+      guard key == .integer(dot.stored) else { return false }
+      if try row(key, of: .renamedOrders) != nil || !isSeeded {
+        try database.run(DerivedTable.renamedOrders.insertSQL("OR REPLACE"), rows.rename)
+      }
+    }
+    if rows.protection.isEmpty { return true }
     guard rows.protection[0] == .integer(dot.stored) else { return false }
     var protection = rows.protection
     let (held, tracking) = (table.place(of: "held"), table.place(of: "tracking"))

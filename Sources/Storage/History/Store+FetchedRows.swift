@@ -16,8 +16,7 @@ extension Store {
   /// The columns that may hold something else than an integer.
   private static let looseColumns: Set = [
     "client_order_id", "target_client_order_id", "amount", "maker_fee", "taker_fee", "client_id", "first_id",
-    "second_id",
-    "third_id",
+    "second_id", "third_id", "placed_id",
   ]
 
   /// - Returns: nil if the page is stored.
@@ -79,7 +78,8 @@ extension Store {
     var attached: [HistoryPage.Value: AttachedRows] = [:]
     for place in orders.indices {
       guard let rows = AttachedRows(detachingFrom: &orders[place]) else { continue }
-      try checkTypes(rows.protection, .protection)
+      if !rows.protection.isEmpty { try checkTypes(rows.protection, .protection) }
+      if !rows.rename.isEmpty { try checkTypes(rows.rename, .renamedOrders) }
       if !rows.list.isEmpty { try checkTypes(rows.list, .lists) }
       attached[orders[place][0]] = rows
     }
@@ -88,7 +88,7 @@ extension Store {
 
   private func insert(_ rows: AttachedRows?, ofOrder dot: Dot, isSeeded: Bool) throws {
     guard let rows, try !store(rows, ofOrder: dot, isSeeded: isSeeded) else { return }
-    throw PageFault.wrong("the protection or the list of order \(dot) does not fit it")
+    throw PageFault.wrong("the protection, the list or the former id of order \(dot) does not fit it")
   }
 
   private func checkTypes(_ row: [HistoryPage.Value], _ table: DerivedTable) throws {
@@ -185,8 +185,7 @@ extension Store {
   private static func completingSQL(_ table: DerivedTable) -> String {
     func theirs(_ column: String) -> String { "?\(table.place(of: column) + 1)" }
     let fixed = [
-      "stamp", "client_order_id", "type", "time_in_force", "self_trade", "post_only", "stop_price", "display", "expiry",
-      "first_dot",
+      "stamp", "type", "time_in_force", "self_trade", "post_only", "stop_price", "display", "expiry", "first_dot",
     ]
     let isUnchanged = "changed_by = dot AND \(theirs("changed_stamp")) <= changed_stamp"
     return """

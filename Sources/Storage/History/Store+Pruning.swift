@@ -95,7 +95,7 @@ extension Store {
       SELECT dot FROM orders WHERE status > 2 AND changed_stamp <= ? ORDER BY changed_stamp, changed_by, dot LIMIT ?
       """
     try deleteProtection(of: oldest, [stamp, count])
-    for table in ["quote_orders", "orders"] {
+    for table in ["quote_orders", "renamed_orders", "orders"] {
       try database.run("DELETE FROM \(table) WHERE dot IN (\(oldest))", [stamp, count])
     }
     return database.changes == count

@@ -27,7 +27,7 @@ extension Store {
         page.next = HistoryCursor(key: dot)
         let own = try database.first("\(select) WHERE dot = ? AND stamp <> 0", [dot]) { table.values($0) }
         guard let own else { continue }
-        let row = try attachingProtection(to: own)
+        let row = try attachingRows(to: own)
         page.rows.append(row)
         bytes += Self.byteCount(row)
       }
@@ -61,9 +61,9 @@ extension Store {
     let select = try database.statement(sql, values)
     defer { select.reset() }
     var (count, bytes) = (0, 0)
-    let attaches = try part == .orders ? hasProtection() : false
+    let attaches = try part == .orders ? [hasProtection(), hasRenamedOrders()].contains(true) : false
     while try select.step() {
-      let row = attaches ? try attachingProtection(to: table.values(select)) : table.values(select)
+      let row = attaches ? try attachingRows(to: table.values(select)) : table.values(select)
       count += 1
       if isWanted(row) {
         page.rows.append(row)

@@ -98,9 +98,14 @@ struct NewPostings {
       let key = state.keys.key(account, placed.order.instrument) | number & (1 << Posting.groupBits - 1)
       orders.append(Posting(key: key, stamp: stamp, number: number, renaming: number ^ own))
     }
-    guard !placed.order.clientOrderID.isNone else { return }
-    let key = state.keys.key(account, placed.order.clientOrderID) | UInt64(placed.namesakeRank)
-    clientIDs.append(Posting(key: key, stamp: stamp, number: own))
+    add(idOf: placed)
+  }
+
+  /// Call it again when an amend has changed the id.
+  @inline(__always) mutating func add(idOf placed: OrderState) {
+    guard placed.dot.stored <= state.lastOrder, !placed.order.clientOrderID.isNone else { return }
+    let key = state.keys.key(placed.order.account, placed.order.clientOrderID) | UInt64(placed.namesakeRank)
+    clientIDs.append(Posting(key: key, stamp: placed.stamp.value, number: Posting.number(of: placed.dot)))
   }
 
   /// - Parameter maker: nil if the tables lack that order; `taker` likewise.

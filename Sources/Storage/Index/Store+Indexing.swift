@@ -27,6 +27,10 @@ extension Store {
     try post { new in for order in orders { new.add(order) } }
   }
 
+  func index(idsOf renamed: [OrderState]) throws(StoreError) {
+    try post { new in for order in renamed { new.add(idOf: order) } }
+  }
+
   func indexFills(after number: Int64, through last: Int64) throws(StoreError) {
     try post { new in
       // Orders that are set aside return when a fetch has filled the gap.

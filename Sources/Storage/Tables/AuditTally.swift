@@ -27,6 +27,9 @@ struct AuditTally {
   private(set) var formerlyPending: [Int] = []
   /// The older orders as they were before the run, by their place in `orders`.
   private(set) var former: [(place: Int, priceTicks: Int64, activeLots: Int64)] = []
+  /// One for each order that gets new client order ids. `orders` does not have these ids.
+  private(set) var renames: [(order: Dot, firstStamp: Stamp, lastID: ClientOrderID)] = []
+  private var renamePlaces: [Dot: Int] = [:]
   private(set) var placed: UInt64 = 0
   private var places: DotPlaces
   private let blank = OrderState(blank: .none, openLots: 0, filledLots: 0)
@@ -80,14 +83,23 @@ struct AuditTally {
         fills.append((fill, cause.stamp))
         try apply(event, to: fill.maker, cause, stored)
         try apply(event, to: fill.taker, cause, stored)
-      case .accepted, .waiting, .triggered, .rested, .refreshed, .cancelled, .expired, .reduced, .amended, .rejected,
-        .sized, .tracking, .held, .released:
+      case .amended(let order, _, _, _, _):
+        try apply(event, to: order, cause, stored)
+        if item.packed.otherPlace != nil, let amend = item.renaming { rename(order, by: amend, at: cause.stamp) }
+      case .accepted, .waiting, .triggered, .rested, .refreshed, .cancelled, .expired, .reduced, .rejected, .sized,
+        .tracking, .held, .released:
         if let order = event.subjects.first { try apply(event, to: order, cause, stored) }
       }
     }
     if !isOrder, item.packed.otherPlace != nil, item.entry.isOfAdmin(after: .zero) {
       adminCandidates.append((item, rejections.last.flatMap { $0.item.dot == item.dot ? $0.reason : nil }))
     }
+  }
+
+  private mutating func rename(_ order: Dot, by amend: Amend, at stamp: Stamp) {
+    if let place = renamePlaces[order] { return renames[place].lastID = amend.newClientOrderID }
+    renamePlaces[order] = renames.count
+    renames.append((order, stamp, amend.newClientOrderID))
   }
 
   private mutating func apply(

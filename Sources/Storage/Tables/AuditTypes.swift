@@ -57,6 +57,8 @@ public struct AuditSeed: Sendable {
   let open: [RestingOrder]
   /// The orders that await the entry of their list.
   var pending: [OrderState] = []
+  /// The renamed ones of `open`, with the client order ids with which they were placed.
+  var placedIDs: [(order: Dot, id: ClientOrderID)] = []
   var money = Money()
   var accounts: [(account: AccountID, terms: AccountTerms)] = []
   var sharesSince: Stamp?
@@ -79,6 +81,7 @@ public struct AuditSeed: Sendable {
     self.init(
       bases: bases, counts: counts, instruments: listings.map { ($0.dot, $0.instrument) }, open: book.openOrders)
     (accounts, pending) = (book.allAccountTerms, book.pendingOrders)
+    for order in open { if let id = book.placedID(ofRenamed: order.dot) { placedIDs.append((order.dot, id)) } }
     money.listings = listings.filter(\.hasRules)
     (sharesSince, self.adminEntries) = (book.sharesSince, adminEntries)
     money.transfers.reserveCapacity(book.transferCount)

@@ -33,7 +33,9 @@ struct DerivedTable {
   }
 
   static let all =
-    ofOrders + ofMoney + [accountTerms, instrumentTerms, adminEntries, adminCount, adoptions, protection, lists]
+    ofOrders + ofMoney + [
+      accountTerms, instrumentTerms, adminEntries, adminCount, adoptions, protection, lists, renamedOrders,
+    ]
 
   private static let adoptions = DerivedTable(
     name: StoreSchema.adoptionsTable, key: "name", columns: ["stamp"], scope: .state)
@@ -72,6 +74,7 @@ struct DerivedTable {
     laterColumns: ["prevented"],
     seededColumns: [
       "account", "instrument", "side", "price", "quantity", "open", "filled", "unfilled", "status", "reason",
+      "client_order_id",
     ], changed: "changed_stamp")
 
   private static let ofOrders = [

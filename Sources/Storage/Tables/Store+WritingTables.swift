@@ -33,6 +33,7 @@ extension Store {
       try writeProtection(tally)
       try writeFills(tally, after: audit.counts.fills)
       try index(tally, afterFill: audit.counts.fills)
+      try writeRenames(tally)
       try writeRejections(tally)
       try writeMoney(tally, after: audit.counts.fills)
       try writeAdminEntries(tally)
@@ -81,6 +82,7 @@ extension Store {
     try Self.newOrders.run(seed.pending.count, in: database) { $1.put(seed.pending[$0]) }
     let protected = seed.open.filter { !$0.protection.isNone }
     try insertProtection(of: protected.map { OrderState($0, at: stamp) } + seed.pending, ListState.all(of: protected))
+    try insert(placedIDs: seed.placedIDs)
     try insert(seed.money)
     for (account, terms) in seed.accounts { try put(terms, of: account) }
     if let stamp = seed.sharesSince { try insert(sharesSince: stamp) }
@@ -210,7 +212,7 @@ extension Store {
   }
 
   /// Nil also for a damaged row: the node keeps running, and `verify` reports the consequences.
-  private func soundOrder(_ dot: Dot) throws(StoreError) -> OrderState? {
+  func soundOrder(_ dot: Dot) throws(StoreError) -> OrderState? {
     do {
       return try order(dot)
     } catch {

@@ -13,8 +13,8 @@ struct TradesHasher {
 extension Store {
   /// SHA-256 over `maker,taker,price,quantity\n` of all fills in the order of execution, and how many there are.
   ///
-  /// Maker and taker are client order ids, or `origin-sequence` where an order has none; price in ticks, quantity in
-  /// lots. Two nodes, or a node and an independent matcher, that agree on it agree on every trade.
+  /// Maker and taker are client order ids as placed, or `origin-sequence` where an order had none; price in ticks,
+  /// quantity in lots. Two nodes, or a node and an independent matcher, that agree on it agree on every trade.
   ///
   /// Tables that lack the first fills continue a saved hash. Until they have one, the hash is of their own fills only.
   /// The computation is remembered: a second call reads only fills that are new.
@@ -57,8 +57,10 @@ extension Store {
   func hashTrades(into state: inout TradesHashState, through last: UInt64) throws(StoreError) {
     let row = try database.statement(
       """
-      SELECT f.number, f.maker, f.taker, f.price, f.quantity, m.client_order_id, t.client_order_id
+      SELECT f.number, f.maker, f.taker, f.price, f.quantity,
+        iif(rm.dot IS NULL, m.client_order_id, rm.placed_id), iif(rt.dot IS NULL, t.client_order_id, rt.placed_id)
       FROM fills f LEFT JOIN orders m ON m.dot = f.maker LEFT JOIN orders t ON t.dot = f.taker
+        LEFT JOIN renamed_orders rm ON rm.dot = f.maker LEFT JOIN renamed_orders rt ON rt.dot = f.taker
       WHERE f.number > ? AND f.number <= ? ORDER BY f.number
       """, [state.number, Int64(clamping: last)])
     defer { row.reset() }
