@@ -61,6 +61,9 @@ struct LogPrinter {
     if case .command(let command) = item.entry.payload {
       line.addRemovableTerms(of: command)
       line.addList(of: command, at: item.dot)
+      if case .amend(let amend) = command, amend.renames {
+        line.add("new_client_order_id", amend.newClientOrderID.description)
+      }
     }
     line.add("text", words)
     line.add(present: ["sent_by": item.entry.author?.json])

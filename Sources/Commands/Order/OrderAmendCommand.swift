@@ -3,11 +3,11 @@ import RialtoClient
 
 struct OrderAmendCommand: AsyncParsableCommand, ReviewsOptions {
   static let configuration = CommandConfiguration(
-    commandName: "amend", abstract: "Change the price or the quantity of an order.",
+    commandName: "amend", abstract: "Change the price, quantity or client id of an order.",
     discussion: """
-      The quantity is the new total, including the filled part. An order that only shrinks keeps its place in the \
-      queue. After any other change it moves to the back of a queue, and may trade. If the new total does not exceed \
-      the filled part, the order is cancelled.
+      The quantity is the new total, including the filled part. An order that only shrinks or gets a new id keeps \
+      its place in the queue. After any other change it moves to the back of a queue, and may trade. If the new total \
+      does not exceed the filled part, the order is cancelled.
 
       An order of a list, or a trailing stop that waits, can only shrink. The two legs of an OCO shrink together.
 
@@ -23,11 +23,12 @@ struct OrderAmendCommand: AsyncParsableCommand, ReviewsOptions {
   @OptionGroup var target: OrderReferenceOptions
   @Option(help: "New limit price, in units of the quote currency.") var price: String?
   @Option(help: "New total quantity, in units of the base currency.") var quantity: String?
+  @Option(help: "New client order id; the amend takes effect once, however often it is sent.") var newClientID: String?
   @OptionGroup var submission: SubmissionOptions
 
   func validate() throws {
-    guard price != nil || quantity != nil else {
-      throw ValidationError("Give a new --price, a new --quantity, or both.")
+    guard price != nil || quantity != nil || newClientID != nil else {
+      throw ValidationError("Give a new --price, a new --quantity or a --new-client-id.")
     }
   }
 
@@ -37,6 +38,7 @@ struct OrderAmendCommand: AsyncParsableCommand, ReviewsOptions {
 
   func run() async throws {
     let reference = try target.required()
+    let newID = try newClientID.map(parseClientID) ?? .none
     let client = try await submission.nodes.connectToAny()
     let answer = try await askForOrderOrList(reference, at: client)
     guard let order = answer.order else { throw answer.explained() }
@@ -47,9 +49,10 @@ struct OrderAmendCommand: AsyncParsableCommand, ReviewsOptions {
     let listing = try await Instruments.listing("\(order.symbol)", at: client)
     let instrument = listing.instrument
     // With its stamp, so that the change comes after the order everywhere.
-    let amend = Amend(
+    var amend = Amend(
       account: client.account, target: reference, targetStamp: order.stamp,
       priceTicks: try instrument.ticks(price, "price"), quantityLots: try instrument.lots(quantity, "quantity"))
+    amend.newClientOrderID = newID
     let advice = OrderAdvice(listing: listing, side: order.side, account: client.account, client: client)
     try await submission.submit(.amend(amend), to: client, advice: advice) { told in
       told.tell("amend", of: order.dot.description, json: submission.json)

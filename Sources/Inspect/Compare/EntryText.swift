@@ -217,6 +217,7 @@ public struct EntryText: Sendable {
       words.append("to \(quantity(lots, of: instrument))" + (amend.quantityMeaning == .open ? " open" : " in all"))
     }
     if let ticks = amend.priceTicks { words.append("at \(price(ticks, of: instrument))") }
+    if amend.renames { words.append("with new client order id \(amend.newClientOrderID)") }
     if amend.forfeitsPriority { words.append("entered again") }
     return words.joined(separator: " ") + ", account \(amend.account)"
   }
