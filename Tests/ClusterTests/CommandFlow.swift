@@ -6,7 +6,7 @@ import Storage
 /// Commands of all kinds around one price, as the book takes them; the same for the same seed.
 ///
 /// Seeds above 100 add take-profits, trailing stops and order lists, whose entries alternate with those of other
-/// origins. Seeds above 200 also fund the instrument.
+/// origins. Seeds above 200 also fund the instrument. Above 300, most amends give a new client order id.
 struct CommandFlow: ~Copyable {
   static let instrument = Dot(origin: OriginIndex(0), sequence: 1)
   private var engine = MatchingEngine()
@@ -15,7 +15,7 @@ struct CommandFlow: ~Copyable {
   private var milliseconds: UInt64 = 1_700_000_000_000
   private var placed: [(dot: Dot, order: Order)] = []
 
-  private let (hasLists, isFunded): (Bool, Bool)
+  private let (hasLists, isFunded, renames): (Bool, Bool, Bool)
   /// By origin, the entries that its list still lacks.
   private var unsent: [[EngineCommand]] = [[], [], []]
   private var lastList: OrderList?
@@ -30,7 +30,9 @@ struct CommandFlow: ~Copyable {
 
   func auditSeed(_ counts: AuditCounts) -> AuditSeed { AuditSeed(bases: bases, counts: counts, book: engine) }
 
-  init(seed: UInt64) { (generator, hasLists, isFunded) = (SeededGenerator(seed: seed), seed > 100, seed > 200) }
+  init(seed: UInt64) {
+    (generator, hasLists, isFunded, renames) = (SeededGenerator(seed: seed), seed > 100, seed > 200, seed > 300)
+  }
 
   mutating func run(_ entries: Int) -> AppliedRun {
     var run = AppliedRun()
@@ -82,7 +84,11 @@ struct CommandFlow: ~Copyable {
       return target().map {
         let quantity = generator.chance(2, of: 3) ? Int64(generator.pick(1...12)) : nil
         let price = generator.chance(1, of: 2) ? 1_000 + Int64(generator.pick(0...10)) : nil
-        return .amend(Amend(account: $0.account, target: $0.target, priceTicks: price, quantityLots: quantity))
+        var amend = Amend(account: $0.account, target: $0.target, priceTicks: price, quantityLots: quantity)
+        if renames, generator.chance(3, of: 4), let open = openOrders.randomElement(using: &generator) {
+          (amend.account, amend.target, amend.newClientOrderID) = (open.account, .dot(open.dot), name())
+        }
+        return .amend(amend)
       }
     case 8:
       // The same order once more, under its first dot or its client order id.

@@ -71,6 +71,7 @@ final class HistoryTables {
     let selects = [
       "orders WHERE status < 3 OR changed_stamp > ?1 ORDER BY dot", "fills WHERE stamp > ?1 ORDER BY number",
       "order_protection WHERE dot NOT IN (SELECT dot FROM orders WHERE status > 2 AND changed_stamp <= ?1)",
+      "renamed_orders WHERE dot NOT IN (SELECT dot FROM orders WHERE status > 2 AND changed_stamp <= ?1)",
       "order_lists l WHERE NOT EXISTS (SELECT 1 \(ofList)) "
         + "OR EXISTS (SELECT 1 \(ofList) AND (status < 3 OR changed_stamp > ?1))",
       "rejections WHERE stamp > ?1 ORDER BY dot",

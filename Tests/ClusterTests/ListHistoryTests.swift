@@ -24,7 +24,7 @@ import Testing
     while flow.pendingOrders.count < 2 || !flow.openOrders.contains(where: \.isTracking) { try take(flow.run(1)) }
   }
 
-  @Test(arguments: 201...203 as ClosedRange<UInt64>) func tablesHaveTheLocksAndOrdersOfTheBook(seed: UInt64) throws {
+  @Test(arguments: [201, 202, 203, 301] as [UInt64]) func tablesHaveTheLocksAndOrdersOfTheBook(seed: UInt64) throws {
     let (stepwise, atOnce) = (try HistoryTables(), try HistoryTables())
     var flow = CommandFlow(seed: seed)
     var runs: [AppliedRun] = []
