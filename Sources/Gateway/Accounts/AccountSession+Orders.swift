@@ -10,12 +10,12 @@ extension AccountSession {
     }
   }
 
-  /// Orders and lists from the moment that they are sent until they are final, each once.
+  /// Orders and lists from the moment that they are sent until they are final, each once; and the amends that hold funds.
   var ordersInFlight: [Submission] {
     var seen: Set<ClientOrderID> = []
     // If several orders share an id, any one of them may take effect.
     return (Array(tentative.values) + unanswered.all).sorted { $0.hold > $1.hold }.filter { submission in
-      submission.clientOrderID.map { !book.has($0) && seen.insert($0).inserted } ?? false
+      submission.clientOrderID.map { !book.has($0) && seen.insert($0).inserted } ?? (submission.hold != (0, 0))
     }
   }
 

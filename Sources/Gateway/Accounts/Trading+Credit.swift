@@ -39,6 +39,17 @@ extension Trading {
     return covers(hold, of: list.orders[0].side, market, beside: inFlight, in: session) ? hold : nil
   }
 
+  /// The same for an amend, which holds what its order would lock in addition.
+  func hold(for amend: Amend, of order: AccountOrder, _ market: Market, in session: AccountSession) -> Hold? {
+    var amended = order
+    amended.detail.priceTicks = amend.priceTicks ?? order.detail.priceTicks
+    if let lots = amend.quantityLots { amended.detail.openLots = max(0, lots - order.detail.filledLots) }
+    let (old, new) = (order.locked, amended.locked)
+    guard new > old, !order.detail.status.isTerminal else { return (0, 0) }
+    let more = (new.lots - old.lots, min(new.value - old.value, BookSide.valueMax))
+    return covers(more, of: order.detail.side, market, beside: session.ordersInFlight, in: session) ? more : nil
+  }
+
   private func covers(
     _ hold: Hold, of side: Side, _ market: Market, beside inFlight: [Submission], in session: AccountSession
   ) -> Bool {

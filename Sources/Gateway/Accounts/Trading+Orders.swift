@@ -59,7 +59,7 @@ extension Trading {
 
   /// - Parameter counted: the account's orders in these ten seconds, if this one is among them already.
   func place(_ request: OrderRequest, _ market: Market, counted: Int? = nil) async throws(APIError) -> Answer {
-    let session = try await session(for: request, market)
+    let session = try await session(request.order.account, forOrder: request.order.type, in: market)
     guard let placement = try admit(request, market, session, counted: counted) else {
       let (first, trades) = try await first(repeatedByUnpaid: request, market, session)
       return Answer(first.placed(market, request.responseType, trades))
@@ -70,10 +70,12 @@ extension Trading {
   }
 
   /// The account's session, once the gateway knows all that `admit` needs.
-  func session(for request: OrderRequest, _ market: Market) async throws(APIError) -> AccountSession {
-    guard checksCredit(in: market) else { return try await session(request.order.account) }
-    if request.order.type == .market { try await marketData.synchronizeBooks() }
-    return try await sessionWithBalances(request.order.account)
+  func session(
+    _ account: AccountID, forOrder type: OrderType, in market: Market
+  ) async throws(APIError) -> AccountSession {
+    guard checksCredit(in: market) else { return try await session(account) }
+    if type == .market { try await marketData.synchronizeBooks() }
+    return try await sessionWithBalances(account)
   }
 
   /// The ledger checks the orders of a funded instrument.

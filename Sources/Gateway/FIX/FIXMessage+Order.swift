@@ -86,7 +86,7 @@ extension FIXMessage {
     return side
   }
 
-  private func orderType() throws(APIError) -> OrderType {
+  func orderType() throws(APIError) -> OrderType {
     guard let type: OrderType = try choice(.ordType, "1 to 4") else { throw .missing(tag: .ordType) }
     return type
   }

@@ -5,18 +5,24 @@ import RialtoClient
 extension Trading {
   private static let finalWithinMilliseconds = Parameters.finalWithinMillisecondsMax
 
-  /// Needs no task if the instrument and the account's session are at hand.
+  /// Needs no task if the instrument and the account's session are at hand, and no credit is checked.
   func command(_ request: FIXRequest) throws(APIError) {
     if request.kind == .massCancel { try request.message.checkScope(.massCancelRequestType) }
     let (account, name) = (request.client.account, request.message.symbol)
     let market = name.flatMap(catalog.liveMarket)
-    if market != nil || name == nil, let session = readySession(account) {
+    let isAtHand = market.map { request.newID.isNone || !checksCredit(in: $0) } ?? (name == nil)
+    if isAtHand, let session = readySession(account) {
       return try command(request, market, session)
     }
     request.client.first(request) { (trading) throws(APIError) in
       let market = try await trading.market(request)
-      try trading.command(request, market, try await trading.session(account))
+      try trading.command(request, market, try await trading.session(for: request, market))
     }
+  }
+
+  private func session(for request: FIXRequest, _ market: Market?) async throws(APIError) -> AccountSession {
+    guard let market, !request.newID.isNone else { return try await session(request.client.account) }
+    return try await session(request.client.account, forOrder: try request.message.orderType(), in: market)
   }
 
   /// Nil if the request names none.
@@ -31,10 +37,7 @@ extension Trading {
     let order = OrderRequest(
       try request.message.order(request.newID, in: market, of: session.account, nowMilliseconds: catalog.milliseconds),
       finalWithinMilliseconds: Self.finalWithinMilliseconds)
-    guard checksCredit(in: market) else { return try place(order, request, market, session) }
-    request.client.first(request) { (trading) throws(APIError) in
-      try trading.place(order, request, market, try await trading.session(for: order, market))
-    }
+    try place(order, request, market, session)
   }
 
   /// - Parameter conclude: gets the final entry, after its reports were sent. It must not call the session.
@@ -99,7 +102,7 @@ extension Trading {
         found = try await trading.find([.client(request.newID)], of: session.account)
       }
       guard let found else { throw .unknownToCancel }
-      try trading.change(found, request, market, try await trading.session(session.account))
+      try trading.change(found, request, market, try await trading.session(for: request, market))
     }
   }
 
@@ -114,15 +117,19 @@ extension Trading {
       throw .rejected("OrderID (37) and OrigClOrdID (41) name different orders.")
     }
     let command: EngineCommand
+    var credit: Hold? = (0, 0)
     if request.kind == .replace {
       // Even if the order has ended, only the book knows whether this is a repeat.
       try checkName(request.newID, in: session)
-      command = .amend(try message.amend(order, in: own, renamingTo: request.newID))
+      let amend = try message.amend(order, in: own, renamingTo: request.newID)
+      command = .amend(amend)
+      if checksCredit(in: own) { credit = hold(for: amend, of: order, own, in: session) }
     } else {
       guard !order.detail.status.isTerminal else { throw .unknownToCancel }
       command = .cancel(Cancel(of: order))
     }
-    try send(command, request, own, session) { entry in
+    guard let credit else { throw .funds }
+    try send(command, request, own, session, hold: credit) { entry in
       let cause = entry.rejectCause
       if cause == nil, entry.state(of: order.dot) != nil { return client.finish(request) }
       client.later(request) { (trading) throws(APIError) in
