@@ -136,6 +136,9 @@ extension AccountTrade {
 }
 
 extension AccountEvent {
+  /// A repeat is no order. A reduction to nothing is told by the cancel that follows it.
+  var isReported: Bool { order.detail.rejectCause != .repeated && (kind != .prevented || order.detail.openLots > 0) }
+
   /// ExecType (150). FIX 4.4 has none for a trigger, so that restates the order.
   fileprivate var execType: String {
     switch kind {
@@ -187,7 +190,7 @@ extension RejectCause {
       switch self {
       case .stale: "TransactTime (60) is too old to tell whether this repeats an order."
       case .invalidExpiry: "ExpireTime (126) has passed."
-      case .onlyReducible: "Only the quantity of this order can change, and only downwards."
+      case .onlyReducible: "A waiting trailing stop can only be reduced, and an order of a list cannot be replaced."
       default: apiError.message
       }
     return "\(self): \(sentence)"

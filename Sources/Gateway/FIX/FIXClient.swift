@@ -136,7 +136,7 @@ final class FIXClient: @unchecked Sendable {
 extension FIXClient: EntryFollower {
   func take(_ news: EntryNews, _ markets: Markets) {
     let request = (news.submission?.sender as? FIXRequest).flatMap { $0.client === self ? $0 : nil }
-    for event in news.entry.events where event.order.detail.rejectCause != .repeated {
+    for event in news.entry.events where event.isReported {
       let dot = event.order.dot
       let isNamed = request?.order?.dot == dot
       if ownOrders != nil {

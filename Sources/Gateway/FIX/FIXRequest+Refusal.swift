@@ -39,7 +39,8 @@ extension FIXRequest {
         report.echo(.clOrdID, .massCancelRequestType, .symbol, of: message)
         report.add(.orderID, "NONE")
         report.add(.massCancelResponse, 0)
-        report.add(.massCancelRejectReason, error == .symbol ? 1 : 99)
+        // The standard gives this tag one character, so a client that validates rejects its 99 for "other".
+        if error == .symbol { report.add(.massCancelRejectReason, 1) }
         report.add(.text, error.message)
       }
     case .orderStatus, .massStatus:

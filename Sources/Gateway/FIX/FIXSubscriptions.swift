@@ -65,13 +65,13 @@ final class FIXSubscriptions: @unchecked Sendable {
     guard requests[id] == nil else { throw .usedRequestID }
     guard kind == 0 || request.integer(.mdUpdateType) != 0 else { throw .fullRefresh }
     guard request.text(.aggregatedBook) != "N" else { throw .singleOrders }
+    guard let depth = request.integer(.marketDepth) else { throw .depth }
     let types = Set(request.texts(.mdEntryType))
     let sides = Side.allCases.filter { types.contains($0 == .buy ? "0" : "1") }
     guard types.isSubset(of: ["0", "1", "2"]), kind == 0 ? !sides.isEmpty : !types.isEmpty else { throw .entryTypes }
     let markets = try await markets(of: request, marketData)
     try await marketData.synchronizeBooks()
     if connection.hasEnded { return }
-    let depth = request.integer(.marketDepth) ?? 0
     let added = markets.map {
       Subscription(FIXBookView(id, $0, sides: sides, depth: depth), wantsTrades: types.contains("2"), self)
     }
@@ -170,6 +170,7 @@ extension FIXBody {
 
 extension APIError {
   fileprivate static let usedRequestID = value(of: .mdReqID, mustBe: "one that no subscription has")
+  fileprivate static let depth = value(of: .marketDepth, mustBe: "0 or more")
   fileprivate static let fullRefresh = value(of: .mdUpdateType, mustBe: "1 (incremental)")
   fileprivate static let singleOrders = value(of: .aggregatedBook, mustBe: "Y")
   fileprivate static let entryTypes = value(of: .mdEntryType, mustBe: "0, 1 or, in a subscription, 2")
@@ -177,6 +178,15 @@ extension APIError {
     "A session may follow \(FIXSubscriptions.symbolsMax) symbols, each at most \(FIXSubscriptions.perSymbolMax) times.")
 
   var marketDataRejectReason: Int? {
-    [.symbol: 0, .usedRequestID: 1, .subscriptionLimit: 2, .fullRefresh: 6, .singleOrders: 7, .entryTypes: 8][self]
+    switch self {
+    case .symbol: 0
+    case .usedRequestID: 1
+    case .subscriptionLimit: 2
+    case .depth: 5
+    case .fullRefresh: 6
+    case .singleOrders: 7
+    case .entryTypes: 8
+    default: nil
+    }
   }
 }

@@ -51,8 +51,8 @@ extension FIXTag {
       value.count == 1 && letters.withUTF8Buffer { $0.contains(value[value.startIndex]) } ? nil : .wrongValue
     }
     return switch self {
-    case .beginSeqNo, .endSeqNo, .newSeqNo, .refSeqNum, .encryptMethod, .heartBtInt, .marketDepth:
-      format(Int(digits: value) != nil)
+    case .beginSeqNo, .endSeqNo, .newSeqNo, .refSeqNum: format(Int(digits: value) != nil)
+    case .encryptMethod, .heartBtInt, .marketDepth: format(Int(digits: value.withoutSign) != nil)
     case .orderQty, .cashOrderQty, .price, .stopPx, .maxFloor: format(value.isDecimal)
     case .sendingTime, .origSendingTime, .transactTime, .expireTime: format(FIXTime(value) != nil)
     case .tradeDate: format(FIXTime(date: value) != nil)
@@ -77,9 +77,11 @@ extension FIXTag {
 extension ArraySlice<UInt8> {
   fileprivate var isUTF8: Bool { allSatisfy { $0 < 0x80 } || String(validating: self, as: UTF8.self) != nil }
 
+  fileprivate var withoutSign: Self { first == UInt8(ascii: "-") ? dropFirst() : self }
+
   /// Digits, with at most one point and perhaps a minus sign.
   fileprivate var isDecimal: Bool {
-    let number = first == UInt8(ascii: "-") ? dropFirst() : self
+    let number = withoutSign
     let digits = number.count { $0.digit != nil }
     return digits > 0 && number.count - digits == (number.contains(UInt8(ascii: ".")) ? 1 : 0)
   }
