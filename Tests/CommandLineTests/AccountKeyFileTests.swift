@@ -109,13 +109,19 @@ final class AccountKeyFileTests {
 
   /// Anybody who can connect could trade with them.
   @Test func demoKeysAreForThisHostOnly() throws {
-    func keys(_ listen: String, _ arguments: String...) throws -> [String]? {
-      try GatewayOptions.parse([]).configuration(listen: listen, .parse(arguments), logger: .standardError("warning"))
+    func keys(_ listen: String?, _ arguments: String..., fix: String? = nil) throws -> [String]? {
+      let ports = try GatewayPorts(http: listen, fix: fix, hasTLS: true)
+      return try GatewayOptions.parse([]).configuration(ports, .parse(arguments), logger: .standardError("warning"))
         .keys?
         .map(\.key)
     }
     for listen in ["127.0.0.1:0", "[::1]:8080", "localhost:8080"] { #expect(try keys(listen) == nil) }
     for listen in ["0.0.0.0:8080", "[::]:0", "10.0.0.1:8080", "example.org:80"] { #expect(try keys(listen) == []) }
+    for listen in [nil, "127.0.0.1:0"] {
+      #expect(try keys(listen, fix: "127.0.0.1:0") == nil)
+      #expect(try keys(listen, fix: "0.0.0.0:0") == [])
+    }
+    #expect(try keys("0.0.0.0:0", fix: "127.0.0.1:0") == [])
     try write(Self.text)
     #expect(try keys("0.0.0.0:8080", "--keys", path) == ["bot", "dashboard", "both"])
   }

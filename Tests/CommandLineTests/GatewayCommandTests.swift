@@ -60,8 +60,27 @@ import Testing
     }
   }
 
+  @Test func aGatewayServesFIXAlone() async throws {
+    let node = try ReservedPort()
+    let gateway = try RialtoProcess(["gateway", "--fix", "127.0.0.1:0", "--to", "\(node.address)", "--json"])
+    try await eventually("it listens") { gateway.output.hasSuffix("\n") }
+    let said = try gateway.output.jsonLines()[0]
+    let place = try #require(said["fix"] as? String)
+    #expect(said["http"] is NSNull && !place.hasSuffix(":0"))
+    gateway.signal(SIGTERM)
+    let run = try await gateway.outcome()
+    #expect(run.code == 0 && run.errors.contains("FIX 4.4: \(place)") && !run.errors.contains("http://"), "\(run)")
+  }
+
   @Test(arguments: [
-    (["node", "--data", "none", "--check-funds"], "require --http"),
+    (["node", "--data", "none", "--check-funds"], "require --http or --fix"),
+    (["node", "--data", "none", "--fix", "0.0.0.0:0"], "Give --tls-cert and --tls-key"),
+    (["node", "--data", "none", "--fix", "127.0.0.1:0", "--http-origin", "https://a"], "requires --http"),
+    (["node", "--data", "none", "--fix", "127.0.0.1:1", "--http", "127.0.0.1:1"], "--fix and --http are both"),
+    (["node", "--data", "none", "--fix", "127.0.0.1:1", "--metrics", "127.0.0.1:1"], "--metrics and --fix are both"),
+    (["gateway", "--to", "127.0.0.1:1"], "requires --http or --fix"),
+    (["gateway", "--fix", "[::]:0", "--to", "127.0.0.1:1"], "a Logon carries the key's secret"),
+    (["gateway", "--fix", "9878", "--to", "127.0.0.1:1"], "--fix 9878 is not of the form host:port"),
     (["node", "--data", "none", "--keep", "90s"], "--keep must be at least twice --snapshot (60s)"),
     (["gateway", "--http", "8080", "--to", "127.0.0.1:1"], "--http 8080 is not of the form host:port"),
     (["gateway", "--http", "127.0.0.1:0", "--to", "127.0.0.1:1", "--keys", "/none"], "cannot read /none"),

@@ -9,7 +9,8 @@ extension ClusterCommand {
       commandName: "up",
       abstract: "Start a cluster in the background, or restart the one in its directory.",
       discussion: """
-        Each node also serves a live page, metrics, and HTTP and WebSocket with demo keys, on a second local port.
+        Each node also serves a live page, metrics, and HTTP and WebSocket with demo keys, on a second local port. \
+        With --fix it serves FIX 4.4 on a third, and a QuickFIX settings file lists all nodes.
 
         If a node fails to start, it is reported and the others keep running. Only one command at a time changes a \
         cluster; the next one waits. The options for slow and silent nodes are kept, and apply to each node from its \
@@ -28,6 +29,8 @@ extension ClusterCommand {
     @Option(help: "In a new cluster, lowest level that nodes log to their files. (default: info)") var logLevel: String?
     @Flag(name: .customLong("no-http"), help: "Start the nodes without HTTP and WebSocket.")
     var isWithoutHTTP = false
+    @Flag(inversion: .prefixedNo, help: "Start the nodes with FIX. (default: the last choice, else without)")
+    var fix: Bool?
     @OptionGroup(title: "Slow and silent nodes") var writers: WriterOptions
     @OptionGroup var place: DirectoryOption
     @Flag(help: "Print the result as one JSON object on one line.") var json = false
@@ -46,6 +49,7 @@ extension ClusterCommand {
         let names = try settle(directory).filter { directory.node($0).running == nil }
         idle.withLock { $0 = names }
         try directory.set(http: !isWithoutHTTP)
+        try directory.set(fix: fix)
         try directory.set(writers)
         ScratchPlace.warnIfInMemory(directory.path)
         return try await Self.start(names, directory)
@@ -55,7 +59,7 @@ extension ClusterCommand {
         Output.note("interrupted; stopped \(ended.count.counted("node")) that it had started")
       }
       let running = try directory.running()
-      tell(running, failed, directory)
+      try tell(running, failed, directory)
       if !failed.isEmpty { throw running.isEmpty ? ExitCode.couldNot : ExitCode.notGood }
     }
 
@@ -72,8 +76,11 @@ extension ClusterCommand {
       if let logLevel, logLevel != there.logLevel {
         Output.warning("--log-level has no effect on an existing cluster, which keeps the level \(there.logLevel)")
       }
-      if try !directory.running().isEmpty {
-        for option in writers.given.keys.sorted() + (isWithoutHTTP && there.http == true ? ["--no-http"] : []) {
+      let running = try directory.running()
+      if !running.isEmpty {
+        var options = writers.given.keys.sorted() + (isWithoutHTTP && there.http == true ? ["--no-http"] : [])
+        if let fix, running.contains(where: { ($0.fix != nil) != fix }) { options.append(fix ? "--fix" : "--no-fix") }
+        for option in options {
           Output.warning("\(option) has no effect on the running nodes until they restart")
         }
       }
@@ -109,13 +116,20 @@ extension ClusterCommand {
       return failed.withLock { $0 }.sorted(byName: \.name)
     }
 
-    private func tell(_ running: [RunningNode], _ failed: [Failure], _ directory: ClusterDirectory) {
+    private func tell(_ running: [RunningNode], _ failed: [Failure], _ directory: ClusterDirectory) throws {
       if let http = running.lazy.compactMap(\.http).first {
         Output.note("watch it live: http://\(http)/, or `rialto top\(directory.option)`")
       }
+      let initiator = directory.initiator(for: try directory.settings())
+      let ports = running.compactMap(\.fix)
+      if let initiator, !ports.isEmpty {
+        Output.note("FIX 4.4: \(ports.joined(separator: ", "))")
+        Output.note("QuickFIX settings: \(initiator.path)")
+        for remark in initiator.remarks { Output.note(remark) }
+      }
       if json {
         return Output.result(json: [
-          "directory": directory.path, "nodes": running.map(\.json),
+          "directory": directory.path, "nodes": running.map(\.json), "fix_settings": initiator?.path,
           "failed": failed.map { failure in JSONLine(["name": failure.name, "error": failure.error]) },
         ])
       }

@@ -217,7 +217,7 @@ extension ClusterCommand {
 }
 
 extension RunningNode {
-  var json: JSONLine { JSONLine(["name": name, "address": address, "pid": pid, "http": http]) }
+  var json: JSONLine { JSONLine(["name": name, "address": address, "pid": pid, "http": http, "fix": fix]) }
 
   func connect() async throws -> RialtoClient {
     guard let address = Address(address) else { throw CommandError("'\(address)' is not a valid address") }

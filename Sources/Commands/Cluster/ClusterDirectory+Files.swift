@@ -77,7 +77,7 @@ extension ClusterDirectory {
     // A command that was killed while it replaced a file has left the new one under another name.
     let partial = ((try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []).map { path + "/" + $0 }
       .filter { $0.hasSuffix(".partial") && [genesisPath + ".", settingsPath + "."].contains(where: $0.hasPrefix) }
-    for file in partial + [genesisPath, path + "/remove.lock", removedPath] where exists(file) {
+    for file in partial + [genesisPath, initiatorFolder, path + "/remove.lock", removedPath] where exists(file) {
       try FileManager.default.removeItem(atPath: file)
     }
   }

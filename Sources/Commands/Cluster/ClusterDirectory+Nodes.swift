@@ -17,20 +17,30 @@ extension ClusterDirectory {
   package func start(
     _ name: String, attached: Bool, further: [String] = [], spawned: (StartedNode) -> Void = { _ in }
   ) async throws -> StartedNode {
-    guard try settings().http == true else { return try await spawn(name, attached, further, spawned) }
+    let settings = try settings()
+    let (http, fix) = (settings.httpAddresses?[name], settings.fixAddresses?[name])
     // Pages, monitors and trading programs find a restarted node where it was, unless that port is taken by now.
-    let address = try settings().httpAddresses?[name].flatMap { Self.isFree($0) ? $0 : nil } ?? Self.anyPort
+    func ports() -> [String] {
+      [("--http", settings.http, http), ("--fix", settings.fix, fix)].flatMap { option, isOn, last -> [String] in
+        isOn == true ? [option, last.flatMap { Self.isFree($0) ? $0 : nil } ?? Self.anyPort] : []
+      }
+    }
+    let asked = ports()
+    guard !asked.isEmpty else { return try await spawn(name, attached, further, spawned) }
     // People watch a cluster that stays, and want to see damage found at once. One that runs a flow is for its figures.
-    let own = ["--cluster-dir", path] + (attached ? [] : ["--scrub-interval", "400ms"])
+    let own = settings.http == true ? ["--cluster-dir", path] + (attached ? [] : ["--scrub-interval", "400ms"]) : []
     let process: StartedNode
     do {
-      process = try await spawn(name, attached, ["--http", address] + own + further, spawned)
+      process = try await spawn(name, attached, asked + own + further, spawned)
     } catch {
-      // A node that starts at the same time may have got the port.
-      guard error is CommandError, address != Self.anyPort, !Self.isFree(address) else { throw error }
-      process = try await spawn(name, attached, ["--http", Self.anyPort] + own + further, spawned)
+      // A node that starts at the same time may have got a port.
+      let free = ports()
+      guard error is CommandError, free != asked else { throw error }
+      process = try await spawn(name, attached, free + own + further, spawned)
     }
-    if let http = process.http, http != address { try set(http: http, of: name) }
+    if process.http ?? http != http || process.fix ?? fix != fix {
+      try set(http: process.http, fix: process.fix, of: name)
+    }
     return process
   }
 
@@ -133,6 +143,8 @@ package final class StartedNode: @unchecked Sendable {
   package private(set) var address = ""
   /// Where it answers HTTP and WebSocket; nil if it does not.
   package private(set) var http: String?
+  /// Where it answers FIX; nil if it does not.
+  package private(set) var fix: String?
   package private(set) var pid: Int32 = 0
 
   /// - Parameter attached: the child ends when this process does, however that ends.
@@ -154,12 +166,13 @@ package final class StartedNode: @unchecked Sendable {
   package func listening(_ running: RunningNode) -> StartedNode {
     address = running.address
     http = running.http
+    fix = running.fix
     pid = running.pid
     return self
   }
 
   /// Where it listens, for people.
-  var places: String { address + (http.map { " and http://\($0)" } ?? "") }
+  var places: String { address + (http.map { " and http://\($0)" } ?? "") + (fix.map { " (FIX: \($0))" } ?? "") }
 
   package var isRunning: Bool { process.isRunning }
 

@@ -9,6 +9,7 @@ import Synchronization
 /// genesis.json             member list
 /// settings.json            what the nodes are started with
 /// settings.lock            held by the command that makes or changes the cluster
+/// quickfix.d/              with FIX: settings, store and log of an initiator
 /// n1/key, node.sqlite …    one directory a node
 /// ```
 package struct ClusterDirectory {
@@ -24,6 +25,11 @@ package struct ClusterDirectory {
     package var http: Bool?
     /// By name, where each node has answered HTTP last.
     var httpAddresses: [String: String]?
+    /// The same two for FIX.
+    var fix: Bool?
+    var fixAddresses: [String: String]?
+    /// Where `cluster up` has found QuickFIX's dictionary. Later commands may have another PATH.
+    var fixDictionary: String?
     /// Further options that every node is started with, and their values.
     var nodeOptions: [String: String]?
 
@@ -109,6 +115,7 @@ package struct ClusterDirectory {
       var settings = try settings()
       try body(&settings)
       try write(settings)
+      try initiator(for: settings)?.write()
     }
   }
 
@@ -138,14 +145,28 @@ package struct ClusterDirectory {
   /// Says whether nodes that are started from now on answer HTTP and WebSocket.
   package func set(http: Bool) throws { try change { $0.http = http } }
 
+  /// Says whether nodes that are started from now on answer FIX; nil keeps the last choice.
+  func set(fix: Bool?) throws {
+    try change { settings in
+      settings.fix = fix ?? settings.fix
+      guard settings.fix == true else { return }
+      let known = settings.fixDictionary.flatMap { exists($0) ? $0 : nil }
+      settings.fixDictionary = InitiatorSettings.findDictionary() ?? known
+    }
+  }
+
   /// Sets options for the nodes that are started from now on. Those that were not given keep their values.
   func set(_ writers: WriterOptions) throws {
     guard !writers.given.isEmpty else { return }
     try change { $0.nodeOptions = ($0.nodeOptions ?? [:]).merging(writers.given) { $1 } }
   }
 
-  func set(http address: String, of name: String) throws {
-    try change { $0.httpAddresses = ($0.httpAddresses ?? [:]).merging([name: address]) { $1 } }
+  /// Remembers a node's addresses; nil keeps the last one.
+  func set(http: String?, fix: String?, of name: String) throws {
+    try change { settings in
+      if let http { settings.httpAddresses = (settings.httpAddresses ?? [:]).merging([name: http]) { $1 } }
+      if let fix { settings.fixAddresses = (settings.fixAddresses ?? [:]).merging([name: fix]) { $1 } }
+    }
   }
 
   /// Locks the cluster, and checks that another node can release this one and keep its orders.

@@ -6,7 +6,8 @@ struct DemoCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "demo", abstract: "Run an exchange with live markets and funded accounts, until Ctrl-C.",
     discussion: """
-      Starts three nodes, three funded markets, and a page with the HTTP and WebSocket API. Then it prints what to try.
+      Starts three nodes, three funded markets, a page with the HTTP and WebSocket API, and FIX on any free port. Then \
+      it prints what to try.
 
       Accounts 1 to 9 are yours; key and secret demo-7 trade for account 7. Each node has a market maker (accounts 101 \
       to 103) and a taker (201 to 203). A maker's quotes are cancelled \(DemoTraders.cancelAfterSeconds) seconds after \

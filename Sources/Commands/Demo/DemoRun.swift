@@ -33,7 +33,7 @@ struct DemoRun: Sendable {
       await client.close()
       let page = try await openGateway()
       do {
-        try welcome(at: page.address)
+        try welcome(to: page)
         try await watch(bank)
       } catch {
         await page.gateway.stop()
@@ -86,6 +86,7 @@ struct DemoRun: Sendable {
       var configuration = GatewayConfiguration(
         listen: Address(host: "127.0.0.1", port: port), nodes: nodes, logger: try .standardError("error"))
       configuration.demo = ClusterControls(path: directory.path)
+      configuration.fix = Address(host: "127.0.0.1", port: 0)
       do { return try await RunningGateway(configuration) } catch { failure = failure ?? error }
     }
     throw CommandError(
@@ -93,8 +94,12 @@ struct DemoRun: Sendable {
       advice: "Name another --port, or 0 for any.")
   }
 
-  private func welcome(at http: Address) throws {
-    let welcome = DemoWelcome(directory: directory, http: http)
+  private func welcome(to gateway: RunningGateway) throws {
+    guard let http = gateway.http, let fix = gateway.fix else { preconditionFailure("a demo opens both ports") }
+    let initiator = InitiatorSettings(
+      folder: directory.initiatorFolder, addresses: [fix], dictionary: InitiatorSettings.findDictionary())
+    try initiator.write()
+    let welcome = DemoWelcome(directory: directory, http: http, fix: fix, initiator: initiator)
     try welcome.bot.write(toFile: welcome.botPath, atomically: false, encoding: .utf8)
     Output.progress("")
     if options.json { return Output.result(try welcome.json().text) }

@@ -7,6 +7,8 @@ struct DemoWelcome {
 
   let directory: ClusterDirectory
   let http: Address
+  let fix: Address
+  let initiator: InitiatorSettings
 
   var botPath: String { directory.path + "/bot.py" }
 
@@ -47,14 +49,19 @@ struct DemoWelcome {
   var lines: [StyledText] {
     let markets = DemoMarket.all.map(\.instrument.symbol.description).joined(separator: ", ")
     let allowance = DemoBank.allowance.map { "\($0.amount.grouped) \($0.asset)" }.joined(separator: ", ")
-    let facts: [[StyledText]] = [
+    let access: [[StyledText]] = [
       ["Page", StyledText("http://\(http)/", .bold)],
       ["Operator", "http://\(http)/#operator to freeze accounts, set fees and bands"],
       ["API", "Binance Spot at that address; key and secret demo-7 for account 7"],
+      ["FIX 4.4", "\(fix); QuickFIX settings: \(initiator.path)"],
+    ]
+    let remarks: [[StyledText]] = initiator.remarks.map { ["", StyledText($0)] }
+    let terms: [[StyledText]] = [
       ["Markets", "\(markets); fees \(DemoMarket.makerFee) maker, \(DemoMarket.takerFee) taker"],
       ["Band", "an order fills at most \(DemoMarket.bandPercent) % worse than the last trade"],
       ["Accounts", "\(DemoBank.accounts.lowerBound) to \(DemoBank.accounts.upperBound), each with \(allowance)"],
     ]
+    let facts = access + remarks + terms
     return [StyledText("An exchange on three nodes is running.", .bold) + " Ctrl-C ends it and deletes its files."]
       + StyledText.table(facts, [.left, .left]).map { "  " + $0 } + [""]
       + suggestions.flatMap { [StyledText($0.title + ":", .green)] + $0.commands.map { StyledText("  " + $0) } } + [""]
@@ -64,7 +71,8 @@ struct DemoWelcome {
     var commands = JSONLine()
     for suggestion in suggestions { commands.add(suggestion.name, suggestion.commands) }
     return JSONLine([
-      "http": http.description, "directory": directory.path, "pid": getpid(),
+      "http": http.description, "fix": fix.description, "fix_settings": initiator.path,
+      "directory": directory.path, "pid": getpid(),
       "nodes": try directory.running().map(\.json), "markets": DemoMarket.all.map(\.instrument.symbol.description),
       "accounts": Array(DemoBank.accounts), "commands": commands,
     ])

@@ -8,14 +8,14 @@ import Server
 struct GatewayCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "gateway",
-    abstract: "Serve HTTP and WebSocket in front of one or more nodes.",
+    abstract: "Serve HTTP, WebSocket and FIX in front of one or more nodes.",
     discussion: """
       A gateway is a client of its nodes. It uses one at a time, and switches to another when orders stop becoming \
       final there. It stays with the cluster of the first node that answers. If the nodes require a key, \
       RIALTO_KEY_FILE must name a file with an admin key, or give --cluster-secret. The gateway then follows the \
       account keys of a secure cluster, and needs no --keys. That requires TLS, unless it listens on loopback. After \
       a restore it needs a restart, and /rialto/v1/live answers 503. To run a gateway inside a node instead, use \
-      `rialto node --http`.
+      `rialto node` with --http or --fix.
 
       SIGTERM, SIGINT (Ctrl-C) and SIGHUP stop the gateway once pending requests are answered. Under `nohup` it \
       ignores SIGHUP.
@@ -23,9 +23,13 @@ struct GatewayCommand: AsyncParsableCommand {
       Examples:
         rialto gateway --http 127.0.0.1:8080 --to 127.0.0.1:7001
         rialto gateway --http 0.0.0.0:8080 --keys keys --to n1:7001,n2:7001
+        rialto gateway --fix 0.0.0.0:9878 --keys keys --to n1:7001,n2:7001 \\
+          --tls-cert cert.pem --tls-key cert.key
       """)
 
-  @Option(help: ArgumentHelp("Where to listen; port 0 means any free port.", valueName: "host:port")) var http: String
+  @Option(help: ArgumentHelp("Serve HTTP and WebSocket here; port 0 means any free port.", valueName: "host:port"))
+  var http: String?
+  @Option(help: .fixPort) var fix: String?
   @Option(help: ArgumentHelp("Node addresses, separated by commas.", valueName: "host:port"))
   var to: AddressList
   @Flag(help: "Try the nodes in random order, so that several gateways spread over them.") var shuffle = false
@@ -37,13 +41,19 @@ struct GatewayCommand: AsyncParsableCommand {
   var logLevel = "warning"
   @Flag(help: "Print one line of JSON on stdout once the gateway listens.") var json = false
 
+  func validate() throws {
+    guard http != nil || fix != nil else { throw ValidationError("a gateway requires --http or --fix") }
+    try options.validate(hasHTTP: http != nil, hasFIX: fix != nil)
+  }
+
   func run() async throws {
     Output.stopWaitingForReaders()
+    let ports = try options.ports(http: http, fix: fix)
     let key = try ClientKey.given()
     var access = access
     if key?.isClusterSecret == true { access.secure = true }
     var configuration = try options.configuration(
-      listen: http, access, nodes: shuffle ? to.addresses.shuffled() : to.addresses, logger: .standardError(logLevel))
+      ports, access, nodes: shuffle ? to.addresses.shuffled() : to.addresses, logger: .standardError(logLevel))
     configuration.credential = key?.credential
     // Demo keys would trade for everybody at nodes that ask for keys.
     if key != nil { configuration.keys = configuration.keys ?? [] }
@@ -62,7 +72,7 @@ struct GatewayCommand: AsyncParsableCommand {
     ConnectionLimits.raiseFilesMax()
     let memory = MemoryWatch(logger: configuration.logger)
     configuration.memoryUse = { memory.use }
-    let probes = try await Probes(probing, http: (configuration.listen, nil))
+    let probes = try await Probes(probing, http: ports.http.map { ($0, nil) }, fix: ports.fix)
     let open = try await RunningGateway(configuration)
     let watches = [
       options.watchCertificate(for: open.gateway, logger: configuration.logger),
@@ -75,10 +85,13 @@ struct GatewayCommand: AsyncParsableCommand {
     await probes.serve(open.gateway)
     probes.tell()
     if json {
-      Output.result(json: ["http": open.address.description, "pid": getpid(), "metrics": probes.address?.description])
+      Output.result(json: [
+        "http": open.http?.description, "fix": open.fix?.description, "pid": getpid(),
+        "metrics": probes.address?.description,
+      ])
     }
     let manager = ServiceNotifier()
-    manager?.ready("answers HTTP at \(open.listening)")
+    manager?.ready("answers \(open.places)")
     for await _ in stops {}
     manager?.stopping()
     await probes.stopping()

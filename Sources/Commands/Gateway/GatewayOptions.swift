@@ -12,7 +12,7 @@ struct AccessOptions: ParsableArguments {
     help: ArgumentHelp(
       """
       Account keys from `rialto account add --keys`, in addition to those of a secure cluster; reloaded when the \
-      file changes. (default if not secure: demo keys over HTTP, if only this host can connect)
+      file changes. (default if not secure: demo keys over HTTP and FIX, if only this host can connect)
       """, valueName: "file"))
   var keys: String?
 
@@ -25,7 +25,7 @@ struct AccessOptions: ParsableArguments {
 struct GatewayOptions: ParsableArguments, Sendable {
   @Option(
     help: ArgumentHelp(
-      "Serve HTTPS with this certificate chain, in PEM; reloaded when it changes.",
+      "Serve HTTP and FIX over TLS with this certificate chain, in PEM; reloaded when it changes.",
       valueName: "file"))
   var tlsCert: String?
   @Option(help: ArgumentHelp("The certificate's key, in PEM and without a passphrase.", valueName: "file"))
@@ -54,10 +54,17 @@ struct GatewayOptions: ParsableArguments, Sendable {
     }
   }
 
-  /// Whether nothing was asked for that needs a gateway.
-  var isEmpty: Bool {
-    tlsCert == nil && origins.isEmpty && !checkFunds && credit == nil && requestsPerMinute == nil
-      && ordersPerTenSeconds == nil
+  /// Refuses the options that would have no effect without a port.
+  func validate(hasHTTP: Bool, hasFIX: Bool) throws {
+    guard !hasHTTP else { return }
+    guard origins.isEmpty else { throw ValidationError("--http-origin requires --http") }
+    let isEmpty =
+      tlsCert == nil && !checkFunds && credit == nil && requestsPerMinute == nil && ordersPerTenSeconds == nil
+    guard hasFIX || isEmpty else { throw ValidationError("the gateway's options require --http or --fix") }
+  }
+
+  func ports(http: String?, fix: String?) throws -> GatewayPorts {
+    try GatewayPorts(http: http, fix: fix, hasTLS: tlsCert != nil)
   }
 
   /// A scheme, a host and perhaps a port.
@@ -89,13 +96,13 @@ struct GatewayOptions: ParsableArguments, Sendable {
 
   /// - Throws: `CommandError` for what is wrong with the address, the keys or the certificate.
   func configuration(
-    listen: String, _ access: AccessOptions, nodes: [Address] = [], logger: Logger
+    _ ports: GatewayPorts, _ access: AccessOptions, nodes: [Address] = [], logger: Logger
   ) throws -> GatewayConfiguration {
-    let listen = try Address.listening(listen, option: "--http")
+    let listen = ports.http ?? Address(host: "127.0.0.1", port: 0)
     var configuration = GatewayConfiguration(listen: listen, nodes: nodes, logger: logger)
-    let isLocal = HostReach(host: listen.host) == .sameHost
+    (configuration.servesHTTP, configuration.fix) = (ports.http != nil, ports.fix)
     // Any client that can connect could trade with demo keys.
-    configuration.keys = try access.keys.map(AccountKeyFile.load) ?? (isLocal && !access.secure ? nil : [])
+    configuration.keys = try access.keys.map(AccountKeyFile.load) ?? (ports.isLocal && !access.secure ? nil : [])
     configuration.tls = try tls()
     if let tlsKey { SecretFile.warnIfExposed(tlsKey) }
     guard !access.secure || !configuration.isExposed else {
@@ -114,26 +121,29 @@ struct GatewayOptions: ParsableArguments, Sendable {
 }
 
 extension GatewayConfiguration {
-  /// Whether it serves other hosts without TLS.
-  var isExposed: Bool { tls == nil && HostReach(host: listen.host) != .sameHost }
+  /// Whether it serves other hosts without TLS. `GatewayPorts` never lets FIX do so.
+  var isExposed: Bool { servesHTTP && tls == nil && HostReach(host: listen.host) != .sameHost }
 }
 
 /// A gateway that listens.
 struct RunningGateway {
   let gateway: Gateway
-  /// As it was asked for, with the port that it has.
-  let listening: Address
+  /// As they were asked for, with the ports that they have.
+  private let listening: (http: Address?, fix: Address?)
   let keyring: GatewayKeys
   private let keys: [AccountKey]?
   private let followsKeys: Bool
-  private let scheme: String
+  private let hasTLS: Bool
+  private let isExposed: Bool
 
   /// - Throws: `GatewayError` if it cannot listen.
   init(_ configuration: GatewayConfiguration) async throws {
-    (gateway, listening) = try await Gateway.start(configuration)
+    let (gateway, http) = try await Gateway.start(configuration)
+    self.gateway = gateway
+    listening = (configuration.servesHTTP ? http : nil, await gateway.fixAddress)
     keyring = GatewayKeys(for: gateway, configuration)
     (keys, followsKeys) = (configuration.keys, configuration.awaitsKeys)
-    scheme = configuration.tls == nil ? "http" : "https"
+    (hasTLS, isExposed) = (configuration.tls != nil, configuration.isExposed)
     // A gateway in a node moves only to writers that its node is linked to.
     guard followsKeys, !configuration.isInNode else { return }
     await gateway.beforeEachMove { [weak keyring] next in
@@ -153,22 +163,34 @@ struct RunningGateway {
   }
 
   /// Where a client on this host reaches it.
-  var address: Address {
-    let isWildcard = IPAddress(listening.host)?.isWildcard == true
-    return isWildcard ? Address(host: "127.0.0.1", port: listening.port) : listening
+  var http: Address? { listening.http?.fromThisHost }
+  var fix: Address? { listening.fix?.fromThisHost }
+
+  /// Its protocols and addresses, for a service manager.
+  var places: String {
+    let places = [listening.http.map { "HTTP at \($0)" }, listening.fix.map { "FIX at \($0)" }]
+    return places.compactMap(\.self).joined(separator: " and ")
   }
 
   /// Says where it is, and whom it trusts.
   func tell() {
-    let here = address == listening ? "" : ", here \(scheme)://\(address)"
-    Output.note("HTTP and WebSocket: \(scheme)://\(listening)\(here)")
-    Output.note("live page: \(scheme)://\(address)/, metrics: \(scheme)://\(address)/metrics")
+    if let listening = listening.http, let http {
+      let scheme = hasTLS ? "https" : "http"
+      let here = http == listening ? "" : ", here \(scheme)://\(http)"
+      Output.note("HTTP and WebSocket: \(scheme)://\(listening)\(here)")
+      Output.note("live page: \(scheme)://\(http)/, metrics: \(scheme)://\(http)/metrics")
+    }
+    if let listening = listening.fix, let fix {
+      let here = fix == listening ? "" : ", here \(fix)"
+      Output.note("FIX 4.4\(hasTLS ? " over TLS" : ""): \(listening)\(here), TargetCompID RIALTO")
+    }
     if keys == nil {
       Output.note("demo keys are accepted: key demo-7 with secret demo-7 trades for account 7; --keys turns them off")
-      Output.note("demo-0 is the admin: it may deposit, withdraw and change instruments")
+      if http != nil { Output.note("demo-0 is the admin: it may deposit, withdraw and change instruments") }
     } else if keys?.isEmpty == true, !followsKeys {
-      Output.note("no key is accepted, so clients see only market data; add one with `rialto account add` and --keys")
-    } else if scheme == "http", HostReach(host: listening.host) != .sameHost {
+      let effect = fix == nil ? "clients see only market data" : "nobody can trade or log on over FIX"
+      Output.note("no key is accepted, so \(effect); add one with `rialto account add` and --keys")
+    } else if isExposed {
       Output.note("without --tls-cert, anybody on the network can read orders and balances, and replay requests")
     }
   }

@@ -29,10 +29,11 @@ actor Probes {
   private var reporter: Gateway?
 
   /// - Throws: if it cannot listen on `--metrics`.
-  init(_ options: ProbeOptions, http: (address: Address, tls: TLSContext?)? = nil) async throws {
+  init(_ options: ProbeOptions, http: (address: Address, tls: TLSContext?)? = nil, fix: Address? = nil) async throws {
     let asked = try options.metrics.map { try Address.listening($0, option: "--metrics") }
-    if let asked, asked.port > 0, asked == http?.address {
-      throw CommandError("--metrics and --http are both \(asked)", advice: "Give --metrics a port of its own.")
+    if let asked, asked.port > 0, asked == http?.address || asked == fix {
+      let other = asked == fix ? "--fix" : "--http"
+      throw CommandError("--metrics and \(other) are both \(asked)", advice: "Give --metrics a port of its own.")
     }
     // Nobody knows a port that the system picks, and the gateway would get another one.
     self.http = http?.address.port == 0 ? nil : http

@@ -39,7 +39,7 @@ struct NodeCommand: AsyncParsableCommand, ReviewsOptions {
           --flow random --every 5s
         rialto node --data n4 --join rialto1:…
         rialto node --data n1 --genesis genesis.json --listen 127.0.0.1:7001 \\
-          --http 127.0.0.1:8080
+          --http 127.0.0.1:8080 --fix 127.0.0.1:9878
       """)
 
   @Option(help: "Directory of the node's file, key and log.") var data: String
@@ -78,8 +78,9 @@ struct NodeCommand: AsyncParsableCommand, ReviewsOptions {
     help: ArgumentHelp(
       "Serve the live page, metrics, HTTP and WebSocket here; port 0 means any free port.", valueName: "host:port"))
   var http: String?
+  @Option(help: .fixPort) var fix: String?
   @OptionGroup var probing: ProbeOptions
-  @OptionGroup(title: "HTTP and WebSocket") var gateway: GatewayOptions
+  @OptionGroup(title: "HTTP, WebSocket and FIX") var gateway: GatewayOptions
   @OptionGroup(title: "Slow and silent nodes") var writers: WriterOptions
   @OptionGroup var gossip: GossipOptions
   @Option(
@@ -142,9 +143,7 @@ struct NodeCommand: AsyncParsableCommand, ReviewsOptions {
         "--keep must be at least twice --snapshot (\(snapshotEvery)): a node needs its log since the older of two "
           + "snapshots")
     }
-    guard http != nil || gateway.isEmpty else {
-      throw ValidationError("the HTTP and WebSocket options require --http")
-    }
+    try gateway.validate(hasHTTP: http != nil, hasFIX: fix != nil)
   }
 
   func review(_ options: inout OptionReview) {
@@ -160,12 +159,13 @@ struct NodeCommand: AsyncParsableCommand, ReviewsOptions {
     try await NodeProcess(starting: self).run()
   }
 
-  func gatewayConfiguration(beside node: NodeConfiguration) throws -> GatewayConfiguration? {
+  func gatewayConfiguration(_ ports: GatewayPorts, beside node: NodeConfiguration) throws -> GatewayConfiguration? {
+    guard !ports.isEmpty else { return nil }
     var access = access
     access.secure = node.isSecure
-    var offer = try http.map { try gateway.configuration(listen: $0, access, logger: node.logger) }
-    offer?.memoryUse = node.memoryUse
-    if demo, let clusterDir { offer?.demo = ClusterControls(path: clusterDir) }
+    var offer = try gateway.configuration(ports, access, logger: node.logger)
+    offer.memoryUse = node.memoryUse
+    if demo, let clusterDir { offer.demo = ClusterControls(path: clusterDir) }
     return offer
   }
 

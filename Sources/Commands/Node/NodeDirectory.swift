@@ -9,6 +9,8 @@ package struct RunningNode: Codable, Hashable {
   package var pid: Int32
   /// Where it answers HTTP and WebSocket; nil if it does not.
   package var http: String?
+  /// Where it answers FIX; nil if it does not.
+  package var fix: String?
   /// A partition that began or ended while the process was paused. It is delivered on resume.
   var missedPartition: PartitionPlan?
   /// Where other hosts reach it; nil if it does not know.

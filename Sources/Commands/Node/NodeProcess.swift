@@ -14,7 +14,7 @@ final class NodeProcess: Sendable {
   private let manager: ServiceNotifier?
   private let probes: Probes
   private let server: NodeServer
-  private let http: RunningGateway?
+  private let front: RunningGateway?
   /// They follow the secret, the certificate and the account keys.
   private let watches: [Task<Void, Never>?]
   /// Handles signals if the node had to find its cluster first.
@@ -24,14 +24,16 @@ final class NodeProcess: Sendable {
 
   /// Finds the cluster if the node has none, reads the log and listens. That may take long.
   init(starting options: NodeCommand) async throws {
+    let ports = try options.gateway.ports(http: options.http, fix: options.fix)
+    let tls = try options.gateway.tls()
     let probes = try await Probes(
-      options.probing, http: options.http.map { (try .listening($0, option: "--http"), try options.gateway.tls()) })
+      options.probing, http: ports.http.map { ($0, tls) }, fix: ports.fix)
     earlyStop = try await options.findCluster { await probes.waiting($0) }
     var configuration = try options.makeConfiguration()
     let logger = configuration.logger
     let memory = MemoryWatch(logger: logger)
     (configuration.memoryUse, configuration.reserveMemory) = ({ memory.use }, { memory.reserve($0) })
-    let offer = try options.gatewayConfiguration(beside: configuration)
+    let offer = try options.gatewayConfiguration(ports, beside: configuration)
     ConnectionLimits.raiseFilesMax()
     manager = ServiceNotifier()
     let starting = manager?.starting()
@@ -40,18 +42,22 @@ final class NodeProcess: Sendable {
     let start = NodeStart(isListenGiven: options.listen != nil, isService: options.service)
     let server = try await start.run(configuration)
     await probes.makeWay()
-    let http = try await Self.openGateway(offer, to: server)
+    let front = try await Self.openGateway(offer, to: server)
     watches = [
       options.founding.watchSecret(for: server, logger: logger),
-      http.flatMap { options.gateway.watchCertificate(for: $0.gateway, logger: logger) },
+      front.flatMap { options.gateway.watchCertificate(for: $0.gateway, logger: logger) },
       options.access.watchKeys(logger: logger) { keys in
         server.setKeys(keys)
-        await http?.keyring.setFile(keys)
+        await front?.keyring.setFile(keys)
       },
-      http?.followKeys(of: server),
+      front?.followKeys(of: server),
     ]
-    if let http { await probes.serve(http.gateway) } else { await probes.serve(server, logger: logger, memory: memory) }
-    (self.options, self.logger, self.probes, self.server, self.http) = (options, logger, probes, server, http)
+    if let front {
+      await probes.serve(front.gateway)
+    } else {
+      await probes.serve(server, logger: logger, memory: memory)
+    }
+    (self.options, self.logger, self.probes, self.server, self.front) = (options, logger, probes, server, front)
   }
 
   /// Announces the node, and returns once it has stopped.
@@ -70,7 +76,7 @@ final class NodeProcess: Sendable {
     AddressFile.flush()
     if let lastSignals {
       await probes.starting("this node has left its cluster")
-      await http?.gateway.stop()
+      await front?.gateway.stop()
       Output.note("this node has left its cluster, and waits to be stopped")
       for await _ in stopRequest.stream {}
       lastSignals.cancel()
@@ -89,7 +95,7 @@ final class NodeProcess: Sendable {
       await probes.stopping()
       await watches.end()
       // The answers that are under way come from the node.
-      await http?.gateway.stop()
+      await front?.gateway.stop()
       server.stop()
       exitSoon { true }
     }
@@ -122,18 +128,20 @@ final class NodeProcess: Sendable {
   private func announce() throws {
     try NodeDirectory(path: options.data).writeRunning(
       RunningNode(
-        name: server.name, address: server.address.description, pid: getpid(), http: http?.address.description,
-        outsideAddress: server.outsideAddress?.description, key: options.keyPathElsewhere))
+        name: server.name, address: server.address.description, pid: getpid(), http: front?.http?.description,
+        fix: front?.fix?.description, outsideAddress: server.outsideAddress?.description, key: options.keyPathElsewhere)
+    )
     if options.json {
       Output.result(json: [
         "name": server.name, "address": server.address.description, "cluster": server.clusterID.description,
-        "pid": Int(getpid()), "http": http?.address.description, "metrics": probes.address?.description,
+        "pid": Int(getpid()), "http": front?.http?.description, "fix": front?.fix?.description,
+        "metrics": probes.address?.description,
       ])
     } else {
       Output.note("node \(server.name) of cluster \(server.clusterID.prefix(12)) listens on \(server.listening)")
     }
     if let exposure = server.exposure { Output.note("warning: " + exposure) }
-    http?.tell()
+    front?.tell()
     probes.tell()
     manager?.ready("\(server.name) listens on \(server.listening)")
   }

@@ -25,7 +25,7 @@ struct StatusCommand: AsyncParsableCommand {
   func run() async throws { try await show() }
 
   /// - Parameters:
-  ///   - running: processes of these nodes, if they are known. They say where each one answers HTTP.
+  ///   - running: processes of these nodes, if they are known. They say where each one answers HTTP and FIX.
   ///   - ended: names of nodes whose processes are known to have ended.
   func show(_ running: [RunningNode]? = nil, ended: [String] = []) async throws {
     var survey = try await survey(ended)
@@ -37,9 +37,12 @@ struct StatusCommand: AsyncParsableCommand {
     try survey.answers.tellFailures()
     if json {
       Output.result(json: [
-        "nodes": survey.found.map { node in
+        "nodes": survey.found.map { node -> JSONLine in
           var line = node.status.json(at: node.address)
-          if let running { line.add("http", running.first { $0.address == node.address.description }?.http) }
+          guard let running else { return line }
+          let process = running.first { $0.address == node.address.description }
+          line.add("http", process?.http)
+          line.add("fix", process?.fix)
           return line
         },
         "unreachable": survey.answers.unreachable, "same_entries": survey.holdSameEntries,
@@ -50,7 +53,8 @@ struct StatusCommand: AsyncParsableCommand {
       ])
     } else {
       let http = (running ?? []).compactMap { node in node.http.map { "\(node.name) http://\($0)" } }
-      let places = http.isEmpty ? [] : ["HTTP: " + http.joined(separator: ", ")]
+      let fix = (running ?? []).compactMap { node in node.fix.map { "\(node.name) \($0)" } }
+      let places = [("HTTP", http), ("FIX", fix)].filter { !$1.isEmpty }.map { "\($0): \($1.joined(separator: ", "))" }
       (Self.table(survey.found).lines + places + survey.remarks + [survey.verdict]).forEach(Output.result)
     }
     if !survey.isGood { throw ExitCode.notGood }
