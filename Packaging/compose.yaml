@@ -6,7 +6,8 @@
 #   docker compose exec n1 rialto status --cluster
 #
 # Clients on this machine reach the nodes at the ports 7001 to 7003. For HTTPS at port 8443, install cert.pem and
-# cert.key like the secret, and run `docker compose --profile https up --wait`.
+# cert.key like the secret, and run `docker compose --profile https up --wait`. The profile `fix` serves FIX at port
+# 9878, over TLS with the same two files.
 name: rialto
 
 x-container: &container
@@ -48,7 +49,7 @@ services:
     hostname: n3
     ports: ["127.0.0.1:7003:7001"]
     volumes: ["n3:/var/lib/rialto"]
-  gateway:
+  gateway: &gateway
     <<: *container
     profiles: [https]
     command: [gateway, --secure, --http, "0.0.0.0:8443"]
@@ -59,6 +60,11 @@ services:
       RIALTO_TLS_KEY: /run/secrets/cert.key
     secrets: [cluster-secret, cert.pem, cert.key]
     ports: ["127.0.0.1:8443:8443"]
+  fix:
+    <<: *gateway
+    profiles: [fix]
+    command: [gateway, --secure, --fix, "0.0.0.0:9878"]
+    ports: ["127.0.0.1:9878:9878"]
 
 volumes:
   n1:

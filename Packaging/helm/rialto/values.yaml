@@ -54,6 +54,8 @@ gateway:
   # generates a self-signed certificate for the service's names and `hostnames`; delete its Secret to get a new one.
   tlsSecret: ""
   hostnames: []
+  # FIX 4.4 at this port of the gateways' service. It always uses TLS, with the same certificate.
+  fix: {enabled: false, port: 9878}
   # More options of `rialto gateway`, such as [--http-origin, "https://example.org"].
   args: []
   resources:

@@ -30,6 +30,11 @@ app.kubernetes.io/managed-by: {{ (first .).Release.Service }}
 {{- end -}}
 {{- end }}
 
+{{/* The service's port for FIX; empty if FIX is off. After `--reuse-values`, an older release has no defaults. */}}
+{{- define "rialto.fixPort" -}}
+{{- if (.Values.gateway.fix).enabled }}{{ .Values.gateway.fix.port | default 9878 | int }}{{ end -}}
+{{- end }}
+
 {{/* The fields that all pods share. Takes (list $ VALUES), where VALUES is node, gateway or jobs. */}}
 {{- define "rialto.pod" -}}
 {{- $values := (first .).Values -}}

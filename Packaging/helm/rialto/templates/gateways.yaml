@@ -1,9 +1,16 @@
+{{- $fixPort := include "rialto.fixPort" . -}}
+{{- if and $fixPort (not .Values.gateway.enabled) }}
+{{- fail "gateway.fix.enabled requires gateway.enabled: FIX needs TLS, and only gateways have a certificate" }}
+{{- end }}
 {{- if .Values.gateway.enabled -}}
 {{- $name := printf "%s-gateway" (include "rialto.name" .) -}}
 {{- $gateway := list . "gateway" -}}
 {{- $values := .Values.gateway -}}
 {{- if gt (int $values.minReplicas) (int $values.maxReplicas) }}
 {{- fail "gateway.minReplicas is above gateway.maxReplicas" }}
+{{- end }}
+{{- if and $fixPort (eq (int $fixPort) (int $values.service.port)) }}
+{{- fail "gateway.fix.port and gateway.service.port must differ" }}
 {{- end }}
 {{- $scales := lt (int $values.minReplicas) (int $values.maxReplicas) -}}
 apiVersion: apps/v1
@@ -42,6 +49,9 @@ spec:
             - --secure
             - --shuffle
             - --http=0.0.0.0:8443
+            {{- if $fixPort }}
+            - --fix=0.0.0.0:9878
+            {{- end }}
             - --tls-cert=/etc/rialto/tls/tls.crt
             - --tls-key=/etc/rialto/tls/tls.key
             - --metrics=0.0.0.0:9090
@@ -53,6 +63,9 @@ spec:
             - {{ include "rialto.secretVariable" . }}
           ports:
             - {name: https, containerPort: 8443}
+            {{- if $fixPort }}
+            - {name: fix, containerPort: 9878}
+            {{- end }}
             - {name: metrics, containerPort: 9090}
           {{- include "rialto.probes" . | nindent 10 }}
           lifecycle:
@@ -75,7 +88,11 @@ spec:
   type: {{ $values.service.type }}
   sessionAffinity: {{ $values.service.sessionAffinity }}
   selector: {{- include "rialto.selector" $gateway | nindent 4 }}
-  ports: [{name: https, port: {{ int $values.service.port }}, targetPort: https, appProtocol: https}]
+  ports:
+    - {name: https, port: {{ int $values.service.port }}, targetPort: https, appProtocol: https}
+    {{- if $fixPort }}
+    - {name: fix, port: {{ $fixPort }}, targetPort: fix}
+    {{- end }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
