@@ -3,50 +3,35 @@ import Measuring
 import Primitives
 import RialtoClient
 import Synchronization
-import Workloads
 
-/// The rate and latency of a server at full load.
-package struct HTTPRate: Sendable {
-  package var perSecond = 0
-  package var latency = LatencyHistogram()
-  /// The server's CPU time for each answer.
-  package var cpuNanoseconds: UInt64 = 0
-  package var loadCPUNanoseconds: UInt64 = 0
-
-  /// Keeps one order under way on each connection.
+extension ServerRate {
+  /// Keeps one order under way on each HTTP connection.
   /// - Throws: `BenchFailure` at the first answer that is no final order.
   package init(_ address: Address, pid: Int32, connections: Int, warmUp: Int, seconds: Int, order: () -> [UInt8]) throws
   {
     let sockets = try HTTPSockets(address, count: connections)
-    let start = Timing.microseconds() + UInt64(warmUp) * 1_000_000
-    let end = start + UInt64(seconds) * 1_000_000
+    var meter = Meter(pid: pid, warmUp: warmUp, seconds: seconds)
     var sent = [UInt64](repeating: Timing.microseconds(), count: connections)
-    var before: (server: ProcessFigures, load: UInt64)?
     for index in 0..<connections { try sockets.send(order(), on: index) }
     var underWay = connections
     while underWay > 0 {
       let readable = sockets.readable(waitMilliseconds: 15_000)
       guard !readable.isEmpty else { throw BenchFailure("\(underWay.counted("order")) got no answer") }
       let now = Timing.microseconds()
-      if before == nil, now >= start { before = (try ProcessFigures(pid), CPUTime.ofProcess()) }
       for index in readable {
         guard let answer = try sockets.receive(on: index) else { continue }
         guard answer.isFinalOrder else {
           throw BenchFailure("an order was answered with \(answer.status) \(answer.text)")
         }
-        guard now < end else {
+        guard try meter.record(sent: sent[index], answered: now) else {
           underWay -= 1
           continue
         }
-        if now >= start { latency.record(now - sent[index]) }
         sent[index] = now
         try sockets.send(order(), on: index)
       }
     }
-    perSecond = latency.count / seconds
-    let spent = try ProcessFigures(pid).cpuMicroseconds - (before?.server.cpuMicroseconds ?? 0)
-    cpuNanoseconds = spent * 1_000 / UInt64(max(1, latency.count))
-    loadCPUNanoseconds = (CPUTime.ofProcess() - (before?.load ?? 0)) / UInt64(max(1, latency.count))
+    self = try meter.rate()
   }
 }
 

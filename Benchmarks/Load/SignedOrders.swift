@@ -11,7 +11,7 @@ import Wire
 package final class SignedOrders: @unchecked Sendable {
   /// Above the accounts of the native flows, which the gateway should not follow.
   private static let firstAccount = 1_000_001
-  private static let termsCount = 2_048
+  static let termsCount = 2_048
 
   private let signers: [(head: [UInt8], secret: [UInt8])]
   /// The starts of bodies, which take turns.
@@ -106,7 +106,7 @@ package final class SignedOrders: @unchecked Sendable {
 }
 
 extension TextCursor {
-  fileprivate mutating func write(hexadecimal word: UInt64) {
+  mutating func write(hexadecimal word: UInt64) {
     let digits: StaticString = "0123456789abcdef"
     for place in (0..<16).reversed() { write(byte: digits.utf8Start[Int(word &>> (4 * place) & 15)]) }
   }

@@ -28,7 +28,7 @@ extension AllReport {
           + "bytes and match nothing: NATS in batches, etcd in transactions of 128, Redis in pipelines. "
           + "`Scripts/peers` fetches them; those that were not installed are missing here."),
       Section(title: "How long an order takes", steps: ["latency"], pictures: ["one-by-one": ["latency"]]),
-      Section(title: "Orders over HTTP", steps: ["http"], pictures: ["http": ["http"]]),
+      Section(title: "Orders over HTTP and FIX", steps: ["http"], pictures: ["http": ["http"]]),
       Section(
         title: "Where the time goes", steps: ["stages"], pictures: ["stages": ["stages"], "history": ["stages"]]),
       Section(title: "The matching engine", steps: ["engine"], pictures: ["engine": ["engine"]]),

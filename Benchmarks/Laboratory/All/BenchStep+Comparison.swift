@@ -28,7 +28,7 @@ struct ComparisonPlan: Hashable, Sendable {
     func beside(_ names: [String]) -> String { names.filter(peers.contains).map { " --peer \($0)" }.joined() }
     let (full, steady) = isQuick ? (2, 1) : (5, 3)
     let replicate = "bench replicate --warm-up 1 --no-drain --no-latency --seconds"
-    let signed = "bench http --warm-up 1 --seconds \(steady) --skip latency --skip followers"
+    let signed = "bench http --warm-up 1 --seconds \(steady) --skip latency --skip followers --skip fix"
     var pairs: [(group: String, series: String, own: String, before: String)] = []
     func add(_ group: String, _ series: String, _ words: String, beside: String = "") {
       pairs.append((group, series, words + beside, words))

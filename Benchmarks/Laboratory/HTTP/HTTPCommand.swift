@@ -9,13 +9,13 @@ import Workloads
 
 extension BenchCommand {
   enum HTTPPart: String, CaseIterable, ExpressibleByArgument, Sendable {
-    case latency, rate, followers, nginx
+    case latency, rate, fix, followers, nginx
   }
 
   struct HTTP: AsyncParsableCommand, ReviewsOptions {
     static let configuration = CommandConfiguration(
       commandName: "http",
-      abstract: "Measure the gateway: signed orders a second, added latency, and the cost of followers.",
+      abstract: "Measure the gateway: orders a second over HTTP and FIX, added latency, and the cost of followers.",
       discussion: """
         Starts three nodes; the first one has a gateway. Each order over HTTP comes from a random one of --accounts, \
         with that account's key and a random client order id of 32 characters. Parts, each of which --skip leaves out:
@@ -23,6 +23,9 @@ extension BenchCommand {
                      the native protocol, in turns
           rate       signed orders, one under way on each of --connections; an
                      order counts when it is answered as final
+          fix        latency and rate over FIX too: the same orders, as many
+                     under way, and a session for each account; an order counts
+                     when it rests or has ended, and all reports are read
           followers  the peak of the paired flow of `bench replicate`, in turns
                      without and with --sockets WebSockets that follow the book
                      every 100 ms, a tenth of which never read
@@ -32,7 +35,8 @@ extension BenchCommand {
         nginx comes from Scripts/peers, or is on the PATH.
 
         Goals: 15,000 orders a second; 0.3 ms more than the native protocol (p50); \
-        followers cost at most a tenth. A missed goal is shown, but is a failure only with --strict. \
+        followers cost at most a tenth; FIX is at least as fast as HTTP. \
+        A missed goal is shown, but is a failure only with --strict. \
         A skipped part is null in the JSON.
 
         \(HTTPReport.fields.help)
@@ -48,13 +52,13 @@ extension BenchCommand {
     @Option(help: "How long each rate is measured.") var seconds = 10
     @Option(help: "Seconds of load before that, which do not count.") var warmUp = 2
     @Option(help: "Connections that send orders.") var connections = 512
-    @Option(help: "Accounts that trade over HTTP.") var accounts = 1_000
+    @Option(help: "Accounts that trade over HTTP and FIX.") var accounts = 1_000
     @Option(help: "Single orders over each protocol.") var orders = 2_000
     @Option(help: "WebSockets that follow the book.") var sockets = 1_000
     @Option(help: "Turns of the native flow without and with followers.") var rounds = 3
     @Option(
       name: .customLong("skip"),
-      help: ArgumentHelp("Leave a part out: latency, rate, followers or nginx; once for each.", valueName: "part"))
+      help: ArgumentHelp("Leave a part out: latency, rate, fix, followers or nginx; once for each.", valueName: "part"))
     var skipped: [HTTPPart] = []
     @Option(help: .program) var program: String?
     @Option(help: .peers) var peers: String?
@@ -83,6 +87,19 @@ extension BenchCommand {
       options.ignores("seconds", "warm-up", if: skips(.rate, .nginx, .followers), "on the parts that --skip leaves")
     }
 
+    private func measuresFIX() throws -> Bool {
+      guard !skipped.contains(.fix), ![.latency, .rate].allSatisfy(skipped.contains) else { return false }
+      guard accounts <= FIXLoad.sessionsMax else {
+        Output.note("FIX is left out: each account needs a session, and \(FIXLoad.sessionsMax.grouped) is the most")
+        return false
+      }
+      guard let program else { return true }
+      let help = try BenchChild("the options of --program", executable: program, ["node", "--help"])
+      while let line = try? help.nextLine() { if line.contains("--fix ") { return true } }
+      Output.note("FIX is left out: \(program) does not have it")
+      return false
+    }
+
     func run() async throws {
       try await output.report(seed: seed, isStrict: strict) {
         ConnectionLimits.raiseFilesMax()
@@ -95,9 +112,10 @@ extension BenchCommand {
         try SecretFile.replace(keyFile, keys.map { AccountKeyFile.line($0) + "\n" }.joined())
         let limit = "2000000000"
         let http = ["--http", "127.0.0.1:0", "--requests-per-minute", limit, "--orders-per-ten-seconds", limit]
+        let fix = try measuresFIX() ? ["--fix", "127.0.0.1:0"] : []
         var experiment = Experiment(seed: seed, directory: dir, program: program)
         experiment.peers = nginx.map { [$0] } ?? []
-        experiment.further = { $0 == "n1" ? http + ["--keys", keyFile] : [] }
+        experiment.further = { $0 == "n1" ? http + fix + ["--keys", keyFile] : [] }
         return try await experiment.run {
           try await HTTPRun(options: self, cluster: $0, keys: keys, nginx: nginx).run()
         }
@@ -108,6 +126,11 @@ extension BenchCommand {
 
 struct HTTPRun {
   private static let block = 100
+  /// FIX takes few turns at single orders, because all its sessions log on for each.
+  private static let fixTurns = 4
+  private static let tablesSeconds = 30
+
+  private typealias FIXPort = (address: Address, orders: FIXOrders)
 
   let options: BenchCommand.HTTP
   let cluster: BenchCluster
@@ -123,13 +146,19 @@ struct HTTPRun {
     var report = HTTPReport(accounts: keys.count, connections: options.connections, sockets: options.sockets)
     let orders = SignedOrders(instrument, keys: keys, seed: options.seed)
     let answer = try await onThread { try orders.openSessions(at: gateway) }
-    if !options.skipped.contains(.latency) { report.latency = try await latency(gateway, orders) }
+    let fix: FIXPort? = process.fix.flatMap { Address($0) }.map {
+      ($0, FIXOrders(instrument, keys: keys, seed: options.seed))
+    }
+    if !options.skipped.contains(.latency) { report.latency = try await latency(gateway, orders, fix) }
     if !options.skipped.contains(.rate) {
       Output.note("signed orders on \(options.connections.counted("connection"))")
       report.rate = try await rate(gateway, process.pid, orders, repeats: false)
     }
     try await cluster.statuses()
     report.tablesBehind = cluster.tablesBehind
+    if let fix, !options.skipped.contains(.rate) {
+      report.fixRate = try await rate(fix, process.pid, inFlight: report.fixInFlight)
+    }
     if let nginx {
       Output.note("the same to nginx")
       let address = Address(host: "127.0.0.1", port: try await nginx.start(answer: answer))
@@ -146,12 +175,12 @@ struct HTTPRun {
   }
 
   private func latency(
-    _ gateway: Address, _ orders: SignedOrders
-  ) async throws -> (native: [UInt64], http: [UInt64]) {
+    _ gateway: Address, _ orders: SignedOrders, _ fix: FIXPort?
+  ) async throws -> HTTPReport.Times {
     Output.note("one order at a time: \(options.orders.grouped) over each protocol")
     let trader = try await cluster.singleOrders(seed: options.seed)
     let socket = try HTTPSockets(gateway, count: 1)
-    var times: (native: [UInt64], http: [UInt64]) = ([], [])
+    var times = HTTPReport.Times()
     // The first block of each warms up.
     for done in stride(from: -Self.block, to: options.orders, by: Self.block) {
       let count = min(Self.block, options.orders - done)
@@ -160,14 +189,29 @@ struct HTTPRun {
         let answer = try socket.ask(orders.next())
         guard answer.isFinalOrder else { throw BenchFailure("an order was answered with \(answer.text)") }
       }
-      if done < 0 { times = ([], []) }
+      if done < 0 { times = HTTPReport.Times() }
+      let due = times.http.count - times.fix.count
+      guard let fix, due * Self.fixTurns >= options.orders || times.http.count == options.orders else { continue }
+      times.fix += try await FIXLoad.with(fix.orders, at: fix.address) { try $0.trade(Self.block + due) }.suffix(due)
     }
     return times
   }
 
-  private func rate(_ address: Address, _ pid: Int32, _ orders: SignedOrders, repeats: Bool) async throws -> HTTPRate {
+  private func rate(_ fix: FIXPort, _ pid: Int32, inFlight: Int) async throws -> ServerRate {
+    Output.note("the same over FIX, on \(keys.count.counted("session"))")
+    // FIX should not pay for the tables of HTTP's orders.
+    _ = try await poll(seconds: Self.tablesSeconds, everyMilliseconds: 200) {
+      try await cluster.statuses(isBrief: true).allSatisfy { $0.auditLag == 0 } ? true : nil
+    }
+    return try await FIXLoad.with(fix.orders, at: fix.address) { [options] in
+      try $0.rate(pid: pid, inFlight: inFlight, warmUp: options.warmUp, seconds: options.seconds)
+    }
+  }
+
+  private func rate(_ address: Address, _ pid: Int32, _ orders: SignedOrders, repeats: Bool) async throws -> ServerRate
+  {
     try await onThread { [options] in
-      try HTTPRate(
+      try ServerRate(
         address, pid: pid, connections: options.connections, warmUp: options.warmUp, seconds: options.seconds,
         order: repeats ? orders.repeating() : { orders.next() })
     }

@@ -7,13 +7,20 @@ import Workloads
 struct HTTPReport: BenchReport, Sendable {
   static let ordersPerSecondMin = 15_000
 
+  /// Nanoseconds of single orders.
+  struct Times {
+    var native: [UInt64] = []
+    var http: [UInt64] = []
+    var fix: [UInt64] = []
+  }
+
   let accounts: Int
   let connections: Int
   let sockets: Int
-  /// Nanoseconds of single orders.
-  var latency: (native: [UInt64], http: [UInt64])?
-  var rate: HTTPRate?
-  var nginx: (rate: HTTPRate, singleMicroseconds: UInt64)?
+  var latency: Times?
+  var rate: ServerRate?
+  var fixRate: ServerRate?
+  var nginx: (rate: ServerRate, singleMicroseconds: UInt64)?
   /// Orders a second of the native flow, without and with followers.
   var rounds: [(without: UInt64, with: UInt64)] = []
   var bytesPerSocketMin = 0
@@ -32,6 +39,21 @@ struct HTTPReport: BenchReport, Sendable {
   }
 
   var stalled: Int { sockets / 10 }
+  var fixInFlight: Int { min(connections, accounts * FIXLoad.unansweredMax) }
+
+  /// Rounds up, so that a narrow miss does not pass for a goal that is met.
+  private static func percent(_ part: UInt64, of whole: UInt64) -> UInt64 {
+    (part * 100 + max(1, whole) - 1) / max(1, whole)
+  }
+
+  private var fixLatencyPercent: UInt64? {
+    latency.flatMap { $0.fix.isEmpty ? nil : Self.percent($0.fix.median, of: $0.http.median) }
+  }
+
+  private var fixTimePercent: UInt64? {
+    guard let rate, let fixRate else { return nil }
+    return Self.percent(UInt64(rate.perSecond), of: UInt64(fixRate.perSecond))
+  }
 
   private var addedMicroseconds: UInt64? {
     latency.map { ($0.http.median - min($0.http.median, $0.native.median)) / 1_000 }
@@ -46,6 +68,8 @@ struct HTTPReport: BenchReport, Sendable {
     return goal("ns an order at the full rate", limit: UInt64(1_000_000_000 / Self.ordersPerSecondMin), nanoseconds)
       + goal("µs more than the native protocol (p50)", limit: 300, addedMicroseconds)
       + goal("cost of followers, per mille", limit: 100, costPerMille)
+      + goal("FIX: time an order at the full rate, % of HTTP's", limit: 100, fixTimePercent)
+      + goal("FIX: one order at a time (p50), % of HTTP's", limit: 100, fixLatencyPercent)
   }
 
   static func describe(_ fields: inout Fields<Self>) {
@@ -58,8 +82,11 @@ struct HTTPReport: BenchReport, Sendable {
       add("http_p50_us", "HTTP, p50", 500) { $0.latency?.http }
       add("http_p99_us", "HTTP, p99", 990) { $0.latency?.http }
       fields.add("added_p50_us", "added by HTTP, p50", .us) { $0.addedMicroseconds }
+      add("fix_p50_us", "FIX, p50", 500) { $0.latency?.fix }
+      add("fix_p99_us", "FIX, p99", 990) { $0.latency?.fix }
+      fields.add("fix_percent_of_http", "FIX's p50, % of HTTP's") { $0.fixLatencyPercent }
     }
-    let signed: (Self) -> (Self, HTTPRate)? = { all in all.rate.map { (all, $0) } }
+    let signed: (Self) -> (Self, ServerRate)? = { all in all.rate.map { (all, $0) } }
     fields.group("rate", "Signed orders, each answered when it is final", of: signed) { fields in
       describeRate(&fields)
       fields.table.charts = [
@@ -67,6 +94,13 @@ struct HTTPReport: BenchReport, Sendable {
           picture: "http", title: "Signed orders at the full rate", x: ["orders_per_second"], y: ["p50_us", "p99_us"],
           quantity: "time until final")
       ]
+    }
+    fields.group("fix", "The same orders over FIX", of: { all in all.fixRate.map { (all, $0) } }) { fields in
+      fields.add("in_flight", "orders under way") { $0.0.fixInFlight }
+      describeRate(&fields) { $0.accounts }
+      fields.add("percent_of_http", "answers a second, % of HTTP's") { all, fix in
+        all.rate.map { fix.perSecond * 100 / max(1, $0.perSecond) }
+      }
     }
     fields.group("nginx", "nginx, with a constant answer", of: { all in all.nginx.map { (all, $0.rate) } }) { fields in
       describeRate(&fields)
@@ -93,8 +127,10 @@ struct HTTPReport: BenchReport, Sendable {
     fields.addGood()
   }
 
-  private static func describeRate(_ fields: inout Fields<(Self, HTTPRate)>) {
-    fields.add("connections", "connections") { $0.0.connections }
+  private static func describeRate(
+    _ fields: inout Fields<(Self, ServerRate)>, connections: @escaping (Self) -> Int = { $0.connections }
+  ) {
+    fields.add("connections", "connections") { connections($0.0) }
     fields.add("orders_per_second", "answers a second") { $0.1.perSecond }
     fields.add("p50_us", "p50", .usAsMs) { $0.1.latency.percentile(permille: 500).microseconds }
     fields.add("p99_us", "p99", .usAsMs) { $0.1.latency.percentile(permille: 990).microseconds }
