@@ -5,11 +5,15 @@ import RialtoClient
 final class CancelOnDisconnect: @unchecked Sendable {
   static let timerMilliseconds: Int64 = 10_000
   static let renewalMilliseconds: Int64 = 3_000
+  /// With an older renewal, this gateway was paused or cut off, and its client may be trading elsewhere by now.
+  private static let overdueMilliseconds: Int64 = 5_000
 
   private struct Watch {
     var clients: [FIXClient] = []
     /// When the last renewal that became final was sent.
     var renewedAtMilliseconds = Uptime.milliseconds
+    /// When that renewal fires, by the cluster's time.
+    var deadlineMilliseconds: UInt64?
     /// Commands go one at a time, so that none undoes a later one.
     var lastCommand: Task<APIError?, Never>?
     var commandsUnderWay = 0
@@ -34,12 +38,23 @@ final class CancelOnDisconnect: @unchecked Sendable {
     let account = client.account
     guard let place = watches[account]?.clients.firstIndex(where: { $0 === client }) else { return }
     watches[account]?.clients.remove(at: place)
-    guard let hasLoggedOut else { return }
-    var commands: [EngineCommand] = hasLoggedOut ? [] : [.cancelAll(CancelAll(account: account))]
-    if watches[account]?.clients.isEmpty == true {
-      commands.append(.cancelAfter(CancelAfter(account: account, milliseconds: 0)))
+    guard let hasLoggedOut, let watch = watches[account], !hasLoggedOut || watch.clients.isEmpty else { return }
+    let (isLast, latest) = (watch.clients.isEmpty, watch.renewedAtMilliseconds + Self.overdueMilliseconds)
+    enqueue(for: account) { [self] (trading) throws(APIError) in
+      guard try await ownsTimer(of: account, trading) else { return }
+      if !hasLoggedOut {
+        guard Uptime.milliseconds < latest else { return }
+        try await trading.apply(.cancelAll(CancelAll(account: account)), as: account)
+      }
+      if isLast { try await trading.apply(.cancelAfter(CancelAfter(account: account, milliseconds: 0)), as: account) }
     }
-    send(commands, for: account) {}
+  }
+
+  /// False if a session at another gateway has renewed it last.
+  private func ownsTimer(of account: AccountID, _ trading: isolated Trading) async throws(APIError) -> Bool {
+    try await trading.requireMajority(for: account)
+    let funds = try await trading.ask(account) { (client) throws(ClientError) in try await client.funds() }
+    return funds.deadline == nil || funds.deadline?.milliseconds == watches[account]?.deadlineMilliseconds
   }
 
   /// Called once a second.
@@ -57,25 +72,19 @@ final class CancelOnDisconnect: @unchecked Sendable {
   @discardableResult
   private func renew(_ account: AccountID) -> Task<APIError?, Never> {
     let (start, timer) = (Uptime.milliseconds, UInt64(Self.timerMilliseconds))
-    return send([.cancelAfter(CancelAfter(account: account, milliseconds: timer))], for: account) {
-      self.watches[account]?.renewedAtMilliseconds = start
+    return enqueue(for: account) { [self] (trading) throws(APIError) in
+      let stamp = try await trading.apply(.cancelAfter(CancelAfter(account: account, milliseconds: timer)), as: account)
+      watches[account]?.renewedAtMilliseconds = start
+      watches[account]?.deadlineMilliseconds = stamp.milliseconds + timer
     }
   }
 
-  /// Stops at the first command that fails.
   @discardableResult
-  private func send(
-    _ commands: [EngineCommand], for account: AccountID, onSuccess: @escaping @Sendable () -> Void
-  ) -> Task<APIError?, Never> {
+  private func enqueue(for account: AccountID, _ work: @escaping FIXClient.Work) -> Task<APIError?, Never> {
     let task = tasks.run { [self, earlier = watches[account]?.lastCommand] trading -> APIError? in
       defer { watches[account]?.commandsUnderWay -= 1 }
       _ = await earlier?.value
-      do throws(APIError) {
-        for command in commands { try await trading.apply(command, as: account) }
-      } catch {
-        return error
-      }
-      onSuccess()
+      do throws(APIError) { try await work(trading) } catch { return error }
       return nil
     }
     watches[account]?.lastCommand = task
