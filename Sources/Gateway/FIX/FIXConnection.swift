@@ -31,6 +31,7 @@ final class FIXConnection: ChannelDuplexHandler, @unchecked Sendable {
   private var isReadHeld = false
   /// The session has dealt with all bytes so far.
   private var needsInput = true
+  private var isInputClosed = false
   private var lacksTLS = false
   /// Set once the session is to end after its last answer.
   private var departure: Departure?
@@ -92,6 +93,7 @@ final class FIXConnection: ChannelDuplexHandler, @unchecked Sendable {
     if let departure, client?.isAnswered != false, outbox.isEmpty {
       session.logOut(departure == .gatewayStops ? "The gateway is stopping; connect to another one." : nil, now)
     }
+    if isInputClosed, needsInput, departure == nil { session.close() }
     if hasEnded { return end(context) }
     isTurnDue = isWritable && isBehind
     if isTurnDue { context.eventLoop.scheduleTask(in: Self.pause) { self.takeTurn() } }
@@ -134,7 +136,8 @@ final class FIXConnection: ChannelDuplexHandler, @unchecked Sendable {
   private func end(_ context: ChannelHandlerContext) {
     release()
     guard session.outputBytes > 0 else { return context.close(promise: nil) }
-    context.writeAndFlush(takeOutput(), promise: nil)
+    let (written, channel) = (context.writeAndFlush(takeOutput()), context.channel)
+    if isInputClosed { return written.whenComplete { _ in channel.close(promise: nil) } }
     context.close(mode: .output, promise: nil)
     context.read()
   }
@@ -190,9 +193,10 @@ final class FIXConnection: ChannelDuplexHandler, @unchecked Sendable {
   func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
     if let settled = event as? TLSHandler.Settled { lacksTLS = settled.binding == nil }
     guard event as? ChannelEvent == .inputClosed else { return }
-    // Its last message may be a Logout.
-    takeTurn()
-    context.close(promise: nil)
+    guard endedAt == nil else { return context.close(promise: nil) }
+    // The unread messages may include a cancel, or a Logout.
+    isInputClosed = true
+    wake()
   }
 }
 
