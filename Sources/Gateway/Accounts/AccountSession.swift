@@ -207,7 +207,7 @@ final class AccountSession: @unchecked Sendable {
     let lists = book.take(entry.events)
     let submission = entry.isTruncated ? tentative[entry.entry] : removeTentative(entry.entry)
     if isFollowed {
-      notifyFollowers(.entry(EntryNews(entry: entry, lists: lists, formerNames: formerNames, submission: submission)))
+      notifyFollowers(.entry(EntryNews(entry: entry, lists: lists, formerNames: formerNames, name: submission?.name)))
     }
     guard let submission else { return }
     if entry.isTruncated || !submission.events.isEmpty { submission.events += entry.events }

@@ -31,8 +31,6 @@ final class Submission: FinalityWaiter, @unchecked Sendable {
   let symbol: Symbol
   /// The client's name for a cancel, if it gave one.
   let name: String?
-  /// Lets a follower of the account recognise the entry of its own request.
-  var sender: AnyObject?
   /// By `Uptime.milliseconds`.
   let deadlineMilliseconds: Int64
   /// The funds that an order reserves until it is final, if funds are checked.

@@ -13,8 +13,8 @@ struct EntryNews {
   var lists: [ListDetail] = []
   /// The names that it has replaced, by order.
   var formerNames: [Dot: String] = [:]
-  /// Nil unless it has come through this gateway.
-  var submission: Submission?
+  /// Its client's name for it, if it is a cancel that has come through this gateway.
+  var name: String?
 }
 
 /// Events about an account's orders and balances, sent as they become final.
@@ -87,7 +87,7 @@ extension Trading {
     notifyWatchers(of: session, entry)
     for follower in session.entryFollowers { follower.take(news, catalog.markets) }
     guard !session.followers.isEmpty else { return }
-    let cancel = news.submission?.name ?? APINames.name(of: entry.entry)
+    let cancel = news.name ?? APINames.name(of: entry.entry)
     var assets: [String] = []
     let now = catalog.milliseconds
     func publishLists(done: Bool) {

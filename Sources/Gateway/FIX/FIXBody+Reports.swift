@@ -24,8 +24,10 @@ extension FIXBody {
     }
   }
 
-  init(status order: AccountOrder, _ market: Market) {
+  /// - Parameter askedAs: the ClOrdID by which the client knows the order, which may have been replaced since.
+  init(status order: AccountOrder, _ market: Market, askedAs: String? = nil) {
     self.init(order, named: order.name, market, execType: "I", id: "0")
+    if askedAs != order.name { add(.origClOrdID, askedAs) }
     add(remarkOn: order)
   }
 

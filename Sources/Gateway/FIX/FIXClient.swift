@@ -14,14 +14,12 @@ final class FIXClient: @unchecked Sendable {
   private let trading: Trading
   private let tasks: TradingTasks
 
-  private var unanswered = 0
-  /// How many unanswered requests give an order each ClOrdID.
-  private var newIDs: [ClientOrderID: Int] = [:]
-  /// A request that names one of those, and waits for its answer.
+  private var unanswered = UnansweredRequests()
+  /// A request that names the ClOrdID of an unanswered one, and waits for that answer.
   private var deferred: FIXMessage?
   /// Tasks that no later request may overtake.
   private var holds = 0
-  /// The open orders that it has placed; nil if its key may read all.
+  /// The open orders that it has placed or replaced; nil if its key may read all.
   private var ownOrders: Set<Dot>?
 
   init(_ key: AccountKey, compID: String, on connection: FIXConnection, _ trading: Trading, _ tasks: TradingTasks) {
@@ -31,9 +29,11 @@ final class FIXClient: @unchecked Sendable {
   }
 
   var account: AccountID { key.account }
-  var isAnswered: Bool { unanswered == 0 && takesRequests }
+  var isAnswered: Bool { unanswered.count == 0 && takesRequests }
+  /// A mass cancel may be sent again after a move, and must not meet later orders then.
   var takesRequests: Bool {
-    unanswered < Self.unansweredMax && deferred == nil && holds == 0 && !subscriptions.owesSnapshots
+    unanswered.count < Self.unansweredMax && !unanswered.hasMassCancel && deferred == nil && holds == 0
+      && !subscriptions.owesSnapshots
   }
 
   // MARK: Requests
@@ -46,9 +46,8 @@ final class FIXClient: @unchecked Sendable {
 
   func take(_ message: FIXMessage, _ trading: isolated Trading) {
     let request = FIXRequest(message, of: self)
-    if let named = message.clientOrderID(request.namingTag), newIDs[named] != nil { return deferred = message }
-    unanswered += 1
-    if !request.newID.isNone { newIDs[request.newID, default: 0] += 1 }
+    if let named = message.clientOrderID(request.namingTag), unanswered.gives(named) { return deferred = message }
+    unanswered.insert(request)
     do throws(APIError) {
       try admit(request)
       switch request.kind {
@@ -105,16 +104,18 @@ final class FIXClient: @unchecked Sendable {
     }
   }
 
+  func noteSent(_ request: FIXRequest) { unanswered.noteSent(request) }
+
   /// - Parameter answer: nil if it has been sent, as the reports of a command's entry have.
   func finish(_ request: FIXRequest, _ answer: FIXBody? = nil) {
     if let answer { connection.send(answer) }
-    unanswered -= 1
-    if let count = newIDs.removeValue(forKey: request.newID), count > 1 { newIDs[request.newID] = count - 1 }
+    unanswered.remove(request)
     trading.access.end(request.holder)
     connection.wake()
   }
 
   func refuse(_ request: FIXRequest, _ error: APIError) {
+    if request.isReported { return finish(request) }
     trading.access.note(error, from: connection.address)
     // FIX has no answer that means "unknown": a client takes any of them for a refusal.
     if error == .timeout, request.operation.permission == .orders {
@@ -135,19 +136,21 @@ final class FIXClient: @unchecked Sendable {
 
 extension FIXClient: EntryFollower {
   func take(_ news: EntryNews, _ markets: Markets) {
-    let request = (news.submission?.sender as? FIXRequest).flatMap { $0.client === self ? $0 : nil }
     for event in news.entry.events where event.isReported {
-      let dot = event.order.dot
-      let isNamed = request?.order?.dot == dot
-      if ownOrders != nil {
-        if request != nil, dot == news.entry.entry { ownOrders?.insert(dot) }
-        guard isNamed || request?.kind == .massCancel || ownOrders?.contains(dot) == true else { continue }
-        if event.order.detail.status.isTerminal { ownOrders?.remove(dot) }
+      let request = unanswered.request(answeredBy: event)
+      request?.isReported = true
+      guard mayReport(event.order, isAskedFor: request != nil), let market = markets[event.order.instrumentName] else {
+        continue
       }
-      guard let market = markets[event.order.instrumentName] else { continue }
-      let cancel = isNamed && event.order.detail.cancelCause == .requested ? request?.message.text(.clOrdID) : nil
+      let cancel = event.kind == .cancelled ? request?.message.text(.clOrdID) : nil
       connection.send(FIXBody(report: event, of: news, market, cancel: cancel))
     }
+  }
+
+  private func mayReport(_ order: AccountOrder, isAskedFor: Bool) -> Bool {
+    guard let isOwn = ownOrders?.contains(order.dot) else { return true }
+    if order.detail.status.isTerminal { ownOrders?.remove(order.dot) } else if isAskedFor { adopt(order) }
+    return isOwn || isAskedFor || unanswered.hasMassCancel && order.detail.cancelCause == .cancelAll
   }
 
   func lose() { connection.logOut("Reports were missed. Log on again, and ask for your orders.") }

@@ -29,9 +29,10 @@ extension FIXRequest {
     switch kind {
     case .newOrder:
       var report = FIXBody(reportWithoutOrder: message, execType: "8", id: "R-\(number())")
-      report.echo(.orderQty, .ordType, .price, .transactTime, of: message)
+      report.echo(.orderQty, .ordType, .price, of: message)
       report.add(.ordRejReason, error.orderRejectReason)
       report.add(.text, error.message)
+      report.add(.transactTime, FIXTime(milliseconds: NodeClock.machineMilliseconds))
       return report
     case .cancel, .replace: return cancelReject(error)
     case .massCancel:

@@ -14,6 +14,10 @@ final class FIXRequest: @unchecked Sendable {
   var holder: CommandHolder?
   /// The order that it names, as it was last seen.
   var order: AccountOrder?
+  /// The total quantity that it leaves to that order: 0 for a cancel. Nil if it changes none.
+  var totalLots: Int64?
+  /// A report has told its outcome.
+  var isReported = false
 
   /// - Precondition: the session has passed it on as a request.
   init(_ message: FIXMessage, of client: FIXClient) {

@@ -43,7 +43,7 @@ extension Trading {
   /// - Parameter conclude: gets the final entry, after its reports were sent. It must not call the session.
   private func send(
     _ command: EngineCommand, _ request: FIXRequest, _ market: Market?, _ session: AccountSession,
-    hold: Hold = (0, 0), conclude: @escaping (AccountEntry) -> Void
+    hold: Hold = (0, 0), conclude: @escaping ((AccountEntry, wasSentBefore: Bool)) -> Void
   ) throws(APIError) {
     // While the request waited, its key may have been removed, or the lost session's orders cancelled.
     guard !request.client.connection.hasEnded else { throw .closing }
@@ -52,9 +52,10 @@ extension Trading {
       name: request.kind == .newOrder ? nil : request.message.text(.clOrdID),
       withinMilliseconds: Self.finalWithinMilliseconds
     ) { completion in
-      do throws(APIError) { conclude(try completion.finalEntry().0) } catch { request.client.refuse(request, error) }
+      do throws(APIError) { conclude(try completion.finalEntry()) } catch { request.client.refuse(request, error) }
     }
-    (submission.sender, submission.hold) = (request, hold)
+    submission.hold = hold
+    request.client.noteSent(request)
     session.send(submission)
     session.sendEarlyIfMany()
   }
@@ -70,9 +71,9 @@ extension Trading {
         try await trading.answerRepeat(request, of: try await trading.first(repeatedByUnpaid: order, market, session).0)
       }
     }
-    try send(.order(placement.order), request, market, session, hold: placement.hold) { entry in
+    try send(.order(placement.order), request, market, session, hold: placement.hold) { entry, _ in
       guard let state = entry.state(of: entry.entry) else { return client.refuse(request, .timeout) }
-      guard state.detail.rejectCause == .repeated else { return client.finish(request) }
+      guard state.detail.rejectCause == .repeated, !request.isReported else { return client.finish(request) }
       client.later(request) { (trading) throws(APIError) in
         try await trading.answerRepeat(request, of: try await trading.original(repeatedBy: state, client.account).0)
       }
@@ -84,8 +85,8 @@ extension Trading {
     guard let market = try? await marketData.market(first.instrumentName), let order = try? await reported(first) else {
       throw .timeout
     }
-    if request.kind == .newOrder { request.client.adopt(order) }
-    request.client.finish(request, FIXBody(status: order, market))
+    request.client.adopt(order)
+    request.client.finish(request, FIXBody(status: order, market, askedAs: request.message.text(.clOrdID)))
   }
 
   // MARK: OrderCancelRequest and OrderCancelReplaceRequest
@@ -122,16 +123,16 @@ extension Trading {
       // Even if the order has ended, only the book knows whether this is a repeat.
       try checkName(request.newID, in: session)
       let amend = try message.amend(order, in: own, renamingTo: request.newID)
-      command = .amend(amend)
+      (command, request.totalLots) = (.amend(amend), amend.quantityLots)
       if checksCredit(in: own) { credit = hold(for: amend, of: order, own, in: session) }
     } else {
       guard !order.detail.status.isTerminal else { throw .unknownToCancel }
-      command = .cancel(Cancel(of: order))
+      (command, request.totalLots) = (.cancel(Cancel(of: order)), 0)
     }
     guard let credit else { throw .funds }
-    try send(command, request, own, session, hold: credit) { entry in
+    try send(command, request, own, session, hold: credit) { entry, _ in
       let cause = entry.rejectCause
-      if cause == nil, entry.state(of: order.dot) != nil { return client.finish(request) }
+      if request.isReported || cause == nil && entry.state(of: order.dot) != nil { return client.finish(request) }
       client.later(request) { (trading) throws(APIError) in
         if cause == .repeated { return try await trading.answerRepeat(request, of: order) }
         request.order = (try? await trading.reported(order)) ?? order
@@ -145,14 +146,16 @@ extension Trading {
 
   private func cancelAll(_ request: FIXRequest, _ market: Market?, _ session: AccountSession) throws(APIError) {
     let all = CancelAll(account: session.account, instrument: market?.dot ?? .none)
-    try send(.cancelAll(all), request, market, session) { entry in
+    try send(.cancelAll(all), request, market, session) { entry, wasSentBefore in
       if let cause = entry.rejectCause { return request.client.refuse(request, cause.apiError) }
       let report = FIXBody(.massCancelReport) { report in
         report.echo(.clOrdID, .massCancelRequestType, .symbol, of: request.message)
         report.add(.orderID, entry.entry.orderNumber)
         report.add(.massCancelResponse, request.message.text(.massCancelRequestType))
-        report.add(.totalAffectedOrders, entry.events.count { $0.order.detail.cancelCause == .cancelAll })
         report.add(.transactTime, FIXTime(entry.stamp))
+        // An earlier copy may have cancelled more.
+        if wasSentBefore { return }
+        report.add(.totalAffectedOrders, entry.events.count { $0.order.detail.cancelCause == .cancelAll })
       }
       request.client.finish(request, report)
     }

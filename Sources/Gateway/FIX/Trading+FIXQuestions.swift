@@ -11,13 +11,15 @@ extension Trading {
     let account = request.client.account
     try await requireMajority(for: account)
     var report: FIXBody
-    if let order = try await awaitOrder(request.references, of: account) {
+    do throws(APIError) {
+      guard let order = try await awaitOrder(request.references, of: account) else { throw .unknownOrder }
       let market = try await marketData.market(order.instrumentName)
-      report = FIXBody(status: try await reported(order), market)
-    } else {
+      report = FIXBody(status: try await reported(order), market, askedAs: request.message.text(.clOrdID))
+    } catch {
+      guard error.code == APIError.unknownOrder.code else { throw error }
       report = FIXBody(reportWithoutOrder: request.message, execType: "I", id: "0")
       report.add(.ordRejReason, 5)
-      report.add(.text, APIError.unknownOrder.message)
+      report.add(.text, error.message)
     }
     report.echo(.ordStatusReqID, of: request.message)
     request.client.finish(request, report)

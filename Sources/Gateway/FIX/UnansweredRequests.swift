@@ -1,0 +1,49 @@
+import RialtoClient
+
+/// The requests of a FIX session that are under way.
+///
+/// It recognises a request's event by the order, and not by the entry. A command that is sent again after a move, or
+/// resubmitted by its node, takes effect in an entry that the gateway has not heard of.
+struct UnansweredRequests {
+  private(set) var count = 0
+  private(set) var hasMassCancel = false
+  /// By the ClOrdID that they give to an order; oldest first.
+  private var naming: [ClientOrderID: [FIXRequest]] = [:]
+  /// The cancels and replaces that were sent, by order; oldest first.
+  private var changing: [Dot: [FIXRequest]] = [:]
+
+  func gives(_ id: ClientOrderID) -> Bool { naming[id] != nil }
+
+  mutating func insert(_ request: FIXRequest) {
+    count += 1
+    if request.kind == .massCancel { hasMassCancel = true }
+    if !request.newID.isNone { naming[request.newID, default: []].append(request) }
+  }
+
+  mutating func noteSent(_ request: FIXRequest) {
+    if let dot = request.order?.dot { changing[dot, default: []].append(request) }
+  }
+
+  mutating func remove(_ request: FIXRequest) {
+    func remove(from requests: inout [FIXRequest]?) {
+      requests?.removeAll { $0 === request }
+      if requests?.isEmpty == true { requests = nil }
+    }
+    count -= 1
+    if request.kind == .massCancel { hasMassCancel = false }
+    remove(from: &naming[request.newID])
+    if let dot = request.order?.dot { remove(from: &changing[dot]) }
+  }
+
+  /// The oldest request that has asked for this event, and has not had its report.
+  func request(answeredBy event: AccountEvent) -> FIXRequest? {
+    let (id, dot, filled) = (event.order.detail.clientOrderID, event.order.dot, event.order.detail.filledLots)
+    return switch event.kind {
+    case .placed, .rejected: naming[id]?.first { !$0.isReported && $0.kind == .newOrder }
+    case .amended: changing[dot]?.first { !$0.isReported && $0.kind == .replace && $0.newID == id }
+    case .cancelled where event.order.detail.cancelCause == .requested:
+      changing[dot]?.first { !$0.isReported && $0.totalLots ?? .max <= filled }
+    case .cancelled, .triggered, .traded, .prevented, .expired: nil
+    }
+  }
+}
