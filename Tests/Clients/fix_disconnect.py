@@ -1,0 +1,84 @@
+"""Cancel on disconnect: a lost FIX session loses its account's orders, and a Logout keeps them."""
+
+import os
+import signal
+
+from fix_cluster import FailingCluster, Market, rialto, run
+from fix_socket import Socket
+from raw import wait_for
+
+
+class Customer:
+    """An account with one order from FIX and one from HTTP."""
+
+    def __init__(self, market, options="8013=Y", at=0):
+        self.market, self.key = market, market.customer()
+        self.client = Socket(market.cluster.nodes[at], market.symbol).log_on(self.key, options)
+        self.client.place("11=fix 38=1 44=1")
+        market.order("BUY", 1, 1, self.key)
+        self.client.expect("8 150=0")
+
+    def open_count(self):
+        return len(self.market.call("GET", "openOrders", self.key))
+
+    def wait_for_cancels(self):
+        wait_for("the orders are cancelled", lambda: self.open_count() == 0)
+
+
+def the_connection_breaks(cluster):
+    customer = Customer(Market(cluster))
+    copy = Socket(cluster.nodes[1]).log_on(customer.key)
+    customer.client.close()
+    copy.expect("8 150=4 58=~cancel", "8 150=4 58=~cancel")
+
+
+def the_gateway_logs_out(cluster):
+    customer = Customer(Market(cluster))
+    customer.client.sent_count = 0
+    customer.client.send("0")
+    customer.client.expect_logout("MsgSeqNum")
+    customer.wait_for_cancels()
+
+
+def the_client_falls_silent(cluster):
+    customer = Customer(Market(cluster), options="")
+    silent = Socket(cluster.nodes[1]).send_logon(customer.key, "8013=Y", heartbeat_seconds=1)
+    silent.expect("A 108=1")
+    assert {message[35] for message in silent.until("5 58=~")} <= {"0", "1", "5"}
+    customer.wait_for_cancels()
+
+
+def the_node_dies(cluster):
+    market = Market(cluster)
+    kept = {"connected": Customer(market, at=1), "logged out": Customer(market, at=1)}
+    kept |= {"without the option": Customer(market, options=""), "moved": Customer(market)}
+    kept["logged out"].client.log_out()
+    lost = Customer(market)
+    os.kill(cluster.pids[0], signal.SIGKILL)
+    kept["moved"].client = Socket(cluster.nodes[1]).log_on(kept["moved"].key, "8013=Y")
+    # This timer fires after every timer that was set before the node died.
+    clock = Customer(market, options="", at=2)
+    cluster.nodes[2].call("POST", "/rialto/v1/cancelAfter", clock.key, timeout=10_000)
+    clock.wait_for_cancels()
+    assert lost.open_count() == 0
+    for name, customer in kept.items():
+        assert customer.open_count() == 2, name
+
+
+def the_node_is_cut_off(cluster):
+    cluster.up()
+    market = Market(cluster)
+    key = market.customer()
+    client = Socket(cluster.nodes[1], market.symbol).log_on(key)
+    rialto("cluster", "partition", "n1,n3/n2", "--dir=cluster")
+    client.expect_logout()
+    Socket(cluster.nodes[1]).send_logon(key).expect_logout()
+
+
+run(
+    __doc__,
+    [the_connection_breaks, the_gateway_logs_out, the_client_falls_silent],
+    [the_node_dies],
+    [the_node_is_cut_off],
+    kind=FailingCluster,
+)
