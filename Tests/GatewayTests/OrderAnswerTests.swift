@@ -199,6 +199,10 @@ struct OrderAnswerTests {
     let both = [("orderId", "131203072"), ("origClientOrderId", "my-order-8")]
     #expect(try Self.naming(both).fits(Self.partlyFilled, .bitcoin))
     #expect(try !Self.naming([both[0], ("origClientOrderId", "other")]).fits(Self.partlyFilled, .bitcoin))
+    #expect(try Self.naming([("origClientOrderId", "former")]).fits(Self.partlyFilled, .bitcoin))
+    var named = Self.partlyFilled
+    named.detail.clientOrderID = ClientOrderID(7)
+    #expect(try !Self.naming([("origClientOrderId", APINames.name(of: named.dot))]).fits(named, .bitcoin))
     #expect(throws: APIError.neither("origClientOrderId", "orderId")) { try Self.naming([]) }
   }
 }
