@@ -31,4 +31,33 @@ import Testing
     let failure = try ScenarioRun.run(script(command), defect: .sealsWithoutBook).failure
     #expect(failure?.contains("outcomes") == true, "\(failure ?? "")")
   }
+
+  private func script(renamingAgain amend: String) -> String {
+    """
+    rules 4
+    at 0 ms    n1 defines BTC-USD
+    at 500 ms  n1 buy 5 @ 100 id a
+    at 500 ms  n1 buy 5 @ 100 id other
+    at 700 ms  partition n3 | n1 n2
+    at 800 ms  n1 amend a price 99 id b
+    at 4 s     n3 amend \(amend)
+    at 4.1 s   heal
+    at 6 s     expect all have bids 5 @ 100, 5 @ 99
+    """
+  }
+
+  @Test(arguments: [
+    ("a price 99 id b", "repeated"), ("a price 98 id b", "sealed"), ("other price 99 id b", "sealed"),
+    ("a price 99 id c", "sealed"),
+  ])
+  func anAmendIsARepeatIfTheSameChangesTookItsID(amend: String, reason: String) throws {
+    let result = try ScenarioRun.run(script(renamingAgain: amend))
+    #expect(result.failure == nil)
+    #expect(result.transcript.contains { $0.contains("(\(reason)") && $0.hasSuffix("final") })
+  }
+
+  @Test func aNodeThatSealsARepeatedAmendIsNoticed() throws {
+    let failure = try ScenarioRun.run(script(renamingAgain: "a price 99 id b"), defect: .sealsWithoutBook).failure
+    #expect(failure?.contains("it repeats") == true, "\(failure ?? "")")
+  }
 }

@@ -34,6 +34,13 @@ package struct FinalEntry {
     if case .order(let order)? = entry.command, order.protection.listKind == nil { [(dot, order)] } else { listed }
   }
 
+  /// Nil unless this entry has given an order a new client order id.
+  var renaming: (order: Dot, amend: Amend)? {
+    guard case .amend(let amend)? = entry.command, amend.renames else { return nil }
+    for case .amended(let order, dot, _, _, _) in events { return (order, amend) }
+    return nil
+  }
+
   /// Nil unless this entry places the order.
   func order(_ dot: Dot) -> Order? { placed.first { $0.dot == dot }?.order }
 }

@@ -29,6 +29,7 @@ struct OutcomesChecker: Checker {
       switch command {
       case .order(let order) where !order.clientOrderID.isNone: self = .order(order.account, order.clientOrderID)
       case .list(let list) where !list.clientID.isNone: self = .order(list.account, list.clientID)
+      case .amend(let amend) where amend.renames: self = .order(amend.account, amend.newClientOrderID)
       case .transfer(let transfer): self = .transfer(transfer.idOwner, transfer.id)
       default: return nil
       }
@@ -44,6 +45,8 @@ struct OutcomesChecker: Checker {
   private var nameByDot: [Dot: Name] = [:]
   /// The first entry that has taken effect under each id.
   private var firsts: [Name: Acknowledged] = [:]
+  /// The orders to which amends have given each id.
+  private var renamedOrders: [Name: [Dot]] = [:]
   private var hadFirstRules = false
   /// Machines whose book was damaged: they may have told anything.
   private var damagedMachines: Set<Int> = []
@@ -89,6 +92,10 @@ struct OutcomesChecker: Checker {
       if case .cancel(let cancel) = command { cancelEnds[cancel.account, default: []].insert(end) }
     }
     guard let name = Name(command) else { return nil }
+    if case .amend = command {
+      guard let order = item.renaming?.order else { return nil }
+      renamedOrders[name, default: []].append(order)
+    }
     nameByDot[item.dot] = name
     // The order of a list has no answer yet. It always comes again if it is void, so nothing below needs its id.
     if item.rejection == nil, !item.isPartOfList, firsts[name] == nil {
@@ -117,6 +124,11 @@ struct OutcomesChecker: Checker {
     case .cancel(let cancel):
       return cancelEnds[cancel.account]?.contains(outcome) == true ? nil : "no cancel of its account has ended so"
     case .order where !hadFirstRules, .list: return "the book has no copy of it"
+    case .amend(let amend) where outcome != .rejected(.sealed):
+      let orders = renamedOrders[.order(amend.account, amend.newClientOrderID), default: []]
+      return orders.contains { outcome == .rejected(.repeated, $0) } ? nil : "it is void"
+    case .amend(let amend):
+      if world.hostility?.usage.mayHaveLost(.client(amend.newClientOrderID), of: amend.account) == true { return nil }
     default: break
     }
     if outcome == .rejected(.sealed) {

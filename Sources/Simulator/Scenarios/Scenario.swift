@@ -45,7 +45,7 @@ import Primitives
 ///   after b                            the client has seen the answer to b: stamp it later
 /// n2 repeats a                         the same order, as its client sent it first, to another node
 /// n1 cancel a  [known] [account 2]     `known`: its client has seen that a was accepted
-/// n1 amend a  [price 101] [total 9] [open 3] [requeue] [known] [account 2]
+/// n1 amend a  [price 101] [total 9] [open 3] [id b] [requeue] [known] [account 2]    `id` needs `rules 4`
 /// n1 cancel-all  [of BTC-USD] [account 2]
 /// n1 defines BTC-USD funded  [maker-fee 0.001] [taker-fee 0.002]
 /// n1 deposit 100 USD id d  [account 2] also `withdraw`, and `pay 100 USD to 3 id p`; named by its id, like an order

@@ -205,12 +205,13 @@ extension Scenario.Request {
     let name = try words.orderName()
     var amend = Amend(account: .unsaid, target: .dot(.none), priceTicks: nil, quantityLots: nil)
     var isKnown = false
-    let expected = "price, total, open, requeue, known or account"
+    let expected = "price, total, open, id, requeue, known or account"
     while !words.isAtEnd {
       switch try words.word(expected) {
       case "price": amend.priceTicks = try words.ticks()
       case "total": (amend.quantityLots, amend.quantityMeaning) = (try words.lots(), .total)
       case "open": (amend.quantityLots, amend.quantityMeaning) = (try words.lots(), .open)
+      case "id": amend.newClientOrderID = try words.id()
       case "requeue": amend.forfeitsPriority = true
       case "known": isKnown = true
       case "account": amend.account = try words.account()

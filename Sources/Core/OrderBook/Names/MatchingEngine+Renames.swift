@@ -8,7 +8,15 @@ import Primitives
 extension MatchingEngine {
   /// - Returns: true if the amend's new id is taken, and the amend is rejected.
   @inline(never) mutating func rejectsTakenID(of amend: Amend, _ dot: Dot, _ tape: inout EventTape) -> Bool {
-    guard let first = remembered(amend.account.value, amend.newClientOrderID) else { return false }
+    guard let (reason, order) = rejection(ofTakenID: amend) else { return false }
+    tape.refuse(dot, reason, order)
+    return true
+  }
+
+  /// Changes nothing.
+  /// - Returns: nil if the amend's new id is free.
+  package mutating func rejection(ofTakenID amend: Amend) -> (reason: RejectCause, order: Dot)? {
+    guard let first = remembered(amend.account.value, amend.newClientOrderID) else { return nil }
     let (target, isKnown) =
       switch resolve(amend.target, amend.account.value) {
       case .resting(let slot): (orders[slot].dot, true)
@@ -16,12 +24,8 @@ extension MatchingEngine {
       case .unknown(let order): (order, false)
       }
     // The first copy may have made the book forget the id by which both name the order.
-    if first.fingerprint == amend.fingerprint, !isKnown || target == first.dot {
-      tape.refuse(dot, .repeated, first.dot)
-    } else {
-      tape.refuse(dot, .duplicateID, target)
-    }
-    return true
+    let isRepeat = first.fingerprint == amend.fingerprint && (!isKnown || target == first.dot)
+    return isRepeat ? (.repeated, first.dot) : (.duplicateID, target)
   }
 
   /// - Precondition: the id is free, and the order is in no list.

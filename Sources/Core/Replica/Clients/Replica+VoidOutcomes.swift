@@ -5,7 +5,7 @@ import Primitives
 /// Tells clients how their void commands have ended.
 ///
 /// A client may have sent the same id to another node, so only the book knows the outcome. An order, a list or a
-/// cancel ends like its copy. A transfer is not logged again: the node catches up, and then looks up its id.
+/// cancel ends like its copy. A transfer or an amend is not logged again: the node catches up, then looks up its id.
 extension Replica {
   /// Whether void commands of this node wait to be sent again or to be answered.
   package var hasVoidCommands: Bool { !own.voidTails.isDone || !clients.voids.isEmpty || own.presentStamp != nil }
@@ -20,6 +20,7 @@ extension Replica {
       case .order where seam(.voidOutcome, true), .list where seam(.voidOutcome, true):
         clients.orders.awaitCopy(of: dot)
       case .transfer where seam(.voidOutcome, true): lookUpLater(dot, command)
+      case .amend(let amend) where amend.renames && seam(.voidOutcome, true): lookUpLater(dot, command)
       default: rejectVoid(dot, .sealed)
       }
     }
@@ -51,7 +52,9 @@ extension Replica {
     // A gateway sends a void transfer again, unless it has learnt by then that the key is gone.
     guard own.presentStamp == nil, knowsRemovedKeys, health.state.serves else { return }
     for (dot, command) in exchange(&clients.voids, with: []) {
-      if let (first, reason) = firstEntry(withIDOf: command) {
+      if case .amend(let amend) = command {
+        settle(amend, voidAs: dot)
+      } else if let (first, reason) = firstEntry(withIDOf: command) {
         if isFinal(first) { rejectVoid(dot, reason, other: first) } else { clients.voids.append((dot, command)) }
       } else if case .order(let order) = command, order.isResubmittable, order.expiry != .zero,
         clock.reaches(order.expiry)
@@ -62,6 +65,18 @@ extension Replica {
         rejectVoid(dot, .sealed)
       }
     }
+  }
+
+  private mutating func settle(_ amend: Amend, voidAs dot: Dot) {
+    guard let (reason, order) = orderedLog.engine.rejection(ofTakenID: amend), reason == .repeated else {
+      return rejectVoid(dot, .sealed)
+    }
+    // The book does not remember which amend took the id. A tentative one may still become void.
+    for case (.amended, let cause) in tentativeEvents(of: order, after: .zero) where !isFinal(cause.entry) {
+      guard case .command(.amend(let first))? = entry(cause.entry)?.payload else { continue }
+      if first.newClientOrderID == amend.newClientOrderID { return lookUpLater(dot, .amend(amend)) }
+    }
+    rejectVoid(dot, .repeated, other: order)
   }
 
   /// - Returns: with the reason for which the book would reject the command.
