@@ -51,6 +51,8 @@ struct Clients {
   var venueOperator: VenueOperator?
   /// Nil in a run without protective orders.
   var protective: ProtectiveTraders?
+  /// Nil in a run without new client order ids.
+  var renaming: RenamingTraders?
   /// How often each command that is logged once has reached a node and was not refused. Looked up only.
   private(set) var requestsByCommand: [EngineCommand: Int] = [:]
   private var nextID: UInt64 = 1
@@ -77,6 +79,7 @@ struct Clients {
     for entry in entries {
       newest[client] = max(newest[client], entry.stamp)
       protective?.wasTold(entry)
+      renaming?.wasTold(entry)
       guard case .order(let order) = entry.command else { continue }
       taken.append((order.account, entry.dot, entry.stamp))
     }
@@ -154,15 +157,15 @@ struct Clients {
         extras.append(add([.cancel(cancel)], client: client, node: other(home), isRepeatable: true))
       }
     }
-    extras += protect(profile, client: client, home: home, clientTimeMilliseconds)
+    extras += addTraders(profile, client: client, home: home, clientTimeMilliseconds)
     return [add(commands, client: client, node: home, isRepeatable: isRepeatable)] + extras
   }
 
-  /// The submissions of the protective traders: about one for three ordinary commands.
-  private mutating func protect(_ profile: SimulationProfile, client: Int, home: Int, _ now: UInt64) -> [Int] {
+  /// The submissions of the protective and the renaming traders: about one each for three ordinary commands.
+  private mutating func addTraders(_ profile: SimulationProfile, client: Int, home: Int, _ now: UInt64) -> [Int] {
     var added: [Int] = []
     for _ in 0..<(profile.burstCommands + 2) / 3 {
-      for request in protective?.next(nowMilliseconds: now) ?? [] {
+      for request in (protective?.next(nowMilliseconds: now) ?? []) + (renaming?.next() ?? []) {
         let node = (home + request.node) % nodes
         added.append(add(request.commands, client: client, node: node, isRepeatable: request.isRepeatable))
       }

@@ -83,6 +83,7 @@ package final class Simulation {
       seed: generator.next(), accounts: profile.clients, nodes: profile.nodes, hasFunds: profile.hasFunds)
     if profile.hasControls { clients.venueOperator = VenueOperator(seed: seed, accounts: profile.clients) }
     if profile.hasProtection { clients.protective = ProtectiveTraders(seed: seed, accounts: profile.clients) }
+    if profile.hasRenames { clients.renaming = RenamingTraders(seed: seed) }
     hostility = profile.isHostile ? Hostility(seed: seed) : nil
     acknowledged = Array(repeating: [], count: count)
     for index in 0..<count {
@@ -335,6 +336,7 @@ package final class Simulation {
       clients.funds?.saw(entry)
       clients.venueOperator?.saw(entry)
       clients.protective?.saw(entry)
+      clients.renaming?.saw(entry)
       hostility?.saw(entry)
     }
     if violation == nil { recorder?.finalised(run, node) }

@@ -179,6 +179,8 @@ package struct SimulationProfile: Hashable, Sendable {
   package var hasControls = false
   /// Clients also use take-profits, trailing stops and lists. It needs funds.
   package var hasProtection = false
+  /// Clients also give their orders new client order ids.
+  package var hasRenames = false
 
   // Limits of the nodes, small in some runs so that they are met
   package var retainedBatches = 512
@@ -249,6 +251,8 @@ package struct SimulationProfile: Hashable, Sendable {
     case controls
     /// Clients use take-profits, trailing stops and lists under that operator. Nodes also join, and are restored.
     case protection
+    /// The same, and amends give orders new client order ids.
+    case renames
 
     var kinds: [FaultKind] {
       switch self {
@@ -275,7 +279,8 @@ package struct SimulationProfile: Hashable, Sendable {
           .cutLink,
         ]
       case .controls: [.partition, .partition, .oneWayPartition, .crash, .crash, .powerLoss, .pause]
-      case .protection: [.partition, .partition, .partition, .oneWayPartition, .cutLink, .crash, .powerLoss, .pause]
+      case .protection, .renames:
+        [.partition, .partition, .partition, .oneWayPartition, .cutLink, .crash, .powerLoss, .pause]
       case .liars: [.equivocation, .equivocation, .crash, .pause, .partition, .cutLink, .reset]
       case .attestations: [.falseAttestation, .falseAttestation, .crash, .pause, .partition, .cutLink, .reset]
       }
@@ -303,7 +308,7 @@ package struct SimulationProfile: Hashable, Sendable {
       if generator.chance(2, of: 3) { profile.lossPerMille = UInt64(generator.pick(0...300)) }
       if profile.transport == .datagram { profile.duplicatePerMille = UInt64(generator.pick(0...100)) }
     }
-    if [.clocks, .membership, .swarm, .controls, .protection].contains(name) {
+    if [.clocks, .membership, .swarm, .controls, .protection, .renames].contains(name) {
       profile.skewMilliseconds = [0, 5, 100, 400][generator.pick(0...3)]
       profile.driftPerMillion = [0, 50, 500][generator.pick(0...2)]
     }
@@ -326,7 +331,8 @@ package struct SimulationProfile: Hashable, Sendable {
       if generator.chance(1, of: 3) { profile.snapshotBehindEntries = 100 }
     }
     profile.drawWriters(seed: seed, name: name)
-    if name == .protection { profile.planProtection(seed: seed) }
+    if name == .protection || name == .renames { profile.planProtection(seed: seed) }
+    profile.hasRenames = name == .renames
     return profile
   }
 
@@ -414,7 +420,8 @@ package struct SimulationProfile: Hashable, Sendable {
         + ", \(seconds) s, fanout \(fanout), \(clients.counted("client")), "
         + "\(burstCommands.counted("command")) every \(burstMicroseconds / 1000) ms"
         + (hasFunds ? ", with funds" : "") + (hasControls ? " and controls" : "")
-        + (hasProtection ? " and protective orders" : "") + (isHostile ? " and a hostile customer" : ""),
+        + (hasProtection ? " and protective orders" : "") + (hasRenames ? " and renames" : "")
+        + (isHostile ? " and a hostile customer" : ""),
       "\(transport.rawValue): latency \(latencyMin) to \(latencyMax) µs, \(tailPerMille) ‰ ten times that, loss "
         + "\(lossPerMille) ‰, duplicates \(duplicatePerMille) ‰; sync \(syncMin) to \(syncMax) µs",
       "memory: \(retainedBatches.counted("batch")) an origin, at most "

@@ -39,6 +39,7 @@ struct SimulateCommand: ParsableCommand, ReviewsOptions {
                  bands, among kills and partitions; always with funds
         protection  the same, and clients use take-profits, trailing stops and
                  lists, while nodes join from snapshots and are restored
+        renames  the same, and amends give orders new client order ids
 
       With --funds, clients also deposit, withdraw, pay, set cancel-afters and trade two funded instruments with too \
       little money, through several nodes at once. A seed has the same faults with and without it.

@@ -2,8 +2,8 @@ import OrderBook
 import Primitives
 import Replica
 
-/// A client order id takes effect once, wherever and however often its order was sent; so does a list's client id, and
-/// a void order that its node sends again.
+/// A client order id takes effect once, wherever and however often its order was sent; so does a list's client id, an
+/// amend's new id, and a void order that its node sends again.
 struct DoubleEntryChecker: Checker {
   let name = "double entry"
 
@@ -18,6 +18,9 @@ struct DoubleEntryChecker: Checker {
   private var effectiveDots: [Dot: Dot] = [:]
 
   mutating func finalised(_ item: FinalEntry, _ node: SimulatedNode, _ world: Simulation) -> String? {
+    if let amend = item.renaming?.amend {
+      return take(Name(account: amend.account, id: amend.newClientOrderID), as: item.dot, world)
+    }
     if case .list(let list)? = item.entry.command, !list.clientID.isNone, item.rejection == nil,
       let text = take(Name(account: list.account, id: list.clientID), as: item.dot, world)
     {

@@ -33,6 +33,9 @@ struct ShareUsage {
       // Its own id and first dot, and its orders' dots if it is a repeat.
       nameStamps[list.account, default: []] += Array(repeating: stamp, count: 2 + item.placed.count)
       use(.client(list.clientID), list.account, stamp)
+    case .amend(let amend)? where item.renaming != nil:
+      nameStamps[amend.account, default: []].append(stamp)
+      use(.client(amend.newClientOrderID), amend.account, stamp)
     case .cancel(let cancel)?:
       let hasCancelled = item.events.contains { if case .cancelled(_, .requested, _) = $0 { true } else { false } }
       if !hasCancelled, item.rejection != .notOpen { cancelStamps[cancel.account, default: []].append(stamp) }

@@ -1,7 +1,7 @@
 import Primitives
 
 extension SimulationProfile {
-  /// Adds what only the profile `protection` has: nodes that are cut off with void tails, a machine that joins from a
+  /// Adds the faults of `protection` and `renames`: nodes that are cut off with void tails, a machine that joins from a
   /// snapshot, and in every third seed a restore. The checkers excuse lost entries after it, so the others have none.
   mutating func planProtection(seed: UInt64) {
     var generator = SeededGenerator(seed: seed &* 0x9E37_79B9_7F4A_7C15 ^ 0x50_524F_5445_4354)
