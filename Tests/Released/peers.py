@@ -14,6 +14,7 @@ import time
 import urllib.parse
 from pathlib import Path
 
+from fix_session import FIXSession, timestamp
 from raw import PATIENCE_SECONDS, TEXT, Connection, ask, frame, get, now, signed, succeed, wait_for
 
 NODES = ("n1", "n2", "n3")
@@ -28,7 +29,7 @@ class Cluster:
         self.directory = Path(directory)
         self.secure = ("--secure", "--keys", "keys") if is_secure else ()
         self.environment = {name: value for name, value in os.environ.items() if not name.startswith("RIALTO_")}
-        self.processes, self.addresses, self.keys = {}, {}, {}
+        self.processes, self.addresses, self.keys, self.fix = {}, {}, {}, {}
 
     def found(self, program):
         self.rialto(program, "genesis", *(f"--member={n}={self.rialto(program, 'key', n).strip()}" for n in NODES))
@@ -68,9 +69,10 @@ class Cluster:
         options = ("--genesis", "genesis.json", "--listen", self.addresses.get(name, "127.0.0.1:0"), *self.secure)
         self.addresses[name] = self.start(name, program, "node", "--data", name, *options, *peers)["address"]
 
-    def start_gateway(self, program, name, nodes):
+    def start_gateway(self, program, name, nodes, *more):
         options = ("--to", ",".join(self.addresses[node] for node in nodes), *(self.secure or ("--keys", "keys")))
-        http = self.start(name, program, "gateway", "--http", "127.0.0.1:0", *options)["http"]
+        started = self.start(name, program, "gateway", "--http", "127.0.0.1:0", *options, *more)
+        http, self.fix[name] = started["http"], started.get("fix")
         depth = b"GET /api/v3/depth?symbol=BTCUSD HTTP/1.1\r\nHost: node\r\n\r\n"
         wait_for("the gateway knows the instrument", lambda: ask(http, depth)[0] == 200)
         return http
@@ -155,6 +157,26 @@ def trade_by_gateway(cluster, program):
             assert float(call(account, "GET", "myTrades", symbol="BTCUSD")[-1]["price"]) == 200
     candles = b"GET /api/v3/klines?symbol=BTCUSD&interval=1d HTTP/1.1\r\nHost: node\r\n\r\n"
     wait_for("the candles have three trades", lambda: sum(row[8] for row in succeed(http, candles)) == 3)
+
+
+def trade_by_fix(cluster, new):
+    """A new gateway serves FIX in front of a released node. It refuses only a replace."""
+    cluster.start_gateway(new, "fix", ["n1"], "--fix", "127.0.0.1:0")
+    sell, buy = (f"55=BTC-USD 54={side} 60={timestamp()}" for side in (2, 1))
+    with contextlib.closing(FIXSession(cluster.fix["fix"], *cluster.keys[1])) as session:
+        for kind in "0I":
+            session.ask(f"D 11=ask {sell} 40=2 38=3 44=300", f"8 11=ask 150={kind} 39=0")
+        refusal = session.ask(f"G 11=replaced 41=ask {sell} 40=2 38=3 44=301", "9 11=replaced 41=ask 39=0 434=2")
+        assert "upgrade" in refusal["58"], refusal
+        session.ask(f"D 11=bid {buy} 40=2 38=1 44=300", "8 11=bid 150=0", "8 150=F", "8 150=F")
+        session.ask("H 11=ask 55=BTC-USD 54=2", "8 11=ask 150=I 39=1")
+        session.ask("AF 584=open 585=7", "8 11=ask 150=I 584=open")
+        session.ask("V 262=book 263=0 264=1 267=2 269=0 269=1 146=1 55=BTC-USD", "W 262=book")
+        session.ask(f"F 11=cancel 41=ask {sell}", "8 11=cancel 41=ask 150=4")
+        session.ask(f"D 11=last {sell} 40=2 38=1 44=300", "8 11=last 150=0")
+        session.ask(f"q 11=all 530=7 60={timestamp()}", "8 11=last 150=4", "r 11=all 533=1")
+        session.ask("AD 568=fills 569=0 55=BTC-USD", "AQ 568=fills 749=0", "AE 568=fills")
+    cluster.stop("fix")
 
 
 def read_newer_entries(cluster, new, old):
@@ -291,12 +313,61 @@ def meet_protection(cluster, new, old):
     assert explained["batch"]["signed"] and "stop at 200" in explained["entry"], explained
 
 
+def meet_renames(cluster, new, old):
+    """Released commands and their gateway find, fill, amend and cancel an order that has a new client order id."""
+    final = "--wait-final 60s"
+
+    def order(program, line, account=3):
+        return json.loads(cluster.rialto(program, "order", *line.split(), "--account", account, "--json", at="n3"))
+
+    def call(method, path, **parameters):
+        return succeed(http, cluster.request(3, method, path, **{**parameters, "symbol": "BTCUSD"}))
+
+    def explain(*name):
+        explained = json.loads(cluster.rialto(old, "explain", *name, "--json", at="n3"))
+        assert explained["batch"]["signed"], explained
+        return explained
+
+    http, newer = cluster.start_gateway(old, "older", ["n3"]), cluster.start_gateway(new, "newer", ["n3"])
+    number = call("POST", "order", **{**ORDER, "quantity": 5}, side="BUY", price=50, newClientOrderId="one")["orderId"]
+    dot = order(old, "show --client-id one")["id"]
+    for former, name in (("one", "two"), ("two", "three"), ("one", "two")):
+        order(new, f"amend --client-id {former} --new-client-id {name} --price 51 {final}")
+    wait_for("the gateway has the new id", lambda: [o["clientOrderId"] for o in call("GET", "openOrders")] == ["three"])
+    assert [o["client_id"] for o in order(old, "show")["orders"]] == ["three"]
+    for name in ("one", "two", "three"):
+        assert order(old, f"show --client-id {name}")["id"] == explain(name, "--account", 3)["order"] == dot
+        request = cluster.request(3, "GET", "order", symbol="BTCUSD", origClientOrderId=name)
+        assert succeed(newer, request)["orderId"] == number
+        # A released gateway demands the newest id.
+        assert ask(http, request)[1].get("orderId") == (number if name == "three" else None)
+    log = map(json.loads, cluster.rialto(old, "log", cluster.addresses["n3"], "--json").splitlines())
+    amends = [entry for entry in log if entry["kind"] == "amend"]
+    assert len(amends) == 3 and all("at 51" in explain(amend["entry"])["entry"] for amend in amends), amends
+    cluster.rialto(old, "diff", cluster.addresses["n1"], cluster.addresses["n3"])
+
+    assert order(old, f"place sell 1 BTC-USD --price 51 {final}", account=4)["state"] == "filled"
+    order(old, f"amend --client-id three --quantity 4 {final}")
+    assert call("DELETE", "order", origClientOrderId="three")["status"] == "CANCELED"
+    assert call("GET", "openOrders") == []
+    assert call("GET", "order", origClientOrderId="three")["status"] == "CANCELED"
+    assert [(o["clientOrderId"], float(o["executedQty"])) for o in call("GET", "allOrders")] == [("three", 1)]
+    if "0.1.0" not in cluster.rialto(old, "--version"):
+        assert '"three"' in cluster.rialto(old, "export", "orders", at="n3")
+        cluster.rialto(old, "backup", "backup", at="n3")
+        cluster.rialto(new, "verify", "backup")
+
+
 def refuse_controls(cluster, new):
     """The cluster has a released node, which could not read these entries."""
     for line in ("account set --account 1 --frozen yes", "instrument set BTC-USD --price-band 0.05"):
         done = cluster.run(new, *line.split(), at="n1")
         assert done.returncode == 1 and "version" in done.stderr and "no effect" in done.stderr, done
-    for line in ("place sell 1 BTC-USD --trail 1%", "oco sell 1 BTC-USD --price 300 --stop 50"):
+    for line in (
+        "place sell 1 BTC-USD --trail 1%",
+        "oco sell 1 BTC-USD --price 300 --stop 50",
+        "amend --client-id order-0 --new-client-id renamed",
+    ):
         done = cluster.run(new, "order", *line.split(), "--account", 1, at="n1")
         assert done.returncode == 1 and "version" in done.stderr, done
 
@@ -368,9 +439,11 @@ def main(new, *released):
         # The log above has entries of 0.3.0, at which the log command of 0.1.0 stops.
         with cluster_of(new, is_secure) as cluster:
             meet_protection(cluster, new, old)
+            meet_renames(cluster, new, old)
         with cluster_of(old, is_secure) as cluster:
             trade_by_commands(cluster, new)
             trade_by_gateway(cluster, new)
+            trade_by_fix(cluster, new)
             print("  new commands and a new gateway trade at its nodes")
             print(f"  an upgrade node by node kept all {upgrade(cluster, new, old)} orders", flush=True)
 
