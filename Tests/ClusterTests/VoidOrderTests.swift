@@ -56,6 +56,24 @@ import Testing
     }
   }
 
+  @Test func aResubmittedOrderIsCancelledOverHTTPByItsFormerID() async throws {
+    try await withThirdCutOff { cluster, instrument, _ in
+      let placed = ClientOrderID("placed")!
+      let void = try await cluster.connect("n3").accepted(.limit(instrument, .buy, 6, 1, id: placed)).dot
+      try await cluster.partition([])
+      let first = try await cluster.connect("n1")
+      try await first.order(void, is: .open)
+      var amend = Amend(account: AccountID(1), target: .client(placed), priceTicks: nil, quantityLots: nil)
+      amend.newClientOrderID = ClientOrderID("second")!
+      try await first.done(.amend(amend))
+      try await cluster.withGateway(at: "n1") { http in
+        let query = "symbol=\(TestCluster.symbol)&finalWithin=10000&origClientOrderId=placed"
+        let order = try await http.ask("DELETE", "order", query, as: 1)
+        #expect(order["status"] == "CANCELED" && order["orderId"] == "\(void.orderNumber)", "\(order)")
+      }
+    }
+  }
+
   @Test func aVoidListIsSealedUnlessItWasPlacedElsewhere() async throws {
     try await withThirdCutOff { cluster, instrument, _ in
       let told = UpdateRecorder()

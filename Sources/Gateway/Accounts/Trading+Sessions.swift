@@ -87,7 +87,11 @@ extension Trading {
       try await client.find(reference, isOpen: isOpen)
     }
     if let lack { throw .unknownOrder(because: lack) }
-    return order
+    guard isOpen, references.hasClientID, let open = order, !open.detail.status.isTerminal,
+      let session = accounts.all[account], session[.dot(open.dot)] == nil
+    else { return order }
+    // The node has named a resubmitted order by its copy, but the account's events use its first dot.
+    return (try? await session.client?.finalOrder(.dot(open.dot)))?.order ?? open
   }
 
   /// Looks for an order or a list until it is found, or a current node has said that there is none.
