@@ -10,7 +10,7 @@ extension AccountSession {
     }
   }
 
-  /// Orders and lists from the moment that they are sent until they are final, each once; and the amends that hold funds.
+  /// Orders and lists from the moment that they are sent until they are final, each once; and amends that hold funds.
   var ordersInFlight: [Submission] {
     var seen: Set<ClientOrderID> = []
     // If several orders share an id, any one of them may take effect.
