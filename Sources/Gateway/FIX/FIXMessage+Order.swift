@@ -3,6 +3,10 @@ import RialtoClient
 
 /// Reads the terms of an order. The session has checked the formats.
 extension FIXMessage {
+  /// The book rejects a time that is ahead of its own. The gateway's estimate of that may be ahead by half the time
+  /// that the node took to tell it.
+  private static let clockErrorMillisecondsMax: UInt64 = 5_000
+
   /// - Parameter now: the node's time, in milliseconds since 1970.
   func order(
     _ id: ClientOrderID, in market: Market, of account: AccountID, nowMilliseconds now: UInt64
@@ -21,7 +25,7 @@ extension FIXMessage {
       displayLots: count(.maxFloor, of: instrument.lot) ?? 0)
     // Both times are by the client's clock, so its error cancels out.
     let (made, sent) = (time(.transactTime)?.milliseconds ?? 0, time(.sendingTime)?.milliseconds ?? 0)
-    let age = min(sent - min(made, sent), now - 1)
+    let age = min(sent - min(made, sent) + Self.clockErrorMillisecondsMax, now - 1)
     var order = try fields.order(
       in: market, of: account, prevention() ?? .none, clientTimeMilliseconds: now - age, expiry: expiry ?? .zero)
     guard hasAmount else { return order }
