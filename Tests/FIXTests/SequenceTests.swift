@@ -81,6 +81,13 @@ struct SequenceTests {
     #expect(client.send("2", 3, "7=2|16=0") == ["35=5|34=4"] && client.hasEnded)
   }
 
+  @Test mutating func onlyTenResendRequestsAreServedInAMinute() {
+    for number in 2...11 { _ = client.send("2", number, "7=1|16=1") }
+    _ = client.wait(milliseconds: 60_000)
+    for number in 12...21 { #expect(client.send("2", number, "7=1|16=1").map { $0.prefix(4) } == ["35=4"]) }
+    #expect(client.send("2", 22, "7=1|16=1").map { $0.prefix(4) } == ["35=5"] && client.hasEnded)
+  }
+
   @Test("20: a ResendRequest is served at once and once, during a gap") mutating func simultaneous() {
     #expect(client.order(2) + client.send("0", 4) == ["35=8|34=2|11=o2", "35=2|34=3|7=3|16=0"])
     #expect(client.send("2", 5, "7=2|16=2") == ["35=8|34=2|\(Self.resent)|11=o2"])

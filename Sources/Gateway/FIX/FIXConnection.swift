@@ -14,7 +14,9 @@ final class FIXConnection: ChannelDuplexHandler, @unchecked Sendable {
   /// With so many unsent bytes, a client may ask nothing more.
   static let congestedBytes = 1024 * 1024
   static let unsentBytesMax = WebSocket.waitingBytesMax
-  /// A turn ends when it has written this much.
+  /// Rows of a long answer that are written in one of the account's slices of time.
+  private static let rowsPerStep = 128
+  /// The size of a write. A turn takes no further request once its answers have this size.
   private static let turnBytes = 64 * 1024
   /// The loop looks at its sockets only while no task is due.
   private static let pause = TimeAmount.microseconds(50)
@@ -28,6 +30,7 @@ final class FIXConnection: ChannelDuplexHandler, @unchecked Sendable {
   private var timer: Scheduled<Void>?
   private var isWritable = true
   private var isTurnDue = false
+  private var awaitsSlice = false
   private var isReadHeld = false
   /// The session has dealt with all bytes so far.
   private var needsInput = true
@@ -86,19 +89,35 @@ final class FIXConnection: ChannelDuplexHandler, @unchecked Sendable {
     guard let context, endedAt == nil else { return }
     isTurnDue = true
     let now = FIXSession.Moment.now
-    while !hasEnded, isWritable, session.outputBytes < Self.turnBytes, let body = outbox.popFirst() {
-      session.send(body, now)
-    }
+    writeWaiting(context, now)
     logons.trading.assumeIsolated { serve(now, $0) }
     if let departure, client?.isAnswered != false, outbox.isEmpty {
       session.logOut(departure == .gatewayStops ? "The gateway is stopping; connect to another one." : nil, now)
     }
     if isInputClosed, needsInput, departure == nil { session.close() }
     if hasEnded { return end(context) }
-    isTurnDue = isWritable && isBehind
+    isTurnDue = isWritable && isBehind && !awaitsSlice
     if isTurnDue { context.eventLoop.scheduleTask(in: Self.pause) { self.takeTurn() } }
     if isWritable, session.outputBytes > 0 { context.writeAndFlush(takeOutput(), promise: nil) }
     if needsInput, exchange(&isReadHeld, with: false) { context.read() }
+  }
+
+  /// Single messages leave as fast as the client reads. A long answer costs far more than its request, so all sessions
+  /// of the account share its time for those.
+  private func writeWaiting(_ context: ChannelHandlerContext, _ now: FIXSession.Moment) {
+    while !hasEnded, isWritable, !outbox.beginsWithSeries, let body = outbox.popFirst() {
+      session.send(body, now)
+      if session.outputBytes >= Self.turnBytes { context.writeAndFlush(takeOutput(), promise: nil) }
+    }
+    guard isWritable, outbox.beginsWithSeries, let client, !exchange(&awaitsSlice, with: true) else { return }
+    let isTaken = logons.trading.slicer.run(for: client.account) { [self] in
+      let now = FIXSession.Moment.now
+      for _ in 0..<Self.rowsPerStep { if let body = outbox.popFirst() { session.send(body, now) } }
+      awaitsSlice = false
+      wake()
+      return true
+    }
+    if !isTaken { awaitsSlice = false }
   }
 
   private func takeOutput() -> NIOAny { Self.wrapOutboundOut(ByteBuffer(bytes: session.takeOutput())) }

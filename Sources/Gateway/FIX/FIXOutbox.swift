@@ -16,6 +16,7 @@ struct FIXOutbox {
   private(set) var seriesBytes = 0
 
   var isEmpty: Bool { items.isEmpty }
+  var beginsWithSeries: Bool { if case .series = items.first { true } else { false } }
 
   mutating func append(_ body: FIXBody) {
     items.append(.one(body))

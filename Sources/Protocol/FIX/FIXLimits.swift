@@ -10,4 +10,6 @@ package enum FIXLimits {
   package static let earlyBytesMax = 256 * 1024
   /// Sent reports that are kept for a ResendRequest.
   package static let keptBytesMax = 256 * 1024
+  /// A short request may cost all those bytes.
+  package static let resendRequestsPerMinuteMax = 10
 }

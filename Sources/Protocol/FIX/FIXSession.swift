@@ -46,6 +46,7 @@ package struct FIXSession: Sendable {
   private var heartbeatSeconds = 0
   private var heardAtMilliseconds: Int64
   private var isProbing = false
+  private var resendRequests: (minute: Int64, count: Int) = (0, 0)
 
   package init(_ now: Moment) { heardAtMilliseconds = now.uptimeMilliseconds }
 
@@ -233,6 +234,11 @@ package struct FIXSession: Sendable {
   }
 
   private mutating func resend(for request: FIXMessage, _ now: Moment) {
+    let minute = now.uptimeMilliseconds / 60_000
+    resendRequests = (minute, minute == resendRequests.minute ? resendRequests.count + 1 : 1)
+    guard resendRequests.count <= FIXLimits.resendRequestsPerMinuteMax else {
+      return logOut("At most \(FIXLimits.resendRequestsPerMinuteMax) ResendRequests are served in a minute.", now)
+    }
     let (first, asked) = (request.integer(.beginSeqNo) ?? 0, request.integer(.endSeqNo) ?? 0)
     let last = asked == 0 ? sender.lastNumber : min(asked, sender.lastNumber)
     guard first >= 1, first <= last else {
