@@ -14,8 +14,8 @@ final class FIXRequest: @unchecked Sendable {
   var holder: CommandHolder?
   /// The order that it names, as it was last seen.
   var order: AccountOrder?
-  /// The total quantity that it leaves to that order: 0 for a cancel. Nil if it changes none.
-  var totalLots: Int64?
+  /// The command of a replace.
+  var amend: Amend?
   /// A report has told its outcome.
   var isReported = false
 

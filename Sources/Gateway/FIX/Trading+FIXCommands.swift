@@ -123,11 +123,11 @@ extension Trading {
       // Even if the order has ended, only the book knows whether this is a repeat.
       try checkName(request.newID, in: session)
       let amend = try message.amend(order, in: own, renamingTo: request.newID)
-      (command, request.totalLots) = (.amend(amend), amend.quantityLots)
+      (command, request.amend) = (.amend(amend), amend)
       if checksCredit(in: own) { credit = hold(for: amend, of: order, own, in: session) }
     } else {
       guard !order.detail.status.isTerminal else { throw .unknownToCancel }
-      (command, request.totalLots) = (.cancel(Cancel(of: order)), 0)
+      command = .cancel(Cancel(of: order))
     }
     guard let credit else { throw .funds }
     try send(command, request, own, session, hold: credit) { entry, _ in

@@ -40,10 +40,17 @@ struct UnansweredRequests {
     let (id, dot, filled) = (event.order.detail.clientOrderID, event.order.dot, event.order.detail.filledLots)
     return switch event.kind {
     case .placed, .rejected: naming[id]?.first { !$0.isReported && $0.kind == .newOrder }
-    case .amended: changing[dot]?.first { !$0.isReported && $0.kind == .replace && $0.newID == id }
+    case .amended: changing[dot]?.first { !$0.isReported && $0.amend?.gives(event.order.detail) == true }
     case .cancelled where event.order.detail.cancelCause == .requested:
-      changing[dot]?.first { !$0.isReported && $0.totalLots ?? .max <= filled }
+      changing[dot]?.first { !$0.isReported && ($0.kind == .cancel || $0.amend?.quantityLots ?? .max <= filled) }
     case .cancelled, .triggered, .traded, .prevented, .expired: nil
     }
+  }
+}
+
+extension Amend {
+  fileprivate func gives(_ order: OrderDetail) -> Bool {
+    (newClientOrderID, priceTicks ?? order.priceTicks, quantityLots ?? order.quantityLots)
+      == (order.clientOrderID, order.priceTicks, order.quantityLots)
   }
 }
