@@ -3,8 +3,8 @@ import RialtoClient
 
 /// Reads the terms of an order. The session has checked the formats.
 extension FIXMessage {
-  /// The book rejects a time that is ahead of its own. The gateway's estimate of that may be ahead by half the time
-  /// that the node took to tell it.
+  /// The book rejects a time that is ahead of its own. The gateway's estimate of that is ahead by the time
+  /// that its last question waited at the node.
   private static let clockErrorMillisecondsMax: UInt64 = 5_000
 
   /// - Parameter now: the node's time, in milliseconds since 1970.
