@@ -111,7 +111,7 @@ final class FIXClient: @unchecked Sendable {
     if let answer { connection.send(answer) }
     unanswered.remove(request)
     trading.access.end(request.holder)
-    connection.wake()
+    connection.wakeWithAnswer()
   }
 
   func refuse(_ request: FIXRequest, _ error: APIError) {

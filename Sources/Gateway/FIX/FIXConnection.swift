@@ -30,6 +30,7 @@ final class FIXConnection: ChannelDuplexHandler, @unchecked Sendable {
   private var timer: Scheduled<Void>?
   private var isWritable = true
   private var isTurnDue = false
+  private(set) var hasAnswer = false
   private var awaitsSlice = false
   private var isReadHeld = false
   /// The session has dealt with all bytes so far.
@@ -78,16 +79,19 @@ final class FIXConnection: ChannelDuplexHandler, @unchecked Sendable {
   }
 
   /// Asks for a turn.
-  func wake() {
-    guard let context, !exchange(&isTurnDue, with: true) else { return }
-    context.eventLoop.execute { self.takeTurn() }
+  func wake() { if context != nil, !exchange(&isTurnDue, with: true) { logons.turns.add(self) } }
+
+  /// As `wake`, for a client that waits for what was sent.
+  func wakeWithAnswer() {
+    hasAnswer = true
+    wake()
   }
 
   // MARK: Turns
 
-  private func takeTurn() {
+  func takeTurn() {
     guard let context, endedAt == nil else { return }
-    isTurnDue = true
+    (isTurnDue, hasAnswer) = (true, false)
     let now = FIXSession.Moment.now
     writeWaiting(context, now)
     logons.trading.assumeIsolated { serve(now, $0) }

@@ -8,6 +8,7 @@ final class FIXLogons: @unchecked Sendable {
 
   let trading: Trading
   let tasks: TradingTasks
+  let turns: FIXTurns
   let cancelOnDisconnect: CancelOnDisconnect
   private let makeRoom: (ConnectionHolder) throws(APIError) -> Void
   private var clients: [AccountID: [FIXClient]] = [:]
@@ -18,7 +19,7 @@ final class FIXLogons: @unchecked Sendable {
   /// - Parameter makeRoom: throws if the gateway has too many lasting connections.
   init(_ trading: Trading, makeRoom: @escaping (ConnectionHolder) throws(APIError) -> Void) {
     (self.trading, self.makeRoom, tasks) = (trading, makeRoom, TradingTasks(trading))
-    cancelOnDisconnect = CancelOnDisconnect(tasks)
+    (turns, cancelOnDisconnect) = (FIXTurns(trading.executor.loop), CancelOnDisconnect(tasks))
   }
 
   var count: Int { clients.values.reduce(0) { $0 + $1.count } }

@@ -1,3 +1,5 @@
+import Primitives
+
 /// SOH, the byte after each value.
 let fieldEnd: UInt8 = 1
 
@@ -17,11 +19,14 @@ extension Int {
   }
 }
 
-extension [UInt8] {
-  /// - Parameter width: pads with zeros to so many digits.
-  mutating func append(digitsOf number: UInt64, width: Int = 1) {
-    if number >= 10 || width > 1 { append(digitsOf: number / 10, width: width - 1) }
-    append(UInt8(ascii: "0") + UInt8(number % 10))
+extension TextCursor {
+  /// Writes exactly so many digits.
+  @inline(__always) mutating func write(_ number: UInt64, width: Int) {
+    var unit = (1..<width).reduce(UInt64(1)) { unit, _ in unit * 10 }
+    for _ in 0..<width {
+      write(byte: UInt8(ascii: "0") + UInt8(number / unit % 10))
+      unit /= 10
+    }
   }
 }
 

@@ -6,6 +6,8 @@ package struct FIXTime: Equatable, Sendable {
   /// The end of the year 9999. Later times have no spelling.
   package static let millisecondsMax: UInt64 = 253_402_300_799_999
 
+  static let textBytes = 21
+
   /// Since 1970.
   package let milliseconds: UInt64
 
@@ -42,20 +44,26 @@ package struct FIXTime: Equatable, Sendable {
     self.init(milliseconds: days * Self.dayMilliseconds)
   }
 
-  func writeDate(to bytes: inout [UInt8]) {
+  func write(to text: inout TextCursor) {
+    writeDate(to: &text)
+    text.write(byte: UInt8(ascii: "-"))
+    writeTimeOfDay(to: &text)
+  }
+
+  func writeDate(to text: inout TextCursor) {
     let day = milliseconds / Self.dayMilliseconds
     let month = Months.month(ofDay: day)
     let dayOfMonth = day - Months.firstDay(ofMonth: month) + 1
-    bytes.append(digitsOf: (1_970 + month / 12) * 10_000 + (month % 12 + 1) * 100 + dayOfMonth)
+    text.write(digitsOf: (1_970 + month / 12) * 10_000 + (month % 12 + 1) * 100 + dayOfMonth)
   }
 
-  func writeTimeOfDay(to bytes: inout [UInt8]) {
-    bytes.append(digitsOf: milliseconds / 3_600_000 % 24, width: 2)
-    bytes.append(UInt8(ascii: ":"))
-    bytes.append(digitsOf: milliseconds / 60_000 % 60, width: 2)
-    bytes.append(UInt8(ascii: ":"))
-    bytes.append(digitsOf: milliseconds / 1_000 % 60, width: 2)
-    bytes.append(UInt8(ascii: "."))
-    bytes.append(digitsOf: milliseconds % 1_000, width: 3)
+  func writeTimeOfDay(to text: inout TextCursor) {
+    text.write(milliseconds / 3_600_000 % 24, width: 2)
+    text.write(byte: UInt8(ascii: ":"))
+    text.write(milliseconds / 60_000 % 60, width: 2)
+    text.write(byte: UInt8(ascii: ":"))
+    text.write(milliseconds / 1_000 % 60, width: 2)
+    text.write(byte: UInt8(ascii: "."))
+    text.write(milliseconds % 1_000, width: 3)
   }
 }
