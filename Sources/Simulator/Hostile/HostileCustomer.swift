@@ -61,7 +61,8 @@ struct HostileCustomer {
       }
       market = (item.dot, funding, instrument.symbol)
     case .order(let order)? where !Self.owns(order.account) && !order.clientOrderID.isNone && order.firstDot.isNone:
-      honestOrders.append(order)
+      // No client can send one order of a list alone.
+      if order.protection.listKind == nil { honestOrders.append(order) }
       if honestOrders.count > 200 { honestOrders.removeFirst(100) }
     default: break
     }
