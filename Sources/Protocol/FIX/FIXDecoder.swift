@@ -34,8 +34,16 @@ package struct FIXDecoder: Sendable {
       return try readMessage()
     } catch {
       if error == .incomplete { return nil }
-      consumed = buffer[(consumed + 1)...].firstIndex(of: Self.start[0]) ?? buffer.count
+      skipToNextStart()
       return .garbled
+    }
+  }
+
+  /// The buffer may end within that start.
+  private mutating func skipToNextStart() {
+    let (first, start) = (consumed + 1, Self.start)
+    consumed = buffer.withUnsafeBufferPointer { bytes in
+      (first..<bytes.count).first { zip(bytes[$0...], start).allSatisfy(==) } ?? bytes.count
     }
   }
 
