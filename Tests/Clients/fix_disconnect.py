@@ -2,6 +2,7 @@
 
 import os
 import signal
+import socket
 
 from fix_cluster import FailingCluster, Market, rialto, run
 from fix_socket import Socket
@@ -48,6 +49,32 @@ def the_client_falls_silent(cluster):
     customer.wait_for_cancels()
 
 
+def a_logout_waits_behind_requests(cluster):
+    customer = Customer(Market(cluster))
+    client = customer.client
+    client.request("D 11=last 38=1 44=1")
+    client.request("F 11=cancel 41=last")
+    client.send("5")
+    client.socket.shutdown(socket.SHUT_WR)
+    client.expect("8 150=0", "8 11=cancel 150=4", "5 58=")
+    assert len(Socket(cluster.nodes[0]).log_on(customer.key).open_orders()) == 2
+
+
+def the_old_gateway_returns(cluster):
+    market, gateway = Market(cluster), cluster.gateway("paused")
+    key, process = market.customer(), cluster.processes["paused"]
+    old = Socket(gateway).log_on(key, "8013=Y")
+    process.send_signal(signal.SIGSTOP)
+    try:
+        old.close()
+        new = Socket(cluster.nodes[1], market.symbol).log_on(key, "8013=Y")
+        new.place("11=new 38=1 44=1")
+    finally:
+        process.send_signal(signal.SIGCONT)
+    # A Logon there is answered only after the loss was dealt with.
+    assert Socket(gateway).log_on(key).open_orders() == ["new"]
+
+
 def the_node_dies(cluster):
     market = Market(cluster)
     kept = {"connected": Customer(market, at=1), "logged out": Customer(market, at=1)}
@@ -77,7 +104,8 @@ def the_node_is_cut_off(cluster):
 
 run(
     __doc__,
-    [the_connection_breaks, the_gateway_logs_out, the_client_falls_silent],
+    [the_connection_breaks, the_gateway_logs_out, the_client_falls_silent, a_logout_waits_behind_requests],
+    [the_old_gateway_returns],
     [the_node_dies],
     [the_node_is_cut_off],
     kind=FailingCluster,
