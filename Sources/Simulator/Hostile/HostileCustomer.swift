@@ -94,7 +94,8 @@ struct HostileCustomer {
     }
     guard !honestOrders.isEmpty else { return submissions }
     let again = honestOrders[generator.pick(0...(honestOrders.count - 1))]
-    return submissions + [once([.order(again)], client: Int(again.account.value) - 1)]
+    // The accounts of protective and renaming traders have no client of their own.
+    return submissions + [once([.order(again)], client: min(Int(again.account.value) - 1, client))]
   }
 
   private func shape(of flood: Flood) -> (submissions: Int, commands: Int) {
