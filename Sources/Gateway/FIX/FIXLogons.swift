@@ -60,6 +60,8 @@ final class FIXLogons: @unchecked Sendable {
   ) async {
     do throws(APIError) {
       _ = try await trading.sessionForEntries(client.account)
+      // Otherwise a node that lags would repeat reports that the client's last session has had.
+      try await trading.requireMajority(for: client.account)
       try await cancelOnDisconnect.prepare(client, isWanted: cancelsOnDisconnect, trading)
       try await trading.sessionForEntries(client.account).follow(entries: client)
       client.connection.accept(logon)
