@@ -106,8 +106,8 @@ final class FIXConnection: ChannelDuplexHandler, @unchecked Sendable {
     if needsInput, exchange(&isReadHeld, with: false) { context.read() }
   }
 
-  /// Single messages leave as fast as the client reads. A long answer costs far more than its request, so all sessions
-  /// of the account share its time for those.
+  /// Single messages leave as fast as the client reads. A long answer costs far more than its request, so it is
+  /// written in the account's slices of time.
   private func writeWaiting(_ context: ChannelHandlerContext, _ now: FIXSession.Moment) {
     while !hasEnded, isWritable, !outbox.beginsWithSeries, let body = outbox.popFirst() {
       session.send(body, now)
