@@ -4,7 +4,7 @@ import Testing
 
 @testable import Laboratory
 
-@Suite("rialto bench growth and soak")
+@Suite("rialto bench growth and crowd")
 struct LongBenchTests {
   @Test("a small history has its costs and right answers at each size")
   func growth() async throws {
@@ -33,13 +33,13 @@ struct LongBenchTests {
   }
 
   @Test("a short run asks every question; one that fails makes the run fail, and the logs stay")
-  func soak() async throws {
-    let place = FileManager.default.temporaryDirectory.path + "/rialto-soak-\(UUID())"
+  func crowd() async throws {
+    let place = FileManager.default.temporaryDirectory.path + "/rialto-crowd-\(UUID())"
     defer { try? FileManager.default.removeItem(atPath: place) }
     let script = #"""
       mkdir "$1" && cd "$1" || exit 2
       printf '#!/bin/sh\n[ "$1" = hash ] && exit 3\nexec "%s" "$@"\n' "$0" > program && chmod +x program
-      TMPDIR=$1 "$0" bench soak --rate 2000 --seconds 2 --accounts 1000 --program "$1/program" --json
+      TMPDIR=$1 "$0" bench crowd --rate 2000 --seconds 2 --accounts 1000 --program "$1/program" --json
       """#
     let outcome = try await shell(script, [place])
     try #require(outcome.code == 1, "\(outcome)")

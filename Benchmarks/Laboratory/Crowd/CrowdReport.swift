@@ -2,15 +2,15 @@ import Load
 import RialtoClient
 import Workloads
 
-/// The result of `bench soak`.
-struct SoakReport: BenchReport, Sendable {
+/// The result of `bench crowd`.
+struct CrowdReport: BenchReport, Sendable {
   static let turnMicrosecondsMax: UInt64 = 20_000
 
   let accounts: Int
   var run: ReplicateReport.Run
   /// When the load began, in microseconds since 1970.
   var began: UInt64 = 0
-  var nodes: [SoakWatch.Node] = []
+  var nodes: [CrowdWatch.Node] = []
   var questions: [QuestionTimes] = []
   var disagreement: [String] = []
 
@@ -51,7 +51,7 @@ struct SoakReport: BenchReport, Sendable {
       fields.add("rss", "memory", .bytesAsMiB) { $0.bytes }
       fields.add("audit_lag_max", "tables behind, entries") { $0.behind }
       fields.table.charts = [
-        Chart(picture: "soak", title: "The memory of a node", x: ["minute"], y: ["rss"], quantity: "memory")
+        Chart(picture: "crowd", title: "The memory of a node", x: ["minute"], y: ["rss"], quantity: "memory")
       ]
     }
     fields.add("accounts", "accounts funded") { $0.accounts }
@@ -78,10 +78,10 @@ struct SoakReport: BenchReport, Sendable {
     fields.addVerdict()
   }
 
-  private static func describeNode(_ fields: inout Fields<(node: SoakWatch.Node, began: UInt64)>) {
+  private static func describeNode(_ fields: inout Fields<(node: CrowdWatch.Node, began: UInt64)>) {
     fields.table.isTransposed = true
     fields.add("name", "node", .text) { $0.node.name }
-    for (name, turn) in [("longest", \SoakWatch.Node.longest), ("slowest", \SoakWatch.Node.slowest)] {
+    for (name, turn) in [("longest", \CrowdWatch.Node.longest), ("slowest", \CrowdWatch.Node.slowest)] {
       fields.add("\(name)_cpu_us", "\(name) turn: CPU", .usAsMs) { $0.node[keyPath: turn]?.processorMicroseconds }
       fields.add("\(name)_wall_us", "\(name) turn: time", .usAsMs) { $0.node[keyPath: turn]?.wallMicroseconds }
       fields.add("\(name)_work", "\(name) turn: main work", .text) { $0.node[keyPath: turn]?.work }

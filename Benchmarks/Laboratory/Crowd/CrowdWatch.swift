@@ -5,7 +5,7 @@ import RialtoClient
 import Workloads
 
 /// Follows the statuses and the logs of a cluster's nodes.
-struct SoakWatch {
+struct CrowdWatch {
   struct Node: Sendable {
     let name: String
     /// The turn with the most processor time, and the one that lasted longest.

@@ -5,7 +5,7 @@ import RialtoClient
 import Synchronization
 
 /// An operator and a customer who keep asking a cluster, by the real commands and over HTTP.
-struct SoakClient: Sendable {
+struct CrowdClient: Sendable {
   /// It gets the name of a node, and returns its microseconds.
   private typealias Question = (name: String, ask: @Sendable (String) async throws -> UInt64)
 

@@ -6,9 +6,9 @@ import Measuring
 import RialtoClient
 
 extension BenchCommand {
-  struct Soak: AsyncParsableCommand {
+  struct Crowded: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      commandName: "soak",
+      commandName: "crowd",
       abstract: "Check that a cluster with many accounts stays healthy under a long load and an operator's commands.",
       discussion: """
         Starts three nodes, deposits two assets for each of --accounts, and sends the funded market of `bench \
@@ -27,11 +27,11 @@ extension BenchCommand {
         Goals: no turn takes over 20 ms of processor time, and the tables stay within a second. A missed goal is a \
         failure only with --strict. The default run needs some ten GB of disk.
 
-        \(SoakReport.fields.help)
+        \(CrowdReport.fields.help)
 
         Examples:
-          rialto bench soak
-          rialto bench soak --rate 20000 --seconds 60 --accounts 100000 --json
+          rialto bench crowd
+          rialto bench crowd --rate 20000 --seconds 60 --accounts 100000 --json
 
         Exit codes: 0 done; 1 a writer was dropped, operations were refused or lost, over 10 % less than the rate \
         became final, a question failed, or the nodes disagree at the end; 2 could not.
@@ -65,9 +65,9 @@ extension BenchCommand {
       }
     }
 
-    private func measure(_ cluster: BenchCluster) async throws -> SoakReport {
+    private func measure(_ cluster: BenchCluster) async throws -> CrowdReport {
       try await cluster.waitForMembers()
-      var watch = try SoakWatch(cluster)
+      var watch = try CrowdWatch(cluster)
       let first = try await cluster.statuses(isBrief: true)
       let record = try await cluster.askAll {
         try await Instruments.findOrDefine(FlowUnits.funded(nil).instrument(), at: $0)
@@ -75,8 +75,8 @@ extension BenchCommand {
       let trades = FirstTrades(pair: 1)
       try await fund(record.instrument, besides: trades.early, cluster, &watch)
       try await trades.make(record.dot, in: cluster)
-      var report = SoakReport(accounts: accounts, run: .init(rate: rate, microseconds: UInt64(seconds) * 1_000_000))
-      let client = try SoakClient(cluster: cluster, program: program ?? Program.rialto.path(), trades: trades)
+      var report = CrowdReport(accounts: accounts, run: .init(rate: rate, microseconds: UInt64(seconds) * 1_000_000))
+      let client = try CrowdClient(cluster: cluster, program: program ?? Program.rialto.path(), trades: trades)
       let options = "--rate \(rate) --warm-up 0 --seconds \(seconds) --accounts \(accounts)"
       let load = try await cluster.sendMarket(record.dot, seed: seed, options: options) {
         report.began = Timing.wallMicroseconds()
@@ -93,7 +93,7 @@ extension BenchCommand {
     }
 
     private func fund(
-      _ instrument: Instrument, besides other: AccountID, _ cluster: BenchCluster, _ watch: inout SoakWatch
+      _ instrument: Instrument, besides other: AccountID, _ cluster: BenchCluster, _ watch: inout CrowdWatch
     ) async throws {
       try await cluster.ask(cluster.names[0]) { client in
         client.setUpdates(false)
