@@ -33,6 +33,11 @@ package struct ProcessFigures: Hashable, Sendable {
     writtenBytes = Self.value("write_bytes", in: "/proc/\(pid)/io")
   }
 
+  /// The files and sockets that a process has open; 0 if there is no such process.
+  package static func openFiles(of pid: Int32) -> Int {
+    (try? FileManager.default.contentsOfDirectory(atPath: "/proc/\(pid)/fd"))?.count ?? 0
+  }
+
   private static func value(_ name: String, in path: String) -> UInt64 {
     UInt64(ControlGroup.number(after: name + ":", in: ControlGroup.text(path)) ?? 0)
   }

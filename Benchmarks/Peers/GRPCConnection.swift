@@ -20,7 +20,7 @@ final class GRPCConnection {
   private static let windowMax = 1 << 30
   private static let frameBytesMax = 1 << 24
 
-  private let socket: PeerSocket
+  private let socket: BlockingSocket
   private let authority: String
   private var nextStream: UInt32 = 1
   /// Bytes that the other side takes before it says that it takes more.
@@ -33,7 +33,7 @@ final class GRPCConnection {
   private var ended: [(stream: UInt32, message: [UInt8]?)] = []
 
   init(port: UInt16) throws {
-    socket = try PeerSocket(port: port)
+    socket = try BlockingSocket(port: port)
     authority = "127.0.0.1:\(port)"
     var bytes = Array("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".utf8)
     bytes += Self.frame(FrameType.settings, 0, 0, [])

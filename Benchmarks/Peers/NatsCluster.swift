@@ -112,13 +112,13 @@ public final class NatsCluster: PeerServers, SteadyPeer, @unchecked Sendable {
 
 /// One connection of the NATS text protocol.
 final class NatsConnection {
-  private let socket: PeerSocket
+  private let socket: BlockingSocket
   private let inbox: String
   private var batches = 0
   private(set) var version = ""
 
   init(port: UInt16, inbox: String) throws {
-    socket = try PeerSocket(port: port)
+    socket = try BlockingSocket(port: port)
     self.inbox = inbox
     let info = try socket.readLine()
     guard info.hasPrefix("INFO ") else { throw BenchError("this is no NATS server: \(info)") }

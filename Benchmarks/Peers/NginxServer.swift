@@ -1,4 +1,5 @@
 import Foundation
+import Measuring
 
 /// nginx with one process, which answers every request with the same text: the least that HTTP costs on a machine.
 public final class NginxServer: PeerServers, @unchecked Sendable {
@@ -23,7 +24,7 @@ public final class NginxServer: PeerServers, @unchecked Sendable {
       try configuration.write(toFile: place + "/nginx.conf", atomically: true, encoding: .utf8)
       return [program, "-p", place + "/", "-c", "nginx.conf", "-e", "stderr"]
     }
-    try await retry("nginx does not start") { _ = try PeerSocket(port: port) }
+    try await retry("nginx does not start") { _ = try BlockingSocket(port: port) }
     return port
   }
 }

@@ -8,7 +8,7 @@ public final class RedisCluster: PeerServers, PeerSystem, @unchecked Sendable {
   /// A connection that waits for the replicas takes no further write.
   private static let connectionCount = 8
   private let libraries: String
-  private var sockets: [PeerSocket] = []
+  private var sockets: [BlockingSocket] = []
   private var written: UInt64 = 0
 
   public init(programs: PeerPrograms, directory: String) throws {
@@ -28,7 +28,7 @@ public final class RedisCluster: PeerServers, PeerSystem, @unchecked Sendable {
       ] + (index > 0 ? ["--replicaof", "127.0.0.1 \(ports[0])"] : [])
     }
     sockets = try await retry("Redis does not answer") {
-      try (0..<Self.connectionCount).map { _ in try PeerSocket(port: ports[0]) }
+      try (0..<Self.connectionCount).map { _ in try BlockingSocket(port: ports[0]) }
     }
     let info = try bulk(["INFO", "server"])
     version =
@@ -36,7 +36,7 @@ public final class RedisCluster: PeerServers, PeerSystem, @unchecked Sendable {
     try await retry("the replicas take no writes") { try write(Self.value) }
   }
 
-  private func connected() throws -> PeerSocket {
+  private func connected() throws -> BlockingSocket {
     guard let socket = sockets.first else { throw BenchError("Redis is not connected") }
     return socket
   }
@@ -90,7 +90,7 @@ public final class RedisCluster: PeerServers, PeerSystem, @unchecked Sendable {
     }
   }
 
-  private func send(_ count: Int, of value: [UInt8], on socket: PeerSocket) throws {
+  private func send(_ count: Int, of value: [UInt8], on socket: BlockingSocket) throws {
     var bytes: [UInt8] = []
     bytes.reserveCapacity(count * (value.count + 64))
     for _ in 0..<count {
@@ -101,7 +101,7 @@ public final class RedisCluster: PeerServers, PeerSystem, @unchecked Sendable {
     try socket.write(bytes)
   }
 
-  private func awaitBatch(of count: Int, on socket: PeerSocket) throws {
+  private func awaitBatch(of count: Int, on socket: BlockingSocket) throws {
     for _ in 0..<count {
       try socket.nextLine { line in
         guard line.first == UInt8(ascii: "+") else {

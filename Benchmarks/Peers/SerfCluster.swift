@@ -13,7 +13,7 @@ package final class SerfCluster: PeerServers, @unchecked Sendable {
   private static let drainMicroseconds: UInt64 = 5_000_000
   private static let waitMillisecondsMax: UInt64 = 100
 
-  private var agents: [PeerSocket] = []
+  private var agents: [BlockingSocket] = []
   private let isCancelled = Atomic(false)
 
   package init(programs: PeerPrograms, directory: String) throws {
@@ -30,7 +30,7 @@ package final class SerfCluster: PeerServers, @unchecked Sendable {
         "-profile=lan", "-log-level=warn",
       ]
     }
-    agents = try await retry("Serf does not answer") { try ports[count...].map { try PeerSocket(port: $0) } }
+    agents = try await retry("Serf does not answer") { try ports[count...].map { try BlockingSocket(port: $0) } }
     for agent in agents { try agent.call("handshake", ["Version": .number(1)]) }
     for (index, agent) in agents.enumerated().dropFirst() {
       // Gossip about a join may miss an agent, so each one joins all earlier ones.
@@ -94,7 +94,7 @@ package final class SerfCluster: PeerServers, @unchecked Sendable {
 }
 
 /// Serf's RPC. Requests, answers and streamed events are each a header, which a body may follow.
-extension PeerSocket {
+extension BlockingSocket {
   fileprivate func send(_ command: String, _ body: [String: MessagePack]?) throws {
     let header = MessagePack.map(["Command": .text(command), "Seq": .number(1)])
     try write(header.bytes + (body.map { MessagePack.map($0).bytes } ?? []))

@@ -12,6 +12,8 @@ package struct Workload: Hashable, Sendable {
     case idle
     case native
     case http
+    /// The native protocol, HTTP and FIX.
+    case all
   }
 
   /// How far the tables of orders and fills fell behind the log.
@@ -92,6 +94,7 @@ package struct Workload: Hashable, Sendable {
       case .none: "no nodes, no HTTP, no tables"
       case .idle: "nodes run without load\(running), nothing new for the tables"
       case .native: "native protocol, no orders over HTTP\(running); \(lag)"
+      case .all: "native protocol, HTTP and FIX\(running); \(lag)"
       case .http: "signed orders over HTTP\(running); \(lag)"
       }
     return (accounts == 0 ? name : "\(name): " + orders.joined(separator: ", "), nodes)
@@ -103,7 +106,7 @@ package struct Workload: Hashable, Sendable {
   package var json: JSONLine {
     JSONLine([
       "accounts": accounts, "client_order_ids": hasClientOrderIDs, "cancels_percent": cancelsPercent,
-      "amends_percent": amendsPercent, "http": route == .http, "gateways": gateways, "tables_kept_up": tables?.keptUp,
+      "amends_percent": amendsPercent, "http": route == .http || route == .all, "gateways": gateways, "tables_kept_up": tables?.keptUp,
       "tables_behind": tables?.behindEntries, "tables_behind_ms": tables?.behindMilliseconds,
       "random_id_characters": randomIDCharacters, "text": text,
     ])

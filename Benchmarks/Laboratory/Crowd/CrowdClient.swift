@@ -10,8 +10,6 @@ struct CrowdClient: Sendable {
   private typealias Question = (name: String, ask: @Sendable (String) async throws -> UInt64)
 
   private static let commandSecondsMax = 600
-  /// More than a line of any command.
-  private static let lineBytesMax: UInt64 = 4_096
 
   let cluster: BenchCluster
   let program: String
@@ -55,7 +53,7 @@ struct CrowdClient: Sendable {
     let rows = cluster.nodes.directory.path + "/fills.jsonl"
     let export: @Sendable (String) async throws -> UInt64 = { node in
       let microseconds = try await run("export fills --after \(cursor.withLock { $0 })", at: node, into: rows)
-      if let last = try Self.lastLines(of: rows).last.flatMap({ JSONTree($0)?["cursor"].text }) {
+      if let last = try RunningCommand.lastLines(of: rows).last.flatMap({ JSONTree($0)?["cursor"].text }) {
         cursor.withLock { $0 = last }
       }
       guard cursor.withLock({ $0 }) != "0" else { throw BenchFailure("it wrote no fill") }
@@ -71,35 +69,15 @@ struct CrowdClient: Sendable {
   /// - Parameter path: gets the command's output; nil keeps that with its messages.
   /// - Throws: `BenchFailure` with its last messages, unless it exits with 0.
   private func run(_ words: String, at node: String, into path: String?) async throws -> UInt64 {
-    let (process, arguments) = (Process(), words.split(separator: " ").map(String.init))
+    let arguments = words.split(separator: " ").map(String.init) + ["--to", "\(try cluster.address(node))"]
     let messagesPath = "\(cluster.nodes.directory.path)/\(arguments[0]).txt"
-    let messages = try Self.emptyFile(messagesPath)
-    let output = try path.map(Self.emptyFile)
-    defer { for file in [messages, output] { try? file?.close() } }
-    process.executableURL = URL(fileURLWithPath: program)
-    process.arguments = arguments + ["--to", "\(try cluster.address(node))"]
-    (process.standardOutput, process.standardError) = (output ?? messages, messages)
     let start = Timing.microseconds()
-    try process.run()
-    defer { if process.isRunning { kill(process.processIdentifier, SIGKILL) } }
-    try await wait(for: "its end", seconds: Self.commandSecondsMax, everyMilliseconds: 10) { !process.isRunning }
-    guard process.terminationStatus == 0 else {
-      let said = try Self.lastLines(of: messagesPath).joined(separator: " / ")
-      throw BenchFailure("exit code \(process.terminationStatus) at \(node): \(said)")
+    let command = try RunningCommand(program, arguments, outputPath: path, messagesPath: messagesPath)
+    do {
+      try await command.finish(seconds: Self.commandSecondsMax)
+    } catch let failure as BenchFailure {
+      throw BenchFailure("at \(node), \(failure)")
     }
     return Timing.microseconds() - start
-  }
-
-  private static func emptyFile(_ path: String) throws -> FileHandle {
-    let descriptor = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
-    guard descriptor >= 0 else { throw BenchError.system("\(path) cannot be written") }
-    return FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
-  }
-
-  private static func lastLines(of path: String) throws -> [String] {
-    let file = try FileHandle(forReadingFrom: URL(fileURLWithPath: path))
-    try file.seek(toOffset: max(lineBytesMax, file.seekToEnd()) - lineBytesMax)
-    let text = String(decoding: try file.readToEnd() ?? Data(), as: UTF8.self)
-    return text.split(separator: "\n").suffix(3).map(String.init)
   }
 }

@@ -1,20 +1,21 @@
 import Foundation
-import Measuring
 
 /// A TCP connection on loopback that blocks: the client of a measurement of one thing at a time needs no more.
-final class PeerSocket {
+package final class BlockingSocket {
   private static let chunkBytes = 1 << 16
 
-  let descriptor: Int32
+  package let descriptor: Int32
   private var buffer: [UInt8] = []
   private var start = 0
   private var chunk = [UInt8](repeating: 0, count: chunkBytes)
 
-  init(port: UInt16) throws { descriptor = try Sockets.connected(port: port) }
+  package init(host: String = "127.0.0.1", port: UInt16) throws {
+    descriptor = try Sockets.connected(to: host, port: port)
+  }
 
   deinit { close(descriptor) }
 
-  func write(_ bytes: [UInt8]) throws { try Sockets.write(bytes, to: descriptor) }
+  package func write(_ bytes: [UInt8]) throws { try Sockets.write(bytes, to: descriptor) }
 
   private func fill() throws {
     if start == buffer.count {
@@ -35,20 +36,26 @@ final class PeerSocket {
   }
 
   /// Whether there is something to read, now or within that time.
-  func hasInput(waitMilliseconds: Int32) -> Bool {
+  package func hasInput(waitMilliseconds: Int32) -> Bool {
     var request = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
     return start < buffer.count || poll(&request, 1, waitMilliseconds) > 0
   }
 
   /// The next so many bytes.
-  func read(_ count: Int) throws -> ArraySlice<UInt8> {
+  package func read(_ count: Int) throws -> ArraySlice<UInt8> {
     while buffer.count - start < count { try fill() }
     defer { start += count }
     return buffer[start..<start + count]
   }
 
+  /// All that has come, and at least one byte.
+  package func readSome() throws -> ArraySlice<UInt8> {
+    if start == buffer.count { try fill() }
+    return try read(buffer.count - start)
+  }
+
   /// Lets `body` look at the next line, without its end, as bytes.
-  func nextLine<Value>(bytesMax: Int = .max, _ body: (UnsafeRawBufferPointer) throws -> Value) throws -> Value {
+  package func nextLine<Value>(bytesMax: Int = .max, _ body: (UnsafeRawBufferPointer) throws -> Value) throws -> Value {
     var searched = start
     while true {
       let end = buffer.withUnsafeBytes { raw -> Int? in
@@ -68,5 +75,5 @@ final class PeerSocket {
   }
 
   /// Reads up to the next CR LF.
-  func readLine() throws -> String { try nextLine(bytesMax: 1 << 20) { String(decoding: $0, as: UTF8.self) } }
+  package func readLine() throws -> String { try nextLine(bytesMax: 1 << 20) { String(decoding: $0, as: UTF8.self) } }
 }
