@@ -162,6 +162,33 @@ def check_sums(node: str) -> None:
     print(f"ok: {len(summed)} balances and the supplies equal the sums of the rows", flush=True)
 
 
+def check_quiet_cluster(database: Database, nodes: list[str]) -> None:
+    """No later row comes to wake the recipe."""
+
+    def deposit(name: str) -> None:
+        result("funds", "deposit", "1", "USD", "--account", "5", "--id", name)
+
+    def expect(name: str, what: str) -> None:
+        wait_for(what, lambda: sql(f"SELECT id FROM transfers WHERE id = '{name}'") == [[name]])
+        print(f"ok: {what}", flush=True)
+
+    with recipe("transfers", nodes):
+        deposit("first")
+        expect("first", "a single row arrives")
+        database.crash()
+        database.start()
+        deposit("second")
+        expect("second", "the first row after a restart of the database arrives")
+        sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE query LIKE 'INSERT%'")
+        deposit("third")
+        expect("third", "the first row after a lost connection arrives")
+        # As if its commit had not reached the disk.
+        sql("DELETE FROM transfers WHERE id = 'third'")
+        database.crash()
+        database.start()
+        expect("third", "a row that a crash has lost arrives again")
+
+
 def check(database: Database) -> None:
     nodes = [node["address"] for node in result("cluster", "up", "--no-http")["nodes"]]
     trade_through_crashes(database, nodes)
@@ -180,6 +207,7 @@ def check(database: Database) -> None:
     assert sql("SELECT id FROM transfers WHERE type = 'withdrawal'") == [[ODD_ID]]
     legs = sql("SELECT list_kind, trail_bps FROM orders WHERE list NOTNULL ORDER BY 2")
     assert legs == [["oco", "2000"], ["oco", ""]], legs
+    check_quiet_cluster(database, nodes)
     check_sums(nodes[1])
 
 

@@ -34,6 +34,23 @@ inserts() {
     -e "s/^/INSERT INTO $table SELECT * FROM json_populate_record(NULL::$table, '/; s/\$/');/"
 }
 
+# Exports until a connection to the database fails. An idle psql does not notice a crash, which may have lost rows, so a
+# second one keeps asking.
+follow() {
+  exec 3< <(exec rialto export "$@" --format jsonl --follow)
+  local exporter=$!
+  while kill -0 "$exporter" 2>/dev/null && echo 'SELECT;'; do sleep 1; done 3<&- | execute "$exporter" 3<&- &
+  inserts <&3 | execute "$exporter"
+  exec 3<&-
+  wait
+}
+
+# Runs the statements on stdin, and then ends the given process.
+execute() {
+  sql --file - >/dev/null
+  kill "$1" 2>/dev/null
+}
+
 columns="number bigint PRIMARY KEY, cursor text, time timestamptz, $columns"
 schema="CREATE TABLE IF NOT EXISTS $table ($columns)"
 if [[ $table == orders && " $* " == *' --protection '* ]]; then
@@ -45,6 +62,6 @@ fi
 while true; do
   sql --command "$schema" &&
     cursor=$(sql --command "SELECT cursor FROM $table ORDER BY number DESC LIMIT 1") &&
-    rialto export "$@" --format jsonl --follow --after "${cursor:-0}" | inserts | sql --file -
+    follow "$@" --after "${cursor:-0}"
   sleep 2
 done
