@@ -170,8 +170,8 @@ let package = Package(
       name: "Laboratory",
       dependencies: [
         "Commands", "Gateway", "Server", "RialtoClient", "Flow", "Storage", "Inspect", "Histories", "Simulator",
-        "EngineBenchmark", "PeerSystems", "Convergence", "Gossip", "Pipeline", "Plots", "Load", argumentParser, nioCore,
-        nioPosix,
+        "EngineBenchmark", "PeerSystems", "Convergence", "Gossip", "Pipeline", "Plots", "Load", "FIX", "CSQLite",
+        "Provisioning", argumentParser, nioCore, nioPosix,
       ],
       path: "Benchmarks/Laboratory", swiftSettings: tools),
     .target(

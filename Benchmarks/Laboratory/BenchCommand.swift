@@ -10,7 +10,8 @@ struct BenchCommand: AsyncParsableCommand {
     subcommands: [
       All.self, Engine.self, Funds.self, Stops.self, Stages.self, Converge.self, Scale.self, Detect.self, Sick.self,
       Join.self,
-      Latency.self, Replicate.self, Growth.self, Crowded.self, HTTP.self, Diff.self, Backups.self, EngineChild.self,
+      Latency.self, Replicate.self, Growth.self, Crowded.self, Soak.self, HTTP.self, Diff.self, Backups.self,
+      EngineChild.self,
       ReplicateChild.self,
     ])
 }

@@ -43,7 +43,7 @@ struct BenchFilesTests {
   func everyCommand() throws {
     for name in [
       "replicate", "latency", "stages", "detect", "sick", "join", "diff", "engine", "converge", "http", "growth",
-      "crowd", "scale",
+      "crowd", "soak", "scale",
     ] {
       #expect(throws: Never.self, "\(name)") {
         try BenchCommand.parseAsRoot([name, "--csv", "a.csv", "--svg", "a.svg"])

@@ -32,7 +32,8 @@ final class RunningCommand: Sendable {
   func finish(seconds: Int) async throws {
     try await wait(for: "its end", seconds: seconds, everyMilliseconds: 10) { !process.isRunning }
     guard process.terminationStatus == 0 else {
-      throw BenchFailure("exit code \(process.terminationStatus): \(lastMessages)")
+      throw BenchFailure(
+        ["exit code \(process.terminationStatus)", lastMessages].filter { !$0.isEmpty }.joined(separator: ": "))
     }
   }
 

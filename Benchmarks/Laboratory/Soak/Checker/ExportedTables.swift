@@ -1,0 +1,81 @@
+import Foundation
+import RialtoClient
+
+/// The followed exports of a soak, in the terms in which customers are told.
+struct ExportedTables {
+  /// The orders that the book took.
+  private(set) var orders: [(order: SoakHistory.ToldOrder, account: UInt64, base: String, side: Side)] = []
+  private(set) var fills: [SoakHistory.FillID: (fill: SoakHistory.ToldFill, milliseconds: UInt64)] = [:]
+  /// The transfers that moved money.
+  private(set) var transfers: [(id: String, terms: [String], milliseconds: UInt64)] = []
+  private(set) var changes: [String: Int] = [:]
+  /// By account, the times of each freeze and of its end.
+  private(set) var freezes: [UInt64: [(from: UInt64, until: UInt64)]] = [:]
+  /// A customer knows a resubmitted order by its first id.
+  private var firstIDs: [Dot: Dot] = [:]
+
+  init(_ tables: [String: [String]]) throws {
+    try Row.each(of: tables["orders"]) { if $0["status"] != "rejected" { try addOrder($0) } }
+    try Row.each(of: tables["fills"]) { try addFill($0) }
+    try Row.each(of: tables["transfers"]) { row in
+      guard row["status"] == "done" else { return }
+      let terms = ["from_account", "to_account", "asset", "amount"].map { row[$0] }
+      transfers.append((row["id"], terms, try row.milliseconds()))
+    }
+    try Row.each(of: tables["admin"]) { if $0["status"] == "done" { try addChange($0) } }
+  }
+
+  private mutating func addOrder(_ row: Row) throws {
+    let order = try SoakHistory.ToldOrder(
+      id: row.dot(row["first_id"].isEmpty ? "id" : "first_id"), name: row["client_id"],
+      state: row["status"] == "filled" ? .filled : .cancelled, filledLots: SoakMarket.lots(row["filled"]))
+    orders.append((order, try row.number("account"), SoakMarket.base(of: row["symbol"]), row.side("side")))
+    firstIDs[try row.dot("id")] = order.id
+  }
+
+  private mutating func addFill(_ row: Row) throws {
+    for (role, side) in [("taker", row.side("taker_side")), ("maker", row.side("taker_side").opposite)] {
+      let (order, fee) = (try row.dot(role + "_order"), row[role + "_fee"])
+      let fill = try SoakHistory.ToldFill(
+        id: .init(number: row.number("number"), side: side), account: row.number(role + "_account"),
+        order: firstIDs[order] ?? order, base: row["base_asset"], priceTicks: SoakMarket.ticks(row["price"]),
+        lots: SoakMarket.lots(row["quantity"]), feeUnits: fee.isEmpty ? 0 : SoakMarket.units(fee))
+      fills[fill.id] = (fill, try row.milliseconds())
+    }
+  }
+
+  private mutating func addChange(_ row: Row) throws {
+    if row["action"].hasPrefix("set-") { changes[row["account"] + row["symbol"], default: 0] += 1 }
+    guard row["terms"].hasPrefix("frozen=") else { return }
+    let (account, time) = (try row.number("account"), try row.milliseconds())
+    freezes[account] = freezes[account, default: []].map { ($0.from, min($0.until, time)) }
+    if row["terms"].hasPrefix("frozen=yes") { freezes[account]?.append((time, .max)) }
+  }
+
+  /// No value of a soak has a comma.
+  private struct Row {
+    let columns: [String: Int]
+    let cells: [String]
+
+    static func each(of lines: [String]?, _ body: (Row) throws -> Void) throws {
+      func cells(_ line: String) -> [String] { line.components(separatedBy: ",") }
+      guard let lines, let header = lines.first else { return }
+      let columns = Dictionary(zip(cells(header), 0...)) { first, _ in first }
+      for line in lines.dropFirst() {
+        let row = Row(columns: columns, cells: cells(line))
+        try body(need(row.cells.count == columns.count ? row : nil, "\(columns.count) columns in \(line)"))
+      }
+    }
+
+    subscript(name: String) -> String { columns[name].map { cells[$0] } ?? "" }
+    func number(_ name: String) throws -> UInt64 { try need(UInt64(self[name]), "\(name) in \(cells)") }
+    func dot(_ name: String) throws -> Dot { try need(Dot(self[name]), "\(name) in \(cells)") }
+    func side(_ name: String) -> Side { self[name] == "buy" ? .buy : .sell }
+
+    func milliseconds() throws -> UInt64 {
+      let style = Date.ISO8601FormatStyle(includingFractionalSeconds: true)
+      let date = try need(try? style.parse(self["time"]), "a time in \(cells)")
+      return UInt64((date.timeIntervalSince1970 * 1_000).rounded())
+    }
+  }
+}

@@ -1,0 +1,85 @@
+import RialtoClient
+
+/// Each account's own bookkeeping, from the fills and transfers of which it was told.
+///
+/// The export adds only their times, and decides the transfers that never got an answer.
+struct OwnBooks {
+  private static let feeAccount: UInt64 = 0
+
+  private struct Booking {
+    let milliseconds: UInt64
+    let cause: String
+    let units: Int128
+    var balance: Int128 = 0
+  }
+
+  /// By account and asset, oldest first.
+  private var bookings: [UInt64: [String: [Booking]]] = [:]
+
+  init(_ history: SoakHistory, _ tables: ExportedTables) {
+    var seen: Set<SoakHistory.FillID> = []
+    for fill in history.fills.keys where seen.insert(fill.id).inserted {
+      book(fill, at: tables.fills[fill.id]?.milliseconds ?? 0)
+    }
+    let times = Dictionary(tables.transfers.map { ($0.id, $0.milliseconds) }) { first, _ in first }
+    for (id, sent) in history.transfers where sent.fate == .done || sent.fate == .unknown && times[id] != nil {
+      let (transfer, units) = (sent.transfer, Int128(sent.transfer.amount.units))
+      for case (let account?, let units) in [(transfer.from, -units), (transfer.to, units)] {
+        book(units, "\(transfer.asset)", to: account.value, for: id, at: times[id] ?? 0)
+      }
+    }
+    bookings = bookings.mapValues { $0.mapValues(Self.withBalances) }
+  }
+
+  func sums(of account: UInt64, before milliseconds: UInt64) -> SoakHistory.Sums {
+    bookings[account, default: [:]].reduce(into: [:]) { sums, asset in
+      sums.add(asset.value[..<asset.value.firstPlace { $0.milliseconds >= milliseconds }].last?.balance ?? 0, asset.key)
+    }
+  }
+
+  func movements(of account: UInt64, in period: Range<UInt64>) -> [String: SoakHistory.Sums] {
+    var movements: [String: SoakHistory.Sums] = [:]
+    for (asset, all) in bookings[account, default: [:]] {
+      let later = all[all.firstPlace { $0.milliseconds >= period.lowerBound }...]
+      for booking in later.prefix(while: { period.contains($0.milliseconds) }) {
+        movements[booking.cause, default: [:]].add(booking.units, asset)
+      }
+    }
+    return movements
+  }
+
+  private mutating func book(_ fill: SoakHistory.ToldFill, at time: UInt64) {
+    let base = (asset: fill.base, units: Int128(fill.lots) * SoakMarket.lotUnits)
+    let quote = (asset: SoakMarket.quote, units: Int128(fill.lots) * Int128(fill.priceTicks) * SoakMarket.valueUnits)
+    let (got, gave) = fill.id.side == .buy ? (base, quote) : (quote, base)
+    let (cause, feeAsset) = ("\(fill.id.number)", fill.feeUnits < 0 ? gave.asset : got.asset)
+    book(got.units, got.asset, to: fill.account, for: cause, at: time)
+    book(-gave.units, gave.asset, to: fill.account, for: cause, at: time)
+    book(-fill.feeUnits, feeAsset, to: fill.account, for: cause, at: time)
+    book(fill.feeUnits, feeAsset, to: Self.feeAccount, for: cause, at: time)
+  }
+
+  private mutating func book(_ units: Int128, _ asset: String, to account: UInt64, for cause: String, at time: UInt64) {
+    bookings[account, default: [:]][asset, default: []].append(Booking(milliseconds: time, cause: cause, units: units))
+  }
+
+  private static func withBalances(_ bookings: [Booking]) -> [Booking] {
+    var sorted = bookings.sorted { $0.milliseconds < $1.milliseconds }
+    for place in sorted.indices {
+      sorted[place].balance = sorted[place].units + (place == 0 ? 0 : sorted[place - 1].balance)
+    }
+    return sorted
+  }
+}
+
+extension Array {
+  /// A binary search. All elements from the result on pass the test, and none before it.
+  func firstPlace(where isLater: (Element) -> Bool) -> Int {
+    var (low, high) = (0, count)
+    while low < high {
+      let middle = (low + high) / 2
+      if isLater(self[middle]) { high = middle } else { low = middle + 1 }
+    }
+    return low
+  }
+}

@@ -1,0 +1,169 @@
+import RialtoClient
+
+/// Holds the answers of a soak against each other, once all orders have ended. It computes balances by itself.
+struct SoakChecker {
+  /// An order kind that was sent so often, and never taken, has not been tested.
+  private static let attemptsEnough = 20
+
+  private let history: SoakHistory
+  private let tables: ExportedTables
+  private(set) var violations: [SoakViolation] = []
+  /// The orders that the book took, by protocol and kind.
+  private(set) var taken: [String: Int] = [:]
+
+  init(_ history: SoakHistory) throws {
+    self.history = history
+    tables = try ExportedTables(history.followed)
+    checkExports()
+    checkSentOrders()
+    checkToldOrders()
+    checkFills()
+    checkStreams()
+    checkTransfers()
+    checkMoney()
+  }
+
+  private mutating func report(_ rule: SoakViolation.Rule, _ text: String) {
+    violations.append(SoakViolation(rule: rule, text: text))
+  }
+
+  private mutating func checkExports() {
+    for (table, lines) in history.followed {
+      if let place = lines.indices.dropFirst().first(where: { !lines[$0].hasPrefix("\($0),") }) {
+        report(.export, "row \(place) of the followed \(table) is \(lines[place])")
+      }
+      for (line, source) in history.exported[table] ?? [:] {
+        let number = Int(line.prefix { $0 != "," }) ?? 0
+        let followed = lines.indices.contains(number) ? lines[number] : "no such row"
+        if line != followed {
+          report(.export, "\(source) has \(line) in \(table); the followed export has \(followed)")
+        }
+      }
+    }
+    for (subject, count) in history.changes where tables.changes[subject, default: 0] < count {
+      report(.lost, "the export has fewer than the \(count) answered changes of the terms of \(subject)")
+    }
+  }
+
+  // MARK: Orders
+
+  private mutating func checkSentOrders() {
+    var ids: [String: Dot] = [:]
+    for (order, account, base, side) in tables.orders {
+      if let other = ids.updateValue(order.id, forKey: order.name) {
+        report(.doubled, "order \(order.name) has taken effect as \(other) and as \(order.id)")
+      }
+      guard let sent = history.sentOrders[order.name] else {
+        report(.unasked, "nobody has sent \(order)")
+        continue
+      }
+      taken[sent.label, default: 0] += 1
+      if sent.fate == .refused { report(.changed, "\(order) was refused (\(sent.label)), and has taken effect") }
+      if (sent.account, sent.base, sent.side) != (account, base, side) {
+        report(.changed, "\(order) was sent as \(sent), and is exported as a \(side) of \(base) by \(account)")
+      }
+    }
+    var attempts: [String: Int] = [:]
+    for (name, sent) in history.sentOrders {
+      attempts[sent.label, default: 0] += 1
+      if sent.fate == .done, ids[name] == nil { report(.lost, "order \(name) (\(sent.label)) is not exported") }
+    }
+    for (label, count) in attempts where count >= Self.attemptsEnough && taken[label] == nil {
+      report(.service, "none of \(count) orders was taken: \(label)")
+    }
+  }
+
+  private mutating func checkToldOrders() {
+    let ends = Dictionary(tables.orders.map { ($0.order.id, $0.order) }) { first, _ in first }
+    for (told, source) in history.orders {
+      guard let end = ends[told.id] else {
+        report(.lost, "\(source) told of \(told), which is not exported")
+        continue
+      }
+      let fits = told.state == .open ? told.name == end.name && told.filledLots <= end.filledLots : told == end
+      if !fits { report(.changed, "\(source) told of \(told), which is exported as \(end)") }
+    }
+    var filled: [Dot: Int64] = [:]
+    for (fill, _) in tables.fills.values { filled[fill.order, default: 0] += fill.lots }
+    for end in ends.values where filled[end.id, default: 0] != end.filledLots {
+      report(.changed, "the fills of \(end) add up to \(filled[end.id, default: 0]) lots")
+    }
+  }
+
+  // MARK: Fills
+
+  private mutating func checkFills() {
+    for (told, source) in history.fills {
+      guard let exported = tables.fills[told.id]?.fill else {
+        report(.lost, "\(source) told of \(told), which is not exported")
+        continue
+      }
+      if told != exported { report(.changed, "\(source) told of \(told), which is exported as \(exported)") }
+    }
+    let told = Set(history.fills.keys.map(\.id))
+    for (fill, time) in tables.fills.values {
+      if !told.contains(fill.id) { report(.withheld, "account \(fill.account) was never told of \(fill.id)") }
+      if tables.freezes[fill.account]?.contains(where: { $0.from < time && time < $0.until }) == true {
+        report(.frozen, "account \(fill.account) was frozen during \(fill.id)")
+      }
+    }
+  }
+
+  private mutating func checkStreams() {
+    let numbers = Dictionary(grouping: tables.fills.values.map(\.fill), by: \.account)
+      .mapValues { $0.map(\.id.number).sorted() }
+    for stream in history.streams {
+      let (name, brought) = ("a stream of account \(stream.account) (\(stream.source))", stream.fills.map(\.number))
+      guard let first = brought.first, let last = brought.last, let all = numbers[stream.account] else { continue }
+      guard Set(stream.fills).count == brought.count, brought == brought.sorted() else {
+        report(.doubled, "\(name) has repeated or reordered fills between \(first) and \(last)")
+        continue
+      }
+      // A stream may end between the two sides of a trade of the account with itself.
+      let due = all[all.firstPlace { $0 >= first }..<all.firstPlace { $0 >= last }]
+      if let (missed, _) = zip(due, brought).first(where: { $0 != $1 }) {
+        report(.withheld, "\(name) has skipped trade \(missed)")
+      }
+    }
+  }
+
+  // MARK: Money
+
+  private mutating func checkTransfers() {
+    var booked: Set<String> = []
+    for (id, terms, _) in tables.transfers {
+      if !booked.insert(id).inserted { report(.doubled, "transfer \(id) is booked twice") }
+      guard let sent = history.transfers[id] else {
+        report(.unasked, "nobody has sent transfer \(id): \(terms)")
+        continue
+      }
+      let accounts = [sent.transfer.from, sent.transfer.to].map { $0?.description ?? "" }
+      if sent.fate == .refused || terms != accounts + ["\(sent.transfer.asset)", "\(sent.transfer.amount)"] {
+        report(.changed, "transfer \(id) of \(sent.transfer.amount) was \(sent.fate), and is booked as \(terms)")
+      }
+    }
+    for (id, sent) in history.transfers where sent.fate == .done && !booked.contains(id) {
+      report(.lost, "transfer \(id) was done, and is not exported")
+    }
+  }
+
+  private mutating func checkMoney() {
+    let books = OwnBooks(history, tables)
+    for told in history.balances where told.free != books.sums(of: told.account, before: .max) {
+      let own = books.sums(of: told.account, before: .max)
+      report(.balance, "account \(told.account) counts \(own.text); \(told.source) says \(told.free.text)")
+    }
+    for told in history.statements {
+      let (name, period) = ("account \(told.account) at \(told.source), \(told.milliseconds)", told.milliseconds)
+      for (time, sums) in [(period.lowerBound, told.opening), (period.upperBound, told.closing)] {
+        let own = books.sums(of: told.account, before: time)
+        if own != sums { report(.statement, "\(name): \(sums.text) at \(time), and the account counts \(own.text)") }
+      }
+      let own = books.movements(of: told.account, in: period)
+      for cause in Set(own.keys).union(told.movements.keys) {
+        let (counted, stated) = (own[cause] ?? [:], told.movements[cause] ?? [:])
+        if counted != stated { report(.statement, "\(name): \(stated.text) for \(cause), instead of \(counted.text)") }
+      }
+    }
+  }
+}

@@ -1,0 +1,131 @@
+import RialtoClient
+
+/// What the clients of a soak have sent, and what they were told. The checker sees nothing else.
+struct SoakHistory: Sendable {
+  /// The protocol and the server that first gave an answer.
+  typealias Source = String
+
+  /// What became of a request, as far as its sender knows.
+  enum Fate: Sendable {
+    case done
+    /// It was told that nothing has happened.
+    case refused
+    case unknown
+  }
+
+  struct SentOrder: Sendable {
+    /// Its protocol and its kind.
+    var label: String
+    var account: UInt64
+    var base: String
+    var side: Side
+    var fate = Fate.unknown
+  }
+
+  struct ToldOrder: Hashable, Sendable, CustomStringConvertible {
+    enum State: Sendable { case open, filled, cancelled }
+
+    var id: Dot
+    /// The client order id with which it was placed. Later ones add a dot and a number to it.
+    var name: String
+    var state: State
+    var filledLots: Int64
+    var description: String { "order \(id) (\(name), \(state), \(SoakMarket.quantity(filledLots)) traded)" }
+
+    init(id: Dot, name: String, state: State, filledLots: Int64) {
+      (self.id, self.name, self.state, self.filledLots) = (id, String(name.prefix { $0 != "." }), state, filledLots)
+    }
+  }
+
+  /// One side of a trade.
+  struct FillID: Hashable, Sendable, CustomStringConvertible {
+    var number: UInt64
+    var side: Side
+    var description: String { "the \(side) of trade \(number)" }
+  }
+
+  struct ToldFill: Hashable, Sendable, CustomStringConvertible {
+    var id: FillID
+    var account: UInt64
+    var order: Dot
+    var base: String
+    var priceTicks: Int64
+    var lots: Int64
+    /// In the asset received. Below 0 it is a rebate, in the asset given.
+    var feeUnits: Int128
+
+    var description: String {
+      "\(id) (account \(account), order \(order), \(SoakMarket.quantity(lots)) \(base) at "
+        + "\(SoakMarket.price(priceTicks)), fee \(SoakMarket.text(units: feeUnits)))"
+    }
+  }
+
+  /// The fills that one unbroken stream has brought.
+  struct Stream: Sendable {
+    var account: UInt64
+    var source: Source
+    var fills: [FillID] = []
+  }
+
+  struct SentTransfer: Sendable {
+    var transfer: Transfer
+    var fate = Fate.unknown
+  }
+
+  /// Units by asset, without those that are 0.
+  typealias Sums = [String: Int128]
+
+  struct Statement: Sendable {
+    var account: UInt64
+    var source: Source
+    var milliseconds: Range<UInt64>
+    var opening: Sums
+    var closing: Sums
+    /// By the number of a trade, or the id of a transfer.
+    var movements: [String: Sums]
+  }
+
+  /// The free money of an account, after all orders have ended.
+  struct Balances: Sendable {
+    var account: UInt64
+    var source: Source
+    var free: Sums
+  }
+
+  /// By client order id, and by transfer id. No two accounts use the same one.
+  var sentOrders: [String: SentOrder] = [:]
+  var transfers: [String: SentTransfer] = [:]
+  var orders: [ToldOrder: Source] = [:]
+  var fills: [ToldFill: Source] = [:]
+  var streams: [Stream] = []
+  /// By account or symbol, the number of changes of terms that were answered as done.
+  var changes: [String: Int] = [:]
+  var statements: [Statement] = []
+  var balances: [Balances] = []
+  /// By table, the lines of the one export that followed the whole run, with its header.
+  var followed: [String: [String]] = [:]
+  /// By table, the lines that single nodes have exported.
+  var exported: [String: [String: Source]] = [:]
+}
+
+extension SoakHistory.Sums {
+  mutating func add(_ units: Int128, _ asset: String) {
+    let sum = self[asset, default: 0] + units
+    self[asset] = sum == 0 ? nil : sum
+  }
+
+  var text: String {
+    isEmpty ? "nothing" : map { "\($0) \(SoakMarket.text(units: $1))" }.sorted().joined(separator: ", ")
+  }
+}
+
+/// A promise that did not hold.
+struct SoakViolation: Hashable, Sendable, CustomStringConvertible {
+  enum Rule: String, CaseIterable, Sendable {
+    case lost, changed, doubled, unasked, withheld, balance, statement, export, frozen, access, service
+  }
+
+  let rule: Rule
+  let text: String
+  var description: String { "\(rule): \(text)" }
+}

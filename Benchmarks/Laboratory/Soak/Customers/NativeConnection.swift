@@ -1,0 +1,143 @@
+import Measuring
+import RialtoClient
+
+/// A customer who uses the library. Accounts with an even number let it move between nodes by itself.
+final class NativeConnection: SoakConnection {
+  static let name = "native"
+  static let lacking = [RequestKind.replace]
+  static func serves(_ server: SoakServer) -> Bool { server.isNode }
+  private static let finalMilliseconds: UInt64 = 5_000
+
+  private let client: RialtoClient
+  private let inbox: SoakInbox
+  private let follower: Task<Void, Never>
+
+  init(to server: SoakServer, key: AccountKey, _ inbox: SoakInbox, _ venue: SoakVenue) async throws {
+    let moves = key.account.value.isMultiple(of: 2)
+    let nodes = ([server] + venue.servers.nodes.filter { $0 !== server }).map(\.address)
+    let client = try await RialtoClient.connect(
+      toAny: moves ? nodes : [nodes[0]], account: key.account, timeoutMilliseconds: 2_000, credential: Credential(key),
+      reconnect: moves ? ReconnectPolicy() : nil, onUpdates: { _ in })
+    (self.client, self.inbox) = (client, inbox)
+    follower = Task { [market = venue.market] in
+      try? await Self.follow(client, market, inbox)
+      await client.close()
+    }
+  }
+
+  func close() async {
+    await client.close()
+    await follower.value
+  }
+
+  func send(_ request: SoakRequest) async throws -> SoakAnswer {
+    let (account, wait) = (client.account, Self.finalMilliseconds)
+    do {
+      switch request {
+      case .place(let order): return try await place(order)
+      case .placeList(let list): return try await answer(client.execute(list, timeoutMilliseconds: wait).rejectCause)
+      case .pay(let transfer): return try await answer(client.transfer(transfer, timeoutMilliseconds: wait).rejectCause)
+      case .cancel(_, let id): return try await execute(.cancel(Cancel(account: account, target: .dot(id))))
+      case .cancelAll(let instrument):
+        return try await execute(.cancelAll(CancelAll(account: account, instrument: instrument)))
+      case .cancelAfter(let time):
+        return try await execute(.cancelAfter(CancelAfter(account: account, milliseconds: time)))
+      case .reduce(let order, let id):
+        let half = order.quantityLots / 2
+        return try await execute(.amend(Amend(account: account, target: .dot(id), priceTicks: nil, quantityLots: half)))
+      case .move(_, let id, let price, let name):
+        var amend = Amend(account: account, target: .dot(id), priceTicks: price, quantityLots: nil)
+        amend.newClientOrderID = name
+        return try await execute(.amend(amend))
+      case .replace: preconditionFailure("the protocol lacks this request")
+      }
+    } catch ClientError.requestRefused(let refusal) {
+      return try answer(refusal)
+    } catch ClientError.void(let entry) {
+      return .unavailable("entry \(entry) is void")
+    }
+  }
+
+  func fetchFills(of listing: Listing, sinceMilliseconds since: UInt64) async throws -> UInt64? {
+    if let cause = try await client.staleness() { throw BenchError(cause) }
+    let trades = try await client.finalTrades(
+      of: listing.dot, HistoryWindow(since: since, count: HistoryWindow.countMax))
+    for trade in trades { inbox.take(.init(trade, of: client.account, listing.instrument), isStreamed: false) }
+    return trades.last?.stamp.milliseconds
+  }
+
+  private func place(_ order: Order) async throws -> SoakAnswer {
+    switch try await client.submit([EngineCommand.order(order)])[0] {
+    case .refused(let refusal): return try answer(refusal)
+    case .unknown(let error): throw error
+    case .accepted(let place):
+      do {
+        try await client.waitUntilFinal(place, timeoutMilliseconds: Self.finalMilliseconds)
+        var found = try await client.finalOrder(.dot(place.dot))?.order
+        if let copy = found, copy.detail.rejectCause == .repeated {
+          found = try await client.finalOrder(.dot(copy.refersTo))?.order
+        }
+        if let cause = found?.detail.rejectCause { return answer(cause) }
+        guard let told = found.flatMap(SoakHistory.ToldOrder.init) else { throw BenchError("it is not found") }
+        inbox.take(told)
+        return .done
+      } catch {
+        // A refusal of these questions says nothing about the order.
+        throw BenchError("\(place.dot) was accepted: \(error)")
+      }
+    }
+  }
+
+  private func execute(_ command: EngineCommand) async throws -> SoakAnswer {
+    try await answer(client.execute(command, timeoutMilliseconds: Self.finalMilliseconds).rejectCause)
+  }
+
+  private func answer(_ cause: RejectCause?) -> SoakAnswer { cause.map { .refused("\($0)") } ?? .done }
+
+  private func answer(_ refusal: RequestRefusal) throws -> SoakAnswer {
+    if refusal.cause == .timedOut { throw refusal }
+    return [.unsupported, .busy, .tooMany].contains(refusal.cause) ? .refused("\(refusal)") : .unavailable("\(refusal)")
+  }
+
+  private static func follow(_ client: RialtoClient, _ market: SoakMarket, _ inbox: SoakInbox) async throws {
+    for try await update in try await client.accountUpdates() {
+      switch update {
+      case .open(let orders, _, _, _):
+        inbox.endStream()
+        for order in orders.compactMap(SoakHistory.ToldOrder.init) { inbox.take(order) }
+      case .entries(let entries):
+        for event in entries.flatMap(\.events) {
+          if let order = SoakHistory.ToldOrder(event.order) { inbox.take(order) }
+          let listing = market.listings.first { $0.instrument.symbol == event.order.detail.symbol }
+          guard let trade = event.trade, let listing else { continue }
+          inbox.take(.init(trade, of: client.account, listing.instrument), isStreamed: true)
+        }
+      }
+    }
+  }
+}
+
+extension SoakHistory.ToldOrder {
+  /// - Returns: nil if the book has not taken it.
+  fileprivate init?(_ order: AccountOrder) {
+    let state: State
+    switch order.detail.status {
+    case .pending, .rejected: return nil
+    case .open, .partiallyFilled: state = .open
+    case .filled: state = .filled
+    case .cancelled, .expired: state = .cancelled
+    }
+    self.init(id: order.dot, name: "\(order.detail.clientOrderID)", state: state, filledLots: order.detail.filledLots)
+  }
+}
+
+extension SoakHistory.ToldFill {
+  fileprivate init(_ trade: AccountTrade, of account: AccountID, _ instrument: Instrument) {
+    let fee = trade.feeRate.commission(
+      for: trade.side, priceTicks: trade.priceTicks, quantityLots: trade.quantityLots, in: instrument)
+    self.init(
+      id: .init(number: trade.number, side: trade.side), account: account.value, order: trade.order,
+      base: SoakMarket.base(of: "\(instrument.symbol)"), priceTicks: trade.priceTicks, lots: trade.quantityLots,
+      feeUnits: Int128(fee?.amount.units ?? 0) - Int128(trade.rebate(in: instrument)?.amount.units ?? 0))
+  }
+}

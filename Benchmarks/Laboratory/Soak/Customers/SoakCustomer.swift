@@ -1,0 +1,140 @@
+import Commands
+import Measuring
+import RialtoClient
+
+/// One account that trades as the manual advises: it resends what has no answer, and asks for the fills that it may
+/// have missed.
+actor SoakCustomer {
+  private static let attemptsMax = 6
+  private static let fetchMilliseconds: UInt64 = 3_000
+
+  let account: AccountID
+  let open = OpenOrders()
+  private let venue: SoakVenue
+  private let kind: any SoakConnection.Type
+  private var random: SeededGenerator
+  private var requests: RequestGenerator
+  private var link: (connection: any SoakConnection, inbox: SoakInbox, key: String)?
+  private var lastServer: SoakServer?
+  /// By instrument, the time before which it has all its fills.
+  private var fetched: [Dot: UInt64] = [:]
+  private var lastFetch = Timing.wallMilliseconds()
+
+  init(_ account: AccountID, over kind: any SoakConnection.Type, _ venue: SoakVenue, random: inout SeededGenerator) {
+    (self.account, self.kind, self.venue, self.random) = (account, kind, venue, random.split())
+    requests = RequestGenerator(account, venue.market, without: kind.lacking, random: random.split())
+  }
+
+  /// - Parameter pause: the mean time between two requests; nil only follows the account.
+  func trade(pause: Duration?) async throws {
+    while !venue.isOver {
+      let due = ContinuousClock.now + (pause ?? .milliseconds(250)) * random.pick(0...200) / 100
+      if pause != nil, venue.servers.all.contains(where: kind.serves) {
+        let known = open.known
+        let (kind, request) = requests.next(open: known.isEmpty ? nil : random.one(of: known))
+        try await send(request, kind)
+      }
+      if Timing.wallMilliseconds() > lastFetch + Self.fetchMilliseconds { try await fetchFills() }
+      try await Task.sleep(until: due)
+    }
+  }
+
+  /// Rests a large order far out on each side, so that market orders always find a price.
+  func placeWalls() async throws {
+    for listing in venue.market.listings {
+      for side in [Side.buy, .sell] {
+        var order = requests.order(.limit, listing.dot, side)
+        (order.priceTicks, order.quantityLots) = (SoakMarket.middleTicks + (side == .buy ? -100 : 100), 1_000_000_000)
+        try await send(.place(order), .limit)
+      }
+    }
+  }
+
+  /// Fetches the last fills, after all trading has ended.
+  func finish() async throws {
+    let isDone = try await poll(seconds: SoakVenue.patienceSeconds) { @Sendable in try await fetchFills() ? true : nil }
+    if isDone == nil { venue.recorder.report(.service, "account \(account) cannot fetch its fills") }
+    await disconnect()
+  }
+
+  private func send(_ request: SoakRequest, _ requestKind: RequestKind) async throws {
+    let label = "\(kind.name) \(requestKind.rawValue)"
+    let names = request.newOrders.map { " \($0.clientOrderID)" }.joined()
+    request.newOrders.forEach(open.add)
+    var fate = SoakHistory.Fate.refused
+    for _ in 0..<Self.attemptsMax {
+      guard let (connection, source) = try await connect() else { continue }
+      let answer = try await attempt(label + names) { try await connection.send(request) }
+      if let answer, answer != .done { venue.recorder.log("\(account) \(source): \(label)\(names): \(answer)") }
+      // The refusal of a copy says nothing about an earlier one.
+      fate = answer == .done || fate == .done ? .done : answer == nil ? .unknown : fate
+      switch answer {
+      case .unavailable: await disconnect()
+      case nil where request.isRepeatable: venue.recorder.count("resent")
+      case .done where request.isRepeatable && random.chance(1, of: 150):
+        // As if the answer had been lost.
+        await disconnect()
+        venue.recorder.count("resent")
+      case .done, .refused, nil: return record(request, label, fate)
+      }
+    }
+    record(request, label, fate)
+  }
+
+  private func record(_ request: SoakRequest, _ label: String, _ fate: SoakHistory.Fate) {
+    venue.recorder.count("requests")
+    venue.recorder.count(fate == .done ? label : "\(fate)")
+    if fate == .done { venue.recorder.noteEffect() }
+    for order in request.newOrders { venue.record(order, label: label, fate) }
+    if case .pay(let transfer) = request { venue.record(transfer, fate) }
+  }
+
+  @discardableResult private func fetchFills() async throws -> Bool {
+    let start = Timing.wallMilliseconds()
+    for listing in venue.market.listings {
+      guard let (connection, _) = try await connect() else { return false }
+      // Without a fill for so long, an older time would soon be pruned.
+      let recent = start - SoakServers.keepSeconds * 400
+      let since = fetched[listing.dot] ?? recent
+      let newest = try await attempt("fills") { try await connection.fetchFills(of: listing, sinceMilliseconds: since) }
+      guard let newest else { return false }
+      fetched[listing.dot] = max(newest ?? since, recent)
+    }
+    lastFetch = start
+    return true
+  }
+
+  // MARK: The connection
+
+  private func connect() async throws -> (any SoakConnection, SoakHistory.Source)? {
+    let key = venue.key(of: account)
+    if link?.key != key.key { await disconnect() }
+    let servers = venue.servers.all.filter(kind.serves)
+    if link == nil, !servers.isEmpty {
+      let server = random.one(of: servers.filter { $0 !== lastServer || servers.count == 1 })
+      lastServer = server
+      let inbox = SoakInbox(account, source: "\(kind.name) at \(server.name)", open, venue.recorder)
+      let connection = try await attempt("connecting") { try await kind.init(to: server, key: key, inbox, venue) }
+      link = connection.map { ($0, inbox, key.key) }
+    }
+    return link.map { ($0.connection, $0.inbox.source) }
+  }
+
+  private func disconnect() async {
+    guard let link = link.take() else { return }
+    await link.connection.close()
+    link.inbox.endStream()
+  }
+
+  /// - Returns: nil after an error, which ends the connection.
+  private func attempt<Value>(_ what: String, _ work: () async throws -> Value) async throws -> Value? {
+    do {
+      return try await work()
+    } catch {
+      venue.recorder.note(error, during: "\(account) \(kind.name) at \(lastServer?.name ?? ""): \(what)")
+      await disconnect()
+      try await Task.sleep(for: .milliseconds(100))
+      return nil
+    }
+  }
+}

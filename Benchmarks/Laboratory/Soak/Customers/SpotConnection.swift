@@ -1,0 +1,184 @@
+import Measuring
+import RialtoClient
+
+/// A customer who sends signed requests, and follows its account on a WebSocket. One task uses it at a time.
+final class SpotConnection: SoakConnection, @unchecked Sendable {
+  static let name = "HTTP"
+  static let lacking = [RequestKind.move]
+  static func serves(_ server: SoakServer) -> Bool { true }
+
+  private let http: SignedHTTP
+  private let events: EventSocket
+  private let inbox: SoakInbox
+  private let market: SoakMarket
+
+  init(to server: SoakServer, key: AccountKey, _ inbox: SoakInbox, _ venue: SoakVenue) async throws {
+    (self.inbox, market) = (inbox, venue.market)
+    (http, events) = try await onThread {
+      let http = try SignedHTTP(server.http, key: key)
+      let listenKey = try http.value(of: "POST /api/v3/userDataStream")["listenKey"].literal
+      return (http, try EventSocket(server.http, path: "/ws/" + listenKey))
+    }
+  }
+
+  func close() async {}
+
+  func send(_ request: SoakRequest) async throws -> SoakAnswer {
+    try await onThread { [self] in
+      do { try readEvents() } catch let error as BenchError { return .unavailable("\(error)") }
+      let (route, parameters) = call(request)
+      let (status, body) = try http.ask(route, parameters)
+      let text = "\(status) \(body["code"].literal) \(body["msg"].literal)"
+      switch status {
+      case 200: try takeOrders(in: body)
+      case 401, 503: return .unavailable(text)
+      case 400..<500: return .refused(text)
+      case 504: throw BenchError(text)
+      default: throw MalformedAnswer(description: "\(route): \(text)")
+      }
+      return .done
+    }
+  }
+
+  func fetchFills(of listing: Listing, sinceMilliseconds since: UInt64) async throws -> UInt64? {
+    try await onThread { [self] in
+      let window = ["symbol": "\(listing.instrument.symbol)", "startTime": "\(since)", "limit": "1000"]
+      let rows = try http.value(of: "GET /api/v3/myTrades", window).items
+      for row in rows {
+        let names = ["id", "orderId", "symbol", "price", "qty", "commission"]
+        inbox.take(try fill(row, isBuy: row["isBuyer"].integer == 1, names), isStreamed: false)
+      }
+      return rows.last?["time"].unsigned
+    }
+  }
+
+  // MARK: Requests
+
+  private func call(_ request: SoakRequest) -> (route: String, parameters: SignedHTTP.Parameters) {
+    func on(_ instrument: Dot, _ parts: SignedHTTP.Parameters...) -> SignedHTTP.Parameters {
+      parts.reduce(["symbol": market.symbol(of: instrument)]) { $0.merging($1) { first, _ in first } }
+    }
+    switch request {
+    case .place(let order): return ("POST /api/v3/order", on(order.instrument, Self.single(order)))
+    case .placeList(let list):
+      return ("POST /api/v3/orderList/\(list.kind)", on(list.orders[0].instrument, Self.parameters(list)))
+    case .cancel(let order, _):
+      return ("DELETE /api/v3/order", on(order.instrument, ["origClientOrderId": "\(order.clientOrderID)"]))
+    case .reduce(let order, let id):
+      let change = ["orderId": "\(id.orderNumber)", "newQty": SoakMarket.quantity(order.quantityLots / 2)]
+      return ("PUT /api/v3/order/amend/keepPriority", on(order.instrument, change))
+    case .replace(_, let id, let order):
+      let cancel = ["cancelOrderId": "\(id.orderNumber)", "cancelReplaceMode": "STOP_ON_FAILURE"]
+      return ("POST /api/v3/order/cancelReplace", on(order.instrument, cancel, Self.single(order)))
+    case .cancelAll(let instrument): return ("DELETE /api/v3/openOrders", on(instrument))
+    case .cancelAfter(let milliseconds): return ("POST /rialto/v1/cancelAfter", ["timeout": "\(milliseconds)"])
+    case .pay(let payment):
+      let terms = [
+        "type": "PAYMENT", "id": "\(payment.id)", "asset": "\(payment.asset)", "amount": "\(payment.amount)",
+        "toAccount": payment.to?.description ?? "",
+      ]
+      return ("POST /rialto/v1/transfers", terms)
+    case .move: preconditionFailure("the protocol lacks this request")
+    }
+  }
+
+  private static func single(_ order: Order) -> SignedHTTP.Parameters {
+    var all = terms(order).merging(size(order)) { first, _ in first }
+    let modes = ["NONE", "EXPIRE_TAKER", "EXPIRE_MAKER", "EXPIRE_BOTH", "DECREMENT"]
+    all["selfTradePreventionMode"] = modes[Int(order.selfTradePrevention.rawValue)]
+    all["newClientOrderId"] = all.removeValue(forKey: "clientOrderId")
+    all["newOrderRespType"] = "RESULT"
+    return all
+  }
+
+  private static func parameters(_ list: OrderList) -> SignedHTTP.Parameters {
+    var all = ["listClientOrderId": "\(list.clientID)"]
+    func add(_ prefixes: [String], _ parameters: SignedHTTP.Parameters) {
+      for (name, value) in parameters {
+        let words = prefixes + [name]
+        all[words[0] + words.dropFirst().map { $0.prefix(1).uppercased() + $0.dropFirst() }.joined()] = value
+      }
+    }
+    let (pending, later) = list.kind == .oco ? ([], list.orders[...]) : (["pending"], list.orders.dropFirst())
+    if list.kind != .oco { for part in [terms, size] { add(["working"], part(list.orders[0])) } }
+    for order in later {
+      add(pending, size(order))
+      let place = order.postOnly == (order.side == .sell) ? "above" : "below"
+      add(pending + (later.count == 2 ? [place] : []), terms(order))
+    }
+    return all
+  }
+
+  private static func size(_ order: Order) -> SignedHTTP.Parameters {
+    let side = order.side == .buy ? "BUY" : "SELL"
+    return order.quoteValue > 0
+      ? ["side": side, "quoteOrderQty": SoakMarket.value(order.quoteValue)]
+      : ["side": side, "quantity": SoakMarket.quantity(order.quantityLots)]
+  }
+
+  private static func terms(_ order: Order) -> SignedHTTP.Parameters {
+    let stop = order.protection.isTakeProfit ? "TAKE_PROFIT" : "STOP_LOSS"
+    let types = [order.postOnly ? "LIMIT_MAKER" : "LIMIT", "MARKET", stop, stop + "_LIMIT"]
+    var all = ["type": types[Int(order.type.rawValue)], "clientOrderId": "\(order.clientOrderID)"]
+    if order.priceTicks > 0 { all["price"] = SoakMarket.price(order.priceTicks) }
+    if order.priceTicks > 0, !order.postOnly { all["timeInForce"] = order.timeInForce.word.uppercased() }
+    if order.stopPriceTicks > 0 { all["stopPrice"] = SoakMarket.price(order.stopPriceTicks) }
+    if order.displayLots > 0 { all["icebergQty"] = SoakMarket.quantity(order.displayLots) }
+    if order.expiry != .zero { all["goodTillDate"] = "\(order.expiry.milliseconds)" }
+    if order.protection.isTrailing { all["trailingDelta"] = "\(order.protection.trailingBasisPoints)" }
+    return all
+  }
+
+  // MARK: Answers
+
+  private func takeOrders(in body: JSONTree) throws {
+    // Version 0.3.0 answers a late order before it is final.
+    if body["rialto"]["final"].integer == 0 { throw BenchError("the answer is tentative") }
+    if body["executedQty"].text != nil {
+      let name = body["origClientOrderId"].text ?? body["clientOrderId"].literal
+      return try take(order: body["orderId"], name: name, status: body["status"], filled: body["executedQty"])
+    }
+    let halves = body["cancelResult"].text == nil ? [] : [body["cancelResponse"], body["newOrderResponse"]]
+    for part in body.items + body["orderReports"].items + halves { try takeOrders(in: part) }
+  }
+
+  private func readEvents() throws {
+    while let event = try events.next() {
+      guard event["e"].text == "executionReport" else { continue }
+      let name = event["C"].literal.isEmpty ? event["c"].literal : event["C"].literal
+      try take(order: event["i"], name: name, status: event["X"], filled: event["z"])
+      guard event["x"].text == "TRADE" else { continue }
+      inbox.take(try fill(event, isBuy: event["S"].text == "BUY", ["t", "i", "s", "L", "l", "n"]), isStreamed: true)
+    }
+  }
+
+  private func take(order: JSONTree, name: String, status: JSONTree, filled: JSONTree) throws {
+    let state: SoakHistory.ToldOrder.State
+    switch status.literal {
+    case "REJECTED": return
+    case "NEW", "PENDING_NEW", "PARTIALLY_FILLED": state = .open
+    case "FILLED": state = .filled
+    default: state = .cancelled
+    }
+    inbox.take(
+      try .init(id: Dot(orderID: order.literal), name: name, state: state, filledLots: SoakMarket.lots(filled.text)))
+  }
+
+  /// - Parameter names: those of the trade, the order, the symbol, the price, the quantity and the fee.
+  private func fill(_ row: JSONTree, isBuy: Bool, _ names: [String]) throws -> SoakHistory.ToldFill {
+    let values = names.map { row[$0].literal }
+    return try .init(
+      id: .init(number: need(UInt64(values[0]), "a trade's id"), side: isBuy ? .buy : .sell),
+      account: inbox.account.value, order: Dot(orderID: values[1]), base: SoakMarket.base(of: values[2]),
+      priceTicks: SoakMarket.ticks(values[3]), lots: SoakMarket.lots(values[4]),
+      feeUnits: SoakMarket.units(values[5]) - SoakMarket.units(row["rebate"].text ?? "0"))
+  }
+}
+
+extension Dot {
+  /// Reads the order id of HTTP and FIX.
+  init(orderID text: String?) throws {
+    self = try need(
+      text.flatMap { UInt64($0) }.flatMap(Dot.init(orderNumber:)), "an order id, not \(text ?? "nothing")")
+  }
+}

@@ -1,0 +1,104 @@
+import Measuring
+import RialtoClient
+
+/// Asks for statements during a soak, and at its end for all that each server must then agree on.
+struct SoakAuditor: Sendable {
+  private static let accounts = SoakVenue.customers + [SoakVenue.house]
+
+  let venue: SoakVenue
+
+  func run(_ random: SeededGenerator) async throws {
+    var random = random
+    while !venue.isOver {
+      try await venue.rest(.seconds(2))
+      guard venue.servers.isUpgraded else { continue }
+      try await takeStatement(of: random.one(of: Self.accounts), at: venue.servers.nodes.shuffled(using: &random))
+    }
+  }
+
+  /// Cancels all orders, so that the export has them and no money is locked.
+  /// - Parameter walls: the market maker's orders, which must have outlasted everything.
+  func closeMarket(walls: [Dot]) async throws {
+    for node in venue.servers.nodes {
+      let open = try await ask(SoakVenue.maker, "open orders", at: [node]) { try await $0.openOrders(level: .final) }
+      guard let open, open.count != walls.count else { continue }
+      venue.recorder.report(.lost, "\(node.name) has \(open.map(\.dot)) of the market maker's orders \(walls)")
+    }
+    for account in SoakVenue.customers {
+      try await ask(account, "the last cancel", at: venue.servers.nodes) { client in
+        try await client.execute(EngineCommand.cancelAll(CancelAll(account: account)))
+      }
+    }
+  }
+
+  func takeBalances() async throws {
+    for node in venue.servers.nodes {
+      for account in Self.accounts {
+        try await takeStatement(of: account, at: [node])
+        guard let funds = try await ask(account, "balances", at: [node], { try await $0.funds() }) else { continue }
+        let free = Self.sums(funds.balances.map { ($0.asset, $0.free) })
+        venue.recorder.record { $0.balances.append(.init(account: account.value, source: node.name, free: free)) }
+      }
+      let audit = try await ask(SoakVenue.house, "the audit", at: [node]) { try await $0.auditFunds() }
+      if audit?.isConserved == false { venue.recorder.report(.balance, "the audit fails at \(node.name)") }
+    }
+    for server in venue.servers.all {
+      for account in SoakVenue.customers { try await takeBalancesOverHTTP(of: account, at: server) }
+    }
+  }
+
+  func checkRemovedKeys() async throws {
+    for server in venue.servers.all {
+      for key in venue.removedKeys {
+        let status = try await onThread { try SignedHTTP(server.http, key: key).ask("GET /api/v3/account").status }
+        let connects = server.isNode ? try? await server.ask(with: key) { _ in true } : nil
+        guard status == 200 || connects == true else { continue }
+        venue.recorder.report(.access, "\(server.name) admits a removed key of account \(key.account)")
+      }
+    }
+  }
+
+  private func takeBalancesOverHTTP(of account: AccountID, at server: SoakServer) async throws {
+    let free = try await venue.servers.insist(on: "balances over HTTP", at: [server]) { server in
+      try await onThread {
+        try SignedHTTP(server.http, key: venue.key(of: account)).value(of: "GET /api/v3/account")["balances"].items
+          .reduce(into: SoakHistory.Sums()) { $0.add(try SoakMarket.units($1["free"].text), $1["asset"].literal) }
+      }
+    }
+    guard let free else { return }
+    venue.recorder.record {
+      $0.balances.append(.init(account: account.value, source: "HTTP at \(server.name)", free: free))
+    }
+  }
+
+  private func takeStatement(of account: AccountID, at nodes: [SoakServer]) async throws {
+    try await ask(account, "a statement", at: nodes) { client in
+      let told = try await client.statement(
+        sinceMilliseconds: Timing.wallMilliseconds() - SoakServers.keepSeconds * 400)
+      var statement = SoakHistory.Statement(
+        account: account.value, source: client.welcome.nodeName,
+        milliseconds: told.sinceMilliseconds..<told.untilMilliseconds,
+        opening: Self.sums(told.opening.map { ($0.asset, $0.amount) }),
+        closing: Self.sums(told.closing.map { ($0.asset, $0.amount) }), movements: [:])
+      for try await movement in told {
+        let (cause, units) = (
+          movement.trade?.description ?? movement.transferID?.description, Int128(movement.amount.units)
+        )
+        statement.movements[cause ?? "", default: [:]].add(movement.isCredit ? units : -units, "\(movement.asset)")
+      }
+      venue.recorder.record { $0.statements.append(statement) }
+    }
+  }
+
+  @discardableResult private func ask<Value>(
+    _ account: AccountID, _ what: String, at nodes: [SoakServer], _ work: (RialtoClient) async throws -> Value
+  ) async throws -> Value? {
+    try await venue.servers.insist(on: "\(what) of account \(account)", at: nodes) { node in
+      try await node.ask(with: venue.key(of: account), work)
+    }
+  }
+
+  private static func sums(_ amounts: [(Asset, Amount)]) -> SoakHistory.Sums {
+    amounts.reduce(into: [:]) { $0.add(Int128($1.1.units), "\($1.0)") }
+  }
+}

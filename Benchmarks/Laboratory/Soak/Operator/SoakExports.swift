@@ -1,0 +1,100 @@
+import Commands
+import Foundation
+import Measuring
+import RialtoClient
+
+/// The exports of a soak: one for each table follows the whole run, and each node is asked for the same rows.
+actor SoakExports {
+  private static let pause = Duration.seconds(8)
+  /// A node that takes longer is left out of a round.
+  private static let roundSeconds = 8
+
+  private let venue: SoakVenue
+  private var followers: [String: RunningCommand] = [:]
+  /// By table, the newest row that a single node has given.
+  private var newest: [String: (number: Int, cursor: String)] = [:]
+
+  init(_ venue: SoakVenue) { self.venue = venue }
+
+  private var tables: [String] { ["fills", "orders", "transfers"] + (venue.servers.isUpgraded ? ["admin"] : []) }
+  private func path(of table: String) -> String { "\(venue.servers.directory)/\(table).csv" }
+
+  func run() async throws {
+    while !venue.isOver {
+      try await follow()
+      try await compare(isLast: false)
+      try await venue.rest(Self.pause)
+    }
+  }
+
+  /// After the last entry: every node must export, and the followers must reach the end.
+  func finish() async throws {
+    try await follow()
+    try await compare(isLast: true)
+    for table in tables {
+      guard let follower = followers[table] else { throw BenchFailure("`export \(table) --follow` does not start") }
+      let (path, last) = (path(of: table), newest[table]?.number ?? 0)
+      let isWhole = try await poll(seconds: SoakVenue.patienceSeconds, everyMilliseconds: 100) { @Sendable in
+        let number = try RunningCommand.lastLines(of: path).last.flatMap { Int($0.prefix { $0 != "," }) } ?? 0
+        return !follower.isRunning ? false : number >= last ? true : nil
+      }
+      if isWhole != true { venue.recorder.report(.export, "following \(table) has stopped: \(follower.lastMessages)") }
+      let lines = Self.lines(try String(contentsOfFile: path, encoding: .utf8))
+      venue.recorder.record { $0.followed[table] = lines }
+    }
+    followers = [:]
+  }
+
+  /// Starts the followers that are missing. One that has written its header waits for nodes that are down.
+  func follow() async throws {
+    let servers = venue.servers
+    for table in tables where followers[table] == nil {
+      // The last node comes first, because the first one has the fewest faults.
+      let arguments = ["export", table, "--format", "csv", "--follow"] + servers.options(for: servers.nodes.reversed())
+      let follower = try RunningCommand(
+        servers.program, arguments, outputPath: path(of: table), messagesPath: "\(servers.directory)/logs/\(table).log")
+      let path = path(of: table)
+      try await wait(for: "the header of \(path)", everyMilliseconds: 20) { @Sendable in
+        try !follower.isRunning || !RunningCommand.lastLines(of: path).isEmpty
+      }
+      if follower.isRunning { followers[table] = follower }
+    }
+  }
+
+  private func compare(isLast: Bool) async throws {
+    try await withThrowingDiscardingTaskGroup { [venue] group in
+      for table in tables {
+        let after = newest[table] ?? (0, "0")
+        for node in venue.servers.nodes {
+          group.addTask {
+            if isLast {
+              try await venue.servers.insist(on: "export \(table)", at: [node]) {
+                try await self.export(table, after, at: $0)
+              }
+              return
+            }
+            do { try await self.export(table, after, at: node) } catch {
+              venue.recorder.note(error, during: "export \(table) at \(node.name)")
+            }
+          }
+        }
+      }
+    }
+  }
+
+  private func export(_ table: String, _ after: (number: Int, cursor: String), at node: SoakServer) async throws {
+    let arguments = ["export", table, "--format", "csv", "--no-header", "--after", after.cursor]
+    let lines = Self.lines(try await venue.servers.run(arguments, at: node, seconds: Self.roundSeconds))
+    if let (line, number) = zip(lines, (after.number + 1)...).first(where: { !$0.hasPrefix("\($1),") }) {
+      return venue.recorder.report(.export, "\(node.name) gives \(line) as row \(number) of \(table)")
+    }
+    venue.recorder.record {
+      $0.exported[table, default: [:]].merge(lines.map { ($0, node.name) }) { first, _ in first }
+    }
+    venue.recorder.count("rows", lines.count)
+    guard let last = lines.last, after.number + lines.count > newest[table]?.number ?? 0 else { return }
+    newest[table] = (after.number + lines.count, last.components(separatedBy: ",")[1])
+  }
+
+  private static func lines(_ text: String) -> [String] { text.components(separatedBy: "\n").dropLast() }
+}

@@ -1,0 +1,159 @@
+import Foundation
+import Measuring
+import RialtoClient
+
+/// The operator of a soak. It does one task after the other, each at any node that will do it.
+struct SoakOperator: Sendable {
+  enum Chore: String, CaseIterable {
+    case deposit, withdrawal, freeze, backup
+    case accountTerms = "terms of an account"
+    case instrumentTerms = "terms of an instrument"
+    case key = "rotation of a key"
+    case secret = "rotation of the cluster secret"
+
+    var needsUpgrade: Bool { [.freeze, .accountTerms, .instrumentTerms].contains(self) }
+  }
+
+  /// Servers notice a change of keys or of the secret within this time.
+  private static let spreadTime = Duration.seconds(2)
+
+  private let venue: SoakVenue
+  private var random: SeededGenerator
+  private var lastTransfer = 0
+  private var servers: SoakServers { venue.servers }
+
+  init(_ venue: SoakVenue, random: SeededGenerator) { (self.venue, self.random) = (venue, random) }
+
+  /// Some traders get so little that they often run out.
+  mutating func fundAccounts() async throws {
+    for account in SoakVenue.customers {
+      let coins: UInt128 = account == SoakVenue.maker ? 10_000_000 : (7...9).contains(account.value) ? 8 : 10_000
+      for asset in SoakMarket.assets {
+        var deposit = nextTransfer(.deposit, of: account)
+        deposit.asset = Asset(asset)!
+        deposit.amount = try Amount(decimal: "\(asset == SoakMarket.quote ? coins * 200 : coins)")
+        try await book(deposit)
+      }
+    }
+  }
+
+  mutating func run() async throws {
+    while !venue.isOver {
+      for chore in Chore.allCases.shuffled(using: &random) where !venue.isOver {
+        guard servers.isUpgraded || !chore.needsUpgrade else { continue }
+        venue.recorder.log("operator: \(chore.rawValue)")
+        try await run(chore, for: random.one(of: SoakVenue.traders))
+        venue.recorder.count(chore.rawValue)
+        try await venue.rest(.milliseconds(500))
+      }
+    }
+  }
+
+  private mutating func run(_ chore: Chore, for account: AccountID) async throws {
+    switch chore {
+    case .deposit: try await book(nextTransfer(.deposit, of: account))
+    case .withdrawal: try await book(nextTransfer(.withdrawal, of: account))
+    case .freeze: try await set("account set --account \(account)", "--frozen yes", undo: "--frozen no")
+    case .accountTerms:
+      let (maker, taker) = (
+        random.one(of: ["none", "-0.0003", "0"]), random.one(of: ["none", "0.0001", "0.003333333"])
+      )
+      let terms = "--maker-fee \(maker) --taker-fee \(taker) --max-open-orders 5"
+      try await set("account set --account \(account)", terms, undo: "--max-open-orders 500")
+    case .instrumentTerms:
+      let (terms, undo) = random.one(of: [
+        ("--status cancel-only", "--status trading"), ("--status post-only", "--status trading"),
+        ("--price-band 0.001", "--price-band 0.05"), ("--price-step 0.02", "--price-step none"),
+        ("--taker-fee 0.0025 --fees exact", "--taker-fee 0.002"),
+      ])
+      try await set("instrument set \(random.one(of: SoakMarket.symbols))", terms, undo: undo)
+    case .key: try await rotateKey(of: account)
+    case .secret:
+      let (old, new) = (try String(contentsOfFile: servers.secretPath, encoding: .utf8), SoakServers.newSecret())
+      for secrets in [[old, new], [new, old], [new]] {
+        try servers.write(secrets: secrets)
+        if secrets.count > 1 { try await Task.sleep(for: Self.spreadTime) }
+      }
+    case .backup: try await backUp()
+    }
+  }
+
+  @discardableResult
+  private mutating func insist<Value>(
+    on what: String, _ work: (SoakServer) async throws -> Value
+  ) async throws -> Value? {
+    try await servers.insist(on: what, at: servers.nodes.shuffled(using: &random), work)
+  }
+
+  private mutating func nextTransfer(_ kind: Transfer.Kind, of account: AccountID) -> Transfer {
+    lastTransfer += 1
+    return .random(kind, of: account, id: .text("t\(lastTransfer)"), &random)
+  }
+
+  /// Sends each transfer twice, as after a lost answer.
+  private mutating func book(_ transfer: Transfer) async throws {
+    let key = venue.key(of: SoakVenue.house)
+    var fates: Set<SoakHistory.Fate> = []
+    for _ in 0..<2 {
+      let outcome = try await insist(on: "transfer \(transfer.id)") { node in
+        try await node.ask(with: key) { try await $0.transfer(transfer) }
+      }
+      if let outcome { fates.insert(outcome.rejectCause == nil ? .done : .refused) }
+    }
+    if fates.count > 1 { venue.recorder.report(.changed, "transfer \(transfer.id) was both done and rejected") }
+    venue.record(transfer, fates.first ?? .unknown)
+  }
+
+  private mutating func set(_ command: String, _ terms: String, undo: String) async throws {
+    for options in [terms, undo] {
+      let (words, subject) = ("\(command) \(options)", command.components(separatedBy: " ").last ?? "")
+      let answer = try await insist(on: words) { [servers] in
+        try await servers.run(words.components(separatedBy: " "), at: $0)
+      }
+      if answer != nil { venue.recorder.record { $0.changes[subject, default: 0] += 1 } }
+      if options == terms { try await venue.rest(.seconds(1)) }
+    }
+  }
+
+  private mutating func rotateKey(of account: AccountID) async throws {
+    let (old, admin) = (venue.key(of: account), venue.key(of: SoakVenue.house))
+    let new = try await insist(on: "adding a key") { node in
+      try await node.ask(with: admin) { try await Self.addKey(for: account, $0) }
+    }
+    guard let new else { return }
+    venue.handOut(new)
+    try await insist(on: "removing a key") { node in
+      let receipt = try await node.ask(with: admin) { try await $0.removeKey(old.key) }
+      guard receipt.isStoredByMajority else { throw BenchError("only \(receipt.storedBy) have stored it") }
+    }
+    venue.noteRemoval(of: old)
+  }
+
+  static func addKey(for account: AccountID, _ client: RialtoClient) async throws -> AccountKey {
+    let scopes: AccountKey.Scopes = account == SoakVenue.house ? .admin : [.read, .trade]
+    let (key, receipt) = try await client.addKey(label: "a\(account)", account: account, scopes: scopes)
+    guard receipt.isStoredByMajority else { throw BenchError("only \(receipt.storedBy) have stored it") }
+    return key
+  }
+
+  /// A backup must restore, and hold every trade of which a customer knew before.
+  private mutating func backUp() async throws {
+    let (file, copy) = (servers.directory + "/backup.rialto", servers.directory + "/restored")
+    let lastTrade = venue.recorder.read(\.lastTrade)
+    let source = try await insist(on: "a backup") { [servers] node in
+      try await servers.run(["backup", file, "--force"], at: node)
+      return node.name
+    }
+    guard let source else { return }
+    defer { try? FileManager.default.removeItem(atPath: copy) }
+    do {
+      let result = try await JSONTree(servers.run(["restore", file, "--data", copy, "--json"]))
+      let fills = result?["source"]["fills"].unsigned ?? 0
+      guard fills >= lastTrade else { throw BenchFailure("it has \(fills) of \(lastTrade) trades") }
+    } catch let failure as BenchFailure {
+      let kept = "\(file).\(lastTrade)"
+      rename(file, kept)
+      venue.recorder.report(.lost, "the backup \(kept) of \(source): \(failure)")
+    }
+  }
+}
