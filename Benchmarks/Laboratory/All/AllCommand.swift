@@ -29,7 +29,7 @@ extension BenchCommand {
           long     ten minutes at one rate: the tables' lag, and the memory;
                    needs some ten GB of disk, and runs only with --long or --only
 
-        A whole run with --before takes about half an hour; --quick takes a fifth of that and gives rougher figures. \
+        A whole run takes most of an hour, and some ten GB of disk. --quick takes minutes, and gives rougher figures. \
         Keep the machine otherwise idle. --from runs nothing and rewrites the report from the results.json of an \
         earlier run; it copies the pictures that commands drew themselves from that directory.
 

@@ -5,7 +5,10 @@ extension AllReport {
   typealias Aim = (step: String, goal: BenchGoal)
 
   var aims: [Aim] {
-    let own = ["replicate", "latency", "http", "detect", "sick", "join", "diff"].flatMap { step in
+    let steps = [
+      "replicate", "latency", "http", "detect", "sick", "join", "diff", "scale", "funds", "stops", "backup", "growth",
+    ]
+    let own = steps.flatMap { step in
       (result(step)?["goals"].items ?? []).flatMap { item in
         goal(item["name"].literal, limit: item["limit"].unsigned ?? 0, item["value"].unsigned).map { Aim(step, $0) }
       }

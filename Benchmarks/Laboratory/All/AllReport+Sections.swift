@@ -27,8 +27,9 @@ extension AllReport {
           + "The other systems store values of 100 "
           + "bytes and match nothing: NATS in batches, etcd in transactions of 128, Redis in pipelines. "
           + "`Scripts/peers` fetches them; those that were not installed are missing here."),
-      Section(title: "How long an order takes", steps: ["latency"], pictures: ["one-by-one": ["latency"]]),
-      Section(title: "Orders over HTTP and FIX", steps: ["http"], pictures: ["http": ["http"]]),
+      Section(
+        title: "How long an order takes", steps: ["latency", "latency-secure"], pictures: ["one-by-one": ["latency"]]),
+      Section(title: "Orders over HTTP and FIX", steps: ["http", "http-ten"], pictures: ["http": ["http"]]),
       Section(
         title: "Where the time goes", steps: ["stages"], pictures: ["stages": ["stages"], "history": ["stages"]]),
       Section(title: "The matching engine", steps: ["engine"], pictures: ["engine": ["engine"]]),
@@ -48,6 +49,9 @@ extension AllReport {
         title: "Members that fail, and that join", steps: ["detect", "join", "join-short"],
         pictures: ["members": ["detect", "join"]]),
       Section(title: "Finding a difference", steps: ["diff"], pictures: ["diff": ["diff"]]),
+      Section(title: "Many nodes, real and simulated", steps: ["nodes-5", "nodes-13", "nodes-25", "scale"]),
+      Section(title: "Money and stops", steps: ["funds", "stops"]),
+      Section(title: "Backups, and a growing history", steps: ["backup", "growth"]),
     ]
   }
 
@@ -65,6 +69,11 @@ extension AllReport {
     case "sick": SickReport.fields.tables
     case "join": JoinReport.fields.tables
     case "diff": DiffBenchReport.fields.tables
+    case "scale": ScaleReport.fields.tables
+    case "funds": FundsBenchReport.fields.tables
+    case "stops": StopsReport.fields.tables
+    case "backup": BackupBenchReport.fields.tables
+    case "growth": GrowthReport.fields.tables
     default: []
     }
   }

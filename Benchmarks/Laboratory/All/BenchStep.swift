@@ -88,8 +88,18 @@ struct BenchStep: Hashable, Sendable {
     add(
       "diff", "diff --entries 100000 --runs 10 --scale 10000,30000,100000,300000,1000000",
       quick: "diff --entries 20000 --runs 2 --scale 10000,30000,100000")
+    if !isQuick { steps += ofWholeRunsOnly.map { BenchStep($0, $1, seed: seed) } }
     return steps + comparison.tablesSteps(isQuick: isQuick, seed: seed, peers: peers)
   }
+
+  private static let ofWholeRunsOnly: KeyValuePairs = [
+    "latency-secure": "bench latency --orders 2000 --secure --skip nats --skip etcd",
+    "http-ten": "bench http --seconds 3 --warm-up 1 --rounds 2 --accounts 10 --skip nginx --skip followers",
+    "nodes-5": "cluster run --nodes 5 --seconds 5", "nodes-13": "cluster run --nodes 13 --seconds 5",
+    "nodes-25": "cluster run --nodes 25 --seconds 5", "scale": "bench scale --members 8,32,128",
+    "funds": "bench funds --repetitions 3", "stops": "bench stops", "backup": "bench backup",
+    "growth": "bench growth",
+  ]
 }
 
 /// The result of one command.
