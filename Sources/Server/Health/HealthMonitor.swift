@@ -25,7 +25,7 @@ final class HealthMonitor {
   private(set) var freshness = Freshness()
   /// Since when the node is between two views.
   private var wedgedSince: NIODeadline?
-  private var isClockLogged = false
+  private var clock = ClockWatch()
   private var injectedFlip: String?
   /// Why this node is no writer, whenever it is none.
   private var standby = Standby.started
@@ -93,17 +93,10 @@ final class HealthMonitor {
       logger.notice("finality has resumed")
     }
     isFinalityStopped = isStopped
-    watchClock(lead: replica.clockLeadMilliseconds(now))
-  }
-
-  /// Logs when the cluster's time diverges from this node's clock, and when they agree again.
-  private func watchClock(lead: Int64) {
-    if !isClockLogged, let warning = NodeStatus.clockWarning(lead: lead) {
-      isClockLogged = true
-      logger.warning("\(warning)")
-    } else if isClockLogged, lead.magnitude < NodeStatus.clockLeadMillisecondsMax / 2 {
-      isClockLogged = false
-      logger.notice("the cluster's time agrees with this node's clock again")
+    switch clock.observe(lead: replica.clockLeadMilliseconds(now), atMilliseconds: now.monotonicMilliseconds) {
+    case .diverged(let warning): logger.warning("\(warning)")
+    case .agrees: logger.notice("the cluster's time agrees with this node's clock again")
+    case nil: break
     }
   }
 
