@@ -164,7 +164,7 @@ extension TermChange {
 }
 
 extension TradingStatus {
-  var fileName: String { self == .cancelOnly ? "cancel_only" : self == .postOnly ? "post_only" : description }
+  var fileName: String { word.replacing("-", with: "_") }
 }
 
 extension FlowOperation {

@@ -39,7 +39,7 @@ extension LedgerRow {
     var change = TradingTermsChange()
     change.priceStepTicks = try step(.priceStep, of: units.tick, "ticks", max: Limits.priceTicksMax, &numbers)
     change.quantityStepLots = try step(.quantityStep, of: units.lot, "lots", max: Limits.quantityLotsMax, &numbers)
-    let width = try multiplier(.priceBand, "a width above 0 and below 1", &numbers) { $0.millionths > 0 && $0 < .one }
+    let width = try multiplier(.priceBand, "a width above 0 and below 1", &numbers) { $0.isBandWidth }
     if width != .keep { change.setBands(width: width.applied(to: nil)) }
     for (column, bound) in zip(LedgerColumn.ofBounds, PriceBound.allCases) {
       let range = bound.isUpper ? "from 1 to \(Multiplier.max)" : "above 0 and up to 1"

@@ -54,7 +54,7 @@ extension RandomFlowIterator {
     let price = limitPrice(side.opposite)
     let quantity = size(doublingsMax: Self.takerSizeDoublingsMax)
     let timeInForce = drawTimeInForce()
-    let canShowLess = timeInForce == .goodTillCancel || timeInForce == .goodTillDate
+    let canShowLess = timeInForce.rests
     let isMarket = generator.chance(1, of: 2)
     // The limit is a little worse than the stop price, so that the order finds a counterparty.
     let slack = heavyTailed(permille: 400, doublingsMax: 4)

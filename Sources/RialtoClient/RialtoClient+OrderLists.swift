@@ -22,7 +22,7 @@ public struct ListOutcome: Hashable, Sendable {
 
 extension OrderList {
   /// The ids of its `orders`, given the list's id.
-  public func orderIDs(inList list: Dot) -> [Dot] { kind.roles.map { $0.order(of: list) } }
+  public func orderIDs(inList list: Dot) -> [Dot] { kind.orders(of: list) }
 }
 
 /// Placing lists. A `Cancel` that names a list, or any of its orders, cancels it.

@@ -58,7 +58,7 @@ extension DiffReport {
   private func content(_ item: LedgerFact) -> String {
     switch item {
     case .listing(let listing):
-      let words = [text.describe(listing.instrument), EntryText.word(listing.tradingStatus)]
+      let words = [text.describe(listing.instrument), listing.tradingStatus.word]
       return (words + Self.words(Self.stepsAndBands(of: listing))).joined(separator: ", ")
     case .account(_, let terms): return Self.words(Self.fields(of: terms)).joined(separator: ", ")
     case .transfer(_, nil): return "a record that cannot be read"

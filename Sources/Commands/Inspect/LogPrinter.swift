@@ -160,7 +160,7 @@ struct LogPrinter {
   }
 
   private func members(_ change: InstrumentChange) -> KeyValuePairs<String, (any JSONMember)?> {
-    let status: String? = change.tradingStatus.map { EntryText.word($0) }
+    let status = change.tradingStatus?.word
     return [
       "symbol": text.symbol(change.instrument), "status": status, "maker_fee": change.makerFee?.description,
       "taker_fee": change.takerFee?.description, "min_notional": change.minNotional?.description,
@@ -186,7 +186,7 @@ extension JSONLine {
     if case .order(let order) = command, let role = order.protection.role {
       add("list", role.list(of: dot).description)
     } else if case .list(let list) = command {
-      add("orders", list.kind.roles.map { $0.order(of: dot).description })
+      add("orders", list.kind.orders(of: dot).map(\.description))
     }
   }
 

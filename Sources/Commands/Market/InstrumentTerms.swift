@@ -1,11 +1,8 @@
 import ArgumentParser
 import Gateway
-import Inspect
 import RialtoClient
 
-extension TradingStatus: WordArgument {
-  package var word: String { EntryText.word(self) }
-}
+extension TradingStatus: WordArgument {}
 
 /// The rounding that an admin can choose.
 enum FeeRounding: String, CaseIterable, ExpressibleByArgument {

@@ -38,7 +38,7 @@ struct TradingTermsOptions: ParsableArguments {
     change.quantityStepLots =
       quantityStep?.lowercased() == "none" ? 1 : try instrument.lots(quantityStep, "--quantity-step")
     let width = try Self.multiplier(priceBand, "price-band", "a width above 0 and below 1, such as 0.05 for 5 %") {
-      $0.millionths > 0 && $0 < .one
+      $0.isBandWidth
     }
     if width != .keep { change.setBands(width: width.applied(to: nil)) }
     for (bound, text) in zip(PriceBound.allCases, multipliers) where text != nil {

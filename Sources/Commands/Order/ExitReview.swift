@@ -70,9 +70,8 @@ struct ExitReview {
 
   /// The least that the entry receives after its fee, in units of 10^-18.
   private func proceeds(_ terms: AccountTerms) -> UInt128? {
-    guard let funding = instrument.funding else { return nil }
-    let maker = terms.makerFee ?? funding.makerFee
-    let rate = (entry.postOnly ? maker : max(maker, terms.takerFee ?? funding.takerFee)).exact(funding.hasExactFees)
+    guard let fees = instrument.funding?.fees(under: terms) else { return nil }
+    let rate = entry.postOnly ? fees.maker : max(fees.maker, fees.taker)
     let (ticks, lots) = (entry.priceTicks, entry.quantityLots)
     guard let gross = instrument.lock(entry.side.opposite, priceTicks: ticks, lots: lots),
       let fee = rate.commission(for: entry.side, priceTicks: ticks, quantityLots: lots, in: instrument)

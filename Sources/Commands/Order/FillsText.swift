@@ -32,10 +32,10 @@ struct FillsText {
       if final.count < fills.count {
         own = try await client.conditions(of: client.account, in: market, level: .tentative).usage.terms
       }
-      let (maker, taker) = (own.makerFee ?? funding.makerFee, own.takerFee ?? funding.takerFee)
+      let fees = funding.fees(under: own)
       charges = fills.enumerated().map { [side] place, fill in
         let (isFinal, ticks, lots) = (place < final.count, fill.priceTicks, fill.quantityLots)
-        let rate = isFinal ? final[place] : (fill.isMaker ? maker : taker).exact(funding.hasExactFees)
+        let rate = isFinal ? final[place] : fill.isMaker ? fees.maker : fees.taker
         let fee = rate.commission(for: side, priceTicks: ticks, quantityLots: lots, in: instrument)?.amount ?? .zero
         let rebate = rate.rebate(for: side, priceTicks: ticks, quantityLots: lots, in: instrument)?.amount ?? .zero
         return Charge(fee: fee, rebate: isFinal || !rate.isNegative ? rebate : nil)

@@ -43,7 +43,7 @@ struct OrderAmendCommand: AsyncParsableCommand, ReviewsOptions {
     let answer = try await askForOrderOrList(reference, at: client)
     guard let order = answer.order else { throw answer.explained() }
     if answer.isList, let kind = order.protection.listKind {
-      let orders = kind.roles.map { $0.order(of: order.list).description }
+      let orders = kind.orders(of: order.list).map(\.description)
       throw CommandError("\(order.list) is a list", advice: "name one of its orders: \(orders.joined(separator: ", "))")
     }
     let listing = try await Instruments.listing("\(order.symbol)", at: client)

@@ -102,7 +102,7 @@ struct OrderPlaceCommand: AsyncParsableCommand, ReviewsOptions {
 
   /// The message for an invalid combination of options. The book would reject it with less advice.
   private var flaw: String? {
-    let rests = timeInForce == .goodTillCancel || timeInForce == .goodTillDate
+    let rests = timeInForce.rests
     let triggers = "--stop, --take-profit or --trail"
     if inQuote, !market || waits { return "--in-quote is for --market orders without \(triggers)." }
     if market, !waits, rests {

@@ -15,7 +15,7 @@ extension PeerMessage {
       case FrameType.batch: self = .batch
       case FrameType.head: self = .head
       case FrameType.heartbeat: self = .heartbeat
-      case 0x37: self = .tally
+      case FrameType.tally: self = .tally
       case FrameType.word: self = .word
       case FrameType.announce: self = .announce
       case FrameType.prune: self = .prune

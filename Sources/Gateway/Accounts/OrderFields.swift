@@ -60,7 +60,7 @@ struct OrderFields {
     isIceberg = displayLots != 0
   }
 
-  var mayRest: Bool { kind.hasPrice && (timeInForce == .goodTillCancel || timeInForce == .goodTillDate) }
+  var mayRest: Bool { kind.hasPrice && timeInForce.rests }
 
   /// - Throws: the first filter that it fails.
   func order(
@@ -125,7 +125,7 @@ extension Parameters {
     switch kind.type {
     case .limit where kind.postOnly:
       let timeInForce = sent ?? .goodTillCancel
-      guard timeInForce == .goodTillCancel || timeInForce == .goodTillDate else { throw .combination }
+      guard timeInForce.rests else { throw .combination }
       return timeInForce
     case .limit, .stopLimit:
       guard let sent else { throw .missing(name) }

@@ -42,7 +42,7 @@ extension Trading {
     else { throw .unknownToCancel }
     guard request.allows(order) else { throw .cancelRestricted }
     let list = order.detail.list
-    let orders = order.detail.protection.listKind?.roles.map { $0.order(of: list) } ?? [order.dot]
+    let orders = order.detail.protection.listKind?.orders(of: list) ?? [order.dot]
     return try await send(Cancel(of: order), ending: orders, of: list, request, market)
   }
 

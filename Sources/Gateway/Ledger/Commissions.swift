@@ -11,9 +11,7 @@ extension Market {
   var feeRounding: String? { instrument.funding.map { $0.hasExactFees ? "EXACT" : "ROUNDED" } }
 
   /// The rates of an account's next fill here. Past fills carry their own.
-  func fees(under terms: AccountTerms) -> FillFees {
-    isFunded ? FillFees(maker: terms.makerFee ?? makerFee, taker: terms.takerFee ?? takerFee) : .none
-  }
+  func fees(under terms: AccountTerms) -> FillFees { instrument.funding?.fees(under: terms) ?? .none }
 
   /// The answer of `account/commission`.
   func commissions(under terms: AccountTerms) -> JSON {

@@ -91,7 +91,7 @@ extension TradingTermsChange {
     priceStepTicks = try parameters.step("priceStep", of: instrument.tick, called: "tick")
     quantityStepLots = try parameters.step("quantityStep", of: instrument.lot, called: "lot")
     let width = try parameters.term("priceBand") { (text, name) throws(APIError) in
-      try Decimal.multiplier(text, name, range: "above 0 and below 1") { $0.millionths > 0 && $0 < .one }
+      try Decimal.multiplier(text, name, range: "above 0 and below 1") { $0.isBandWidth }
     }
     if width != .keep { setBands(width: width.applied(to: nil)) }
     for bound in PriceBound.allCases {
@@ -128,9 +128,7 @@ extension Parameters {
 
 extension TradingStatus {
   /// As Rialto's own routes call it.
-  fileprivate var ownWord: String {
-    self == .cancelOnly ? "CANCEL_ONLY" : self == .postOnly ? "POST_ONLY" : description.uppercased()
-  }
+  fileprivate var ownWord: String { word.uppercased().replacing("-", with: "_") }
 }
 
 extension Market {

@@ -64,7 +64,7 @@ extension Trading {
   /// - Throws: the reason of any other rejection.
   private func reports(of list: OrderList, in entry: AccountEntry) async throws(APIError) -> [PlacedList.Report] {
     var reports: [PlacedList.Report] = []
-    for dot in list.kind.roles.map({ $0.order(of: entry.entry) }) {
+    for dot in list.kind.orders(of: entry.entry) {
       guard let order = entry.state(of: dot) else { throw .timeout }
       if order.detail.rejectCause == .tooManyOrders { throw await error(forCrowding: list) }
       reports.append(

@@ -149,13 +149,9 @@ public struct EntryText: Sendable {
 
   public func describe(_ transfer: Transfer) -> String { "\(transfer.text), id \(transfer.id)" }
 
-  public static func word(_ status: TradingStatus) -> String {
-    status == .cancelOnly ? "cancel-only" : status == .postOnly ? "post-only" : "\(status)"
-  }
-
   private func describe(_ change: InstrumentChange) -> String {
     let parts: [String?] = [
-      change.tradingStatus.map(Self.word), change.makerFee.map { "maker fee \($0)" },
+      change.tradingStatus.map(\.word), change.makerFee.map { "maker fee \($0)" },
       change.takerFee.map { "taker fee \($0)" },
       change.minNotional.map { "minimum \($0)" }, change.makesFeesExact ? "exact fees" : nil,
       change.terms.priceStepTicks.map { "price step \(price($0, of: change.instrument))" },

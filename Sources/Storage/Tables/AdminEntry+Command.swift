@@ -40,8 +40,7 @@ extension AdminEntry {
   private mutating func describe(_ change: InstrumentChange, of instrument: Instrument?) {
     (action, symbol) = ("set-instrument", instrument?.symbol)
     if instrument == nil { add("instrument", change.instrument) }
-    let words: [TradingStatus: String] = [.cancelOnly: "cancel-only", .postOnly: "post-only"]
-    add("status", change.tradingStatus.map { words[$0] ?? $0.description })
+    add("status", change.tradingStatus?.word)
     add("maker-fee", change.makerFee)
     add("taker-fee", change.takerFee)
     if change.makesFeesExact { add("fees", "exact") }

@@ -209,7 +209,7 @@ public struct Order: Hashable, Sendable {
   public var isResubmittable: Bool { mayRest && protection.isNone }
 
   /// Whether it is a limit order whose remainder rests.
-  var mayRest: Bool { type == .limit && (timeInForce == .goodTillCancel || timeInForce == .goodTillDate) }
+  var mayRest: Bool { type == .limit && timeInForce.rests }
 }
 
 public struct Cancel: Hashable, Sendable {

@@ -2,9 +2,6 @@
 // these together.
 
 extension EngineCommand {
-  /// A list has at most so many commands.
-  package static let groupMax = 4
-
   /// How many commands of its list come after it. Commands may be divided after one that has none.
   @inline(__always) package var followers: Int {
     guard case .order(let order) = self, !order.protection.isNone else { return 0 }

@@ -113,7 +113,7 @@ extension Order {
       return .invalidDisplay
     }
     if timeInForce == .goodTillDate && type == .market { return .invalidCombination }
-    let rests = hasLimit && (timeInForce == .goodTillCancel || timeInForce == .goodTillDate)
+    let rests = hasLimit && timeInForce.rests
     if postOnly && !(rests && type == .limit) || displayLots != 0 && !rests { return .invalidCombination }
     return nil
   }

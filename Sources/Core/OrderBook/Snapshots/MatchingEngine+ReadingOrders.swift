@@ -162,7 +162,7 @@ extension OrderFlags {
       !isPostOnly || type == .limit
     else { return false }
     if queue.waits { return isStop || queue == .held }
-    guard side == queue.ladderSide, timeInForce == .goodTillCancel || timeInForce == .goodTillDate else { return false }
+    guard side == queue.ladderSide, timeInForce.rests else { return false }
     return type == .limit || type == .stopLimit
   }
 }

@@ -94,3 +94,11 @@ public struct AccountUsage: Hashable, Sendable, ByteRecord {
     refusedPayments = try field.varint(\.refusedPayments, "refused payments", in: 0...Int.max)
   }
 }
+
+extension Funding {
+  /// The rates of an account's next fill, with this instrument's rounding. The taker's rate may still cut a rebate.
+  package func fees(under terms: AccountTerms) -> FillFees {
+    FillFees(
+      maker: (terms.makerFee ?? makerFee).exact(hasExactFees), taker: (terms.takerFee ?? takerFee).exact(hasExactFees))
+  }
+}

@@ -61,7 +61,7 @@ package struct ListState: Hashable, Sendable {
   }
 
   /// The dots of its orders, ascending.
-  package var orders: [Dot] { kind.roles.map { $0.order(of: dot) } }
+  package var orders: [Dot] { kind.orders(of: dot) }
 
   /// - Parameter place: in `orders`.
   package subscript(clientOrderID place: Int) -> ClientOrderID {

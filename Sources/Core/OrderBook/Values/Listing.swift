@@ -52,6 +52,9 @@ public struct TradingStatus: OpenEnum {
   public static let fallback = InstrumentStatus.cancelOnly
 
   public var takesOrders: Bool { self == .trading || self == .postOnly }
+
+  /// As commands spell it. Admin entries store it, so a status keeps its word.
+  package var word: String { self == .cancelOnly ? "cancel-only" : self == .postOnly ? "post-only" : description }
 }
 
 /// Changes an instrument's status, fees, minimum or terms. Nil keeps a value. Fees and minimum need a funded one.

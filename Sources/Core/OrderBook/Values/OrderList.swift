@@ -23,6 +23,9 @@ public struct ListKind: RawRepresentable, Hashable, Sendable, CustomStringConver
 
   /// The roles of its orders, in the order of their entries; none for an unknown kind.
   package var roles: [ListRole] { ListRole.allCases.filter { $0.kind == self } }
+
+  /// The ids of a list's orders, ascending.
+  package func orders(of list: Dot) -> [Dot] { roles.map { $0.order(of: list) } }
 }
 
 /// An order's place in its list. The raw value is part of the log and of the book hash.

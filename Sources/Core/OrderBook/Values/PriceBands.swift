@@ -28,6 +28,9 @@ public struct Multiplier: Hashable, Comparable, Sendable, CustomStringConvertibl
 
   public static func < (left: Multiplier, right: Multiplier) -> Bool { left.millionths < right.millionths }
 
+  /// Whether `setBands` makes valid bounds from it.
+  package var isBandWidth: Bool { millionths > 0 && self < .one }
+
   /// The product with a price, rounded to a tick.
   @inline(__always) fileprivate func times(_ ticks: Int64, roundingUp: Bool) -> Int64 {
     let million = UInt64(Self.one.millionths)

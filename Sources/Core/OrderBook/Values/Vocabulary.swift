@@ -25,6 +25,9 @@ public enum TimeInForce: UInt8, Hashable, Sendable, CaseIterable {
   case fillOrKill = 2
   case goodTillDate = 3
 
+  /// Whether the remainder of a limit order stays in the book.
+  @inlinable package var rests: Bool { self == .goodTillCancel || self == .goodTillDate }
+
   /// As commands and exports spell it.
   package var word: String {
     switch self {
