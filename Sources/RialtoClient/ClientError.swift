@@ -39,6 +39,11 @@ extension ClientError {
     }
   }
 
+  /// Nil unless the node has refused the request.
+  package var refusalCode: RequestRefusalCode? {
+    if case .requestRefused(let refusal) = self { refusal.code } else { nil }
+  }
+
   /// The cause without advice, for callers that retry by themselves.
   package var cause: String {
     switch self {

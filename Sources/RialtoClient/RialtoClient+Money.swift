@@ -120,7 +120,7 @@ extension RialtoClient {
           if case .transfer(let record) = answer { .some(record) } else { nil }
         }
       } catch {
-        guard case .requestRefused(let refusal) = error, refusal.code == .timedOut, .now < deadline else { throw error }
+        guard error.refusalCode == .timedOut, .now < deadline else { throw error }
         guard (try? await Task.sleep(for: .milliseconds(50))) != nil else { throw .cancelled }
       }
     }

@@ -105,7 +105,7 @@ func askForOrderOrList(
     do throws(ClientError) {
       member = try await client.openOrders(level: level).last { $0.listClientID == id }
     } catch {
-      guard case .requestRefused(let refusal) = error, refusal.code == .wrongAccount else { throw error }
+      guard error.refusalCode == .wrongAccount else { throw error }
       answer.mayBeList = true
       return answer
     }

@@ -30,7 +30,3 @@ extension APIError {
     }
   }
 }
-
-extension ClientError {
-  var refusalCode: RequestRefusalCode? { if case .requestRefused(let refusal) = self { refusal.code } else { nil } }
-}

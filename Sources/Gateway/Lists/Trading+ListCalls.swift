@@ -48,12 +48,7 @@ extension Trading {
     }
     _ = try await awaitOrders(of: account)
     let window = try await byTime(asked, of: account, last: \.lastListedList) { (client, dot) throws(ClientError) in
-      do throws(ClientError) {
-        return try await client.list(.dot(dot))?.stamp
-      } catch {
-        guard error.refusalCode == .notFound else { throw error }
-        return nil
-      }
+      try await client.findList(.dot(dot), isOpen: false).list?.stamp
     }
     let lists = try await ask(account) { (client) throws(ClientError) in try await client.finalLists(window) }
     if let last = lists.last { accounts.all[account]?.lastListedList = last.dot }

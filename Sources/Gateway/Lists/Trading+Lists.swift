@@ -131,12 +131,7 @@ extension Trading {
     try await search(references, of: account, needsMajority: false, findsTentative: false) { session, reference in
       session.list(reference)
     } atNode: { (client, reference) throws(ClientError) in
-      do throws(ClientError) {
-        return (try await client.list(reference), nil)
-      } catch {
-        guard error.refusalCode == .notFound || error.refusalCode == .busy else { throw error }
-        return (nil, nil)
-      }
+      try await client.findList(reference, isOpen: true)
     }.found
   }
 
@@ -149,16 +144,25 @@ extension Trading {
     ) { _, _ in
       nil
     } atNode: { (client, reference) throws(ClientError) in
-      do throws(ClientError) {
-        return (try await client.list(reference), nil)
-      } catch {
-        guard case .requestRefused(let refusal) = error, refusal.code == .notFound else { throw error }
-        return (nil, refusal.text)
-      }
+      try await client.findList(reference, isOpen: false)
     }
     if let list { return list }
     if references.contains(where: { accounts.all[account]?.list($0) != nil }) { throw .timeout }
     throw lack.map { .unknownList(because: $0) } ?? .unknownList
+  }
+}
+
+extension RialtoClient {
+  /// As `find`, for a final list.
+  func findList(
+    _ reference: OrderReference, isOpen: Bool
+  ) async throws(ClientError) -> (list: ListDetail?, lack: String?) {
+    do throws(ClientError) {
+      return (try await list(reference), nil)
+    } catch {
+      guard error.refusalCode == .notFound || isOpen && error.refusalCode == .busy else { throw error }
+      return (nil, error.cause)
+    }
   }
 }
 

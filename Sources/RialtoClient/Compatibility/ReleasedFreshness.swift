@@ -16,7 +16,7 @@ extension RialtoClient {
       _ = try await finalStamp(level: .atLeast(now, waitMilliseconds: wait))
       return current
     } catch {
-      guard case .requestRefused(let refusal) = error, refusal.code == .timedOut else { throw error }
+      guard error.refusalCode == .timedOut else { throw error }
       return .stale("this node is cut off or behind")
     }
   }

@@ -125,7 +125,7 @@ private struct MovementPages: Sendable {
       do throws(ClientError) {
         return try await source(.movements(range))
       } catch {
-        guard case .requestRefused(let refusal) = error, refusal.code == .busy, .now < deadline else { throw error }
+        guard error.refusalCode == .busy, .now < deadline else { throw error }
         guard (try? await Task.sleep(for: Self.pause)) != nil else { throw .cancelled }
       }
     }
@@ -144,7 +144,7 @@ private struct MovementPages: Sendable {
       let sums = try await sums(countMax: countMax)
       return sums.count <= countMax ? sums : nil
     } catch {
-      guard case .requestRefused(let refusal) = error, refusal.code == .notFound else { throw error }
+      guard error.refusalCode == .notFound else { throw error }
       return nil
     }
   }

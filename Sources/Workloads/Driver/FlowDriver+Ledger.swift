@@ -129,9 +129,7 @@ extension FlowDriver {
         try await client.waitUntilFinal(entry, timeoutMilliseconds: Self.finalStepMilliseconds)
         return
       } catch {
-        guard case .requestRefused(let refusal) = error, refusal.code == .timedOut, !mustStop,
-          Self.clock.now < deadline
-        else { throw error }
+        guard error.refusalCode == .timedOut, !mustStop, Self.clock.now < deadline else { throw error }
       }
     }
   }
