@@ -81,6 +81,10 @@ package struct JSON: Hashable, Sendable {
     @available(*, unavailable) get { 0 }
     set { number(name, newValue) }
   }
+  package subscript(orNull name: StaticString) -> UInt64? {
+    @available(*, unavailable) get { nil }
+    set { if let newValue { number(name, newValue) } else { literal(name, "null") } }
+  }
   package subscript(_ name: StaticString) -> Bool {
     @available(*, unavailable) get { false }
     set { literal(name, newValue ? "true" : "false") }

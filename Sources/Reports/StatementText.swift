@@ -120,7 +120,7 @@ package struct StatementText {
         } else {
           json["other_account"] = nil
         }
-        if let trade = movement.trade { json["trade"] = trade } else { json["trade"] = nil }
+        json[orNull: "trade"] = movement.trade
         json["symbol"] = symbol
       }.text.printable
     }

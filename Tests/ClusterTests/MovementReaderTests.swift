@@ -1,4 +1,5 @@
 import EventLog
+import Formats
 import Foundation
 import OrderBook
 import Primitives

@@ -10,13 +10,9 @@ extension EntryText {
     self.init(names: [], instruments: named.map { ($0.dot, $0.instrument) })
   }
 
-  /// A stamp's time, to the millisecond. A `Date` with a fraction may lie just below it, and be cut to the one before.
-  static func time(_ stamp: Stamp) -> String {
-    let (seconds, milliseconds) = stamp.milliseconds.quotientAndRemainder(dividingBy: 1_000)
-    return "\(time(seconds: seconds).dropLast()).\(String(1_000 + milliseconds).dropFirst())Z"
-  }
+  static func time(_ stamp: Stamp) -> String { UTCTime(milliseconds: stamp.milliseconds).description }
 
-  static func time(seconds: UInt64) -> String { Date(timeIntervalSince1970: Double(seconds)).formatted(.iso8601) }
+  static func time(seconds: UInt64) -> String { UTCTime.text(seconds: seconds) }
 
   /// Milliseconds since 1970 of an ISO time such as `2026-11-21T22:19:07Z`, with or without a fraction; nil for other
   /// texts, and for what no stamp can say.

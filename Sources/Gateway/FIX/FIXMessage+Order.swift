@@ -73,7 +73,7 @@ extension FIXMessage {
   private func count(_ tag: FIXTag, of increment: Increment) throws(APIError) -> Int64? {
     guard let value = self[tag] else { return nil }
     if let count = value.withUnsafeBytes({ DecimalText(utf8: $0) })?.count(of: increment), count > 0 { return count }
-    let step = Increment.decimal(1, times: UInt128(increment.mantissa), decimals: Int(increment.scale))
+    let step = increment.decimal(1 as Int64)
     throw .value(of: tag, mustBe: "a multiple of \(step), from 1 to 2^62 times that")
   }
 

@@ -2,14 +2,7 @@ import Glibc
 
 /// A time as HTTP writes it: `Sun, 06 Nov 1994 08:49:37 GMT`.
 enum HTTPDate {
-  static func text(seconds: Int) -> String {
-    var (time, parts) = (time_t(seconds), tm())
-    gmtime_r(&time, &parts)
-    // The program never leaves the C locale, so the names are English.
-    var text = [CChar](repeating: 0, count: 40)
-    let count = strftime(&text, text.count, "%a, %d %b %Y %H:%M:%S GMT", &parts)
-    return String(decoding: text.prefix(count).map { UInt8(bitPattern: $0) }, as: UTF8.self)
-  }
+  static func text(seconds: Int) -> String { UTCTime.text(seconds: seconds, "%a, %d %b %Y %H:%M:%S GMT") }
 
   /// Formats the present time at most once a second.
   struct Clock {

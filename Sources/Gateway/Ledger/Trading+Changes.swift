@@ -10,7 +10,7 @@ extension Trading {
     }
     return JSON.object { json in
       json.array("changes") { for entry in page.entries { $0.element { entry.write(to: &$0) } } }
-      if let next = page.next { json["next"] = next } else { json["next"] = nil }
+      json[orNull: "next"] = page.next
     }
   }
 }
@@ -25,8 +25,8 @@ extension AdminEntry {
     json["via"] = via?.label
     json["viaFingerprint"] = via?.fingerprint
     json["action"] = action
-    if let account { json["account"] = account.value } else { json["account"] = nil }
-    if let toAccount { json["toAccount"] = toAccount.value } else { json["toAccount"] = nil }
+    json[orNull: "account"] = account?.value
+    json[orNull: "toAccount"] = toAccount?.value
     json["symbol"] = symbol?.description
     json["asset"] = asset?.description
     json["amount"] = amount?.description

@@ -51,7 +51,7 @@ extension AccountTerms {
     json["frozen"] = isFrozen
     json["makerFee"] = makerFee?.description
     json["takerFee"] = takerFee?.description
-    if let openOrdersMax { json["maxOpenOrders"] = openOrdersMax } else { json["maxOpenOrders"] = nil }
+    json[orNull: "maxOpenOrders"] = openOrdersMax
   }
 }
 

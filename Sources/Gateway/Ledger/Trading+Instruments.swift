@@ -109,7 +109,7 @@ extension Parameters {
   fileprivate func step(_ name: String, of unit: Increment, called word: String) throws(APIError) -> Int64? {
     let change: TermChange<Int64> = try term(name) { (_, name) throws(APIError) in
       if let step = try count(name, of: unit, isNeeded: true) { return step }
-      let size = Increment.decimal(1, times: UInt128(unit.mantissa), decimals: Int(unit.scale))
+      let size = unit.decimal(1 as Int64)
       throw .invalid(name, because: "Send NONE, or 1 to 2^62 whole \(word)s of \(size).")
     }
     return change == .keep ? nil : change.applied(to: nil) ?? 1

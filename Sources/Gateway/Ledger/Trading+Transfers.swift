@@ -47,7 +47,7 @@ extension Trading {
     }
     return JSON.object { json in
       json.array("transfers") { for record in page.records { $0.element { record.write(to: &$0) } } }
-      if let next = page.next { json["next"] = next } else { json["next"] = nil }
+      json[orNull: "next"] = page.next
     }
   }
 

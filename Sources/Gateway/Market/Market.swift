@@ -21,15 +21,9 @@ struct Market: Hashable, Sendable {
   }
 
   /// Changes of prices may be below zero.
-  func price(_ ticks: Int64) -> String {
-    let size = Increment.decimal(
-      UInt128(ticks.magnitude), times: UInt128(instrument.tick.mantissa), decimals: Int(instrument.tick.scale))
-    return ticks < 0 ? "-" + size : size
-  }
+  func price(_ ticks: Int64) -> String { instrument.tick.decimal(ticks) }
   func quantity(_ lots: Int64) -> String { quantity(UInt128(lots.magnitude)) }
-  func quantity(_ lots: UInt128) -> String {
-    Increment.decimal(lots, times: UInt128(instrument.lot.mantissa), decimals: quantityDecimals)
-  }
+  func quantity(_ lots: UInt128) -> String { instrument.lot.decimal(lots) }
   /// - Parameter value: in ticks × lots.
   func money(_ value: UInt128) -> String {
     Increment.decimal(

@@ -1,4 +1,4 @@
-import Foundation
+import Formats
 import OrderBook
 import Present
 import Primitives
@@ -165,7 +165,5 @@ extension HistoryAnswer {
 
 extension Stamp {
   /// `2026-11-21T22:19:07Z`, rounded up.
-  var utcText: String {
-    Date.ISO8601FormatStyle().format(Date(timeIntervalSince1970: Double((milliseconds + 1_000) / 1_000)))
-  }
+  var utcText: String { UTCTime.text(seconds: milliseconds / 1_000 + 1) }
 }

@@ -29,9 +29,11 @@ package struct UTCTime: Hashable, Sendable, CustomStringConvertible {
     text("%Y-%m-%dT%H:%M:%S.") + String(1_000 + milliseconds % 1_000).dropFirst() + "Z"
   }
 
-  /// - Parameter format: as `strftime` takes it.
-  package func text(_ format: String) -> String {
-    var (time, parts) = (time_t(milliseconds / 1_000), tm())
+  package func text(_ format: String) -> String { Self.text(seconds: milliseconds / 1_000, format) }
+
+  /// - Parameter format: as `strftime` takes it. The program never leaves the C locale, so names are English.
+  package static func text(seconds: some BinaryInteger, _ format: String = "%Y-%m-%dT%H:%M:%SZ") -> String {
+    var (time, parts) = (time_t(clamping: seconds), tm())
     gmtime_r(&time, &parts)
     return String(unsafeUninitializedCapacity: 64) { room in
       room.withMemoryRebound(to: CChar.self) { text in
