@@ -27,8 +27,8 @@ final class Submission: FinalityWaiter, @unchecked Sendable {
   let command: EngineCommand
   /// If it places a list, `command` is the list's own entry.
   private(set) var list: OrderList?
-  /// The instrument that it concerns.
-  let symbol: Symbol
+  /// The instrument that it concerns; nil for a cancel in all of them.
+  let symbol: Symbol?
   /// The client's name for a cancel, if it gave one.
   let name: String?
   /// By `Uptime.milliseconds`.
@@ -50,7 +50,7 @@ final class Submission: FinalityWaiter, @unchecked Sendable {
 
   /// - Parameter waiter: called once, in the middle of the session's work. It must not call the session.
   init(
-    _ command: EngineCommand, _ symbol: Symbol, name: String? = nil, withinMilliseconds: UInt64,
+    _ command: EngineCommand, _ symbol: Symbol?, name: String? = nil, withinMilliseconds: UInt64,
     waiter: @escaping (Completion) -> Void
   ) {
     self.command = command
@@ -87,7 +87,7 @@ final class Submission: FinalityWaiter, @unchecked Sendable {
 
   /// The orders that it places; none while it is in no log.
   var orders: [AccountOrder] {
-    guard let acceptance else { return [] }
+    guard let acceptance, let symbol else { return [] }
     if case .order(let order) = command { return [AccountOrder(tentative: order, acceptance, symbol)] }
     return list?.tentativeOrders(acceptance, symbol) ?? []
   }

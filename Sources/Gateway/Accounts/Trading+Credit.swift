@@ -54,7 +54,9 @@ extension Trading {
     _ hold: Hold, of side: Side, _ market: Market, beside inFlight: [Submission], in session: AccountSession
   ) -> Bool {
     var held = AccountBook()
-    for submission in inFlight { held.hold(submission.hold, of: .symbol(submission.symbol)) }
+    for submission in inFlight {
+      if let symbol = submission.symbol { held.hold(submission.hold, of: .symbol(symbol)) }
+    }
     held.hold(hold, of: .dot(market.dot))
     let asset = side == .buy ? market.quote : market.base
     let costs = held.balances([asset], catalog.assets, catalog.markets, credit: 0)

@@ -18,8 +18,6 @@ final class FIXConnection: ChannelDuplexHandler, @unchecked Sendable {
   private static let rowsPerStep = 128
   /// The size of a write. A turn takes no further request once its answers have this size.
   private static let turnBytes = 64 * 1024
-  /// The loop looks at its sockets only while no task is due.
-  private static let pause = TimeAmount.microseconds(50)
 
   let address: ClientAddress
   private let logons: FIXLogons
@@ -101,7 +99,7 @@ final class FIXConnection: ChannelDuplexHandler, @unchecked Sendable {
     if isInputClosed, needsInput, departure == nil { session.close() }
     if hasEnded { return end(context) }
     isTurnDue = isWritable && isBehind && !awaitsSlice
-    if isTurnDue { context.eventLoop.scheduleTask(in: Self.pause) { self.takeTurn() } }
+    if isTurnDue { context.eventLoop.scheduleTask(in: TimeSlicer.pause) { self.takeTurn() } }
     if isWritable, session.outputBytes > 0 { context.writeAndFlush(takeOutput(), promise: nil) }
     if needsInput, exchange(&isReadHeld, with: false) { context.read() }
   }

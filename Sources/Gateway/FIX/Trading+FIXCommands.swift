@@ -48,7 +48,7 @@ extension Trading {
     // While the request waited, its key may have been removed, or the lost session's orders cancelled.
     guard !request.client.connection.hasEnded else { throw .closing }
     let submission = Submission(
-      command, market?.instrument.symbol ?? .any,
+      command, market?.instrument.symbol,
       name: request.kind == .newOrder ? nil : request.message.text(.clOrdID),
       withinMilliseconds: Self.finalWithinMilliseconds
     ) { completion in
@@ -160,9 +160,4 @@ extension Trading {
       request.client.finish(request, report)
     }
   }
-}
-
-extension Symbol {
-  /// Only the submission of an order or a list reads its symbol.
-  fileprivate static let any = Symbol("ANY")!
 }

@@ -10,7 +10,7 @@ package final class TimeSlicer: @unchecked Sendable {
   package typealias Step = () -> Bool
 
   /// The loop looks at its sockets only while no task is due.
-  private static let pause = TimeAmount.microseconds(50)
+  package static let pause = TimeAmount.microseconds(50)
 
   private let loop: any EventLoop
   private let slice: TimeAmount
