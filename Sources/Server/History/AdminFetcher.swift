@@ -10,10 +10,6 @@ import Storage
 /// These rows are numbered and never pruned. So unlike `HistoryFetcher` it ignores `--keep`, and saves no progress.
 final class AdminFetcher {
   private static let pagesMax = 16
-  private static let restMillisecondsMin: Int64 = 250
-  private static let restMillisecondsMax: Int64 = 60_000
-  /// While the node takes orders, a step is followed by a pause of this many times its length.
-  private static let pauseFactor: Int64 = 4
 
   private typealias Gap = ClosedRange<UInt64>
 
@@ -38,10 +34,7 @@ final class AdminFetcher {
   private let queries: PeerQueries
   private let logger: Logger
   private var state = State.toStore([], of: nil)
-  private var nextStep = NIODeadline.now()
-  private var restMilliseconds = AdminFetcher.restMillisecondsMin
-  /// Counts the resets, so that a late answer is ignored.
-  private var generation = 0
+  private var pace = FetchPace()
 
   init(_ disk: NodeDisk, _ queries: PeerQueries, logger: Logger) {
     (self.disk, self.queries, self.logger) = (disk, queries, logger)
@@ -49,13 +42,13 @@ final class AdminFetcher {
 
   /// The tables may have been replaced.
   func reset() {
-    (state, nextStep, restMilliseconds) = (.toStore([], of: nil), .now(), Self.restMillisecondsMin)
-    generation += 1
+    state = .toStore([], of: nil)
+    pace.reset()
   }
 
   /// Takes the next step if it is due.
   func tend(isNodeIdle: Bool, at now: NIODeadline, peers: () -> [PeerQueries.Peer]) {
-    guard now >= nextStep else { return }
+    guard now >= pace.nextStep else { return }
     switch state {
     case .toStore(let rows, let gap): store(rows, of: gap)
     case .storing(let job):
@@ -64,7 +57,8 @@ final class AdminFetcher {
         logger.error("a member's admin entries contradict this node's; compare `rialto export admin` of all members")
         return rest(then: .toStore([], of: nil))
       }
-      (state, nextStep) = (gap.map(State.toAsk) ?? .whole, now + (isNodeIdle ? .zero : took * Self.pauseFactor))
+      state = gap.map(State.toAsk) ?? .whole
+      pace.pause(afterWriting: took, isNodeIdle: isNodeIdle, at: now)
     // In any order, so that one member with wrong rows does not stop the fetch.
     case .toAsk(let gap): ask(peers().shuffled(), for: gap)
     case .asking, .whole: break
@@ -93,15 +87,15 @@ final class AdminFetcher {
         rows += page.entries
       }
       return rows.first?.number == gap.upperBound ? rows : nil
-    } then: { [self, generation] outcome in
-      guard generation == self.generation else { return }
+    } then: { [self, generation = pace.generation] outcome in
+      guard generation == pace.generation else { return }
       guard let rows = outcome.value else { return rest(then: .toAsk(gap)) }
       state = .toStore(rows, of: gap)
     }
   }
 
   private func rest(then next: State) {
-    (state, nextStep) = (next, .now() + .milliseconds(restMilliseconds))
-    restMilliseconds = min(2 * restMilliseconds, Self.restMillisecondsMax)
+    state = next
+    pace.rest()
   }
 }

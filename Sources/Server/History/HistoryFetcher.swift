@@ -12,10 +12,6 @@ import Storage
 /// - Source: `docs/internals/history.md`.
 final class HistoryFetcher {
   private static let answerMilliseconds: Int64 = 10_000
-  private static let restMillisecondsMin: Int64 = 250
-  private static let restMillisecondsMax: Int64 = 60_000
-  /// While the node takes orders, a page is followed by a pause of this many times the time to store it.
-  private static let pauseFactor: Int64 = 4
 
   private typealias Answer = (request: HistoryRequest, page: HistoryPage)
 
@@ -42,12 +38,9 @@ final class HistoryFetcher {
   private let queries: PeerQueries
   private let logger: Logger
   private var state = State.resting
-  private var nextStep = NIODeadline.now()
+  private var pace = FetchPace()
   /// The rest of this round. The first one is under way.
   private var attempts: [Attempt] = []
-  private var restMilliseconds = HistoryFetcher.restMillisecondsMin
-  /// Counts the resets, so that a late answer is ignored.
-  private var generation = 0
   /// Where the history began when the first page came; nil until then.
   private var fetchingBefore: Stamp?
   /// History up to this stamp is not wanted.
@@ -65,20 +58,18 @@ final class HistoryFetcher {
 
   /// The tables may have been replaced.
   func reset() {
-    (state, attempts, nextStep, fetchingBefore) = (.resting, [], .now(), nil)
-    restMilliseconds = Self.restMillisecondsMin
-    generation += 1
-    hasWarned = false
+    (state, attempts, fetchingBefore, hasWarned) = (.resting, [], nil, false)
+    pace.reset()
   }
 
   /// Takes the next step if it is due.
   func tend(since: Stamp, isNodeIdle: Bool, at now: NIODeadline, peers: () -> [PeerQueries.Peer]) {
     self.since = since
     if case .storing(let job) = state, let (step, took) = job.outcome {
-      nextStep = now + (isNodeIdle ? .zero : took * Self.pauseFactor)
+      pace.pause(afterWriting: took, isNodeIdle: isNodeIdle, at: now)
       follow(step)
     }
-    guard now >= nextStep else { return }
+    guard now >= pace.nextStep else { return }
     if case .resting = state { beginAttempt(at: now, peers) }
     switch state {
     case .toStore(let body): if let job = TableJob(on: disk, body) { state = .storing(job) }
@@ -92,16 +83,16 @@ final class HistoryFetcher {
   private func beginAttempt(at now: NIODeadline, _ peers: () -> [PeerQueries.Peer]) {
     guard let start = try? disk.store.historyStart(), start.lacksRows(since: since) || start.lacksTradesHash else {
       attempts = []
-      return nextStep = now + .milliseconds(Self.restMillisecondsMax)
+      return pace.nextStep = now + FetchPace.restMax
     }
     lackedFills = start.mark.fills
     // Each member has been asked twice.
-    if restMilliseconds > 2 * Self.restMillisecondsMin, !hasWarned { warnOfGap(before: start.mark.stamp) }
+    if pace.nextRest > FetchPace.restMin * 2, !hasWarned { warnOfGap(before: start.mark.stamp) }
     if attempts.isEmpty {
       let peers = peers()
       attempts = [true, false].flatMap { isOfRows in peers.map { Attempt(peer: $0, isOfRows: isOfRows) } }
     }
-    guard let attempt = attempts.first else { return nextStep = now + .milliseconds(Self.restMillisecondsMin) }
+    guard let attempt = attempts.first else { return pace.nextStep = now + FetchPace.restMin }
     if attempt.isOfRows, start.lacksRows(since: since) {
       store(nil)
     } else if !attempt.isOfRows, start.lacksTradesHash {
@@ -123,9 +114,7 @@ final class HistoryFetcher {
   private func endAttempt() {
     state = .resting
     attempts.removeFirst()
-    guard attempts.isEmpty else { return }
-    nextStep = .now() + .milliseconds(restMilliseconds)
-    restMilliseconds = min(2 * restMilliseconds, Self.restMillisecondsMax)
+    if attempts.isEmpty { pace.rest() }
   }
 
   // MARK: Steps
@@ -162,8 +151,8 @@ final class HistoryFetcher {
         let hash = try TradesHashState(bytes: bytes)
         return hash.number > before?.number ?? 0 ? .tradesHash(hash) : nil
       }
-    } then: { [self, generation] outcome in
-      guard generation == self.generation else { return }
+    } then: { [self, generation = pace.generation] outcome in
+      guard generation == pace.generation else { return }
       for peer in outcome.unreachable { logger.info("\(peer) did not answer a question about older history") }
       if let reply = outcome.value { take(reply) } else { endAttempt() }
     }
