@@ -23,14 +23,15 @@ struct DerivedTable {
   /// The column that says when a row changed last. Without one, the table is compared only with a whole replay.
   var changed: String? = "stamp"
 
-  var selectSQL: String { "SELECT \(([key] + columns).joined(separator: ", ")) FROM \(name)" }
+  private var columnList: String { ([key] + columns).joined(separator: ", ") }
+
+  var selectSQL: String { "SELECT \(columnList) FROM \(name)" }
 
   func insertSQL(_ onConflict: String = "") -> String {
-    let all = [key] + columns
-    let places = all.map { _ in "?" }
-    return
-      "INSERT \(onConflict) INTO \(name) (\(all.joined(separator: ", "))) VALUES (\(places.joined(separator: ", ")))"
+    "INSERT \(onConflict) INTO \(name) (\(columnList)) VALUES (?\(String(repeating: ", ?", count: columns.count)))"
   }
+
+  func bulkInsert(onConflict: String) -> BulkInsert { BulkInsert(into: name, columnList, onConflict: onConflict) }
 
   static let all =
     ofOrders + ofMoney + [

@@ -4,8 +4,8 @@ import Primitives
 
 /// Writes and reads admin entries. A snapshot has only their count, so other members supply the rows before it.
 extension Store {
-  private static let adminColumns = "dot, " + DerivedTable.adminEntries.columns.joined(separator: ", ")
-  private static let newAdminEntries = BulkInsert(into: "admin_entries", adminColumns, onConflict: "REPLACE")
+  private static let adminRowsSQL = DerivedTable.adminEntries.selectSQL
+  private static let newAdminEntries = DerivedTable.adminEntries.bulkInsert(onConflict: "REPLACE")
 
   // MARK: Writing
 
@@ -62,14 +62,14 @@ extension Store {
   /// The first rows from a number on, ascending. They may have gaps.
   package func adminEntries(from first: UInt64, count: Int) throws(StoreError) -> [AdminEntry] {
     try database.rows(
-      "SELECT \(Self.adminColumns) FROM admin_entries WHERE number >= ? ORDER BY number LIMIT ?", [first, count]
+      "\(Self.adminRowsSQL) WHERE number >= ? ORDER BY number LIMIT ?", [first, count]
     ) { try AdminEntry($0) }
   }
 
   /// The row of a number and those before it, descending, up to the first gap.
   package func adminEntries(downFrom last: UInt64, count: Int) throws(StoreError) -> [AdminEntry] {
     let rows = try database.rows(
-      "SELECT \(Self.adminColumns) FROM admin_entries WHERE number <= ? ORDER BY number DESC LIMIT ?", [last, count]
+      "\(Self.adminRowsSQL) WHERE number <= ? ORDER BY number DESC LIMIT ?", [last, count]
     ) { try AdminEntry($0) }
     return rows.enumerated().prefix { $1.number &+ UInt64($0) == last }.map(\.element)
   }

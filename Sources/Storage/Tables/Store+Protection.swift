@@ -117,12 +117,6 @@ extension Store {
   private static let seededLists = DerivedTable.lists.bulkInsert(onConflict: "IGNORE")
 }
 
-extension DerivedTable {
-  fileprivate func bulkInsert(onConflict: String) -> BulkInsert {
-    BulkInsert(into: name, ([key] + columns).joined(separator: ", "), onConflict: onConflict)
-  }
-}
-
 extension BulkInsert.Row {
   fileprivate mutating func put(_ list: ListState) {
     put(list.dot.stored, list.stamp.stored, list.account.stored, list.instrument.stored)

@@ -51,8 +51,7 @@ extension Store {
     try database.rows(Self.accountTermsSQL) { (AccountID($0.bits(0)), try AccountTerms($0)) }
   }
 
-  private static let accountTermsSQL =
-    "SELECT account, \(DerivedTable.accountTerms.columns.joined(separator: ", ")) FROM account_terms"
+  private static let accountTermsSQL = DerivedTable.accountTerms.selectSQL
 
   // MARK: Writing, in a transaction
 
