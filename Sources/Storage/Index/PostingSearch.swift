@@ -1,3 +1,5 @@
+import Primitives
+
 /// Finds the first or the last rows of some keys. It reads the most promising blocks first, and stops when no other
 /// block can change the answer.
 struct PostingSearch {
@@ -87,11 +89,7 @@ struct PostingSearch {
 
   private func hasChosenKey(from low: UInt64, through high: UInt64) -> Bool {
     guard let chosen else { return true }
-    var (first, end) = (0, chosen.count)
-    while first < end {
-      let middle = (first + end) / 2
-      if chosen[middle] < low { first = middle + 1 } else { end = middle }
-    }
+    let first = chosen.indices.firstInOrder { chosen[$0] >= low }
     return first < chosen.count && chosen[first] <= high
   }
 }
