@@ -9,17 +9,10 @@ import Testing
 
   /// Account 1 has a client at each node. Account 2 sells 1,000 at 10.
   private func withMarket(_ body: (TestCluster, [RialtoClient], Dot) async throws -> Void) async throws {
-    try await withCluster(3) { cluster in
-      try await cluster.startAll()
-      try await expectWriters(cluster, cluster.names)
-      var clients: [RialtoClient] = []
-      for name in cluster.names { clients.append(try await cluster.connect(name)) }
-      let instrument = try await clients[0].openMarket(dollars: 1_000_000)
+    try await withFundedCluster(dollars: 1_000_000) { cluster, clients, instrument in
       try await cluster.connect("n1", account: 2).settled(.limit(instrument, .sell, 10, 1_000, account: 2))
       _ = try await clients.quiet()
       try await body(cluster, clients, instrument)
-      _ = try await clients.expectAgreement()
-      for client in clients { #expect(try await client.auditFunds().isConserved) }
     }
   }
 

@@ -3,22 +3,8 @@ import Testing
 
 /// Money cannot be spent twice, whatever nodes a client uses.
 @Suite(.endsIfItHangs) struct LedgerClusterTests {
-  private func withThreeNodes(_ body: (TestCluster, [RialtoClient], Dot) async throws -> Void) async throws {
-    try await withCluster(3) { cluster in
-      try await cluster.startAll()
-      try await expectWriters(cluster, cluster.names)
-      var clients: [RialtoClient] = []
-      for name in cluster.names { clients.append(try await cluster.connect(name)) }
-      let instrument = try await clients[0].openMarket(dollars: 1_000)
-      _ = try await clients.quiet()
-      try await body(cluster, clients, instrument)
-      _ = try await clients.expectAgreement()
-      for client in clients { #expect(try await client.auditFunds().isConserved) }
-    }
-  }
-
   @Test func oneAccountThroughThreeNodesSpendsItsMoneyOnce() async throws {
-    try await withThreeNodes { _, clients, instrument in
+    try await withFundedCluster(dollars: 1_000) { _, clients, instrument in
       let withdrawn = try await withThrowingTaskGroup(of: UInt128.self) { group in
         for (node, client) in clients.enumerated() {
           group.addTask {
@@ -47,7 +33,7 @@ import Testing
   }
 
   @Test func aDepositThroughThreeNodesCountsOnce() async throws {
-    try await withThreeNodes { _, clients, _ in
+    try await withFundedCluster(dollars: 1_000) { _, clients, _ in
       let deposit = Transfer(.deposit, 50, of: 7, id: "d1")
       let tasks = clients.map { client in Task { try await client.outcome(of: deposit) } }
       var outcomes: [TransferOutcome] = []
@@ -65,7 +51,7 @@ import Testing
   }
 
   @Test func bothSidesOfAPartitionCannotSpendTheSameMoney() async throws {
-    try await withThreeNodes { cluster, clients, instrument in
+    try await withFundedCluster(dollars: 1_000) { cluster, clients, instrument in
       try await cluster.partition([["n1", "n2"], ["n3"]])
       let (first, third) = (clients[0], clients[2])
       let lost = Transfer(.withdrawal, 400, of: 1, id: "minority")
@@ -92,7 +78,7 @@ import Testing
   }
 
   @Test func cancelAfterFiresInAnIdleCluster() async throws {
-    try await withThreeNodes { _, clients, instrument in
+    try await withFundedCluster(dollars: 1_000) { _, clients, instrument in
       let order = try await clients[1].settled(.limit(instrument, .buy, 100, 3)).dot
       let long = try await clients[1].done(.cancelAfter(CancelAfter(account: AccountID(1), milliseconds: 3_600_000)))
       #expect(try await clients[1].funds().deadline?.milliseconds == long.stamp.milliseconds + 3_600_000)

@@ -83,3 +83,18 @@ func refusalCode(of call: () async throws -> Void) async throws -> RequestRefusa
     return refusal.code
   }
 }
+
+/// Three nodes after `openMarket`, with a client of account 1 at each. In the end they must agree and conserve money.
+func withFundedCluster(dollars: UInt128, _ body: (TestCluster, [RialtoClient], Dot) async throws -> Void) async throws {
+  try await withCluster(3) { cluster in
+    try await cluster.startAll()
+    try await expectWriters(cluster, cluster.names)
+    var clients: [RialtoClient] = []
+    for name in cluster.names { clients.append(try await cluster.connect(name)) }
+    let instrument = try await clients[0].openMarket(dollars: dollars)
+    _ = try await clients.quiet()
+    try await body(cluster, clients, instrument)
+    _ = try await clients.expectAgreement()
+    for client in clients { #expect(try await client.auditFunds().isConserved) }
+  }
+}

@@ -9,15 +9,6 @@ import Testing
   /// With everybody on their own nothing becomes final, and nobody is sealed.
   private func apart(_ cluster: TestCluster) async throws { try await cluster.partition(cluster.names.map { [$0] }) }
 
-  private func refusalCode(_ body: () async throws -> Void) async throws -> RequestRefusalCode? {
-    do {
-      try await body()
-      return nil
-    } catch ClientError.requestRefused(let refusal) {
-      return refusal.code
-    }
-  }
-
   @Test func whatIsTentativeIsSaidSoUntilItIsFinal() async throws {
     try await withCluster(3) { cluster in
       try await cluster.startAll()

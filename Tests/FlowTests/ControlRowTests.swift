@@ -10,8 +10,6 @@ private let start = """
 
   """
 
-private func read(_ text: String) throws(FlowFileError) -> FlowContent { try FlowFile.read(Array(text.utf8)) }
-
 @Suite("Flow file: rows of an operator's controls")
 struct ControlRowTests {
   @Test func rowsBecomeCommands() throws {

@@ -8,6 +8,8 @@ private func parse(_ text: String) throws(FlowFileError) -> [FlowOperation] {
   [FlowOperation](try FlowFile.parse(Array(text.utf8)))
 }
 
+func read(_ text: String) throws(FlowFileError) -> FlowContent { try FlowFile.read(Array(text.utf8)) }
+
 /// What operations ask for, wherever they stand.
 func withoutLines(_ operations: some Sequence<FlowOperation>) -> [FlowOperation] {
   operations.map { operation in

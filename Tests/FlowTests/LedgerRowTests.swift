@@ -19,8 +19,6 @@ private let sample =
 
     """
 
-private func read(_ text: String) throws(FlowFileError) -> FlowContent { try FlowFile.read(Array(text.utf8)) }
-
 @Suite("Flow file: rows about money")
 struct LedgerRowTests {
   private let usd = Asset("USD")!

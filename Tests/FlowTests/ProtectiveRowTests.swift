@@ -7,8 +7,6 @@ import Testing
 private let header = "op,id,side,price,qty,account,tif,stop,post_only,trail_bps\n"
 private let instrument = Dot("0-1")!
 
-private func read(_ text: String) throws(FlowFileError) -> FlowContent { try FlowFile.read(Array(text.utf8)) }
-
 @Suite("Flow file: take-profits, trailing stops and lists")
 struct ProtectiveRowTests {
   private func order(

@@ -134,3 +134,12 @@ extension SQLiteConnection {
 extension [Batch] {
   var sealed: [SealedBatch] { map(\.sealed) }
 }
+
+extension Store {
+  /// Each row as one line, with `-` for NULL.
+  /// - Parameter columns: separated by spaces.
+  func lines(_ columns: String, _ source: String) throws -> [String] {
+    let joined = columns.split(separator: " ").map { "coalesce(\($0), '-')" }.joined(separator: " || ' ' || ")
+    return try database.rows("SELECT \(joined) FROM \(source)") { $0.string(0) }
+  }
+}

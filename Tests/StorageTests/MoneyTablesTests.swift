@@ -62,46 +62,41 @@ import Testing
     return market
   }
 
-  private func lines(_ store: Store, _ columns: String, _ rest: String) throws -> [String] {
-    let joined = columns.split(separator: " ").map { "coalesce(\($0), '-')" }.joined(separator: " || ' ' || ")
-    return try store.database.rows("SELECT \(joined) FROM \(rest)") { $0.string(0) }
-  }
-
   @Test func theViewsAreExact() throws {
     let market = try Self.market()
     let store = try TemporaryDirectory().open()
     try store.writeAudit(market.whole)
     #expect(
-      try lines(store, "account asset free locked total", "balances_readable ORDER BY account, asset") == [
+      try store.lines("account asset free locked total", "balances_readable ORDER BY account, asset") == [
         "0 BTC 0.002 0 0.002", "0 USD 0.1 0 0.1", "7 BTC 0.998 0 0.998",
         "7 USD 99999999999999999899.000000000000000001 0 99999999999999999899.000000000000000001",
         "8 BTC 0.75 0.25 1", "8 USD 99.9 0 99.9",
       ])
     #expect(
-      try lines(store, "id type from_account to_account asset status reason", "transfers_readable") == [
+      try store.lines("id type from_account to_account asset status reason", "transfers_readable") == [
         "d1 deposit - 7 USD done -", "d2 deposit - 8 BTC done -", "p1 payment 8 9 BTC rejected insufficientFunds",
       ])
     #expect(
-      try lines(store, "id kind reason target", "rejections_readable") == [
+      try store.lines("id kind reason target", "rejections_readable") == [
         "0-4 transfer repeated 0-3", "0-5 transfer insufficientFunds -",
       ])
     #expect(
-      try lines(store, "maker_fee maker_fee_asset taker_fee taker_fee_asset", "fills_readable") == ["0.1 USD 0.002 BTC"]
+      try store.lines("maker_fee maker_fee_asset taker_fee taker_fee_asset", "fills_readable") == ["0.1 USD 0.002 BTC"]
     )
     #expect(
-      try lines(store, "id quantity quote_quantity status reason", "orders_readable") == [
+      try store.lines("id quantity quote_quantity status reason", "orders_readable") == [
         "0-6 1.5000 - cancelled delisted", "0-7 1.0000 100 filled -", "0-13 0.2500 - open -",
       ])
     #expect(
-      try lines(store, "id symbol status base maker_fee taker_fee min_notional", "instruments_readable") == [
+      try store.lines("id symbol status base maker_fee taker_fee min_notional", "instruments_readable") == [
         "0-1 BTC-USD delisted BTC 0.001 0.002 5", "0-11 BTC-USD trading BTC 0.001 1 5",
       ])
     #expect(
-      try lines(store, "instrument status maker_fee taker_fee", "instrument_changes_readable") == [
+      try store.lines("instrument status maker_fee taker_fee", "instrument_changes_readable") == [
         "0-1 delisted - -", "0-11 - - 1",
       ])
     #expect(
-      try lines(store, "id status", "cancel_afters_readable ORDER BY time") == [
+      try store.lines("id status", "cancel_afters_readable ORDER BY time") == [
         "0-8 replaced", "0-9 fired", "0-14 waiting",
       ])
   }
@@ -130,13 +125,13 @@ import Testing
     try store.writeAudit(market.whole)
     let balances = market.engine.allBalances
     #expect(try Set(store.balances()) == Set(balances))
-    #expect(try lines(store, "taker_fee", "fills_readable") == ["1", "0.006", "0.006"])
+    #expect(try store.lines("taker_fee", "fills_readable") == ["1", "0.006", "0.006"])
     #expect(try store.fills("ORDER BY number", []).map(\.fees.taker.isExact) == [false, true, true])
     #expect(
-      try lines(store, "symbol maker_fee taker_fee fees", "instruments_readable") == [
+      try store.lines("symbol maker_fee taker_fee fees", "instruments_readable") == [
         "OLD 0 0.002 exact", "KEPT 0 0.002 rounded", "NEW 0 0.002 exact",
       ])
-    #expect(try lines(store, "symbol fees", "instrument_changes_readable") == ["OLD exact"])
+    #expect(try store.lines("symbol fees", "instrument_changes_readable") == ["OLD exact"])
   }
 
   /// Account 8 rests a sell and a buy with a rebate, and account 7 takes both.
@@ -160,15 +155,15 @@ import Testing
     let store = try TemporaryDirectory().open()
     try store.writeAudit(Self.rebated(tick: .one, lot: .one, ticks: 500, lots: 20, rate: -1_000_000).whole)
     #expect(
-      try lines(store, "maker_fee maker_fee_asset taker_fee", "fills_readable") == ["-0.02 BTC 18", "-10 USD 9000"])
+      try store.lines("maker_fee maker_fee_asset taker_fee", "fills_readable") == ["-0.02 BTC 18", "-10 USD 9000"])
     #expect(
-      try lines(store, "fill symbol maker account rate amount asset", "rebates_readable") == [
+      try store.lines("fill symbol maker account rate amount asset", "rebates_readable") == [
         "1 X 0-7 8 -0.001 0.02 BTC", "2 X 0-9 8 -0.001 10 USD",
       ])
     try store.eraseAudit()
     let dust = Increment(mantissa: 1, scale: 18)!
     try store.writeAudit(Self.rebated(tick: .one, lot: dust, ticks: 1, lots: 20, rate: -1_000_000).whole)
-    #expect(try lines(store, "maker_fee maker_fee_asset", "fills_readable") == ["0 USD", "0 BTC"])
+    #expect(try store.lines("maker_fee maker_fee_asset", "fills_readable") == ["0 USD", "0 BTC"])
   }
 
   @Test func rebatesAreExactAtAnySize() throws {
@@ -194,7 +189,7 @@ import Testing
           for: $0.takerSide.opposite, priceTicks: $0.priceTicks, quantityLots: $0.quantityLots, in: listing.instrument)
       }
       #expect(try !rebates.isEmpty && Set(store.balances()) == Set(balances))
-      #expect(try lines(store, "amount asset", "rebates_readable") == rebates.map { "\($0.amount) \($0.asset)" })
+      #expect(try store.lines("amount asset", "rebates_readable") == rebates.map { "\($0.amount) \($0.asset)" })
       compared += 1
     }
   }
@@ -222,19 +217,19 @@ import Testing
     let (listings, since) = (market.engine.listings, market.engine.sharesSince)
     func check(_ store: Store) throws {
       #expect(try store.listings() == listings && store.sharesSince() == since)
-      #expect(try lines(store, "status", "instruments_readable") == ["trading", "post-only"])
+      #expect(try store.lines("status", "instruments_readable") == ["trading", "post-only"])
       #expect(
-        try lines(store, "account frozen maker_fee taker_fee open_orders_max", "account_terms_readable") == [
+        try store.lines("account frozen maker_fee taker_fee open_orders_max", "account_terms_readable") == [
           "\(UInt64.max) no -0.0001 - \(UInt64.max)", "7 yes - 0 -",
         ])
       let columns = "symbol price_step quantity_step limit_bid_up fill_ask_down fill_ask_up"
-      #expect(try lines(store, columns, "instrument_terms_readable") == ["A 0.50 1 1.05 0.95 -", "B 1 1 - - -"])
+      #expect(try store.lines(columns, "instrument_terms_readable") == ["A 0.50 1 1.05 0.95 -", "B 1 1 - - -"])
     }
     let directory = try TemporaryDirectory()
     let (store, seeded) = (try directory.open(), try TemporaryDirectory().open())
     try store.writeAudit(market.whole)
-    #expect(try lines(store, "status reason changed_by", "orders_readable") == ["cancelled frozen 0-10"])
-    #expect(try lines(store, "kind account reason", "rejections_readable") == ["change 6 invalidTerms"])
+    #expect(try store.lines("status reason changed_by", "orders_readable") == ["cancelled frozen 0-10"])
+    #expect(try store.lines("kind account reason", "rejections_readable") == ["change 6 invalidTerms"])
     try directory.tamper("UPDATE account_terms SET frozen = 0; DELETE FROM instrument_terms")
     #expect(try store.restoreChangedRows() == 3)
     try check(store)
@@ -281,7 +276,7 @@ import Testing
       let sql = "SELECT * FROM \(view)_readable"
       #expect(try seeded.database.texts(sql) == whole.database.texts(sql))
     }
-    #expect(try lines(seeded, "id time status", "cancel_afters_readable") == ["0-14 - waiting"])
+    #expect(try seeded.lines("id time status", "cancel_afters_readable") == ["0-14 - waiting"])
     #expect(try seeded.database.setting("user_version") == "10")
   }
 

@@ -46,10 +46,7 @@ import Testing
   }
 
   private func lines(_ store: Store, _ columns: String, _ view: String) throws -> [String] {
-    let joined = columns.split(separator: " ").map { "coalesce(\($0), '-')" }.joined(separator: " || ' ' || ")
-    return try store.database.rows("SELECT \(joined) FROM \(view)_readable") {
-      $0.string(0).replacing("2023-11-14T22:13:20", with: "")
-    }
+    try store.lines(columns, "\(view)_readable").map { $0.replacing("2023-11-14T22:13:20", with: "") }
   }
 
   @Test func theViewsFollowABracket() throws {
