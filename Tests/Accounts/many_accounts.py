@@ -14,9 +14,12 @@ import urllib.parse
 from decimal import Decimal
 from pathlib import Path
 
+from raw import PATIENCE_SECONDS, TEXT, frame
+from raw_async import read_answer, read_message, upgrade
+from support import eventually
+
 RIALTO, ACCOUNTS = sys.argv[1], range(100, 100 + int(sys.argv[2]))
 CONNECTIONS = 32
-PATIENCE_SECONDS = 120
 
 
 def say(text):
@@ -33,13 +36,6 @@ def connections(pid, nodes):
     ports = {int(node["address"].split(":")[1]) for node in nodes}
     rows = (line.split() for line in Path("/proc/net/tcp").read_text().splitlines()[1:])
     return len({row[9] for row in rows if int(row[2].split(":")[1], 16) in ports and f"socket:[{row[9]}]" in own})
-
-
-async def until(what, condition):
-    deadline = time.monotonic() + PATIENCE_SECONDS
-    while not await condition():
-        assert time.monotonic() < deadline, f"waited in vain until {what}"
-        await asyncio.sleep(0.1)
 
 
 async def for_all(action):
@@ -75,10 +71,9 @@ class Customers:
         reader, writer = self.idle.pop() if self.idle else await asyncio.open_connection(*self.address.split(":"))
         path = path if path.startswith("/") else "/api/v3/" + path
         writer.write(f"{method} {path}?{query} HTTP/1.1\r\nHost: {self.address}\r\n{key}\r\n".encode())
-        head = await asyncio.wait_for(reader.readuntil(b"\r\n\r\n"), PATIENCE_SECONDS)
-        body = await reader.readexactly(int(re.search(rb"(?i)content-length: (\d+)", head)[1]))
+        answer = await asyncio.wait_for(read_answer(reader), PATIENCE_SECONDS)
         self.idle.append((reader, writer))
-        return int(head[9:12]), json.loads(body)
+        return answer
 
     async def insist(self, *request, allowed=(200,), **terms):
         """Repeats a request as the manual advises: after 503, 504, or an answer that is not final."""
@@ -95,33 +90,17 @@ class Customers:
     async def listen(self, account):
         name = (await self.insist("POST", "userDataStream", account))["listenKey"]
         reader, writer = await asyncio.open_connection(*self.address.split(":"))
-        writer.write(
-            f"GET /ws HTTP/1.1\r\nHost: {self.address}\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
-            "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\nSec-WebSocket-Version: 13\r\n\r\n".encode()
-        )
+        writer.write(upgrade(self.address, "/ws"))
         head = await reader.readuntil(b"\r\n\r\n")
         assert head.startswith(b"HTTP/1.1 101"), (account, head)
 
-        def send(kind, body):
-            writer.write(bytes([0x80 | kind, 0x80 | len(body), 0, 0, 0, 0]) + body)
-
-        async def receive():
-            while True:
-                kind, length = await reader.readexactly(2)
-                if length == 126:
-                    length = int.from_bytes(await reader.readexactly(2), "big")
-                body = await reader.readexactly(length)
-                if kind & 15 != 9:
-                    return json.loads(body) if kind & 15 == 1 else None
-                send(10, body)
-
         async def read():
-            while event := await receive():
+            while event := await read_message(reader, writer.write):
                 self.events[account].append(event)
             self.closed.add(account)
 
-        send(1, json.dumps({"method": "SUBSCRIBE", "params": [name], "id": 1}).encode())
-        assert await receive() == {"result": None, "id": 1}
+        writer.write(frame(TEXT, json.dumps({"method": "SUBSCRIBE", "params": [name], "id": 1}).encode()))
+        assert await read_message(reader, writer.write) == {"result": None, "id": 1}
         self.readers.append(asyncio.create_task(read()))
 
     def name(self):
@@ -196,7 +175,7 @@ async def run(cluster, nodes, pid, address):
                 assert not trader.done(), trader.result()
             return customers.commands >= goal
 
-        await until("orders are final", has_traded)
+        await eventually("orders are final", has_traded, PATIENCE_SECONDS)
 
     async def all_write():
         answers = [await Customers(node["http"]).ask("GET", "/rialto/v1/status") for node in nodes]
@@ -210,7 +189,7 @@ async def run(cluster, nodes, pid, address):
 
     traders = [asyncio.create_task(customers.keep_trading()) for _ in range(CONNECTIONS)]
     for fault in ["partition", "pause", "kill"]:
-        await until("all nodes write", all_write)
+        await eventually("all nodes write", all_write, PATIENCE_SECONDS)
         await trade_a_while()
         name = await used()
         others = [node for node in nodes if node["name"] != name]

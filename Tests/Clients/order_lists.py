@@ -2,10 +2,10 @@
 
 import asyncio
 
-from binance import AsyncClient, BinanceSocketManager
 from binance.exceptions import BinanceAPIException
 from binance_common.configuration import ConfigurationRestAPI, ConfigurationWebSocketAPI
 from binance_sdk_spot import Spot
+from python_binance_client import connect, until
 from raw import signed, succeed
 from support import accounts, binance, eventually, run
 
@@ -48,26 +48,12 @@ class Market:
         assert (await self.order("BUY", price))["status"] == "FILLED"
 
 
-async def until(socket, is_so):
-    """The first event for which it is so."""
-    while not is_so(event := await asyncio.wait_for(socket.recv(), timeout=30)):
-        pass
-    return event
-
-
 async def with_python_binance(node, market):
-    class Client(AsyncClient):
-        API_URL = f"http://{node}/api"
-        WS_API_URL = f"ws://{node}/ws-api/v3"
-
-    class Sockets(BinanceSocketManager):
-        STREAM_URL = f"ws://{node}/"
-
     key = await market.customer(1)
-    client = await Client.create(key, key)
+    client, sockets = await connect(node, key)
     oco = {"symbol": market.name, "side": "SELL", "quantity": 1, "aboveType": "LIMIT_MAKER", "abovePrice": 110}
     oco |= {"belowType": "STOP_LOSS", "belowStopPrice": 90}
-    async with Sockets(client).user_socket() as own:
+    async with sockets.user_socket() as own:
 
         async def status():
             event = await until(own, lambda event: event["e"] == "listStatus")

@@ -2,38 +2,15 @@
 
 import asyncio
 
-from binance import AsyncClient, BinanceSocketManager
+from python_binance_client import connect, until
 from support import new_key, run
 
 SYMBOL = "ETHUSD"
 
 
-async def connect(node):
-    """A client for an account of its own. The library has its addresses in its classes."""
-
-    class Client(AsyncClient):
-        API_URL = f"http://{node}/api"
-        WS_API_URL = f"ws://{node}/ws-api/v3"
-
-    class Sockets(BinanceSocketManager):
-        STREAM_URL = f"ws://{node}/"
-
-    key = new_key()
-    client = await Client.create(key, key)
-    return client, Sockets(client)
-
-
-async def until(socket, is_so):
-    """The first event for which it is so."""
-    while True:
-        event = await asyncio.wait_for(socket.recv(), timeout=30)
-        if is_so(event):
-            return event
-
-
 async def trade(node, price):
     """Places an order, hears of it in three ways, cancels it."""
-    client, sockets = await connect(node)
+    client, sockets = await connect(node, new_key())
     async with sockets.user_socket() as own, sockets.depth_socket(SYMBOL, interval=100) as book:
         placed = await client.order_limit_buy(symbol=SYMBOL, quantity="0.5", price=price)
         assert placed["status"] == "NEW" and placed["origQty"] == "0.5000", placed

@@ -13,6 +13,9 @@ import ssl
 import time
 import urllib.parse
 
+import raw
+from raw_async import read_answer, read_message, upgrade
+
 Key = collections.namedtuple("Key", "account name secret")
 ROUTES = {
     "order.place": "POST /api/v3/order",
@@ -112,41 +115,27 @@ class HTTP(Client):
         return self.expect()
 
     async def read(self):
-        head = await self.reader.readuntil(b"\r\n\r\n")
-        body = await self.reader.readexactly(int(re.search(rb"(?i)content-length: (\d+)", head)[1]))
-        status, answer = int(head[9:12]), json.loads(body)
+        status, answer = await read_answer(self.reader)
         self.answer(next(iter(self.waiting)), answer if status == 200 else Refused(status, answer["msg"]))
 
 
 class Socket(Client):
     async def greet(self):
-        self.write(
-            f"GET /ws-api/v3 HTTP/1.1\r\nHost: {self.address}\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
-            "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\nSec-WebSocket-Version: 13\r\n\r\n".encode()
-        )
+        self.write(upgrade(self.address, "/ws-api/v3"))
         status = int((await self.reader.readuntil(b"\r\n\r\n"))[9:12])
         if status != 101:
             text = (await self.reader.read()).decode()
             self.close()
             raise Refused(status, text)
 
-    def send(self, kind, body):
-        length = bytes([0x80 | len(body)]) if len(body) < 126 else b"\xfe" + len(body).to_bytes(2, "big")
-        self.write(bytes([0x80 | kind]) + length + bytes(4) + body)
-
     def call(self, method, **terms):
         terms = self.signed({**terms, "apiKey": self.key.name})
-        self.send(1, json.dumps({"id": self.number + 1, "method": method, "params": terms}).encode())
+        self.write(raw.frame(raw.TEXT, json.dumps({"id": self.number + 1, "method": method, "params": terms}).encode()))
         return self.expect()
 
     async def read(self):
-        kind, length = await self.reader.readexactly(2)
-        if length >= 126:
-            length = int.from_bytes(await self.reader.readexactly(2 if length == 126 else 8), "big")
-        body = await self.reader.readexactly(length)
-        if kind & 15 == 9:
-            self.send(10, body)
-        elif kind & 15 == 1 and "id" in (told := json.loads(body)):
+        told = await read_message(self.reader, self.write)
+        if told and "id" in told:
             error = told.get("error")
             self.answer(told["id"], Refused(told["status"], error["msg"]) if error else told["result"])
 

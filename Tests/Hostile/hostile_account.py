@@ -11,7 +11,8 @@ from pathlib import Path
 from clients import Refused
 from customers import Customers
 from floods import FLOODS
-from venue import PATIENCE_SECONDS, Venue
+from raw import PATIENCE_SECONDS
+from venue import Venue
 
 
 async def passes(name, step):

@@ -8,9 +8,8 @@ from decimal import Decimal
 from pathlib import Path
 
 from clients import Key
+from raw import PATIENCE_SECONDS
 
-# Ends a test that hangs; it judges nothing.
-PATIENCE_SECONDS = 120
 ADMIN, POOR, RICH, HONEST = 0, 66, 67, (11, 12)
 MAKER_FEE, TAKER_FEE = Decimal("0.001"), Decimal("0.002000001")
 # Low limits, which a short flood reaches. The files bound the connections of a node and of its gateway.
