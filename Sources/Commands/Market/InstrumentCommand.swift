@@ -125,12 +125,8 @@ struct InstrumentCommand: AsyncParsableCommand {
       var listing = try await Instruments.listing(symbol, at: client)
       (change.instrument, change.tradingStatus, change.makesFeesExact) = (listing.dot, trading.status, fees == .exact)
       change.terms = try trading.parsed(for: listing.instrument)
-      let outcome: FinalOutcome
-      do throws(ClientError) {
-        outcome = try await client.execute(.change(change), timeoutMilliseconds: final.timeout.milliseconds)
-      } catch {
-        throw final.failure(
-          error, retry: "Look at `rialto instrument list --all`, and run the command again if needed.")
+      let outcome = try await final.outcome(check: "instrument list --all") {
+        try await client.execute(.change(change), timeoutMilliseconds: $0)
       }
       if outcome.rejectCause == nil { listing.apply(change) }
       if !change.terms.isEmpty { await warnOfIdleBand(listing, at: client) }

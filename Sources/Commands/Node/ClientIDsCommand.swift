@@ -48,11 +48,8 @@ struct ClientIDsCommand: AsyncParsableCommand, ReviewsOptions {
     // First, since an older node would take the command for a broken frame.
     var ids = try await Self.memory(at: client)
     if let max {
-      let outcome: FinalOutcome
-      do throws(ClientError) {
-        outcome = try await client.rememberClientOrderIDs(atMost: max, timeoutMilliseconds: final.timeout.milliseconds)
-      } catch {
-        throw final.failure(error, retry: "Look at `rialto client-ids`, and run the command again if needed.")
+      let outcome = try await final.outcome(check: "client-ids") {
+        try await client.rememberClientOrderIDs(atMost: max, timeoutMilliseconds: $0)
       }
       if let reason = outcome.rejectCause {
         throw ExitCode.notGood("rejected: \(reason)", advice: "Nothing has changed.")

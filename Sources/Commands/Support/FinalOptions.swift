@@ -11,6 +11,16 @@ struct FinalOptions<Scope: AccountScope>: ParsableArguments {
   @OptionGroup var nodes: NodeOptions<Scope>
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
+  /// - Parameter check: the command that shows whether an attempt without an outcome has taken effect.
+  /// - Throws: as `failure` gives it.
+  func outcome(
+    check: String, of execute: (_ timeoutMilliseconds: UInt64) async throws -> FinalOutcome
+  ) async throws -> FinalOutcome {
+    do { return try await execute(timeout.milliseconds) } catch let error as ClientError {
+      throw failure(error, retry: "Look at `rialto \(check)`, and run the command again if needed.")
+    }
+  }
+
   /// Says on stderr why there is no outcome.
   /// - Parameter retry: advice for a command that may have taken effect.
   func failure(_ error: ClientError, retry: String) -> ExitCode {
