@@ -8,6 +8,8 @@ import Primitives
 struct LagWatch: Sendable {
   /// A member is late after so many times as long as a majority needs.
   static let factor: UInt64 = 10
+  /// The usual time is the mean of the first so many rounds, and a moving average from then on.
+  static let smoothedRoundsMax: UInt64 = 8
   /// A longer time between two looks means that this node itself stood still. It does not count against others.
   static let lookMicrosecondsMax: UInt64 = 30_000
   /// Other nodes may stall as this one has. They get this many times its longest recent stall, which halves after each
@@ -34,8 +36,9 @@ struct LagWatch: Sendable {
   private(set) var round: Round?
   /// Members that had not acked a batch when its round ended, and for how long since.
   private var overdue: [(member: OriginIndex, sequence: UInt64, microseconds: UInt64)] = []
-  /// How long a majority needs, smoothed.
+  /// How long a majority needs, smoothed. One round may show far less: its batch may have left during the round before.
   private var usualMicroseconds: UInt64 = 0
+  private var smoothedRounds: UInt64 = 0
   private var stall: (microseconds: UInt64, at: UInt64) = (0, 0)
   private var lookedMicroseconds: UInt64?
 
@@ -88,7 +91,8 @@ struct LagWatch: Sendable {
     round?.awaited = awaited
     guard let round, round.majorityMicroseconds == nil, awaited.count <= spare else { return }
     self.round?.majorityMicroseconds = round.elapsedMicroseconds
-    usualMicroseconds = (7 * usualMicroseconds + round.elapsedMicroseconds) / 8
+    smoothedRounds = min(smoothedRounds + 1, Self.smoothedRoundsMax)
+    usualMicroseconds = ((smoothedRounds - 1) * usualMicroseconds + round.elapsedMicroseconds) / smoothedRounds
   }
 
   /// After how long in the present round a member is late; nil until a majority has answered.
