@@ -35,7 +35,7 @@ package struct SilenceWatch: Sendable {
   /// Added for members that were not heard since this node became one: they may start later.
   static let graceMicroseconds: UInt64 = 5_000_000
   /// A healthy member is never silent for so long.
-  static let unusualMicroseconds = timeoutMicrosecondsMin / 3
+  package static let unusualMicroseconds = timeoutMicrosecondsMin / 3
   /// Any further time between two ticks is a stall of this node.
   static let tickMicrosecondsMax: UInt64 = 100_000
   /// Others may stall as this node has, or as a member has. The timeout grows by so many times the stall.
@@ -112,6 +112,11 @@ package struct SilenceWatch: Sendable {
   /// The time of a member's last heartbeat, and the sum of this node's stalls since.
   package func lastHeartbeat(at place: Int) -> (microseconds: UInt64, stalledMicroseconds: UInt64)? {
     members[place].heartbeat
+  }
+
+  /// For how long a member has given no sign of life, directly or through others, without this node's stalls.
+  package func silence(of origin: OriginIndex, nowMicroseconds now: UInt64) -> UInt64 {
+    place(origin).map { members[$0].silence(at: now) } ?? 0
   }
 
   // MARK: Evidence

@@ -34,6 +34,8 @@ struct LagWatch: Sendable {
   }
 
   private(set) var round: Round?
+  /// How long the present wait lasted in earlier views, after a majority had answered.
+  private(set) var carriedMicroseconds: UInt64 = 0
   /// Members that had not acked a batch when its round ended, and for how long since.
   private var overdue: [(member: OriginIndex, sequence: UInt64, microseconds: UInt64)] = []
   /// How long a majority needs, smoothed. One round may show far less: its batch may have left during the round before.
@@ -49,16 +51,25 @@ struct LagWatch: Sendable {
 
   /// Finality waits for nobody in this round any more.
   mutating func finish() {
+    carriedMicroseconds = 0
     guard let round = round.take() else { return }
     for member in round.awaited where !overdue.contains(where: { $0.member == member }) {
       overdue.append((member, round.sequence, round.elapsedMicroseconds))
     }
   }
 
+  /// A change of view ends the round, but not the wait.
+  mutating func interrupt() {
+    if let round = round.take(), let majority = round.majorityMicroseconds {
+      carriedMicroseconds += round.elapsedMicroseconds - majority
+    }
+    overdue.removeAll()
+  }
+
   /// Forgets what was being timed.
   mutating func end() {
-    round = nil
-    overdue.removeAll()
+    interrupt()
+    carriedMicroseconds = 0
   }
 
   /// - Parameter acked: how much of the own log a member has acked.

@@ -36,14 +36,15 @@ extension Replica {
   mutating func timeMembers() {
     guard let me, view.rules >= .writers else { return }
     writers.lag.advance(nowMicroseconds: now.monotonicMicroseconds)
-    guard isWriter, !views.isWedged else { return writers.lag.end() }
+    guard isWriter else { return writers.lag.end() }
+    guard !views.isWedged else { return writers.lag.interrupt() }
     if let round = writers.lag.round {
       let awaited = round.awaited.filter { !hasAnswered($0, round, of: me) }
       writers.lag.note(awaited: awaited, spare: view.members.count - view.majority)
       guard isRoundOver() else { return }
       writers.lag.finish()
     }
-    guard orderedLog[me].final < orderedLog[me].held.sequence else { return }
+    guard orderedLog[me].final < orderedLog[me].held.sequence else { return writers.lag.finish() }
     let (sequence, stamp) = (orderedLog[me].held.sequence, orderedLog[me].heldStamp)
     // A batch that all have answered already would make them seem to take no time.
     guard view.writers.contains(where: { !hasPromised(stamp, $0) }) else { return }
@@ -206,11 +207,21 @@ extension Replica {
       if overdue >= writers.lag.ackPatience(atLeast: leastPatience) {
         return (writer, .late(microseconds: overdue))
       }
-      guard let round = writers.lag.round, let patience, !hasPromised(round.stamp, writer), !gossip.awaitsNextCollector,
-        round.elapsedMicroseconds >= (gossip.isRelayed(writer) ? 2 : 1) * patience
-      else { return nil }
-      return (writer, .late(microseconds: round.elapsedMicroseconds))
+      return lateness(of: writer, micros).map { (writer, .late(microseconds: $0)) }
     }
+  }
+
+  /// For how long a writer has owed its promise; nil unless that is too long.
+  private func lateness(of writer: OriginIndex, _ micros: UInt64) -> UInt64? {
+    guard let round = writers.lag.round, let patience, !hasPromised(round.stamp, writer), !gossip.awaitsNextCollector
+    else { return nil }
+    if round.elapsedMicroseconds >= (gossip.isRelayed(writer) ? 2 : 1) * patience { return round.elapsedMicroseconds }
+    guard writers.lag.carriedMicroseconds > 0 else { return nil }
+    // A writer that fails during the wait for another one must not get all its time again in the next view. Only its
+    // silence counts: a writer that is heard may have been waiting, too.
+    let waited = writers.lag.carriedMicroseconds + round.elapsedMicroseconds
+    let unheard = min(waited, gossip.watch.silence(of: writer, nowMicroseconds: micros))
+    return unheard >= max(patience, SilenceWatch.unusualMicroseconds) ? unheard : nil
   }
 
   /// A member that has been silent for too long at this time, if enough would remain.

@@ -34,7 +34,7 @@ struct WriterWatch: Sendable {
 
   mutating func enter(_ view: View, after before: View, wasWriter: Bool) {
     dropped += UInt64(before.writers.count { view.contains($0) && !view.isWriter($0) })
-    lag.end()
+    lag.interrupt()
     starting.removeAll { !view.isWriter($0.writer) }
     // A node that did not write meanwhile has not seen whether finality needs that link.
     closed.removeAll { !view.isWriter($0.writer) || !wasWriter }
