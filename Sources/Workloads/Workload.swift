@@ -106,9 +106,9 @@ package struct Workload: Hashable, Sendable {
   package var json: JSONLine {
     JSONLine([
       "accounts": accounts, "client_order_ids": hasClientOrderIDs, "cancels_percent": cancelsPercent,
-      "amends_percent": amendsPercent, "http": route == .http || route == .all, "gateways": gateways, "tables_kept_up": tables?.keptUp,
-      "tables_behind": tables?.behindEntries, "tables_behind_ms": tables?.behindMilliseconds,
-      "random_id_characters": randomIDCharacters, "text": text,
+      "amends_percent": amendsPercent, "http": route == .http || route == .all, "gateways": gateways,
+      "tables_kept_up": tables?.keptUp, "tables_behind": tables?.behindEntries,
+      "tables_behind_ms": tables?.behindMilliseconds, "random_id_characters": randomIDCharacters, "text": text,
     ])
   }
 }
