@@ -44,6 +44,7 @@ struct BenchStep: Hashable, Sendable {
     // First, while the disk has nothing to do yet.
     let skipped = ["nats", "etcd"].filter { !peers.contains($0) }.map { " --skip \($0)" }.joined()
     add("latency", "latency --orders 2000" + skipped, quick: "latency --orders 200 --warm-up 100" + skipped)
+    add("latency-secure", "latency --orders 2000 --secure" + skipped, onlyFull: true)
     steps += comparison.repeatedSteps(isQuick: isQuick, seed: seed, peers: peers)
     add(
       "cluster", "run --nodes 3 --seconds 20 --pace tables", quick: "run --nodes 3 --seconds 3 --pace tables",
@@ -93,7 +94,6 @@ struct BenchStep: Hashable, Sendable {
   }
 
   private static let ofWholeRunsOnly: KeyValuePairs = [
-    "latency-secure": "bench latency --orders 2000 --secure --skip nats --skip etcd",
     "http-ten": "bench http --seconds 3 --warm-up 1 --rounds 2 --accounts 10 --skip nginx --skip followers",
     "nodes-5": "cluster run --nodes 5 --seconds 5", "nodes-13": "cluster run --nodes 13 --seconds 5",
     "nodes-25": "cluster run --nodes 25 --seconds 5", "scale": "bench scale --members 8,32,128",
