@@ -165,6 +165,10 @@ extension NodeStatus {
       Row("stale", condition.staleness), Row("longest_turn", condition.longestTurn?.json),
       Row("recent_longest_turn", condition.recentLongestTurn?.json),
       Row("recent_slowest_turn", condition.recentSlowestTurn?.json),
+      Row("last_backup_ms", history.lastBackupMilliseconds),
+      Row(
+        nil, history.lastBackupMilliseconds.map { $0 / 1_000 }, gauge: "rialto_last_backup_timestamp_seconds",
+        "Unix time at which the newest backup from this node began; 0 if there is none."),
     ]
   }
 

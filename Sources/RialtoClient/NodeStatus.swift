@@ -156,6 +156,9 @@ extension NodeStatus {
     public var keepMilliseconds: UInt64?
     /// Whether it lacks history that it wants, and asks the other members for it.
     public var wantsHistory: Bool?
+    /// When the newest backup from this node began, in milliseconds since 1970; 0 if there is none. Nil from an earlier
+    /// version.
+    public var lastBackupMilliseconds: UInt64?
     /// How many transfer ids the ledger holds, and how many it can hold. Nil from a node that keeps no money, as are
     /// the next three.
     public var transfers: Int?

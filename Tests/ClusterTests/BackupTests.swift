@@ -86,17 +86,12 @@ import Testing
       _ = try await cluster.defineInstrument()
       let client = try await cluster.connect("n1")
       _ = try await [client].quiet()
-      try await eventually("an idle cluster closes its last second") {
-        // As the command does. A checkpoint reaches the file with the next commit, and a new promise causes one.
-        let now = Stamp(milliseconds: try await client.clock().nowMilliseconds)
-        _ = try await client.finalStamp(level: .atLeast(now, waitMilliseconds: 60_000))
-        return try await client.backup { _ in }.isCut
-      }
       try await cluster.stop("n2")
       let file = cluster.directory("backup")
       let outcome = try await rialto("backup", file, "--json", "--to", "\(cluster.address("n1"))")
       #expect(outcome.code == 1 && outcome.errors.contains("reaches no majority"), "\(outcome)")
       #expect(try outcome.json()["current"] as? Bool == false)
+      #expect(try await client.status().lastBackupMilliseconds == 0)
       #expect(try Backup.unpack(file, into: cluster.directory("copy")).entries > 0)
     }
   }
@@ -113,6 +108,22 @@ import Testing
       #expect(FileManager.default.contents(atPath: copy + "/accounts") == accounts)
       #expect(FileManager.default.contents(atPath: copy + "/secure") == Data())
       #expect(!SecretFile.isExposed(copy + "/accounts"))
+    }
+  }
+
+  @Test func aNodeRemembersOnlyABackupThatWasStored() async throws {
+    try await withCluster(1) { cluster in
+      try await cluster.startAll()
+      func last() async throws -> UInt64? { try await cluster.connect("n1").status().lastBackupMilliseconds }
+      let node = try cluster.address("n1").description
+      #expect(try await rialto("backup", "/dev/full", "--to", node).code == 2)
+      #expect(try await last() == 0)
+      let outcome = try await rialto("backup", cluster.directory("backup"), "--json", "--to", node)
+      let time = try #require(try await last())
+      #expect(outcome.code == 0 && time > 0, "\(outcome)")
+      try await cluster.stop("n1")
+      try await cluster.start("n1")
+      #expect(try await last() == time)
     }
   }
 }

@@ -84,6 +84,7 @@ def check_texts(metrics):
     assert run("promtool", "check", "metrics", input=metrics, stderr=subprocess.STDOUT) == ""
     run("promtool", "check", "rules", str(RULES))
     run("promtool", "test", "rules", str(pathlib.Path(__file__).with_name("alerts.yml")))
+    run("promtool", "test", "rules", str(pathlib.Path(__file__).with_name("backups.yml")))
     names = set(re.findall(r"^# TYPE (\w+)", metrics, re.MULTILINE))
     rules, manual = RULES.read_text(), (DOCS / "reference/monitoring.md").read_text()
     assert {name.removesuffix("_bucket") for name in re.findall(r"rialto_\w+", rules)} <= names
@@ -118,6 +119,13 @@ def check_ledger(prometheus: Prometheus, nodes: list[dict[str, str]]) -> None:
     eventually("all nodes count transfer ids, assets and cancel-afters", lambda: len(prometheus.query(counted)) == 3)
 
 
+def check_backup(prometheus: Prometheus, nodes: list[dict[str, str]]) -> None:
+    overdue = 'ALERTS{alertname="RialtoBackupOverdue"}'
+    eventually("a cluster without a backup has a pending alert", lambda: prometheus.query(overdue))
+    run(RIALTO, "backup", "backup.rialto", "--to", nodes[2]["address"])
+    eventually("a backup from one node ends it", lambda: not prometheus.query(overdue))
+
+
 def check_names(prometheus, nodes):
     """A name comes out of the metrics as it went in."""
     joining = ["node", "--data", "odd", "--genesis", "rialto-cluster/genesis.json", "--peer", nodes[0]["address"]]
@@ -150,6 +158,8 @@ def check_alerts(prometheus, nodes):
     )
     eventually("no node is missed", lambda: not prometheus.query(missing))
     eventually("all write again", lambda: prometheus.value("sum(rialto_writer)") == 3)
+    remembered = "count(rialto_last_backup_timestamp_seconds > 0)"
+    eventually("the killed node remembers its backup", lambda: prometheus.value(remembered) == 1)
 
 
 def main():
@@ -161,6 +171,7 @@ def main():
     with prometheus.scraping([node["http"] for node in nodes]):
         check_flow(prometheus, nodes)
         check_ledger(prometheus, nodes)
+        check_backup(prometheus, nodes)
         check_names(prometheus, nodes)
         check_alerts(prometheus, nodes)
 

@@ -227,6 +227,15 @@ groups:
           summary: "{{ $labels.instance }} has dropped lines of its log"
           action: Check the program that reads its stderr, such as a log shipper.
 
+      # For daily backups. A backup from any node counts, also from one that is down or was replaced since.
+      - alert: RialtoBackupOverdue
+        expr: time() - max by (job) (max_over_time(rialto_last_backup_timestamp_seconds[25h])) > 25 * 3600
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: The cluster has no backup from the last 26 hours
+          action: Take one with `rialto backup FILE`, and check the job that should take them.
+
       - alert: RialtoHistoryBehind
         expr: rialto_history_lag_entries > 20000
         for: 10m

@@ -45,6 +45,7 @@ struct BackupCommand: AsyncParsableCommand {
       throw CommandError("--verify needs a regular file", advice: "Name one, or pipe into `rialto verify -`.")
     }
     var isCurrent: Bool?
+    var sender: RialtoClient?
     let summary: BackupSummary
     if let data = member.data, !NodeDirectory(path: data).isInUse {
       summary = try copy(stopped: data, to: &output)
@@ -57,13 +58,17 @@ struct BackupCommand: AsyncParsableCommand {
         Output.progress("")
         throw failure(error, client.welcome.nodeName)
       }
-      await client.close()
+      sender = client
     }
     if let draft = output.draftPath {
       if force, access(file, F_OK) == 0 { try Backup.expectReplaceable(file, by: summary) }
       if verify { try Backup.withScratch { try expectSound(draft, in: $0) } }
     }
     try output.commit()
+    do { if isCurrent == true { try await sender?.confirmBackup() } } catch {
+      Output.warning("the backup is written, but the metrics of \(summary.nodeName) will not show it: \(error)")
+    }
+    await sender?.close()
     var line = summary.json
     line.add("file", file)
     line.add("bytes", output.byteCount)

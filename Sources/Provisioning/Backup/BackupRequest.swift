@@ -4,6 +4,11 @@ import RialtoClient
 extension RialtoClient {
   /// Slices of a backup that a client may have asked for at once.
   package static let backupWindowMax = 8
+  /// Asking for this slice confirms a backup. Earlier versions answer as for any slice after the end.
+  package static let backupConfirmation = UInt64.max
+
+  /// Tells the node that the backup which it has sent over this connection is stored.
+  package func confirmBackup() async throws { _ = try await record(.backup(slice: Self.backupConfirmation)) }
 
   /// Fetches a backup of the node, and checks it as it arrives.
   /// - Parameter write: gets its bytes, in order.

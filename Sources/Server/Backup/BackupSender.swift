@@ -68,6 +68,9 @@ final class BackupSender {
 
   var isUnderWay: Bool { if case .ended = stage { false } else { true } }
 
+  var isSent: Bool { if case .ended(nil) = stage { true } else { false } }
+  var ageMilliseconds: UInt64 { UInt64((NIODeadline.now() - began).nanoseconds / 1_000_000) }
+
   var awaitsCheckpoint: Bool {
     switch stage {
     case .waiting, .filing, .opening: true
@@ -175,8 +178,7 @@ final class BackupSender {
     if let refusal {
       configuration.logger.warning("backup abandoned: \(refusal.text)")
     } else {
-      let milliseconds = (NIODeadline.now() - began).nanoseconds / 1_000_000
-      configuration.logger.notice("backup sent", metadata: ["bytes": "\(byteCount)", "ms": "\(milliseconds)"])
+      configuration.logger.notice("backup sent", metadata: ["bytes": "\(byteCount)", "ms": "\(ageMilliseconds)"])
     }
     pool.submit { [reader] _ in reader.source = nil }
     pool.shutdownGracefully { _ in }

@@ -21,7 +21,17 @@ extension NodeServer {
     guard let backup, backup.session === call.session else {
       return call.refuse(.notFound, "this node has ended the backup; begin again")
     }
+    if slice == RialtoClient.backupConfirmation, backup.isSent { remember(backup) }
     backup.receive(slice: slice, call)
+  }
+
+  private func remember(_ backup: BackupSender) {
+    let (file, time) = (LastBackupFile(in: configuration.dataDirectory), now().wallMilliseconds)
+    let began = time - min(time, backup.ageMilliseconds)
+    lastBackupMilliseconds = began
+    do { try disk.writeSmallFile { () throws(StartError) in try file.save(began) } } catch {
+      logger.warning("a restart will forget the time of this backup: \(error)")
+    }
   }
 
   private var backupRefusal: RequestRefusal? {

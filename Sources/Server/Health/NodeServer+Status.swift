@@ -69,6 +69,7 @@ extension NodeServer {
     status.journalLag = disk.journal.number - disk.tables.filed
     status.tablesLock = tables.others.lockText
     addHistory(to: &status)
+    status.lastBackupMilliseconds = lastBackupMilliseconds
     status.missing = inner.missing
     status.snapshotNumber = inner.snapshotNumber
     status.snapshotEntries = inner.snapshotEntries

@@ -76,6 +76,8 @@ public final class NodeServer: @unchecked Sendable {
   let peerQueries: PeerQueries
   /// The newest backup that a client has asked for.
   var backup: BackupSender?
+  /// The content of the node's `LastBackupFile`.
+  var lastBackupMilliseconds: UInt64 = 0
 
   private init(
     configuration: NodeConfiguration, group: MultiThreadedEventLoopGroup, meter: TurnMeter, disk: NodeDisk,
@@ -193,6 +195,7 @@ public final class NodeServer: @unchecked Sendable {
       server.savedAddresses = AddressFile.load(from: configuration.dataDirectory) ?? AddressFile(port: 0)
       server.rememberAddresses()
     }
+    server.lastBackupMilliseconds = LastBackupFile(in: configuration.dataDirectory).load()
     server.beginSharingKeys()
     server.scheduleTick(milliseconds: 0)
     return server
