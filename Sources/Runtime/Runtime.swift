@@ -187,6 +187,9 @@ package final class Runtime<Machine: Host> {
   /// The stored log has every final entry up to here. Later ones are final because other nodes have them on disk.
   package var storedFinal: FinalPosition { queue.storedFinal }
 
+  /// Has the next turn write the checkpoints that wait for a commit. An idle node would make none.
+  package func storeCheckpoints() { if queue.write.checkpoints != nil { replica.requestCommit() } }
+
   /// The write that was under way is durable. The host ends the turn next.
   package func commitEnded() {
     let number = queue.finish()

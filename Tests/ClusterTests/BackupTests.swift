@@ -111,6 +111,20 @@ import Testing
     }
   }
 
+  @Test(arguments: [1, 2]) func aBackupOfAnIdleClusterEndsAtACheckpoint(members: Int) async throws {
+    try await withCluster(members) { cluster in
+      try await cluster.startAll()
+      _ = try await cluster.defineInstrument()
+      let client = try await cluster.connect("n1")
+      let server = try cluster.server("n1")
+      try await eventually("the last second is closed") {
+        try await server.loop.submit { server.replica.isAtRest }.get()
+      }
+      // On a busy machine the checkpoint may come too late.
+      try await eventually("a backup ends at a checkpoint") { try await client.backup { _ in }.isCut }
+    }
+  }
+
   @Test func aNodeRemembersOnlyABackupThatWasStored() async throws {
     try await withCluster(1) { cluster in
       try await cluster.startAll()

@@ -53,6 +53,7 @@ extension NodeServer {
     guard let backup, backup.isUnderWay else { return runtime.storedFinal }
     tables.excuseReader(at: now)
     backup.yieldsToOrders = !tables.isNodeIdle
+    if backup.awaitsCheckpoint { runtime.storeCheckpoints() }
     if backup.tend(disk, checkpoint: replica.checkpoints.newest?.number ?? 0, at: now) { tables.hurry() }
     // The write-ahead log grows with every order until the backup ends, and must not fill the disk.
     var space = statvfs()

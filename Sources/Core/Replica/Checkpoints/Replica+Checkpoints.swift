@@ -101,6 +101,9 @@ extension Replica {
     effects.append(.keepCheckpoints(audit.checkpoints.list))
   }
 
+  /// Makes the next turn commit, even if only checkpoints wait for that.
+  package mutating func requestCommit() { commits.isDue = true }
+
   /// Hash of the book without the orders that are due at a boundary: as if an entry stamped there had come.
   package static func bookHash(at boundary: Stamp, of engine: inout MatchingEngine) -> Hash256 {
     guard engine.hasDueOrders(asOf: boundary) else { return engine.bookHash() }
