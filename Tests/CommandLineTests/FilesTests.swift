@@ -75,4 +75,34 @@ struct FilesTests {
     }
     #expect(throws: CommandError.self) { try Files.read(self.folder) }
   }
+
+  @Test(.enabled(if: access("/dev/shm", W_OK) == 0, "needs /dev/shm"))
+  func aRegularFileUnderDevOrProcIsReplaced() throws {
+    for path in ["/dev/shm/rialto-\(UUID())", "/proc/self/root\(folder)/out"] {
+      defer { unlink(path) }
+      for text in ["old", "new"] { try AtomicFile.write(Array(text.utf8), to: path) }
+      #expect(try Files.read(path) == Array("new".utf8), "\(path)")
+    }
+  }
+
+  @Test func aLinkToAnOpenFileIsWrittenAndNotReplaced() throws {
+    let (path, link) = ("\(folder)/log", "\(folder)/link")
+    try AtomicFile.write([1], to: path)
+    let descriptor = open(path, O_WRONLY | O_APPEND)
+    defer { close(descriptor) }
+    #expect(symlink("/dev/fd/\(descriptor)", link) == 0)
+    try AtomicFile.write([2], to: link)
+    #expect(try Files.read(path) == [1, 2])
+  }
+
+  @Test func stdoutHasSeveralNames() {
+    for path in ["-", "/dev/stdout", "/dev/fd/1", "/proc/self/fd/1"] { #expect(Files.isStdout(path), "\(path)") }
+    for path in ["1", "/dev/stderr", "/dev/null"] { #expect(!Files.isStdout(path), "\(path)") }
+  }
+
+  @Test func aBackupIsNotAppendedToAnOpenFile() async throws {
+    try AtomicFile.write([1], to: "\(folder)/old")
+    let run = try await shell(#""$0" backup --force /dev/fd/3 --data "$1" 3>>"$1/old""#, [folder])
+    #expect(run.code == 2 && run.errors.contains("an open file that is not empty"), "\(run)")
+  }
 }

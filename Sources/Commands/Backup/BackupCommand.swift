@@ -137,14 +137,19 @@ private struct BackupOutputFile {
   private var progress = ProgressLine()
 
   init(_ path: String, replaces: Bool) throws {
-    (isStdout, self.replaces) = (path == "-" || path == "/dev/stdout", replaces)
+    (isStdout, self.replaces) = (Files.isStdout(path), replaces)
     guard !isStdout || isatty(STDOUT_FILENO) == 0 else {
       throw CommandError("stdout is a terminal", advice: "Redirect it, or name a file.")
     }
     try OutputPaths.check(["FILE": path])
     var status = stat()
-    if !isStdout, !replaces, stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG {
-      throw CommandError("\(path) exists", advice: "Give another name, or --force to replace it.")
+    if !isStdout, stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG {
+      guard status.st_size == 0 || Files.descriptor(at: path) == nil else {
+        throw CommandError("\(path) is an open file that is not empty", advice: "Give its name, to replace it.")
+      }
+      guard replaces else {
+        throw CommandError("\(path) exists", advice: "Give another name, or --force to replace it.")
+      }
     }
     file = try AtomicFile(path, isSecret: true)
   }

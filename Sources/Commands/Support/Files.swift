@@ -10,6 +10,8 @@ package enum Files {
   private static let textBytesMax = 32 << 20
   /// Memory for a line of such a text while it is split.
   private static let lineBytes = 128
+  /// Linux follows no longer chain of symbolic links.
+  private static let linksMax = 40
   private static let readAdvice = "give the path of a readable file, or - for stdin"
 
   /// The whole content of `path`, or of stdin for `-`.
@@ -85,6 +87,27 @@ package enum Files {
     return String(cString: real)
   }
 
+  /// The descriptor that a path leads to, as `/dev/stdout` and `/dev/fd/3` do; `-` is stdout.
+  /// - Returns: also whether it is this process's; nil if the path names a file by its folder.
+  static func descriptor(at path: String) -> (number: Int32, isOwn: Bool)? {
+    if path == "-" { return (STDOUT_FILENO, true) }
+    var path = path.hasPrefix("/") ? path : "./" + path
+    var target = [CChar](repeating: 0, count: Int(PATH_MAX))
+    for _ in 0..<linksMax {
+      let count = readlink(path, &target, Int(PATH_MAX))
+      guard count > 0, let slash = path.lastIndex(of: "/") else { return nil }
+      let folder = resolved(String(path[...slash]))
+      if folder.hasPrefix("/proc/"), folder.hasSuffix("/fd"), let number = Int32(path[slash...].dropFirst()) {
+        return (number, folder.hasPrefix(resolved("/proc/self") + "/"))
+      }
+      let next = String(decoding: target[..<count].map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)
+      path = next.hasPrefix("/") ? next : folder + "/" + next
+    }
+    return nil
+  }
+
+  static func isStdout(_ path: String) -> Bool { descriptor(at: path).map { $0 == (STDOUT_FILENO, true) } ?? false }
+
   /// The last system call's error in words, after `what`.
   package static func failure(_ what: String, advice: String? = nil) -> CommandError {
     CommandError("\(what): \(String(cString: strerror(errno)))", advice: advice)
@@ -116,15 +139,15 @@ package final class AtomicFile {
     var status = stat()
     let exists = stat(path, &status) == 0
     // `/dev/stdout` may lead to a regular file, which somebody else holds open: never put another in its place.
-    let isBorrowed = path.hasPrefix("/dev/") || path.hasPrefix("/proc/")
-    if path == "-" || exists && (isBorrowed || status.st_mode & S_IFMT != S_IFREG) {
+    let borrowed = Files.descriptor(at: path)
+    if borrowed != nil || exists && status.st_mode & S_IFMT != S_IFREG {
       self.path = path == "-" ? "stdout" : path
       temporary = nil
-      switch path {
-      // Opened again, it would be written from its start.
-      case "-", "/dev/stdout": descriptor = dup(STDOUT_FILENO)
-      case "/dev/stderr": descriptor = dup(STDERR_FILENO)
-      default: descriptor = open(path, O_WRONLY | O_APPEND | O_CLOEXEC)
+      if let borrowed, borrowed.isOwn, [STDOUT_FILENO, STDERR_FILENO].contains(borrowed.number) {
+        // Opened again, it would be written from its start.
+        descriptor = dup(borrowed.number)
+      } else {
+        descriptor = open(path, O_WRONLY | O_APPEND | O_CLOEXEC)
       }
     } else {
       // A link stays a link, to the new content.
