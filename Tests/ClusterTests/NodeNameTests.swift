@@ -5,6 +5,8 @@ import Server
 import Testing
 import Wire
 
+@testable import Commands
+
 /// Two members of one name could not be told apart.
 @Suite(.endsIfItHangs) struct NodeNameTests {
   private func join(_ cluster: TestCluster, from directory: String, more: [String] = []) throws -> RialtoProcess {
@@ -79,6 +81,22 @@ import Wire
       #expect(origin > 2)
       try await eventually("n1 knows that, too") { try await members() == ["data", "data-2", "n1"] }
       #expect(renamed.isRunning)
+    }
+  }
+
+  @Test func onlyTheNameOfTheHostIsShortenedWhenItIsGiven() {
+    let host = "exchange-production-frankfurt-rialto-node-1"
+    #expect(NodeName.given(host, host: host) == "oduction-frankfurt-rialto-node-1")
+    #expect(NodeName.given(host, host: "other") == host)
+    #expect(NodeName.shortened(String(repeating: "€", count: 11)) == String(repeating: "€", count: 10))
+  }
+
+  @Test func aLongNameOfADirectoryIsShortened() async throws {
+    try await withCluster(1) { cluster in
+      try await cluster.startAll()
+      let node = try join(cluster, from: "exchange-production-frankfurt-rialto-node-2")
+      let name = try await eventually("it answers") { () -> String? in try await node.connect().status().name }
+      #expect(name == "oduction-frankfurt-rialto-node-2")
     }
   }
 }

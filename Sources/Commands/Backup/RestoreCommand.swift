@@ -80,7 +80,7 @@ struct RestoreCommand: ParsableCommand, ReviewsOptions {
     let file = try NodeFile(work, genesis: summary.genesis)
     defer { file.store.close() }
     let founding = try Refounding(
-      file, of: summary.genesis, key: key.publicKey, name: name ?? NodeCommand.hostName(), firstOrigin: firstOrigin,
+      file, of: summary.genesis, key: key.publicKey, name: name ?? NodeName.ofHost, firstOrigin: firstOrigin,
       now: Stamp(milliseconds: UInt64(Date().timeIntervalSince1970 * 1_000)))
     file.store.close()
     try founding.rewrite(work, founder: key, token: .random())

@@ -53,7 +53,7 @@ extension NodeCommand {
     guard let secretPath = founding.clusterSecret, genesis == nil, join.map(InvitationSetup.isAbsent) ?? true,
       ![files.genesisPath, files.storePath].contains(where: FileManager.default.fileExists)
     else { return nil }
-    let (own, peers) = (name ?? Self.hostName(), try peers.map(Address.peer))
+    let (own, peers) = (givenName ?? NodeName.ofHost, try peers.map(Address.peer))
     try check(name: own, peers: peers)
     _ = try (ClusterSecret(file: secretPath), access.keys.map(AccountKeyFile.load))
     let address = try listen.map { try Address.listening($0, option: "--listen") } ?? FoundingOptions.listen
@@ -106,20 +106,14 @@ extension NodeCommand {
 
   /// The name of a node that neither the member list, an invitation nor `--name` names.
   func defaultName(in members: Genesis) -> String {
-    guard founding.clusterSecret != nil else { return URL(fileURLWithPath: data).lastPathComponent }
+    guard founding.clusterSecret != nil else { return NodeName.shortened(URL(fileURLWithPath: data).lastPathComponent) }
     // A member that has joined before the cluster had a secret keeps its name.
     let file = try? NodeFile(data, genesis: members, holdingStill: false)
     defer { file?.store.close() }
-    return file?.nodeName ?? Self.hostName()
+    return file?.nodeName ?? NodeName.ofHost
   }
 
-  /// Up to the first dot. A long one loses its beginning, because numbered hosts differ at the end.
-  static func hostName() -> String {
-    var bytes = [CChar](repeating: 0, count: 256)
-    gethostname(&bytes, bytes.count - 1)
-    let short = bytes.map { UInt8(truncatingIfNeeded: $0) }.prefix { $0 != 0 && $0 != UInt8(ascii: ".") }
-    return String(decoding: short.suffix(Limits.nameBytesMax), as: UTF8.self)
-  }
+  var givenName: String? { name.map { NodeName.given($0) } }
 }
 
 /// Ends the process with code 0 at a stop signal, while the node has no orders to hand over.

@@ -195,14 +195,14 @@ struct NodeCommand: AsyncParsableCommand, ReviewsOptions {
     let addresses = accepted?.introduction.addresses ?? []
     let isFar = addresses.contains { HostReach(host: $0.host) == .network }
     let listed = members.founderName(of: secret.publicKey) ?? accepted?.introduction.grant.name
-    if let listed, let name, name != listed {
+    if let listed, let name = givenName, name != listed {
       let source = members.founderName(of: secret.publicKey) == nil ? "invitation" : "member list"
       Output.note("the \(source) names this node \(listed), so --name \(name) has no effect")
     }
     if observe, members.founderName(of: secret.publicKey) != nil {
       Output.warning("--observe does not end a membership, and the member list names this node; see `rialto leave`")
     }
-    let own = listed ?? name ?? defaultName(in: members)
+    let own = listed ?? givenName ?? defaultName(in: members)
     guard !own.isEmpty, own.utf8.count <= Limits.nameBytesMax else {
       throw CommandError("--name \(own) must have 1 to \(Limits.nameBytesMax) bytes")
     }
