@@ -85,6 +85,10 @@ import Testing
       let resting = try await order(second, limit("BUY", "1", at: 100), as: 7)
       try await set("CANCEL_ONLY")
       try await expectAtSecond(#""status":"HALT""#)
+      for status in ["HALT", "CANCEL_ONLY"] {
+        let listed = try await second.ask("GET", "exchangeInfo", "symbolStatus=\(status)")
+        #expect(listed.column("symbol", in: "symbols") == ["ETHUSD"], "\(listed)")
+      }
       #expect(try await order(second, limit("BUY", "1", at: 100), as: 7)["msg"] == "Market is closed.")
       try await set("DELISTED")
       try await expectAtSecond(#""status":"BREAK""#)

@@ -133,7 +133,7 @@ struct OrderAnswerTests {
       (CancelCause.requested, "CANCELED", nil), (.cancelAll, "CANCELED", nil), (.tombstone, "CANCELED", nil),
       (.immediateOrCancel, "EXPIRED", "UNFILLED_IOC_QUANTITY_EXPIRED"),
       (.fillOrKill, "EXPIRED", "UNFILLED_FOK_ORDER_EXPIRED"), (.market, "EXPIRED", "INSUFFICIENT_LIQUIDITY"),
-      (.selfTrade, "EXPIRED_IN_MATCH", nil),
+      (.selfTrade, "EXPIRED_IN_MATCH", nil), (.insufficientFunds, "EXPIRED", "INSUFFICIENT_BALANCES"),
     ] as [(CancelCause, String, String?)])
   func endingsHaveReasons(_ reason: CancelCause, _ status: String, _ expiryReason: String?) {
     let order = Self.partlyFilled.cancelled(reason)

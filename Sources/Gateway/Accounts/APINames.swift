@@ -27,12 +27,13 @@ enum APINames {
   ]
   static let responseTypes: [String: OrderRequest.ResponseType] = ["ACK": .ack, "RESULT": .result, "FULL": .full]
   static let symbolStatuses: [String: TradingStatus] = [
-    "TRADING": .trading, "HALT": .cancelOnly, "BREAK": .delisted,
+    "TRADING": .trading, "HALT": .cancelOnly, "CANCEL_ONLY": .cancelOnly, "BREAK": .delisted,
   ]
 
   static func word(_ status: TradingStatus) -> String {
     switch status.nearest {
     case .trading: "TRADING"
+    // Released clients look for this word, and older libraries cannot parse `CANCEL_ONLY`.
     case .cancelOnly: "HALT"
     case .delisted: "BREAK"
     }
