@@ -19,7 +19,7 @@ final class NodeExport {
       case outage
       /// The node may catch up in a moment.
       case lag
-      /// The node has given all its rows, but its cluster may have more.
+      /// The node has given all the rows that it can, but its cluster may have more.
       case stall
     }
 
@@ -28,6 +28,7 @@ final class NodeExport {
   }
 
   private let addresses: [Address]
+  private let resolve: @Sendable (Address) async -> [Address]
   private let sink: ExportSink
   private let follows: Bool
   /// The first node that answered. All others must be of its cluster.
@@ -36,36 +37,44 @@ final class NodeExport {
   private var goal: Stamp?
   private var completeThrough = Stamp.zero
   /// Each address's last failure since the last progress.
-  private var failures: [Int: Failure] = [:]
+  private var failures: [Address: Failure] = [:]
   /// The message last shown for each address, so that retries do not repeat it.
-  private var shown: [Int: String] = [:]
+  private var shown: [Address: String] = [:]
   private var lastProgress = ContinuousClock.now
 
-  init(_ addresses: [Address], _ sink: ExportSink, follows: Bool) {
-    (self.addresses, self.sink, self.follows) = (addresses, sink, follows)
+  init(
+    _ addresses: [Address], _ sink: ExportSink, follows: Bool,
+    resolve: @escaping @Sendable (Address) async -> [Address] = NodeSearch.addresses(of:)
+  ) {
+    (self.addresses, self.sink, self.follows, self.resolve) = (addresses, sink, follows, resolve)
   }
 
   func run() async throws {
-    var place = 0
     while true {
-      do {
-        return try await export(from: addresses[place])
-      } catch let failure as Failure {
-        failures[place] = failure
-        if failures.count == addresses.count { try giveUpIfHopeless() }
-        if sink.hasBegun, follows || addresses.count > 1, shown[place] != failure.error.message {
-          shown[place] = failure.error.message
-          sink.note("\(failure.error.message); retrying after \(sink.question.after)")
+      // A name may stand for several nodes, and for others in the next round.
+      let places = Array(try await addresses.mapAtOnce(resolve).joined())
+      for place in places {
+        do {
+          return try await export(from: place)
+        } catch let failure as Failure {
+          failures[place] = failure
+          try giveUpIfHopeless(at: places)
+          if sink.hasBegun, follows || places.count > 1 {
+            show("\(failure.error.message); retrying after \(sink.question.after)", once: failure.error.message, place)
+          }
         }
       }
-      place = (place + 1) % addresses.count
-      if place == 0, failures.count == addresses.count { try await pause() }
+      if places.allSatisfy({ failures[$0] != nil }) { try await pause() }
     }
   }
 
-  /// - Precondition: every address has failed.
-  private func giveUpIfHopeless() throws {
-    let all = addresses.indices.compactMap { failures[$0] }
+  private func show(_ line: String, once cause: String, _ address: Address) {
+    if shown.updateValue(cause, forKey: address) != cause { sink.note(line) }
+  }
+
+  private func giveUpIfHopeless(at places: [Address]) throws {
+    let all = places.compactMap { failures[$0] }
+    guard all.count == places.count else { return }
     let stalled = all.first { $0.kind == .stall }
     if follows, sink.hasBegun, all.contains(where: { $0.kind != .lasting }) { return }
     let mayCatchUp = stalled != nil || all.contains { $0.kind == .lag }
@@ -124,9 +133,14 @@ final class NodeExport {
       if keepsUp { goal = goal ?? page.finalStamp }
       if !follows, let goal, completeThrough >= goal { return }
       if page.hasMore { continue }
-      if isDrained, !keepsUp { throw Self.stall("\(name) may lack the newest rows: \(page.stall)") }
-      guard .now - max(arrival, lastProgress) < .seconds(Self.standstillSeconds) else {
+      // Its tables may never get the rest, as on a full disk.
+      if !keepsUp { throw Self.stall("\(name) may lack the newest rows: \(page.stall)") }
+      let waited = ContinuousClock.now - max(arrival, lastProgress)
+      guard waited < .seconds(Self.standstillSeconds) else {
         throw Self.stall("the tables of \(name) do not advance; see `rialto status`")
+      }
+      if waited > .seconds(Self.patienceSeconds) {
+        show("waiting for the tables of \(name), which lack final rows; see `rialto status`", once: "tables", address)
       }
       try await pause()
     }
