@@ -39,6 +39,7 @@ package struct JSONLine {
 
   package mutating func add(_ key: String, _ value: (any JSONMember)?) {
     members.append((key, value?.member ?? .raw("null")))
+    if let text = value?.exactText { members.append((key + "_text", .text(text))) }
   }
 
   /// Adds the members that are not nil.
@@ -66,8 +67,11 @@ extension JSON {
 /// A value that a `JSONLine` can hold.
 package protocol JSONMember {
   var member: JSONLine.Value { get }
+  /// The digits of a number that readers may round. They follow it as a string, under its key plus `_text`.
+  var exactText: String? { get }
 }
 
+extension JSONMember { package var exactText: String? { nil } }
 extension String: JSONMember { package var member: JSONLine.Value { .text(self) } }
 extension Bool: JSONMember { package var member: JSONLine.Value { .raw(description) } }
 extension BinaryInteger { package var member: JSONLine.Value { .raw("\(self)") } }

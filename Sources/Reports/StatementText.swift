@@ -49,8 +49,8 @@ package struct StatementText {
     case .csv: return Self.columns + "\n" + row(since, "start") + opening
     case .json:
       return """
-        {"account":\(statement.account),"since":"\(since)","until":"\(until)","verified":\(statement.isVerified),\
-        "opening":\(opening),"movements":[
+        {"account":\(statement.account),"account_text":"\(statement.account)","since":"\(since)","until":"\(until)",\
+        "verified":\(statement.isVerified),"opening":\(opening),"movements":[
         """
     }
   }
@@ -115,11 +115,7 @@ package struct StatementText {
         json["balance"] = balance
         json["entry"] = entry
         json["id"] = id
-        if let other = movement.otherAccount {
-          json["other_account"] = other.value
-        } else {
-          json["other_account"] = nil
-        }
+        json.write(movement.otherAccount, as: "other_account", text: "other_account_text")
         json[orNull: "trade"] = movement.trade
         json["symbol"] = symbol
       }.text.printable

@@ -119,7 +119,7 @@ extension AccountCommand {
     await client.close()
     let terms = used.terms
     let json = JSONLine([
-      "account": account.value, "frozen": terms.isFrozen, "maker_fee": terms.makerFee?.description,
+      "account": account, "frozen": terms.isFrozen, "maker_fee": terms.makerFee?.description,
       "taker_fee": terms.takerFee?.description, "open_orders": used.openOrders, "open_orders_max": terms.openOrdersMax,
       "unbacked_orders": used.unbackedOrders, "unbacked_orders_max": terms.unbackedOrdersMax,
       "payments": used.payments, "payments_max": terms.paymentsMax, "refused_payments": used.refusedPayments,

@@ -171,14 +171,14 @@ struct AccountCommand: ParsableCommand {
     func run() async throws {
       let outcome = try await ClusterKeys(member).change(.limit(AccountID(account), changes))
       let done = "account \(account) has " + (outcome.limits.text.map { "the limits \($0)" } ?? "no limits")
-      try outcome.report(done, asJSON: json, outcome.limits.json(after: JSONLine(["account": account])), [])
+      try outcome.report(done, asJSON: json, outcome.limits.json(after: JSONLine(["account": AccountID(account)])), [])
     }
   }
 }
 
 extension ListedKey {
   var json: JSONLine {
-    var line = limits.json(after: JSONLine(["key": key, "account": account.value, "scopes": scopes.words]))
+    var line = limits.json(after: JSONLine(["key": key, "account": account, "scopes": scopes.words]))
     line.add("kind", kind)
     line.add("fingerprint", fingerprint)
     return line

@@ -53,6 +53,8 @@ struct ExportCommand: AsyncParsableCommand, ReviewsOptions {
       """)
   var allowIncomplete = false
   @Flag(help: "Add the columns of take-profits, trailing stops and order lists to orders.") var protection = false
+  @Flag(help: "Repeat each account as a string, as in maker_account_text: jq and JavaScript round numbers above 2^53.")
+  var accountText = false
   @Option(help: ArgumentHelp("Read this data directory instead of asking a node.", valueName: "dir"))
   var data: String?
   @Option(
@@ -65,6 +67,7 @@ struct ExportCommand: AsyncParsableCommand, ReviewsOptions {
     guard data == nil || to == nil else { throw ValidationError("Give --data or --to, not both.") }
     guard data == nil || !follow else { throw ValidationError("--follow needs running nodes: give --to, not --data.") }
     guard format == .csv || !noHeader else { throw ValidationError("--no-header needs --format csv.") }
+    guard format != .csv || !accountText else { throw ValidationError("--account-text is for JSON Lines only.") }
     guard table == .orders || !allowIncomplete else { throw ValidationError("--allow-incomplete is for orders only.") }
     guard table == .orders || !protection else { throw ValidationError("--protection is for orders only.") }
   }
@@ -76,7 +79,7 @@ struct ExportCommand: AsyncParsableCommand, ReviewsOptions {
   func run() async throws {
     var question = ExportQuestion(table, format ?? .jsonl, after: after, allowsIncomplete: allowIncomplete)
     question.addsProtection = protection
-    let sink = ExportSink(question, writesHeader: format == .csv && !noHeader)
+    let sink = ExportSink(question, writesHeader: format == .csv && !noHeader, addsAccountText: accountText)
     defer { sink.endProgress() }
     if let data { return try DirectoryExport(data, sink).run() }
     try await NodeExport(to?.addresses ?? ClusterDirectory.localAddresses(), sink, follows: follow).run()

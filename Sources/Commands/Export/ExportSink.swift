@@ -14,11 +14,13 @@ final class ExportSink {
   /// Whether a source has accepted the cursor.
   private(set) var hasBegun = false
   private let writesHeader: Bool
+  private let addsAccountText: Bool
   private let first: UInt64
   private var omission = ""
   private let showsProgress = Output.isTerminal && isatty(STDOUT_FILENO) == 0
 
-  init(_ question: ExportQuestion, writesHeader: Bool) {
+  init(_ question: ExportQuestion, writesHeader: Bool, addsAccountText: Bool = false) {
+    self.addsAccountText = addsAccountText
     (self.question, self.writesHeader, first) = (question, writesHeader, question.after.number)
     signal(SIGPIPE, SIG_IGN)
   }
@@ -35,11 +37,27 @@ final class ExportSink {
     if !page.omission.isEmpty, exchange(&omission, with: page.omission) != page.omission {
       note("warning: \(page.omission)")
     }
-    try write(page.text)
+    try write(addsAccountText ? Self.addingAccountText(to: page.text) : page.text)
     (question.after, question.mark) = (page.last, page.mark)
     if showsProgress, page.last.number > first {
       Output.progress("exported \((page.last.number - first).grouped) \(question.table.rows), up to \(page.last)")
     }
+  }
+
+  /// Repeats each account in lines of JSON as a string. The command does this, so nodes of all versions give the same.
+  static func addingAccountText(to lines: String) -> String {
+    // Strings escape their quotes, so only a key can end with a bare quote and a colon. No account ends a row.
+    let (comma, colon, ending) = (UInt8(ascii: ","), UInt8(ascii: ":"), Array(#"account""#.utf8)[...])
+    var text: [UInt8] = []
+    for part in Array(lines.utf8).split(separator: comma, omittingEmptySubsequences: false) {
+      text += part
+      text.append(comma)
+      guard let end = part.firstIndex(of: colon), part[..<end].suffix(ending.count) == ending else { continue }
+      let key = String(decoding: part[..<(end - 1)], as: UTF8.self)
+      let value = String(decoding: part[(end + 1)...], as: UTF8.self)
+      if value != "null" { text += #"\#(key)_text":"\#(value)","#.utf8 }
+    }
+    return String(decoding: text.dropLast(), as: UTF8.self)
   }
 
   func resumeSearch(at mark: ExportMark) { question.mark = mark }

@@ -40,7 +40,7 @@ struct FundsCommand: AsyncParsableCommand {
       let deadline = funds.deadline.map(EntryText.time)
       if json {
         return Output.result(json: [
-          "account": funds.account.value, "stamp": funds.stamp.description, "final": !read.tentative,
+          "account": funds.account, "stamp": funds.stamp.description, "final": !read.tentative,
           "balances": funds.balances.map(\.json), "cancel_at": deadline,
         ])
       }
@@ -110,7 +110,7 @@ struct FundsCommand: AsyncParsableCommand {
       await client.close()
       if json {
         Output.result(json: [
-          "account": client.account.value, "transfers": page.records.map(\.json), "next": page.next,
+          "account": client.account, "transfers": page.records.map(\.json), "next": page.next,
         ])
       } else if !page.records.isEmpty {
         LedgerText.lines(page.records).forEach(Output.result)

@@ -77,7 +77,7 @@ extension Balance {
 
   var json: JSONLine {
     JSONLine([
-      "account": account.value, "asset": "\(asset)", "free": "\(free)", "locked": "\(locked)", "total": "\(total)",
+      "account": account, "asset": "\(asset)", "free": "\(free)", "locked": "\(locked)", "total": "\(total)",
     ])
   }
 }
@@ -96,7 +96,7 @@ extension Transfer {
   /// - Parameter record: nil if the ledger does not hold this transfer, or that is not known.
   func json(state: String, reason: RejectCause?, record: TransferRecord?) -> JSONLine {
     JSONLine([
-      "id": id.description, "type": kind.word, "account": account.value, "to_account": from == nil ? nil : to?.value,
+      "id": id.description, "type": kind.word, "account": account, "to_account": from == nil ? nil : to,
       "asset": "\(asset)", "amount": "\(amount)", "state": state, "reason": reason.map { "\($0)" },
       "entry": record?.entry.description, "stamp": record?.stamp.description,
     ])

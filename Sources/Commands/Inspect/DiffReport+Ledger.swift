@@ -22,10 +22,10 @@ extension DiffReport {
     case .transfer(let number, let record)?:
       line.add(present: ["number": number + 1, "entry": record?.entry.description])
     case .balance(let balance)?:
-      line.add(present: ["account": balance.account.value, "asset": balance.asset.description])
-    case .deadline(let deadline)?: line.add("account", deadline.account.value)
+      line.add(present: ["account": balance.account, "asset": balance.asset.description])
+    case .deadline(let deadline)?: line.add("account", deadline.account)
     case .supply(let asset, _)?: line.add("asset", asset.description)
-    case .account(let account, _)?: line.add("account", account.value)
+    case .account(let account, _)?: line.add("account", account)
     case nil: break
     }
     let (left, right): (String?, String?) = (items.left.map(content), items.right.map(content))

@@ -101,7 +101,7 @@ struct LogPrinter {
         "symbol": text.symbol(order.instrument), "side": order.side.word,
         "type": order.type == .stopLimit ? "stop-limit" : "\(order.type)",
         "price": text.price(order.priceTicks, of: order.instrument),
-        "quantity": text.quantity(order.quantityLots, of: order.instrument), "account": order.account.value,
+        "quantity": text.quantity(order.quantityLots, of: order.instrument), "account": order.account,
         "client_order_id": order.clientOrderID.isNone ? nil : order.clientOrderID.description,
         "quote_quantity": order.quoteValue == 0 ? nil : text.value(order.quoteValue, of: order.instrument),
         "stop": order.stopPriceTicks == 0 ? nil : text.price(order.stopPriceTicks, of: order.instrument),
@@ -110,7 +110,7 @@ struct LogPrinter {
       ]
     case .command(.list(let list)):
       return [
-        "type": list.kind.description, "account": list.account.value,
+        "type": list.kind.description, "account": list.account,
         "client_order_id": list.clientID.isNone ? nil : list.clientID.description,
       ]
     case .fill(let fill):
@@ -125,16 +125,16 @@ struct LogPrinter {
       ]
     case .command(.cancel(let cancel)): return members(cancel.account, cancel.target)
     case .command(.amend(let amend)): return members(amend.account, amend.target)
-    case .command(.cancelAll(let all)): return ["account": all.account.value]
+    case .command(.cancelAll(let all)): return ["account": all.account]
     case .command(.instrument(let defined)): return members(defined)
     case .command(.transfer(let transfer)): return members(transfer)
     case .command(.change(let change)): return members(change)
-    case .command(.cancelAfter(let after)): return ["account": after.account.value, "milliseconds": after.milliseconds]
+    case .command(.cancelAfter(let after)): return ["account": after.account, "milliseconds": after.milliseconds]
     case .command(.tick): return [:]
     case .command(.adoptRules): return ["rules": 4]
     case .command(.account(let change)):
       return [
-        "account": change.account.value, "frozen": change.isFrozen, "unbacked_orders_max": change.unbackedOrdersMax,
+        "account": change.account, "frozen": change.isFrozen, "unbacked_orders_max": change.unbackedOrdersMax,
         "payments_max": change.paymentsMax, "refused_payments_max": change.refusedPaymentsMax,
       ]
     case .command(.rememberIDs(let count)): return ["client_order_ids_max": count]
@@ -153,8 +153,8 @@ struct LogPrinter {
 
   private func members(_ transfer: Transfer) -> KeyValuePairs<String, (any JSONMember)?> {
     [
-      "type": transfer.kind.word, "id": transfer.id.description, "account": transfer.account.value,
-      "to_account": transfer.from == nil ? nil : transfer.to?.value, "asset": transfer.asset.description,
+      "type": transfer.kind.word, "id": transfer.id.description, "account": transfer.account,
+      "to_account": transfer.from == nil ? nil : transfer.to, "asset": transfer.asset.description,
       "amount": transfer.amount.description,
     ]
   }
@@ -174,8 +174,8 @@ struct LogPrinter {
     _ account: AccountID, _ target: OrderReference
   ) -> KeyValuePairs<String, (any JSONMember)?> {
     switch target {
-    case .dot(let dot): ["account": account.value, "order": dot.description]
-    case .client(let id): ["account": account.value, "client_order_id": id.description]
+    case .dot(let dot): ["account": account, "order": dot.description]
+    case .client(let id): ["account": account, "client_order_id": id.description]
     }
   }
 }

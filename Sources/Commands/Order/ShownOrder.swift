@@ -115,7 +115,7 @@ struct ShownOrder {
     let (order, protection) = (detail, detail.protection)
     var line = JSONLine([
       "id": order.dot.description, "client_id": order.clientOrderID.isNone ? nil : order.clientOrderID.description,
-      "stamp": order.stamp.description, "symbol": order.symbol.description, "account": order.account.value,
+      "stamp": order.stamp.description, "symbol": order.symbol.description, "account": order.account,
       "side": order.side.word, "type": "\(order.type)", "tif": order.timeInForce.word, "price": price, "stop": stop,
       "waiting": order.isWaiting, "quantity": instrument.quantity(order.quantityLots),
       "display": order.displayLots == 0 ? nil : instrument.quantity(order.displayLots),

@@ -111,7 +111,7 @@ extension ListedKey {
     json["key"] = key
     json["label"] = label
     json["fingerprint"] = fingerprint
-    json["account"] = account.value
+    json.write(account, as: "account", text: "accountText")
     json.array("scopes") { for word in scopes.words { $0.element(word) } }
     json["kind"] = kind
     json["comment"] = comment

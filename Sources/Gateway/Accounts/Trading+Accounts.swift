@@ -40,6 +40,7 @@ extension Trading {
         json.array("ledgerAssets") { for name in catalog.assets.inLedger.sorted() { $0.element(name) } }
         json.write(cancelTime: funds?.deadline?.milliseconds)
         terms.writeControls(to: &json)
+        json["accountText"] = account.description
       }
     }
   }

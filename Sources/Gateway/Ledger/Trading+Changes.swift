@@ -25,8 +25,8 @@ extension AdminEntry {
     json["via"] = via?.label
     json["viaFingerprint"] = via?.fingerprint
     json["action"] = action
-    json[orNull: "account"] = account?.value
-    json[orNull: "toAccount"] = toAccount?.value
+    json.write(account, as: "account", text: "accountText")
+    json.write(toAccount, as: "toAccount", text: "toAccountText")
     json["symbol"] = symbol?.description
     json["asset"] = asset?.description
     json["amount"] = amount?.description

@@ -29,7 +29,7 @@ extension Trading {
     let funds = try await ask(signer) { (client) throws(ClientError) in try await client.funds(of: account) }
     let balances = funds.balances.map(catalog.assets.balance)
     return JSON.object { json in
-      json["account"] = account.value
+      json.write(account, as: "account", text: "accountText")
       usage.terms.writeControls(to: &json)
       json["openOrders"] = usage.openOrders
       json["maxUnbackedOrders"] = usage.terms.unbackedOrdersMax

@@ -165,8 +165,8 @@ extension TransferRecord {
   fileprivate func write(to json: inout JSON) {
     json["id"] = transfer.id.description
     json["type"] = TransferType(transfer.kind).rawValue
-    json["account"] = transfer.account.value
-    if case .payment(let to) = transfer.kind { json["toAccount"] = to.value } else { json["toAccount"] = nil }
+    json.write(transfer.account, as: "account", text: "accountText")
+    json.write(transfer.from == nil ? nil : transfer.to, as: "toAccount", text: "toAccountText")
     json["asset"] = transfer.asset.description
     json["amount"] = transfer.amount.description
     json["status"] = rejectCause == nil ? "DONE" : "REJECTED"
