@@ -10,6 +10,7 @@ import Testing
   @Test func commandsExportsAndRoutesGiveThemAsText() async throws {
     try await withCluster(1) { cluster in
       try await cluster.startAll()
+      _ = try await cluster.defineInstrument()
       let node = try cluster.address("n1")
       func output(_ line: String) async throws -> String {
         let outcome = try await rialto(line.split(separator: " ").map(String.init))
