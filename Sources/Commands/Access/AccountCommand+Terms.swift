@@ -68,11 +68,8 @@ extension AccountCommand {
     func run() async throws {
       let change = try change()
       let client = try await final.nodes.connectToAny()
-      let outcome: FinalOutcome
-      do throws(ClientError) {
-        outcome = try await client.changeTerms(change, timeoutMilliseconds: final.timeout.milliseconds)
-      } catch {
-        throw final.failure(error, retry: "Look at `rialto account show`, and run the command again if needed.")
+      let outcome = try await final.outcome(check: "account show") {
+        try await client.changeTerms(change, timeoutMilliseconds: $0)
       }
       if let reason = outcome.rejectCause {
         let why = reason.explanation(account: change.account)?.message ?? "\(reason)"
