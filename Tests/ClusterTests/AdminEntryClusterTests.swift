@@ -68,11 +68,15 @@ import Testing
       let lines = whole.output.split(separator: "\n")
       try #require(lines.count == 455 && whole.errors.isEmpty, "\(whole.errors)")
       let refusal = try await export("n2").errors
-      #expect(refusal.contains("skip those rows with --after 454@"))
+      #expect(refusal.contains("still fetching older history") && !refusal.contains("skip"), "\(refusal)")
       #expect(try await export("n2", "--after", "454").output == lines[454] + "\n")
 
-      try await cluster.stop("n2")
-      try await cluster.start("n2", peers: ["n1"], snapshotSeconds: 1, configure: { $0.keepMilliseconds = 2_000 })
+      for name in ["n1", "n2"] { try await cluster.stop(name) }
+      try await cluster.start("n2", snapshotSeconds: 1, configure: { $0.keepMilliseconds = 2_000 })
+      try await eventually("n2 has asked in vain") {
+        try await export("n2").errors.contains("skip those rows with --after 454@")
+      }
+      try await cluster.start("n1", peers: ["n2"], snapshotSeconds: 1, configure: { $0.keepMilliseconds = 2_000 })
       try await eventually("n2 has fetched the rows") { try await export("n2").output == whole.output }
       for name in ["n1", "n2"] {
         try await cluster.stop(name)

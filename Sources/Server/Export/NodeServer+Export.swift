@@ -21,6 +21,10 @@ extension NodeServer {
     readInBackground(.bulk, call) { store in
       try store.withTables { try reader.answer(question, from: store) }
     } then: { [self] found in
+      // The command would advise skipping those rows.
+      if case .begins = found, expectsOlderRows(of: question.table) {
+        return call.refuse(.notReady, "this node is still fetching older history; retry later, or ask another node")
+      }
       var answer = found
       if case .page(var page) = found {
         page.stall = stall.clipped(utf8Max: Limits.reasonBytesMax)

@@ -40,6 +40,9 @@ final class AdminFetcher {
     (self.disk, self.queries, self.logger) = (disk, queries, logger)
   }
 
+  /// Whether rows may be missing that another member may yet send.
+  var expectsRows: Bool { if case .whole = state { false } else { !pace.hasAskedInVain } }
+
   /// The tables may have been replaced.
   func reset() {
     state = .toStore([], of: nil)

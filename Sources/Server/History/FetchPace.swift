@@ -12,6 +12,9 @@ struct FetchPace {
   /// Counts the resets, so that a late answer is ignored.
   private(set) var generation = 0
 
+  /// Whether the other members have been asked in vain four times.
+  var hasAskedInVain: Bool { nextRest >= Self.restMin * 16 }
+
   mutating func reset() { (nextStep, nextRest, generation) = (.now(), Self.restMin, generation + 1) }
 
   mutating func pause(afterWriting time: TimeAmount, isNodeIdle: Bool, at now: NIODeadline) {

@@ -56,6 +56,12 @@ final class HistoryFetcher {
 
   var isFetching: Bool { if case .resting = state { false } else { true } }
 
+  /// Whether rows are missing that another member may yet send.
+  func expectsRows(since: Stamp) -> Bool {
+    (try? disk.store.historyStart().lacksRows(since: since)) == true
+      && (fetchingBefore != nil && isFetching || !pace.hasAskedInVain)
+  }
+
   /// The tables may have been replaced.
   func reset() {
     (state, attempts, fetchingBefore, hasWarned) = (.resting, [], nil, false)

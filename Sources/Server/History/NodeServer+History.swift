@@ -24,6 +24,12 @@ extension NodeServer {
     pruner.tend(through: cutoff, isNodeIdle: isIdle, at: time) { replica.unneededEntries(now()) }
   }
 
+  /// Whether a gap in this table may soon be closed.
+  func expectsOlderRows(of table: ExportTable) -> Bool {
+    guard !replica.isOnlyMember else { return false }
+    return table == .admin ? adminFetcher.expectsRows : fetcher.expectsRows(since: wantedSince)
+  }
+
   func answer(_ question: OlderHistoryQuestion, _ call: ClientCall) {
     guard replica.healthState.serves else { return call.refuse(.rebuilding) }
     tableReader.restoreChangedRows()
