@@ -133,15 +133,17 @@ public actor Gateway {
 
   // MARK: Operations
 
-  /// - Throws: 503 and why, if an order could not become final through this gateway.
-  func readiness() async throws(APIError) -> JSON {
-    let obstacle = await upstream.obstacle(moves: configuration.isInNode)
+  /// - Throws: 503 and why, if such commands could not become final through this gateway.
+  func readiness(for purpose: ReadinessPurpose) async throws(APIError) -> JSON {
+    let obstacle = await upstream.obstacle(to: purpose, moves: configuration.isInNode)
     guard listener?.isClosing == false else { throw .notReady("This gateway is stopping.") }
-    if let reason = obstacle ?? access.obstacle { throw .notReady(reason) }
+    if let reason = obstacle ?? access.obstacle(to: purpose) { throw .notReady(reason) }
     let client = try await marketData.connectedClient()
     // Without balances, funds cannot be checked, and every order is refused.
     do throws(ClientError) {
-      if configuration.checksFunds, !catalog.markets.all.allSatisfy(\.isFunded) { _ = try await client.holdings() }
+      if purpose == .orders, configuration.checksFunds, !catalog.markets.all.allSatisfy(\.isFunded) {
+        _ = try await client.holdings()
+      }
     } catch {
       if case .requestRefused(let refusal) = error, refusal.code == .notFound { throw .notReady(refusal.text) }
     }
@@ -151,7 +153,7 @@ public actor Gateway {
   /// Reports maintenance whenever the gateway is not ready for orders.
   private func systemStatus() async -> JSON {
     do throws(APIError) {
-      _ = try await readiness()
+      _ = try await readiness(for: .orders)
       return .raw(#"{"status":0,"msg":"normal"}"#)
     } catch {
       return JSON.object { json in

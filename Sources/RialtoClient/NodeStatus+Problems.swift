@@ -29,6 +29,8 @@ extension NodeStatus {
   package static let clockLeadMillisecondsMax: Int64 = 2_000
   /// A node whose sync lasts this long is not ready.
   package static let syncMillisecondsMax: UInt64 = 1_000
+  /// How a shortage of memory begins as an `obstacle`, in every version. Any other obstacle takes its place.
+  package static let memoryWords = "this node is near its memory limit"
 
   /// Why an order could not become final at this node now; nil if it could.
   public var notReadyReason: String? {
@@ -40,6 +42,9 @@ extension NodeStatus {
     if !serves || self.health == Self.diskFull { return "this node takes no orders; its health: \(self.health)" }
     return (self.origin == nil ? "this node is not a member" : "this node takes no orders yet") + waiting
   }
+
+  /// Whether it refuses new orders, while a cancel could become final.
+  package var takesOnlyCancels: Bool { self.staleness == nil && self.obstacle?.hasPrefix(Self.memoryWords) == true }
 
   /// Whether it is meant to make orders final and cannot. An observer is not meant to.
   package var isOutOfService: Bool {

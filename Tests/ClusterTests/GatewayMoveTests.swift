@@ -62,7 +62,7 @@ import Testing
       #expect(try await http.get("openOrders", as: Self.account).rows.count == 2)
       let target = "symbol=\(TestCluster.symbol)&orderId=\(order["orderId"])"
       #expect(try await http.ask("DELETE", "order", target, as: Self.account)["status"] == "CANCELED")
-      _ = try await gateway.readiness()
+      _ = try await gateway.readiness(for: .orders)
       #expect(try await [cluster.address("n1"), cluster.address("n2")].contains(gateway.usedNode))
       let own = try await gateway.cluster.nodeStatus()
       #expect(own.name == "n3" && own.isWriter == false, "the status is still that of its own node")

@@ -1,3 +1,4 @@
+import Gateway
 import NIOCore
 import OrderBook
 import Primitives
@@ -56,6 +57,54 @@ import Testing
       return memory.refusal != nil
     }
     #expect(refuses == [false, true, true, false, false, true, false, true, false, false])
+  }
+
+  @Test(arguments: [false, true]) func aProbeForCancelsPassesNearTheLimit(isInNode: Bool) async throws {
+    try await withCluster(2) { cluster in
+      try await cluster.start("n1", configure: { $0.memoryUse = { Self.use(95) } })
+      try await cluster.start("n2", peers: ["n1"])
+      _ = try await cluster.defineInstrument()
+      let probes = ProbeServer(reason: "starting")
+      let port = try await probes.listen(on: Address(host: "127.0.0.1", port: 0), option: "--metrics")
+      func configure(_ configuration: inout GatewayConfiguration) {
+        configuration.isInNode = isInNode
+        configuration.memoryUse = { Self.use(95) }
+      }
+      try await cluster.withOwnGateway(at: "n1", configure: configure) { gateway, trader in
+        probes.serve(gateway)
+        let (path, askers) = ("/rialto/v1/ready", [trader, HTTPTrader(address: port)])
+        try await eventually("orders are refused") {
+          let refusal = try await trader.place("BUY", 1, at: 5, as: 7)["msg"]
+          return refusal.contains(isInNode ? "memory limit" : "gateway is near its memory limit")
+        }
+        for asker in askers {
+          try await eventually("not ready for orders") { try await asker.ask("GET", path)["msg"].contains("memory") }
+          try await eventually("ready for cancels") { try await asker.ask("GET", path, "for=cancels").status == 200 }
+          let mistyped = try await asker.ask("GET", path, "for=cancel")
+          #expect(mistyped.status == 503 && mistyped.warning?.contains("orders or cancels") == true)
+        }
+        try await cluster.stop("n2")
+        for asker in askers {
+          try await eventually("no majority") { try await asker.ask("GET", path, "for=cancels").status == 503 }
+        }
+        await probes.pause("stopping")
+      }
+      await probes.close()
+    }
+  }
+
+  @Test func aGatewayPrefersANodeThatTakesCancelsToOneThatOnlyReads() async throws {
+    try await withCluster(1) { cluster in
+      let member = try await cluster.start("n1", configure: { $0.memoryUse = { Self.use(95) } }).address
+      _ = try await cluster.defineInstrument()
+      let observer = try await cluster.start("o", peers: ["n1"], follows: true).address
+      try await eventually("the observer has the log") { try await cluster.connect("o").status().entries > 0 }
+      try await cluster.withGateway(at: "n1", configure: { $0.nodes = [observer, member] }) { trader in
+        try await eventually("ready for cancels") {
+          try await trader.ask("GET", "/rialto/v1/ready", "for=cancels").status == 200
+        }
+      }
+    }
   }
 
   @Test func aNodeNearItsLimitRefusesOrdersAndTakesCancels() async throws {

@@ -38,8 +38,10 @@ final class Access: @unchecked Sendable {
     (limits, accountLimits) = (RateLimits(configuration), AccountLimits.of(configuration.keys ?? []))
   }
 
-  /// Why no order would be let in; nil if one would.
-  var obstacle: String? { certificateFault() ?? keysObstacle ?? shortageForOrders }
+  /// Why no such command would be let in; nil if one would.
+  func obstacle(to purpose: ReadinessPurpose) -> String? {
+    certificateFault() ?? keysObstacle ?? (purpose == .orders ? shortageForOrders : nil)
+  }
 
   /// Called once a second.
   func tick(_ now: NIODeadline) {

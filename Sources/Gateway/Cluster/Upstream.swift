@@ -59,10 +59,11 @@ final class Upstream: Sendable {
   /// A restore counts until a node of the gateway's own cluster is ready, a refused credential until a node takes it.
   var fault: GatewayFault? { observer.fault.withLock { $0 } }
 
-  /// Why an order could not become final at the node in use; nil if it could.
+  /// Why such commands could not become final at the node in use; nil if they could.
   /// - Parameter moves: see `SharedConnection.examine`.
-  nonisolated(nonsending) func obstacle(moves: Bool) async -> String? {
-    if let obstacle = await connection.examine(moves: moves).obstacle { return fault?.text ?? obstacle }
+  nonisolated(nonsending) func obstacle(to purpose: ReadinessPurpose, moves: Bool) async -> String? {
+    let (status, obstacle) = await connection.examine(moves: moves)
+    if let obstacle, !purpose.tolerates(status) { return fault?.text ?? obstacle }
     observer.fault.withLock { $0 = nil }
     return nil
   }

@@ -12,7 +12,7 @@ extension Gateway {
     switch (parts[0], parts.count) {
     case ("ready", 1):
       try expect(.GET)
-      return try await readiness()
+      return try await readiness(for: ReadinessPurpose(request.parameters))
     case ("live", 1):
       try expect(.GET)
       if let error = upstream.livenessError { throw error }

@@ -112,8 +112,9 @@ package final class ProbeServer: Sendable {
       return (state.gateway, state.reason)
     }
     guard let gateway else { return send(isMetrics ? MetricsText.withoutNode : HTTPResponse(.notReady(reason))) }
+    let purpose = isReady ? ReadinessPurpose(request.parameters) : .orders
     Task {
-      send(isMetrics ? await gateway.metrics() : await gateway.probeReadiness())
+      send(isMetrics ? await gateway.metrics() : await gateway.probeReadiness(for: purpose))
       state.withLock { $0.answersUnderWay -= 1 }
     }
   }
@@ -154,14 +155,16 @@ private final class ProbeConnection: ChannelInboundHandler {
 extension Gateway {
   static var liveness: JSON { JSON.object { $0["live"] = true } }
 
-  /// In a node, the node itself must take orders: its native clients cannot trade through another writer.
-  fileprivate func probeReadiness() async -> HTTPResponse {
+  /// In a node, the node itself must take the commands: its native clients cannot trade through another writer.
+  fileprivate func probeReadiness(for purpose: ReadinessPurpose) async -> HTTPResponse {
     do throws(APIError) {
       if configuration.isInNode {
         let status = try await cluster.askNode { try await $0.briefStatus() }
-        if let reason = status.notReadyReason { throw .notReady("\(status.name): \(reason)") }
+        if let reason = status.notReadyReason, !purpose.tolerates(status) {
+          throw .notReady("\(status.name): \(reason)")
+        }
       }
-      if listener != nil { _ = try await readiness() }
+      if listener != nil { _ = try await readiness(for: purpose) }
       return HTTPResponse(200, JSON.object { $0["ready"] = true })
     } catch {
       return HTTPResponse(error)

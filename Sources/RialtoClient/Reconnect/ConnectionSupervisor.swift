@@ -89,7 +89,7 @@ actor ConnectionSupervisor {
     if condition.fitness == .ready, !connection.isShared {
       refusedRounds += 1
       guard refusedRounds > Self.refusedRoundsMax else { return false }
-      condition = NodeCondition(fitness: .reads, reason: "it keeps refusing requests")
+      condition = NodeCondition(fitness: .cancels, reason: "it keeps refusing requests")
     }
     // A silent connection may be the only thing that is wrong with its node.
     let left = condition.fitness == .silent ? nil : current?.address

@@ -10,6 +10,8 @@ enum NodeFitness: Comparable, Sendable {
   /// Its answers may be out of date.
   case stale
   case reads
+  /// It refuses new orders, but cancels become final there.
+  case cancels
   /// Orders become final there.
   case ready
 }
@@ -40,6 +42,7 @@ struct NodeCondition: Sendable {
         return NodeCondition(fitness: .stale, reason: status.notReadyReason ?? cause, status: status)
       }
       guard let reason = status.notReadyReason else { return NodeCondition(fitness: .ready, status: status) }
+      if status.takesOnlyCancels { return NodeCondition(fitness: .cancels, reason: reason, status: status) }
       return NodeCondition(
         fitness: status.serves ? .reads : .answers, reason: reason,
         observes: !status.isOutOfService && !status.isFinalityStopped, status: status)

@@ -24,7 +24,7 @@ struct MemoryGuard {
     let isFull = use.pressure == .critical || resting >= (refusal == nil ? peak : peak - peak / 10)
     guard isFull != (refusal != nil) else { return }
     let text =
-      "this node is near its memory limit of \(use.limitBytes >> 20) MiB and takes no new orders; cancel orders, or "
+      "\(NodeStatus.memoryWords) of \(use.limitBytes >> 20) MiB and takes no new orders; cancel orders, or "
       + "raise the limit"
     refusal = isFull ? RequestRefusal(.busy, text) : nil
   }
