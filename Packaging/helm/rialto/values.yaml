@@ -1,6 +1,10 @@
 # Nodes. Any majority of them continues. Change the number with `helm upgrade`: that also changes the membership.
 replicas: 3
 
+# An upgrade is refused if it would stop a node while another is down. The upgrade to this revision is allowed anyway;
+# the refusal names the number. So `--reuse-values` does not pass the permission on to later upgrades.
+forceRevision: 0
+
 image:
   # Push the image of Scripts/package to your registry, and name it here.
   repository: localhost/rialto
@@ -11,7 +15,7 @@ image:
   pullSecrets: []
 
 # A Secret with the key `cluster-secret`, which admits nodes and has the scope admin. If you name none, the chart
-# generates one, and keeps it through upgrades and after `helm uninstall`.
+# generates one, and keeps it through upgrades, rollbacks and `helm uninstall`.
 existingSecret: ""
 
 # Of all pods. On OpenShift, set the three ids to null.
@@ -38,9 +42,10 @@ node:
     className: ""
   # `required` keeps nodes on separate machines; `preferred` lets them share one if there are too few.
   antiAffinity: preferred
-  # A rolling restart waits this long after each pod. Keep it above the time for which your DNS caches an address.
+  # A node's pod is not ready for this long after its start, which paces a rolling restart. Keep it above the time for
+  # which your DNS caches an address.
   minReadySeconds: 30
-  # For clients of the native protocol. It has only the nodes that take orders.
+  # For clients of the native protocol. It has the nodes that take orders, or at least cancels.
   service: {type: ClusterIP, port: 7001, annotations: {}}
   podAnnotations: {}
   priorityClassName: ""
@@ -51,7 +56,8 @@ gateway:
   # HTTPS, WebSocket and the live page.
   enabled: true
   # A Secret of the type kubernetes.io/tls, such as cert-manager's. Gateways reload it. If you name none, the chart
-  # generates a self-signed certificate for the service's names and `hostnames`; delete its Secret to get a new one.
+  # generates a self-signed certificate for the service's names and `hostnames`, and keeps it like the cluster secret.
+  # For a new one, delete its Secret and run `helm upgrade`.
   tlsSecret: ""
   hostnames: []
   # FIX 4.4 at this port of the gateways' service. It always uses TLS, with the same certificate.
@@ -86,8 +92,11 @@ backup:
   schedules:
     daily: "0 3 * * *"
     weekly: "0 15 * * 0"
+  # A backup that takes longer, with its check and retries, is stopped, so that the next one can start.
+  deadlineSeconds: 21600
 
 # `helm install` founds the cluster from this backup, or from a surviving node's volume. Upgrades ignore these values.
+# Add `--timeout 6h`: by default Helm gives up after five minutes.
 restore:
   claim: ""
   # Such as daily.rialto; on a node's volume, `node`.

@@ -65,7 +65,10 @@ securityContext:
 resources: {{ toJson (last .).resources }}
 {{- end }}
 
-{{/* The port `metrics` opens before a node reads its log or waits for its peers, so no startup probe is needed. */}}
+{{/*
+Takes the seconds before a pod may be ready. The port `metrics` opens before a node reads its log or waits for its
+peers, so no startup probe is needed.
+*/}}
 {{- define "rialto.probes" -}}
 livenessProbe:
   httpGet: {path: /rialto/v1/live, port: metrics}
@@ -73,7 +76,8 @@ livenessProbe:
   timeoutSeconds: 5
   failureThreshold: 6
 readinessProbe:
-  httpGet: {path: /rialto/v1/ready, port: metrics}
+  httpGet: {path: "/rialto/v1/ready?for=cancels", port: metrics}
+  initialDelaySeconds: {{ int . }}
   periodSeconds: 2
   timeoutSeconds: 3
   failureThreshold: 2

@@ -13,6 +13,8 @@ spec:
   jobTemplate:
     spec:
       backoffLimit: 3
+      # A stuck job would forbid all later ones. After `--reuse-values`, an older release has no default.
+      activeDeadlineSeconds: {{ $.Values.backup.deadlineSeconds | default 21600 | int }}
       template:
         metadata:
           labels: {{- include "rialto.selector" (list $ "backup") | nindent 12 }}

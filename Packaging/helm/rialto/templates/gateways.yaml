@@ -67,7 +67,7 @@ spec:
             - {name: fix, containerPort: 9878}
             {{- end }}
             - {name: metrics, containerPort: 9090}
-          {{- include "rialto.probes" . | nindent 10 }}
+          {{- include "rialto.probes" 0 | nindent 10 }}
           lifecycle:
             preStop: {sleep: {seconds: {{ int $values.drainSeconds }}}}
           volumeMounts:
@@ -118,23 +118,5 @@ spec:
   metrics:
     - type: Resource
       resource: {name: cpu, target: {type: Utilization, averageUtilization: {{ int $values.targetCPUPercent }}}}
-{{- end }}
-{{- if not $values.tlsSecret }}
-{{- $data := (lookup "v1" "Secret" .Release.Namespace (printf "%s-tls" $name)).data }}
-{{- if not $data }}
-{{- $inNamespace := printf "%s.%s" $name .Release.Namespace }}
-{{- $service := printf "%s.svc" $inNamespace }}
-{{- $hosts := list $name $inNamespace $service (printf "%s.cluster.local" $service) "localhost" }}
-{{- $certificate := genSelfSignedCert $name nil (concat $hosts $values.hostnames) 3650 }}
-{{- $data = dict "tls.crt" (b64enc $certificate.Cert) "tls.key" (b64enc $certificate.Key) }}
-{{- end }}
----
-apiVersion: v1
-kind: Secret
-metadata:
-  name: {{ $name }}-tls
-  labels: {{- include "rialto.labels" $gateway | nindent 4 }}
-type: kubernetes.io/tls
-data: {{ toJson $data }}
 {{- end }}
 {{- end }}

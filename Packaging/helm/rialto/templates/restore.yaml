@@ -5,7 +5,8 @@
 {{- range $number := until (int .Values.replicas) }}
 {{- $volume := printf "data-%s-%d" $name $number }}
 {{- if lookup "v1" "PersistentVolumeClaim" $.Release.Namespace $volume }}
-{{- fail (printf "a restore needs new volumes, but %s exists: delete it, or name another release" $volume) }}
+{{- $advice := printf "delete it and any job %s-restore, or name another release" $name }}
+{{- fail (printf "a restore needs new volumes, but %s exists: %s" $volume $advice) }}
 {{- end }}
 {{- end }}
 # The first node's volume is filled once, before any node runs; the others join that node. An init container would
@@ -29,6 +30,9 @@ metadata:
   labels: {{- include "rialto.labels" (list . "restore") | nindent 4 }}
   annotations:
     helm.sh/hook: pre-install
+    # Kubernetes deletes no claim that a pod names, even a finished pod.
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-output-log-policy: hook-succeeded,hook-failed
 spec:
   backoffLimit: 0
   template:

@@ -13,6 +13,8 @@ metadata:
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 spec:
   backoffLimit: 2
+  # Below Helm's five minutes: a job that starts after Helm has given up would remove members whose pods stay.
+  activeDeadlineSeconds: 240
   template:
     metadata:
       labels: {{- include "rialto.selector" (list . "scale-down") | nindent 8 }}

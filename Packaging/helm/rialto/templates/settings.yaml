@@ -8,18 +8,3 @@ metadata:
 data:
   expect: {{ int .Values.replicas | quote }}
   addresses: {{ include "rialto.addresses" . | quote }}
-{{- if not .Values.existingSecret }}
-{{- $secret := include "rialto.secretName" . }}
-{{- $kept := lookup "v1" "Secret" .Release.Namespace $secret }}
----
-apiVersion: v1
-kind: Secret
-metadata:
-  name: {{ $secret }}
-  labels: {{- include "rialto.labels" (list . "node") | nindent 4 }}
-  annotations:
-    # The volumes outlive the release, too.
-    helm.sh/resource-policy: keep
-data:
-  cluster-secret: {{ dig "data" "cluster-secret" (randAlphaNum 48 | b64enc) $kept }}
-{{- end }}
