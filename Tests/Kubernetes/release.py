@@ -43,21 +43,39 @@ class Release:
     def kubectl(self, *arguments: str, given: str = "", check: bool = True) -> str:
         return run("kubectl", "--namespace", self.namespace, *arguments, given=given, check=check)
 
-    def helm(self, verb: str, *arguments: str, given: str = "") -> None:
-        waiting = ("--wait", f"--timeout={PATIENCE_SECONDS}s")
+    def helm(self, verb: str, *arguments: str, given: str = "", waits: bool = True) -> None:
+        waiting = ("--wait", f"--timeout={PATIENCE_SECONDS}s") if waits else ()
         run("helm", "--namespace", self.namespace, verb, self.name, *arguments, *waiting, given=given)
 
     def install(self, *settings: str) -> None:
         self.helm("install", self.chart, "--values=-", *settings, given=json.dumps(self.values))
 
-    def upgrade(self, *settings: str) -> None:
-        self.helm("upgrade", self.chart, "--reuse-values", *settings)
+    def upgrade(self, *settings: str, waits: bool = True) -> None:
+        self.helm("upgrade", self.chart, "--reuse-values", *settings, waits=waits)
 
     def rialto(self, *arguments: str, pod: int = 0, check: bool = True) -> str:
         return self.kubectl("exec", f"{self.name}-{pod}", "--", "rialto", *arguments, check=check)
 
     def secret(self, name: str, key: str) -> bytes:
         return base64.b64decode(json.loads(self.kubectl("get", "secret", f"{self.name}-{name}", "-ojson"))["data"][key])
+
+    def secrets(self) -> tuple[bytes, bytes]:
+        return self.secret("cluster-secret", "cluster-secret"), self.secret("gateway-tls", "tls.key")
+
+    def set_cluster_secret(self, *lines: str, **other_files: str) -> None:
+        change = json.dumps({"stringData": {"cluster-secret": "\n".join(lines), **other_files}})
+        self.kubectl("patch", "secret", f"{self.name}-cluster-secret", "--patch", change)
+        # The kubelet renews the files of a changed pod at once.
+        self.kubectl("annotate", "pods", *self.pods(), "--overwrite", f"changed={time.time_ns()}")
+
+    def refusal(self, file: str, node: int) -> str:
+        """Why a node does not answer a client that has this file of the Secret; empty if it answers."""
+        options = (f"--to={self.name}-{node}.{self.name}-peers:7001", f"--cluster-secret=/etc/rialto/secret/{file}")
+        try:
+            self.rialto("instrument", "list", *options)
+        except AssertionError as error:
+            return str(error)
+        return ""
 
     def pods(self) -> dict[str, tuple[str, int]]:
         """The id of each pod of nodes and gateways, and how often its container was restarted."""
@@ -100,10 +118,10 @@ class Release:
 
 
 class Tunnel:
-    """One HTTPS connection to a gateway's pod. It goes through the API server, so it works with any cluster."""
+    """One TLS connection to a gateway's pod. It goes through the API server, so it works with any cluster."""
 
-    def __init__(self, release: Release, pod: str, context: ssl.SSLContext) -> None:
-        command = ["kubectl", "--namespace", release.namespace, "port-forward", pod, ":8443"]
+    def __init__(self, release: Release, pod: str, context: ssl.SSLContext, target: int = 8443) -> None:
+        command = ["kubectl", "--namespace", release.namespace, "port-forward", pod, f":{target}"]
         self.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
         assert self.process.stdout
         port = re.search(r":(\d+) ->", self.process.stdout.readline())
@@ -139,7 +157,7 @@ class Gateways:
     def close(self) -> None:
         self.watch.kill()
         self.watch.wait()
-        for tunnel in self.tunnels.values():
+        for tunnel in list(self.tunnels.values()):
             tunnel.close()
 
     def ask(self, method: str, path: str, key: dict[str, str], **parameters: object) -> tuple[int, Any]:
