@@ -12,6 +12,7 @@ actor ConnectionSupervisor {
 
   private let connection: MovingConnection
   private let nodes: KnownNodes
+  private let resolve: NodeSearch.Resolve
   /// Set for a shared connection: see `SharedConnection.init`.
   private let patienceMilliseconds: Int64?
   private let onMove: @Sendable (_ from: Address, _ to: Address, _ reason: String) -> Void
@@ -24,9 +25,10 @@ actor ConnectionSupervisor {
 
   init(
     _ connection: MovingConnection, _ nodes: KnownNodes, patienceMilliseconds: Int64? = nil,
-    onMove: @escaping @Sendable (Address, Address, String) -> Void = { _, _, _ in }
+    onMove: @escaping @Sendable (Address, Address, String) -> Void = { _, _, _ in },
+    resolve: @escaping NodeSearch.Resolve = NodeSearch.addresses(of:)
   ) {
-    (self.connection, self.nodes) = (connection, nodes)
+    (self.connection, self.nodes, self.resolve) = (connection, nodes, resolve)
     (self.patienceMilliseconds, self.onMove) = (patienceMilliseconds, onMove)
   }
 
@@ -110,9 +112,9 @@ actor ConnectionSupervisor {
   private func search(except left: Address?) async -> NodeSearch.Findings {
     let search = NodeSearch(
       await nodes.addresses, statusMilliseconds: silenceMilliseconds,
-      resolve: { [isPinned = nodes.home != nil] address in
+      resolve: { [resolve, isPinned = nodes.home != nil] address in
         // The key that a writer must prove goes with its address as the home names it.
-        (isPinned || address == left ? [address] : await NodeSearch.addresses(of: address)).filter { $0 != left }
+        (isPinned ? [address] : await resolve(address)).filter { $0 != left }
       },
       connect: { [nodes] address throws(ClientError) in try await nodes.connect(to: address) })
     await search.wait { $0.best != nil }
