@@ -10,7 +10,7 @@ struct WriterWatch: Sendable {
   static let firstBeatMicroseconds: UInt64 = 1_000_000
   /// A link that closes sooner may have given way to one that both sides dialled at the same time.
   static let settledLinkMicroseconds: UInt64 = 200_000
-  /// An offer that is not repeated for this long has lapsed.
+  /// A member that does not repeat its offer for this long has not kept up.
   static let offerMicroseconds: UInt64 = 3 * Standby.offerMicroseconds
 
   struct Candidate: Sendable {
@@ -57,10 +57,10 @@ struct WriterWatch: Sendable {
   /// The offers that hold now.
   /// - Parameter isProven: only of members that have kept up for long enough.
   func offers(in view: View, isProven: Bool = false, nowMicroseconds now: UInt64) -> [WriterOffer] {
-    candidates.filter { candidate in
-      guard candidate.offer.view == view.number, now < candidate.heardMicroseconds + Self.offerMicroseconds else {
-        return false
-      }
+    // A slow writer is better than too few, so an offer holds for as long as its member counts as heard.
+    let lifetime = isProven ? Self.offerMicroseconds : Replica.hearingMicroseconds
+    return candidates.filter { candidate in
+      guard candidate.offer.view == view.number, now < candidate.heardMicroseconds + lifetime else { return false }
       return !isProven || candidate.offer.probationMicroseconds.map { now >= candidate.sinceMicroseconds + $0 } ?? false
     }
     .map { WriterOffer(member: $0.member, token: $0.offer.token) }
