@@ -31,6 +31,12 @@ public struct Credential: Sendable {
   /// - Parameter expected: the key of the node that is dialled; nil believes any.
   package init(node: Ed25519, expected: PublicKey? = nil) { kind = .node(node, expected: expected) }
 
+  /// With the secret of this moment. A rotation must not come between the client's proof and its check of the node's.
+  var forOneHandshake: Credential {
+    guard case .account(let key, let current) = kind else { return self }
+    return Credential(key: key) { [secret = current()] in secret }
+  }
+
   /// The same credential for dialling another node. An account's secret proves any node that knows it.
   package func expecting(_ peer: PublicKey) -> Credential {
     if case .node(let key, _) = kind { Credential(node: key, expected: peer) } else { self }

@@ -149,7 +149,7 @@ struct NodeDialler: Sendable {
     guard let signatures = Ed25519(seed: seed) else { throw ClientError.protocolViolation("cannot generate a key") }
     var handshake = Handshake.client(
       clusterID: clusterID, account: account.value, name: helloName, nonce: Hello.newNonce(), signatures: signatures)
-    handshake.gate = credential
+    handshake.gate = credential?.forOneHandshake
     handshake.extraFeatures = features
     return handshake
   }

@@ -1,5 +1,6 @@
 import Primitives
 import RialtoClient
+import Synchronization
 import Testing
 import Wire
 
@@ -30,6 +31,16 @@ import Wire
     Handshake.member(
       clusterID: cluster.genesis.clusterID, boot: 1, listenAddress: nil, nonce: RawConnection.nonce(),
       signatures: Pretender(publicKey: cluster.key("n2").publicKey, own: cluster.key(signer)), admits: { _ in true })
+  }
+
+  @Test func aRotationDuringTheHandshakeDoesNotFailIt() async throws {
+    try await withSecureCluster(1, keys: [Self.key]) { cluster in
+      let isRotated = Atomic(false)
+      let rotating = Credential(key: Self.key.key) {
+        isRotated.exchange(true, ordering: .relaxed) ? Array("the next secret".utf8) : Self.key.secret
+      }
+      #expect(try await cluster.connect("n1", with: rotating, account: 9).status().name == "n1")
+    }
   }
 
   /// Somebody in between has a session with each side, so the two sides see different bindings.
