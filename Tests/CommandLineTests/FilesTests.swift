@@ -105,4 +105,9 @@ struct FilesTests {
     let run = try await shell(#""$0" backup --force /dev/fd/3 --data "$1" 3>>"$1/old""#, [folder])
     #expect(run.code == 2 && run.errors.contains("an open file that is not empty"), "\(run)")
   }
+
+  @Test func aBackupIntoAnEmptyOpenFileNeedsNoForce() async throws {
+    let run = try await shell(#""$0" backup /dev/fd/3 --data "$1/none" 3>"$1/new""#, [folder])
+    #expect(run.errors.contains("/none") && !run.errors.contains("--force"), "\(run)")
+  }
 }

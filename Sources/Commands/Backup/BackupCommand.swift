@@ -147,7 +147,7 @@ private struct BackupOutputFile {
       guard status.st_size == 0 || Files.descriptor(at: path) == nil else {
         throw CommandError("\(path) is an open file that is not empty", advice: "Give its name, to replace it.")
       }
-      guard replaces else {
+      guard replaces || Files.descriptor(at: path) != nil else {
         throw CommandError("\(path) exists", advice: "Give another name, or --force to replace it.")
       }
     }
