@@ -32,6 +32,6 @@ enum HostNode {
     }
     throw CommandError(
       "no node was named, and none is running in \(files.path)" + (given == nil ? "" : ", which \(variable) names"),
-      advice: "Start that node, name one with --to host:port, or start `rialto demo`.")
+      advice: "Start that node, or retry if it is starting. Or name one with --to host:port, or start `rialto demo`.")
   }
 }
