@@ -20,8 +20,12 @@ final class SoakServers: Sendable {
 
   init(nodes count: Int, program: String, oldProgram: String?, directory: String) throws {
     (self.program, self.oldProgram, self.directory) = (program, oldProgram, directory)
-    try FileManager.default.createDirectory(
-      atPath: directory + "/logs", withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
+    do {
+      try FileManager.default.createDirectory(
+        atPath: directory + "/logs", withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
+    } catch {
+      throw CommandError("\(directory) cannot be created", advice: "Name another --dir.")
+    }
     recorder = try SoakRecorder(eventsPath: directory + "/logs/clients.log")
     let isOld = oldProgram != nil
     nodes = try (1...count).map { try SoakServer("n\($0)", number: $0, isNode: true, isOld: isOld, in: directory) }
