@@ -11,8 +11,10 @@ actor SoakExports {
 
   private let venue: SoakVenue
   private var followers: [String: RunningCommand] = [:]
-  /// By table, the newest row that a single node has given.
-  private var newest: [String: (number: Int, cursor: String)] = [:]
+  /// By table, the row after which the next round begins. It moves with the follower, so pruning cannot overtake it.
+  private var starts: [String: (number: Int, cursor: String)] = [:]
+  /// By table, the number of the newest row that a single node has given.
+  private var newest: [String: Int] = [:]
 
   init(_ venue: SoakVenue) { self.venue = venue }
 
@@ -23,6 +25,7 @@ actor SoakExports {
     while !venue.isOver {
       try await follow()
       try await compare(isLast: false)
+      try moveStarts()
       try await venue.rest(Self.pause)
     }
   }
@@ -30,10 +33,12 @@ actor SoakExports {
   /// After the last entry: every node must export, and the followers must reach the end.
   func finish() async throws {
     try await follow()
-    try await compare(isLast: true)
+    do { try await compare(isLast: true) } catch let failure as BenchFailure {
+      venue.recorder.report(.export, failure.description)
+    }
     for table in tables {
       guard let follower = followers[table] else { throw BenchFailure("`export \(table) --follow` does not start") }
-      let (path, last) = (path(of: table), newest[table]?.number ?? 0)
+      let (path, last) = (path(of: table), newest[table] ?? 0)
       let isWhole = try await poll(seconds: SoakVenue.patienceSeconds, everyMilliseconds: 100) { @Sendable in
         let number = try RunningCommand.lastLines(of: path).last.flatMap { Int($0.prefix { $0 != "," }) } ?? 0
         return !follower.isRunning ? false : number >= last ? true : nil
@@ -61,25 +66,32 @@ actor SoakExports {
     }
   }
 
+  private func moveStarts() throws {
+    for table in followers.keys {
+      // The last line may not be whole yet.
+      let cells = try RunningCommand.lastLines(of: path(of: table)).dropLast().last?.components(separatedBy: ",") ?? []
+      if cells.count > 1, let number = Int(cells[0]) { starts[table] = (number, cells[1]) }
+    }
+  }
+
   private func compare(isLast: Bool) async throws {
     try await withThrowingDiscardingTaskGroup { [venue] group in
-      for table in tables {
-        let after = newest[table] ?? (0, "0")
-        for node in venue.servers.nodes {
-          group.addTask {
-            if isLast {
-              try await venue.servers.insist(on: "export \(table)", at: [node]) {
-                try await self.export(table, after, at: $0)
-              }
-              return
-            }
-            do { try await self.export(table, after, at: node) } catch {
-              venue.recorder.note(error, during: "export \(table) at \(node.name)")
+      for node in venue.servers.nodes {
+        group.addTask {
+          if isLast {
+            try await venue.servers.insist(on: "the last export", at: [node]) { try await self.export(at: $0) }
+          } else {
+            do { try await self.export(at: node) } catch {
+              venue.recorder.note(error, during: "export at \(node.name)")
             }
           }
         }
       }
     }
+  }
+
+  private func export(at node: SoakServer) async throws {
+    for table in tables { try await export(table, starts[table] ?? (0, "0"), at: node) }
   }
 
   private func export(_ table: String, _ after: (number: Int, cursor: String), at node: SoakServer) async throws {
@@ -92,8 +104,7 @@ actor SoakExports {
       $0.exported[table, default: [:]].merge(lines.map { ($0, node.name) }) { first, _ in first }
     }
     venue.recorder.count("rows", lines.count)
-    guard let last = lines.last, after.number + lines.count > newest[table]?.number ?? 0 else { return }
-    newest[table] = (after.number + lines.count, last.components(separatedBy: ",")[1])
+    newest[table] = max(newest[table] ?? 0, after.number + lines.count)
   }
 
   private static func lines(_ text: String) -> [String] { text.components(separatedBy: "\n").dropLast() }
