@@ -34,7 +34,7 @@ import Wire
   }
 
   @Test func aRotationDuringTheHandshakeDoesNotFailIt() async throws {
-    try await withSecureCluster(1, keys: [Self.key]) { cluster in
+    try await withSecureCluster(1, keys: [Self.key]) { cluster throws in
       let isRotated = Atomic(false)
       let rotating = Credential(key: Self.key.key) {
         isRotated.exchange(true, ordering: .relaxed) ? Array("the next secret".utf8) : Self.key.secret
