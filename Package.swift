@@ -133,7 +133,7 @@ let package = Package(
     .target(
       name: "Server",
       dependencies: [
-        "CMemory", "Journal", "Present", "Replica", "Runtime", "Storage", "Inspect", "Transport", "Wire",
+        "Journal", "Present", "Replica", "Runtime", "Storage", "Inspect", "Transport", "Wire",
         "RialtoClient", "Formats", "Provisioning", "Resources", nioCore, nioPosix, log,
       ],
       swiftSettings: strict),
@@ -158,7 +158,7 @@ let package = Package(
       name: "Commands",
       dependencies: [
         "Gateway", "Server", "RialtoClient", "Flow", "Formats", "Workloads", "Storage", "Inspect", "Gossip",
-        "Resources", "CZlib",
+        "Resources", "CMemory", "CZlib",
         argumentParser, log, nioCore, nioPosix,
       ],
       swiftSettings: cold),

@@ -49,6 +49,15 @@ import Wire
     try FileManager.default.removeItem(atPath: path("n\(index)"))
   }
 
+  /// A node never trims its heaps, so each would keep the memory of the largest backup that it has served.
+  @Test func aNodeThatHadToFindItsClusterHasFewHeaps() async throws {
+    let node = try start(0, peers: 0..<1, expect: 1, more: ["--metrics", "127.0.0.1:0", "--http", "127.0.0.1:0"])
+    try await waitUntilWriting([0], at: 0)
+    // A heap of glibc begins at a multiple of 64 MiB.
+    let heaps = try await shell(#"grep -c '[048c]000000-.* rw-p 00000000 00:00' "/proc/$1/maps""#, ["\(node.pid)"])
+    #expect(try #require(Int(heaps.output.dropLast())) < 8)
+  }
+
   @Test func nodesFoundAClusterAndReplaceALostOne() async throws {
     var nodes = try (0..<2).map { try start($0) }
     try await eventually("n0 says why it waits") { nodes[0].errors.contains("no answer from \(addresses[2])") }

@@ -1,4 +1,5 @@
 import ArgumentParser
+import CMemory
 import Foundation
 import Gateway
 import Logging
@@ -153,6 +154,8 @@ struct NodeCommand: AsyncParsableCommand, ReviewsOptions {
   }
 
   func run() async throws {
+    // First: once nine threads have a heap of their own, glibc ignores a limit on the number of heaps.
+    rialto_memory_keep()
     Output.stopWaitingForReaders()
     try RestoreTarget(path: data).expectNoRestore()
     try NodeStart.expectNotLeft(data, rejoins: rejoin)

@@ -1,4 +1,3 @@
-import CMemory
 import Logging
 import NIOCore
 import NIOPosix
@@ -140,7 +139,6 @@ public final class NodeServer: @unchecked Sendable {
   /// Opens the store, reads the log and listens.
   /// - Throws: `StartError`; nothing is left running.
   public static func start(_ configuration: NodeConfiguration) async throws -> NodeServer {
-    rialto_memory_keep()
     let meter = TurnMeter(logger: configuration.logger)
     let group = MultiThreadedEventLoopGroup(numberOfThreads: 1, metricsDelegate: meter)
     let relay = AcceptRelay()
