@@ -11,3 +11,26 @@ package enum LinkRules {
     isDialledHere == isLesser || !isSameProcess
   }
 }
+
+/// How long a node's links may be silent. A node that has stalled gives its peers time to be heard: an overloaded host
+/// stalls them too, and new handshakes would add to its load.
+package struct LinkTimeout: Sendable {
+  /// A longer time between two checks is a stall.
+  static let stallMicroseconds: UInt64 = 1_000_000
+  /// The timeout after a stall. Even a node that keeps stalling closes a half-open link.
+  static let microsecondsMax: UInt64 = 8_000_000
+
+  private var checkedMicroseconds: UInt64?
+  private var patientUntilMicroseconds: UInt64 = 0
+
+  package init() {}
+
+  /// Returns the timeout for a check at this time, in microseconds.
+  package mutating func check(nowMicroseconds now: UInt64) -> UInt64 {
+    if let checkedMicroseconds, now > checkedMicroseconds + Self.stallMicroseconds {
+      patientUntilMicroseconds = now + LinkRules.silenceMicroseconds
+    }
+    checkedMicroseconds = now
+    return now < patientUntilMicroseconds ? Self.microsecondsMax : LinkRules.silenceMicroseconds
+  }
+}

@@ -84,12 +84,11 @@ extension Simulation {
   }
 
   func closeSilent(_ node: SimulatedNode, _ process: SimulatedProcess) {
+    let limit = process.linkTimeout.check(nowMicroseconds: now)
     for peer in process.links.indices {
-      guard let connection = process.links[peer], now > process.lastHeard[peer] + LinkRules.silenceMicroseconds else {
-        continue
-      }
-      if process.runtime.isHeardByOthers(PeerIndex(UInt32(peer)), inLast: LinkRules.silenceMicroseconds) { continue }
-      close(connection, at: node.index, "nothing heard for 2 s")
+      guard let connection = process.links[peer], now > process.lastHeard[peer] + limit else { continue }
+      if process.runtime.isHeardByOthers(PeerIndex(UInt32(peer)), inLast: limit) { continue }
+      close(connection, at: node.index, "nothing heard for \(limit / 1_000_000) s")
     }
   }
 

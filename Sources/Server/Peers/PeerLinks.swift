@@ -42,6 +42,7 @@ final class PeerLinks {
   private var cutSince = NIODeadline.now()
   /// The boot number of each peer whose program cannot follow the cluster's rules. Looked up only.
   private var outdated: [PublicKey: (boot: UInt64, until: NIODeadline)] = [:]
+  private var timeout = LinkTimeout()
 
   /// Whether other nodes have heard a peer within so many microseconds, while its link had nothing to carry.
   var isHeardByOthers: (PeerIndex, UInt64) -> Bool = { _, _ in false }
@@ -152,12 +153,13 @@ final class PeerLinks {
 
   /// Aborts half-open links, which show by their silence.
   func closeSilent(at now: NIODeadline) {
+    let limit = timeout.check(nowMicroseconds: now.uptimeNanoseconds / 1_000)
     for case (let index, let link?) in links.enumerated() {
       // A link that is cut one way is still read, but its frames are discarded.
       let heard = isCut(from: link.established?.publicKey) ? min(link.lastRead, cutSince) : link.lastRead
-      guard now - heard > .microseconds(Int64(LinkRules.silenceMicroseconds)) else { continue }
-      if isHeardByOthers(PeerIndex(UInt32(index)), LinkRules.silenceMicroseconds) { continue }
-      link.abort(reason: "nothing heard for \(LinkRules.silenceMicroseconds / 1_000) ms")
+      guard now - heard > .microseconds(Int64(limit)) else { continue }
+      if isHeardByOthers(PeerIndex(UInt32(index)), limit) { continue }
+      link.abort(reason: "nothing heard for \(limit / 1_000) ms")
     }
   }
 

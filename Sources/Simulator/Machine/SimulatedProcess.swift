@@ -25,6 +25,7 @@ final class SimulatedProcess {
   /// By peer.
   var links: [SimulatedConnection?]
   var lastHeard: [UInt64]
+  var linkTimeout = LinkTimeout()
   /// A replica that dozes gets no tick before this.
   var dozesUntil: UInt64 = 0
   /// One commit in so many writes the history; none does if that is nil.
