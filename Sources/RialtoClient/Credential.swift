@@ -8,8 +8,10 @@
 /// With one, a client speaks TLS or nothing. The node proves that it knows the secret, too: so nobody else can pass for
 /// it.
 public struct Credential: Sendable {
+  package typealias Login = (key: String, secret: [UInt8])
+
   fileprivate enum Kind {
-    case account(key: String, secret: @Sendable () -> [UInt8])
+    case account(@Sendable () -> Login)
     case node(Ed25519, expected: PublicKey?)
   }
 
@@ -18,14 +20,12 @@ public struct Credential: Sendable {
   /// - Parameters:
   ///   - key: its name in the nodes' file of keys.
   ///   - secret: as it stands there.
-  public init(key: String, secret: String) { kind = .account(key: key, secret: { Array(secret.utf8) }) }
+  public init(key: String, secret: String) { kind = .account { (key, Array(secret.utf8)) } }
 
-  package init(_ key: AccountKey) { kind = .account(key: key.key, secret: { key.secret }) }
+  package init(_ key: AccountKey) { kind = .account { (key.key, key.secret) } }
 
-  /// - Parameter currentSecret: called in every handshake, since the secret may be rotated.
-  package init(key: String, currentSecret: @escaping @Sendable () -> [UInt8]) {
-    kind = .account(key: key, secret: currentSecret)
-  }
+  /// - Parameter current: called in every handshake, since the key may be rotated.
+  package init(current: @escaping @Sendable () -> Login) { kind = .account(current) }
 
   /// A node's own key, which may do everything at the nodes of its cluster.
   /// - Parameter expected: the key of the node that is dialled; nil believes any.
@@ -33,8 +33,8 @@ public struct Credential: Sendable {
 
   /// With the secret of this moment. A rotation must not come between the client's proof and its check of the node's.
   var forOneHandshake: Credential {
-    guard case .account(let key, let current) = kind else { return self }
-    return Credential(key: key) { [secret = current()] in secret }
+    guard case .account(let current) = kind else { return self }
+    return Credential { [login = current()] in login }
   }
 
   /// The same credential for dialling another node. An account's secret proves any node that knows it.
@@ -51,10 +51,11 @@ extension Credential: CustomStringConvertible, CustomReflectable {
 extension Credential: HandshakeGate {
   package func evidence(for peer: Hello, binding: Hash256) -> [UInt8] {
     switch kind {
-    case .account(let key, let secret):
-      ClientEvidence.account(key: key, code: ClientEvidence.code(of: .client, secret(), binding)).bytes
+    case .account(let current):
+      let (key, secret) = current()
+      return ClientEvidence.account(key: key, code: ClientEvidence.code(of: .client, secret, binding)).bytes
     case .node(let key, _):
-      ClientEvidence.node(key.publicKey, key.sign(ClientEvidence.message(of: .client, binding))).bytes
+      return ClientEvidence.node(key.publicKey, key.sign(ClientEvidence.message(of: .client, binding))).bytes
     }
   }
 
@@ -67,10 +68,10 @@ extension Credential: HandshakeGate {
   }
 
   package func confirm(_ reply: [UInt8], of peer: Hello, binding: Hash256?) throws(Refusal) {
-    guard case .account(_, let secret) = kind else { return }
+    guard case .account(let current) = kind else { return }
     guard let binding, reply.count == Hash256.byteCount,
       reply.withUnsafeBytes({ Hash256(bytes: $0) }).equalsInConstantTime(
-        ClientEvidence.code(of: .member, secret(), binding))
+        ClientEvidence.code(of: .member, current().secret, binding))
     else { throw Refusal(.badProof, "this node does not know the secret of the key: is it one of the cluster?") }
   }
 }

@@ -36,8 +36,8 @@ import Wire
   @Test func aRotationDuringTheHandshakeDoesNotFailIt() async throws {
     try await withSecureCluster(1, keys: [Self.key]) { cluster throws in
       let isRotated = Atomic(false)
-      let rotating = Credential(key: Self.key.key) {
-        isRotated.exchange(true, ordering: .relaxed) ? Array("the next secret".utf8) : Self.key.secret
+      let rotating = Credential {
+        (Self.key.key, isRotated.exchange(true, ordering: .relaxed) ? Array("the next secret".utf8) : Self.key.secret)
       }
       #expect(try await cluster.connect("n1", with: rotating, account: 9).status().name == "n1")
     }

@@ -243,6 +243,14 @@ import Wire
       }
       let listed = try #require(try await account("list")["keys"] as? [[String: Any]])
       #expect(listed.map { $0["sockets"] as? Int } == [nil, 3] && listed.allSatisfy { $0["secret"] == nil })
+
+      // The gateway learns of later keys only if it logs in again with its new key.
+      _ = try await account("add", "next", "--account", "0", "--scopes", "admin", "--out", file + ".next")
+      try #require(rename(file + ".next", file) == 0)
+      _ = try await account("remove", "ops")
+      let later = try #require(try await account("add", "later", "--account", "8")["key"] as? String)
+      try await eventually("the gateway has its new key") { try await status(of: later, at: gateway) == 200 }
+
       _ = try await account("remove", "bot")
       for process in [node, gateway] {
         try await eventually("the gateway refuses the key") { try await status(of: key, at: process) == 401 }

@@ -48,13 +48,31 @@ package struct ClientKey: Sendable {
       checksNodes = false
       return
     }
+    let first = try Self.onlyKey(in: text, path: path)
+    credential = Credential {
+      let key = Self.successor(of: first, at: path) ?? first
+      return (key.key, key.secret)
+    }
+    (account, isAdmin) = (first.account, first.scopes == .admin)
+  }
+
+  /// The key that the file has now, if it has the same scopes. So a gateway outlasts a rotation.
+  private static func successor(of first: AccountKey, at path: String) -> AccountKey? {
+    var status = stat()
+    // A pipe can be read only once.
+    guard stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG,
+      let key = try? onlyKey(in: AccountKeyFile.read(path), path: path), key.scopes == first.scopes
+    else { return nil }
+    return key
+  }
+
+  private static func onlyKey(in text: String, path: String) throws -> AccountKey {
     let keys = try AccountKeyFile.parse(text, path: path)
     guard keys.count == 1 else {
       throw CommandError("\(path) has \(keys.count) keys", advice: "`rialto account add --out` writes a file with one.")
     }
     guard keys[0].hasSecret else { throw Self.needsSecret(path) }
-    (credential, account) = (Credential(keys[0]), keys[0].account)
-    isAdmin = keys[0].scopes == .admin
+    return keys[0]
   }
 
   private static func needsSecret(_ path: String) -> CommandError {

@@ -53,7 +53,7 @@ package struct ClusterSecret: Equatable, Sendable {
 
   /// Like `credential`, but reads the file again for every connection. So a gateway outlasts a rotation.
   package func credential(following path: String) -> Credential {
-    Credential(key: Self.keyName) { Array(((try? ClusterSecret(file: path)) ?? self).lines[0].utf8) }
+    Credential { (Self.keyName, Array(((try? ClusterSecret(file: path)) ?? self).lines[0].utf8)) }
   }
 
   /// - Returns: the secret with which a client has made its code; nil if it is none of these.
