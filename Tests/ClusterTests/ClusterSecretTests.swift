@@ -113,7 +113,7 @@ import Wire
     nodes.append(try start(1, peers: 2..<3, more: ["--rejoin", "--join", path("missing")]))
     try await waitUntilWriting([1, 2, 3], at: 1)
 
-    let expelled = try await rialto(["expel", "n1", "--to", "\(addresses[2])"] + secret)
+    let expelled = try await rialto(["expel", "n1", "--to", "\(addresses[1]),\(addresses[2])"] + secret)
     #expect(expelled.code == 0 && expelled.errors.contains("still has the cluster secret"), "\(expelled)")
     withExtendedLifetime(nodes) {}
   }

@@ -17,10 +17,10 @@ struct MemberOptions: ParsableArguments, ReviewsOptions {
     guard data == nil || to == nil else { throw ValidationError("Name a member with either --data or --to.") }
   }
 
-  func connect() async throws -> RialtoClient {
+  func connect(about subject: String? = nil) async throws -> RialtoClient {
     guard let data else {
       let addresses = try to?.addresses ?? ClusterDirectory.localAddresses()
-      return try await NodeConnector.connect(toAny: addresses, account: NodeConnector.ownAccount)
+      return try await NodeConnector.connect(toAny: addresses, account: NodeConnector.ownAccount, about: subject)
     }
     let files = NodeDirectory(path: data)
     guard let address = files.running.flatMap({ Address($0.address) }) else {
@@ -107,7 +107,7 @@ struct ExpelCommand: AsyncParsableCommand {
   func validate() throws { try MemberOptions.check(name: name) }
 
   func run() async throws {
-    let client = try await member.connect()
+    let client = try await member.connect(about: name)
     let hasSecret = try await client.administer(.expel(name: name)) == [1]
     if hasSecret {
       Output.note(

@@ -74,15 +74,21 @@ package enum NodeConnector {
   }
 
   /// Connects to the first ready node of a list, or else to one that answers. It tries every address of a name.
+  /// - Parameter subject: the name of a node that the request is about. A list of several addresses skips it.
   /// - Throws: if none answers, or if nodes of two clusters do.
-  static func connect(toAny addresses: [Address], account: AccountID) async throws -> RialtoClient {
+  static func connect(
+    toAny addresses: [Address], account: AccountID, about subject: String? = nil
+  ) async throws -> RialtoClient {
     guard !addresses.isEmpty else {
       throw CommandError("no address was given", advice: "name a node with --to host:port")
     }
     _ = try ClientKey.given()
     do throws(ClientError) {
       return try await NodeSearch.choose(among: addresses) { address throws(ClientError) in
-        try await connect(to: address, account: account)
+        let client = try await connect(to: address, account: account)
+        guard addresses.count > 1, client.welcome.nodeName == subject else { return client }
+        await client.close()
+        throw ClientError.connectFailed(address, reason: "this request needs another member")
       }
     } catch {
       guard case .refused(let refusal) = error, refusal.code == .cluster else { throw error }
