@@ -40,8 +40,7 @@ extension AccountOrder {
   /// `origQuoteOrderQty`: 0 for an order with a quantity.
   func originalMoney(_ market: Market) -> String { market.money(UInt128(detail.quoteValue.magnitude)) }
 
-  /// By time, then by number.
-  func isOlder(than other: AccountOrder) -> Bool { age < other.age }
+  /// Orders are sorted by time, then by number.
   var age: (milliseconds: UInt64, number: UInt64) { (detail.stamp.milliseconds, dot.orderNumber) }
 
   /// Whether both orders have the same terms.

@@ -94,7 +94,7 @@ extension Trading {
     let name = APINames.name(of: entry.entry)
     let lists = Dictionary(completion.lists.map { ($0.dot, $0) }) { _, last in last }
     var (cancellations, places): ([Cancellation], [Dot: Int]) = ([], [:])
-    for order in ended.sorted(by: { $0.isOlder(than: $1) }) {
+    for order in ended.oldestFirst {
       if let place = places[order.detail.list] {
         cancellations[place].orders.append(order)
         continue
