@@ -210,9 +210,7 @@ struct ExportText {
   /// Zero is no time.
   private mutating func put(time stamp: Stamp) {
     guard stamp != .zero else { return put(bare: nil) }
-    let second =
-      seconds[stamp.second]
-      ?? String(Date.ISO8601FormatStyle().format(Date(timeIntervalSince1970: Double(stamp.second))).dropLast())
+    let second = seconds[stamp.second] ?? UTCTime.text(seconds: stamp.second, "%Y-%m-%dT%H:%M:%S")
     seconds[stamp.second] = second
     put("\(second).\(String(1_000 + stamp.milliseconds % 1_000).dropFirst())Z")
   }
