@@ -13,6 +13,14 @@ import Wire
     try await client.peers().first { $0.name == name }?.connected == true
   }
 
+  @Test func stallsRaiseTheTimeoutOnlySoFarAndOnlyForAWhile() {
+    var timeout = LinkTimeout()
+    let milliseconds: [UInt64] = [0, 1_000, 4_000, 60_000, 61_000, 62_000]
+    let timeouts = milliseconds.map { timeout.check(nowMicroseconds: $0 * 1_000) }
+    let usual = LinkRules.silenceMicroseconds
+    #expect(timeouts == [usual, usual, 8_000_000, 8_000_000, 8_000_000, usual])
+  }
+
   @Test func aMemberThatSaysNothingIsClosedAndMayComeAgain() async throws {
     try await withCluster(2) { cluster in
       try await cluster.start("n1")
