@@ -36,7 +36,7 @@ extension BenchCommand {
 
     @Option(help: "How long the customers trade.") var seconds = 60
     @Option(help: "Nodes, from 3 to 9.") var nodes = 3
-    @Option(help: "Requests a second of all customers together, at most.") var rate = 60
+    @Option(help: "Most requests a second of all customers together, from 10 to 1,000.") var rate = 60
     @Option(help: "Seed of the requests and the faults.") var seed: UInt64 = 1
     @Option(
       help: ArgumentHelp(
