@@ -20,6 +20,8 @@ async def deposits(nodes: list[str]) -> None:
     await transfer(nodes[1], "PAYMENT", account, 3, "USD", toAccount=next(accounts))
     paid_out = [await transfer(nodes[2], "WITHDRAWAL", account, *money) for money in ((0.25, "BTC"), (40, "USD"))]
     exchange = binance(nodes[2], f"demo-{account}")
+    # Otherwise ccxt sleeps for 30 s after each question about a state currency.
+    exchange.enableRateLimit = False
     for fetch, transfers in ((exchange.fetch_deposits, paid_in), (exchange.fetch_withdrawals, paid_out)):
         for code in ("BTC", "USD", None):
             expected = {
