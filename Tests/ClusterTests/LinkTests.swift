@@ -2,6 +2,7 @@ import OrderBook
 import Primitives
 import RialtoClient
 import Runtime
+import TestSupport
 import Testing
 import Wire
 
@@ -19,6 +20,18 @@ import Wire
     let timeouts = milliseconds.map { timeout.check(nowMicroseconds: $0 * 1_000) }
     let usual = LinkRules.silenceMicroseconds
     #expect(timeouts == [usual, usual, 8_000_000, 8_000_000, 8_000_000, usual])
+  }
+
+  @Test func failedDialsDoNotUseUpTheConnections() async throws {
+    try await withCluster(1) { cluster in
+      try await cluster.startAll()
+      let (server, closed) = (try cluster.server("n1"), try ReservedPort())
+      try await server.loop.submit { for _ in 0..<10 { server.dial("\(closed.address)") } }.get()
+      try await eventually("a dial fails") { cluster.log.contains("cannot reach a peer") }
+      try await eventually("none of them counts") {
+        try await server.loop.submit { server.connections.all.allSatisfy { $0.dialedAddress == nil } }.get()
+      }
+    }
   }
 
   @Test func aMemberThatSaysNothingIsClosedAndMayComeAgain() async throws {

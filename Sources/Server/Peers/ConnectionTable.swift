@@ -28,6 +28,8 @@ final class ConnectionTable {
   /// - Parameter mayUseTLS: a dialled connection then does; for an accepted one, its first bytes decide.
   func add(_ connection: Connection, to channel: any Channel, mayUseTLS: Bool) {
     connections[ObjectIdentifier(connection)] = connection
+    // The channel of a failed dial was never active, so its connection reports no end.
+    channel.closeFuture.assumeIsolated().whenComplete { [weak self] _ in self?.remove(connection) }
     connection.awaitsTLS = mayUseTLS
     do {
       if mayUseTLS {
@@ -37,7 +39,6 @@ final class ConnectionTable {
       try channel.pipeline.syncOperations.addHandler(connection)
     } catch {
       logger.error("cannot set up a connection", metadata: ["error": "\(error)"])
-      remove(connection)
       channel.close(promise: nil)
     }
   }
