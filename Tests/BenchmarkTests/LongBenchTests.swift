@@ -22,6 +22,14 @@ struct LongBenchTests {
     #expect(questions.compactMap { $0["answered"] as? Int } == Array(repeating: 2, count: 22))
   }
 
+  @Test("a full page may lack one trade, but no order", arguments: [(498, 0), (499, 1), (500, 2), (501, 0)])
+  func fullPages(rows: Int, rightAnswers: Int) throws {
+    let items = (1...rows).map { #"{"time":\#($0)}"# }.joined(separator: ",")
+    let page = try #require(JSONTree(#"{"page":[\#(items)]}"#))["page"]
+    let routes = FirstTrades(pair: 1).busyQuestions.filter { $0.isRight(page) }.map(\.route)
+    #expect(routes == Array(["allOrders", "myTrades"].suffix(rightAnswers)))
+  }
+
   @Test("an error is no answer, and an empty list is none for an account that has traded")
   func wrongAnswers() throws {
     let answers = try #require(JSONTree(#"{"busy":{"code":-1003},"empty":[]}"#))

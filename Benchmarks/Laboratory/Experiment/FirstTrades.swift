@@ -54,12 +54,15 @@ struct FirstTrades: Sendable {
   private func questions(_ name: String, _ account: AccountID, isCount: @escaping @Sendable (Int) -> Bool) -> [Question]
   {
     // A full page has the newest rows. Any other has all, and so begins with the first trades.
-    func list(_ route: String, isFirst: @escaping @Sendable (JSONTree, _ clientID: String) -> Bool) -> Question {
+    func list(
+      _ route: String, mayLack: Int = 0, isFirst: @escaping @Sendable (JSONTree, _ clientID: String) -> Bool
+    ) -> Question {
       Question(name: "\(name): \(route)", account: account, route: route) { answer in
         let rows = answer.items
         let times = rows.compactMap { $0["time"].integer }
+        let isFull = (0...mayLack).contains(Self.pageRows - rows.count)
         return isCount(times.count) && times == times.sorted()
-          && (rows.count == Self.pageRows || zip(rows, Self.clientIDs).allSatisfy { isFirst($0, $1) })
+          && (isFull || zip(rows, Self.clientIDs).allSatisfy { isFirst($0, $1) })
       }
     }
     func lookup(_ kind: String, _ id: String, isRight: @escaping @Sendable (JSONTree) -> Bool) -> Question {
@@ -69,7 +72,8 @@ struct FirstTrades: Sendable {
     }
     return [
       list("allOrders") { Self.isFilled($0, $1) },
-      list("myTrades") { trade, _ in trade["price"].text == "60000.00" && trade["qty"].text == "0.01000000" },
+      // A page has both sides of a self-trade, or neither.
+      list("myTrades", mayLack: 1) { row, _ in row["price"].text == "60000.00" && row["qty"].text == "0.01000000" },
       lookup("oldest", Self.clientIDs[0]) { Self.isFilled($0, Self.clientIDs[0]) },
       lookup("unknown", String(repeating: "e", count: 32)) { $0["code"].integer == Self.noSuchOrder },
     ]
