@@ -191,7 +191,7 @@ extension AllReport {
     }
     let sections = [
       "## The work that users bring",
-      "Three nodes. Each figure is the median of its rounds, in which this program, the one before and the peers ran "
+      "Three nodes. Each figure is the median of its rounds, in which all programs ran "
         + "in turns; the tables were measured once. [Rounds and commands](figures.md) are listed apart.",
       Grid(["work", "before", "this program", "peers", "goal", ""], numbers: [1, 2], rows).markdown,
       "Rialto's rates count operations that are final on every node. At a steady rate, all systems get the same "
