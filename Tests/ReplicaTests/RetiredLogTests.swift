@@ -1,5 +1,6 @@
 import EventLog
 import Gossip
+import Membership
 import Primitives
 import Testing
 
@@ -59,19 +60,70 @@ import Testing
     #expect(found == 4)
   }
 
-  @Test func anOldHomeForgetsItsFills() {
-    func fill(_ home: Int) -> FillAttestation {
-      let taker = Dot(origin: OriginIndex(UInt32(home)), sequence: 2)
-      return FillAttestation(
-        maker: Dot(origin: OriginIndex(0), sequence: 1), taker: taker, priceTicks: 1, quantityLots: 1)
-    }
+  private func fill(_ home: Int, sequence: UInt64 = 2) -> FillAttestation {
+    let taker = Dot(origin: OriginIndex(UInt32(home)), sequence: sequence)
+    return FillAttestation(
+      maker: Dot(origin: OriginIndex(0), sequence: 1), taker: taker, priceTicks: 1, quantityLots: 1)
+  }
+
+  private func ledger(_ fills: [FillAttestation], sharesSince: Stamp?) -> FillLedger {
     var ledger = FillLedger()
-    var findings: [FillLedger.Finding] = []
-    for home in [0, 1, FillLedger.rememberingHomesMax] {
-      ledger.derive(fill(home))
-      findings.append(ledger.compare(fill(home), isOwn: false))
+    for fill in fills {
+      ledger.derive(fill, at: Stamp(5), sharesSince: sharesSince)
+      #expect(ledger.compare(fill, isOwn: false) == .equal)
     }
-    findings += [0, 1].map { ledger.compare(fill($0), isOwn: false) }
-    #expect(findings == [.equal, .equal, .equal, .unknown, .repeated])
+    return ledger
+  }
+
+  @Test(arguments: [nil, Stamp(5), Stamp(6)]) func beforeRules4OnlyAVeryOldHomeForgetsItsFills(sharesSince: Stamp?) {
+    var ledger = ledger([0, 1, FillLedger.oldRememberingHomesMax].map { fill($0) }, sharesSince: sharesSince)
+    let findings = [0, 1].map { ledger.compare(fill($0), isOwn: false) }
+    #expect(findings == [.unknown, .repeated])
+  }
+
+  @Test func keptFillsDoNotGrowWithTheOrigins() {
+    // Home 0 outlives all others.
+    let fills = (1...200).flatMap { [fill(0, sequence: UInt64($0)), fill($0)] }
+    var ledger = ledger(fills, sharesSince: Stamp(4))
+    #expect(ledger.homes.map(\.compared.count).reduce(0, +) == FillLedger.rememberingHomesMax)
+    #expect(ledger.firstMissing(of: self.ledger(fills, sharesSince: nil)) == nil)
+    let late = [fill(1), fill(200), fill(0, sequence: 200), fill(0, sequence: 201)]
+    let findings = late.map { ledger.compare($0, isOwn: false) }
+    #expect(findings == [.unknown, .repeated, .unknown, .wrong])
+  }
+
+  @Test(arguments: [Rules.writers, .shares]) func aRestartAndAReplayForgetTheSameFills(rules: Rules) throws {
+    let count = FillLedger.rememberingHomesMax + 1
+    let cluster = try VirtualCluster(nodes: count, seed: 1, snapshotSeconds: 1, dropsLateWriters: false, rules: rules)
+    cluster.run(milliseconds: 5_000)
+    let instrument = cluster.defineInstrument()
+    func trade(at node: Int) {
+      let orders = [(Side.buy, AccountID(1)), (.sell, AccountID(2))].map {
+        EngineCommand.order(Order(instrument: instrument, account: $1, side: $0, priceTicks: 5, quantityLots: 1))
+      }
+      cluster.submit(orders, to: node)
+      cluster.run(milliseconds: 3_000)
+    }
+    for node in [0, count - 1, 2] { trade(at: node) }
+    cluster.restart(1, from: cluster.nodes[1].snapshots[1])
+    for node in [2, 2] { trade(at: node) }
+    let snapshot = try #require(cluster.nodes[0].snapshots.last)
+    #expect(cluster.nodes.allSatisfy { $0.snapshots.last == snapshot })
+    let id = cluster.genesis.clusterID
+    let home = try SnapshotContents(snapshot.info, snapshot.bytes, cluster: id, origins: count).homes[0]
+    #expect(home.compared.isEmpty == (rules == .shares) && home.compared.isEmpty == (home.forgottenThrough > 0))
+
+    var replay = HistoryReplay(cluster: id, finalThrough: Checkpoint.lastStamp(snapshot.info.number))
+    var replayed = LastSnapshot()
+    for batch in cluster.nodes[0].log.sorted(by: { $0.firstKey < $1.firstKey }) { try replay.add(batch, &replayed) }
+    try replay.finish(&replayed)
+    #expect(replayed.snapshot == snapshot)
+  }
+
+  private struct LastSnapshot: HistoryObserver {
+    var snapshot: Snapshot?
+
+    func wantsState(of number: UInt64) -> Bool { true }
+    mutating func reached(_ snapshot: Snapshot) { self.snapshot = snapshot }
   }
 }

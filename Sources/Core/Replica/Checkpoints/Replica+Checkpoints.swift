@@ -148,7 +148,9 @@ extension Replica {
       let attestation = FillAttestation(fill)
       if leavesOut(dot, attestation) { continue }
       audit.checkpoints.take(attestation)
-      if seam(.fill, true, with: (fill, me)) { audit.fills.derive(attestation) }
+      if seam(.fill, true, with: (fill, me)) {
+        audit.fills.derive(attestation, at: entry.pointee.entryStamp, sharesSince: orderedLog.engine.sharesSince)
+      }
     }
     if isLate { return }
     if entry.pointee.isFill {

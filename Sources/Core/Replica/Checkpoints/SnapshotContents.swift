@@ -9,7 +9,8 @@ import Primitives
 /// snapshot  "rialto.snapshot.1", cluster id 32, book as `EngineFormat` has it, final orders, newest attested number,
 ///           checkpoints as `CheckpointList` has them; logs, each: sequence, [hash 32, last stamp]; the last not 0;
 ///           members, each: agrees through, has-early u8, [number, fills, book hash 32, checkpoint hash 32];
-///           homes, each: is-trimmed u8, fills that wait, fills compared last; the last is not empty;
+///           homes, each: flags u8 (1 trimmed, 2 has forgotten fills), [highest sequence of their takers],
+///           fills that wait, fills compared last; the last is not empty;
 ///           admin entries, unless there are none
 /// fill      maker, taker: origin, sequence; price, quantity
 /// ```
@@ -135,7 +136,9 @@ public struct SnapshotContents: ~Copyable {
       for place in 0..<(try reader.readCount("homes", max: Limits.originsMax)) {
         let origin = OriginIndex(UInt32(place))
         var home = FillLedger.Home()
-        home.isTrimmed = try reader.readFlag("is trimmed")
+        let flags = try reader.readVarint("flags of a home", max: 3)
+        home.isTrimmed = flags & 1 != 0
+        if flags & 2 != 0 { home.forgottenThrough = try reader.readVarint("forgotten", in: 1...UInt64.max >> 2) }
         home.derived = try reader.readSnapshotFills(of: origin, max: Limits.unpublishedFillsMax - waiting)
         home.compared = try reader.readSnapshotFills(of: origin, max: Limits.comparedFillsMax)
         waiting += home.derived.count
@@ -224,10 +227,14 @@ extension SnapshotContents {
     var homes = ledger.homes.count
     while homes > 0, ledger.homes[homes - 1].isEmpty { homes -= 1 }
     out.open.writeVarint(UInt64(homes))
-    for home in 0..<homes {
-      out.open.write(ledger.homes[home].isTrimmed ? 1 : 0)
-      write(ledger.homes[home].derived, to: &out)
-      write(ledger.homes[home].compared, to: &out)
+    for home in ledger.homes[..<homes] {
+      out.open.writeVarint((home.isTrimmed ? 1 : 0) | (home.forgottenThrough > 0 ? 2 : 0))
+      if home.forgottenThrough > 0 {
+        out.open.writeVarint(home.forgottenThrough)
+        out.cut()
+      }
+      write(home.derived, to: &out)
+      write(home.compared, to: &out)
     }
     if adminEntries > 0 { out.open.writeVarint(adminEntries) }
   }
@@ -245,5 +252,5 @@ extension SnapshotContents {
 
 extension FillLedger.Home {
   /// Nothing in it follows from final entries.
-  fileprivate var isEmpty: Bool { derived.isEmpty && compared.isEmpty && !isTrimmed }
+  fileprivate var isEmpty: Bool { derived.isEmpty && compared.isEmpty && !isTrimmed && forgottenThrough == 0 }
 }

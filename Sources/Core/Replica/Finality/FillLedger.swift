@@ -18,6 +18,8 @@ package struct FillLedger: Sendable {
     var isRegular = true
     /// The last that were compared.
     var compared: Deque<FillAttestation> = []
+    /// The highest sequence of a taker among the compared fills that it has forgotten under rules 4.
+    var forgottenThrough: UInt64 = 0
     /// Derived fills were let go for lack of room: what is not found may have been one of them.
     var isTrimmed = false
     /// How many of them may still come: nothing is looked for in their place.
@@ -52,6 +54,15 @@ package struct FillLedger: Sendable {
     mutating func remember(_ fill: FillAttestation) {
       if compared.count == Limits.comparedFillsMax { compared.removeFirst() }
       compared.append(fill)
+    }
+
+    mutating func forgetCompared() {
+      for fill in compared { forgottenThrough = max(forgottenThrough, fill.taker.sequence) }
+      compared = []
+    }
+
+    func mayHaveForgotten(_ fill: FillAttestation) -> Bool {
+      forgottenThrough > 0 && fill.taker.sequence <= forgottenThrough
     }
 
     mutating func publish(_ fill: FillAttestation) {
@@ -108,9 +119,11 @@ package struct FillLedger: Sendable {
   /// a chance to publish.
   private static let stepMillisecondsMax: UInt64 = 500
 
-  /// A home forgets its compared fills once a home so many places later has a fill. The rule follows from the final log
-  /// alone, as everything in a snapshot must. No cluster under the first rules has that many origins.
-  static let rememberingHomesMax = 4_096
+  /// At the first fill of a new home, the homes at least this many places before it forget their compared fills. Most
+  /// are sealed, but the final log does not say which, and everything in a snapshot must follow from that log alone.
+  static let rememberingHomesMax = 8
+  /// Before rules 4, only the home exactly this many places before it does. Snapshots must equal those of 0.3.0.
+  static let oldRememberingHomesMax = 4_096
 
   /// By place in the register.
   private(set) var homes: [Home] = []
@@ -145,13 +158,23 @@ package struct FillLedger: Sendable {
   @inline(never) private mutating func list(_ home: OriginIndex) {
     homes[home.int].isListed = true
     waitingHomes.insert(home, at: waitingHomes.leadingCount { $0 < home })
-    while derivedHomes <= home.int {
-      let old = derivedHomes - Self.rememberingHomesMax
-      derivedHomes += 1
-      guard old >= 0, !homes[old].compared.isEmpty else { continue }
-      homes[old].compared = []
-      homes[old].isTrimmed = true
+  }
+
+  /// - Complexity: O(homes).
+  @inline(never) private mutating func forgetOldHomes(before home: OriginIndex, hasShares: Bool) {
+    if hasShares {
+      for old in 0..<max(0, home.int + 1 - Self.rememberingHomesMax) where !homes[old].compared.isEmpty {
+        homes[old].forgetCompared()
+      }
+    } else {
+      for new in derivedHomes...home.int {
+        let old = new - Self.oldRememberingHomesMax
+        guard old >= 0, !homes[old].compared.isEmpty else { continue }
+        homes[old].compared = []
+        homes[old].isTrimmed = true
+      }
     }
+    derivedHomes = home.int + 1
   }
 
   /// Frees the memory of a home's empty queues.
@@ -167,10 +190,14 @@ package struct FillLedger: Sendable {
   }
 
   /// A fill is final.
-  /// - Complexity: O(1).
-  package mutating func derive(_ fill: FillAttestation) {
+  /// - Parameters:
+  ///   - stamp: of the entry that has caused it.
+  ///   - sharesSince: when the book adopted rules 4. A book that is ahead of the fill may name a later stamp.
+  /// - Complexity: O(1), except for a new home.
+  package mutating func derive(_ fill: FillAttestation, at stamp: Stamp, sharesSince: Stamp?) {
     let home = fill.taker.origin
     reserve(home)
+    if home.int >= derivedHomes { forgetOldHomes(before: home, hasShares: sharesSince.map { $0 < stamp } ?? false) }
     if !homes[home.int].isListed { list(home) }
     homes[home.int].derived.append(fill)
     waiting += 1
@@ -207,7 +234,7 @@ package struct FillLedger: Sendable {
     homes[home].settle(fill, at: place, isOwn: isOwn)
     guard let place else {
       if homes[home].compared.contains(fill) { return .repeated }
-      if homes[home].isTrimmed { return .unknown }
+      if homes[home].isTrimmed || homes[home].mayHaveForgotten(fill) { return .unknown }
       differences += 1
       return .wrong
     }
@@ -230,7 +257,7 @@ package struct FillLedger: Sendable {
         for fill in homes[place].derived { counts[fill, default: 0] += 1 }
       }
       for fills in [home.compared, home.derived] {
-        for fill in fills {
+        for fill in fills where place >= homes.count || !homes[place].mayHaveForgotten(fill) {
           guard let known = counts[fill], known > 0 else { return fill }
           counts[fill] = known - 1
         }

@@ -128,7 +128,8 @@ final class Rebuild {
   private func takeFinal(from first: Int) {
     for index in first..<orderedLog.finalRun.items.count {
       let item = orderedLog.finalRun.items[index]
-      let found = history.take(item.dot, item.entry, orderedLog.finalRun.events(at: index))
+      let found = history.take(
+        item.dot, item.entry, orderedLog.finalRun.events(at: index), sharesSince: orderedLog.engine.sharesSince)
       if case .attestation(let difference) = found { note(difference) }
     }
   }
