@@ -1,4 +1,3 @@
-import DequeModule
 import EventLog
 import Primitives
 
@@ -9,9 +8,7 @@ import Primitives
 /// node, differs from node to node, and nothing depends on it.
 public struct ArrivalHistory: Sendable {
   public static let keptMilliseconds: UInt64 = 3_600_000
-  /// 40 bytes each.
   public static let arrivalsMax = 262_144
-  /// 16 bytes each.
   static let finalsMax = 393_216
   static let rollbacksMax = 16_384
   /// Final stamps are noted this often: so late a moment may be told.
@@ -37,9 +34,10 @@ public struct ArrivalHistory: Sendable {
     public var milliseconds: UInt64
   }
 
-  private var arrivals: Deque<Arrival> = []
-  private var finals: Deque<(stamp: Stamp, milliseconds: UInt64)> = []
-  private var rollbacks: Deque<Rollback> = []
+  private var arrivals = TimedRows(columns: 5, rowsMax: arrivalsMax, keptMilliseconds: keptMilliseconds)
+  /// Time and stamp.
+  private var finals = TimedRows(columns: 2, rowsMax: finalsMax, keptMilliseconds: keptMilliseconds)
+  private var rollbacks = TimedRows(columns: 6, rowsMax: rollbacksMax, keptMilliseconds: keptMilliseconds)
   private var ends: [OriginIndex: UInt64] = [:]
 
   public init() {}
@@ -47,35 +45,25 @@ public struct ArrivalHistory: Sendable {
   // MARK: Writing
 
   mutating func note(_ batch: Batch, from source: OriginIndex?, _ milliseconds: UInt64) {
-    while let first = arrivals.first, arrivals.count >= Self.arrivalsMax || isOld(first.milliseconds, milliseconds) {
-      arrivals.removeFirst()
-    }
-    arrivals.append(
-      Arrival(
-        origin: batch.origin, firstSequence: batch.firstSequence, lastSequence: batch.lastSequence, source: source,
-        milliseconds: milliseconds))
+    let arrival = Arrival(
+      origin: batch.origin, firstSequence: batch.firstSequence, lastSequence: batch.lastSequence, source: source,
+      milliseconds: milliseconds)
+    arrivals.append(arrival.row)
   }
 
   mutating func noteFinal(_ stamp: Stamp, _ milliseconds: UInt64) {
     // After a start nothing is known to be final, and a moment later all that was final long before.
     guard stamp > .zero else { return }
-    if let last = finals.last {
-      guard stamp > last.stamp else { return }
+    if let last = finals.blocks.last?.last {
+      guard stamp.value > last[1] else { return }
       // A clock may be set back.
-      let passed = milliseconds > last.milliseconds ? milliseconds - last.milliseconds : 0
-      guard passed >= Self.finalMilliseconds || milliseconds < last.milliseconds else { return }
+      guard milliseconds < last[0] || milliseconds - last[0] >= Self.finalMilliseconds else { return }
     }
-    while let first = finals.first, finals.count >= Self.finalsMax || isOld(first.milliseconds, milliseconds) {
-      finals.removeFirst()
-    }
-    finals.append((stamp, milliseconds))
+    finals.append(TimedRows.Row(milliseconds, stamp.value, 0, 0, 0, 0, 0, 0))
   }
 
   mutating func noteRollback(first: OrderKey, last: OrderKey, depth: Int, _ milliseconds: UInt64) {
-    while let oldest = rollbacks.first,
-      rollbacks.count >= Self.rollbacksMax || isOld(oldest.milliseconds, milliseconds)
-    { rollbacks.removeFirst() }
-    rollbacks.append(Rollback(first: first, last: last, depth: UInt64(depth), milliseconds: milliseconds))
+    rollbacks.append(Rollback(first: first, last: last, depth: UInt64(depth), milliseconds: milliseconds).row)
   }
 
   /// A view has closed or sealed a log. The first such view after `openIn` counts.
@@ -83,14 +71,18 @@ public struct ArrivalHistory: Sendable {
     if ends[origin] ?? 0 <= openIn { ends[origin] = view }
   }
 
-  private func isOld(_ then: UInt64, _ now: UInt64) -> Bool { now > then && now - then > Self.keptMilliseconds }
-
   // MARK: Reading
 
   /// How the entry came here; nil if that is not known any more.
   /// - Complexity: O(batches kept).
   public func arrival(of dot: Dot) -> Arrival? {
-    arrivals.last { $0.origin == dot.origin && $0.firstSequence <= dot.sequence && dot.sequence <= $0.lastSequence }
+    for block in arrivals.blocks.reversed() {
+      let found = arrivals.rows(of: block).lazy.map(Arrival.init(row:)).last {
+        $0.origin == dot.origin && $0.firstSequence <= dot.sequence && dot.sequence <= $0.lastSequence
+      }
+      if let found { return found }
+    }
+    return nil
   }
 
   /// The view that ended a log; nil if that was before this node was started, or never.
@@ -99,14 +91,50 @@ public struct ArrivalHistory: Sendable {
   /// When this stamp had become final here, 10 ms late at most; nil if that is not known any more, or not yet.
   /// - Complexity: O(log finals).
   public func finalMilliseconds(of stamp: Stamp) -> UInt64? {
-    let low = finals.indices.firstInOrder { finals[$0].stamp >= stamp }
+    let block = finals.blocks.indices.firstInOrder { finals.blocks[$0].last[1] >= stamp.value }
+    guard block < finals.blocks.count else { return nil }
+    let rows = finals.rows(of: finals.blocks[block])
+    guard let place = rows.firstIndex(where: { $0[1] >= stamp.value }) else { return nil }
     // Below the oldest that is kept it may have been any time.
-    guard low < finals.count, low > 0 || finals[0].stamp == stamp else { return nil }
-    return finals[low].milliseconds
+    return block > 0 || place > 0 || rows[0][1] == stamp.value ? rows[place][0] : nil
   }
 
   /// Rollbacks that undid the entry with this key, oldest first.
   public func rollbacks(of key: OrderKey) -> [Rollback] {
-    rollbacks.filter { !(key < $0.first) && !($0.last < key) }
+    rollbacks.blocks.flatMap { block in
+      rollbacks.rows(of: block).map(Rollback.init(row:)).filter { !(key < $0.first) && !($0.last < key) }
+    }
   }
+}
+
+extension ArrivalHistory.Arrival {
+  var row: TimedRows.Row {
+    let source = source.map { UInt64($0.value) + 1 } ?? 0
+    return TimedRows.Row(
+      milliseconds, UInt64(origin.value), firstSequence, lastSequence &- firstSequence, source, 0, 0, 0)
+  }
+
+  fileprivate init(row: TimedRows.Row) {
+    self.init(
+      origin: OriginIndex(column: row[1]), firstSequence: row[2], lastSequence: row[2] &+ row[3],
+      source: row[4] == 0 ? nil : OriginIndex(column: row[4] - 1), milliseconds: row[0])
+  }
+}
+
+extension ArrivalHistory.Rollback {
+  fileprivate var row: TimedRows.Row {
+    TimedRows.Row(
+      milliseconds, first.stamp.value, UInt64(first.origin.value), last.stamp.value, UInt64(last.origin.value), depth,
+      0, 0)
+  }
+
+  fileprivate init(row: TimedRows.Row) {
+    self.init(
+      first: OrderKey(stamp: Stamp(row[1]), origin: OriginIndex(column: row[2])),
+      last: OrderKey(stamp: Stamp(row[3]), origin: OriginIndex(column: row[4])), depth: row[5], milliseconds: row[0])
+  }
+}
+
+extension OriginIndex {
+  fileprivate init(column: UInt64) { self.init(UInt32(truncatingIfNeeded: column)) }
 }
