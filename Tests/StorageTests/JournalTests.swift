@@ -46,6 +46,15 @@ private final class RunningStore {
     #expect(try store.record("count") == (expected.isEmpty ? nil : Array("\(expected.count)".utf8)), comment)
   }
 
+  @Test func anOriginLeavesMemoryOnceTheTablesHaveItsBatches() throws {
+    let node = try RunningStore()
+    try node.commit(6)
+    #expect(node.journal.originCount == 3)
+    try node.file(through: 5)
+    #expect(node.journal.originCount == 1)
+    for batch in node.batches.suffix(3) { #expect(node.journal.end(of: batch.origin) == batch.lastSequence) }
+  }
+
   private func change(_ copy: TemporaryDirectory, _ place: JournalPlace, _ body: (inout [UInt8]) -> Void) throws {
     let path = "\(copy.journal)/\(place.segment)"
     var bytes = try fileBytes(path)

@@ -12,6 +12,8 @@ package final class OpenJournal {
     /// Where commits have sealed the log. Rows of the tables beyond these points are not part of it.
     var cuts: [(commit: UInt64, sequence: UInt64)] = []
 
+    var isEmpty: Bool { batches.isEmpty && cuts.isEmpty }
+
     /// The tables have the log up to here, and no further.
     var tablesEnd: UInt64 {
       min(cuts.map(\.sequence).min() ?? .max, batches.first.map { $0.place.firstSequence - 1 } ?? .max)
@@ -49,6 +51,9 @@ package final class OpenJournal {
   package var byteCount: Int { writer.segmentsInUse * JournalFiles.segmentBytes }
   /// Batches that the tables lack.
   package var batchCount: Int { tails.values.reduce(0) { $0 + $1.batches.count } }
+
+  /// Origins of which the tables lack something.
+  var originCount: Int { tails.count }
 
   /// Last sequence of an origin's log.
   package func end(of origin: OriginIndex) -> UInt64 {
@@ -105,6 +110,8 @@ package final class OpenJournal {
         let filed = tails[origin]?.batches.prefix { $0.commit.number <= progress.filed }.count ?? 0
         tails[origin]?.batches.removeFirst(filed)
         tails[origin]?.cuts.removeAll { $0.commit <= progress.filed }
+        // Else every sealed origin would keep the memory of its longest tail.
+        if tails[origin]?.isEmpty == true { tails[origin] = nil }
       }
     }
     if progress.synced > tables.synced {
