@@ -6,7 +6,8 @@ struct SoakReport: BenchReport, Sendable {
   /// One lost entry can break thousands of sums.
   private static let examplesPerRule = 5
   /// A node remembers client order ids for ten minutes, so it grows at least that long.
-  static let levelSecondsMin = 1_200
+  private static let fillingSeconds = 600
+  static let levelSecondsMin = 2 * fillingSeconds
   private static let growthPercentMax: UInt64 = 10
 
   let nodes: Int
@@ -52,11 +53,14 @@ struct SoakReport: BenchReport, Sendable {
 
   var goals: [BenchGoal] {
     guard samples.count >= Self.levelSecondsMin else { return [] }
-    let quarters = SoakSample.medians(of: samples, periods: 4)
+    // As far apart as the run allows, so that slow growth adds up.
+    let quarter = samples.count / 4
+    let ends = samples.dropFirst(Self.fillingSeconds).prefix(quarter) + samples.suffix(quarter)
+    let medians = SoakSample.medians(of: Array(ends), periods: 2)
     return SoakSample.measures.enumerated().flatMap { place, measure in
-      let (before, last) = (max(1, quarters[2].values[place]), quarters[3].values[place])
+      let (before, last) = (max(1, medians[0].values[place]), medians[1].values[place])
       let growth = (last - min(last, before)) * 100 / before
-      return goal("\(measure.label), % more in the last quarter", limit: Self.growthPercentMax, growth)
+      return goal("\(measure.label), % more at the end", limit: Self.growthPercentMax, growth)
     }
   }
 
