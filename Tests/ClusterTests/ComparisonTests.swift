@@ -77,18 +77,17 @@ import Testing
         report = try await eventually("both hold one version") {
           let report = try await Self.compare(cluster, "n2", "n3")
           last = report.lines
-          // Of three, the two that are left may be unable to tell which version is final at the author: then they
-          // hold both, and say so.
-          let isUndecided = report.findings.contains { $0.finding.state == "unreconciled" }
-          let isDone = report.divergence.verdict == .equal && report.divergence.forks.first?.log.end != nil
-          return isDone || isUndecided ? report : nil
+          // One node may have dropped its version, and not yet have the other on its disk. That is lag.
+          guard let fork = report.divergence.forks.first, (fork.left == .neither) == (fork.right == .neither) else {
+            return nil
+          }
+          return report.divergence.verdict == .equal && fork.log.end != nil ? report : nil
         }
       } catch let error as TimedOut {
         throw TimedOut(description: ([error.description] + last).joined(separator: "\n"))
       }
       let fork = try #require(report.divergence.forks.first)
-      #expect(fork.isProven && (fork.left == fork.right) == (report.divergence.verdict == .equal))
-      if report.divergence.verdict != .equal { #expect(report.divergence.cause == .equivocation) }
+      #expect(fork.isProven && fork.left == fork.right, "\(last)")
       #expect(Dot(origin: fork.log.origin, sequence: fork.log.sequence).description == finding.entry)
       #expect(fork.entries.left != fork.entries.right && fork.entries.left != nil && fork.entries.right != nil)
       let text = report.lines.joined(separator: "\n")

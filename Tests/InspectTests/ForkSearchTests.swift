@@ -68,6 +68,22 @@ struct ForkSearchTests {
     }
   }
 
+  /// Has another batch after it was asked for one.
+  private actor Repairing: ReplicaSource {
+    nonisolated let label = "n2"
+    nonisolated let isStored = false
+    private var batch: StoredBatch?
+    private let later: StoredBatch?
+
+    init(_ batch: StoredBatch, later: StoredBatch?) { (self.batch, self.later) = (batch, later) }
+
+    func ask(_ question: Question) async throws -> Answer {
+      let told = Told(label: label, batch: batch)
+      if case .batch = question { batch = later }
+      return try await told.ask(question)
+    }
+  }
+
   private func search(
     _ fork: ForkedLog?, _ one: SealedBatch?, _ other: SealedBatch?, suspects: [Dot] = []
   ) async throws -> Divergence {
@@ -87,6 +103,17 @@ struct ForkSearchTests {
     let fork = try #require(found.forks.first)
     #expect(fork.isProven && fork.dot == Dot("2-2") && fork.left != fork.right)
     #expect(Set([Self.price(fork.entries.left), Self.price(fork.entries.right)]) == [10, 11])
+  }
+
+  @Test(arguments: [true, false])
+  func theVerdictFitsTheVersionsShownIfANodeDropsItsOwnMeanwhile(hasFetched: Bool) async throws {
+    let (one, other) = (Self.batch(10), Self.batch(11))
+    let found = try await DivergenceSearch.run(
+      Told(label: "n1", fork: try Self.proof(one, other), batch: Self.stored(one)),
+      Repairing(Self.stored(other), later: hasFetched ? Self.stored(one) : nil), signatures: Self.key)
+    let fork = try #require(found.forks.first)
+    #expect(Set([fork.left, fork.right]) == [.first, .second])
+    #expect(found.verdict == .divergent && found.cause == .equivocation)
   }
 
   @Test func oneVersionInBothIsNone() async throws {

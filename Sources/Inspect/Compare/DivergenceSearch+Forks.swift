@@ -99,7 +99,10 @@ extension DivergenceSearch {
       }
       divergence.forks.append(noted)
       guard !isDivergent, let one, let other, one.hash != other.hash else { continue }
-      isDivergent = try await note(at: Dot(origin: fork.origin, sequence: fork.sequence))
+      // A node may replace its version at any moment. The verdict must be about the versions that the report shows.
+      guard let difference = try await compare(one, other, of: fork.origin, at: fork.sequence) else { continue }
+      note(difference)
+      isDivergent = true
     }
     return isDivergent
   }

@@ -113,6 +113,13 @@ extension DivergenceSearch {
     guard case .batch(let one) = mine, case .batch(let other) = theirs else {
       throw SearchError("a batch of origin \(origin) cannot be read: \(Self.reasons(mine, theirs))")
     }
+    return try await compare(one, other, of: origin, at: sequence)
+  }
+
+  /// As `compareBatches`, of batches that have been read already.
+  mutating func compare(
+    _ one: StoredBatch?, _ other: StoredBatch?, of origin: OriginIndex, at sequence: UInt64
+  ) async throws -> Divergence.EntryDifference? {
     guard one != nil || other != nil else { return nil }
     let cluster = divergence.left.cluster
     var left = one.map { Divergence.CheckedBatch(checking: $0, of: origin, cluster: cluster, signatures) }
