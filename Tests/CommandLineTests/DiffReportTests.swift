@@ -97,6 +97,14 @@ struct DiffReportTests {
     #expect(report.divergence.culprit == .right)
   }
 
+  @Test func anOpenEquivocationBlamesItsAuthorAndNotTheNodeThatFoundIt() {
+    var (report, finding) = (Self.report(Self.divergence()), Self.finding("equivocation", "unreconciled"))
+    finding.member = "n3"
+    report.note([("n2", finding)])
+    #expect(report.divergence.verdict == .divergent && report.divergence.culprit == .author)
+    #expect(report.lines.contains { $0.contains("n3 has signed two histories") })
+  }
+
   /// An earlier repair has nothing to do with the present difference.
   @Test(arguments: [false, true]) func whatIsPastIsNotToldOfADifference(isPast: Bool) {
     var divergence = Self.divergence()

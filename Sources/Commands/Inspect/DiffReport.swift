@@ -47,7 +47,7 @@ package struct DiffReport {
     divergence.checkpoint = open.finding.checkpoint > 0 ? open.finding.checkpoint : divergence.checkpoint
     switch open.finding.cause {
     case "log_damage": divergence.cause = .altered
-    case "equivocation": divergence.cause = .equivocation
+    case "equivocation": (divergence.cause, divergence.culprit) = (.equivocation, .author)
     default: divergence.cause = .sameLog
     }
     divergence.remarks.append("\(open.node) has noticed it and is at it; the difference itself is in what it says")
@@ -274,7 +274,9 @@ package struct DiffReport {
     switch divergence.culprit {
     case .left: left
     case .right: right
-    case .author: divergence.entry?.author
+    case .author:
+      divergence.entry?.author
+        ?? findings.last { $0.finding.isOpen && $0.finding.cause == "equivocation" }?.finding.member?.printable
     case nil: nil
     }
   }
@@ -321,8 +323,7 @@ package struct DiffReport {
         rialto verify DIR --repair --from HOST:PORT
         """
     case .equivocation:
-      let named = findings.compactMap { $0.finding.isOpen ? $0.finding.member : nil }.last
-      let author = culprit ?? named?.printable ?? "the author"
+      let author = culprit ?? "the author"
       return """
         \(author) has signed two histories. Running nodes pick one of them and continue without \(author)
         under that name: compare again in a few seconds. Find out why it signed twice (two processes with one key,
