@@ -29,6 +29,18 @@ import Testing
     #expect(sponsor.value.hasRoom(for: world.nodes[1].signatures.publicKey))
   }
 
+  @Test func whoHasAnsweredIsForgottenWithTheAddress() throws {
+    var dialer = Dialer()
+    let key = try #require(Ed25519(seed: Array(repeating: 1, count: 32))).publicKey
+    for address in ["seed:1", "pod:1"] {
+      dialer.add(address, notBeforeMicroseconds: 0, isSeed: address == "seed:1")
+      dialer.answered(address, by: key)
+      #expect(dialer.key(at: address) == key)
+      dialer.remove(address)
+    }
+    #expect(dialer.key(at: "seed:1") == key && dialer.key(at: "pod:1") == nil)
+  }
+
   @Test func everyAddressOfEveryMemberIsDialled() {
     var dialer = Dialer()
     let count = Limits.membersMax * (AddressBook.addressesMax + 1)

@@ -19,6 +19,7 @@ public struct Dialer: Sendable {
     var notBeforeMicroseconds: UInt64
     /// The last attempt met a host on which nobody listens there.
     var isRefused = false
+    var key: PublicKey?
   }
 
   /// In order of first mention; at most `targetsMax`.
@@ -36,6 +37,13 @@ public struct Dialer: Sendable {
 
   /// Nobody is there any more. A seed stays: it may be a name that leads elsewhere by now.
   public mutating func remove(_ address: String) { targets.removeAll { $0.address == address && !$0.isSeed } }
+
+  package mutating func answered(_ address: String, by key: PublicKey) {
+    if let index = targets.firstIndex(where: { $0.address == address }) { targets[index].key = key }
+  }
+
+  /// Who has last answered at an address. A seed may be written otherwise than a member writes its own address.
+  package func key(at address: String) -> PublicKey? { targets.first { $0.address == address }?.key }
 
   /// Whether the last attempt to reach an address was refused by its host.
   public func isRefused(_ address: String) -> Bool { targets.contains { $0.address == address && $0.isRefused } }

@@ -12,8 +12,6 @@ struct MemberAddresses: Sendable {
 
   var book: AddressBook
   var dialer = Dialer()
-  /// Addresses as they were dialled, with who answered: a seed may be written otherwise than a member writes its own.
-  private(set) var aliases: [String: PublicKey] = [:]
   /// Addresses of origins that are not known yet.
   private var strangers: [AddressRecord] = []
   /// How often this node has said its address again, since others held an older one for newer.
@@ -24,8 +22,6 @@ struct MemberAddresses: Sendable {
     book = AddressBook(own: configuration.listenAddress, bootMilliseconds: configuration.bootMilliseconds)
     for address in configuration.seeds { dialer.add(address, notBeforeMicroseconds: 0, isSeed: true) }
   }
-
-  mutating func answered(_ address: String, by key: PublicKey) { aliases[address] = key }
 
   /// Drops the addresses of a sealed origin.
   mutating func forget(_ origin: OriginIndex) {
@@ -80,7 +76,7 @@ extension Replica {
     }
     if !address.isEmpty {
       addresses.dialer.succeeded(address, nowMicroseconds: now.monotonicMicroseconds)
-      addresses.answered(address, by: key)
+      addresses.dialer.answered(address, by: key)
     }
     let isMoreKnown = addresses.book.addOwn(ends.here)
     if isMoreKnown, let me { signOwnAddresses(as: me) }
@@ -130,7 +126,7 @@ extension Replica {
   mutating func dueAddresses(_ micros: UInt64) -> [String] {
     let others = view.members.count - (me == nil ? 0 : 1)
     guard views.isBehind || gossip.connectedMembers < others || gossip.connectedPeers.isEmpty else { return [] }
-    let (aliases, directory, connected) = (addresses.aliases, peers, peers.origins)
+    let (dialer, directory, connected) = (addresses.dialer, peers, peers.origins)
     let owners = Dictionary(addresses.book.all.map { ($0.address, $0.origin) }) { _, newer in newer }
     let (members, names, mine) = (view, register, signatures.publicKey)
     // A node that knows nobody that is there tries everybody it has ever heard of: they may know who is.
@@ -142,7 +138,7 @@ extension Replica {
         guard !connected.contains(owner), names[owner]?.publicKey != mine else { return false }
         return members.contains(owner) || newest.contains(owner) || isAlone
       }
-      guard let key = aliases[address], let peer = directory.peer(with: key) else { return true }
+      guard let key = dialer.key(at: address), let peer = directory.peer(with: key) else { return true }
       // Behind a name with several addresses others may be found as well.
       return directory.ends(of: peer).isOneOfSeveral
     }
