@@ -42,7 +42,7 @@ public struct Dialer: Sendable {
     if let index = targets.firstIndex(where: { $0.address == address }) { targets[index].key = key }
   }
 
-  /// Who has last answered at an address. A seed may be written otherwise than a member writes its own address.
+  /// The key of the peer that last answered at an address. A seed and a member may spell one address differently.
   package func key(at address: String) -> PublicKey? { targets.first { $0.address == address }?.key }
 
   /// Whether the last attempt to reach an address was refused by its host.
