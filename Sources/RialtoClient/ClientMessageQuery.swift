@@ -101,6 +101,8 @@ package enum Query: Equatable, Sendable, ByteMessage {
   case unreadable([UInt8], CodecError)
 
   package static let syncDelayMillisecondsMax: UInt64 = 60_000
+  /// A `log` from this sequence asks only where the log ends, whatever the node's disk has stored so far.
+  package static let endOfLog: UInt64 = .max >> 1
 
   /// Nil for questions that have none.
   package var level: ReadLevel? {

@@ -2,6 +2,7 @@ import Foundation
 import OrderBook
 import Primitives
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Server
@@ -51,6 +52,34 @@ import Testing
         #expect(try await server.loop.submit { server.disk.tables.counts.orders }.get() == 0)
       }
       #expect(try await [client, slow].expectAgreement().orders == 1)
+    }
+  }
+
+  /// Runs `body` while a buy and a sell are final, and the disk of the observer n4 has only the buy.
+  private func withUnstoredSell(_ body: (TestCluster, _ buy: Dot, _ sell: Acceptance) async throws -> Void) async throws
+  {
+    try await withCluster(3) { cluster in
+      try await cluster.startAll()
+      let server = try await cluster.start("n4", peers: ["n1"], follows: true)
+      let instrument = try await cluster.defineInstrument()
+      let (client, slow) = (try await cluster.connect("n1"), try await cluster.connect("n4"))
+      let buy = try await client.accepted(.limit(instrument, .buy, 5, 1))
+      try await eventually("the tables have the buy") {
+        try await server.loop.submit { server.disk.tables.counts.orders }.get() == 1
+      }
+      try await withStalledDisk(server) {
+        let sell = try await client.accepted(.limit(instrument, .sell, 5, 1))
+        try await eventually("the sell is final without this disk") { try await slow.briefStatus().orders == 2 }
+        try await body(cluster, buy.dot, sell)
+      }
+    }
+  }
+
+  @Test func aFinalOrderIsNotVoidAtAStalledNode() async throws {
+    try await withUnstoredSell { cluster, _, sell in
+      let slow = try await cluster.connect("n4")
+      #expect(try await slow.waitUntilFinal(sell, timeoutMilliseconds: UInt64(Patience.milliseconds)) >= sell.stamp)
+      #expect(try await slow.log(of: sell.dot.origin, from: 1, through: 1).held < sell.dot.sequence)
     }
   }
 

@@ -97,6 +97,7 @@ extension NodeServer {
       case .adminEntries(let before, let count): sendAdminEntries(before: before, count: count, call)
       case .findings:
         call.answerIfFits(QueryAnswer.findings(replica.findings.findings.map(FindingFormatter(replica, disk).report)))
+      case .log(let origin, Query.endOfLog, _): call.answer(.log([], held: replica.heldSequence(of: origin)))
       case .log(let origin, let from, let through):
         call.answer(try disk.logAnswer(origin, from: from, through: through, for: call.session.features))
       case .fault(let fault): call.answer(try inject(fault))

@@ -46,7 +46,7 @@ extension Query {
     case .order: key.scopes.allows(.orders) ? .orders : .read
     case .openOrders: .read
     // Beyond every entry it tells only how long the log is: so a client learns whether its order is void.
-    case .log(_, let from, _): from == .max >> 1 ? [] : .admin
+    case .log(_, let from, _): from == Self.endOfLog ? [] : .admin
     case .briefStatus, .present(.candles), .present(.logs), .history(.trades), .history(.checkpoints): []
     case .money(.listings), .unreadable: []
     case .money(.funds(let account, _, _)), .money(.transfers(let account, _, _)):

@@ -147,8 +147,11 @@ extension Replica {
   }
 
   /// Whether this node has the entry, in memory or on disk.
-  public func holds(_ dot: Dot) -> Bool {
-    dot.sequence > 0 && orderedLog.isKnown(dot.origin) && dot.sequence <= orderedLog[dot.origin].held.sequence
+  public func holds(_ dot: Dot) -> Bool { dot.sequence > 0 && dot.sequence <= heldSequence(of: dot.origin) }
+
+  /// Where a log ends here. The disk may still lack final entries, or have void ones.
+  package func heldSequence(of origin: OriginIndex) -> UInt64 {
+    orderedLog.isKnown(origin) ? orderedLog[origin].held.sequence : 0
   }
 
   public func isFinal(_ dot: Dot) -> Bool {
