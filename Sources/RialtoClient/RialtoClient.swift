@@ -265,7 +265,7 @@ extension RialtoClient {
   }
 
   /// Waits until an entry is final, wherever it was submitted.
-  /// - Parameter timeoutMilliseconds: 1 to `ClientLimits.waitMillisecondsMax`.
+  /// - Parameter timeoutMilliseconds: 1 to `ClientLimits.waitMillisecondsMax`. It starts again after a reconnect.
   /// - Returns: the stamp up to which everything is.
   /// - Throws: `requestRefused` with `timedOut`: the entry is tentative then, and may become final later; `void` if all
   ///   up to its stamp is final and it is not part of that.
@@ -274,13 +274,15 @@ extension RialtoClient {
     _ acceptance: Acceptance, timeoutMilliseconds: UInt64
   ) async throws(ClientError) -> Stamp {
     let wait = min(max(timeoutMilliseconds, 1), ClientLimits.waitMillisecondsMax)
-    let final = try await finalStamp(level: .atLeast(acceptance.stamp, waitMilliseconds: wait))
-    let dot = acceptance.dot
-    // Where its log ends is decided now. Beyond all entries there is nothing to send, so this costs only the answer.
-    guard try await log(of: dot.origin, from: .max >> 1, through: .max >> 1).held >= dot.sequence else {
-      throw .void(dot)
+    while true {
+      let asked = link
+      let final = try await finalStamp(level: .atLeast(acceptance.stamp, waitMilliseconds: wait))
+      let end = try await log(of: acceptance.dot.origin, from: Query.endOfLog, through: Query.endOfLog).held
+      // Only a node at which the stamp is final knows whether the entry is in the log.
+      guard link === asked else { continue }
+      guard end >= acceptance.dot.sequence else { throw .void(acceptance.dot) }
+      return final
     }
-    return final
   }
 
   /// Stored batches of an origin's log, from the one that holds `from` on, as many as fit into a frame.

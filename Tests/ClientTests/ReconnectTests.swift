@@ -126,6 +126,38 @@ struct ReconnectTests {
     }
   }
 
+  /// Until the stamp is final at the second node, it lacks the final entry, or still holds the void one.
+  @Test(arguments: [false, true]) func oneNodeDecidesWhetherAnEntryIsVoid(isVoid: Bool) async throws {
+    final class Progress: Sendable { let isFinal = Atomic(false) }
+    let (entry, progress) = (Acceptance(dot: Dot("1-3")!, stamp: Stamp(9)), Progress())
+    let first = try await StandInNode { request, connection, shared in
+      guard case .query(let number, .finality) = request else { return false }
+      shared.state.withLock { $0.isDead = true }
+      connection.send(.answer(request: number, .finality(Stamp(12))))
+      return true
+    }
+    let second = try await StandInNode { request, connection, _ in
+      switch request {
+      case .query(let number, .finality):
+        progress.isFinal.store(true, ordering: .relaxed)
+        connection.send(.answer(request: number, .finality(Stamp(13))))
+      case .query(let number, .log):
+        let isHeld = progress.isFinal.load(ordering: .relaxed) != isVoid
+        connection.send(.answer(request: number, .log([], held: isHeld ? 3 : 2)))
+      default: return false
+      }
+      return true
+    }
+    let client = try await reconnectingClient(first, second)
+    let wait = { try await client.waitUntilFinal(entry, timeoutMilliseconds: 60_000) }
+    if isVoid {
+      await #expect(throws: ClientError.void(entry.dot)) { try await wait() }
+    } else {
+      #expect(try await wait() == Stamp(13))
+    }
+    #expect(client.address == second.address && client.address != first.address)
+  }
+
   @Test func refusedCommandsMoveInOrderAndAfterTheAcceptedOnes() async throws {
     let (first, second) = (try await StandInNode(), try await StandInNode())
     let client = try await reconnectingClient(first, second)
