@@ -83,6 +83,13 @@ import Testing
     }
   }
 
+  @Test func theLogOfAStalledNodeSaysWhatItLacks() async throws {
+    try await withUnstoredSell { cluster, _, _ in
+      let log = try await rialto("log", cluster.address("n4").description)
+      #expect(log.code == 0 && log.output.contains("buy") && log.errors.contains("the output lacks"), "\(log)")
+    }
+  }
+
   @Test func aStalledNodeStopsAndKeepsWhatItAccepted() async throws {
     try await withCluster(1) { cluster in
       let server = try await cluster.start("n1")

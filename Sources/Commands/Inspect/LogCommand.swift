@@ -164,6 +164,9 @@ struct LogCommand: AsyncParsableCommand, ReviewsOptions {
 
 /// One origin's log as a running node gives it, some at a time.
 private struct RemoteLog {
+  /// A node holds entries, final ones too, before its disk has them.
+  private static let diskSecondsMax = 2
+
   let origin: OriginIndex
   var next: UInt64
   let through: UInt64
@@ -171,13 +174,20 @@ private struct RemoteLog {
 
   mutating func fill(_ client: RialtoClient) async throws {
     guard batches.isEmpty, next <= through else { return }
-    for logged in try await client.log(of: origin, from: next, through: through).batches {
+    let stored = try await poll(seconds: Self.diskSecondsMax) { [origin, next, through] in
+      let answer = try await client.log(of: origin, from: next, through: through)
+      return answer.held >= next ? answer.batches : nil
+    }
+    for logged in stored ?? [] {
       let batch = try logged.decoded()
       guard batch.origin == origin, batch.lastSequence >= next else { continue }
       next = batch.lastSequence + 1
       batches.append(batch)
     }
-    // The rest is not on its disk yet.
-    if batches.isEmpty { next = through + 1 }
+    guard batches.isEmpty else { return }
+    Output.warning(
+      "the output lacks the entries from \(origin)-\(next) to \(origin)-\(through): "
+        + "the disk of \(client.welcome.nodeName) does not have them. Retry, or ask another node")
+    next = through + 1
   }
 }
