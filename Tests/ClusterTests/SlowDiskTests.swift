@@ -90,6 +90,13 @@ import Testing
     }
   }
 
+  @Test func aStalledNodeExplainsAnOrderWithAWarning() async throws {
+    try await withUnstoredSell { cluster, buy, _ in
+      let story = try await rialto("explain", buy.description, "--to", cluster.address("n4").description)
+      #expect(story.code == 0 && story.errors.contains("the tables of n4 are behind"), "\(story)")
+    }
+  }
+
   @Test func aStalledNodeStopsAndKeepsWhatItAccepted() async throws {
     try await withCluster(1) { cluster in
       let server = try await cluster.start("n1")

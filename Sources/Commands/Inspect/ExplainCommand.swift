@@ -97,6 +97,7 @@ struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
     guard let entry = batch.entry(at: now.sequence) else {
       throw CommandError("the batch of \(now) at \(client.welcome.nodeName) is damaged", advice: "rialto verify")
     }
+    try await warnIfTablesLag(behind: overview, at: client)
     var lifecycle = Lifecycle(dot: now, batch: batch, entry: entry)
     if case .fate(let outcome) = try await source.ask(.fate(now)) { lifecycle.outcome = outcome }
     if case .effect(let effect) = try await source.ask(.effect(now)) { lifecycle.effect = effect }
@@ -111,6 +112,15 @@ struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
     }
     lifecycle.past = past
     Output.result(asJSON: json, Self.json(lifecycle, text), Self.lines(lifecycle, text))
+  }
+
+  /// The status and the fills come from the tables, for which an overview waits only briefly.
+  private func warnIfTablesLag(behind overview: Overview, at client: RialtoClient) async throws {
+    let status = try await client.briefStatus()
+    guard status.entries < overview.finalEntries + status.tentative + status.auditLag else { return }
+    Output.warning(
+      "the tables of \(overview.name) are behind, so the status and the fills may be out of date. "
+        + "`rialto order show` has the current ones")
   }
 
   private func fork(_ source: NodeSource, _ dot: Dot, _ cluster: Hash256) async throws -> Divergence.Fork? {
