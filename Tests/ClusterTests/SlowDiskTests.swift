@@ -97,6 +97,14 @@ import Testing
     }
   }
 
+  @Test func aStalledNodeDoesNotDiffer() async throws {
+    try await withUnstoredSell { cluster, _, _ in
+      let diff = try await rialto(
+        ["diff", "--deep", "--json"] + ["n1", "n4"].map { try cluster.address($0).description })
+      #expect(try diff.json()["verdict"] as? String == "undetermined", "\(diff)")
+    }
+  }
+
   @Test func aStalledNodeStopsAndKeepsWhatItAccepted() async throws {
     try await withCluster(1) { cluster in
       let server = try await cluster.start("n1")

@@ -11,9 +11,6 @@ import Storage
 extension NodeServer {
   /// An overview waits for tables that lack at most this many entries.
   private static let overviewEntriesAwaitedMax: UInt64 = 30_000
-  /// How often, and at what interval, a read checks whether all final entries are on disk.
-  private static let durableChecksMax = 200
-  private static let durableCheckMilliseconds: Int64 = 5
 
   // MARK: Comparisons
 
@@ -29,8 +26,8 @@ extension NodeServer {
       } then: { [self] _ in
         call.send(.past(voidEntry(dot, call.session.account)))
       }
-    case .readFile: readFile(question, call, durableChecks: 0)
-    case .readFileOnceDurable: readFile(question, call, durableChecks: Self.durableChecksMax)
+    case .readFile: readFile(question, call, storedThrough: .zero)
+    case .readFileOnceDurable: readFile(question, call, storedThrough: replica.finalKey)
     }
   }
 
@@ -87,20 +84,18 @@ extension NodeServer {
     return isKnown || replica.end(ofSealed: dot.origin) != nil ? past : nil
   }
 
-  /// Reads the file once it has everything that the journal has now.
-  private func readFile(_ question: Question, _ call: ClientCall, durableChecks: Int) {
-    guard call.isOpen else { return }
-    if durableChecks > 0, !replica.isFinalDurable {
-      loop.assumeIsolated().scheduleTask(in: .milliseconds(Self.durableCheckMilliseconds)) { [weak self] in
-        self?.readFile(question, call, durableChecks: durableChecks - 1)
-      }
-      return
-    }
+  /// Waits until the journal has the final entries up to `key`, and reads the file once it has all of that journal.
+  private func readFile(_ question: Question, _ call: ClientCall, storedThrough key: OrderKey) {
     let wantsOnlyName = question.asksForAuthor { replica.end(ofSealed: $0) }
-    let (commit, final) = (disk.journal.number, replica.finalThrough)
-    waitForTables(call) {
-      $0.filed >= commit
+    let final = replica.finalThrough
+    var commit: UInt64?
+    waitForTables(call) { [self] progress in
+      if commit == nil, runtime.storedFinal.key >= key { commit = disk.journal.number }
+      return progress.filed >= commit ?? .max
     } then: { [self] isFiled in
+      guard commit != nil else {
+        return call.send(.unavailable("the disk of \(name) has not stored all final entries: retry in a few seconds"))
+      }
       guard isFiled else {
         let reason = disk.report.lock.map { "\($0.error)" } ?? "retry in a few seconds"
         return call.send(.unavailable("the file of \(name) is behind its journal: \(reason)"))
