@@ -105,6 +105,14 @@ import Testing
     }
   }
 
+  @Test func aStalledNodeSendsNoBackupThatLacksFinalEntries() async throws {
+    try await withUnstoredSell { cluster, _, _ in
+      let slow = try await cluster.connect("n4")
+      let error = await #expect(throws: ClientError.self) { try await slow.backup { _ in } }
+      #expect(error?.refusalCode == .storage)
+    }
+  }
+
   @Test func aStalledNodeStopsAndKeepsWhatItAccepted() async throws {
     try await withCluster(1) { cluster in
       let server = try await cluster.start("n1")

@@ -13,7 +13,7 @@ import Runtime
 final class BackupSender {
   /// Without a checkpoint by then, finality has stopped, and the backup takes all stored batches.
   private static let checkpointMilliseconds: Int64 = 4_000
-  /// The file must have the journal's commits by then.
+  /// The journal must have the final entries by then, and the file must have the journal's commits.
   private static let filingMilliseconds: Int64 = 7_000
   private static let retryMilliseconds: Int64 = 100
   /// A client that asks for nothing for this long loses its backup.
@@ -22,7 +22,7 @@ final class BackupSender {
   private static let restFactor: Int64 = 9
 
   private enum Stage {
-    /// Waits for the checkpoint. Next: `filing`.
+    /// Waits for the disk and the checkpoint. Next: `filing`.
     case waiting(notBefore: NIODeadline)
     /// Waits until the file has a commit. Next: `opening`.
     case filing(commit: UInt64)
@@ -37,8 +37,9 @@ final class BackupSender {
   private final class Reader: @unchecked Sendable { var source: BackupSource? }
 
   let session: ClientSession
-  /// The stamp of the newest final entry when the backup began.
-  private let covered: Stamp
+  /// The newest final entry when the backup began.
+  private let coveredKey: OrderKey
+  private var covered: Stamp { coveredKey.stamp }
   private let configuration: NodeConfiguration
   private let loop: any EventLoop
   /// Has the answers sent.
@@ -57,10 +58,10 @@ final class BackupSender {
   var yieldsToOrders = true
 
   init(
-    _ session: ClientSession, covering covered: Stamp, stored: FinalPosition, _ configuration: NodeConfiguration,
+    _ session: ClientSession, covering key: OrderKey, stored: FinalPosition, _ configuration: NodeConfiguration,
     loop: any EventLoop, flush: @escaping () -> Void
   ) {
-    (self.session, self.covered, tablesLimit) = (session, covered, stored)
+    (self.session, coveredKey, tablesLimit) = (session, key, stored)
     (self.configuration, self.loop, self.flush) = (configuration, loop, flush)
     pool.start()
     configuration.logger.info("backup begins", metadata: ["client": "\(session.name)"])
@@ -94,12 +95,17 @@ final class BackupSender {
   }
 
   /// Called at every tick.
-  /// - Parameter checkpoint: the number of the replica's newest one; 0 if it has none.
+  /// - Parameters:
+  ///   - checkpoint: the number of the replica's newest one; 0 if it has none.
+  ///   - stored: how far the journal has the final entries; nil at a read-only node, which sends what it has.
   /// - Returns: whether the backup waits for commits to be filed.
-  func tend(_ disk: NodeDisk, checkpoint: UInt64, at now: NIODeadline) -> Bool {
+  func tend(_ disk: NodeDisk, checkpoint: UInt64, stored: OrderKey?, at now: NIODeadline) -> Bool {
     if session.isClosed { end(.notFound, "the client has gone") }
     let isLate = now - began > .milliseconds(Self.checkpointMilliseconds)
     switch stage {
+    case .waiting where stored ?? coveredKey < coveredKey:
+      guard now - began > .milliseconds(Self.filingMilliseconds) else { break }
+      end(.storage, "this node's disk has not stored all final entries: retry later, or at another node")
     case .waiting(let notBefore):
       let isClosed = covered == .zero || checkpoint >= Checkpoint.number(closing: covered)
       if isLate || isClosed && now >= notBefore { stage = .filing(commit: disk.journal.number) }

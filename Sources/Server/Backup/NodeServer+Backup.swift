@@ -15,7 +15,7 @@ extension NodeServer {
     if slice == 0 {
       if let refusal = backupRefusal { return call.refuse(refusal) }
       backup = BackupSender(
-        call.session, covering: replica.finalKey.stamp, stored: runtime.storedFinal, configuration, loop: loop
+        call.session, covering: replica.finalKey, stored: runtime.storedFinal, configuration, loop: loop
       ) { [weak self] in if self?.phase.isServing == true { self?.scheduleTurn() } }
     }
     guard let backup, backup.session === call.session else {
@@ -54,7 +54,10 @@ extension NodeServer {
     tables.excuseReader(at: now)
     backup.yieldsToOrders = !tables.isNodeIdle
     if backup.awaitsCheckpoint { runtime.storeCheckpoints() }
-    if backup.tend(disk, checkpoint: replica.checkpoints.newest?.number ?? 0, at: now) { tables.hurry() }
+    let stored = phase.outage == nil ? runtime.storedFinal.key : nil
+    if backup.tend(disk, checkpoint: replica.checkpoints.newest?.number ?? 0, stored: stored, at: now) {
+      tables.hurry()
+    }
     // The write-ahead log grows with every order until the backup ends, and must not fill the disk.
     var space = statvfs()
     if disk.tables.walHeldBytes > Self.walBytesIgnored, statvfs(configuration.dataDirectory, &space) == 0,
