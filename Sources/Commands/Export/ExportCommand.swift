@@ -12,7 +12,8 @@ struct ExportCommand: AsyncParsableCommand, ReviewsOptions {
       cluster, as in 1234@9f3c01ab. Rows that an earlier version wrote may have only the number.
 
       Without --follow, the export ends once it has all rows that were final at its start. If a node fails or lacks \
-      rows, the export continues at the next one of --to. A secure cluster asks for an admin key.
+      rows, the export continues at the next one of --to. A secure cluster asks for an admin key. With --data, it \
+      has only what has reached the node's file: for the newest rows of a running node, use --to.
 
       Prices and amounts are exact decimal text. Times are UTC. An order appears once, and its `time` says when it \
       ended. Each side of a fill pays its fee from what it receives, to account 0. A negative maker_fee is a rebate \
