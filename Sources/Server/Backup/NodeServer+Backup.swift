@@ -54,7 +54,7 @@ extension NodeServer {
     tables.excuseReader(at: now)
     backup.yieldsToOrders = !tables.isNodeIdle
     if backup.awaitsCheckpoint { runtime.storeCheckpoints() }
-    let stored = phase.outage == nil ? runtime.storedFinal.key : nil
+    let stored = phase.outage == nil ? storedFinalKey : nil
     if backup.tend(disk, checkpoint: replica.checkpoints.newest?.number ?? 0, stored: stored, at: now) {
       tables.hurry()
     }

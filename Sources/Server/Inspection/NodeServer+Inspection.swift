@@ -90,7 +90,7 @@ extension NodeServer {
     let final = replica.finalThrough
     var commit: UInt64?
     waitForTables(call) { [self] progress in
-      if commit == nil, runtime.storedFinal.key >= key { commit = disk.journal.number }
+      if commit == nil, storedFinalKey >= key { commit = disk.journal.number }
       return progress.filed >= commit ?? .max
     } then: { [self] isFiled in
       guard commit != nil else {

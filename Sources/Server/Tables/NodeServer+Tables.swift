@@ -9,6 +9,9 @@ import Storage
 extension NodeServer {
   var tableReader: TableReader { TableReader(keeper: tables, isReadOnly: phase.outage != nil) }
 
+  /// The journal has every final entry up to here. `storedFinal` also waits for commits of tentative entries.
+  var storedFinalKey: OrderKey { replica.isFinalDurable ? replica.finalKey : runtime.storedFinal.key }
+
   func collectFinal() {
     guard replica.finalRunCount > 0 else { return }
     let run = replica.takeFinalRun()
