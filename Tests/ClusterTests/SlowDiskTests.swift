@@ -84,9 +84,12 @@ import Testing
   }
 
   @Test func theLogOfAStalledNodeSaysWhatItLacks() async throws {
-    try await withUnstoredSell { cluster, _, _ in
+    try await withUnstoredSell { cluster, _, sell in
       let log = try await rialto("log", cluster.address("n4").description)
-      #expect(log.code == 0 && log.output.contains("buy") && log.errors.contains("the output lacks"), "\(log)")
+      #expect(log.code == 0 && log.output.contains("buy") && log.errors.contains("may be incomplete"), "\(log)")
+      let other = try await rialto(
+        "log", cluster.address("n4").description, "--origin", sell.dot.origin.int == 0 ? "1" : "0")
+      #expect(other.code == 0 && !other.errors.contains("from \(sell.dot.origin)-"), "\(other)")
     }
   }
 

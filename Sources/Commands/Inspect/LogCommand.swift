@@ -103,10 +103,11 @@ struct LogCommand: AsyncParsableCommand, ReviewsOptions {
     if let from { printer.from = try await key(from, client, isFirst: true) }
     if let to { printer.to = try await key(to, client, isFirst: false) }
     try checkRange(printer)
+    let deadline = ContinuousClock.now + RemoteLog.diskPatience
     var logs = status.vector.indices.map { place in
       RemoteLog(
         origin: OriginIndex(UInt32(place)), next: (place < status.logBase.count ? status.logBase[place] : 0) + 1,
-        through: status.vector[place])
+        through: status.vector[place], deadline: chosen == nil || chosen?.int == place ? deadline : nil)
     }
     for index in logs.indices { try await logs[index].fill(client) }
     // The log whose turn it is comes last.
@@ -165,29 +166,31 @@ struct LogCommand: AsyncParsableCommand, ReviewsOptions {
 /// One origin's log as a running node gives it, some at a time.
 private struct RemoteLog {
   /// A node holds entries, final ones too, before its disk has them.
-  private static let diskSecondsMax = 2
+  static let diskPatience = Duration.seconds(2)
 
   let origin: OriginIndex
   var next: UInt64
   let through: UInt64
+  /// When the wait for the disk ends; nil if this log is not printed.
+  let deadline: ContinuousClock.Instant?
   var batches: [Batch] = []
 
   mutating func fill(_ client: RialtoClient) async throws {
     guard batches.isEmpty, next <= through else { return }
-    let stored = try await poll(seconds: Self.diskSecondsMax) { [origin, next, through] in
-      let answer = try await client.log(of: origin, from: next, through: through)
-      return answer.held >= next ? answer.batches : nil
+    var stored = try await client.log(of: origin, from: next, through: through)
+    while stored.held < next, let deadline, .now < deadline {
+      try await Task.sleep(for: .milliseconds(10))
+      stored = try await client.log(of: origin, from: next, through: through)
     }
-    for logged in stored ?? [] {
+    for logged in stored.batches {
       let batch = try logged.decoded()
       guard batch.origin == origin, batch.lastSequence >= next else { continue }
       next = batch.lastSequence + 1
       batches.append(batch)
     }
-    guard batches.isEmpty else { return }
+    guard batches.isEmpty, deadline != nil else { return }
     Output.warning(
-      "the output lacks the entries from \(origin)-\(next) to \(origin)-\(through): "
-        + "the disk of \(client.welcome.nodeName) does not have them. Retry, or ask another node")
-    next = through + 1
+      "the output may be incomplete: the disk of \(client.welcome.nodeName) lacks the entries from "
+        + "\(origin)-\(next) to \(origin)-\(through). Retry, or ask another node")
   }
 }
