@@ -65,8 +65,10 @@ struct BackupCommand: AsyncParsableCommand {
       if verify { try Backup.withScratch { try expectSound(draft, in: $0) } }
     }
     try output.commit()
+    // The file of an observer has no name.
+    let node = sender?.welcome.nodeName ?? summary.nodeName
     do { if isCurrent == true { try await sender?.confirmBackup() } } catch {
-      Output.warning("the backup is written, but the metrics of \(summary.nodeName) will not show it: \(error)")
+      Output.warning("the backup is written, but the metrics of \(node) will not show it: \(error)")
     }
     await sender?.close()
     var line = summary.json
@@ -79,7 +81,7 @@ struct BackupCommand: AsyncParsableCommand {
     (json ? [line.text] : summary.lines + [written]).forEach(output.isStdout ? Output.note : Output.result)
     guard isCurrent == false else { return }
     throw ExitCode.notGood(
-      "the backup is written, but \(summary.nodeName) is behind or reaches no majority: others may have newer entries",
+      "the backup is written, but \(node) is behind or reaches no majority: others may have newer entries",
       advice: "Check `rialto status --cluster`, and take another backup from a node that is ready.")
   }
 
