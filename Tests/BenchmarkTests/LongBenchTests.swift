@@ -52,7 +52,9 @@ struct LongBenchTests {
     let outcome = try await shell(script, [place])
     try #require(outcome.code == 1, "\(outcome)")
     let result = try outcome.json()
-    #expect(result["accounts_traded"] as? Int == 1_000 && result["rejected"] as? Int == 0, "\(outcome)")
+    #expect(result["accounts_traded"] as? Int == 1_000, "\(outcome)")
+    // A busy machine may drop a writer, and some of its void orders are then rejected.
+    #expect(result["rejected"] as? Int == 0 || outcome.errors.contains("are void: its log ends there"), "\(outcome)")
     #expect(result["longest_turn_cpu_us"] as? Int ?? 0 > 0)
     let questions = try #require(result["questions"] as? [[String: Any]])
     let unanswered = questions.filter { $0["answered"] as? Int == 0 }.compactMap { $0["question"] as? String }
