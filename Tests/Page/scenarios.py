@@ -1,5 +1,6 @@
 """Uses the page as a person would. The scenarios run in order, on a new cluster of three nodes."""
 
+import functools
 import re
 import sys
 import time
@@ -10,7 +11,7 @@ import tickets
 from playwright.sync_api import expect
 from support import Screen, chromium, flow, get, node, rialto, running
 
-PAGE_BYTES_MAX = 370_000
+PAGE_BYTES_MAX = 180_000
 REFUSED = r"status of 40[01]"
 DISCONNECTED = r"net::ERR_|WebSocket connection"
 HOSTILE_IDS = ["<script>alert(1)</script>", "<img src=x onerror=alert(1)>", "\"'`&amp;%41+ =", "🦊" * 9]
@@ -28,8 +29,27 @@ def expect_final(order, status):
     expect(order.locator(".badge")).to_contain_text("final")
 
 
-def is_painted(screen, canvas):
-    return screen(canvas).evaluate("c => c.getContext('2d').getImageData(0, 0, c.width, c.height).data.some(Boolean)")
+def is_painted(screen: Screen, canvas: str, tone: str) -> bool:
+    """Whether the canvas has the size of its box, and a pixel in this colour of the theme."""
+    return screen(canvas).evaluate("""(canvas, tone) => {
+        const colour = getComputedStyle(canvas).getPropertyValue(tone).match(/\\w\\w/g).map(hex => parseInt(hex, 16));
+        const { data } = canvas.getContext("2d").getImageData(0, 0, canvas.width, canvas.height);
+        return Math.abs(canvas.width - canvas.parentElement.clientWidth) <= 1
+            && new Uint32Array(data.buffer).includes(new Uint32Array(Uint8Array.of(...colour, 255).buffer)[0]);
+    }""", tone)
+
+
+def expect_charts(screen: Screen) -> None:
+    for theme, width in ("dark", 900), ("light", 1600):
+        screen.page.set_viewport_size({"width": width, "height": 1000})
+        screen.page.emulate_media(color_scheme=theme)
+        for canvas, tone in ("#candles", "--good"), ("#depth", "--bad-tint"), ("#timeline", "--good"):
+            screen(canvas).scroll_into_view_if_needed()
+            screen.until(f"{canvas} is painted {theme}", functools.partial(is_painted, screen, canvas, tone))
+    for canvas, text in ("#candles", "close 101.50"), ("#depth", "asks to 101.50: 1.5 ETH"):
+        screen(canvas).hover()
+        expect(screen(f"{canvas} + .tooltip")).to_contain_text(text)
+    expect(screen("#candles + .tooltip")).to_be_hidden()
 
 
 @scenario
@@ -75,12 +95,7 @@ def trade_and_cancel(screen):
     expect(screen.order("first")).to_contain_text("partly filled · 0.5 traded")
     expect(screen("#trades .row")).to_contain_text(["▲ 101.50"])
     expect(screen("#no-market")).to_be_hidden()
-    for canvas in ["#candles", "#depth", "#timeline"]:
-        screen(canvas).scroll_into_view_if_needed()
-        screen.until(f"{canvas} is painted", lambda: is_painted(screen, canvas))
-    screen("#candles").hover()
-    tooltip = "Chart.getChart('candles').tooltip.body?.[0].lines ?? []"
-    screen.until("the pointer shows a candle's prices", lambda: "close 101.50" in screen.page.evaluate(tooltip))
+    expect_charts(screen)
     screen.load()
     screen("#instrument").select_option(label="ETH-USD")
     screen("#asks button").click()

@@ -11,7 +11,6 @@ static const unsigned char style[] = {
     0};
 
 static const unsigned char script[] = {
-#embed "../../Gateway/Page/Chart.js/chart.min.js" suffix(,)
 #embed "../../Gateway/Page/base.js" suffix(,)
 #embed "../../Gateway/Page/amounts.js" suffix(,)
 #embed "../../Gateway/Page/instruments.js" suffix(,)
@@ -23,6 +22,7 @@ static const unsigned char script[] = {
 #embed "../../Gateway/Page/account.js" suffix(,)
 #embed "../../Gateway/Page/funds.js" suffix(,)
 #embed "../../Gateway/Page/cluster.js" suffix(,)
+#embed "../../Gateway/Page/plot.js" suffix(,)
 #embed "../../Gateway/Page/charts.js" suffix(,)
 #embed "../../Gateway/Page/terms.js" suffix(,)
 #embed "../../Gateway/Page/dialogs.js" suffix(,)
