@@ -19,7 +19,7 @@ import Wire
     .deletingLastPathComponent().appendingPathComponent("Released").path
 
   /// - Parameter isKilled: first, starts on it are killed at ever later moments, until one has listened.
-  @Test(arguments: ["46244c0", "0d73651", "0d73651-journal", "8891448b"], [false, true])
+  @Test(arguments: ["46244c0", "0d73651", "0d73651-journal", "8891448b", "7fd8f151"], [false, true])
   func aReleasedDirectoryOpensWhole(
     release: String, isKilled: Bool
   ) async throws {
@@ -36,7 +36,7 @@ import Wire
 
     if isKilled { try await killStarts(directory) }
     // Newer rules would change the book hash in the answers.
-    let server = try await start(directory, rules: .writers)
+    let server = try await start(directory, rules: release == "7fd8f151" ? .shares : .writers)
     try await attempt {
       if release.hasSuffix("journal") { try await waitUntilAllIsFinal(at: server) }
       for question in try Self.lines("\(recorded)/answers.json") {
@@ -95,6 +95,37 @@ import Wire
     #expect(try await server.waitUntilStopped() == nil)
     #expect(try await rialto("verify", directory).code == 0)
     #expect(try NodeFile(directory, genesis: nil).store.mark() == .shares)
+  }
+
+  @Test func aDirectoryOfRules4KeepsItsSweepAndItsStopsUnderTheNewestRules() async throws {
+    let (recorded, scratch) = ("\(Self.releases)/7fd8f151", try TemporaryDirectory())
+    try #require(try await shell("tar -xzf '\(recorded)/n1.tar.gz' -C '\(scratch.path)'").code == 0)
+    let directory = scratch.path + "/n1"
+    let server = try await start(directory, rules: .newest)
+    func run(_ line: String) async throws -> CommandOutcome {
+      try await rialto(line.split(separator: " ").map(String.init) + ["--to", server.address.description])
+    }
+    func filled(_ name: String) async throws -> String? {
+      try await run("order show --client-id \(name) --account 1 --final --json").json()["filled"] as? String
+    }
+    try await attempt {
+      try await eventually("the newest rules are adopted") {
+        try await run("status --json").output.contains("\"rules\":\(Rules.newest)")
+      }
+      for iceberg in ["first", "renamed"] { #expect(try await filled(iceberg) == "0.550") }
+      // This trade lies 10 % below the recorded extreme.
+      #expect(try await run("order place sell 0.1 ETH-USD --price 90 --account 5 --wait-final 60s").code == 0)
+      #expect(try await filled("trailing") == "0.900")
+      #expect(try await run("funds audit").code == 0)
+      for table in ["orders", "transfers", "admin"] {
+        let old = try String(contentsOfFile: "\(recorded)/\(table).csv", encoding: .utf8)
+        #expect(try await run("export \(table) --format csv").output.hasPrefix(old), "\(table)")
+      }
+    } finally: {
+      server.stop()
+    }
+    #expect(try await server.waitUntilStopped() == nil)
+    #expect(try await rialto("verify", directory).code == 0)
   }
 
   @Test func aFundedFlowHasExactFeesUnlessItAsksForTheOldRules() async throws {
