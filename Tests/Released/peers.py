@@ -159,24 +159,32 @@ def trade_by_gateway(cluster, program):
     wait_for("the candles have three trades", lambda: sum(row[8] for row in succeed(http, candles)) == 3)
 
 
-def trade_by_fix(cluster, new):
-    """A new gateway serves FIX in front of a released node. It refuses only a replace."""
+def trade_by_fix(cluster, new, old):
+    """A new gateway serves FIX in front of a released node. Before rules 4 it refuses a replace."""
     cluster.start_gateway(new, "fix", ["n1"], "--fix", "127.0.0.1:0")
     sell, buy = (f"55=BTC-USD 54={side} 60={timestamp()}" for side in (2, 1))
     with contextlib.closing(FIXSession(cluster.fix["fix"], *cluster.keys[1])) as session:
         for kind in "0I":
             session.ask(f"D 11=ask {sell} 40=2 38=3 44=300", f"8 11=ask 150={kind} 39=0")
-        refusal = session.ask(f"G 11=replaced 41=ask {sell} 40=2 38=3 44=301", "9 11=replaced 41=ask 39=0 434=2")
-        assert "upgrade" in refusal["58"], refusal
+        if not has_rules_4(cluster, old):
+            refusal = session.ask(f"G 11=replaced 41=ask {sell} 40=2 38=3 44=301", "9 11=replaced 41=ask 39=0 434=2")
+            assert "upgrade" in refusal["58"], refusal
         session.ask(f"D 11=bid {buy} 40=2 38=1 44=300", "8 11=bid 150=0", "8 150=F", "8 150=F")
         session.ask("H 11=ask 55=BTC-USD 54=2", "8 11=ask 150=I 39=1")
         session.ask("AF 584=open 585=7", "8 11=ask 150=I 584=open")
         session.ask("V 262=book 263=0 264=1 267=2 269=0 269=1 146=1 55=BTC-USD", "W 262=book")
         session.ask(f"F 11=cancel 41=ask {sell}", "8 11=cancel 41=ask 150=4")
         session.ask(f"D 11=last {sell} 40=2 38=1 44=300", "8 11=last 150=0")
-        session.ask(f"q 11=all 530=7 60={timestamp()}", "8 11=last 150=4", "r 11=all 533=1")
+        last = "replaced" if has_rules_4(cluster, old) else "last"
+        if last == "replaced":
+            session.ask(f"G 11=replaced 41=last {sell} 40=2 38=1 44=301", "8 11=replaced 41=last 150=5")
+        session.ask(f"q 11=all 530=7 60={timestamp()}", f"8 11={last} 150=4", "r 11=all 533=1")
         session.ask("AD 568=fills 569=0 55=BTC-USD", "AQ 568=fills 749=0", "AE 568=fills")
     cluster.stop("fix")
+
+
+def has_rules_4(cluster: Cluster, program: str) -> bool:
+    return not any(version in cluster.rialto(program, "--version") for version in ("0.1.0", "0.3.0"))
 
 
 def read_newer_entries(cluster, new, old):
@@ -207,8 +215,9 @@ def inspect_newer_rules(cluster, new, old):
     cluster.rialto(old, "instrument", "define", "ETH-EUR", "--funded", at="n1")
     cluster.rialto(new, "account", "set", "--account", 1, "--max-unbacked-orders", 0, at="n1")
     stop = json.loads(cluster.run(old, *order, "ETH-EUR", "--market", "--stop", 9, at="n1").stdout)
-    assert stop["reason"] == "insufficientFunds", stop
-    assert "insufficientFunds" in cluster.rialto(old, "order", "show", stop["id"], "--account", 1, at="n1")
+    reason = "tooManyOrders" if has_rules_4(cluster, old) else "insufficientFunds"
+    assert stop["reason"] == reason, stop
+    assert reason in cluster.rialto(old, "order", "show", stop["id"], "--account", 1, at="n1")
     cluster.rialto(old, "explain", stop["id"], at="n1")
     deposit = cluster.rialto(old, "funds", "deposit", 1, "EUR", "--account", 1, "--id", "named", "--json", at="n1")
     explained = cluster.rialto(old, "explain", json.loads(deposit)["entry"], "--json", at="n1")
@@ -401,7 +410,8 @@ def upgrade(cluster, new, old):
         try:
             for name in NODES:
                 wait_for_orders()
-                refuse_controls(cluster, new)
+                if not has_rules_4(cluster, old):
+                    refuse_controls(cluster, new)
                 cluster.stop(name)
                 cluster.start_node(new, name)
                 cluster.wait_until_ready(new)
@@ -435,15 +445,17 @@ def main(new, *released):
             print("  its commands and its gateway trade at new nodes")
             inspect_newer_rules(cluster, new, old)
             read_newer_entries(cluster, new, old)
-            meet_controls(cluster, new, old)
+            if not has_rules_4(cluster, old):
+                meet_controls(cluster, new, old)
         # The log above has entries of 0.3.0, at which the log command of 0.1.0 stops.
         with cluster_of(new, is_secure) as cluster:
-            meet_protection(cluster, new, old)
-            meet_renames(cluster, new, old)
+            if not has_rules_4(cluster, old):
+                meet_protection(cluster, new, old)
+                meet_renames(cluster, new, old)
         with cluster_of(old, is_secure) as cluster:
             trade_by_commands(cluster, new)
             trade_by_gateway(cluster, new)
-            trade_by_fix(cluster, new)
+            trade_by_fix(cluster, new, old)
             print("  new commands and a new gateway trade at its nodes")
             print(f"  an upgrade node by node kept all {upgrade(cluster, new, old)} orders", flush=True)
 
