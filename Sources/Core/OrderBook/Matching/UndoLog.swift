@@ -1,4 +1,4 @@
-/// The change that a record of the undo log undoes. Below 32.
+/// The change that a record of the undo log undoes. The cases are numbered in order, without gaps.
 enum UndoKind: UInt8 {
   /// An order left its level, or a stop those that wait. slot: the order, whose links still name its neighbours.
   case removed = 0
@@ -71,7 +71,7 @@ enum UndoKind: UInt8 {
 
 /// Sixteen bytes that take one change back.
 struct UndoRecord {
-  /// Kind in the low 5 bits, then `extras`, `releases` and `other`, payload from bit 8 on.
+  /// Kind in the low byte, then `extras`, `releases` and `other`, then 21 bits of payload.
   @inline(__always) var tag: UInt32 { UInt32(truncatingIfNeeded: head) }
   @inline(__always) var slot: UInt32 { UInt32(truncatingIfNeeded: head &>> 32) }
   /// Tag and slot, written as one word.
@@ -81,14 +81,14 @@ struct UndoRecord {
   // Settling visits millions of records, so each property that it tests is one bit of the tag.
 
   /// On a record that releases an order: the order has a name or terms, which are released with it.
-  static let extras: UInt32 = 32
-  private static let releasesBit: UInt32 = 6
+  static let extras: UInt32 = 1 << 8
+  private static let releasesBit: UInt32 = 9
   /// There is more to it when it is settled.
-  static let other: UInt32 = 128
+  static let other: UInt32 = 1 << 10
 
   @inline(__always) init(_ kind: UndoKind, slot: UInt32, old: UInt64 = 0, payload: UInt32 = 0, hasExtras: Bool = false)
   {
-    let tag = UInt32(kind.rawValue) | Self.marks(kind) | payload &<< 8 | (hasExtras ? Self.extras : 0)
+    let tag = UInt32(kind.rawValue) | Self.marks(kind) | payload &<< 11 | (hasExtras ? Self.extras : 0)
     head = UInt64(slot) &<< 32 | UInt64(tag)
     self.old = old
   }
@@ -104,10 +104,10 @@ struct UndoRecord {
   }
 
   @inline(__always) var kind: UndoKind {
-    // `init(rawValue:)` is a call with so many kinds. The cast is safe: all 32 are declared, in order.
-    unsafeBitCast(UInt8(truncatingIfNeeded: tag & 31), to: UndoKind.self)
+    // `init(rawValue:)` is a call with so many kinds. The cast is safe: the byte was a kind's raw value.
+    unsafeBitCast(UInt8(truncatingIfNeeded: tag), to: UndoKind.self)
   }
-  @inline(__always) var payload: UInt32 { tag &>> 8 }
+  @inline(__always) var payload: UInt32 { tag &>> 11 }
   /// 1 if an order's slot is let go when it is settled, else 0.
   @inline(__always) var releasedOrders: UInt32 { tag &>> Self.releasesBit & 1 }
 }
