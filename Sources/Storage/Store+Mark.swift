@@ -23,7 +23,7 @@ extension FileMark {
           guard packed[place].otherPlace != nil, case .command(let command) = entries[place].payload else {
             return mark
           }
-          if command == .adoptRules || command.needsShares { return .shares }
+          if command.needsShares { return .shares }
           return command.setsIDLimit ? max(mark, .idLimit) : mark
         }
       }

@@ -14,6 +14,9 @@ struct RoughComparison: ~Copyable {
     var fills = 0
     var triggered = 0
     var released = 0
+    var queued = 0
+    var interrupted = 0
+    var unsliced = 0
     var rollbacks = 0
     var restarts = 0
     var slicedSnapshots = 0
@@ -49,6 +52,9 @@ struct RoughComparison: ~Copyable {
         if let text = run.restart() { return "a restart after \(entry.dot): \(text)" }
       }
     }
+    tally.queued += run.oracle.tally.queued
+    tally.interrupted += run.oracle.tally.interrupted
+    tally.unsliced += run.oracle.tally.unsliced
     return run.differenceInOneBatch(entries)
   }
 
@@ -85,7 +91,6 @@ struct RoughComparison: ~Copyable {
     straight.quietEnd = 0
     straight.apply(entry.command, at: entry.dot, stamp: entry.stamp, into: &tape)
     tape.removeAll()
-    engine.nearbyMax = [0, 2, 32][generator.pick(0...2)]
     engine.apply(entry.command, at: entry.dot, stamp: entry.stamp, into: &tape)
     let (events, expected) = (tape.all, oracle.apply(entry.command, at: entry.dot, stamp: entry.stamp))
     if events != expected { return "gave \(events), the oracle \(expected)" }

@@ -360,7 +360,7 @@ enum GoldenVectors {
     (stepped.terms[.limitBidUp], stepped.terms[.fillAskDown]) = (.set(.max), .remove)
     let rebate = TermChange(to: FeeRate(signedBillionths: -100_000))
     let commands: [EngineCommand] = [
-      .adoptRules, .change(exact), .account(AccountChange(account: AccountID(7), paymentsMax: 0)),
+      .adoptRules(.shares), .change(exact), .account(AccountChange(account: AccountID(7), paymentsMax: 0)),
       .account(AccountChange(account: AccountID(.max), unbackedOrdersMax: 500, refusedPaymentsMax: .max)),
       .change(banded), .change(stepped),
       .account(AccountChange(account: AccountID(7), isFrozen: true, takerFee: .set(.zero), openOrdersMax: .remove)),

@@ -144,7 +144,7 @@ extension Oracle {
   /// The quantity of a market order that names a value in ticks × lots.
   /// - Returns: 0 if nobody is there to trade with; nil if the value does not reach one lot.
   func quantity(of order: Order, _ book: Int) -> Int64? {
-    let makers = books[book].resting[order.side.opposite.int].filter {
+    let makers = books[book].resting[order.side.opposite.int].prefix(stepsMax).filter {
       order.selfTradePrevention != .cancelOldest || $0.account != order.account
     }
     guard let last = makers.last else { return 0 }

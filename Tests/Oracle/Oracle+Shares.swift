@@ -18,7 +18,7 @@ extension Oracle {
 
   private func unbackedOrders(of account: AccountID) -> Int {
     books.filter { $0.instrument.funding != nil }.flatMap { $0.stops.joined().map(\.order) }
-      .count { $0.account == account && ($0.isHeld || $0.type == .stop && $0.side == .buy) }
+      .count { $0.account == account && ($0.isHeld || $0.priceTicks == 0 && $0.side == .buy) }
   }
 
   /// Would more of an account's orders wait without locking anything than it may have, with these new ones?

@@ -102,7 +102,7 @@ struct Transcript<Book: BookUnderTest & ~Copyable>: ~Copyable {
   private mutating func command(_ words: [Substring], _ dot: Dot) -> EngineCommand? {
     if words[0] == "nothing" { return nil }
     if words[0] == "tick" { return .tick }
-    if words[0] == "adopt-rules" { return .adoptRules }
+    if words[0] == "adopt-rules" { return .adoptRules(.shares) }
     if words[0] == "set" { return .change(change(Options(words.dropFirst()))) }
     if words[0] == "define" {
       if instrument.isNone { instrument = dot }

@@ -8,7 +8,7 @@ import Testing
 
 @Suite struct RulesUpgradeTests {
   private func adoptions(_ cluster: VirtualCluster) -> [Batch] {
-    cluster.nodes[0].log.filter { $0.entries.contains { $0.payload == .command(.adoptRules) } }
+    cluster.nodes[0].log.filter { $0.entries.contains { $0.payload == .command(.adoptRules(.shares)) } }
   }
 
   private func rules(_ cluster: VirtualCluster) -> Set<Rules> { Set(cluster.nodes.map { $0.replica.status.rules }) }

@@ -109,7 +109,7 @@ import Testing
     }
     let old = market.apply(definition("OLD"))
     market.apply(definition("KEPT"))
-    market.apply(.adoptRules)
+    market.apply(.adoptRules(.shares))
     let new = market.apply(definition("NEW"))
     try market.transfer(.deposit, "100", "USD", 7, id: "d1")
     try market.transfer(.deposit, "100", "BTC", 8, id: "d2")

@@ -86,7 +86,7 @@ extension NodeServer {
     // A restore would keep these commands.
     if !lostDisks.names.isEmpty, let text = lastingObstacle { return refuse(.notReady, text) }
     if let foreign = submit.engineCommands.first(where: { !$0.mayBeSent(by: account) }) {
-      if foreign == .tick || foreign == .adoptRules {
+      if foreign == .tick || foreign.isAdoption {
         return refuse(.malformed, "only nodes log ticks and adopt rules; leave the command out")
       }
       access.count(.scope, from: session.connection)

@@ -16,7 +16,7 @@ extension EngineCommand {
     return EngineCommand.change(change).needsShares ? .tick : .change(change)
   }
 
-  fileprivate var isHiddenWithoutMoney: Bool { self == .tick || self == .adoptRules }
+  fileprivate var isHiddenWithoutMoney: Bool { self == .tick || isAdoption }
 
   /// The features that a client needs to decode it in a batch. A new command or field needs a new feature.
   var featuresToRead: Features {

@@ -108,7 +108,9 @@ package struct Replay: ~Copyable {
     // Without money, tick and lot decide nothing, and the book hash does not depend on how the file writes numbers.
     if let funding = units.funding {
       instrument = Instrument(symbol: symbol, tick: units.tick ?? .one, lot: units.lot ?? .one, funding: funding)
-      if adoptsRules { engine.apply(.adoptRules, at: Self.adoption, stamp: Stamp(Self.start.value - 1), into: &tape) }
+      if adoptsRules {
+        engine.apply(.adoptRules(.shares), at: Self.adoption, stamp: Stamp(Self.start.value - 1), into: &tape)
+      }
     }
     engine.apply(.instrument(instrument), at: Self.instrument, stamp: Self.start, into: &tape)
     tape.removeAll()

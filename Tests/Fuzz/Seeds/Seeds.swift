@@ -245,7 +245,7 @@ extension Seeds {
       .otoco(order(.buy, limit: 100), then: takeProfit, or: trailing),
     ]
     let trades = [order(.sell, limit: 100), order(.sell, limit: 103), order(.buy, limit: 103)]
-    return [.adoptRules, .order(trailing)] + lists.flatMap(\.commands) + trades.map { .order($0) }
+    return [.adoptRules(.shares), .order(trailing)] + lists.flatMap(\.commands) + trades.map { .order($0) }
       + lists[2].commands.prefix(2)
   }
 

@@ -26,6 +26,8 @@ enum HashTag {
   static let balanceSum: UInt8 = 19
   static let protectiveQueues: UInt8 = 20
   static let listParts: UInt8 = 21
+  static let triggeredQueue: UInt8 = 22
+  static let budget: UInt8 = 23
 
   static let blockMax = 64
   static let hasName: UInt32 = 2048
@@ -66,7 +68,8 @@ extension MatchingEngine {
     let ledgerHashes = ledgerHashes()
     let terms = hasher.termsHash(adoption)
     return hasher.rootHash(
-      hashes, ids: idsHash, stones: stonesHash, ledger: ledgerHashes, terms: terms, listParts: listPartBytes)
+      hashes, ids: idsHash, stones: stonesHash, ledger: ledgerHashes, terms: terms, listParts: listPartBytes,
+      budget: budgetBytes)
   }
 
   /// Hashes the new names, transfers and balances if there are many, so that the next `bookHash` is short.
@@ -114,7 +117,7 @@ extension MatchingEngine {
     for account in accountTable.changed { hasher.set(accountTable[account], of: account) }
     let terms = hasher.termsHash(adoption)
     return hasher.rootHash(
-      hashes, ids: idsHash, stones: stonesHash, ledger: recomputedLedgerHashes(), terms: terms, listParts: listPartBytes
-    )
+      hashes, ids: idsHash, stones: stonesHash, ledger: recomputedLedgerHashes(), terms: terms,
+      listParts: listPartBytes, budget: budgetBytes)
   }
 }

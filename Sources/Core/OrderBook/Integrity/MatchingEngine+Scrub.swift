@@ -117,8 +117,8 @@ extension MatchingEngine {
     let side: Side = [.bids, .rising, .trailingBuys].contains(queue) ? .buy : .sell
     return BookDamage(
       kind, instrument: book < books.count ? books[book].dot : .none,
-      side: (isStops || isOccupied) && queue != .held ? side : nil,
-      priceTicks: Queue.protective.contains(queue) ? 0 : self[ofStops: isStops].pages.price(of: level), orders: named)
+      side: (isStops || isOccupied) && queue != .held && queue != .triggered ? side : nil,
+      priceTicks: queue.isByPrice ? self[ofStops: isStops].pages.price(of: level) : 0, orders: named)
   }
 
   private mutating func scrubLevel(
@@ -323,6 +323,8 @@ extension MatchingEngine {
   /// Whether a waiting order is in the queue and at the level that its terms say.
   private func belongs(_ slot: UInt32, at ticks: Int64) -> Bool {
     let (side, terms, queue) = (orders[slot].side, orders.terms[orders[slot].terms], queue(ofWaiting: slot))
+    guard terms.isQueued == (queue == .triggered) else { return false }
+    if terms.isQueued { return orders[slot].flags.isStop || terms.protection.role?.isHeldAtFirst == true }
     if queue == .held { return terms.protection.role?.isHeldAtFirst == true && ticks == Queue.heldLevelTicks }
     guard queue.isTrailing else {
       return queue == Queue(rises: terms.protection.waitsForRise(side)) && terms.stopPriceTicks == ticks

@@ -67,6 +67,10 @@ enum UndoKind: UInt8 {
   /// An amend gave an order a new client order id. slot: its second record before, or none; old: the order; payload: 1
   /// if it had no terms.
   case renamed = 31
+  /// Rules 5 were adopted.
+  case budgeted = 32
+  /// A book's `Turns` changed. slot: those before, among the former ones; old: the book.
+  case turned = 33
 }
 
 /// Sixteen bytes that take one change back.
@@ -96,9 +100,11 @@ struct UndoRecord {
   @inline(__always) private static func marks(_ kind: UndoKind) -> UInt32 {
     switch kind {
     case .removed, .cancelled, .replaced: 1 << releasesBit
-    case .clock, .identified, .lifted, .relisted, .disarmed, .limited, .termsChanged, .listPart, .renamed: other
+    case .clock, .identified, .lifted, .relisted, .disarmed, .limited, .termsChanged, .listPart, .renamed, .adopted,
+      .turned:
+      other
     case .applied, .placed, .inserted, .filled, .reduced, .lastTrade, .laid, .defined, .shown, .requeued,
-      .freeLow, .freeHigh, .transferred, .assetAdded, .armed, .adopted, .lost, .extremeMoved, .merged, .lockShared:
+      .freeLow, .freeHigh, .transferred, .assetAdded, .armed, .budgeted, .lost, .extremeMoved, .merged, .lockShared:
       0
     }
   }

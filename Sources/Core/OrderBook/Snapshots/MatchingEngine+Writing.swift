@@ -16,6 +16,8 @@ enum EngineFormat {
   static let withShares: UInt8 = 4
   /// Added while there is a tracking stop, a held order or a list part.
   static let withProtection: UInt8 = 8
+  /// Added under rules 5.
+  static let withBudgets: UInt8 = 16
   /// Sequences that the index of dots can hold.
   static let sequenceMax = UInt64.max >> 2
   /// A name with its second, account, fingerprint and dot.
@@ -36,8 +38,9 @@ extension MatchingEngine {
   var headBytes: [UInt8] {
     var out = ByteWriter()
     let version = hasMoney ? EngineFormat.versionWithMoney : EngineFormat.version
+    let budgets = hasBudgets ? EngineFormat.withBudgets : 0
     out.write(
-      version + (hasSetIDLimit ? EngineFormat.withSetLimit : 0) + (hasShares ? EngineFormat.withShares : 0)
+      version + budgets + (hasSetIDLimit ? EngineFormat.withSetLimit : 0) + (hasShares ? EngineFormat.withShares : 0)
         + (hasProtection ? EngineFormat.withProtection : 0))
     out.writeVarint(lastKey.stamp.value)
     out.writeVarint(UInt64(lastKey.origin.value))
@@ -48,6 +51,7 @@ extension MatchingEngine {
     while origins > 0, index.applied(OriginIndex(UInt32(origins - 1))) == 0 { origins -= 1 }
     out.writeVarint(UInt64(origins))
     for origin in 0..<origins { out.writeVarint(index.applied(OriginIndex(UInt32(origin)))) }
+    writeBudget(to: &out)
     if let adoption { out.writeFields(adoption.stamp, adoption.transfers, accountTable.changed.count) }
     return out.bytes
   }
@@ -64,13 +68,14 @@ extension MatchingEngine {
       }
       out.open.writeVarint(UInt64(bitPattern: books[book].lastTradeTicks))
       out.cut()
-      for queue in Queue.allCases where hasProtection || !Queue.protective.contains(queue) {
+      for queue in Queue.saved(withProtection: hasProtection, withBudgets: hasBudgets) {
         if queue.waits {
           writeSide(stops, queue.row(of: book), queue.ladderSide, windowStart, &out)
         } else {
           writeSide(ladder, book, queue.ladderSide, windowStart, &out)
         }
       }
+      if !isEmpty(.triggered, of: book) { for word in books[book].turns.words { out.open.writeVarint(word) } }
     }
     if hasProtection { writeListParts(to: &out.open) }
   }
@@ -144,8 +149,7 @@ extension MatchingEngine {
       out.writeVarint(UInt64(terms.sinceOrigin))
     }
     if terms.isRenamed { writeNames(of: terms.secondRecord, windowStart, &out) }
-    guard !terms.protection.isNone else { return }
-    terms.protection.write(to: &out)
+    if !terms.protection.isNone { terms.protection.write(to: &out) }
     if order.isWaiting, !Queue(waitingRow: stops.pages.row(of: order.level)).isByStopPrice {
       out.writeVarint(UInt64(bitPattern: terms.stopPriceTicks))
     }

@@ -130,7 +130,7 @@ extension Replica {
     upgrade.hasLogged = true
     // It gets a batch of its own, because released clients cannot check the signature of that batch.
     sealOpenBatch()
-    _ = log(.adoptRules, at: clock.proposal())
+    _ = log(.adoptRules(.shares), at: clock.proposal())
     sealOpenBatch()
   }
 
