@@ -311,9 +311,9 @@ package enum Defect: Sendable {
     case .noPatience: return [.patience: always(UInt64(0))]
     case .neverDrops: return [.drop: no]
     case .neverOffers: return [.offer: no]
-    case .raisesRulesEarly: return [.rise: hook { (_: Bool, rules: Rules) in rules > .first }]
-    case .adoptsRulesEarly: return [.adoption: hook { (_: Bool, rules: Rules) in rules >= .shares }]
-    case .neverAdoptsRules: return [.adoption: hook { (_: Bool, _: Rules) in false }]
+    case .raisesRulesEarly: return [.rise: hook { (_: Rules, known: Rules) in known }]
+    case .adoptsRulesEarly: return [.adoption: hook { (_: Rules, known: Rules) in known }]
+    case .neverAdoptsRules: return [.adoption: hook { (_: Rules, _: Rules) in Rules.assumed }]
 
     case .resubmitsAfterCancel: return [.tombstone: no]
     case .forgetsFirstDot: return [.firstDot: no]

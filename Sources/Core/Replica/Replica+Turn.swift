@@ -110,7 +110,7 @@ extension Replica {
     tallyIfDue()
     guard !health.isStopped else { return }
     applyAndFinalize()
-    if !upgrade.isAdopted { noteAdoption() }
+    if upgrade.adopted < view.rules { noteAdoption() }
     if membership.isApplyingBase, hasAppliedBase { membership.isApplyingBase = false }
     let stamp = viewStamp
     arrivals.noteFinal(stamp, clock.ownMilliseconds)

@@ -1,6 +1,7 @@
 import EventLog
 import Gossip
 import Membership
+import OrderBook
 import Primitives
 
 /// Identity and settings of a replica, all known before the first step.
@@ -18,6 +19,8 @@ public struct ReplicaConfiguration: Sendable {
   public var writers = WriterConfiguration()
   /// With older rules the replica behaves like a program that knows no newer ones: for tests of upgrades.
   public var rulesMax = Rules.newest
+  /// The budget that this node logs when it adopts rules 5. Simulations use small ones.
+  package var stepBudget = StepBudget.standard
   /// The version that this node names to its peers.
   var programVersion: Rules { rulesMax == .writers ? .idLimit : rulesMax }
   /// Where this node listens, as others should dial it.

@@ -75,7 +75,7 @@ extension Replica {
     guard count - (submission.usesReserve ? TailReserve.entriesMax : 0) <= roomForCommands else {
       return refuse(.tailFull)
     }
-    if !upgrade.isAdopted, let reason = refusal(underOlderRules: submission.commands) { return refuse(reason) }
+    if upgrade.adopted < .shares, let reason = refusal(underOlderRules: submission.commands) { return refuse(reason) }
     let latest = submission.commands.reduce(submission.after) { max($0, $1.targetStamp) }
     guard !clock.isTooFarAhead(latest) else { return refuse(.stampAhead) }
     clock.merge(latest)
