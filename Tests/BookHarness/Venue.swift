@@ -10,6 +10,9 @@ struct Venue: ~Copyable {
   /// Dot of the newest entry.
   var newest: Dot { Dot(origin: OriginIndex(0), sequence: engine.appliedSequence(OriginIndex(0))) }
 
+  /// Those of the newest entry.
+  var events: [EngineEvent] { tape.all }
+
   /// - Returns: why the command was rejected; nil if it was not.
   @discardableResult mutating func apply(_ command: EngineCommand) -> RejectCause? {
     stamp = Stamp(stamp.value + 1)
