@@ -175,6 +175,12 @@ package enum Defect: Sendable {
   /// Releases held orders although their working order was not filled.
   case releasesUnfilled
 
+  // Queues of triggered stops
+  /// A later order neither serves the queue nor waits for it.
+  case overtakesQueue
+  /// An account keeps its turn until all its stops have entered.
+  case keepsTurn
+
   // Shares
   /// Forgets every name that the shared room drops.
   case keepsNoOwnNames
@@ -345,6 +351,9 @@ package enum Defect: Sendable {
     case .cancelsOneOfList: return [.listCancel: no]
     case .undoKeepsExtreme: return [.extremeUndo: no]
     case .releasesUnfilled: return [.release: no]
+
+    case .overtakesQueue: return [.queueFirst: no]
+    case .keepsTurn: return [.queueTurns: no]
 
     case .noScrub: return [.scrub: no]
     case .servesWhileRebuilding: return [.serving: yes]

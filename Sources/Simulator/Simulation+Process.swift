@@ -61,6 +61,7 @@ extension Simulation {
     settings.snapshotBehindEntries = profile.snapshotBehindEntries
     settings.scrubMicroseconds = profile.scrubMicroseconds
     settings.rulesMax = node.rulesMax
+    settings.stepBudget = profile.stepBudget
     settings.writers.dropAfterMicroseconds = profile.dropAfterMicroseconds
     settings.writers.probationMicroseconds = profile.probationMicroseconds
     settings.writers.removeAfterMicroseconds = profile.removeAfterMicroseconds
