@@ -317,8 +317,8 @@ package enum Defect: Sendable {
     case .noPatience: return [.patience: always(UInt64(0))]
     case .neverDrops: return [.drop: no]
     case .neverOffers: return [.offer: no]
-    case .raisesRulesEarly: return [.rise: hook { (_: Rules, known: Rules) in known }]
-    case .adoptsRulesEarly: return [.adoption: hook { (_: Rules, known: Rules) in known }]
+    case .raisesRulesEarly: return [.rise: hook { (_: Rules, rulesMax: Rules) in rulesMax }]
+    case .adoptsRulesEarly: return [.adoption: hook { (_: Rules, rulesMax: Rules) in rulesMax }]
     case .neverAdoptsRules: return [.adoption: hook { (_: Rules, _: Rules) in Rules.assumed }]
 
     case .resubmitsAfterCancel: return [.tombstone: no]

@@ -438,7 +438,8 @@ package struct SimulationProfile: Hashable, Sendable {
           ? "none"
           : "each \(snapshotSeconds) s, "
             + (retainedEntries.map { "\($0.counted("entry")) kept below" } ?? "all entries kept")),
-      "rules \(rules.rawValue)\(isUpgraded ? ", upgraded" : "")\(budget); probation \(probationMicroseconds / 1_000) ms, "
+      "rules \(rules.rawValue)\(isUpgraded ? ", upgraded" : "")\(budget); "
+        + "probation \(probationMicroseconds / 1_000) ms, "
         + "silent members are removed after \(removeAfterMicroseconds / 1_000_000) s",
       "clocks: skew \(skewMilliseconds) ms, drift \(driftPerMillion) ppm; \(plan.count.counted("fault"))",
     ]
