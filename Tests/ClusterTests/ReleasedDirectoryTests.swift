@@ -110,7 +110,7 @@ import Wire
     }
     try await attempt {
       try await eventually("the newest rules are adopted") {
-        try await run("status --json").output.contains("\"rules\":\(Rules.newest)")
+        try await server.loop.submit { server.replica.adoptedRules == .newest }.get()
       }
       for iceberg in ["first", "renamed"] { #expect(try await filled(iceberg) == "0.550") }
       // This trade lies 10 % below the recorded extreme.
