@@ -148,6 +148,7 @@ extension Simulation {
     process.isTurnScheduled = false
     let mayWrite = !profile.postponesWrites || generator.chance(1, of: 2)
     process.runtime.endTurn(mayWrite: mayWrite)
+    process.replica.beginTurn()
     if !mayWrite || process.replica.hasBacklog { endTurnSoon(node, process) }
   }
 
@@ -164,6 +165,7 @@ extension Simulation {
     }
     process.runtime.input(.tick)
     process.runtime.endTurn()
+    process.replica.beginTurn()
   }
 
   // MARK: Commits

@@ -119,6 +119,7 @@ final class VirtualCluster {
   var latencyMicroseconds: ClosedRange<Int> = 50...2_000
   /// Links that lose everything.
   var cut: Set<Int> = []
+  var afterTurn: ((Node) -> Void)?
   var messagesSent = 0
   var wordsSent = 0
   /// The newest rules that each node knows from its next start on.
@@ -224,6 +225,8 @@ final class VirtualCluster {
     if flush { node.replica.isTurnDue = true }
     node.runtime.endTurn()
     node.runtime.keepSnapshots()
+    node.replica.beginTurn()
+    afterTurn?(node)
   }
 
   fileprivate func send(_ message: PeerMessage, _ from: Int, _ to: Int) {

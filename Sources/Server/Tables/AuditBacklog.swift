@@ -8,6 +8,9 @@ struct AuditBacklog: Sendable {
   /// Shorter runs are merged up to this length, so the number of runs does not grow with the number of turns.
   static let mergedItems = 2_048
 
+  /// The limits of entries allow each so many words of events: those of a fill.
+  static let wordsPerItem = 10
+
   /// Oldest first; none is empty.
   private(set) var runs: [AppliedRun] = []
   /// The entries of `runs` that count. In a `prefix`, more may follow them.
@@ -68,6 +71,19 @@ struct AuditBacklog: Sendable {
     part.items -= count(after: key)
     if let gap, gap > key { (part.gap, part.isKeeping) = (key, false) }
     return part
+  }
+
+  /// The words of all events in memory.
+  var words: Int { runs.reduce(0) { $0 + ($1.items.last?.eventsEnd ?? 0) } }
+
+  /// The entries after a position, through the run with which their events reach so many words.
+  func count(after position: OrderKey, wordsMax: Int) -> Int {
+    var (entries, words) = (0, 0)
+    for run in runs where words < wordsMax && run.lastKey ?? .zero > position {
+      entries += run.items.count - run.first(after: position)
+      words += run.items.last?.eventsEnd ?? 0
+    }
+    return min(entries, count(after: position))
   }
 
   /// Entries that are kept.

@@ -31,6 +31,7 @@ extension Replica {
   /// somebody asks for something.
   public var isAtRest: Bool {
     orderedLog.tentative == 0 && audit.checkpoints.interval.number == nil && unpublished == 0 && !hasVoidCommands
+      && !hasQueuedOrders
   }
 
   /// Describes why the replica is not at rest.

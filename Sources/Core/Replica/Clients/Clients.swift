@@ -11,6 +11,7 @@ struct Clients: ~Copyable {
   /// Void commands that get no copy, until the book has been asked about their ids. They were tentative entries.
   var voids: [(dot: Dot, command: EngineCommand)] = []
   var payments = PaymentShares()
+  var activity = AccountActivity()
   var awaitedStamp: Stamp?
   var captures: [Replica.CaptureRequest] = []
   var captured: [Replica.CapturedBook] = []
@@ -168,22 +169,6 @@ extension Replica {
     return view.number > 0
       || view.members.allSatisfy { $0 == me || peer(of: $0).flatMap { rules(of: $0) } ?? .first >= .writers }
       || !orderedLog.engine.assets.isEmpty
-  }
-
-  /// Each writer waits this much longer than the one before it, so that one tick is usually enough.
-  private static let tickStaggerMilliseconds: UInt64 = 100
-
-  /// Logs a tick if a deadline or a funded order's date has passed and no entry has come since. The book is a function
-  /// of entries alone, so only an entry cancels those orders and frees their money.
-  mutating func logTickIfDue() {
-    guard !health.isStopped, let due = orderedLog.engine.nextDueStamp, let me, orderedLog[me].heldStamp < due,
-      own.open.isEmpty, let rank = view.writers.firstIndex(of: me)
-    else { return }
-    let stagger = Stamp(milliseconds: UInt64(rank) * Self.tickStaggerMilliseconds).value
-    guard clock.reaches(Stamp(due.value + min(stagger, .max - due.value))), orderedLog.unapplied == 0, isReady,
-      views.mayVote, !views.isWedged, !views.isBehind, tentativeRoom > 0
-    else { return }
-    _ = log(.tick, at: clock.proposal())
   }
 
   /// Hashes and signs the open batch; it is appended and offered when the turn ends.

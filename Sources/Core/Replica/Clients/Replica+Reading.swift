@@ -106,12 +106,23 @@ extension Replica {
   /// The size of the run that `takeFinalRun` would give; not 0 if that run rewinds.
   public var finalRunCount: Int { orderedLog.finalRun.items.count + (orderedLog.finalRun.rewind == nil ? 0 : 1) }
 
+  /// The words of that run's events.
+  package var finalRunWords: Int { orderedLog.finalRun.items.last?.eventsEnd ?? 0 }
+
   /// Reads the book as applied now. For views, ask it as of `viewStamp`.
   public func withBook<Result>(_ body: (borrowing MatchingEngine) -> Result) -> Result { body(orderedLog.engine) }
 
   /// The account's open orders, as `MatchingEngine.orders(of:asOf:)` gives them.
   public mutating func openOrders(of account: AccountID, asOf stamp: Stamp) -> [RestingOrder] {
     orderedLog.engine.orders(of: account, asOf: stamp)
+  }
+
+  /// The number of the account's orders that views show as open.
+  /// - Complexity: O(1), unless some order is due and no entry has ended it yet.
+  package mutating func openOrderCount(of account: AccountID) -> Int {
+    let stamp = viewStamp
+    guard orderedLog.engine.hasDueOrders(asOf: stamp) else { return orderedLog.engine.openOrderCount(of: account) }
+    return openOrders(of: account, asOf: stamp).count
   }
 
   /// Reads the book without what is tentative; ask it as of `viewStamp`, too.
