@@ -94,7 +94,7 @@ extension NodeServer {
     }
     if let text = withdrawalRefusal(submit.engineCommands, of: session) { return refuse(.unsupported, text) }
     var runs = access.runsWithinLimits(submit, session) {
-      replica.openOrders(of: account, asOf: replica.viewStamp).count + orders.count(of: account)
+      replica.openOrderCount(of: account) + orders.count(of: account)
     }
     if let refusal = memory.refusal { runs = refuseOrders(in: runs, of: submit, session, with: refusal) }
     let author = author(of: submit, session)
@@ -115,18 +115,23 @@ extension NodeServer {
   /// The submissions that a ready node takes now: none while it gathers more, or while a commit is under way. If a
   /// commit lasts, it refuses them.
   func takeOrders() -> [Submission] {
-    // A second batch could not leave before the commit that has waited for its round.
-    if gathersOrders() || runtime.isWriteHeld && !isAboutToStop { return [] }
-    guard runtime.isCommitting, !phase.isStopping else {
-      return isAboutToStop ? orders.takeAll() : orders.takeBatch(at: .now())
+    let isCommitting = runtime.isCommitting && !phase.isStopping
+    let stalled = "this node's disk is stalled; retry on another node"
+    if isCommitting, disk.syncer.busyMilliseconds >= OrderIntake.holdMillisecondsMax {
+      refuse(orders.takeAll(), stalled)
+    } else if orders.waitingCommands > Limits.tentativeEntriesMax {
+      refuse(orders.takeExcess(), isCommitting ? stalled : "too many commands wait at this node; retry later")
     }
-    let isStalled = disk.syncer.busyMilliseconds >= OrderIntake.holdMillisecondsMax
-    guard isStalled || orders.waitingCommands > Limits.tentativeEntriesMax else { return [] }
-    let refusal = RequestRefusal(.notReady, "this node's disk is stalled; retry on another node")
-    for submission in isStalled ? orders.takeAll() : orders.takeExcess() {
+    // A second batch could not leave before the commit that has waited for its round.
+    if gathersOrders() || isCommitting || runtime.isWriteHeld && !isAboutToStop { return [] }
+    return orders.takeBatch(at: .now(), isLast: isAboutToStop) { replica.tryOut($0, room: $1) }
+  }
+
+  private func refuse(_ submissions: [Submission], _ text: String) {
+    let refusal = RequestRefusal(.notReady, text)
+    for submission in submissions {
       sessions[submission.session]?.refuse(submission.firstRequest, count: submission.commands.count, refusal)
     }
-    return []
   }
 
   /// The submissions that a node which is not ready refuses now. It holds the others while it expects to write soon.
