@@ -116,8 +116,10 @@ extension Replica {
       }
       if !own.open.canTake(stamp: stamp) { sealOpenBatch() }
       if submission.wantsReports {
+        let lots: Int64 = if case .order(let order) = command { order.quantityLots } else { 0 }
         clients.orders.follow(
-          Dot(origin: me, sequence: own.open.nextSequence), session: submission.session, kind: .init(command))
+          Dot(origin: me, sequence: own.open.nextSequence), session: submission.session, kind: .init(command),
+          lots: lots)
       }
       if case .cancelAll(var all) = command, view.rules >= .writers {
         all.firstStamp = stamp
