@@ -33,12 +33,15 @@ extension NodeServer {
     // Orders that join others need no turn: one is set for those.
     defer { if !gathers(allOf: request, after: waitingBefore) { scheduleTurn() } }
     guard access.permits(request, session) else { return }
-    guard request.takesSlice(isConfined: session.confinement != nil, awaitsSubscription: session.awaitsSubscription)
+    let draft = followers.draft(for: request, of: session.account)
+    guard
+      draft != nil
+        || request.takesSlice(isConfined: session.confinement != nil, awaitsSubscription: session.awaitsSubscription)
     else { return serve(request, session) }
     let subscription = request.subscription
     if let subscription { session.beginWait(ofSubscription: subscription) }
-    let isTaken = inSlice(of: session) { [self] in
-      serve(request, session)
+    let isTaken = inSlice(of: session, after: draft) { [self] in
+      serve(request, session, draft: draft)
       if let subscription, !session.endWait(ofSubscription: subscription) { unsubscribe(subscription, session) }
     }
     if isTaken { return }
@@ -47,7 +50,7 @@ extension NodeServer {
     if case .ping = request { serve(request, session) } else { session.refuse(request.numbers.first, .noTurn) }
   }
 
-  private func serve(_ request: Request, _ session: ClientSession) {
+  private func serve(_ request: Request, _ session: ClientSession, draft: OpeningDraft? = nil) {
     switch request {
     case .features, .lane: break
     case .closeLane:
@@ -61,10 +64,11 @@ extension NodeServer {
       reads.removeClosed()
     case .followAccount(let number, let after):
       let request = SubscribeRequest(request: number, symbol: nil, content: .accountOrders)
-      subscribe(request, ClientCall(session: session, number: number), isResumable: true, after: after)
+      subscribe(request, ClientCall(session: session, number: number), isResumable: true, after: after, draft: draft)
     case .submit(let submit): receive(submit, session)
     case .query(let number, let query): receive(query, ClientCall(session: session, number: number))
-    case .subscribe(let request): subscribe(request, ClientCall(session: session, number: request.request))
+    case .subscribe(let request):
+      subscribe(request, ClientCall(session: session, number: request.request), draft: draft)
     case .unsubscribe(let number): unsubscribe(number, session)
     case .ping(let nonce):
       // A subscriber that gets the pong has seen every earlier change of the book.
@@ -146,7 +150,8 @@ extension NodeServer {
   // MARK: Subscriptions
 
   private func subscribe(
-    _ request: SubscribeRequest, _ call: ClientCall, isResumable: Bool = false, after: UInt64? = nil
+    _ request: SubscribeRequest, _ call: ClientCall, isResumable: Bool = false, after: UInt64? = nil,
+    draft: OpeningDraft?
   ) {
     let (session, content) = (call.session, request.content)
     if content == .ownRejections {
@@ -172,7 +177,7 @@ extension NodeServer {
     if content.isDisjoint(with: [.levels, .trades]) {
       if let fetchingRefusal { return call.refuse(fetchingRefusal) }
       collectFinal()
-      return followers.add(call, content, isResumable: isResumable, after: after)
+      return followers.add(call, content, isResumable: isResumable, after: after, draft: draft)
     }
     // The snapshot includes all earlier changes, so the new subscriber must not get them again.
     publishMarket()

@@ -119,6 +119,19 @@ extension AccountUpdate {
   }
 }
 
+extension EncodedUpdate {
+  /// Decoding takes longer than all the rest of a report, so it is done only where the result may differ.
+  func bytes(knownTo features: Features) -> [UInt8] {
+    let isKnown = hasCauseOfRules5 ? features.isCurrent : features.isSuperset(of: [.shares, .lists])
+    guard !isKnown, let update = try? AccountUpdate(bytes: bytes) else { return bytes }
+    return update.known(to: features).bytes
+  }
+}
+
+extension CancelCause {
+  var isOfRules5: Bool { self == .tooManySteps || self == .stopsWaiting }
+}
+
 extension HistoryAnswer {
   fileprivate func known(to features: Features) -> HistoryAnswer {
     switch self {

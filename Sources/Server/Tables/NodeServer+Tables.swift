@@ -18,11 +18,11 @@ extension NodeServer {
     if run.rewind != nil { return rebuildTables(run) }
     present.bounds.areTablesNear = tables.backlog.isKeeping
     present.bounds.stored = (disk.tables.counts.entries, disk.tables.counts.fills)
-    let news = present.take(run, room: followers.room)
+    let encoded = present.take(run, room: followers.room)
     market.collect(run)
-    if news.changesListings { market.requestRound() }
+    if encoded.news.changesListings { market.requestRound() }
     if !tables.append(run) { replica.reuse(consume run) }
-    followers.publish(news)
+    followers.publish(encoded)
   }
 
   // MARK: A wrong book

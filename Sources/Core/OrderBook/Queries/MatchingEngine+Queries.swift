@@ -204,6 +204,16 @@ extension MatchingEngine {
     return slots(of: account.value, in: book).map { resting($0.slot) }.filter { !$0.isDue(asOf: stamp) }
   }
 
+  /// A page of the account's orders in all instruments: the first ones after a dot.
+  package mutating func orders(of account: AccountID, after: Dot, count: Int, asOf stamp: Stamp) -> [RestingOrder] {
+    var page: [RestingOrder] = []
+    for (dot, slot) in slots(of: account.value, in: nil) where page.count < count && after < dot {
+      let order = resting(slot)
+      if !order.isDue(asOf: stamp) { page.append(order) }
+    }
+    return page
+  }
+
   /// Every order that is open, stops that wait included.
   /// - Complexity: O(n log n) for n orders.
   public var openOrders: [RestingOrder] {

@@ -112,9 +112,19 @@ extension Replica {
   /// Reads the book as applied now. For views, ask it as of `viewStamp`.
   public func withBook<Result>(_ body: (borrowing MatchingEngine) -> Result) -> Result { body(orderedLog.engine) }
 
-  /// The account's open orders, as `MatchingEngine.orders(of:asOf:)` gives them.
-  public mutating func openOrders(of account: AccountID, asOf stamp: Stamp) -> [RestingOrder] {
-    orderedLog.engine.orders(of: account, asOf: stamp)
+  /// The account's first open orders after a dot, ascending, as of `viewStamp`.
+  package mutating func openOrders(of account: AccountID, after: Dot, count: Int) -> [RestingOrder] {
+    let stamp = viewStamp
+    return orderedLog.engine.orders(of: account, after: after, count: count, asOf: stamp)
+  }
+
+  /// As of `viewStamp`.
+  /// - Complexity: O(orders that have expired since the last entry).
+  package mutating func openOrderCount(of account: AccountID) -> Int {
+    let expired = orderedLog.engine.dueOrders(asOf: viewStamp).count {
+      orderedLog.engine.order($0.dot)?.account == account
+    }
+    return orderedLog.engine.openOrderCount(of: account) - expired
   }
 
   /// The number of the account's orders that views show as open.
