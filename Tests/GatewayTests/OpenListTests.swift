@@ -63,7 +63,7 @@ struct OpenListTests {
   }
 
   @Test func theNodeNamesAnOrderThatHadEnded() throws {
-    var lists = OpenLists([stop, target])
+    var lists = AccountBook([stop, target]).lists
     #expect(!lists.isComplete)
     let whole = try #require(ListDetail(orders: [working, stop, target], clientID: ClientOrderID("list")!))
     lists.complete(with: [whole])

@@ -76,6 +76,8 @@ extension AccountOrder {
     case .cancelled where detail.cancelCause == .workingOrderEnded: ("EXPIRED", "OTO_PHASE_ONE_EXPIRED")
     case .cancelled where detail.cancelCause == .releaseUnfunded || detail.cancelCause == .releaseRefused:
       ("EXPIRED", "REJECTED")
+    // The usual causes skip `nearest`, which is slow.
+    case .cancelled where detail.cancelCause == .requested || detail.cancelCause == .cancelAll: ("CANCELED", nil)
     case .cancelled:
       switch detail.cancelCause?.nearest {
       case .immediateOrCancel: ("EXPIRED", "UNFILLED_IOC_QUANTITY_EXPIRED")
