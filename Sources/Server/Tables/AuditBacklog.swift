@@ -78,14 +78,14 @@ struct AuditBacklog: Sendable {
   }
 
   /// The words of all events in memory.
-  var words: Int { runs.reduce(0) { $0 + ($1.items.last?.eventsEnd ?? 0) } }
+  var words: Int { runs.reduce(0) { $0 + $1.wordCount } }
 
   /// The entries after a position, through the run with which their events reach so many words.
   func count(after position: OrderKey, wordsMax: Int) -> Int {
     var (entries, words) = (0, 0)
     for run in runs where words < wordsMax && run.lastKey ?? .zero > position {
       entries += run.items.count - run.first(after: position)
-      words += run.items.last?.eventsEnd ?? 0
+      words += run.wordCount
     }
     return min(entries, count(after: position))
   }

@@ -118,21 +118,12 @@ extension Replica {
     return orderedLog.engine.orders(of: account, after: after, count: count, asOf: stamp)
   }
 
-  /// As of `viewStamp`.
-  /// - Complexity: O(orders that have expired since the last entry).
-  package mutating func openOrderCount(of account: AccountID) -> Int {
-    let expired = orderedLog.engine.dueOrders(asOf: viewStamp).count {
-      orderedLog.engine.order($0.dot)?.account == account
-    }
-    return orderedLog.engine.openOrderCount(of: account) - expired
-  }
-
   /// The number of the account's orders that views show as open.
   /// - Complexity: O(1), unless some order is due and no entry has ended it yet.
   package mutating func openOrderCount(of account: AccountID) -> Int {
     let stamp = viewStamp
     guard orderedLog.engine.hasDueOrders(asOf: stamp) else { return orderedLog.engine.openOrderCount(of: account) }
-    return openOrders(of: account, asOf: stamp).count
+    return orderedLog.engine.orders(of: account, asOf: stamp).count
   }
 
   /// Reads the book without what is tentative; ask it as of `viewStamp`, too.
