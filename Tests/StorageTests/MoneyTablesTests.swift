@@ -293,7 +293,7 @@ import Testing
     }
   }
 
-  @Test(arguments: [(FileMark.money, "10"), (.idLimit, "11")])
+  @Test(arguments: [(FileMark.money, "10"), (.idLimit, "11"), (.budgets, "13")])
   func aMarkOutlivesJournalAndSalvage(mark: FileMark, version: String) throws {
     let directory = try TemporaryDirectory()
     let store = try directory.open()

@@ -1,4 +1,5 @@
 import EventLog
+import Inspect
 import NIOCore
 import Present
 import Primitives
@@ -93,7 +94,7 @@ extension NodeServer {
     tables.noteLoad(accepted: orders.accepted, isBusy: replica.isBusy, at: now)
     // A crash may have come between the entry and the mark.
     if replica.hasSetIDLimit { disk.raiseMark(to: .idLimit) }
-    if replica.viewValue.rules >= .shares { disk.raiseMark(to: .shares) }
+    disk.raiseMark(to: FileMark(replica.viewValue.rules))
     disk.poll()
     if let failure = disk.report.failure { tableThreadFailed(failure) }
     tables.noteProgress(at: now)
