@@ -62,6 +62,8 @@ extension ExplainCommand.Lifecycle {
     case .cancelAfter: "the account did not renew its cancel-after in time"
     case .frozen: "an admin froze its account"
     case .priceBand: "its next fill was further from the last trade than the instrument's band allowed"
+    case .tooManySteps: "it needed more fills and self-trade preventions than one order may have"
+    case .stopsWaiting: "it would have traded ahead of another account's stop, which waited with its own account's"
     case .otherLeg, .workingOrderEnded, .releaseUnfunded, .releaseRefused: reason.explanation
     default: nil
     }

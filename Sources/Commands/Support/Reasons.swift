@@ -91,6 +91,11 @@ extension CancelCause {
     case .cancelAfter: "the account did not renew its cancel-after in time"
     case .frozen: "an admin froze the account"
     case .priceBand: "its next fill would have been outside the price band"
+    case .tooManySteps:
+      "one order may meet at most \(StepBudget.standard.stepsMax.grouped) resting orders; place the rest again, or "
+        + "use smaller orders"
+    case .stopsWaiting:
+      "this account's triggered stops have delayed another account's, which trade first; place it again in a moment"
     case .otherLeg: "the other leg of its OCO traded, triggered or ended"
     case .workingOrderEnded: "the working order of its list ended before it was completely filled"
     case .releaseUnfunded: "the account's free money did not cover the held orders when they were released"
