@@ -123,6 +123,8 @@ extension NodeStatus {
     /// Entries wait because their stamps are too far ahead.
     public var quarantined = false
     public var restingOrders: UInt64 = 0
+    /// Set while a queued order can enter: the book will change without any client.
+    package var hasQueuedOrders: Bool?
     /// Entries that were rolled back, to be applied again, since the node started.
     public var undone: UInt64 = 0
     /// Entries applied to the book, again or not, since the node started.
