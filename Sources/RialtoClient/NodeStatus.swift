@@ -161,8 +161,8 @@ extension NodeStatus {
     /// When the newest backup from this node began, in milliseconds since 1970; 0 if there is none. Nil from an earlier
     /// version.
     public var lastBackupMilliseconds: UInt64?
-    /// How many transfer ids the ledger holds, and how many it can hold. Nil from a node that keeps no money, as are
-    /// the next three.
+    /// How many transfer ids the ledger holds, and at how many it refuses deposits. Nil from a node that keeps no
+    /// money, as are the next three.
     public var transfers: Int?
     public var transfersMax: Int?
     /// How many assets instruments and deposits have named.

@@ -88,7 +88,7 @@ extension ExplainCommand.Lifecycle {
     case .invalidInstrument: return "base and quote are the same, or tick × lot is no whole number of 10^-18"
     case .notFunded: return "only a funded instrument has fees and a minimum"
     case .tooManyAssets: return "the ledger holds \(Limits.assetsMax.grouped) assets at most"
-    case .tooManyTransfers: return "the ledger holds \(Limits.transfersMax.grouped) transfer ids at most"
+    case .tooManyTransfers: return "the ledger had no id left for this kind of transfer"
     case .tooManyOrders: return "the account had as many open orders, or orders that lock nothing, as its terms allow"
     case .tooManyAccounts: return "no further account can get terms of its own"
     case .frozen: return "an admin had frozen the account"

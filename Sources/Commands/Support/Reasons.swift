@@ -40,8 +40,9 @@ extension RejectCause {
         advice: "Use one that `rialto funds audit` lists.")
     case .tooManyTransfers:
       CommandError(
-        "the ledger has no transfer id left: payments stop at \(Limits.transfersForPaymentsMax.grouped) ids, "
-          + "deposits and withdrawals at \(Limits.transfersMax.grouped)", advice: "Trading continues.")
+        "the ledger has no id left for it: payments stop at \(Limits.transfersForPaymentsMax.grouped) ids, "
+          + "deposits at \(Limits.transfersMax.grouped), and withdrawals under rules 5 at "
+          + Limits.transfersForWithdrawalsMax.grouped, advice: "Trading continues. Move the balances to a new cluster.")
     case .tooManyOrders:
       CommandError(
         "the account has reached its cap on open orders, or on orders that lock no money",
