@@ -120,6 +120,9 @@ struct UndoRecord {
 
 /// The undo records that are not settled yet, by absolute position: a ring in raw memory that doubles when full.
 struct UndoLog: ~Copyable {
+  /// A larger ring shrinks to this, 16 MiB, once it is nearly empty.
+  static var keptMax: UInt64 { 1 << 20 }
+
   // Unchecked: a masked position cannot lie outside.
   private var ring = Slab<UndoRecord>(capacity: 1 << 9)
   private var mask: UInt64 = 1 << 9 - 1
@@ -130,9 +133,11 @@ struct UndoLog: ~Copyable {
 
   /// - Complexity: O(1); O(kept records) when the ring doubles.
   @inline(__always) mutating func push(_ record: UndoRecord) {
-    if !hasRoom { widen() }
+    if !hasRoom { resize(to: 2 &* capacity) }
     put(record)
   }
+
+  var capacity: UInt64 { mask &+ 1 }
 
   /// Is there room for two more records?
   @inline(__always) var hasRoom: Bool { end &+ 1 < full }
@@ -159,14 +164,14 @@ struct UndoLog: ~Copyable {
     precondition(position <= end, "nothing left to settle")
     start = max(start, position)
     full = start &+ mask &+ 1
+    if mask >= Self.keptMax, end &- start < Self.keptMax / 16 { resize(to: Self.keptMax) }
   }
 
-  @inline(never) private mutating func widen() {
-    let wideMask = 2 * mask + 1
-    var wider = Slab<UndoRecord>(capacity: Int(wideMask) + 1)
-    for position in start..<end { wider[Int(position & wideMask)] = self[position] }
-    ring = wider
-    mask = wideMask
+  @inline(never) private mutating func resize(to capacity: UInt64) {
+    var other = Slab<UndoRecord>(capacity: Int(capacity))
+    for position in start..<end { other[Int(position & (capacity - 1))] = self[position] }
+    ring = other
+    mask = capacity - 1
     full = start &+ mask &+ 1
   }
 }
