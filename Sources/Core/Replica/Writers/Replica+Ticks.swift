@@ -47,9 +47,11 @@ extension Replica {
     own.queuePace.noteTick(at: stamp)
   }
 
-  /// Whether a deadline or a funded order's date has passed and no entry has come since.
+  /// Whether a deadline, a funded order's date or many other dates have passed, and no entry has come since.
   private func isDeadlineDue(_ me: OriginIndex) -> Bool {
-    guard let due = orderedLog.engine.nextDueStamp, orderedLog[me].heldStamp < due else { return false }
+    guard let due = orderedLog.engine.nextTickStamp(asOf: viewStamp), orderedLog[me].heldStamp < due else {
+      return false
+    }
     return reachedTurn(of: me, after: due) != nil && orderedLog.unapplied == 0
   }
 
