@@ -128,11 +128,14 @@ struct RoughComparison: ~Copyable {
 
   /// Starts, continues or replaces a snapshot.
   private mutating func writeSlice(_ tally: inout Tally) -> String? {
+    if tally.entries % 7 == 0 { _ = engine.hashBooks(unitsMax: 1 + tally.entries % 90) }
     if generator.chance(1, of: 5) { engine.hashAhead(least: 2) }
     if generator.chance(1, of: sliced == nil ? 15 : 200) {
       engine.settle(through: engine.undoMark)
       var out = PieceWriter(pieceBytes: 300)
-      let writer = engine.beginWriting(to: &out)
+      var books = BooksWriter()
+      while !books.write(engine, unitsMax: 1 + tally.entries % 50) {}
+      let writer = engine.beginWriting(books, to: &out)
       sliced = (writer, out, Self.bytes(straight))
     }
     guard generator.chance(1, of: 3), var snapshot = sliced.take() else { return nil }

@@ -188,11 +188,12 @@ extension Replica {
     }
   }
 
-  /// Whether final entries wait to be applied. The host then ends another turn as soon as it has read its sockets.
-  package var hasBacklog: Bool { !health.isStopped && viewStamp < gossip.frontier.final }
+  /// Whether final entries wait to be applied, or a checkpoint to be closed. The host then ends another turn as soon as
+  /// it has read its sockets.
+  package var hasBacklog: Bool { !health.isStopped && (viewStamp < gossip.frontier.final || audit.closing != nil) }
 
   /// Whether a turn ended before all was done that it could do.
-  var hasMoreToDo: Bool { viewStamp < gossip.frontier.final || isWriter && !own.voidTails.isDone }
+  var hasMoreToDo: Bool { viewStamp < gossip.frontier.final || hasBacklog || isWriter && !own.voidTails.isDone }
 
   // MARK: Commits
 

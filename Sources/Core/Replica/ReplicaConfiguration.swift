@@ -56,6 +56,9 @@ public struct ReplicaConfiguration: Sendable {
   public var findings = FindingLog()
   /// Authors that were proven to have signed two logs.
   public var equivocations: [Equivocation] = []
+  /// How much of the books one step hashes or saves: 32,768 orders at one price, or about 2,500 levels.
+  package var bookUnitsPerSlice = Self.bookUnitsPerSliceDefault
+  static let bookUnitsPerSliceDefault = 1 << 16
   package var revocations = Revocations()
   package var seam = Seam()
 

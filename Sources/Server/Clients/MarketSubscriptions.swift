@@ -125,7 +125,7 @@ final class MarketSubscriptions {
     (lastRound, hasBegun) = (now, true)
     let (changes, trades) = (replica.takeChangedLevels(), exchange(&trades, with: []))
     guard !subscriptions.isEmpty, !changes.isEmpty || !trades.isEmpty || owesHash else { return nil }
-    owesHash = now - lastHash < .milliseconds(Self.bookHashMilliseconds)
+    owesHash = now - lastHash < .milliseconds(Self.bookHashMilliseconds) || !replica.prepareBookHash()
     if !owesHash { lastHash = now }
     let hash = owesHash ? nil : replica.bookHash()
     var round = MarketRound(replica.listings)

@@ -56,28 +56,20 @@ extension MatchingEngine {
     return out.bytes
   }
 
-  func writeBooks(_ windowStart: UInt64, to out: inout PieceWriter) {
-    let (hasMoney, hasProtection) = (hasMoney, hasProtection)
-    out.open.writeVarint(UInt64(books.count))
-    for book in 0..<books.count {
-      if hasMoney {
-        books[book].listing.write(to: &out.open)
-      } else {
-        out.open.write(books[book].dot)
-        out.open.write(books[book].instrument)
-      }
-      out.open.writeVarint(UInt64(bitPattern: books[book].lastTradeTicks))
-      out.cut()
-      for queue in Queue.saved(withProtection: hasProtection, withBudgets: hasBudgets) {
-        if queue.waits {
-          writeSide(stops, queue.row(of: book), queue.ladderSide, windowStart, &out)
-        } else {
-          writeSide(ladder, book, queue.ladderSide, windowStart, &out)
-        }
-      }
-      if !isEmpty(.triggered, of: book) { for word in books[book].turns.words { out.open.writeVarint(word) } }
+  /// A book's fields before its queues.
+  func writeHead(of book: UInt32, hasMoney: Bool, to out: inout ByteWriter) {
+    if hasMoney {
+      books[book].listing.write(to: &out)
+    } else {
+      out.write(books[book].dot)
+      out.write(books[book].instrument)
     }
-    if hasProtection { writeListParts(to: &out.open) }
+    out.writeVarint(UInt64(bitPattern: books[book].lastTradeTicks))
+  }
+
+  /// And those after them.
+  func writeTail(of book: UInt32, to out: inout ByteWriter) {
+    if !isEmpty(.triggered, of: book) { for word in books[book].turns.words { out.writeVarint(word) } }
   }
 
   var hasProtection: Bool {
@@ -102,36 +94,16 @@ extension MatchingEngine {
     }
   }
 
-  private func writeSide(
-    _ ladder: borrowing PriceLadder, _ row: UInt32, _ side: Side, _ windowStart: UInt64, _ out: inout PieceWriter
-  ) {
-    var before: Int64 = 0
-    var level = ladder.worse(row, side, than: nil)
-    while level != noSlot {
-      let ticks = ladder.pages.price(of: level)
-      out.open.writeVarint(UInt64(ladder.pages[level].count))
-      out.open.writeVarint((ticks - before).magnitude)
-      before = ticks
-      var slot = ladder.pages[level].head
-      while slot != noSlot {
-        let order = orders.address(slot)
-        slot = order.pointee.next
-        write(order.pointee, windowStart, &out.open)
-        out.cut()
-      }
-      level = ladder.worse(row, side, than: ticks)
+  @inline(__always) func write(_ order: OrderSlot, _ windowStart: UInt64, _ out: inout ByteWriter) {
+    let (record, bits) = (order.clientRecord, order.formatBits(orders, ids))
+    out.write(atMost: EngineFormat.recordBytesMax) { out in
+      out.writeNumbers(of: order.dot)
+      out.writeVarint(order.account)
+      out.writeVarint(UInt64(bits))
+      // A damaged quantity may be negative. That gives an unreadable state, and does not stop the process.
+      out.writeVarint(UInt64(bitPattern: order.openLots))
+      out.writeVarint(UInt64(bitPattern: order.filledLots))
     }
-    out.open.writeVarint(0)
-  }
-
-  @inline(__always) private func write(_ order: OrderSlot, _ windowStart: UInt64, _ out: inout ByteWriter) {
-    out.write(order.dot)
-    out.writeVarint(order.account)
-    let record = order.clientRecord
-    out.writeVarint(UInt64(order.formatBits(orders, ids)))
-    // A damaged quantity may be below zero: that gives a state that nobody can read, and does not stop the process.
-    out.writeVarint(UInt64(bitPattern: order.openLots))
-    out.writeVarint(UInt64(bitPattern: order.filledLots))
     if order.terms != noSlot { writeTerms(of: order, windowStart, &out) }
     if record != noSlot { writeNames(of: record, windowStart, &out) }
   }

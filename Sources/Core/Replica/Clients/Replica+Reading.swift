@@ -76,6 +76,12 @@ extension Replica {
   /// Hash of the book as applied now, tentative entries included.
   public mutating func bookHash() -> Hash256 { health.books.book(of: &orderedLog) }
 
+  /// Does a slice of `bookHash`, for a caller that can wait.
+  /// - Returns: whether the rest is short.
+  package mutating func prepareBookHash() -> Bool {
+    orderedLog.engine.hashBooks(unitsMax: configuration.bookUnitsPerSlice)
+  }
+
   /// Names the applied entries: `SHA-256("rialto.applied.1" ‖ count u32 ‖ (sequence u64 ‖ chain hash 32)…)`, by place
   /// in the register. The hash is that of the chain at the end of the batch that holds the last applied entry, so two
   /// logs of one author are two; after nothing it is left off, and so are origins at the end of which nothing is
