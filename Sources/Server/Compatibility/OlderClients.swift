@@ -109,9 +109,10 @@ extension AccountEntry {
     var entry = self
     entry.rejectCause = features.known(rejectCause)
     entry.events = events.compactMap { event in
-      (features.knowsRules4 ? event.kind : event.releasedKind).map {
-        AccountEvent($0, event.order.known(to: features), lots: event.lots, trade: event.trade?.known(to: features))
-      }
+      var known = event
+      (known.order, known.trade) = (event.order.known(to: features), event.trade?.known(to: features))
+      if features.knowsRules4 { return known }
+      return event.releasedKind.map { AccountEvent($0, known.order, lots: known.lots, trade: known.trade) }
     }
     return entry
   }
