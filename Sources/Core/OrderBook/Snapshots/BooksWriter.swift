@@ -7,7 +7,7 @@ package struct BooksWriter {
   private var out = PieceWriter(pieceBytes: 16_384)
   private var book: UInt32 = 0
   /// The book's queues that are not finished; empty between two books.
-  private var queues: ArraySlice<Queue> = []
+  private var queuesLeft: ArraySlice<Queue> = []
   /// The price of the queue's level that was begun last, and its next order.
   private var ticks: Int64?
   private var slot = noSlot
@@ -28,12 +28,12 @@ package struct BooksWriter {
         engine.orders.prefetch(slot)
         engine.write(order.pointee, windowStart, &out.open)
         left -= SliceUnits.order
-      } else if let queue = queues.first {
+      } else if let queue = queuesLeft.first {
         beginLevel(of: queue, engine)
         left -= SliceUnits.savedLevel
       } else {
         engine.writeHead(of: book, hasMoney: hasMoney, to: &out.open)
-        queues = saved[...]
+        queuesLeft = saved[...]
       }
       out.cut()
     }
@@ -52,8 +52,8 @@ package struct BooksWriter {
     let level = engine[ofStops: queue.waits].worse(queue.row(of: book), queue.ladderSide, than: ticks)
     guard level != noSlot else {
       out.open.writeVarint(0)
-      (ticks, queues) = (nil, queues.dropFirst())
-      guard queues.isEmpty else { return }
+      (ticks, queuesLeft) = (nil, queuesLeft.dropFirst())
+      guard queuesLeft.isEmpty else { return }
       engine.writeTail(of: book, to: &out.open)
       return book += 1
     }
