@@ -77,6 +77,10 @@ extension Replica {
     let isSnapshotDue = snapshotRule(for: number)
     let (cluster, units) = (configuration.cluster, configuration.bookUnitsPerSlice)
     var closing = audit.closing.take() ?? ClosingCheckpoint()
+    guard budget.applying > 0 else {
+      audit.closing = closing
+      return false
+    }
     var snapshot: (writer: StateWriter, out: PieceWriter)?
     let bookHash = orderedLog.withFinalBook { engine -> Hash256? in
       let withSnapshot = isSnapshotDue(engine.savedRecords)
@@ -90,6 +94,7 @@ extension Replica {
     }
     guard let bookHash else {
       audit.closing = closing
+      budget.applying -= Effort.perTurnMax
       if let first = orderedLog.tail.first, orderedLog.engine.undoMark - first.mark > closing.tailRecordsMax {
         undoReports(fromTailIndex: 0)
         orderedLog.rollBackForCheckpoint()

@@ -287,7 +287,11 @@ extension Replica {
   /// goes back.
   ///
   /// - Complexity: O(origins).
-  public var viewStamp: Stamp { orderedLog.appliedReach(of: gossip.frontier.final) }
+  public var viewStamp: Stamp {
+    // While a checkpoint closes in slices, later entries stay in the tail and may be rolled back.
+    let settled = orderedLog.tail.first.map { Stamp($0.key.stamp.value - 1) } ?? Stamp(.max)
+    return min(settled, orderedLog.appliedReach(of: gossip.frontier.final))
+  }
 
   /// Whether an open order's date has come by this node's clock but is not final yet. Promises then continue as if
   /// something were tentative; otherwise an idle cluster would show the order as open for ever.
