@@ -45,8 +45,23 @@ import Testing
     }
   }
 
-  @Test func othersStopsAndRollbacksAreForeignWork() {
+  @Test func anEstimateTriggersOnlyASampleAndLeavesNoTrace() {
     var venue = Venue()
+    let sell = Self.arm(stops: 3_000, &venue)
+    let (mark, hash) = (venue.engine.undoMark, venue.engine.bookHash())
+    var tape = EventTape()
+    let dot = Dot(origin: OriginIndex(1), sequence: 1)
+    venue.engine.estimate(.order(sell), at: dot, stamp: venue.stamp, into: &tape)
+    let sampled = venue.engine.queuedOrders
+    venue.engine.rollback(to: mark)
+    let after = venue.engine.bookHash()
+    venue.apply(.order(sell))
+    let queued = venue.engine.queuedOrders
+    #expect(after == hash && queued - sampled == 3_000 - MatchingEngine.estimatedStopsMax)
+  }
+
+  /// - Returns: another account's order that triggers them.
+  private static func arm(stops: Int, _ venue: inout Venue) -> Order {
     venue.apply(.instrument(Instrument(symbol: Symbol("A")!)))
     let bid = Order(instrument: venue.newest, account: AccountID(1), side: .buy, priceTicks: 100, quantityLots: 1_000)
     venue.apply(.adoptRules(.budgets(Self.budget)))
@@ -54,7 +69,13 @@ import Testing
     var (stop, sell) = (bid, bid)
     (stop.side, stop.type, stop.stopPriceTicks, stop.quantityLots) = (.sell, .stopLimit, 100, 1)
     (sell.side, sell.account, sell.quantityLots) = (.sell, AccountID(2), 1)
-    for _ in 0..<100 { venue.apply(.order(stop)) }
+    for _ in 0..<stops { venue.apply(.order(stop)) }
+    return sell
+  }
+
+  @Test func othersStopsAndRollbacksAreForeignWork() {
+    var venue = Venue()
+    let sell = Self.arm(stops: 100, &venue)
     let before = (mark: venue.engine.undoMark, work: venue.engine.work, foreign: venue.engine.foreignWork)
     for _ in 0..<2 { venue.apply(.order(sell)) }
     let applied = venue.engine.work - before.work

@@ -7,6 +7,8 @@ struct EntryProgress {
   var isServingQueue = false
   /// Its own order may not trade, because that would overtake a stop which its account's stops have delayed.
   var mustYield = false
+  /// It will be rolled back, so it need not trigger every stop.
+  var isEstimate = false
 }
 
 /// Rules 5, under which every entry has a budget of steps; and the measure of work by which a node ends its turns.
@@ -49,6 +51,14 @@ extension MatchingEngine {
   /// Rises with each change that is made or undone, and with each order that is only looked at. It is no part of the
   /// state, and only its differences mean something: a plain order is 1 to 3, a funded fill about 7.
   package var work: UInt64 { undoLog.end &+ lookedAt }
+
+  /// Applies a command only to learn its cost, which stays within the budget: it triggers just a sample of the stops
+  /// that it reaches. The caller MUST roll it back before anything reads the book.
+  package mutating func estimate(_ command: EngineCommand, at dot: Dot, stamp: Stamp, into tape: inout EventTape) {
+    progress.isEstimate = true
+    apply(command, at: dot, stamp: stamp, into: &tape)
+    progress.isEstimate = false
+  }
 
   /// Runs a part of an entry whose work may not be that of the entry's account.
   @inline(__always) mutating func counting(asForeign isForeign: Bool, _ body: (inout Self) -> Void) {

@@ -12,6 +12,8 @@ struct Trigger {
 
 /// Stops and take-profits: orders that wait until a trade reaches their trigger price.
 extension MatchingEngine {
+  static var estimatedStopsMax: Int { 1_000 }
+
   /// Whether the instrument has traded at a price that reaches a stop price.
   @inline(__always) func isReached(_ stop: Int64, rises: Bool, _ book: UInt32) -> Bool {
     let last = books[book].lastTradeTicks
@@ -88,11 +90,16 @@ extension MatchingEngine {
   /// time. Trailing stops whose stop price it reaches begin to track.
   @inline(never) mutating func trigger(_ book: UInt32, _ ticks: Int64, _ tape: inout EventTape) {
     let first = triggered.count
-    if books[book].trails[.buy].newest != noSlot { follow(book, .buy, ticks) }
-    if books[book].trails[.sell].newest != noSlot { follow(book, .sell, ticks) }
+    let countMax = progress.isEstimate ? Self.estimatedStopsMax : .max
+    if !progress.isEstimate, books[book].trails[.buy].newest != noSlot { follow(book, .buy, ticks) }
+    if !progress.isEstimate, books[book].trails[.sell].newest != noSlot { follow(book, .sell, ticks) }
     let (rising, falling) = (Queue.rising.row(of: book), Queue.falling.row(of: book))
-    while stops.reaches(rising, .sell, ticks) { takeReached(stops.pages[stops.best(rising, .sell)].head) }
-    while stops.reaches(falling, .buy, ticks) { takeReached(stops.pages[stops.best(falling, .buy)].head) }
+    while triggered.count < countMax, stops.reaches(rising, .sell, ticks) {
+      takeReached(stops.pages[stops.best(rising, .sell)].head)
+    }
+    while triggered.count < countMax, stops.reaches(falling, .buy, ticks) {
+      takeReached(stops.pages[stops.best(falling, .buy)].head)
+    }
     if triggered.count > first { queueReached(from: first, at: ticks, &tape) }
   }
 

@@ -63,9 +63,9 @@ extension Replica {
     var tape = EventTape()
     for command in runs.joined() {
       count += 1
-      guard isWorthTrying(command), command.targetStamp <= stamp else { continue }
-      (stamp, sequence) = (Stamp(stamp.value + 1), sequence + 1)
-      orderedLog.engine.apply(command.canonical, at: Dot(origin: me, sequence: sequence), stamp: stamp, into: &tape)
+      guard isWorthTrying(command), !clock.isTooFarAhead(command.targetStamp) else { continue }
+      (stamp, sequence) = (Stamp(max(stamp, command.targetStamp).value + 1), sequence + 1)
+      orderedLog.engine.estimate(command.canonical, at: Dot(origin: me, sequence: sequence), stamp: stamp, into: &tape)
       effort = Effort.of(work: orderedLog.engine.work - work, words: tape.end)
       surplus = Effort.surplus(effort, entries: count)
       if case .cancel = command { continue }
@@ -73,6 +73,7 @@ extension Replica {
     }
     orderedLog.engine.rollback(to: mark)
     budget.trying -= effort
+    budget.applying -= surplus * Effort.ofCommand
     return (count, surplus)
   }
 
