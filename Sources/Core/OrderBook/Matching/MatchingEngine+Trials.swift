@@ -14,6 +14,11 @@ extension MatchingEngine {
     var obstacle: CancelCause?
 
     var isOver: Bool { wantedLots == 0 || obstacle != nil }
+
+    mutating func take(_ lots: Int64) {
+      wantedLots &-= lots
+      value &+= notional(ticks, lots)
+    }
   }
 
   /// Why a fill-or-kill order cannot trade whole; nil if it can. The steps of a failed trial count for the entry.
@@ -43,6 +48,11 @@ extension MatchingEngine {
 
   /// Meets each order of a level, and then the icebergs again, as they would go to its tail.
   private func tryLevel(_ level: UInt32, _ incoming: borrowing Incoming, _ trial: inout Trial) {
+    // Nothing bounds a look before rules 5, so it takes a level whole where it can.
+    if !hasBudgets, !incoming.flags.preventsSelfTrade {
+      trial.steps &+= 1
+      return trial.take(min(Int64(clamping: ladder.pages[level].total), trial.wantedLots))
+    }
     var refreshed: ArraySlice<(slot: UInt32, openLots: Int64)> = []
     var next = ladder.pages[level].head
     while !trial.isOver {
@@ -64,8 +74,7 @@ extension MatchingEngine {
         if incoming.flags.selfTradePrevention != .cancelOldest { trial.obstacle = .fillOrKill }
         continue
       }
-      trial.wantedLots &-= lots
-      trial.value &+= notional(trial.ticks, lots)
+      trial.take(lots)
       if lots < open, !trial.isOver { refreshed.append((slot, open &- lots)) }
     }
   }
@@ -77,6 +86,8 @@ extension MatchingEngine {
   @inline(never) mutating func quantity(for value: Int64, _ incoming: borrowing Incoming) -> Int64? {
     let makers = incoming.side.opposite
     var (lots, left, last, met): (Int64, Int64, Int64, Int) = (0, value, 0, 0)
+    let skipsOwn = incoming.flags.selfTradePrevention == .cancelOldest
+    let byOrder = hasBudgets || skipsOwn
     defer { lookedAt &+= UInt64(met) }
     var level = ladder.best(incoming.book, makers)
     while level != noSlot, met < budget.stepsMax {
@@ -84,11 +95,12 @@ extension MatchingEngine {
       var slot = ladder.pages[level].head
       while slot != noSlot, met < budget.stepsMax {
         let maker = orders[slot]
-        (slot, met) = (maker.next, met + 1)
-        if incoming.flags.selfTradePrevention == .cancelOldest, maker.account == incoming.account { continue }
-        let taken = min(maker.openLots, left / ticks)
+        (slot, met) = (byOrder ? maker.next : noSlot, met + 1)
+        if skipsOwn, maker.account == incoming.account { continue }
+        let available = byOrder ? maker.openLots : Int64(clamping: ladder.pages[level].total)
+        let taken = min(available, left / ticks)
         (lots, left, last) = (lots &+ taken, left &- taken &* ticks, ticks)
-        if taken < maker.openLots { return lots == 0 ? nil : lots }
+        if taken < available { return lots == 0 ? nil : lots }
       }
       level = ladder.worse(incoming.book, makers, than: ticks)
     }
