@@ -96,7 +96,7 @@ extension MatchingEngine {
   func waitsUnbacked(_ order: Order, in book: UInt32) -> Bool {
     guard books[book].money.isFunded else { return false }
     return order.protection.role?.isHeldAtFirst == true
-      || order.type == .stop && order.side == .buy && wouldWait(order, in: book)
+      || order.type == .stop && order.side == .buy && (wouldWait(order, in: book) || mustQueue(in: book))
   }
 
   /// Judges an amend that enters an order again. The order's own lock counts as free.
