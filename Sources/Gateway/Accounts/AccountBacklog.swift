@@ -41,7 +41,7 @@ final class AccountBacklog: @unchecked Sendable {
     let step = Step(events: events, bytes: bytes ?? events * MemoryLayout<AccountEvent>.stride, run: run)
     steps.append(step)
     self.bytes += step.bytes
-    if !exchange(&isScheduled, with: true) { schedule(in: TimeSlicer.pause) }
+    if !exchange(&isScheduled, with: true) { schedule() }
   }
 
   /// Runs a step now, unless earlier ones wait.
@@ -73,24 +73,24 @@ final class AccountBacklog: @unchecked Sendable {
     step.run()
   }
 
-  private func schedule(in pause: TimeAmount) {
-    // The pause begins after the flushes that the slice has left.
-    loop.execute { [self] in
-      guard !isEmpty else { return (isScheduled, paused) = (false, .zero) }
-      loop.scheduleTask(in: pause) { self.runSlice() }
-    }
+  private func schedule() { loop.afterPoll(while: { self.continues() }) { self.runSlice() } }
+
+  private func continues() -> Bool {
+    if isEmpty { (isScheduled, paused) = (false, .zero) }
+    return isScheduled
   }
 
   private func runSlice() {
     if !isEmpty, paused < Self.patience, bytes < Self.bytesMax / 2, isCongested() {
       paused += Self.pause
-      return schedule(in: Self.pause)
+      loop.scheduleTask(in: Self.pause) { self.runSlice() }
+      return
     }
     var events = 0
     while let more = steps.first?.events, events == 0 || events + more <= Self.sliceEvents {
       events += more
       runNext()
     }
-    if isEmpty { (isScheduled, paused) = (false, .zero) } else { schedule(in: TimeSlicer.pause) }
+    if continues() { schedule() }
   }
 }
