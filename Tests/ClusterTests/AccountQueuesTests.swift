@@ -70,10 +70,25 @@ import Testing
     finalize(hostile, surplus: 1_000)
     add(3, of: hostile)
     add(3, of: honest)
-    pass(milliseconds: 14)
+    pass(milliseconds: 44)
     #expect(send() == [3..<6])
     pass(milliseconds: 1)
     #expect([send(), send()] == [[0..<1], []])
+  }
+
+  @Test func plainCommandsThatDelayFinalityEarnARestUntilTheyAreOverdue() {
+    add(1, of: honest)
+    _ = send()
+    finalize(honest)
+    add(20_000, of: hostile)
+    _ = send()
+    finalize(hostile, milliseconds: 6)
+    pass(milliseconds: 14)
+    #expect(send().isEmpty)
+    pass(milliseconds: 1)
+    #expect(send().map(\.count) == [256])
+    finalize(honest, milliseconds: 6_000)
+    #expect(send().map(\.count) == [AccountQueues.overdueShare])
   }
 
   @Test func accountsTakeTurnsAtTheTrials() {

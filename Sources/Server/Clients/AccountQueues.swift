@@ -17,8 +17,15 @@ struct AccountQueues {
   static let sharePerMillisecond = 64
   /// An account is alone once no command of another has become final for so long.
   static let companyTime = TimeAmount.seconds(5)
-  /// Beside others, an account rests after expensive commands, for about twice as long as the cluster has worked.
-  static let restPerCommand = TimeAmount.microseconds(20)
+  /// Beside others, an account rests after expensive commands, a few times as long as the cluster has worked.
+  static let restPerCommand = TimeAmount.microseconds(50)
+  /// Plain commands earn a rest too, if they have taken longer than the fastest batch: so many times that delay.
+  static let restPerDelay = 4
+  static let restPerPlainCommandMax = TimeAmount.microseconds(100)
+  /// After this wait an account gets a wider share, and rests only for expensive commands. So a client's longest
+  /// pipeline of plain commands is answered before it times out.
+  static let overdueTime = TimeAmount.seconds(6)
+  static let overdueShare = 4_096
   static let restMax = TimeAmount.seconds(2)
   /// A shorter rest is only remembered.
   static let restMin = TimeAmount.milliseconds(5)
@@ -50,6 +57,8 @@ struct AccountQueues {
 
     init(_ account: AccountID?) { self.account = account }
 
+    func isOverdue(at now: NIODeadline) -> Bool { requests.first.map { $0.arrived + overdueTime < now } ?? false }
+
     /// The first commands: so many, and the rest of a small request or a list.
     func runs(of count: Int) -> [ArraySlice<EngineCommand>] {
       var (runs, left): ([ArraySlice<EngineCommand>], Int) = ([], count)
@@ -79,7 +88,7 @@ struct AccountQueues {
   /// Commands of this turn, which have no stamps yet.
   private var leaving: [(queue: Queue, load: Trial)] = []
   /// Commands that are logged and not final.
-  private var flights: Deque<(queue: Queue, load: Trial, stamp: Stamp)> = []
+  private var flights: Deque<(queue: Queue, load: Trial, stamp: Stamp, left: NIODeadline)> = []
   private var newest = Stamp.zero
   private var share = shareMin
   private var isStalled = false
@@ -128,7 +137,8 @@ struct AccountQueues {
   private func room(of queue: Queue, at now: NIODeadline) -> Int {
     // A writer that is cut off still takes plain orders.
     if isStalled { return Self.loneShare - queue.underWay.surplus }
-    let share = isAlone(queue, at: now) ? Self.loneShare : queue.restEnd > now + Self.restMin ? 0 : share
+    let usual = queue.isOverdue(at: now) ? max(share, Self.overdueShare) : share
+    let share = isAlone(queue, at: now) ? Self.loneShare : queue.restEnd > now + Self.restMin ? 0 : usual
     return share - queue.underWay.commands - queue.underWay.surplus
   }
 
@@ -150,23 +160,30 @@ struct AccountQueues {
     isStalled = window.isStalled(at: now)
     let milliseconds = Int((window.fastest ?? .zero).nanoseconds / 1_000_000)
     share = min(max(Self.shareMin, Self.sharePerMillisecond * milliseconds), Self.loneShare)
-    // The replica has refused them all if its log has not grown.
-    for (queue, load) in leaving where round.newest != newest {
+    for (queue, load) in leaving {
+      // The replica has refused them all if its log has not grown. Their trial has still cost time.
+      guard round.newest != newest else {
+        rest(queue, for: Self.restPerCommand * load.surplus, at: now)
+        continue
+      }
       queue.underWay = (queue.underWay.commands + load.commands, queue.underWay.surplus + load.surplus)
-      flights.append((queue, load, round.newest))
+      flights.append((queue, load, round.newest, now))
     }
     leaving.removeAll(keepingCapacity: true)
     newest = round.newest
     // A stamp beyond the own log is void.
-    while let (queue, load, stamp) = flights.first, stamp <= round.applied || stamp > round.newest {
+    while let (queue, load, stamp, left) = flights.first, stamp <= round.applied || stamp > round.newest {
       queue.underWay = (queue.underWay.commands - load.commands, queue.underWay.surplus - load.surplus)
       flights.removeFirst()
+      guard !queue.isOverdue(at: now) else { continue }
+      let delay = max(.zero, now - left - (window.fastest ?? .zero))
+      rest(queue, for: min(delay * Self.restPerDelay, Self.restPerPlainCommandMax * load.commands), at: now)
     }
     note(activity, at: now)
     updateLine(at: now)
     guard now >= nextSweep else { return }
     nextSweep = now + .seconds(1)
-    queues = queues.filter { $1.commands + $1.underWay.commands > 0 || now < $1.expensiveUntil }
+    queues = queues.filter { $1.commands + $1.underWay.commands > 0 || now < max($1.expensiveUntil, $1.restEnd) }
   }
 
   private mutating func note(_ activity: AccountActivity, at now: NIODeadline) {
@@ -176,10 +193,15 @@ struct AccountQueues {
     company = (newest, until, otherUntil)
     for (account, surplus) in activity.charges {
       let queue = queue(of: account)
-      let end = max(queue.restEnd, now) + Self.restPerCommand * surplus
-      if end > now + Self.restMin { queue.expensiveUntil = now + Self.expensiveTime }
-      queue.restEnd = min(end, now + (isAlone(queue, at: now) ? Self.restMin : Self.restMax))
+      if rest(queue, for: Self.restPerCommand * surplus, at: now) { queue.expensiveUntil = now + Self.expensiveTime }
     }
+  }
+
+  /// - Returns: whether the account would have to wait beside others.
+  @discardableResult private func rest(_ queue: Queue, for time: TimeAmount, at now: NIODeadline) -> Bool {
+    let end = max(queue.restEnd, now) + time
+    queue.restEnd = min(end, now + (isAlone(queue, at: now) ? Self.restMin : Self.restMax))
+    return end > now + Self.restMin
   }
 
   // MARK: Taking
