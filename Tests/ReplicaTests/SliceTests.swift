@@ -46,6 +46,8 @@ struct SliceTests {
     var tails: [Int] = []
     for _ in 0..<200 {
       cluster.run(milliseconds: 1)
+      let (shown, unsettled) = (node.replica.viewStamp, node.replica.orderedLog.tail.first?.key.stamp)
+      #expect(shown < unsettled ?? Stamp(.max), "final reads would lack an entry")
       if node.replica.audit.closing != nil, node.replica.hasBacklog { tails.append(node.replica.orderedLog.tail.count) }
     }
     #expect(tails.first == 1 && tails.last == (taken == 20 ? 1 : 0), "\(tails)")
