@@ -1,29 +1,28 @@
 """Run by Scripts/hostile: hostile_account.py RIALTO [FLOOD...]."""
 
 import asyncio
+import contextlib
 import sys
+import tempfile
 import time
 import traceback
-from collections.abc import Callable, Coroutine
 from pathlib import Path
 
 from clients import Refused
 from customers import Customers
 from floods import FLOODS
-from loads import LOADS, withstand
 from raw import PATIENCE_SECONDS
-from venue import Venue, new_venue
+from venue import Venue
 
 
 async def passes(name, step):
-    start, fault, figures = time.monotonic(), None, None
+    start, fault = time.monotonic(), None
     try:
-        figures = await asyncio.wait_for(step, PATIENCE_SECONDS)
+        await asyncio.wait_for(step, PATIENCE_SECONDS)
     except (AssertionError, Refused, TimeoutError) as error:
         frames = [frame for frame in traceback.extract_tb(error.__traceback__) if "Hostile" in frame.filename]
         fault = f"FAILED in {', '.join(f'{frame.name}:{frame.lineno}' for frame in frames[1:])}: {error!r:.600}"
-    result = fault or (f"passed; {figures}" if figures else "passed")
-    print(f"hostile: {name}, {time.monotonic() - start:.1f} s: {result}", flush=True)
+    print(f"hostile: {name}, {time.monotonic() - start:.1f} s: {fault or 'passed'}", flush=True)
     return fault is None
 
 
@@ -42,27 +41,11 @@ async def run(venue, names):
     return all(results)
 
 
-async def run_load(venue: Venue, name: str) -> bool:
-    return await passes(name, withstand(venue, LOADS[name]))
-
-
-def on_new_nodes(program: str, test: Callable[..., Coroutine], subject: object) -> bool:
-    with new_venue(program) as venue:
-        if not (has_passed := asyncio.run(test(venue, subject))):
-            print("The nodes' log ends with:\n" + Path("log").read_text()[-1500:], file=sys.stderr)
-        return has_passed
-
-
 def main(program, *names):
-    known = [*FLOODS, *LOADS]
-    if not set(names) <= set(known):
-        sys.exit(f"hostile: the floods are {', '.join(known)}")
-    floods = [name for name in names or known if name in FLOODS]
-    results = [on_new_nodes(program, run, floods)] if floods else []
-    # A load leaves the tables behind, and their work would slow the next load's quiet orders.
-    results += [on_new_nodes(program, run_load, name) for name in names or known if name in LOADS]
-    if not all(results):
-        sys.exit("hostile: FAILED")
+    with tempfile.TemporaryDirectory() as work, contextlib.chdir(work), contextlib.closing(Venue(program)) as venue:
+        venue.open()
+        if not asyncio.run(run(venue, names or FLOODS)):
+            sys.exit("hostile: FAILED. The nodes' log ends with:\n" + Path("log").read_text()[-1500:])
 
 
 main(*sys.argv[1:])

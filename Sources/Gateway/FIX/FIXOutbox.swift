@@ -23,11 +23,9 @@ struct FIXOutbox {
     bytes += body.bytes.count
   }
 
-  mutating func append<Row>(
-    _ rows: [Row], bytesEach: Int = MemoryLayout<Row>.stride, _ message: @escaping (Row, _ isLast: Bool) -> FIXBody
-  ) {
+  mutating func append<Row>(_ rows: [Row], _ message: @escaping (Row, _ isLast: Bool) -> FIXBody) {
     let bodies = rows.indices.lazy.map { message(rows[$0], $0 == rows.count - 1) }
-    let size = rows.count * bytesEach
+    let size = rows.count * MemoryLayout<Row>.stride
     items.append(.series(AnyIterator(bodies.makeIterator()), bytes: size))
     seriesBytes += size
   }

@@ -22,7 +22,7 @@ final class FundsFollower: Sendable {
     _ start: Task<Updates, any Error>, for session: AccountSession, _ trading: isolated Trading
   ) async {
     while let update = try? await nextWhole(of: start.value), !Task.isCancelled {
-      session.take(update)
+      trading.publish(.funds(update), in: session)
     }
     if !Task.isCancelled { session.loseFollowers() }
   }

@@ -21,7 +21,7 @@ final class Follower {
     var funds: FundsFeed?
     var catalog: CatalogFeed?
     /// The account's entries in the run that is being published.
-    var entries: [EncodedEntry] = []
+    var entries: [AccountEntry] = []
 
     init(_ call: ClientCall, _ content: SubscribeRequest.Content, isResumable: Bool) {
       (self.call, self.content, self.isResumable) = (call, content, isResumable)
@@ -35,9 +35,8 @@ final class Follower {
 
   private struct Update {
     let call: ClientCall
-    /// Called when it is sent.
-    let bytes: () -> [UInt8]?
-    var weight = 1
+    let message: (any ByteMessage)?
+    let weight: Int
     var position: FeedPosition?
   }
 
@@ -54,23 +53,25 @@ final class Follower {
 
   var isWaiting: Bool { !waiting.isEmpty }
 
-  func queue(_ message: some ByteMessage, for subscription: Subscription) {
-    queue(Update(call: subscription.call, bytes: { message.bytes }))
+  func queue(_ message: (any ByteMessage)?, weight: Int = 1, for subscription: Subscription) {
+    waiting.append(Update(call: subscription.call, message: message, weight: weight))
+    self.weight += weight
   }
 
-  private func queue(_ update: Update) {
-    waiting.append(update)
-    weight += update.weight
-  }
-
-  func queue(_ updates: [EncodedUpdate], through position: FeedPosition, for subscription: Subscription) {
-    let (call, features) = (subscription.call, session.features)
+  func queue(_ updates: [AccountUpdate], through position: FeedPosition, for subscription: Subscription) {
+    var parts = 0
     for update in updates {
-      queue(Update(call: call, bytes: { update.bytes(knownTo: features) }, weight: update.weight ?? 1))
+      var weight = 1
+      if case .entries(let entries) = update {
+        weight = entries.reduce(0) { $0 + max($1.events.count, 1) }
+      } else {
+        parts += 1
+      }
+      queue(update.known(to: session.features), weight: weight, for: subscription)
     }
-    openingParts = max(openingParts, updates.count { $0.weight == nil })
+    openingParts = max(openingParts, parts)
     guard subscription.isResumable else { return }
-    if updates.isEmpty { queue(Update(call: call, bytes: { nil })) }
+    if updates.isEmpty { queue(nil, for: subscription) }
     waiting[waiting.count - 1].position = position
   }
 
@@ -91,7 +92,7 @@ final class Follower {
     if exchange(&hasBacklog, with: !waiting.isEmpty), waiting.isEmpty { waiting = [] }
     session.send { writer in
       let number = update.call.number
-      if let bytes = update.bytes() { Response.answer(request: number, .record(bytes)).write(to: &writer) }
+      if let message = update.message { Response.answer(request: number, .record(message.bytes)).write(to: &writer) }
       if let position = update.position { Response.position(subscription: number, position).write(to: &writer) }
     }
     return true

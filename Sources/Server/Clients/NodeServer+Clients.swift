@@ -33,15 +33,12 @@ extension NodeServer {
     // Orders that join others need no turn: one is set for those.
     defer { if !gathers(allOf: request, after: waitingBefore) { scheduleTurn() } }
     guard access.permits(request, session) else { return }
-    let draft = followers.draft(for: request, of: session.account)
-    guard
-      draft != nil
-        || request.takesSlice(isConfined: session.confinement != nil, awaitsSubscription: session.awaitsSubscription)
+    guard request.takesSlice(isConfined: session.confinement != nil, awaitsSubscription: session.awaitsSubscription)
     else { return serve(request, session) }
     let subscription = request.subscription
     if let subscription { session.beginWait(ofSubscription: subscription) }
-    let isTaken = inSlice(of: session, after: draft) { [self] in
-      serve(request, session, draft: draft)
+    let isTaken = inSlice(of: session) { [self] in
+      serve(request, session)
       if let subscription, !session.endWait(ofSubscription: subscription) { unsubscribe(subscription, session) }
     }
     if isTaken { return }
@@ -50,7 +47,7 @@ extension NodeServer {
     if case .ping = request { serve(request, session) } else { session.refuse(request.numbers.first, .noTurn) }
   }
 
-  private func serve(_ request: Request, _ session: ClientSession, draft: OpeningDraft? = nil) {
+  private func serve(_ request: Request, _ session: ClientSession) {
     switch request {
     case .features, .lane: break
     case .closeLane:
@@ -64,11 +61,10 @@ extension NodeServer {
       reads.removeClosed()
     case .followAccount(let number, let after):
       let request = SubscribeRequest(request: number, symbol: nil, content: .accountOrders)
-      subscribe(request, ClientCall(session: session, number: number), isResumable: true, after: after, draft: draft)
+      subscribe(request, ClientCall(session: session, number: number), isResumable: true, after: after)
     case .submit(let submit): receive(submit, session)
     case .query(let number, let query): receive(query, ClientCall(session: session, number: number))
-    case .subscribe(let request):
-      subscribe(request, ClientCall(session: session, number: request.request), draft: draft)
+    case .subscribe(let request): subscribe(request, ClientCall(session: session, number: request.request))
     case .unsubscribe(let number): unsubscribe(number, session)
     case .ping(let nonce):
       // A subscriber that gets the pong has seen every earlier change of the book.
@@ -90,7 +86,7 @@ extension NodeServer {
     // A restore would keep these commands.
     if !lostDisks.names.isEmpty, let text = lastingObstacle { return refuse(.notReady, text) }
     if let foreign = submit.engineCommands.first(where: { !$0.mayBeSent(by: account) }) {
-      if foreign == .tick || foreign.isAdoption {
+      if foreign == .tick || foreign == .adoptRules {
         return refuse(.malformed, "only nodes log ticks and adopt rules; leave the command out")
       }
       access.count(.scope, from: session.connection)
@@ -98,7 +94,7 @@ extension NodeServer {
     }
     if let text = withdrawalRefusal(submit.engineCommands, of: session) { return refuse(.unsupported, text) }
     var runs = access.runsWithinLimits(submit, session) {
-      replica.openOrderCount(of: account) + orders.count(of: account)
+      replica.openOrders(of: account, asOf: replica.viewStamp).count + orders.count(of: account)
     }
     if let refusal = memory.refusal { runs = refuseOrders(in: runs, of: submit, session, with: refusal) }
     let author = author(of: submit, session)
@@ -119,23 +115,18 @@ extension NodeServer {
   /// The submissions that a ready node takes now: none while it gathers more, or while a commit is under way. If a
   /// commit lasts, it refuses them.
   func takeOrders() -> [Submission] {
-    let isCommitting = runtime.isCommitting && !phase.isStopping
-    let stalled = "this node's disk is stalled; retry on another node"
-    if isCommitting, disk.syncer.busyMilliseconds >= OrderIntake.holdMillisecondsMax {
-      refuse(orders.takeAll(), stalled)
-    } else if orders.waitingCommands > Limits.tentativeEntriesMax {
-      refuse(orders.takeExcess(), isCommitting ? stalled : "too many commands wait at this node; retry later")
-    }
     // A second batch could not leave before the commit that has waited for its round.
-    if gathersOrders() || isCommitting || runtime.isWriteHeld && !isAboutToStop { return [] }
-    return orders.takeBatch(at: .now(), isLast: isAboutToStop) { replica.tryOut($0, room: $1) }
-  }
-
-  private func refuse(_ submissions: [Submission], _ text: String) {
-    let refusal = RequestRefusal(.notReady, text)
-    for submission in submissions {
+    if gathersOrders() || runtime.isWriteHeld && !isAboutToStop { return [] }
+    guard runtime.isCommitting, !phase.isStopping else {
+      return isAboutToStop ? orders.takeAll() : orders.takeBatch(at: .now())
+    }
+    let isStalled = disk.syncer.busyMilliseconds >= OrderIntake.holdMillisecondsMax
+    guard isStalled || orders.waitingCommands > Limits.tentativeEntriesMax else { return [] }
+    let refusal = RequestRefusal(.notReady, "this node's disk is stalled; retry on another node")
+    for submission in isStalled ? orders.takeAll() : orders.takeExcess() {
       sessions[submission.session]?.refuse(submission.firstRequest, count: submission.commands.count, refusal)
     }
+    return []
   }
 
   /// The submissions that a node which is not ready refuses now. It holds the others while it expects to write soon.
@@ -150,8 +141,7 @@ extension NodeServer {
   // MARK: Subscriptions
 
   private func subscribe(
-    _ request: SubscribeRequest, _ call: ClientCall, isResumable: Bool = false, after: UInt64? = nil,
-    draft: OpeningDraft?
+    _ request: SubscribeRequest, _ call: ClientCall, isResumable: Bool = false, after: UInt64? = nil
   ) {
     let (session, content) = (call.session, request.content)
     if content == .ownRejections {
@@ -177,7 +167,7 @@ extension NodeServer {
     if content.isDisjoint(with: [.levels, .trades]) {
       if let fetchingRefusal { return call.refuse(fetchingRefusal) }
       collectFinal()
-      return followers.add(call, content, isResumable: isResumable, after: after, draft: draft)
+      return followers.add(call, content, isResumable: isResumable, after: after)
     }
     // The snapshot includes all earlier changes, so the new subscriber must not get them again.
     publishMarket()

@@ -15,24 +15,23 @@ public struct Deadline: Hashable, Sendable, ByteRecord {
     try self.init(account: field(\.account), stamp: field(\.stamp), entry: field(\.entry))
   }
 
-  fileprivate var key: UInt128 { UInt128(stamp.value) << 64 | UInt128(account.value) }
-
-  func isBefore(_ other: Deadline) -> Bool { key < other.key }
+  func isBefore(_ other: Deadline) -> Bool { (stamp, account) < (other.stamp, other.account) }
 }
 
 /// The deadlines of all accounts, earliest first. One that is taken out keeps its slot until that is settled.
 struct Deadlines: ~Copyable {
   private var slots = Pool<Deadline>(capacity: 1)
-  private var queue = SortedSlots<UInt128>()
+  private var queue: ContiguousArray<UInt32> = []
   /// Looked up, never iterated.
   private var byAccount: [AccountID: UInt32] = [:]
   /// The earliest stamp; nothing is that late if there is none.
   private(set) var next = UInt64.max
 
-  var count: Int { byAccount.count }
-  var all: [Deadline] { queue.items.map { slots[$0.slot] } }
-  var last: Deadline? { queue.last.map { slots[$0.slot] } }
-  var first: UInt32 { queue.first?.slot ?? noSlot }
+  var count: Int { queue.count }
+  var all: [Deadline] { queue.map { slots[$0] } }
+  var last: Deadline? { queue.last.map { slots[$0] } }
+  /// - Precondition: there is one.
+  var first: UInt32 { queue[0] }
 
   subscript(slot: UInt32) -> Deadline { slots[slot] }
 
@@ -42,16 +41,20 @@ struct Deadlines: ~Copyable {
   mutating func release(_ slot: UInt32) { slots.remove(slot) }
 
   /// - Precondition: its account has none in the queue.
-  /// - Complexity: O(log n); `leave` too.
+  /// - Complexity: O(log n), and one move of up to 4n bytes; `leave` too.
   mutating func enter(_ slot: UInt32) {
-    queue.insert(slot, at: slots[slot].key)
+    queue.insert(slot, at: place(of: slot))
     byAccount[slots[slot].account] = slot
     next = slots[first].stamp.value
   }
 
   mutating func leave(_ slot: UInt32) {
-    queue.remove(slots[slot].key)
+    queue.remove(at: place(of: slot))
     byAccount[slots[slot].account] = nil
-    next = count == 0 ? .max : slots[first].stamp.value
+    next = queue.isEmpty ? .max : slots[first].stamp.value
+  }
+
+  private func place(of slot: UInt32) -> Int {
+    queue.indices.firstInOrder { !slots[queue[$0]].isBefore(slots[slot]) }
   }
 }

@@ -28,7 +28,9 @@ struct DotMap<Value>: ~Copyable {
 
   /// Changes a value, if there is one, without copying its arrays.
   @inline(__always) mutating func update(_ dot: Dot, _ change: (inout Value) -> Void) {
-    if let slot = index.slot(of: dot) { change(&pages[slot / Self.pageSize][slot % Self.pageSize]!) }
+    guard let slot = index.slot(of: dot), var value = take(slot) else { return }
+    change(&value)
+    pages[slot / Self.pageSize][slot % Self.pageSize] = value
   }
 
   @discardableResult mutating func remove(_ dot: Dot) -> Value? {

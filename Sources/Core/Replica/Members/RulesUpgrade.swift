@@ -12,8 +12,8 @@ struct RulesUpgrade: Sendable {
   /// Since when this writer could have logged the entry in this view, and whether it has.
   fileprivate var dueMicroseconds: UInt64?
   fileprivate var hasLogged = false
-  /// The newest rules that both the view and the final book follow. Those before `shares` need no entry.
-  fileprivate(set) var adopted = Rules.assumed
+  /// The view names `Rules.shares`, and the final book follows them.
+  fileprivate(set) var isAdopted = false
   /// A new cluster takes no orders until it has adopted the rules, or cannot soon. Once cleared, it stays so.
   fileprivate(set) var delaysStart: Bool
   fileprivate var delayedSinceMicroseconds: UInt64?
@@ -38,8 +38,8 @@ extension Replica {
   /// Bounds the delay of a start, in case no member ever has links to all others.
   private static let startDelayMicrosecondsMax: UInt64 = 4_000_000
 
-  /// The newest rules whose `EngineCommand.adoptRules` is final.
-  package var adoptedRules: Rules { upgrade.adopted }
+  /// Whether `EngineCommand.adoptRules` is final.
+  package var hasAdoptedRules: Bool { upgrade.isAdopted }
 
   /// The newest rules that a peer's program knows; nil while it has said nothing.
   public func rules(of peer: PeerIndex) -> Rules? { peers.rules(of: peer) }
@@ -88,26 +88,18 @@ extension Replica {
   func rulesToPropose(_ micros: UInt64, after wait: UInt64) -> Rules? {
     guard view.rules < configuration.rulesMax else { return nil }
     // A restored log may have the entry already. No older program can read that log, so none is waited for.
-    let restored = seam(.rise, hasRestoredRules ? bookRules() : view.rules, with: configuration.rulesMax)
-    if restored > view.rules { return restored }
+    if seam(.rise, hasRestoredShares, with: configuration.rulesMax) { return configuration.rulesMax }
     guard let (rules, since) = upgrade.common, let doubt = upgrade.doubtMicroseconds else { return nil }
     let start = isNewCluster && orderedLog.tentative == 0 ? since : max(since, doubt + Self.redialMicroseconds)
     return micros - min(micros, wait) >= start ? rules : nil
   }
 
   private var isNewCluster: Bool { orderedLog.finalEntries == 0 }
-  private var hasRestoredRules: Bool { view.members.count == 1 && bookRules() > max(view.rules, .assumed) }
+  private var hasRestoredShares: Bool { view.members.count == 1 && orderedLog.engine.hasShares }
 
-  /// The newest rules that the book has adopted by this stamp.
-  private func bookRules(through stamp: Stamp = Stamp(.max)) -> Rules {
-    if let since = orderedLog.engine.budgetsSince, since <= stamp { return .budgets }
-    if let since = orderedLog.engine.sharesSince, since <= stamp { return .shares }
-    return .assumed
-  }
-
-  /// Whether rules 4 should be adopted in a moment. An absent writer arrives or is dropped within seconds.
+  /// Whether the rules should be adopted in a moment. An absent writer arrives or is dropped within seconds.
   var expectsShares: Bool {
-    if view.rules >= .shares || hasRestoredRules { return true }
+    if view.rules >= .shares || hasRestoredShares { return true }
     return configuration.rulesMax >= .shares && views.tieBreaker == nil
       && !view.members.contains { isAway($0) && !view.isWriter($0) }
       && gossip.connectedPeers.allSatisfy { peers.rules(of: $0) ?? .shares >= .shares }
@@ -116,21 +108,20 @@ extension Replica {
   // MARK: The entry
 
   mutating func tickAdoption() {
-    guard upgrade.adopted < configuration.rulesMax, mayLog else { return }
+    guard !upgrade.isAdopted, mayLog else { return }
     let micros = now.monotonicMicroseconds
-    if upgrade.delaysStart, view.rules < .shares, !hasRestoredRules {
+    if upgrade.delaysStart, view.rules < .shares, !hasRestoredShares {
       let since = upgrade.delayedSinceMicroseconds ?? micros
       upgrade.delayedSinceMicroseconds = since
       let hasProspect = upgrade.common != nil || views.isWedged || micros < since + Self.startDelayMicrosecondsMax
       upgrade.delaysStart = isNewCluster && expectsShares && hasProspect
     }
-    let rules = seam(.adoption, view.rules, with: configuration.rulesMax)
-    if rules > max(upgrade.adopted, bookRules()) { logAdoption(of: rules, micros) }
+    if seam(.adoption, view.rules >= .shares, with: configuration.rulesMax) { logAdoption(micros) }
   }
 
   /// The last writer goes first, so that the first node's log begins with a client's command.
-  private mutating func logAdoption(of rules: Rules, _ micros: UInt64) {
-    guard !upgrade.hasLogged, let me, let rank = view.writers.firstIndex(of: me),
+  private mutating func logAdoption(_ micros: UInt64) {
+    guard !upgrade.hasLogged, !orderedLog.engine.hasShares, let me, let rank = view.writers.firstIndex(of: me),
       views.mayVote, !views.isWedged, !views.isBehind, tentativeRoom > own.openCount
     else { return }
     let since = upgrade.dueMicroseconds ?? micros
@@ -139,12 +130,12 @@ extension Replica {
     upgrade.hasLogged = true
     // It gets a batch of its own, because released clients cannot check the signature of that batch.
     sealOpenBatch()
-    _ = log(.adoptRules(rules >= .budgets ? .budgets(configuration.stepBudget) : .shares), at: clock.proposal())
+    _ = log(.adoptRules, at: clock.proposal())
     sealOpenBatch()
   }
 
   mutating func noteAdoption() {
-    let rules = min(view.rules, bookRules(through: newestFinalStamp))
-    if rules > upgrade.adopted { (upgrade.adopted, upgrade.delaysStart) = (rules, false) }
+    guard view.rules >= .shares, let since = orderedLog.engine.sharesSince, since <= newestFinalStamp else { return }
+    (upgrade.isAdopted, upgrade.delaysStart) = (true, false)
   }
 }
