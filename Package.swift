@@ -35,6 +35,7 @@ let strictCXX: [CXXSetting] = isCI ? [.treatAllWarnings(as: .error)] : []
 
 let nioCore: Target.Dependency = .product(name: "NIOCore", package: "swift-nio")
 let nioPosix: Target.Dependency = .product(name: "NIOPosix", package: "swift-nio")
+let nioEmbedded: Target.Dependency = .product(name: "NIOEmbedded", package: "swift-nio")
 let nioHTTP: Target.Dependency = .product(name: "NIOHTTP1", package: "swift-nio")
 let nioWebSocket: Target.Dependency = .product(name: "NIOWebSocket", package: "swift-nio")
 let log: Target.Dependency = .product(name: "Logging", package: "swift-log")
@@ -296,7 +297,8 @@ let package = Package(
       ],
       swiftSettings: tests),
     .testTarget(
-      name: "GatewayTests", dependencies: ["Gateway", "RialtoClient", "Primitives", nioCore, nioPosix, log],
+      name: "GatewayTests",
+      dependencies: ["Gateway", "RialtoClient", "Primitives", nioCore, nioEmbedded, nioPosix, log],
       swiftSettings: tests),
     .testTarget(
       name: "FuzzTests", dependencies: ["Commands", "TestSupport"], path: "Tests/Fuzz",

@@ -85,7 +85,7 @@ private struct TrailingMarket: ~Copyable {
   init(stops: Int, seed: UInt64) {
     var random = SeededGenerator(seed: seed)
     apply(.instrument(Instrument(symbol: Symbol("BENCH")!)))
-    apply(.adoptRules)
+    apply(.adoptRules(.shares))
     for number in 0..<stops {
       let side: Side = number % 2 == 0 ? .sell : .buy
       let offset = Self.reachTicks - Self.reachTicks * Int64(number) / Int64(stops)

@@ -264,7 +264,7 @@ private struct HistoryWriter: HistoryObserver {
   ) -> [Batch] {
     var payloads: [Payload] = fills.map { .fill($0) } + attestations.map { .checkpoint($0) }
     if milliseconds == BuiltHistory.start, origin == 0 {
-      if shape.hasTerms { payloads.append(.command(.adoptRules)) }
+      if shape.hasTerms { payloads.append(.command(.adoptRules(.shares))) }
       var defined = BuiltHistory.instruments
       if shape.isFunded { defined[0].funding = RandomMoney.funding }
       payloads += defined.map { .command(.instrument($0)) }

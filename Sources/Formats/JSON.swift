@@ -51,6 +51,18 @@ package struct JSON: Hashable, Sendable {
 
   package static func array(_ elements: [JSON]) -> JSON { array { for element in elements { $0.element(element) } } }
 
+  /// Begins a long array that is written bit by bit. Add its elements, then call `endArray`.
+  package static func beginArray(reserving bytes: Int) -> JSON {
+    var json = raw("[")
+    json.utf8.reserveCapacity(bytes)
+    return json
+  }
+
+  package mutating func endArray() {
+    append("]")
+    needsComma = true
+  }
+
   package var text: String { String(decoding: utf8, as: UTF8.self) }
 
   /// The finished text with its times in microseconds. Clocks here count milliseconds, so this only adds digits.

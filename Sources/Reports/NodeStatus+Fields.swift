@@ -124,7 +124,7 @@ extension NodeStatus {
     let limits = history.transfersMax.map { _ in (assets: Limits.assetsMax, cancelAfters: Limits.cancelAftersMax) }
     return [
       Row("transfer_ids", history.transfers, gauge: "rialto_transfer_ids", "Transfer ids that are taken."),
-      Row("transfer_ids_max", history.transfersMax, gauge: "rialto_transfer_ids_max", "Transfer ids that fit."),
+      Row("transfer_ids_max", history.transfersMax, gauge: "rialto_transfer_ids_max", "Ids at which deposits stop."),
       Row("assets", history.assets, gauge: "rialto_assets", "Assets in the ledger."),
       Row(nil, limits?.assets, gauge: "rialto_assets_max", "Assets that fit into the ledger."),
       Row("cancel_afters", history.cancelAfters, gauge: "rialto_cancel_afters", "Accounts with a cancel-after."),

@@ -24,11 +24,30 @@ public enum AccountUpdate: Hashable, Sendable, ByteMessage {
   public func write(to writer: inout ByteWriter) {
     switch self {
     case .open(let orders, let isTruncated, let trades, let through):
-      writer.writeKind(1, orders, isTruncated, trades, through)
+      Self.write(open: orders.count, isTruncated: isTruncated, trades: trades, through: through, to: &writer) {
+        for order in orders { order.write(to: &$0) }
+      }
     case .entries(let entries):
-      writer.write(2)
-      writer.writeList(entries) { $1.write(to: &$0) }
+      Self.writeHead(entries: entries.count, to: &writer)
+      for entry in entries { entry.write(to: &writer) }
     }
+  }
+
+  /// Writes an `open` whose orders are in no array.
+  package static func write(
+    open count: Int, isTruncated: Bool, trades: UInt64, through: Stamp, to writer: inout ByteWriter,
+    orders: (inout ByteWriter) -> Void
+  ) {
+    writer.write(1)
+    writer.writeVarint(UInt64(count))
+    orders(&writer)
+    writer.writeFields(isTruncated, trades, through)
+  }
+
+  /// Begins an `entries`. So many entries MUST follow.
+  package static func writeHead(entries count: Int, to writer: inout ByteWriter) {
+    writer.write(2)
+    writer.writeVarint(UInt64(count))
   }
 
   public init(from reader: inout ByteReader) throws(CodecError) {
@@ -74,10 +93,15 @@ public struct AccountEntry: Hashable, Sendable, ByteRecord {
 
   /// Without the coder, as `OrderDetail`.
   public func write(to writer: inout ByteWriter) {
+    write(to: &writer, eventCount: events.count) { for place in events.indices { events[place].write(to: &$0) } }
+  }
+
+  /// Writes it with other events than its own.
+  package func write(to writer: inout ByteWriter, eventCount: Int, events: (inout ByteWriter) -> Void) {
     writer.write(entry)
     stamp.write(to: &writer)
-    writer.writeVarint(UInt64(events.count))
-    for place in events.indices { events[place].write(to: &writer) }
+    writer.writeVarint(UInt64(eventCount))
+    events(&writer)
     writer.write(rejectCause?.rawValue ?? 0)
     writer.write(target)
     writer.write(isTruncated)

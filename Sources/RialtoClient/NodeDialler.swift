@@ -118,6 +118,8 @@ struct NodeDialler: Sendable {
       .channelOption(
         .recvAllocator, value: AdaptiveRecvByteBufferAllocator(minimum: 4_096, initial: 4_096, maximum: 256 * 1024)
       )
+      // A read may bring thousands of events, and a gateway's customers wait meanwhile.
+      .channelOption(.maxMessagesPerRead, value: 1)
       .channelOption(.writeBufferWaterMark, value: .init(low: 256 * 1024, high: 1024 * 1024))
     do {
       return try await bootstrap.connect(host: address.host, port: Int(address.port)) { channel in

@@ -72,9 +72,10 @@ extension NodeStatus {
   /// Set once three quarters of all transfer ids are taken.
   package var transfersWarning: String? {
     guard let count = self.transfers, let limit = self.transfersMax, count >= limit - limit / 4 else { return nil }
+    let last = self.rules ?? 1 >= 5 ? Limits.transfersForWithdrawalsMax : limit
     return "the ledger holds \(count.grouped) transfers. It refuses payments from "
-      + "\(Limits.transfersForPaymentsMax.grouped) on, and deposits and withdrawals from \(limit.grouped) on; plan a "
-      + "move to a new cluster"
+      + "\(Limits.transfersForPaymentsMax.grouped) on, deposits from \(limit.grouped) on, and withdrawals from "
+      + "\(last.grouped) on; plan a move to a new cluster"
   }
 
   /// Whether one sync has lasted so long that the node cannot follow the others.

@@ -123,6 +123,8 @@ extension NodeStatus {
     /// Entries wait because their stamps are too far ahead.
     public var quarantined = false
     public var restingOrders: UInt64 = 0
+    /// Set while a queued order can enter: the book will change without any client.
+    package var hasQueuedOrders: Bool?
     /// Entries that were rolled back, to be applied again, since the node started.
     public var undone: UInt64 = 0
     /// Entries applied to the book, again or not, since the node started.
@@ -159,8 +161,8 @@ extension NodeStatus {
     /// When the newest backup from this node began, in milliseconds since 1970; 0 if there is none. Nil from an earlier
     /// version.
     public var lastBackupMilliseconds: UInt64?
-    /// How many transfer ids the ledger holds, and how many it can hold. Nil from a node that keeps no money, as are
-    /// the next three.
+    /// How many transfer ids the ledger holds, and at how many it refuses deposits. Nil from a node that keeps no
+    /// money, as are the next three.
     public var transfers: Int?
     public var transfersMax: Int?
     /// How many assets instruments and deposits have named.

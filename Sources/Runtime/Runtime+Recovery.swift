@@ -7,6 +7,7 @@ import Replica
 extension Runtime {
   /// Final entries that a replica holds while it reads its log, before they go into the history.
   private static var finalEntriesHeldMax: Int { 100_000 }
+  private static var finalWordsHeldMax: Int { 1 << 18 }
 
   /// Starts the replica from the newest good snapshot and reads the log above it.
   ///
@@ -58,6 +59,7 @@ extension Runtime {
 
   /// After `recover`: the replica begins to act.
   package func begin(without lost: [LogHole]) throws {
+    applyRecovered(before: nil)
     input(.recovered)
     for hole in lost { input(.logDamaged(hole)) }
     host.becameFinal()
@@ -126,10 +128,20 @@ extension Runtime {
       }
     ) { batch in
       body(batch)
+      applyRecovered(before: batch)
       input(.recover(batch))
-      if replica.finalRunCount > Self.finalEntriesHeldMax { host.becameFinal() }
     }
     return report
+  }
+
+  private func applyRecovered(before next: Batch?) {
+    var isDone = false
+    while !isDone {
+      isDone = replica.applyRecovered(before: next, now: host.now(), &effects)
+      if replica.finalRunCount > Self.finalEntriesHeldMax || replica.finalRunWords > Self.finalWordsHeldMax {
+        host.becameFinal()
+      }
+    }
   }
 
   /// Acknowledged entries are missing from disk. With a new token the node rejoins as a new origin.

@@ -53,6 +53,8 @@ struct Clients {
   var protective: ProtectiveTraders?
   /// Nil in a run without new client order ids.
   var renaming: RenamingTraders?
+  /// Nil in a run with the standard budget.
+  var stopTraders: StopTraders?
   /// How often each command that is logged once has reached a node and was not refused. Looked up only.
   private(set) var requestsByCommand: [EngineCommand: Int] = [:]
   private var nextID: UInt64 = 1
@@ -162,10 +164,12 @@ struct Clients {
   }
 
   /// The submissions of the protective and the renaming traders: about one each for three ordinary commands.
+  /// The stop traders keep their own pace.
   private mutating func addTraders(_ profile: SimulationProfile, client: Int, home: Int, _ now: UInt64) -> [Int] {
     var added: [Int] = []
     for _ in 0..<(profile.burstCommands + 2) / 3 {
-      for request in (protective?.next(nowMilliseconds: now) ?? []) + (renaming?.next() ?? []) {
+      let requests = (protective?.next(nowMilliseconds: now) ?? []) + (renaming?.next() ?? [])
+      for request in requests + (stopTraders?.next(nowMilliseconds: now) ?? []) {
         let node = (home + request.node) % nodes
         added.append(add(request.commands, client: client, node: node, isRepeatable: request.isRepeatable))
       }

@@ -175,6 +175,12 @@ package enum Defect: Sendable {
   /// Releases held orders although their working order was not filled.
   case releasesUnfilled
 
+  // Queues of triggered stops
+  /// A later order neither serves the queue nor waits for it.
+  case overtakesQueue
+  /// An account keeps its turn until all its stops have entered.
+  case keepsTurn
+
   // Shares
   /// Forgets every name that the shared room drops.
   case keepsNoOwnNames
@@ -311,9 +317,9 @@ package enum Defect: Sendable {
     case .noPatience: return [.patience: always(UInt64(0))]
     case .neverDrops: return [.drop: no]
     case .neverOffers: return [.offer: no]
-    case .raisesRulesEarly: return [.rise: hook { (_: Bool, rules: Rules) in rules > .first }]
-    case .adoptsRulesEarly: return [.adoption: hook { (_: Bool, rules: Rules) in rules >= .shares }]
-    case .neverAdoptsRules: return [.adoption: hook { (_: Bool, _: Rules) in false }]
+    case .raisesRulesEarly: return [.rise: hook { (_: Rules, rulesMax: Rules) in rulesMax }]
+    case .adoptsRulesEarly: return [.adoption: hook { (_: Rules, rulesMax: Rules) in rulesMax }]
+    case .neverAdoptsRules: return [.adoption: hook { (_: Rules, _: Rules) in Rules.assumed }]
 
     case .resubmitsAfterCancel: return [.tombstone: no]
     case .forgetsFirstDot: return [.firstDot: no]
@@ -345,6 +351,9 @@ package enum Defect: Sendable {
     case .cancelsOneOfList: return [.listCancel: no]
     case .undoKeepsExtreme: return [.extremeUndo: no]
     case .releasesUnfilled: return [.release: no]
+
+    case .overtakesQueue: return [.queueFirst: no]
+    case .keepsTurn: return [.queueTurns: no]
 
     case .noScrub: return [.scrub: no]
     case .servesWhileRebuilding: return [.serving: yes]

@@ -36,7 +36,7 @@ struct RenamingTraders {
   }
 
   mutating func saw(_ item: FinalEntry) {
-    if item.entry.command == .adoptRules { hasRules4 = true }
+    if item.entry.command?.isAdoption == true { hasRules4 = true }
     for event in item.events {
       switch event {
       case .accepted(let dot):

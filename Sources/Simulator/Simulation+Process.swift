@@ -61,6 +61,7 @@ extension Simulation {
     settings.snapshotBehindEntries = profile.snapshotBehindEntries
     settings.scrubMicroseconds = profile.scrubMicroseconds
     settings.rulesMax = node.rulesMax
+    settings.stepBudget = profile.stepBudget
     settings.writers.dropAfterMicroseconds = profile.dropAfterMicroseconds
     settings.writers.probationMicroseconds = profile.probationMicroseconds
     settings.writers.removeAfterMicroseconds = profile.removeAfterMicroseconds
@@ -147,6 +148,7 @@ extension Simulation {
     process.isTurnScheduled = false
     let mayWrite = !profile.postponesWrites || generator.chance(1, of: 2)
     process.runtime.endTurn(mayWrite: mayWrite)
+    process.replica.beginTurn()
     if !mayWrite || process.replica.hasBacklog { endTurnSoon(node, process) }
   }
 
@@ -163,6 +165,7 @@ extension Simulation {
     }
     process.runtime.input(.tick)
     process.runtime.endTurn()
+    process.replica.beginTurn()
   }
 
   // MARK: Commits

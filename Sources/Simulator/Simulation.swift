@@ -37,6 +37,8 @@ package final class Simulation {
   var hostility: Hostility?
   var views: WorldViews
   var history: FinalHistory
+  /// Nil under the standard budget, which no simulated entry can spend.
+  var stopQueues: FinalQueues?
   var moments = ProtectionMoments()
   let defect: Defect?
   var checkers: [any Checker]
@@ -84,6 +86,9 @@ package final class Simulation {
     if profile.hasControls { clients.venueOperator = VenueOperator(seed: seed, accounts: profile.clients) }
     if profile.hasProtection { clients.protective = ProtectiveTraders(seed: seed, accounts: profile.clients) }
     if profile.hasRenames { clients.renaming = RenamingTraders(seed: seed) }
+    if profile.stepBudget != .standard {
+      (stopQueues, clients.stopTraders) = (FinalQueues(), StopTraders(seed: seed, hasFunds: profile.hasFunds))
+    }
     hostility = profile.isHostile ? Hostility(seed: seed) : nil
     acknowledged = Array(repeating: [], count: count)
     for index in 0..<count {
@@ -214,7 +219,7 @@ package final class Simulation {
     var first: VersionVector?
     for node in nodes {
       guard let process = node.process else { continue }
-      if everybody, views.newest.rules >= .shares, !process.replica.hasAdoptedRules { return false }
+      if everybody, process.replica.adoptedRules < views.newest.rules { return false }
       guard process.restartAt == nil, process.replica.isWriter || !everybody else { return false }
       let status = process.replica.status
       if everybody, status.view != views.newest.number || status.me == nil || status.isWedged { return false }
@@ -332,11 +337,13 @@ package final class Simulation {
     let known = history.entries.count
     if let text = history.take(run, from: node) { fail("convergence", text, node: node.index) }
     for entry in history.entries[known...] {
+      stopQueues?.follow(entry)
       check(node) { $0.finalised(entry, node, self) }
       clients.funds?.saw(entry)
       clients.venueOperator?.saw(entry)
       clients.protective?.saw(entry)
       clients.renaming?.saw(entry)
+      clients.stopTraders?.saw(entry)
       hostility?.saw(entry)
     }
     if violation == nil { recorder?.finalised(run, node) }

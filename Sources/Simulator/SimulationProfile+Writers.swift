@@ -18,7 +18,7 @@ extension SimulationProfile {
       planSickness(pauseMax: name == .sick ? 3_000_000 : 20_000_000, &generator)
     }
     if name == .majority { planMajorities(seed: seed, &generator) }
-    if name == .upgrade { planUpgrades(&generator) }
+    if name == .upgrade { planUpgrades(seed: seed, &generator) }
     faults.removeAll { $0.at >= seconds * 1_000_000 && name != .waves }
     faults.sort { ($0.at, $0.node) < ($1.at, $1.node) }
   }
@@ -86,8 +86,8 @@ extension SimulationProfile {
     return chosen
   }
 
-  /// The founders are upgraded in any order, from rules 1 or 2. In some runs the last one is down meanwhile.
-  private mutating func planUpgrades(_ generator: inout SeededGenerator) {
+  /// The founders are upgraded in any order, from rules 1, 2 or 4. In some runs the last one is down meanwhile.
+  private mutating func planUpgrades(seed: UInt64, _ generator: inout SeededGenerator) {
     (rules, isUpgraded) = (.first, true)
     var digits = generator.next()
     let order = Self.choose(nodes, of: Array(0..<nodes), &digits)
@@ -101,5 +101,6 @@ extension SimulationProfile {
       at += 200_000 + generator.below(3_000_000)
     }
     if generator.chance(1, of: 2) { rules = .writers }
+    if seed % 3 == 0 { rules = .shares }
   }
 }

@@ -1,4 +1,5 @@
 import Membership
+import OrderBook
 import Primitives
 
 /// The kinds of fault that a run may have.
@@ -185,6 +186,11 @@ package struct SimulationProfile: Hashable, Sendable {
   // Limits of the nodes, small in some runs so that they are met
   package var retainedBatches = 512
   package var tentativeEntriesMax = 1_000_000
+  /// The steps of an entry under rules 5.
+  package var stepsMax = StepBudget.standard.stepsMax
+  var stepBudget: StepBudget {
+    StepBudget(slicedSteps: min(stepsMax / 2, StepBudget.standard.slicedSteps), stepsMax: stepsMax)
+  }
   /// From one snapshot to the next; 0 for none.
   package var snapshotSeconds: UInt64 = 0
   /// Entries of each origin that are kept below the older snapshot; nil for all.
@@ -237,7 +243,7 @@ package struct SimulationProfile: Hashable, Sendable {
     case majority
     /// Single nodes are slow, flap, or are restarted.
     case sick
-    /// Nodes begin under rules 1 or 2, and get the newest program one by one.
+    /// Nodes begin under rules 1, 2 or 4, and get the newest program one by one.
     case upgrade
     /// Each seed draws its own subset of everything.
     case swarm
@@ -415,7 +421,8 @@ package struct SimulationProfile: Hashable, Sendable {
 
   /// For a person, in a few lines.
   package var lines: [String] {
-    [
+    let budget = stepBudget == .standard ? "" : ", \(stepsMax.counted("step")) an entry"
+    return [
       nodes.counted("node") + (spares > 0 ? " and \(spares) that join" : "")
         + ", \(seconds) s, fanout \(fanout), \(clients.counted("client")), "
         + "\(burstCommands.counted("command")) every \(burstMicroseconds / 1000) ms"
@@ -431,7 +438,8 @@ package struct SimulationProfile: Hashable, Sendable {
           ? "none"
           : "each \(snapshotSeconds) s, "
             + (retainedEntries.map { "\($0.counted("entry")) kept below" } ?? "all entries kept")),
-      "rules \(rules.rawValue)\(isUpgraded ? ", upgraded" : ""); probation \(probationMicroseconds / 1_000) ms, "
+      "rules \(rules.rawValue)\(isUpgraded ? ", upgraded" : "")\(budget); "
+        + "probation \(probationMicroseconds / 1_000) ms, "
         + "silent members are removed after \(removeAfterMicroseconds / 1_000_000) s",
       "clocks: skew \(skewMilliseconds) ms, drift \(driftPerMillion) ppm; \(plan.count.counted("fault"))",
     ]

@@ -1,4 +1,5 @@
 import Membership
+import OrderBook
 import Primitives
 
 /// A run as a command line describes it: a seed, the name of a profile, and changes to what the seed draws.
@@ -10,6 +11,8 @@ package struct SimulationRecipe: Hashable, Sendable {
   package static let secondsAllowed: ClosedRange<UInt64> = 1...86_400
   package static let secondsDefault: UInt64 = 20
   package static let commandsAllowed = 1...1_000_000_000
+  /// Even seeds with funds take these in turn.
+  private static let smallBudgets = [1, 2, 3, 5, 8]
 
   package var seed: UInt64
   package var name: SimulationProfile.Name
@@ -36,10 +39,13 @@ package struct SimulationRecipe: Hashable, Sendable {
 
   package var profile: SimulationProfile {
     var profile = SimulationProfile.draw(seed: seed, name: name, nodes: nodes, seconds: seconds)
+    if hasFunds { profile.hasFunds = true }
+    if profile.hasFunds, seed % 2 == 0, profile.rules >= .budgets || profile.isUpgraded {
+      profile.stepsMax = Self.smallBudgets[Int(seed / 2 % UInt64(Self.smallBudgets.count))]
+    }
     for setting in ProfileSetting.allCases {
       if let value = overrides[setting] { profile[setting] = value }
     }
-    if hasFunds { profile.hasFunds = true }
     profile.isHostile = hasFunds && isHostile ?? (name == .swarm && seed % 3 == 0)
     if profile.isHostile { profile.tentativeEntriesMax = HostileCustomer.tentativeEntriesMax }
     profile.without = without
@@ -136,6 +142,7 @@ package enum ProfileSetting: String, CaseIterable, Sendable {
   case `repeat`
   case chase
   case rules
+  case steps
   case probation
   case removeAfter = "remove-after"
 
@@ -160,6 +167,7 @@ package enum ProfileSetting: String, CaseIterable, Sendable {
     case .repeat: (\.repeatPerMille, 0...1_000, "‰")
     case .chase: (\.chasePerMille, 0...1_000, "‰")
     case .rules: (\.rules.number, 1...UInt64(Rules.newest.rawValue), "")
+    case .steps: (\.stepsMax.unsigned, 1...UInt64(StepBudget.standard.stepsMax), "")
     case .probation: (\.probationMicroseconds, 1_000...10_000_000, "µs")
     case .removeAfter: (\.removeAfterMicroseconds, 1_000_000...86_400_000_000, "µs")
     }

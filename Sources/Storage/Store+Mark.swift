@@ -9,10 +9,11 @@ extension FileMark {
     case .money: Store.moneyFormat
     case .idLimit: Store.idLimitFormat
     case .shares: Store.sharesFormat
+    case .budgets: Store.budgetsFormat
     }
   }
 
-  init(format: Int64?) { self = [.money, .idLimit, .shares].first { $0.format.map(Int64.init) == format } ?? .plain }
+  init(format: Int64?) { self = Self.allCases.first { $0.format.map(Int64.init) == format } ?? .plain }
 
   /// The mark that a file needs before it takes these batches.
   package init(_ batches: [Batch]) {
@@ -23,7 +24,8 @@ extension FileMark {
           guard packed[place].otherPlace != nil, case .command(let command) = entries[place].payload else {
             return mark
           }
-          if command == .adoptRules || command.needsShares { return .shares }
+          if command.needsBudgets { return .budgets }
+          if command.needsShares { return max(mark, .shares) }
           return command.setsIDLimit ? max(mark, .idLimit) : mark
         }
       }
@@ -33,7 +35,7 @@ extension FileMark {
 
   /// The mark that a file needs before it takes a snapshot of this book.
   package init(_ engine: borrowing MatchingEngine) {
-    self = engine.hasShares ? .shares : engine.hasSetIDLimit ? .idLimit : .plain
+    self = engine.hasBudgets ? .budgets : engine.hasShares ? .shares : engine.hasSetIDLimit ? .idLimit : .plain
   }
 }
 
@@ -43,10 +45,10 @@ extension Store {
   /// Does nothing if the file has this mark or a higher one.
   /// - Throws: `locked` if another program is writing; `io` stops all writing.
   package func raiseMark(to wanted: FileMark) throws(StoreError) {
-    guard let format = wanted.format, try mark() < wanted else { return }
+    guard let format = wanted.format, case let before = try mark(), before < wanted else { return }
     try write {
       try setFormat(format)
-      if wanted == .shares { try adoptIndex() }
+      if before < .shares, wanted >= .shares { try adoptIndex() }
     }
   }
 

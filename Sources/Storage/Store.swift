@@ -35,6 +35,8 @@ public final class Store {
   static let idLimitFormat = 11
   /// Replaces all of them for good once the cluster follows rules 4.
   static let sharesFormat = 12
+  /// The same for rules 5.
+  static let budgetsFormat = 13
   /// The oldest format of a file that can be opened.
   static let oldestFormat = 8
   /// "Rial", kept in `application_id`.

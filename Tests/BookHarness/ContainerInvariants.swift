@@ -138,9 +138,9 @@ extension LevelPages {
 extension AccountIndex {
   /// Is the slot among those of the account?
   func has(_ slot: UInt32, _ account: UInt64) -> Bool {
-    var link = heads[home(account)]
-    while link != 0 && links[Int(link)].slot != slot { link = links[Int(link)].next }
-    return link != 0
+    let link = links[slot]
+    return groups[link.group].account == account
+      && (link.previous == noSlot ? groups[link.group].first : links[link.previous].next) == slot
   }
 }
 

@@ -53,6 +53,8 @@ struct FlowProfile: Sendable, CustomTestStringConvertible {
   var withShares = false
   /// An operator changes the terms of accounts and instruments.
   var withControls = false
+  /// Rules 5 are adopted early, with a budget of a few steps, and ticks serve the queues.
+  var withBudgets = false
 
   var testDescription: String { name }
 
@@ -176,6 +178,19 @@ struct FlowProfile: Sendable, CustomTestStringConvertible {
     withControls: true)
 
   static let protective = [lists, trails, listNames, fundedLists, controlledLists]
+
+  /// Far more stops than a small budget lets in, of five accounts.
+  static let cascades = FlowProfile(
+    name: "cascades", prices: 10, accounts: 5, lots: 8, withIDs: false, orders: 86, cancels: 4, amends: 9, markets: 4,
+    stops: 30, stopLimits: 20, icebergs: 300, invalid: 5, extreme: 0, pauses: 0, lists: 40)
+
+  static let budgeted = [
+    cascades, stops, icebergs, selfTrades, poorStops, bands, lists, trails, fundedLists, controlledLists,
+  ].map { plain in
+    var profile = plain
+    (profile.name, profile.withBudgets) = ("\(plain.name) with budgets", true)
+    return profile
+  }
 
   /// Orders that change their ids, among void orders, while few ids are remembered.
   static let renames = FlowProfile(

@@ -45,6 +45,8 @@ extension MatchingEngine {
     let found = seen.resting + seen.waiting
     try ensure(seen.resting == restingOrders && seen.waiting == waitingStops, "orders are lost")
     try ensure(orders.count >= found && triggered.count == 0, "slots are lost")
+    try ensure(seen.queued == queuedOrders, "queued orders are miscounted")
+    try ensure(accounts.groups.count <= 2 * found, "the index of accounts keeps empty groups")
     try ladder.pages.check()
     try stops.pages.check()
     try ensure(index.entries == found, "the index of dots names orders that are not open")
@@ -56,6 +58,7 @@ extension MatchingEngine {
       try ensure(orders.count == found, "slots of removed orders are kept after settling")
       try ensure(orders.terms.count == seen.terms, "terms of removed orders are kept after settling")
       try ensure(formerListings.count == 0, "former listings are kept after settling")
+      try ensure(formerTurns.count == 0, "former turns are kept after settling")
       try ensure(formerParts.count == 0, "former list parts are kept after settling")
       try ensure(extremes.count == seen.groups.count, "groups of no open stop are kept after settling")
       try ids.check { Int($0) < seen.references.count ? seen.references[Int($0)] : 0 }
@@ -68,6 +71,7 @@ extension MatchingEngine {
     var waiting = 0
     var terms = 0
     var expiring = 0
+    var queued = 0
     /// By client order id record, how many orders name it.
     var references: [UInt32] = []
     /// Those of open stops, and those into which they were merged.
@@ -167,6 +171,7 @@ extension MatchingEngine {
     }
     let terms = orders.terms[order.terms]
     seen.terms += 1
+    if terms.isQueued { seen.queued += 1 }
     if terms.expiry != 0 { seen.expiring += 1 }
     try ensure((terms.expiry != 0) == (order.flags.timeInForce == .goodTillDate), "an order's expiry is not its own")
     try ensure((terms.expiryPlace != 0) == (terms.expiry != 0), "an order's expiry is not awaited")
@@ -178,6 +183,7 @@ extension MatchingEngine {
       let isPlaced =
         switch queue {
         case .held: protection.role?.isHeldAtFirst == true
+        case .triggered: terms.isQueued && ticks <= books[book(of: slot)].turns.newest
         case Queue(trailing: order.side): protection.trailingBasisPoints == ticks
         default: queue == Queue(rises: protection.waitsForRise(order.side)) && terms.stopPriceTicks == ticks
         }

@@ -15,8 +15,6 @@ enum OracleComparison {
     var tape = EventTape()
     for (position, entry) in entries.enumerated() {
       tape.removeAll()
-      // Fill-or-kill orders are answered in two ways.
-      engine.nearbyMax = [0, 2, 32][position % 3]
       engine.apply(entry.command, at: entry.dot, stamp: entry.stamp, into: &tape)
       let expected = oracle.apply(entry.command, at: entry.dot, stamp: entry.stamp)
       if tape.all != expected { return "\(entry.dot) gave \(tape.all), the oracle \(expected)" }
@@ -91,6 +89,7 @@ enum OracleComparison {
   ) -> String? {
     let mine = oracle.orders(of: account)
     if engine.orders(of: account) != mine { return "account \(account) has \(engine.orders(of: account))" }
+    if engine.openOrderCount(of: account) != mine.count { return "the orders of account \(account) are miscounted" }
     for order in mine where engine.order(order.dot) != order {
       return "\(order.dot) is \(String(describing: engine.order(order.dot)))"
     }

@@ -74,6 +74,11 @@ struct RandomFlow {
 
   private mutating func command(_ dot: Dot) -> EngineCommand? {
     if let command = protection?.continueList(of: origin) { return command }
+    if profile.withBudgets, happens(40) {
+      let budget = StepBudget(
+        slicedSteps: generator.pick(0...4), stepsMax: [1, 1, 2, 2, 3, 4, 8][generator.pick(0...6)])
+      return happens(500) ? .tick : .adoptRules(.budgets(budget))
+    }
     if let command = shares?.command() { return command }
     if let command = controls?.command(instruments: defined) { return command }
     if let command = money?.command(dot, priceTicks: 1000) {

@@ -14,6 +14,9 @@ struct RoughComparison: ~Copyable {
     var fills = 0
     var triggered = 0
     var released = 0
+    var queued = 0
+    var interrupted = 0
+    var unsliced = 0
     var rollbacks = 0
     var restarts = 0
     var slicedSnapshots = 0
@@ -49,6 +52,9 @@ struct RoughComparison: ~Copyable {
         if let text = run.restart() { return "a restart after \(entry.dot): \(text)" }
       }
     }
+    tally.queued += run.oracle.tally.queued
+    tally.interrupted += run.oracle.tally.interrupted
+    tally.unsliced += run.oracle.tally.unsliced
     return run.differenceInOneBatch(entries)
   }
 
@@ -85,7 +91,6 @@ struct RoughComparison: ~Copyable {
     straight.quietEnd = 0
     straight.apply(entry.command, at: entry.dot, stamp: entry.stamp, into: &tape)
     tape.removeAll()
-    engine.nearbyMax = [0, 2, 32][generator.pick(0...2)]
     engine.apply(entry.command, at: entry.dot, stamp: entry.stamp, into: &tape)
     let (events, expected) = (tape.all, oracle.apply(entry.command, at: entry.dot, stamp: entry.stamp))
     if events != expected { return "gave \(events), the oracle \(expected)" }
@@ -123,11 +128,14 @@ struct RoughComparison: ~Copyable {
 
   /// Starts, continues or replaces a snapshot.
   private mutating func writeSlice(_ tally: inout Tally) -> String? {
+    if tally.entries % 7 == 0 { _ = engine.hashBooks(unitsMax: 1 + tally.entries % 90) }
     if generator.chance(1, of: 5) { engine.hashAhead(least: 2) }
     if generator.chance(1, of: sliced == nil ? 15 : 200) {
       engine.settle(through: engine.undoMark)
       var out = PieceWriter(pieceBytes: 300)
-      let writer = engine.beginWriting(to: &out)
+      var books = BooksWriter()
+      while !books.write(engine, unitsMax: 1 + tally.entries % 50) {}
+      let writer = engine.beginWriting(books, to: &out)
       sliced = (writer, out, Self.bytes(straight))
     }
     guard generator.chance(1, of: 3), var snapshot = sliced.take() else { return nil }

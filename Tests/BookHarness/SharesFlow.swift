@@ -16,7 +16,7 @@ struct SharesFlow {
   mutating func command() -> EngineCommand? {
     wait -= 1
     guard wait < 0 else { return nil }
-    if wait == -1 || generator.chance(1, of: 300) { return .adoptRules }
+    if wait == -1 || generator.chance(1, of: 300) { return .adoptRules(.shares) }
     guard generator.chance(1, of: 60) else { return nil }
     let account = AccountID(generator.below(4))
     return .account(

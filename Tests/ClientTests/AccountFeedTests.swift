@@ -39,6 +39,18 @@ struct AccountFeedTests {
     }
   }
 
+  @Test func aLongRunStaysEncodedAndIsLostWhole() throws {
+    var feed = liveFeed()
+    let updates = Self.entries.map { AccountUpdate.entries([$0]).bytes }
+    let told: [AccountFeedEvent] = [.entries(Array(Self.entries[..<2])), .moreEntries(Array(updates[2...]))]
+    for bytes in updates { try feed.take(bytes: bytes) }
+    _ = feed.interrupt(told: nil)
+    for expected in [told + [.resumed], told] {
+      for bytes in updates { try feed.take(bytes: bytes) }
+      #expect(feed.release(at: at(4)) == expected)
+    }
+  }
+
   @Test func thePositionOfTheConnectionCountsOnlyOnceTheFeedHasCaughtUp() {
     var feed = liveFeed()
     _ = feed.interrupt(told: at(7))

@@ -144,6 +144,8 @@ import Testing
     (status.transfers, status.transfersMax) = (749, 1_000)
     #expect(status.warnings.isEmpty)
     status.transfers = 750
-    #expect(status.warnings.count == 1)
+    #expect(status.warnings.count == 1 && status.warnings[0].contains("withdrawals from 1,000 on"))
+    status.rules = 5
+    #expect(status.warnings[0].contains("withdrawals from 7,000,000 on"))
   }
 }

@@ -69,6 +69,8 @@ import Testing
     let events = backlog.runs.flatMap { run in run.items.indices.map { run.events(at: $0) } }
     #expect(events == whole.items.indices.map { whole.events(at: $0) })
     func key(_ sequence: Int) -> OrderKey { whole.items[sequence - 1].key }
+    let fitting = [1, backlog.words / 2, .max].map { backlog.count(after: key(48), wordsMax: $0) }
+    #expect(fitting == [2_000, 4_048, 4_952])
     _ = backlog.forget(through: key(2_500))
     #expect(backlog.runs.count == 2 && backlog.count(after: key(2_500)) == 2_500)
     let part = backlog.prefix(through: key(3_000))

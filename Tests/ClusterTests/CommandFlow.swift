@@ -6,7 +6,8 @@ import Storage
 /// Commands of all kinds around one price, as the book takes them; the same for the same seed.
 ///
 /// Seeds above 100 add take-profits, trailing stops and order lists, whose entries alternate with those of other
-/// origins. Seeds above 200 also fund the instrument. Above 300, most amends give a new client order id.
+/// origins. Seeds above 200 also fund the instrument. Above 300, most amends give a new client order id. Above 400,
+/// entries have a budget of one step, so stops are queued, and ticks and rejected entries have fills.
 struct CommandFlow: ~Copyable {
   static let instrument = Dot(origin: OriginIndex(0), sequence: 1)
   private var engine = MatchingEngine()
@@ -16,6 +17,7 @@ struct CommandFlow: ~Copyable {
   private var placed: [(dot: Dot, order: Order)] = []
 
   private let (hasLists, isFunded, renames): (Bool, Bool, Bool)
+  private let hasBudgets: Bool
   /// By origin, the entries that its list still lacks.
   private var unsent: [[EngineCommand]] = [[], [], []]
   private var lastList: OrderList?
@@ -32,6 +34,7 @@ struct CommandFlow: ~Copyable {
 
   init(seed: UInt64) {
     (generator, hasLists, isFunded, renames) = (SeededGenerator(seed: seed), seed > 100, seed > 200, seed > 300)
+    hasBudgets = seed > 400
   }
 
   mutating func run(_ entries: Int) -> AppliedRun {
@@ -51,7 +54,8 @@ struct CommandFlow: ~Copyable {
 
   private var opening: [EngineCommand] {
     guard isFunded else { return [.instrument(Instrument(symbol: TestCluster.symbol))] }
-    return [.instrument(.funded)]
+    let rules: [EngineCommand] = hasBudgets ? [.adoptRules(.budgets(StepBudget(slicedSteps: 1, stepsMax: 1)))] : []
+    return [.instrument(.funded)] + rules
       + (1...4).flatMap { account -> [EngineCommand] in
         [
           .transfer(Transfer(.deposit, 150_000, of: account, id: "usd\(account)")),
@@ -77,7 +81,7 @@ struct CommandFlow: ~Copyable {
 
   private mutating func command() -> EngineCommand? {
     switch generator.below(20) {
-    case 0: return nil
+    case 0: return hasBudgets ? .tick : nil
     case 1: return .cancelAll(CancelAll(account: account()))
     case 2, 3, 4: return target().map { .cancel(Cancel(account: $0.account, target: $0.target)) }
     case 5, 6, 7:

@@ -134,7 +134,7 @@ import Testing
 
     private func take(_ event: AccountFeedEvent) {
       var words = ["\(event)"]
-      if case .opened(let orders, _) = event { words = ["opened \(orders.count)"] }
+      if case .opened(let orders, _, _) = event { words = ["opened \(orders.count)"] }
       if case .entries(let entries) = event {
         words = entries.flatMap(\.events).map { "\($0.order.detail.priceTicks)" }
       }

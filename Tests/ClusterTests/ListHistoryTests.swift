@@ -24,7 +24,8 @@ import Testing
     while flow.pendingOrders.count < 2 || !flow.openOrders.contains(where: \.isTracking) { try take(flow.run(1)) }
   }
 
-  @Test(arguments: [201, 202, 203, 301] as [UInt64]) func tablesHaveTheLocksAndOrdersOfTheBook(seed: UInt64) throws {
+  @Test(arguments: [201, 202, 203, 301, 401, 402] as [UInt64])
+  func tablesHaveTheLocksAndOrdersOfTheBook(seed: UInt64) throws {
     let (stepwise, atOnce) = (try HistoryTables(), try HistoryTables())
     var flow = CommandFlow(seed: seed)
     var runs: [AppliedRun] = []
@@ -86,6 +87,19 @@ import Testing
     let exported = try whole.export(.orders, addsProtection: true).lines
     #expect(try exported.count > 400 && joined.export(.orders, addsProtection: true).lines == exported)
     #expect(try zip(exported, whole.export(.orders).lines).allSatisfy { $0.hasPrefix($1 + ",") })
+  }
+
+  @Test func aSnapshotMayHaveAQueuedOrderThatHasBegunToTrade() throws {
+    let whole = try HistoryTables()
+    var flow = CommandFlow(seed: 401)
+    var runs = [flow.run(100)]
+    while !flow.openOrders.contains(where: { $0.isQueued && $0.filledLots > 0 }) { runs.append(flow.run(1)) }
+    try whole.store.writeAudit(runs, atMost: .max)
+    let joined = try HistoryTables(joining: flow, whole)
+    let later = flow.run(50)
+    for tables in [whole, joined] { try tables.store.writeAudit(later) }
+    let step = try joined.fetch(from: whole)
+    #expect(try step == .done && joined.rows() == whole.rows())
   }
 
   /// However far the tables are behind, and whichever index they have.

@@ -29,7 +29,7 @@ import Testing
       folder = try TemporaryDirectory()
       store = try Store.open(directory: folder.path, identity: StoreIdentity(cluster: .zero, node: NodeID(.zero)))
       if isIndexed { try store.raiseMark(to: .shares) }
-      apply(.adoptRules)
+      apply(.adoptRules(.shares))
       apply(FundedFlow.rebate)
       for name in ["A", "B", "FREE"] {
         var instrument = Instrument(symbol: Symbol(name)!, tick: .one, lot: .one)

@@ -101,7 +101,9 @@ import Testing
 
   @Test func releasedClientsGetTheNearestOrders() async throws {
     try await withReleasedBracket { client, outcome, told in
-      let update = try AccountUpdate(bytes: AccountUpdate.entries(told).known(to: .money).bytes)
+      let whole = AccountUpdate.entries(told)
+      #expect(whole.known(to: Features.client.subtracting(.budgets)).bytes == whole.bytes, "0.4.0 knows lists")
+      let update = try AccountUpdate(bytes: whole.known(to: .money).bytes)
       guard case .entries(let older) = update else { throw CancellationError() }
       #expect(words(older, outcome) == ["0 placed", "1 placed waiting", "2 placed waiting", "0 traded", "1 triggered"])
       #expect(older.flatMap(\.events).allSatisfy { $0.order.detail.protection.isNone })

@@ -56,10 +56,9 @@ import Testing
     #expect(window.hold(1_000, at: now) == nil && window.room(for: 1_000, at: now) == 1_000)
   }
 
-  @Test mutating func aFloodNeitherFillsTheQueueNorStopsOthers() {
+  @Test mutating func aFloodDoesNotFillTheQueue() {
     _ = send(of: 16_000)
     #expect(window.hold(14_000, at: now) == now + OrderWindow.stall)
-    #expect(window.hold(14_000, isCrowdedOut: true, at: now) == now + .milliseconds(50))
     #expect(window.hold(17_000, at: now) == nil && window.room(for: 17_000, at: now) == 17_000 - 8_192)
   }
 

@@ -56,11 +56,11 @@ import Testing
       var events: [AccountEvent] = []
       for _ in 0..<12 {
         let run = flow.run(300)
-        let changes = present.take(run).changes
+        let encoded = EncodedNews(taking: run, into: present)
         #expect(present.take(run).changes.isEmpty, "entries were taken twice")
-        #expect(changes.allSatisfy { followed.contains($0.account) })
+        #expect(encoded.news.changes.allSatisfy { followed.contains($0.account) })
         try store.writeAudit(run)
-        events += changes.flatMap { AccountEntry($0) { _ in TestCluster.symbol }?.events ?? [] }
+        events += try entries(of: encoded).flatMap(\.events)
       }
 
       var last: [Dot: AccountOrder] = [:]
@@ -254,8 +254,27 @@ import Testing
     return try dots.compactMap { try store.order($0) }.sorted { $0.stamp < $1.stamp }
   }
 
+  @Test func openOrdersThatChangeDuringTheirDraftAreToldAsTheyAreAtItsEnd() throws {
+    var flow = CommandFlow(seed: 3)
+    let present = small()
+    for account in Self.accounts {
+      _ = present.take(flow.run(500))
+      let draft = OpeningDraft(of: account, in: present)
+      while !draft.advance(by: 2) { _ = present.take(flow.run(10)) }
+      _ = present.take(flow.run(10))
+      #expect(draft.finish().map(\.bytes) == OpeningDraft(of: account, in: present).finish().map(\.bytes))
+    }
+  }
+
+  private func entries(of encoded: EncodedNews) throws -> [AccountEntry] {
+    try EncodedUpdate.parts(of: encoded.news.changes.indices.compactMap(encoded.entry)).flatMap {
+      update -> [AccountEntry] in
+      if case .entries(let entries) = try AccountUpdate(bytes: update.bytes) { entries } else { [] }
+    }
+  }
+
   /// An entry of the account is told whether or not it had an effect.
-  @Test func ownEntriesAreAlwaysTold() {
+  @Test func ownEntriesAreAlwaysTold() throws {
     let account = AccountID(1)
     let present = PresentState()
     present.follow(account)
@@ -272,7 +291,7 @@ import Testing
       dot: dot(3), entry: Entry(stamp: Stamp(3), payload: .command(.cancelAll(CancelAll(account: AccountID(2))))),
       events: [])
     #expect(
-      present.take(run).changes.map { AccountEntry($0) { _ in nil } } == [
+      try entries(of: EncodedNews(taking: run, into: present)) == [
         AccountEntry(entry: dot(1), stamp: Stamp(1), rejection: .notOpen, target: dot(9)),
         AccountEntry(entry: dot(2), stamp: Stamp(2)),
       ])
@@ -280,16 +299,18 @@ import Testing
 
   @Test func longEntriesAreToldInParts() throws {
     let order = AccountOrder(FinalOrder(OrderState(blank: Self.instrument, openLots: 1, filledLots: 0)), nil)
-    func entry(_ number: UInt64, _ events: Int) -> AccountEntry {
-      AccountEntry(
-        entry: Dot(origin: OriginIndex(1), sequence: number), stamp: Stamp(number),
-        events: Array(repeating: AccountEvent(.placed, order), count: events))
+    var writer = ByteWriter()
+    AccountEvent(.placed, order).write(to: &writer)
+    func entry(_ number: UInt64, _ events: Int) -> EncodedEntry {
+      EncodedEntry(
+        head: AccountEntry(entry: Dot(origin: OriginIndex(1), sequence: number), stamp: Stamp(number)),
+        events: ArraySlice(repeating: EncodedEntry.Event(range: 0..<writer.count), count: events), bytes: writer.bytes)
     }
     let sizes = [0, 500, 12, 1, 600, 1_024, 1_025, 0, 3]
-    let updates = AccountUpdate.entries(inParts: sizes.enumerated().map { entry(UInt64($0.offset) + 1, $0.element) })
+    let updates = EncodedUpdate.parts(of: sizes.enumerated().map { entry(UInt64($0.offset) + 1, $0.element) })
     var found = Array(repeating: 0, count: sizes.count)
     for update in updates {
-      guard case .entries(let entries) = update else { continue }
+      guard case .entries(let entries) = try AccountUpdate(bytes: update.bytes) else { continue }
       #expect(entries.reduce(0) { $0 + max($1.events.count, 1) } <= AccountUpdate.eventsMax)
       for entry in entries {
         let place = Int(entry.stamp.value) - 1

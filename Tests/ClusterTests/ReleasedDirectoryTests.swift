@@ -78,7 +78,7 @@ import Wire
     }
     try await attempt {
       try await eventually("the rules are adopted") {
-        try await server.loop.submit { server.replica.hasAdoptedRules }.get()
+        try await server.loop.submit { server.replica.adoptedRules == .newest }.get()
       }
       #expect(try await fee() == "0.02", "an old instrument keeps its terms")
       #expect(try await run("instrument set BTC-USD --fees exact").code == 0)
@@ -94,7 +94,7 @@ import Wire
     }
     #expect(try await server.waitUntilStopped() == nil)
     #expect(try await rialto("verify", directory).code == 0)
-    #expect(try NodeFile(directory, genesis: nil).store.mark() == .shares)
+    #expect(try NodeFile(directory, genesis: nil).store.mark() == .budgets)
   }
 
   @Test func aDirectoryOfRules4KeepsItsSweepAndItsStopsUnderTheNewestRules() async throws {
@@ -110,7 +110,7 @@ import Wire
     }
     try await attempt {
       try await eventually("the newest rules are adopted") {
-        try await run("status --json").output.contains("\"rules\":\(Rules.newest)")
+        try await server.loop.submit { server.replica.adoptedRules == .newest }.get()
       }
       for iceberg in ["first", "renamed"] { #expect(try await filled(iceberg) == "0.550") }
       // This trade lies 10 % below the recorded extreme.

@@ -11,6 +11,8 @@ import Testing
   private let hostile = AccountID(66)
   private let honest = AccountID(7)
 
+  private func allPlain(_ runs: [ArraySlice<EngineCommand>], room: Int) -> Trial { (runs.joined().count, 0) }
+
   @Test func aFullTableKeepsABoundedReserveForSmallHolders() {
     var places = SharedLimit<Int>(10, share: 2, reserve: 3)
     func fill(_ holder: Int) -> Int { (0..<20).count { _ in places.take(for: holder) } }
@@ -82,14 +84,36 @@ import Testing
         }
         var round = RoundState()
         round.gossipingWriters = 48
-        intake.note(round, at: .now())
-        return [intake.takeBatch(at: .now()), intake.take(of: [honest]), intake.take(of: [hostile])].map { batch in
-          batch.map { $0.firstRequest..<$0.firstRequest + UInt64($0.commands.count) }
-        }
+        intake.note(round, AccountActivity(), at: .now())
+        return [intake.takeBatch(at: .now(), tryOut: allPlain), intake.take(of: [honest]), intake.take(of: [hostile])]
+          .map { batch in
+            batch.map { $0.firstRequest..<$0.firstRequest + UInt64($0.commands.count) }
+          }
       }.get()
       let expected: [[Range<UInt64>]] = [[0..<100, 5_000..<5_028], [], [100..<1_000, 1_000..<1_001]]
       #expect(batches == expected)
       withExtendedLifetime(clients) {}
+    }
+  }
+
+  @Test func aFullQueuePausesItsConnectionUntilThereIsRoom() async throws {
+    try await withCluster(1) { cluster in
+      try await cluster.startAll()
+      let (client, server) = (try await cluster.connect("n1"), try cluster.server("n1"))
+      let states = try await server.loop.submit { () -> [Bool] in
+        let intake = OrderIntake(gatherMicroseconds: 0) { _ in nil }
+        guard let session = server.sessions.all.first(where: { $0.account == client.account }) else { return [] }
+        let filling = [OrderIntake.unpausedCommandsMax, 1].map { count in
+          let commands = Array(repeating: EngineCommand.limit(.none, .buy, 1, 1), count: count)
+          intake.add(commands.indices, of: SubmitRequest(firstRequest: 1, commands: commands), from: session)
+          return session.connection.isPaused
+        }
+        _ = intake.takeBatch(at: .now(), tryOut: allPlain)
+        intake.note(RoundState(), AccountActivity(), at: .now())
+        return filling + [session.connection.isPaused]
+      }.get()
+      #expect(states == [false, true, false])
+      _ = try await client.status()
     }
   }
 
@@ -105,8 +129,8 @@ import Testing
         }
         var round = RoundState()
         round.gossipingWriters = 48
-        intake.note(round, at: .now())
-        return (intake.takeBatch(at: .now()) + intake.takeAll()).map(\.commands.count)
+        intake.note(round, AccountActivity(), at: .now())
+        return (intake.takeBatch(at: .now(), tryOut: allPlain) + intake.takeAll()).map(\.commands.count)
       }.get()
       #expect(counts == [129, 171], "the window has room for 128")
     }

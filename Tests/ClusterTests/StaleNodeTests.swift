@@ -7,6 +7,7 @@ import Testing
 /// What the clients of a node that is cut off are told.
 @Suite(.endsIfItHangs) struct StaleNodeTests {
   private final class Follower: SocketFollower {
+    let unsentBytes = 0
     let cause = Mutex<String?>(nil)
     func send(_ event: SocketEvent) {}
     func lose() {}

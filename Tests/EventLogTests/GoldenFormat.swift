@@ -16,7 +16,9 @@ enum GoldenFormat {
     case .command(.cancelAfter(let after)): "cancel-after account=\(after.account) milliseconds=\(after.milliseconds)"
     case .command(.list(let list)): text(list)
     case .command(.tick): "tick"
-    case .command(.adoptRules): "adopt-rules"
+    case .command(.adoptRules(.shares)): "adopt-rules"
+    case .command(.adoptRules(.budgets(let budget))):
+      "adopt-rules sliced=\(budget.slicedSteps) steps=\(budget.stepsMax)"
     case .command(.account(let change)): text(change)
     case .command(.rememberIDs(let count)): "remember-ids \(count)"
     case .command(.order(let order)): text(order)

@@ -4,7 +4,7 @@ import Primitives
 
 /// The logs that the golden files hold. Changing one changes the format's reference: say why in the commit.
 enum GoldenVectors {
-  static let logs = [kinds, extremes, long, money, shares, protection]
+  static let logs = [kinds, extremes, long, money, shares, protection, budgets]
 
   private static let instrument = Dot(origin: OriginIndex(0), sequence: 1)
   private static let account = AccountID(7)
@@ -360,7 +360,7 @@ enum GoldenVectors {
     (stepped.terms[.limitBidUp], stepped.terms[.fillAskDown]) = (.set(.max), .remove)
     let rebate = TermChange(to: FeeRate(signedBillionths: -100_000))
     let commands: [EngineCommand] = [
-      .adoptRules, .change(exact), .account(AccountChange(account: AccountID(7), paymentsMax: 0)),
+      .adoptRules(.shares), .change(exact), .account(AccountChange(account: AccountID(7), paymentsMax: 0)),
       .account(AccountChange(account: AccountID(.max), unbackedOrdersMax: 500, refusedPaymentsMax: .max)),
       .change(banded), .change(stepped),
       .account(AccountChange(account: AccountID(7), isFrozen: true, takerFee: .set(.zero), openOrdersMax: .remove)),
@@ -369,6 +369,14 @@ enum GoldenVectors {
     return GoldenLog(
       name: "shares", incarnation: 3, register: 2, firstSequence: 1,
       items: [item("rules-4", second: 0, commands.map(Payload.command))])
+  }()
+
+  /// The entry of rules 5, with the largest and the smallest budget.
+  private static let budgets: GoldenLog = {
+    let budgets = [StepBudget.standard, StepBudget(slicedSteps: 0, stepsMax: 1)]
+    return GoldenLog(
+      name: "budgets", incarnation: 3, register: 2, firstSequence: 1,
+      items: [item("rules-5", second: 0, budgets.map { .command(.adoptRules(.budgets($0))) })])
   }()
 
   /// Take-profits, trailing stops and lists.

@@ -164,6 +164,11 @@ struct RandomPayloads {
 
   mutating func kind() -> EntryKind { EntryKind.allCases[generator.pick(0...EntryKind.allCases.count - 1)] }
 
+  private mutating func rules() -> BookRules {
+    let budget = StepBudget(slicedSteps: generator.pick(0...1_000), stepsMax: generator.pick(1...10_000))
+    return generator.chance(1, of: 2) ? .shares : .budgets(budget)
+  }
+
   mutating func command(_ kind: EntryKind) -> EngineCommand {
     switch kind {
     case .instrument: .instrument(instrument())
@@ -173,7 +178,7 @@ struct RandomPayloads {
     case .cancelAfter: .cancelAfter(CancelAfter(account: account(), milliseconds: number()))
     case .list: .list(list())
     case .tick: .tick
-    case .adoptRules: .adoptRules
+    case .adoptRules: .adoptRules(rules())
     case .account:
       .account(
         AccountChange(

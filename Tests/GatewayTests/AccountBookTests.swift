@@ -32,13 +32,23 @@ struct AccountBookTests {
     #expect(!ended.has(ClientOrderID("old")!) && !ended.has(ClientOrderID("new")!))
   }
 
+  @Test func anOrderIsListedOnlyUnderItsInstrumentsNewestName() {
+    var order = AccountOrder.limit("1-2", .buy, priceTicks: 5, lots: 3)
+    let before = order.instrumentName
+    var book = AccountBook([order])
+    order.detail.instrument = Dot("3-3")!
+    book.take([AccountEvent(.amended, order)])
+    #expect(book.orders.rows { $0 == before }.isEmpty)
+    #expect(book.orders.rows { $0 == order.instrumentName }.map(\.order) == [order])
+  }
+
   @Test func openOrdersAreKnownByTheirNames() {
     let order = AccountOrder.limit("0-7", .buy, priceTicks: 100, lots: 5, name: "mine")
     var book = AccountBook([order])
     #expect(book[.dot(order.dot)] == order)
     #expect(book[.client(ClientOrderID("mine")!)] == order)
     book.take([AccountEvent(.cancelled, order.cancelled())])
-    #expect(book.orders.isEmpty)
+    #expect(book.orders.count == 0)
     #expect(book[.client(ClientOrderID("mine")!)] == nil)
   }
 
@@ -47,7 +57,7 @@ struct AccountBookTests {
     let open = AccountOrder.limit("0-8", .buy, priceTicks: 100, lots: 3, name: "open")
     var book = AccountBook()
     book.take([AccountEvent(.placed, open), AccountEvent(.placed, ended), AccountEvent(.cancelled, ended.cancelled())])
-    #expect(book.orders == [open.dot: open])
+    #expect(book.orders.rows { _ in true }.map(\.order) == [open] && book.orders.count == 1)
     #expect(Self.balances(book) == Self.balances(AccountBook([open])))
   }
 
@@ -113,12 +123,12 @@ struct AccountBookTests {
     var book = AccountBook([order, .limit("0-8", .buy, priceTicks: 100, lots: 5)])
     #expect(!book.isDue(atMilliseconds: 999))
     #expect(book.isDue(atMilliseconds: 1_000))
-    let early = book.expire(through: Stamp(order.detail.expiry.value - 1))
+    let early = book.expire(book.dueOrders(through: Stamp(order.detail.expiry.value - 1)))
     #expect(early.isEmpty)
-    let events = book.expire(through: order.detail.expiry)
+    let events = book.expire(book.dueOrders(through: order.detail.expiry))
     #expect(events.map(\.kind) == [.expired])
     #expect(events.first?.order.ending.expiryReason == "GOOD_TILL_DATE")
-    #expect(Array(book.orders.keys) == [Dot("0-8")!])
+    #expect(book.orders.rows { _ in true }.map(\.order.dot) == [Dot("0-8")!])
     #expect(!book.isDue(atMilliseconds: 2_000))
   }
 

@@ -4,6 +4,15 @@ import Testing
 @testable import Gateway
 
 struct MarketTradeTests {
+  @Test func aStopThatContinuesInALaterEntryBeginsAnotherRow() {
+    let trades = zip(1..., [5, 5, 6] as [UInt64]).map { (number: UInt64, stamp) in
+      StoredFill(
+        number: number, instrument: .none, maker: .none, taker: .none, priceTicks: 1, quantityLots: 1, takerSide: .buy,
+        stamp: Stamp(stamp))
+    }
+    #expect([AggregateTrade](trades).map(\.quantityLots) == [2, 1])
+  }
+
   @Test(arguments: 1...6 as ClosedRange<UInt64>)
   func memoryAnswersAsTheNodeDoesOrNotAtAll(seed: UInt64) {
     var random = SeededGenerator(seed: seed)

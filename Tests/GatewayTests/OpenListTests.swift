@@ -63,7 +63,7 @@ struct OpenListTests {
   }
 
   @Test func theNodeNamesAnOrderThatHadEnded() throws {
-    var lists = OpenLists([stop, target])
+    var lists = AccountBook([stop, target]).lists
     #expect(!lists.isComplete)
     let whole = try #require(ListDetail(orders: [working, stop, target], clientID: ClientOrderID("list")!))
     lists.complete(with: [whole])
@@ -72,9 +72,10 @@ struct OpenListTests {
 
   @Test(arguments: [
     (CancelCause.otherLeg, "OCO_TRIGGER"), (.workingOrderEnded, "OTO_PHASE_ONE_EXPIRED"),
-    (.releaseUnfunded, "REJECTED"), (.releaseRefused, "REJECTED"),
+    (.releaseUnfunded, "REJECTED"), (.releaseRefused, "REJECTED"), (.tooManySteps, "TOO_MANY_STEPS"),
+    (.stopsWaiting, "STOPS_WAITING"),
   ])
-  func aDependentOrderExpires(cause: CancelCause, reason: String) {
+  func anOrderThatTheBookEndsExpires(cause: CancelCause, reason: String) {
     let ended = stop.cancelled(cause)
     #expect(stop.status == "PENDING_NEW" && ended.ending == ("EXPIRED", reason) && ended.workingTime == -1)
   }

@@ -236,7 +236,9 @@ def read_tick(reader: Reader, state: State, flags: int) -> str:
 
 
 def read_adopt_rules(reader: Reader, state: State, flags: int) -> str:
-    return "adopt-rules"
+    if not flags:
+        return "adopt-rules"
+    return f"adopt-rules sliced={reader.varint('sliced steps', 0, 1000)} steps={reader.varint('steps', 1, 10000)}"
 
 
 def read_account_change(reader: Reader, state: State, flags: int) -> str:
@@ -427,14 +429,14 @@ def read_checkpoint(reader, state, flags):
 PAYLOADS = {
     1: (read_instrument, 1), 2: (read_order, 15), 3: (read_cancel, 7), 4: (read_amend, 7), 5: (read_cancel_all, 7),
     6: (read_fill, 0), 7: (read_checkpoint, 0), 8: (read_transfer, 0), 9: (read_change, 3),
-    10: (read_cancel_after, 0), 11: (read_tick, 0), 12: (read_adopt_rules, 0), 13: (read_remember_ids, 0),
+    10: (read_cancel_after, 0), 11: (read_tick, 0), 12: (read_adopt_rules, 1), 13: (read_remember_ids, 0),
     14: (read_account_change, 0),
 }
 
 
 def read_payload(reader, state):
     head = reader.u8("kind")
-    if head >> 4 not in PAYLOADS or (head >> 4 >= 12 and head & 15):
+    if head >> 4 not in PAYLOADS or (head >> 4 >= 12 and head & 15 and head != 0xC1):
         raise Refused("unknown", f"kind {head >> 4}")
     read, flags = PAYLOADS[head >> 4]
     if head & 15 & ~flags:

@@ -8,7 +8,7 @@ import time
 from decimal import Decimal
 
 from clients import HTTP, Native, Refused, Socket
-from venue import ADMIN, HONEST, MAKER_FEE, RICH, TAKER_FEE
+from venue import ADMIN, CLIENT_IDS, HONEST, MAKER_FEE, RICH, TAKER_FEE
 
 # A busy machine may cost a node its place as a writer for a moment. No other refusal excuses a retry.
 NOT_READY = 1
@@ -68,6 +68,7 @@ class Customers:
         return answer
 
     async def begin(self):
+        self.venue.admin("client-ids", "--max", CLIENT_IDS)
         admin = await self.connect(HTTP, ADMIN)
         for account, asset in itertools.product((RICH, *HONEST), ("USD", "BTC")):
             terms = {"type": "DEPOSIT", "id": next(self.names), "asset": asset, "amount": 10**6, "account": account}

@@ -1,28 +1,29 @@
 """Run by Scripts/hostile: hostile_account.py RIALTO [FLOOD...]."""
 
 import asyncio
-import contextlib
 import sys
-import tempfile
 import time
 import traceback
+from collections.abc import Callable, Coroutine
 from pathlib import Path
 
 from clients import Refused
 from customers import Customers
 from floods import FLOODS
+from loads import LOADS, withstand
 from raw import PATIENCE_SECONDS
-from venue import Venue
+from venue import Venue, new_venue
 
 
 async def passes(name, step):
-    start, fault = time.monotonic(), None
+    start, fault, figures = time.monotonic(), None, None
     try:
-        await asyncio.wait_for(step, PATIENCE_SECONDS)
+        figures = await asyncio.wait_for(step, PATIENCE_SECONDS)
     except (AssertionError, Refused, TimeoutError) as error:
         frames = [frame for frame in traceback.extract_tb(error.__traceback__) if "Hostile" in frame.filename]
         fault = f"FAILED in {', '.join(f'{frame.name}:{frame.lineno}' for frame in frames[1:])}: {error!r:.600}"
-    print(f"hostile: {name}, {time.monotonic() - start:.1f} s: {fault or 'passed'}", flush=True)
+    result = fault or (f"passed; {figures}" if figures else "passed")
+    print(f"hostile: {name}, {time.monotonic() - start:.1f} s: {result}", flush=True)
     return fault is None
 
 
@@ -41,11 +42,27 @@ async def run(venue, names):
     return all(results)
 
 
+async def run_load(venue: Venue, name: str) -> bool:
+    return await passes(name, withstand(venue, LOADS[name]))
+
+
+def on_new_nodes(program: str, test: Callable[..., Coroutine], subject: object) -> bool:
+    with new_venue(program) as venue:
+        if not (has_passed := asyncio.run(test(venue, subject))):
+            print("The nodes' log ends with:\n" + Path("log").read_text()[-1500:], file=sys.stderr)
+        return has_passed
+
+
 def main(program, *names):
-    with tempfile.TemporaryDirectory() as work, contextlib.chdir(work), contextlib.closing(Venue(program)) as venue:
-        venue.open()
-        if not asyncio.run(run(venue, names or FLOODS)):
-            sys.exit("hostile: FAILED. The nodes' log ends with:\n" + Path("log").read_text()[-1500:])
+    known = [*FLOODS, *LOADS]
+    if not set(names) <= set(known):
+        sys.exit(f"hostile: the floods are {', '.join(known)}")
+    floods = [name for name in names or known if name in FLOODS]
+    results = [on_new_nodes(program, run, floods)] if floods else []
+    # A load leaves the tables behind, and their work would slow the next load's quiet orders.
+    results += [on_new_nodes(program, run_load, name) for name in names or known if name in LOADS]
+    if not all(results):
+        sys.exit("hostile: FAILED")
 
 
 main(*sys.argv[1:])

@@ -1,9 +1,13 @@
-"""Three secure nodes in the current directory, each with its gateway."""
+"""Three secure nodes in a temporary directory, each with its gateway."""
 
+import contextlib
 import json
 import os
+import re
 import subprocess
+import tempfile
 import time
+from collections.abc import Iterator
 from decimal import Decimal
 from pathlib import Path
 
@@ -14,6 +18,8 @@ ADMIN, POOR, RICH, HONEST = 0, 66, 67, (11, 12)
 MAKER_FEE, TAKER_FEE = Decimal("0.001"), Decimal("0.002000001")
 # Low limits, which a short flood reaches. The files bound the connections of a node and of its gateway.
 FILES, CLIENT_IDS, REQUESTS_PER_MINUTE = 400, 1000, 1000
+# The Helm chart's limit. `ulimit -d` holds a process to it, and unlike a cgroup needs no privileges.
+MEMORY_MIB = 1024
 
 
 class Venue:
@@ -21,10 +27,13 @@ class Venue:
         self.program, self.processes, self.nodes, self.keys = program, [], [], {}
         self.environment = dict(os.environ)
 
-    def rialto(self, *words):
-        command = [self.program, *map(str, words)]
+    def environment_of(self, account: int | None) -> dict[str, str]:
+        return self.environment if account is None else {**self.environment, "RIALTO_KEY_FILE": f"key{account}"}
+
+    def rialto(self, *words, account=None):
+        command, environment = [self.program, *map(str, words)], self.environment_of(account)
         done = subprocess.run(
-            command, env=self.environment, capture_output=True, text=True, timeout=PATIENCE_SECONDS, check=False
+            command, env=environment, capture_output=True, text=True, timeout=PATIENCE_SECONDS, check=False
         )
         assert done.returncode == 0, done
         return done.stdout
@@ -32,14 +41,17 @@ class Venue:
     def admin(self, *words):
         return self.rialto(*words, "--to", self.nodes[0]["address"])
 
-    def start(self, *words):
-        limited = ["sh", "-c", f'ulimit -n {FILES} && exec "$@"', "sh", self.program]
-        options = ["--secure", "--keys", "keys", "--http", "127.0.0.1:0", "--json"]
+    def spawn(self, *words: str, account: int | None = None) -> subprocess.Popen:
+        limited = ["sh", "-c", f'ulimit -n {FILES} && ulimit -d {MEMORY_MIB << 10} && exec "$@"', "sh", self.program]
         with open("log", "a") as log:
             process = subprocess.Popen(
-                [*limited, *words, *options], env=self.environment, stdout=subprocess.PIPE, stderr=log
+                [*limited, *words], env=self.environment_of(account), stdout=subprocess.PIPE, stderr=log
             )
         self.processes.append(process)
+        return process
+
+    def start(self, *words):
+        process = self.spawn(*words, "--secure", "--keys", "keys", "--http", "127.0.0.1:0", "--json")
         return json.loads(process.stdout.readline())
 
     def open(self):
@@ -56,20 +68,32 @@ class Venue:
             )
         self.environment["RIALTO_KEY_FILE"] = f"key{ADMIN}"
         self.wait_until_ready()
+        self.instrument = self.define("BTC-USD")
+
+    def define(self, symbol: str) -> list[int]:
         terms = ["--tick", 1, "--lot", "0.00001", "--maker-fee", MAKER_FEE, "--taker-fee", TAKER_FEE]
-        defined = json.loads(self.admin("instrument", "define", "BTC-USD", "--funded", *terms, "--json"))
-        self.instrument = [int(part) for part in defined["dot"].split("-")]
-        self.admin("client-ids", "--max", CLIENT_IDS)
+        defined = json.loads(self.admin("instrument", "define", symbol, "--funded", *terms, "--json"))
+        return [int(part) for part in defined["dot"].split("-")]
+
+    def statuses(self) -> list[dict]:
+        command = [self.program, "status", "--json", "--to", ",".join(node["address"] for node in self.nodes)]
+        done = subprocess.run(command, env=self.environment, capture_output=True, check=False)
+        nodes = json.loads(done.stdout or "{}").get("nodes", [])
+        assert len(nodes) == len(self.nodes), f"a node does not answer: {done.stderr}"
+        return nodes
 
     def wait_until_ready(self):
         deadline = time.monotonic() + PATIENCE_SECONDS
-        command = [self.program, "status", "--json", "--to", ",".join(node["address"] for node in self.nodes)]
-        while True:
-            told = subprocess.run(command, env=self.environment, capture_output=True, check=False).stdout
-            if all(node.get("ready") for node in json.loads(told)["nodes"]):
-                return
-            assert time.monotonic() < deadline, told
+        while not all(status.get("ready") for status in self.statuses()):
+            assert time.monotonic() < deadline, self.statuses()
             time.sleep(0.1)
+
+    def peak_mib(self) -> int:
+        """The most memory that any node has had."""
+        nodes = self.processes[: len(self.nodes)]
+        peaks = [re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{node.pid}/status").read_text()) for node in nodes]
+        assert all(peaks), f"a node has ended; exit codes: {[node.poll() for node in nodes]}"
+        return max(int(peak[1]) for peak in peaks) >> 10
 
     def export(self, table):
         return [json.loads(line) for line in self.admin("export", table).splitlines()]
@@ -78,3 +102,10 @@ class Venue:
         for process in self.processes:
             process.kill()
             process.wait()
+
+
+@contextlib.contextmanager
+def new_venue(program: str) -> Iterator[Venue]:
+    with tempfile.TemporaryDirectory() as work, contextlib.chdir(work), contextlib.closing(Venue(program)) as venue:
+        venue.open()
+        yield venue

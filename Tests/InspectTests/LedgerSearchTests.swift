@@ -115,7 +115,7 @@ struct LedgerSearchTests {
     let found = try await Self.differences(changes[0], changes[1])
     guard case .account(let account, let terms)? = found.first?.items.right else { return #expect(Bool(false)) }
     #expect(found.count == 1 && account == AccountID(7) && terms.isFrozen)
-    #expect(try await Self.differences(.adoptRules, changes[1]).map(\.part) == [.accounts])
+    #expect(try await Self.differences(.adoptRules(.shares), changes[1]).map(\.part) == [.accounts])
   }
 
   @Test func anOlderNodeIsEqualOnlyWithoutMoney() async throws {

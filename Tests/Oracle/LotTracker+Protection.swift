@@ -8,7 +8,11 @@ extension LotTracker {
   mutating func wait(_ dot: Dot, _ lots: Int64, _ event: EngineEvent, _ place: Place) throws(Mistake) {
     let stop = try account(dot, event)
     try expect(stop.order.isStop && !stop.isTriggered && stop.open == lots && stop.place == nil, "\(event): \(stop)")
-    try change(dot, event) { ($0.isWaiting, $0.place) = (true, place) }
+    let ticks = lastTrade[stop.order.instrument] ?? 0
+    try change(dot, event) {
+      ($0.isWaiting, $0.place, $0.keepsRest) = (true, place, false)
+      if !$0.order.protection.isTrailing, $0.isReached(at: ticks) { $0.reached = (place, ticks) }
+    }
   }
 
   mutating func track(_ dot: Dot, _ event: EngineEvent) throws(Mistake) {
@@ -27,11 +31,14 @@ extension LotTracker {
     try expect(stop.order.protection.isTrailing == (stop.extremeTicks != nil), "\(event), but it does not track")
     try checkTurn(stop, event)
     try checkOtherLeg(of: stop, event)
-    try change(dot, event) { ($0.isWaiting, $0.isTriggered, $0.place, $0.extremeTicks) = (false, true, nil, nil) }
+    try change(dot, event) {
+      ($0.isWaiting, $0.isTriggered, $0.place, $0.extremeTicks) = (false, true, nil, nil)
+      ($0.reached, $0.isQueued, $0.keepsRest) = (nil, false, true)
+    }
   }
 
   /// Moves the extremes of trailing stops, and notes which stops the trade reaches.
-  mutating func showToStops(_ fill: Fill, _ step: Int) {
+  mutating func showToStops(_ fill: Fill, _ now: Place) {
     let ticks = fill.priceTicks
     for index in openIndices {
       var stop = accounts[index]
@@ -41,21 +48,21 @@ extension LotTracker {
       if let old = stop.extremeTicks {
         stop.extremeTicks = old == 0 ? ticks : stop.order.side == .sell ? max(old, ticks) : min(old, ticks)
       }
-      if stop.isReached(at: ticks) { stop.reached = (step, ticks) }
+      if stop.isReached(at: ticks) { stop.reached = (now, ticks) }
       accounts[index] = stop
     }
   }
 
   /// Stops are triggered in the order in which trades reached them; of one trade's, the one that waited longest first.
-  private mutating func checkTurn(_ stop: Account, _ event: EngineEvent) throws(Mistake) {
-    guard stop.isWaiting, let place = stop.place else {
-      let isReached = stop.isReached(at: lastTrade[stop.order.instrument] ?? 0)
-      return try expect(isReached, "\(event), but its price was not reached")
+  /// In a queue, that order holds within each account.
+  private func checkTurn(_ stop: Account, _ event: EngineEvent) throws(Mistake) {
+    let isReached = stop.isWaiting ? stop.reached != nil : stop.isReached(at: lastTrade[stop.order.instrument] ?? 0)
+    try expect(isReached, "\(event), but its price was not reached")
+    for other in due(in: stop.order.instrument) {
+      try expect(progress.servesQueue || !other.isQueued, "\(event), but \(other.dot) is queued")
+      guard !progress.servesQueue || other.order.account == stop.order.account else { continue }
+      if let turn = stop.turn, let otherTurn = other.turn { try expect(turn <= otherTurn, "\(event) out of turn") }
     }
-    guard let step = stop.reached?.step else { throw Mistake(text: "\(event), but its price was not reached") }
-    let turn = (step, place.entry, stop.dot)
-    if let last = lastTriggered { try expect(last < turn, "\(event) out of turn") }
-    lastTriggered = turn
   }
 
   // MARK: Lists
@@ -72,7 +79,7 @@ extension LotTracker {
     let order = try account(dot, event)
     try expect(order.isHeld, "\(event): \(order)")
     try expect(workingOrder(of: order)?.status == .filled, "\(event), but its working order is not filled")
-    try change(dot, event) { ($0.isWaiting, $0.isHeld, $0.place) = (false, false, nil) }
+    try change(dot, event) { ($0.isWaiting, $0.isHeld, $0.place, $0.keepsRest) = (false, false, nil, true) }
   }
 
   /// A leg trades or triggers only after the other one has ended without a trade.
@@ -91,7 +98,8 @@ extension LotTracker {
     guard let other = otherLeg(of: order) else { return }
     // Like a fill, a decrement wins against a trigger by the same incoming order.
     let hasWon =
-      order.isTriggered || order.lots.filled > 0 || order.lots.reduced > other.lots.reduced && other.status.isTerminal
+      order.isTriggered || order.isQueued || order.lots.filled > 0
+      || order.lots.reduced > other.lots.reduced && other.status.isTerminal
     try expect(other.status.isTerminal == hasWon, "\(order), but its other leg is \(other)")
     try expect(hasWon || other.open == order.open, "\(order), but its other leg has \(other.open)")
   }
@@ -106,6 +114,12 @@ extension LotTracker {
 }
 
 extension LotTracker.Account {
+  /// Sorts the stops that a trade has reached while they waited; nil for other orders.
+  fileprivate var turn: (entry: Int, step: Int, since: Int, dot: Dot)? {
+    guard let trade = reached?.place, let place, trade != place else { return nil }
+    return (trade.entry, trade.step, place.entry, dot)
+  }
+
   /// Whether a trade triggers the stop, or makes it track. A price of 0 is no trade.
   fileprivate func isReached(at ticks: Int64) -> Bool {
     if ticks == 0 { return false }

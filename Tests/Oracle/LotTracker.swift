@@ -21,8 +21,12 @@ package struct LotTracker: Sendable {
     var isTriggered = false
     /// Set while a trailing stop tracks; 0 before the instrument's first trade.
     var extremeTicks: Int64?
-    /// The first trade of this entry that reached it.
-    var reached: (step: Int, ticks: Int64)?
+    /// The first trade that reached it while it waits; its own place if the last trade before that had.
+    var reached: (place: Place, ticks: Int64)?
+    /// It was triggered or released, and has not come to rest or wait since.
+    var keepsRest = false
+    /// An entry's budget has ended before this order could enter, or finish taking.
+    package internal(set) var isQueued = false
 
     package internal(set) var open: Int64 {
       get { Int64(lots.open) }
@@ -56,8 +60,8 @@ package struct LotTracker: Sendable {
   private(set) var openIndices: [Int] = []
   private(set) var lastTrade: [Dot: Int64] = [:]
   private var entries = 0
-  /// The newest stop that waited and was triggered by this entry: when it was reached, and since when it had waited.
-  var lastTriggered: (step: Int, entry: Int, dot: Dot)?
+  private(set) var budget = StepBudget.unlimited
+  var progress = Progress()
 
   package init() {}
 
@@ -70,13 +74,16 @@ package struct LotTracker: Sendable {
   package var total: OrderLots { accounts.reduce(into: OrderLots(placed: 0)) { $0 += $1.lots } }
 
   /// Takes the next entry, in the order of keys, with what it is said to have done.
+  /// - Parameter judge: sees each event with the state before it.
   /// - Throws: what is wrong with the events of an entry, or with where they leave the orders.
   package mutating func follow(
-    _ command: EngineCommand?, at dot: Dot, stamp: Stamp, _ events: [EngineEvent]
+    _ command: EngineCommand?, at dot: Dot, stamp: Stamp, _ events: [EngineEvent],
+    judge: (LotTracker, EngineEvent) throws(Mistake) -> Void = { _, _ in }
   ) throws(Mistake) {
     let entry = Entry(command: command, dot: dot, stamp: stamp)
     entries += 1
-    lastTriggered = nil
+    progress = Progress()
+    if case .adoptRules(.budgets(let adopted)) = command, budget == .unlimited { budget = adopted }
     if case .order(let order) = command {
       try expect(indices[dot] == nil, "\(entry) comes again")
       indices[dot] = accounts.count
@@ -85,7 +92,12 @@ package struct LotTracker: Sendable {
       accounts.append(Account(dot: dot, order: order, priceTicks: order.priceTicks, lots: lots))
     }
     try checkExpiries(events, entry)
-    for (step, event) in events.enumerated() { try follow(event, entry, Place(entry: entries, step: step)) }
+    for (step, event) in events.enumerated() {
+      try judge(self, event)
+      try countSteps(of: event)
+      try follow(event, entry, Place(entry: entries, step: step))
+    }
+    markQueued()
     for index in openIndices {
       try Self.checkAtRest(accounts[index], entry)
       try checkList(of: accounts[index])
@@ -139,7 +151,7 @@ package struct LotTracker: Sendable {
       let order = try account(dot, event)
       try expect(order.open == lots && order.place == nil && order.mayRest, "\(event): \(order)")
       try change(dot, event) {
-        $0.place = place
+        ($0.place, $0.keepsRest) = (place, false)
         $0.visible = $0.order.displayLots == 0 ? lots : min(lots, $0.order.displayLots)
       }
     case .refreshed(let dot, let lots):
@@ -149,7 +161,7 @@ package struct LotTracker: Sendable {
         $0.place = place
         $0.visible = lots
       }
-    case .filled(let fill): try follow(fill, event, place.step)
+    case .filled(let fill): try follow(fill, event, place)
     case .cancelled(let dot, _, let lots):
       let order = try account(dot, event)
       try expect(order.open == lots, "\(event): \(order)")
@@ -172,11 +184,12 @@ package struct LotTracker: Sendable {
       try change(dot, event) {
         $0.lots.reduced += Int128(lots)
         $0.open = left
-        if $0.place != nil { $0.visible -= lots }
+        if $0.place != nil { $0.visible = max(0, $0.visible - lots) }
       }
     case .amended(let dot, let by, let price, let lots, let reduced):
       let order = try account(dot, event)
-      try expect(by == entry.dot && order.open - lots == reduced && order.place != nil, "\(event): \(order)")
+      try expect(by == entry.dot && order.open - lots == reduced, "\(event): \(order)")
+      try expect(order.isDue ? price == order.priceTicks && reduced >= 0 : order.place != nil, "\(event): \(order)")
       try amend(dot, event, entry, price, lots)
     case .rejected(let by, _, let order):
       if self[by]?.order.protection.role != nil { return try reject(by, event) }
@@ -238,7 +251,7 @@ package struct LotTracker: Sendable {
 
   // MARK: Trades
 
-  private mutating func follow(_ fill: Fill, _ event: EngineEvent, _ step: Int) throws(Mistake) {
+  private mutating func follow(_ fill: Fill, _ event: EngineEvent, _ now: Place) throws(Mistake) {
     let maker = try account(fill.maker, event)
     let taker = try account(fill.taker, event)
     guard let place = maker.place, !maker.isWaiting, taker.place == nil else {
@@ -246,7 +259,7 @@ package struct LotTracker: Sendable {
     }
     try expect(
       fill.quantityLots > 0 && maker.open - fill.quantityLots == fill.makerOpenLots
-        && taker.open - fill.quantityLots == fill.takerOpenLots && fill.quantityLots <= maker.visible,
+        && taker.open - fill.quantityLots == fill.takerOpenLots,
       "\(event) between \(maker) and \(taker)")
     try expect(
       fill.takerSide == taker.order.side && maker.order.side != taker.order.side && taker.allows(fill.priceTicks)
@@ -263,20 +276,20 @@ package struct LotTracker: Sendable {
     }
     lastTrade[fill.instrument] = fill.priceTicks
     for order in [maker, taker] { try checkOtherLeg(of: order, event) }
-    showToStops(fill, step)
+    showToStops(fill, now)
     for (dot, left) in [(fill.maker, fill.makerOpenLots), (fill.taker, fill.takerOpenLots)] {
       try change(dot, event) {
         $0.lots.filled += Int128(fill.quantityLots)
         $0.open = left
         $0.status = left == 0 ? .filled : .partiallyFilled
-        if $0.place != nil { $0.visible -= fill.quantityLots }
+        if $0.place != nil { $0.visible = max(0, $0.visible - fill.quantityLots) }
       }
     }
   }
 
   // MARK: Between entries
 
-  /// An open order rests or waits, has something open, and nothing has happened that should have moved it.
+  /// An open order rests, waits or is queued, has something open, and nothing has happened that should have moved it.
   private static func checkAtRest(_ order: Account, _ entry: Entry) throws(Mistake) {
     let (dot, stamp) = (order.dot, entry.stamp)
     // An order of a list awaits its list entry.
@@ -286,8 +299,9 @@ package struct LotTracker: Sendable {
       return
     }
     try expect(order.status != .pending, "\(dot) was neither accepted nor rejected")
-    try expect(order.place != nil && order.open > 0, "\(dot) hangs in the air: \(order)")
+    try expect((order.place != nil || order.isQueued) && order.open > 0, "\(dot) hangs in the air: \(order)")
     try expect(!order.order.isDue(at: stamp), "\(dot) should have expired")
+    if order.isQueued { return }
     if order.isWaiting {
       try expect(order.reached == nil, "\(dot) should have been triggered")
     } else {
@@ -302,7 +316,7 @@ package struct LotTracker: Sendable {
       if Int128(found.openLots) != order.lots.open || Int128(found.filledLots) != order.lots.filled
         || found.isWaiting != order.isWaiting || found.priceTicks != order.priceTicks
         || !order.isWaiting && found.visibleLots != order.visible || found.isHeld != order.isHeld
-        || (found.isTracking ? found.extremeTicks : nil) != order.extremeTicks
+        || (found.isTracking ? found.extremeTicks : nil) != order.extremeTicks || found.isQueued != order.isQueued
       {
         return "\(found), but should be \(order)"
       }
@@ -326,7 +340,7 @@ extension LotTracker.Account {
       && (order.timeInForce == .goodTillCancel || order.timeInForce == .goodTillDate)
   }
 
-  fileprivate func allows(_ price: Int64) -> Bool {
+  func allows(_ price: Int64) -> Bool {
     if order.type == .market || order.type == .stop { return true }
     return order.side == .buy ? price <= priceTicks : price >= priceTicks
   }

@@ -51,7 +51,7 @@ extension Oracle {
 
   /// The order meant; or nil once it has been rejected, or if nobody knows it (then `unknown` is told its dot).
   /// - Parameter takesLists: a list stands for its first open order.
-  private mutating func find(
+  mutating func find(
     _ target: OrderReference, _ account: AccountID, _ entry: Dot, takesLists: Bool = false,
     unknown: (inout Oracle, Dot) -> Void
   ) -> Place? {
@@ -137,7 +137,7 @@ extension Oracle {
     let price = amend.priceTicks ?? order.priceTicks
     if hasLimit && Self.overflows(price, open) { return reject(dot, .notionalOverflow, order.dot) }
     let keepsPlace = price == order.priceTicks && open <= order.openLots && !amend.forfeitsPriority
-    if !keepsPlace && (!order.list.isNone || order.protection.isTrailing && place.isWaiting) {
+    if !keepsPlace && (!order.list.isNone || order.protection.isTrailing && place.isWaiting || order.isQueued) {
       return reject(dot, .onlyReducible, order.dot)
     }
     if amend.renames && !order.list.isNone { return reject(dot, .onlyReducible, order.dot) }
@@ -199,12 +199,14 @@ extension Oracle {
     return books[book].resting[side.int].filter { $0.priceTicks == priceTicks }
   }
 
-  /// Stop-losses, take-profits, tracking stops and held orders, each in the order of their queue.
+  /// Stop-losses, take-profits, tracking stops, held and queued orders, each in the order of their queue.
   package func stops(of instrument: Dot, _ side: Side) -> [RestingOrder] {
     guard let book = book(instrument) else { return [] }
     let queues: [WaitingQueue] =
       side == .buy ? [.rising, .falling, .trailingBuys] : [.falling, .rising, .trailingSells]
-    return (queues + [.held]).flatMap { books[book].waiting(in: $0) }.map(\.order).filter { $0.side == side }
+    return (queues + [.held, .triggered]).flatMap { books[book].waiting(in: $0) }.map(\.order).filter {
+      $0.side == side
+    }
   }
 
   package func lastTradePrice(of instrument: Dot) -> Int64? { book(instrument).flatMap { books[$0].lastTrade } }

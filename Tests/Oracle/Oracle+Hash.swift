@@ -16,6 +16,12 @@ extension Oracle {
     }
     if let adoption { root.writer.write(termsNode(adoption)) }
     if !parts.isEmpty { root.writer.write([21] + partBytes) }
+    if let (stamp, budget) = budgets {
+      root.writer.write(UInt8(23))
+      for number in [stamp.value, UInt64(budget.slicedSteps), UInt64(budget.stepsMax)] {
+        root.writer.writeVarint(number)
+      }
+    }
     return root.hash
   }
 
@@ -77,21 +83,32 @@ extension Oracle {
       for step in [book.terms.priceStepTicks, book.terms.quantityStepLots] { node.writer.writeSigned(step) }
       for bound in PriceBound.allCases { node.put(optional: book.terms.bands[bound].map { UInt64($0.millionths) }) }
     }
-    guard book.stops.joined().contains(where: { $0.order.isHeld || $0.order.isTracking }) else { return node.hash }
+    putProtection(of: book, &node)
+    guard !book.waiting(in: .triggered).isEmpty else { return node.hash }
+    node.writer.write(UInt8(22))
+    node.writer.write(sideNode(.triggered, book))
+    for ticket in [book.rota.lastServed, book.rota.lastOfRound, book.rota.lastDrawn] { node.writer.writeFixed(ticket) }
+    node.writer.writeFixed(book.rota.stamp.value)
+    return node.hash
+  }
+
+  private func putProtection(of book: Book, _ node: inout HashNode) {
+    guard book.stops.joined().contains(where: { $0.order.isHeld || $0.order.isTracking && $0.ticket == nil }) else {
+      return
+    }
     node.writer.write(UInt8(20))
     for queue in [WaitingQueue.trailingBuys, .trailingSells, .held] { node.writer.write(sideNode(queue, book)) }
     for stops in book.stops {
       var sum: UInt64 = 0
-      for stop in stops.map(\.order) where stop.isTracking {
+      for stop in stops.map(\.order) where stop.isTracking && !stop.isQueued {
         sum &+= (Self.mix(stop.dot) | 1) &* Self.mix(UInt64(stop.extremeTicks) + 1)
       }
       node.writer.writeFixed(sum)
     }
-    return node.hash
   }
 
   private func sideNode(_ queue: WaitingQueue, _ book: Book) -> Hash256 {
-    let orders: [Placed] = book.waiting(in: queue).map { ($0.order, $0.order.waitingPlace.level, $0.key) }
+    let orders: [Placed] = book.waiting(in: queue).map { ($0.order, $0.place.level, $0.key) }
     return orders.isEmpty ? .zero : sideNode(queue.rawValue, orders)
   }
 
@@ -171,8 +188,8 @@ extension Oracle {
     }
     if !order.protection.isNone {
       node.writer.writeFixed(Self.word(order.protection))
-      if key != nil { node.writer.writeFixed(order.stopPriceTicks) }
     }
+    if key != nil && !order.protection.isNone || order.isQueued { node.writer.writeFixed(order.stopPriceTicks) }
     if !order.list.isNone {
       node.put(order.listClientID)
       if !order.listClientID.isNone, let name = self.names(of: order.list).first {

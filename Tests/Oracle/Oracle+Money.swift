@@ -71,7 +71,9 @@ extension Oracle {
     if let first = transferNumbers[name].map({ transfers[$0] }) {
       return reject(dot, first.transfer == transfer ? .repeated : .duplicateID, first.entry)
     }
-    if transfers.count >= (name.payer == nil ? 6_000_000 : 5_000_000) { return reject(dot, .tooManyTransfers) }
+    var idsMax = name.payer == nil ? 6_000_000 : 5_000_000
+    if hasBudgets, transfer.kind == .withdrawal || transfer.isReconciliation { idsMax = 7_000_000 }
+    if transfers.count >= idsMax { return reject(dot, .tooManyTransfers) }
     let reason = flaw(transfer)
     transferNumbers[name] = transfers.count
     transfers.append(TransferRecord(transfer, entry: dot, stamp: stamp, rejection: reason))
@@ -144,7 +146,7 @@ extension Oracle {
   /// The quantity of a market order that names a value in ticks × lots.
   /// - Returns: 0 if nobody is there to trade with; nil if the value does not reach one lot.
   func quantity(of order: Order, _ book: Int) -> Int64? {
-    let makers = books[book].resting[order.side.opposite.int].filter {
+    let makers = books[book].resting[order.side.opposite.int].prefix(stepsMax).filter {
       order.selfTradePrevention != .cancelOldest || $0.account != order.account
     }
     guard let last = makers.last else { return 0 }

@@ -115,9 +115,10 @@ extension Oracle {
   // MARK: Entering
 
   /// Trades the order, and lets the rest of it rest if it may. Where it enters in a cascade of stops is its `depth`.
-  mutating func enter(_ order: RestingOrder, _ book: Int, depth: Int) {
+  /// - Parameter keepsRest: it is queued if it runs out of steps.
+  mutating func enter(_ order: RestingOrder, _ book: Int, depth: Int, keepsRest: Bool = false) {
     var after = order
-    tradeAndRest(&after, book, depth: depth)
+    tradeAndRest(&after, book, depth: depth, keepsRest: keepsRest)
     if order.isWorking, !isOpen(order.dot) {
       let isFilled = events.contains {
         if case .filled(let fill) = $0 { fill.taker == order.dot && fill.takerOpenLots == 0 } else { false }
@@ -127,22 +128,16 @@ extension Oracle {
     decideTriggeredLegs()
   }
 
-  private mutating func tradeAndRest(_ order: inout RestingOrder, _ book: Int, depth: Int) {
-    if order.timeInForce == .fillOrKill && !wouldFill(order, book) {
-      if order.selfTradePrevention != .none { tallyKilled(order, book) }
-      var unbounded = self
-      unbounded.books[book].terms.bands = PriceBands()
-      let reason: CancelCause = unbounded.wouldFill(order, book) ? .priceBand : .fillOrKill
-      return events.append(.cancelled(order: order.dot, reason: reason, openLots: order.openLots))
+  private mutating func tradeAndRest(_ order: inout RestingOrder, _ book: Int, depth: Int, keepsRest: Bool) {
+    if !current.mayTake && wouldTrade(order, book) { return cancel([order], .stopsWaiting) }
+    if order.timeInForce == .fillOrKill, let reason = obstacle(toFilling: order, book) {
+      return cancel([order], reason)
     }
-    if order.timeInForce == .fillOrKill, let budget = budget(of: order, book) {
-      let instrument = books[book].instrument
-      if budget < fills(order, book).reduce(.zero, { $0 + instrument.worth($1.priceTicks, $1.quantityLots) }) {
-        return events.append(.cancelled(order: order.dot, reason: .insufficientFunds, openLots: order.openLots))
-      }
+    switch match(&order, book, depth: depth) {
+    case .cancelled: return
+    case .outOfSteps: return keepsRest ? enqueue(order, book, isInterrupted: true) : cancel([order], .tooManySteps)
+    case .done: if order.openLots == 0 { return }
     }
-    let isEnded = match(&order, book, depth: depth)
-    if isEnded || order.openLots == 0 { return }
     if order.type == .market || order.type == .stop {
       events.append(.cancelled(order: order.dot, reason: .market, openLots: order.openLots))
     } else if order.timeInForce == .immediateOrCancel {
@@ -154,6 +149,24 @@ extension Oracle {
       insert(order, book)
       events.append(.rested(order: order.dot, openLots: order.openLots))
     }
+  }
+
+  /// A fill-or-kill order that ends costs its entry the steps that it would have taken without bands.
+  private mutating func obstacle(toFilling order: RestingOrder, _ book: Int) -> CancelCause? {
+    var unbounded = self
+    unbounded.books[book].terms.bands = PriceBands()
+    let tried = unbounded.trial(order, book)
+    var reason = CancelCause.insufficientFunds
+    if wouldFill(order, book) {
+      guard let budget = budget(of: order, book),
+        budget < tried.fills.reduce(.zero, { $0 + books[book].instrument.worth($1.priceTicks, $1.quantityLots) })
+      else { return nil }
+    } else {
+      if order.selfTradePrevention != .none { tallyKilled(order, book) }
+      reason = tried.end == .outOfSteps ? .tooManySteps : unbounded.wouldFill(order, book) ? .priceBand : .fillOrKill
+    }
+    current.steps += tried.steps
+    return reason
   }
 
   /// Finds out what the order was killed by.
@@ -171,17 +184,20 @@ extension Oracle {
 
   /// Would all of it trade, if it had the money?
   private func wouldFill(_ order: RestingOrder, _ book: Int) -> Bool {
-    fills(order, book).reduce(0) { $0 + $1.quantityLots } == order.openLots
+    trial(order, book).fills.reduce(0) { $0 + $1.quantityLots } == order.openLots
   }
 
   /// The trades that the order would make. Tried out on a copy, in which they cost nothing.
-  private func fills(_ order: RestingOrder, _ book: Int) -> [Fill] {
+  private func trial(_ order: RestingOrder, _ book: Int) -> (fills: [Fill], steps: Int, end: MatchEnd) {
     var trial = self
     trial.events = []
     trial.books[book].instrument.funding = nil
     var taker = order
-    _ = trial.match(&taker, book, depth: 0)
-    return trial.events.compactMap { if case .filled(let fill) = $0 { fill } else { nil } }
+    // After a decrement it cannot trade whole any more.
+    if taker.selfTradePrevention == .decrement { taker.selfTradePrevention = .cancelNewest }
+    let end = trial.match(&taker, book, depth: 0)
+    let fills: [Fill] = trial.events.compactMap { if case .filled(let fill) = $0 { fill } else { nil } }
+    return (fills, trial.current.steps - current.steps, end)
   }
 
   /// What the book shows of an order that has just come to its place.
@@ -200,9 +216,17 @@ extension Oracle {
 
   // MARK: Matching
 
+  private enum MatchEnd {
+    /// It is filled, or finds nothing more within its limit.
+    case done
+    /// By the band, by self-trade prevention or for lack of money.
+    case cancelled
+    case outOfSteps
+  }
+
   /// Trades `taker` against the other side while prices allow.
-  /// - Returns: true if the band, self-trade prevention or a lack of money ended it.
-  private mutating func match(_ taker: inout RestingOrder, _ book: Int, depth: Int) -> Bool {
+  private mutating func match(_ taker: inout RestingOrder, _ book: Int, depth: Int) -> MatchEnd {
+    let stepsBefore = current.steps
     let side = taker.side.opposite.int
     let reference = books[book].lastTrade
     var refreshes: [Dot] = []
@@ -214,18 +238,21 @@ extension Oracle {
         trigger(book, at: price, depth: depth + 1)
         traded = nil
       }
-      if !Self.isWithinLimit(taker, maker.priceTicks) { return false }
+      if !Self.isWithinLimit(taker, maker.priceTicks) { return .done }
       if !books[book].allowsFill(at: maker.priceTicks, by: taker.side, reference: reference) {
         events.append(.cancelled(order: taker.dot, reason: .priceBand, openLots: taker.openLots))
-        return true
+        return .cancelled
       }
+      if current.steps - stepsBefore == stepsMax { return .outOfSteps }
       let isSelfTrade = taker.selfTradePrevention != .none && maker.account == taker.account
       let filledBefore = taker.filledLots
       let isEnded = isSelfTrade ? prevent(&taker, &maker, book) : trade(&taker, &maker, book, depth: depth)
       if taker.filledLots > filledBefore { traded = maker.priceTicks }
+      if taker.filledLots > filledBefore || isSelfTrade { current.steps += 1 }
+      if maker.visibleLots < 0 { tally.unsliced += 1 }
       if maker.openLots == 0 {
         books[book].resting[side].removeFirst()
-      } else if maker.visibleLots == 0 {
+      } else if maker.visibleLots <= 0 {
         books[book].resting[side].removeFirst()
         maker.visibleLots = Self.shown(maker)
         insert(maker, book)
@@ -238,17 +265,17 @@ extension Oracle {
       if isEnded {
         let reason: CancelCause = isSelfTrade ? .selfTrade : .insufficientFunds
         events.append(.cancelled(order: taker.dot, reason: reason, openLots: taker.openLots))
-        return true
+        return .cancelled
       }
     }
-    return false
+    return .done
   }
 
   /// - Returns: true if the taker cannot pay for all that the maker shows. It buys what it can, and ends.
   private mutating func trade(
     _ taker: inout RestingOrder, _ maker: inout RestingOrder, _ book: Int, depth: Int
   ) -> Bool {
-    let wanted = min(taker.openLots, maker.visibleLots)
+    let wanted = min(taker.openLots, offered(by: maker))
     let lots = affordable(wanted, at: maker.priceTicks, by: taker, book)
     if lots < wanted {
       let holders = triggered.filter { $0.side == .buy && $0.type == .stopLimit }.map(\.account)
@@ -286,7 +313,7 @@ extension Oracle {
       endDependants(of: maker)
       return taker.selfTradePrevention == .cancelBoth
     case .decrement:
-      let lots = min(taker.openLots, maker.visibleLots)
+      let lots = min(taker.openLots, offered(by: maker))
       maker.openLots -= lots
       maker.visibleLots -= lots
       taker.openLots -= lots

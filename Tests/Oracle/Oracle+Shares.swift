@@ -18,12 +18,13 @@ extension Oracle {
 
   private func unbackedOrders(of account: AccountID) -> Int {
     books.filter { $0.instrument.funding != nil }.flatMap { $0.stops.joined().map(\.order) }
-      .count { $0.account == account && ($0.isHeld || $0.type == .stop && $0.side == .buy) }
+      .count { $0.account == account && ($0.isHeld || $0.priceTicks == 0 && $0.side == .buy) }
   }
 
   /// Would more of an account's orders wait without locking anything than it may have, with these new ones?
   func exceedsUnbackedShare(_ orders: [RestingOrder], held: Int, _ book: Int) -> Bool {
-    let new = held + orders.count { $0.type == .stop && $0.side == .buy && !triggersAtOnce($0, book) }
+    let new =
+      held + orders.count { $0.type == .stop && $0.side == .buy && !(triggersAtOnce($0, book) && mayEnter(book)) }
     guard hasShares, books[book].instrument.funding != nil, new > 0 else { return false }
     return unbackedOrders(of: orders[0].account) + new > terms(of: orders[0].account).unbackedOrdersMax
   }

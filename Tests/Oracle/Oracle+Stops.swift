@@ -40,9 +40,14 @@ extension Oracle {
       }
       return wait(order, book, key)
     }
+    let isReleased = [.otoHeld, .otocoFirst, .otocoSecond].contains(order.protection.role)
+    if order.isStop || isReleased && wouldTrade(order, book), !mayEnter(book) {
+      if order.isStop { events.append(.waiting(order: order.dot, openLots: order.openLots)) }
+      return enqueue(order, book)
+    }
     if order.isStop { events.append(.triggered(order: order.dot)) }
     order.stopPriceTicks = 0
-    enter(order, book, depth: depth)
+    enter(order, book, depth: depth, keepsRest: order.isStop || isReleased)
   }
 
   private mutating func track(_ stop: inout RestingOrder, from price: Int64) {
@@ -51,19 +56,20 @@ extension Oracle {
   }
 
   /// While an order waits the book shows nothing of it.
-  mutating func wait(_ order: RestingOrder, _ book: Int, _ key: OrderKey) {
+  mutating func wait(_ order: RestingOrder, _ book: Int, _ key: OrderKey, ticket: Int64? = nil) {
     var order = order
     order.visibleLots = 0
     arrivals += 1
-    books[book].stops[order.side.int].append(Waiting(order: order, key: key, arrival: arrivals))
+    books[book].stops[order.side.int].append(Waiting(order: order, key: key, arrival: arrivals, ticket: ticket))
   }
 
   /// An incoming order has made its trades at one price: extremes move, and the stops that it reaches stand in line.
   mutating func trigger(_ book: Int, at price: Int64, depth: Int) {
     var reached: [Waiting] = []
     for side in 0...1 {
-      for index in books[book].stops[side].indices where !books[book].stops[side][index].order.isHeld {
+      for index in books[book].stops[side].indices {
         var stop = books[book].stops[side][index]
+        if stop.order.isHeld || stop.order.isQueued { continue }
         if stop.order.isTracking {
           let old = stop.order.extremeTicks
           if old == 0 || (stop.order.side == .sell ? price > old : price < old) { stop.order.extremeTicks = price }
@@ -91,30 +97,43 @@ extension Oracle {
       let (step, depth) = steps.removeFirst()
       tally.deepestCascade = max(tally.deepestCascade, depth)
       switch step {
-      case .release(let list): release(list, key, depth: depth)
-      case .enter(var order):
-        (order.stopPriceTicks, order.isTracking, order.extremeTicks) = (0, false, 0)
-        events.append(.triggered(order: order.dot))
-        if let book = book(order.instrument) { enter(order, book, depth: depth) }
+      case .release(let list):
+        current.steps += 1
+        release(list, key, depth: depth)
+      case .enter(let order):
+        guard let book = book(order.instrument) else { continue }
+        if mayEnter(book) { enter(triggered: order, book, depth: depth) } else { enqueue(order, book) }
       }
     }
   }
+
+  mutating func enter(triggered order: RestingOrder, _ book: Int, depth: Int) {
+    var order = order
+    if order.isWaiting { events.append(.triggered(order: order.dot)) }
+    (order.stopPriceTicks, order.isTracking, order.extremeTicks, order.isQueued) = (0, false, 0, false)
+    current.steps += 1
+    enter(order, book, depth: depth, keepsRest: true)
+  }
 }
 
-/// The queues in which the book hash and the queries have waiting orders. No rule reads them.
+/// The queues in which the book hash and the queries have waiting orders.
 enum WaitingQueue: UInt8 {
   case rising = 2
-  case falling, trailingBuys, trailingSells, held
+  case falling, trailingBuys, trailingSells, held, triggered
 }
 
 extension Oracle.Book {
   /// By level, the first to be triggered first; then by arrival.
   func waiting(in queue: WaitingQueue) -> [Oracle.Waiting] {
     let sign: Int64 = queue == .falling ? -1 : 1
-    return stops.joined().filter { $0.order.waitingPlace.queue == queue }.sorted {
-      (sign * $0.order.waitingPlace.level, $0.arrival) < (sign * $1.order.waitingPlace.level, $1.arrival)
+    return stops.joined().filter { $0.place.queue == queue }.sorted {
+      (sign * $0.place.level, $0.arrival) < (sign * $1.place.level, $1.arrival)
     }
   }
+}
+
+extension Oracle.Waiting {
+  var place: (queue: WaitingQueue, level: Int64) { ticket.map { (.triggered, $0) } ?? order.waitingPlace }
 }
 
 extension RestingOrder {

@@ -6,13 +6,15 @@ import Primitives
 /// Written from the rules, not from the engine. It undoes nothing: taking back is keeping a copy. It forgets nothing
 /// either: an order leaves half a kilobyte. Dictionaries answer questions here; nothing goes through one.
 package struct Oracle: Sendable {
-  /// A stop that has not been triggered, or a held order.
+  /// A stop that has not been triggered, a held order, or a queued one.
   package struct Waiting: Equatable, Sendable {
     package var order: RestingOrder
     /// Key of the entry by which it began to wait where it waits now.
     package var key: OrderKey
     /// Rises with each order that begins to wait or to track.
     var arrival: Int
+    /// Set while it is queued.
+    var ticket: Int64?
   }
   /// One instrument.
   package struct Book: Sendable {
@@ -25,6 +27,7 @@ package struct Oracle: Sendable {
     package var resting: [[RestingOrder]] = [[], []]
     /// By side, in the order in which they came here.
     package var stops: [[Waiting]] = [[], []]
+    var rota = Rota()
   }
   /// What an order is known by: its client order id, or a dot that is not its own.
   struct Name: Hashable {
@@ -96,6 +99,9 @@ package struct Oracle: Sendable {
   package internal(set) var deadlines: [Deadline] = []
   /// When rules 4 were adopted, and how many of `transfers` there were then.
   var adoption: (stamp: Stamp, transfers: Int)?
+  /// When rules 5 were adopted, and with what.
+  var budgets: (stamp: Stamp, budget: StepBudget)?
+  var current = CurrentEntry()
   var ownTerms: [(account: AccountID, terms: AccountTerms)] = []
   var applied: [OriginIndex: UInt64] = [:]
   var second: UInt64 = 0
@@ -125,6 +131,8 @@ package struct Oracle: Sendable {
     rejectStrays(before: command, dot, stamp)
     let entombers = removeStones { $0.target == .dot(dot) }.map(\.account)
     let key = OrderKey(stamp: stamp, origin: dot.origin)
+    current = CurrentEntry(key: key)
+    serveQueues(before: command, dot)
     switch command {
     case nil, .tick: break
     case .instrument(let instrument): define(instrument, dot)
@@ -137,8 +145,9 @@ package struct Oracle: Sendable {
     case .transfer(let transfer): apply(transfer, dot, stamp)
     case .change(let change): apply(change, dot)
     case .rememberIDs(let count): rememberIDs(atMost: count, dot)
-    case .adoptRules:
+    case .adoptRules(let rules):
       adoptRules(stamp)
+      if case .budgets(let budget) = rules { budgets = budgets ?? (stamp, budget) }
       events.append(.done(entry: dot))
     case .account(let change): apply(change, dot, stamp)
     case .cancelAfter(let after): apply(after, dot, stamp)
@@ -281,6 +290,11 @@ extension Oracle {
     package var voidsAfterDeadline = 0
     /// Legs that were triggered and never entered, because the other leg traded or triggered first.
     package var triggeredLegsEnded = 0
+    /// Orders that joined a queue for lack of a budget, and those that ran out of steps and kept their rest.
+    package var queued = 0
+    package var interrupted = 0
+    /// Fills and decrements that took more than an iceberg showed.
+    package var unsliced = 0
 
     package init() {}
   }

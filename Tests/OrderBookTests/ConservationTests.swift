@@ -89,7 +89,8 @@ import Testing
       found = error.text
     }
     let words = [
-      "nothing": "", "fill too much": "between", "fill out of turn": "comes first", "lost": "hangs in the air",
+      "nothing": "", "fill too much": "more than the maker shows", "fill out of turn": "comes first",
+      "lost": "hangs in the air",
       "twice": "comes again",
     ]
     #expect(words[tale] == "" ? found == "" : found.contains(words[tale] ?? "-"), "\(found)")

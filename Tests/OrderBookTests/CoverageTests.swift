@@ -67,7 +67,7 @@ import Testing
         Self.run(flow.entries(400), &counts)
       }
     }
-    for profile in FlowProfile.protective {
+    for profile in FlowProfile.protective + FlowProfile.budgeted.prefix(1) {
       for seed in 1...UInt64(24) {
         var flow = RandomFlow(seed: seed, profile)
         Self.run(flow.entries(400), &counts)

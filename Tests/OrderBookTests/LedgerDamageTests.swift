@@ -11,7 +11,7 @@ import Testing
   /// Two full blocks of transfers, over 100 accounts, hashed.
   private static func venue(hasShares: Bool = false) -> Venue {
     var venue = Venue()
-    if hasShares { venue.apply(.adoptRules) }
+    if hasShares { venue.apply(.adoptRules(.shares)) }
     venue.deposit(0..<130, dollars)
     _ = venue.engine.bookHash()
     return venue

@@ -1,9 +1,9 @@
 import Foundation
-import OrderBook
 import Primitives
 import Testing
 
 @testable import BookHarness
+@testable import OrderBook
 
 /// A full ledger refuses more by name, keeps working, and comes back from its snapshot.
 @Suite struct LedgerLimitTests {
@@ -17,7 +17,10 @@ import Testing
   }
 
   private static func expectRestored(_ venue: inout Venue) throws {
-    var restored = try StateTests.engine(StateTests.bytes(venue.engine, pieceBytes: 65_536))
+    let bytes = StateTests.bytes(venue.engine, pieceBytes: 65_536)
+    let count = bytes.count
+    #expect(count < Limits.snapshotBytesMax)
+    var restored = try StateTests.engine(bytes)
     let hashes = (restored.bookHash(), venue.engine.bookHash())
     #expect(hashes.0 == hashes.1)
   }
@@ -69,21 +72,52 @@ import Testing
     try Self.expectRestored(&venue)
   }
 
-  /// Six million transfers take seconds and 400 MB, so only `RIALTO_LONG=1` runs them.
-  @Test(.enabled(if: ProcessInfo.processInfo.environment["RIALTO_LONG"] != nil, "runs with RIALTO_LONG=1"))
-  func transfers() {
+  @Test func rules5GiveFurtherIDsOnlyToLetMoneyOut() {
     var venue = Venue()
-    var rejected = venue.deposit(1..<Limits.transfersForPaymentsMax, Asset("USD"))
-    // Payments end first, which leaves ids for withdrawals.
-    let payments = [UInt64(1), 2].map {
-      Transfer(.payment(to: .fees), Amount(units: 1), Asset("USD")!, account: AccountID(1), id: TransferID($0))
+    let transfers =
+      [.payment(to: .fees), .deposit, .withdrawal].map { Venue.longTransfer($0, 1) } + [Transfer(reconciling: .zero)]
+    for (rules, millions) in [(BookRules.shares, [5, 6, 6, 6]), (.budgets(.standard), [5, 6, 7, 7])] {
+      venue.apply(.adoptRules(rules))
+      let limits = transfers.map { venue.engine.idsMax(for: $0) }
+      #expect(limits == millions.map { $0 * 1_000_000 })
     }
-    let paid = payments.map { venue.apply(.transfer($0)) }
-    #expect(paid == [nil, .tooManyTransfers])
-    rejected += venue.deposit(Limits.transfersForPaymentsMax..<Limits.transfersMax, Asset("USD"))
-    let beyond = venue.apply(Self.deposit("USD", id: 1 << 40))
-    let again = venue.apply(Self.deposit("USD", id: 1))
-    let count = venue.engine.transferCount
-    #expect(rejected == 0 && beyond == .tooManyTransfers && again == .repeated && count == Limits.transfersMax)
+  }
+
+  /// Every field has its longest form, and each payment and deposit opens a balance.
+  @Test func theLongestTransfersFitASnapshot() {
+    func bytes(_ kind: Transfer.Kind) -> Int {
+      var transfer = Venue.longTransfer(kind, 1)
+      transfer.amount = Amount(units: .max)
+      let entry = Dot(origin: OriginIndex(UInt32(Limits.originsMax - 1)), sequence: 1 << 48)
+      var writer = ByteWriter()
+      TransferRecord(transfer, entry: entry, stamp: Stamp(.max), rejection: .frozen).write(to: &writer)
+      if kind != .withdrawal {
+        writer.writeVarint(UInt64.max)
+        writer.writeQuantity(.max >> 1)
+      }
+      return writer.count
+    }
+    let total =
+      Limits.transfersForPaymentsMax * bytes(.payment(to: .fees))
+      + (Limits.transfersMax - Limits.transfersForPaymentsMax) * bytes(.deposit)
+      + (Limits.transfersForWithdrawalsMax - Limits.transfersMax) * bytes(.withdrawal)
+    #expect(total < Limits.snapshotBytesMax)
+  }
+
+  /// Seven million transfers and their snapshot take gigabytes, so only `RIALTO_LONG=1` runs them.
+  @Test(.enabled(if: ProcessInfo.processInfo.environment["RIALTO_LONG"] != nil, "runs with RIALTO_LONG=1"))
+  func transfers() throws {
+    var venue = Venue()
+    let first = EngineCommand.transfer(Venue.longTransfer(.deposit, 0))
+    venue.apply(.adoptRules(.shares))
+    venue.apply(first)
+    var ends = [.payment(to: .fees), .deposit, .withdrawal].map { venue.exhaust($0) }
+    venue.apply(.adoptRules(.budgets(.standard)))
+    ends += [.payment(to: .fees), .deposit, .withdrawal].map { venue.exhaust($0) }
+    #expect(ends.allSatisfy { $0.0 == .tooManyTransfers })
+    #expect(ends.map(\.1) == [5, 6, 6, 6, 6, 7].map { $0 * 1_000_000 })
+    let again = venue.apply(first)
+    #expect(again == .repeated)
+    try Self.expectRestored(&venue)
   }
 }

@@ -11,8 +11,9 @@ extension LotTracker {
       held.append(found)
     }
     if let text = difference(from: held) { return text }
-    if book.restingOrders != held.count(where: { !$0.isWaiting }) { return "\(book.restingOrders) orders rest" }
-    if book.waitingStops != held.count(where: \.isWaiting) { return "\(book.waitingStops) stops wait" }
+    let waiting = held.count { $0.isWaiting || $0.isQueued }
+    if book.restingOrders != held.count - waiting { return "\(book.restingOrders) orders rest" }
+    if book.waitingStops != waiting { return "\(book.waitingStops) stops wait" }
     for (instrument, _) in book.definitions {
       for side in Side.allCases {
         for level in book.levels(of: instrument, side) {

@@ -13,7 +13,7 @@ import Testing
 
     init(hasShares: Bool = true) {
       instrument = log.define("BTC-USD", in: &engine)
-      if hasShares { apply(.adoptRules) }
+      if hasShares { apply(.adoptRules(.shares)) }
     }
 
     @discardableResult mutating func apply(_ command: EngineCommand) -> [EngineEvent] {

@@ -68,6 +68,23 @@ extension PriceLadder {
     }
   }
 
+  @Test func aWindowMovesOverManyFarPages() {
+    var ladder = PriceLadder()
+    ladder.append()
+    var model = Model()
+    var bases: Set<UInt64> = []
+    for step in Int64(1)...1_200 {
+      let (side, ticks) = step <= 600 ? (Side.sell, 300_000 + step * 400) : (.buy, (step - 600) * 499)
+      ladder.occupy(ladder.open(0, ticks), side)
+      if side == .buy { model.bids.insert(ticks) } else { model.asks.insert(ticks) }
+      for _ in 0..<20 { _ = ladder.open(0, 1 << 40) }
+      guard bases.insert(ladder[0].base).inserted else { continue }
+      let isRight = Self.isRight(ladder, model) && ladder[0].farPages == Array(ladder.far[0].all.items).count
+      #expect(isRight)
+    }
+    #expect(bases.count >= 4)
+  }
+
   @Test func windowFollowsTheMarket() {
     var ladder = PriceLadder()
     ladder.append()

@@ -29,6 +29,7 @@ import Testing
 /// alice buy 0 market value=500                                a quote value, in ticks × lots
 /// alice buy 5 @ 100 void=2-1 taken=3s                         comes again: its first dot, and how long ago
 /// alice cancel-after 30s       tick                           adopt-rules
+/// budget 2 4                   adopts rules 5: icebergs are sliced for 2 steps, and an order has 4
 /// nothing                      an entry that the book ignores
 /// wait 601s                    or in milliseconds: 500ms
 /// book                         levels with their orders, icebergs as visible+hidden; then what waits
@@ -102,7 +103,10 @@ struct Transcript<Book: BookUnderTest & ~Copyable>: ~Copyable {
   private mutating func command(_ words: [Substring], _ dot: Dot) -> EngineCommand? {
     if words[0] == "nothing" { return nil }
     if words[0] == "tick" { return .tick }
-    if words[0] == "adopt-rules" { return .adoptRules }
+    if words[0] == "adopt-rules" { return .adoptRules(.shares) }
+    if words[0] == "budget" {
+      return .adoptRules(.budgets(StepBudget(slicedSteps: Int(words[1])!, stepsMax: Int(words[2])!)))
+    }
     if words[0] == "set" { return .change(change(Options(words.dropFirst()))) }
     if words[0] == "define" {
       if instrument.isNone { instrument = dot }
@@ -304,7 +308,8 @@ struct Transcript<Book: BookUnderTest & ~Copyable>: ~Copyable {
 
 extension RestingOrder {
   fileprivate var waitingText: String {
-    isHeld ? "held" : isTracking ? "tracking from \(extremeTicks)" : "waiting for \(stopPriceTicks)"
+    if isQueued { return "queued" }
+    return isHeld ? "held" : isTracking ? "tracking from \(extremeTicks)" : "waiting for \(stopPriceTicks)"
   }
 
   /// Visible + hidden quantity.

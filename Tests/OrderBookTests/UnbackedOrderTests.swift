@@ -8,7 +8,7 @@ import Testing
 @Suite struct UnbackedOrderTests {
   @Test(arguments: [false, true], [false, true]) func theCapNeedsRules4AndFunding(isAdopted: Bool, isFunded: Bool) {
     var venue = Venue()
-    if isAdopted { venue.apply(.adoptRules) }
+    if isAdopted { venue.apply(.adoptRules(.shares)) }
     let funding = isFunded ? Funding(base: Asset("BTC")!, quote: Asset("USD")!) : nil
     venue.apply(.instrument(Instrument(symbol: Symbol("BTC-USD")!, tick: .one, lot: .one, funding: funding)))
     let instrument = venue.newest

@@ -44,8 +44,8 @@ import Testing
       let hash = generator.chance(1, of: 3) ? engine.bookHash() : engine.recomputedBookHash()
       let state = generator.chance(1, of: 3) ? EngineState(&engine) : nil
       points.append(Point(mark: engine.undoMark, position: position, hash: hash, state: state))
-      // Who asks next for an account's orders has them looked for.
-      if generator.chance(1, of: 10) { engine.accounts.drop() }
+      // The next search builds the index again.
+      if generator.chance(1, of: 10) { engine.accounts = AccountIndex() }
       if settling && generator.chance(1, of: 25) {
         let index = generator.pick(0...points.count - 1)
         engine.settle(through: points[index].mark)

@@ -80,7 +80,7 @@ import Testing
   /// Logs of earlier rules must still give the books that were attested.
   @Test(arguments: [true, false]) func aCancelOfItsIDOutlastsASecondCopyUnderRules4(isAdopted: Bool) {
     var books = Books()
-    if isAdopted { books.apply(.adoptRules) }
+    if isAdopted { books.apply(.adoptRules(.shares)) }
     let stop = Self.order(id: "a") { ($0.type, $0.priceTicks, $0.stopPriceTicks) = (.stop, 0, 80) }
     books.apply(.cancel(Cancel(account: stop.account, target: .client(stop.clientOrderID))))
     #expect(books.copy(stop) == "sealed")
@@ -149,7 +149,7 @@ import Testing
     var books = Books(idsMax: 4)
     (books.oracle.ownLimits.perAccount, books.oracle.ownLimits.inAll) = (3, inAll)
     books.engine.ownLimits = books.oracle.ownLimits
-    books.apply(.adoptRules)
+    books.apply(.adoptRules(.shares))
     return books
   }
 
@@ -190,7 +190,7 @@ import Testing
   @Test func aLossBeforeRules4StillSeals() {
     var books = Books(idsMax: 4)
     for account in UInt64(1)...5 { books.cancelAll(account: account) }
-    books.apply(.adoptRules)
+    books.apply(.adoptRules(.shares))
     #expect(books.copy() == "sealed")
   }
 

@@ -19,6 +19,7 @@ from raw import PATIENCE_SECONDS, TEXT, Connection, ask, frame, get, now, signed
 
 NODES = ("n1", "n2", "n3")
 ACCOUNTS = (1, 2, 3, 4)
+STEPS_MAX = 10_000
 ORDER = {"symbol": "BTCUSD", "type": "LIMIT", "timeInForce": "GTC", "quantity": "1"}
 
 
@@ -367,6 +368,59 @@ def meet_renames(cluster, new, old):
         cluster.rialto(new, "verify", "backup")
 
 
+def send_flow(cluster: Cluster, new: str, symbol: str, account: int, rows: list[str]) -> None:
+    lines = (f"{number},{row}\n" for number, row in enumerate(rows, now() * 100_000))
+    (cluster.directory / "flow.csv").write_text("id,op,side,price,qty,display,stop\n" + "".join(lines))
+    cluster.rialto(new, "flow", "flow.csv", "--symbol", symbol, "--account", account, at="n3")
+
+
+def sweep(cluster: Cluster, program: str, symbol: str) -> list[float]:
+    """Buys 1,100 slices of two icebergs. Returns what each has sold: rules 5 stop slicing after 1,000 fills."""
+
+    def order(account: int, line: str) -> dict:
+        return json.loads(cluster.rialto(program, "order", *line.split(), "--account", account, "--json", at="n3"))
+
+    cluster.rialto(program, "instrument", "define", symbol, "--tick", 1, "--lot", 1, at="n3")
+    terms = f"{symbol} --price 100 --wait-final 60s"
+    icebergs = [order(1, f"place sell 1000 --display 1 {terms}")["id"] for _ in range(2)]
+    assert order(2, f"place buy 1100 {terms}")["state"] == "filled"
+    return [float(order(1, f"show {iceberg}")["filled"]) for iceberg in icebergs]
+
+
+def meet_budgets(cluster: Cluster, new: str, old: str) -> None:
+    """Released commands and their gateway meet a fill beyond a slice, an order out of steps, and queued stops."""
+
+    def call(account: int, method: str, path: str, **parameters: object):
+        return succeed(http, cluster.request(account, method, path, symbol="DOTUSD", **parameters))
+
+    def place(line: str) -> dict:
+        options = ("DOT-USD", "--market", "--account", 2, "--wait-final", "60s", "--json")
+        return json.loads(cluster.run(old, "order", "place", *line.split(), *options, at="n3").stdout)
+
+    assert [status["rules"] for status in cluster.statuses(new)] == [5, 5, 5]
+    cluster.rialto(new, "instrument", "define", "DOT-USD", "--tick", 1, "--lot", 1, at="n3")
+    http = cluster.start_gateway(old, "budgeted", ["n3"])
+    assert sweep(cluster, old, "ICE-USD") == [600, 500]
+    assert call(2, "GET", "openOrders") == call(4, "GET", "openOrders") == []
+
+    send_flow(cluster, new, "DOT-USD", 3, ["L,S,101,1,,"] * (STEPS_MAX + 1))
+    cut = place(f"buy {STEPS_MAX + 1}")
+    assert (cut["state"], float(cut["filled"])) == ("cancelled", STEPS_MAX), cut
+    cluster.rialto(old, "order", "show", cut["id"], "--account", 2, at="n3")
+    cluster.rialto(old, "explain", cut["id"], at="n3")
+    wait_for("the gateway sees its end", lambda: [o["status"] for o in call(2, "GET", "allOrders")] == ["EXPIRED"])
+
+    # Each stop takes two steps, so the last ones trade at a tick.
+    stops = STEPS_MAX // 2 + 100
+    send_flow(cluster, new, "DOT-USD", 3, [f"L,B,100,{stops + 3},,", *["M,S,,1,,100"] * stops])
+    last = call(4, "POST", "order", side="SELL", type="STOP_LOSS", quantity=1, stopPrice=100)["orderId"]
+    assert place("sell 1")["state"] == "filled"
+    wait_for("the gateway sees the stop trade", lambda: call(4, "GET", "order", orderId=last)["status"] == "FILLED")
+    wait_for("all stops have traded", lambda: float(get(http, "/api/v3/depth?symbol=DOTUSD")["bids"][0][1]) == 1)
+    assert cut["id"] in cluster.rialto(old, "log", cluster.addresses["n3"])
+    cluster.rialto(old, "diff", cluster.addresses["n1"], cluster.addresses["n3"])
+
+
 def refuse_controls(cluster, new):
     """The cluster has a released node, which could not read these entries."""
     for line in ("account set --account 1 --frozen yes", "instrument set BTC-USD --price-band 0.05"):
@@ -410,15 +464,19 @@ def upgrade(cluster, new, old):
         try:
             for name in NODES:
                 wait_for_orders()
-                if not has_rules_4(cluster, old):
+                if has_rules_4(cluster, old):
+                    assert [status["rules"] for status in cluster.statuses(new)] == [4, 4, 4]
+                    assert sweep(cluster, new, f"{name.upper()}-USD") == [550, 550], "budgets came too early"
+                else:
                     refuse_controls(cluster, new)
                 cluster.stop(name)
                 cluster.start_node(new, name)
                 cluster.wait_until_ready(new)
-            wait_for("rules 4", lambda: all(status["rules"] == 4 for status in cluster.statuses(new)))
+            wait_for("rules 5", lambda: all(status["rules"] == 5 for status in cluster.statuses(new)))
             deposit = ("funds", "deposit", 1, "USD", "--account", 1, "--id", "first")
             wait_for("the cluster takes money", lambda: cluster.run(new, *deposit, at="n1").returncode == 0)
             wait_for_orders()
+            assert sweep(cluster, new, "ICE-USD") == [600, 500]
         finally:
             is_over.set()
     for trader in traders:
@@ -452,6 +510,7 @@ def main(new, *released):
             if not has_rules_4(cluster, old):
                 meet_protection(cluster, new, old)
                 meet_renames(cluster, new, old)
+            meet_budgets(cluster, new, old)
         with cluster_of(old, is_secure) as cluster:
             trade_by_commands(cluster, new)
             trade_by_gateway(cluster, new)

@@ -33,6 +33,15 @@ struct ExpiryTests {
     }
   }
 
+  @Test(arguments: [0, 1]) func aTickRemovesManyDueOrders(excess: Int) throws {
+    let cluster = try VirtualCluster(nodes: 1, seed: 31, rules: .newest)
+    let instrument = cluster.defineInstrument()
+    let dated = order(instrument, until: cluster.now(cluster.nodes[0]).wallMilliseconds + 5_000)
+    cluster.submit(Array(repeating: dated, count: MatchingEngine.dueOrdersMax + excess), to: 0)
+    cluster.run(milliseconds: 5_500)
+    #expect(cluster.nodes[0].replica.withBook { $0.restingOrders } == (excess == 0 ? MatchingEngine.dueOrdersMax : 0))
+  }
+
   @Test(arguments: [1, 3]) func anIdleClusterShowsWhatHasExpired(nodes: Int) throws {
     let cluster = try VirtualCluster(nodes: nodes, seed: 31)
     let instrument = cluster.defineInstrument()

@@ -127,6 +127,36 @@ struct FollowedOrdersTests {
     #expect(desk.count == 0)
   }
 
+  @Test func aReportDoesNotSumUpOldFillsAgain() throws {
+    var desk = desk(orders: 1...1)
+    var last: [EngineEvent] = [.accepted(order: dot(1)), .rested(order: dot(1), openLots: 100)]
+    desk.applied(dot(1), events: last)
+    // One fill is always tentative.
+    for taker: UInt64 in 2...21 {
+      let events = [fill(1, 102 - 2 * Int64(taker), taker, 0)]
+      desk.applied(dot(taker), events: events)
+      desk.finalized(dot(taker - 1), events: exchange(&last, with: events))
+      let reports = desk.takeReports()
+      let (report, kept) = (try #require(reports.first).1, desk.unsettledEvents(of: dot(1)))
+      #expect(report.fillsStanding == taker - 2 && report.newFills.count == 1 && !report.isFinal)
+      #expect(kept == 1)
+    }
+    desk.undone(dot(21), events: last)
+    #expect(told(&desk) == ["corrected 0-1 partiallyFilled open 62 filled 38 reason 0 new 0 final"])
+  }
+
+  @Test(arguments: [true, false]) func aQueuedOrderHasItsQuantityAndTradesInALaterEntry(isStop: Bool) {
+    var desk = FollowedOrders()
+    desk.follow(dot(1), session: Self.session, kind: .order, lots: 5)
+    desk.follow(dot(2), session: Self.session, kind: .other)
+    let start: [EngineEvent] = isStop ? [.triggered(order: dot(1))] : [.held(order: dot(1)), .released(order: dot(1))]
+    desk.applied(dot(1), events: [.accepted(order: dot(1))] + start)
+    #expect(told(&desk) == ["0-1 open open 5 filled 0 reason 0 new 0"])
+    desk.applied(dot(2), events: [fill(9, 0, 1, 3), .rejected(entry: dot(2), reason: .notOpen, order: dot(9))])
+    let states = desk.takeReports().map(\.1.state)
+    #expect(states == [.partiallyFilled, .rejected])
+  }
+
   @Test func anIcebergIsToldItsTradesAndNotWhatItShows() {
     var desk = desk(orders: 1...1)
     desk.applied(dot(1), events: [.accepted(order: dot(1)), .rested(order: dot(1), openLots: 6)])

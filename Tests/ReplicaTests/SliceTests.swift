@@ -28,6 +28,37 @@ struct SliceTests {
     _ = try SnapshotContents(snapshot.info, snapshot.bytes, cluster: cluster.genesis.clusterID, origins: 1)
   }
 
+  /// The last order is tentative when the checkpoint begins, and takes the orders that it saves.
+  @Test(arguments: [20, 600] as [Int64]) func aCheckpointOverManyTurnsIsTheSame(taken: Int64) throws {
+    let cluster = try VirtualCluster(nodes: 3, seed: 1, snapshotSeconds: 1)
+    let instrument = cluster.defineInstrument()
+    #expect(cluster.rest())
+    cluster.bookUnitsPerSlice[0] = 60
+    cluster.restart(0)
+    cluster.run(milliseconds: 3_000 - cluster.now(cluster.nodes[0]).wallMilliseconds % 1_000)
+    func order(_ side: Side, _ ticks: Int64, _ lots: Int64) -> EngineCommand {
+      .order(Order(instrument: instrument, account: AccountID(1), side: side, priceTicks: ticks, quantityLots: lots))
+    }
+    let node = cluster.nodes[0]
+    for _ in 0..<2 { cluster.submit((0...taken / 2).map { order(.buy, 1 + $0 % 7, 1) }, to: 0, reports: true) }
+    cluster.run(milliseconds: 1_000)
+    cluster.submit([order(.sell, 1, taken)], to: 0, reports: true)
+    var tails: [Int] = []
+    for _ in 0..<200 {
+      cluster.run(milliseconds: 1)
+      let (shown, unsettled) = (node.replica.viewStamp, node.replica.orderedLog.tail.first?.key.stamp)
+      #expect(shown < unsettled ?? Stamp(.max), "final reads would lack an entry")
+      if node.replica.audit.closing != nil, node.replica.hasBacklog { tails.append(node.replica.orderedLog.tail.count) }
+    }
+    #expect(tails.first == 1 && tails.last == (taken == 20 ? 1 : 0), "\(tails)")
+    #expect(cluster.rest())
+    cluster.run(milliseconds: 100)
+    #expect(!node.snapshots.isEmpty && node.snapshots == cluster.nodes[1].snapshots)
+    #expect(node.replica.checkpoints == cluster.nodes[1].replica.checkpoints)
+    #expect(node.reports.contains { $0.isFinal && $0.filledLots == taken })
+    #expect(taken > 20 || !node.reports.contains(where: \.isCorrection))
+  }
+
   @Test func fewEntriesAreAppliedAheadUntilFinalityStalls() throws {
     let cluster = try VirtualCluster(nodes: 3, seed: 1)
     #expect(cluster.rest())

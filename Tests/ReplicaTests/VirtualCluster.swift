@@ -119,10 +119,13 @@ final class VirtualCluster {
   var latencyMicroseconds: ClosedRange<Int> = 50...2_000
   /// Links that lose everything.
   var cut: Set<Int> = []
+  var afterTurn: ((Node) -> Void)?
   var messagesSent = 0
   var wordsSent = 0
   /// The newest rules that each node knows from its next start on.
   var programs: [Rules]
+  /// By node, from its next start on.
+  var bookUnitsPerSlice: [Int: Int] = [:]
 
   /// - Parameter observers: nodes after the members that only follow, and are linked to nobody.
   /// - Parameter rules: by default the cluster stays in view 0, and its logs begin with the entries of the test.
@@ -202,6 +205,7 @@ final class VirtualCluster {
     configuration.tentativeEntriesMax = tentativeEntriesMax
     configuration.snapshotSeconds = snapshotSeconds
     configuration.wantsMembership = isMember
+    if let units = bookUnitsPerSlice[index] { configuration.bookUnitsPerSlice = units }
     if index < nodes.count { configuration.snapshots = nodes[index].disk.snapshots }
     (liars.contains(index) ? .liesInAttestation : defect)?.plant(in: &configuration)
     configuration.scrubMicroseconds = scrubMicroseconds
@@ -224,6 +228,8 @@ final class VirtualCluster {
     if flush { node.replica.isTurnDue = true }
     node.runtime.endTurn()
     node.runtime.keepSnapshots()
+    node.replica.beginTurn()
+    afterTurn?(node)
   }
 
   fileprivate func send(_ message: PeerMessage, _ from: Int, _ to: Int) {

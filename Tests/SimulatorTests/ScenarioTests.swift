@@ -164,7 +164,7 @@ import Testing
         "line 1: expected a setting (nodes, spares, seed, fanout, latency, sync, transport, loss, duplicates, "
           + "rules, drop-after, remove-after, snapshots), or a step (at …), found ‘node’"
       ),
-      ("rules 3", "line 1: expected a version of the rules, 1, 2 or 4, found ‘3’"),
+      ("rules 3", "line 1: expected a version of the rules, 1, 2, 4 or 5, found ‘3’"),
       ("spares 14", "line 1: expected 16 nodes at most, spare ones among them, found ‘14’"),
       ("nodes 99", "line 1: expected a number of nodes, 1 to 16, found ‘99’"),
       ("latency 1", "line 1: expected us, ms or s, found the end of the line"),

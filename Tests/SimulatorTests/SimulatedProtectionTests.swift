@@ -6,7 +6,9 @@ import Testing
 /// Runs with protective orders: every fault meets an open list, and one checker alone sees each planted defect.
 @Suite struct SimulatedProtectionTests {
   private func run(_ seed: UInt64, seconds: UInt64, defect: Defect? = nil, only: (any Checker)? = nil) -> Simulation {
-    let profile = SimulationRecipe(seed: seed, name: .protection, nodes: 3, seconds: seconds).profile
+    var profile = SimulationRecipe(seed: seed, name: .protection, nodes: 3, seconds: seconds).profile
+    // A checker that runs alone must not depend on the tracker of queues, which a defect may stop.
+    if only != nil { profile.stepsMax = SimulationProfile().stepsMax }
     let simulation = Simulation(seed: seed, profile: profile, defect: defect, checkers: only.map { [$0] })
     simulation.run()
     return simulation

@@ -14,7 +14,7 @@ import Testing
     init() throws {
       let tick = try #require(Increment(mantissa: 1, scale: 2))
       let instrument = apply(.instrument(Instrument(symbol: Symbol("OLD")!, tick: tick)), by: nil)
-      apply(.adoptRules, by: nil)
+      apply(.adoptRules(.shares), by: nil)
       try transfer(.deposit, id: "d", by: "alice")
       try transfer(.deposit, id: "d", by: nil)
       try transfer(.payment(to: AccountID(8)), id: "own", by: nil)

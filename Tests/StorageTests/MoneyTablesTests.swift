@@ -109,7 +109,7 @@ import Testing
     }
     let old = market.apply(definition("OLD"))
     market.apply(definition("KEPT"))
-    market.apply(.adoptRules)
+    market.apply(.adoptRules(.shares))
     let new = market.apply(definition("NEW"))
     try market.transfer(.deposit, "100", "USD", 7, id: "d1")
     try market.transfer(.deposit, "100", "BTC", 8, id: "d2")
@@ -293,7 +293,7 @@ import Testing
     }
   }
 
-  @Test(arguments: [(FileMark.money, "10"), (.idLimit, "11")])
+  @Test(arguments: [(FileMark.money, "10"), (.idLimit, "11"), (.budgets, "13")])
   func aMarkOutlivesJournalAndSalvage(mark: FileMark, version: String) throws {
     let directory = try TemporaryDirectory()
     let store = try directory.open()

@@ -120,16 +120,16 @@ groups:
           summary: "The cluster has used {{ $value | humanizePercentage }} of its transfer ids"
           action: >-
             Each transfer keeps its id for ever, a refused one too. Find the client that sends so many, and combine
-            small transfers. Payments stop at five sixths of the limit; move to a new cluster before withdrawals do.
+            small transfers. Payments stop at five sixths of the limit; move to a new cluster before deposits do.
 
       - alert: RialtoTransferIDsUsedUp
         expr: max by (job) (rialto_transfer_ids / rialto_transfer_ids_max) >= 1
         labels: {severity: critical}
         annotations:
-          summary: The cluster has used all its transfer ids
+          summary: The cluster has no transfer ids left for deposits
           action: >-
-            Trading continues, but every new deposit, withdrawal and payment is refused. Stop trading, and deposit the
-            balances in a new cluster.
+            Trading continues, but every new deposit and payment is refused. If `rialto_rules` is 5 or more, withdrawals
+            have a million further ids. Stop trading, and deposit the balances in a new cluster.
 
       - alert: RialtoAssetsRunningOut
         expr: max by (job) (rialto_assets / rialto_assets_max) >= 0.75

@@ -47,8 +47,8 @@ extension BenchCommand {
       try require("--rate", rate, in: 1...10_000)
       try require("--seconds", seconds, in: 1...600)
       try require("--delay-us", delayUs, in: 0...200_000)
-      guard [Rules.writers, .newest].contains(Rules(rawValue: rules)) else {
-        throw ValidationError("--rules must be \(Rules.writers.rawValue) or \(Rules.newest.rawValue).")
+      guard [Rules.writers, .shares, .budgets].contains(Rules(rawValue: rules)) else {
+        throw ValidationError("--rules must be \(Rules.writers), \(Rules.shares) or \(Rules.budgets).")
       }
       guard try plans().allSatisfy({ $0.members * rate * seconds <= Self.storedOrdersMax }) else {
         throw ValidationError(

@@ -20,6 +20,7 @@ struct SimulateSummary: Sendable {
   private var funds = FundsCounts()
   private var controls: [ControlCount: Int] = [:]
   private var protection: [ProtectionCount: Int] = [:]
+  private var budgets: [BudgetCount: Int] = [:]
   private var hostile: [HostileCount: Int] = [:]
   private(set) var orders = 0
   private(set) var acknowledged = 0
@@ -48,6 +49,7 @@ struct SimulateSummary: Sendable {
     funds += outcome.funds
     controls.merge(outcome.controls, uniquingKeysWith: +)
     protection.merge(outcome.protection, uniquingKeysWith: +)
+    budgets.merge(outcome.budgets, uniquingKeysWith: +)
     hostile.merge(outcome.hostile, uniquingKeysWith: +)
     orders += outcome.orders
     acknowledged += outcome.acknowledged
@@ -71,6 +73,7 @@ struct SimulateSummary: Sendable {
       if let count = faultCounts[kind] { kinds.add(kind.rawValue, count) }
     }
     line.add("faults_by_kind", kinds)
+    if !budgets.isEmpty { line.add("budgets", Self.json(counts: budgets)) }
     guard plan.first.profile.hasFunds else { return line }
     let counts = JSONLine([
       "transfers": funds.transfers, "repeated_transfers": funds.repeats, "insufficient_funds": funds.uncovered,
@@ -132,6 +135,7 @@ struct SimulateSummary: Sendable {
           + "\(funds.overdue.counted("order")) cancelled by a cancel-after, \(funds.ticks.counted("tick"))")
     }
     if !hostile.isEmpty { lines.append("hostile customer: " + Self.text(counts: hostile)) }
+    if !budgets.isEmpty { lines.append("small budgets: " + Self.text(counts: budgets)) }
     if !controls.isEmpty { lines.append("controls: " + Self.text(counts: controls)) }
     if !protection.isEmpty { lines.append("protection: " + Self.text(counts: protection)) }
     if isGood {

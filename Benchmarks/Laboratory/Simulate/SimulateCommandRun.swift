@@ -43,6 +43,7 @@ struct SeedOutcome: Sendable {
   var funds = FundsCounts()
   var controls: [ControlCount: Int] = [:]
   var protection: [ProtectionCount: Int] = [:]
+  var budgets: [BudgetCount: Int] = [:]
   var hostile: [HostileCount: Int] = [:]
   /// For a person, if it failed or if it was asked for.
   var report: [String] = []
@@ -187,6 +188,7 @@ private final class SeedQueue: Sendable {
     if profile.hasFunds { outcome.funds = simulation.fundsCounts }
     if profile.hasControls { outcome.controls = simulation.controlCounts }
     if profile.hasProtection { outcome.protection = simulation.protectionCounts }
+    outcome.budgets = simulation.budgetCounts
     outcome.hostile = simulation.hostileCounts
     if outcome.violation != nil {
       outcome.report = simulation.failureReport(recipe, withProfile: plan.seeds > 1, withTimeline: true)

@@ -312,7 +312,7 @@ struct ClusterRun {
 
   /// A node that is not ready may have orders to send again.
   private static func areAtRest(_ statuses: [NodeStatus]) -> Bool {
-    holdTheSame(statuses) && statuses.allSatisfy { $0.tentative == 0 && $0.ready }
+    holdTheSame(statuses) && statuses.allSatisfy { $0.tentative == 0 && $0.ready && $0.hasQueuedOrders != true }
   }
 
   private static func holdTheSame(_ statuses: [NodeStatus]) -> Bool {

@@ -1,4 +1,5 @@
 import ArgumentParser
+import Membership
 import OrderBook
 import Primitives
 import RialtoClient
@@ -112,10 +113,20 @@ struct ReplayCommand: ParsableCommand, ReviewsOptions {
   var until: String?
   @Option(help: "For a directory: the member list of the cluster. (default: genesis.json in it or above it)")
   var genesis: String?
-  @Flag(help: "For a funded flow: follow the rules of version 0.3.0, which round fees up to a lot or a tick.")
+  @Option(help: "For a flow: 5, or 4 for the rules of version 0.4.0, which have no budget of steps. (default: 5)")
+  var rules: UInt8?
+  @Flag(help: "For a flow: follow the rules of version 0.3.0, which also round fees up to a lot or a tick.")
   var oldRules = false
   @OptionGroup(title: "Flow files") var flowFile: FlowFileOptions
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
+
+  func validate() throws {
+    guard let rules else { return }
+    guard !oldRules else { throw ValidationError("Give --rules or --old-rules, not both.") }
+    guard (Rules.shares...Rules.budgets).contains(Rules(rawValue: rules)) else {
+      throw ValidationError("--rules must be 4 or 5. For the rules of version 0.3.0, give --old-rules.")
+    }
+  }
 
   func review(_ options: inout OptionReview) {
     options.ignores(
@@ -127,8 +138,9 @@ struct ReplayCommand: ParsableCommand, ReviewsOptions {
       guard outputs.events == nil else {
         throw CommandError("--events is for files of operations", advice: "see `rialto log \(file)` for entries")
       }
-      guard !oldRules else {
-        throw CommandError("--old-rules is for files of operations", advice: "leave it out: a log names its rules")
+      guard !oldRules, rules == nil else {
+        let option = oldRules ? "--old-rules" : "--rules"
+        throw CommandError("\(option) is for files of operations", advice: "leave it out: a log names its rules")
       }
       return try ReplayDirectory(
         directory: file, until: until ?? "final", genesis: genesis, outputs: outputs, json: json
@@ -147,13 +159,16 @@ struct ReplayCommand: ParsableCommand, ReviewsOptions {
       throw CommandError(
         "line \(row.line) has op \(row.kind.word), which version 0.3.0 lacks", advice: "leave --old-rules out")
     }
-    let memory = try ReplayMemory(operations, file: file, reusesIDs: flowFile.reuseIds)
+    let hasBudgets = !oldRules && rules != Rules.shares.rawValue
+    let memory = try ReplayMemory(operations, file: file, reusesIDs: flowFile.reuseIds, hasBudgets: hasBudgets)
     let files = try outputs.opened()
     var replay = Replay(reusesIDs: flowFile.reuseIds, units: content.units)
+    replay.hasBudgets = hasBudgets
     replay.adoptsRules =
       try !oldRules
       && Replay.dependsOnRules(
-        operations, reusesIDs: flowFile.reuseIds, units: content.units, checkMemory: memory.check)
+        operations, reusesIDs: flowFile.reuseIds, units: content.units, hasBudgets: hasBudgets,
+        checkMemory: memory.check)
     let start = ContinuousClock.now
     try replay.run(
       operations, checkMemory: memory.check, trades: files.trades.map { file in { try file.write($0) } },

@@ -53,6 +53,7 @@ extension EntryText {
       parts.append("\(order.side.extremeWords) \(price(order.extremeTicks, of: order.instrument))")
     }
     if order.isHeld { parts.append("held") }
+    if order.isQueued { parts.append("queued") }
     if order.displayLots != 0 {
       let (visible, display) = (order.visibleLots, order.displayLots)
       parts.append("showing \(quantity(visible, of: order.instrument)) of \(quantity(display, of: order.instrument))")

@@ -62,6 +62,8 @@ extension ExplainCommand.Lifecycle {
     case .cancelAfter: "the account did not renew its cancel-after in time"
     case .frozen: "an admin froze its account"
     case .priceBand: "its next fill was further from the last trade than the instrument's band allowed"
+    case .tooManySteps: "it needed more fills and self-trade preventions than one order may have"
+    case .stopsWaiting: "it would have traded ahead of another account's stop, which waited with its own account's"
     case .otherLeg, .workingOrderEnded, .releaseUnfunded, .releaseRefused: reason.explanation
     default: nil
     }
@@ -86,7 +88,7 @@ extension ExplainCommand.Lifecycle {
     case .invalidInstrument: return "base and quote are the same, or tick × lot is no whole number of 10^-18"
     case .notFunded: return "only a funded instrument has fees and a minimum"
     case .tooManyAssets: return "the ledger holds \(Limits.assetsMax.grouped) assets at most"
-    case .tooManyTransfers: return "the ledger holds \(Limits.transfersMax.grouped) transfer ids at most"
+    case .tooManyTransfers: return "the ledger had no id left for this kind of transfer"
     case .tooManyOrders: return "the account had as many open orders, or orders that lock nothing, as its terms allow"
     case .tooManyAccounts: return "no further account can get terms of its own"
     case .frozen: return "an admin had frozen the account"

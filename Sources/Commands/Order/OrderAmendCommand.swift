@@ -59,9 +59,10 @@ struct OrderAmendCommand: AsyncParsableCommand, ReviewsOptions {
       if let role = order.protection.role, role.isLeg, told.isGood, !submission.json {
         Output.note("this also applies to its other leg \(role.otherLeg(of: order.dot)), if that is open")
       }
-      // The amend is done even if the band has then ended the order.
-      guard told.isGood, !listing.terms.bands.isEmpty, let amended = try? await client.order(.dot(order.dot)),
-        amended.cancelCause == .priceBand, let text = await advice.explanation(of: amended)
+      // The amend is done even if a band or the budget has then ended the order.
+      guard told.isGood, let amended = try? await client.order(.dot(order.dot)),
+        [.priceBand, .tooManySteps, .stopsWaiting].contains(amended.cancelCause),
+        let text = await advice.explanation(of: amended)
       else { return }
       Output.note("cancelled: \(text)")
     }

@@ -40,8 +40,9 @@ extension RejectCause {
         advice: "Use one that `rialto funds audit` lists.")
     case .tooManyTransfers:
       CommandError(
-        "the ledger has no transfer id left: payments stop at \(Limits.transfersForPaymentsMax.grouped) ids, "
-          + "deposits and withdrawals at \(Limits.transfersMax.grouped)", advice: "Trading continues.")
+        "the ledger has no id left for it: payments stop at \(Limits.transfersForPaymentsMax.grouped) ids, "
+          + "deposits at \(Limits.transfersMax.grouped), and withdrawals under rules 5 at "
+          + Limits.transfersForWithdrawalsMax.grouped, advice: "Trading continues. Move the balances to a new cluster.")
     case .tooManyOrders:
       CommandError(
         "the account has reached its cap on open orders, or on orders that lock no money",
@@ -91,6 +92,11 @@ extension CancelCause {
     case .cancelAfter: "the account did not renew its cancel-after in time"
     case .frozen: "an admin froze the account"
     case .priceBand: "its next fill would have been outside the price band"
+    case .tooManySteps:
+      "one order may meet at most \(StepBudget.standard.stepsMax.grouped) resting orders; place the rest again, or "
+        + "use smaller orders"
+    case .stopsWaiting:
+      "this account's triggered stops have delayed another account's, which trade first; place it again in a moment"
     case .otherLeg: "the other leg of its OCO traded, triggered or ended"
     case .workingOrderEnded: "the working order of its list ended before it was completely filled"
     case .releaseUnfunded: "the account's free money did not cover the held orders when they were released"

@@ -17,7 +17,9 @@ public struct Rules: RawRepresentable, Hashable, Comparable, Sendable, CustomStr
   public static let idLimit = Rules(rawValue: 3)
   /// Views change as under `writers`. Logs may hold `EngineCommand.adoptRules`, and then the commands that need it.
   public static let shares = Rules(rawValue: 4)
-  public static let newest = shares
+  /// As `shares`. Logs may also hold the adoption of `BookRules.budgets`.
+  public static let budgets = Rules(rawValue: 5)
+  public static let newest = budgets
   /// Those of a view on which no members have voted: view 0, and the view of a restore.
   public static let assumed = writers
 

@@ -26,7 +26,8 @@ package struct FinalOrder: Hashable, Sendable {
 struct FinalOrders: ~Copyable {
   /// The fields that find and forget an order. They take half a cache line; the whole order takes five.
   struct Link {
-    fileprivate let key: UInt64
+    /// The `slotKey` of the order's dot. Keys sort as dots do.
+    let key: UInt64
     /// Number of the final entry that changed the order last.
     var changedEntry: UInt64
     let owner: UInt32
@@ -82,10 +83,10 @@ struct FinalOrders: ~Copyable {
   }
 
   /// The slots of an account's orders that changed after a final entry, the last change first.
-  func slots(of owner: Int, changedAfter entry: UInt64? = nil) -> [Int] {
+  func slots(of owner: Int, changedAfter entry: UInt64? = nil, atMost count: Int = .max) -> [Int] {
     var found: [Int] = []
     var slot = owners[owner].newest
-    while slot != noSlot, entry.map({ links[Int(slot)].changedEntry > $0 }) ?? true {
+    while slot != noSlot, found.count < count, entry.map({ links[Int(slot)].changedEntry > $0 }) ?? true {
       found.append(Int(slot))
       slot = links[Int(slot)].older
     }

@@ -13,15 +13,47 @@ extension PresentState {
   package func order(_ dot: Dot) -> FinalOrder? { orders.slot(of: dot).map { orders.records[$0] } }
 
   /// The oldest first, without pending ones.
-  /// - Complexity: O(n log n) for the n orders of the account that are in memory.
-  package func openOrders(of account: AccountID) -> [FinalOrder] {
-    guard let owner = orders.owner(account) else { return [] }
-    // The orders themselves are large.
-    let open = orders.slots(of: owner).filter { orders.records[$0].state.status.isOpen }.map {
-      (stamp: orders.records[$0].state.stamp, dot: orders.records[$0].state.dot, slot: $0)
-    }
-    return open.sorted { ($0.stamp, $0.dot) < ($1.stamp, $1.dot) }.map { orders.records[$0.slot] }
+  package func openOrders(of account: AccountID) -> [FinalOrder] { openSlots(of: account).map(order(at:)) }
+
+  package func order(at slot: Int) -> FinalOrder { orders.records[slot] }
+
+  /// Whether a final entry after the first `entries` has changed the slot's order, or put another one there.
+  package func hasChanged(slot: Int, after entries: UInt64) -> Bool { orders.links[slot].changedEntry > entries }
+
+  /// Counts the ended orders in memory, too.
+  /// - Complexity: O(`count`).
+  package func hasOrders(of account: AccountID, atLeast count: Int) -> Bool {
+    orders.owner(account).map { orders.slots(of: $0, atMost: count).count } == count
   }
+
+  /// The slots of `openOrders`, for a reader that copies none of them.
+  /// - Complexity: O(n log n) for the n orders of the account that are in memory.
+  package func openSlots(of account: AccountID) -> [Int] {
+    var open: [(stamp: UInt64, key: UInt64, slot: Int)] = []
+    for slot in slots(of: account) where orders.records[slot].state.status.isOpen {
+      open.append((orders.records[slot].state.stamp.value, orders.links[slot].key, slot))
+    }
+    open.sort { ($0.stamp, $0.key) < ($1.stamp, $1.key) }
+    return open.map(\.slot)
+  }
+
+  /// The account's first open orders after a dot, ascending, without those that have expired as of `stamp`.
+  /// - Complexity: sorts the dots of the account's later orders, and reads only the page's.
+  package func openOrders(of account: AccountID, after: Dot, count: Int, asOf stamp: Stamp) -> [OrderState] {
+    var later: [(key: UInt64, slot: Int)] = []
+    for slot in slots(of: account) where after.slotKey < orders.links[slot].key {
+      later.append((orders.links[slot].key, slot))
+    }
+    later.sort { $0.key < $1.key }
+    var page: [OrderState] = []
+    for (_, slot) in later where page.count < count && orders.records[slot].state.status.isOpen {
+      var state = orders.records[slot].state
+      if after < state.dot, !state.expire(asOf: stamp) { page.append(state) }
+    }
+    return page
+  }
+
+  private func slots(of account: AccountID) -> [Int] { orders.owner(account).map { orders.slots(of: $0) } ?? [] }
 
   /// The account's orders in memory that changed after the first `entries` final entries, the last change first.
   package func orders(

@@ -53,10 +53,6 @@ package final class PresentState {
   /// By followed account; it has every one.
   @exclusivity(unchecked) var followedFills: [AccountID: RecentFills] = [:]
 
-  /// The steps of the run at hand, and the place of the change of each. The memory is reused.
-  private var told: [Change.Step] = []
-  private var toldChanges: [Int] = []
-
   /// Before the first entry.
   package init() {}
 
@@ -65,6 +61,8 @@ package final class PresentState {
   /// The effect of an entry on the orders of one account.
   package struct Change: Sendable {
     package struct Step: Sendable {
+      /// The place of its change in `News.changes`.
+      package let change: Int
       package let event: EngineEvent
       /// After the event. `refersTo` is an order's name.
       package let order: FinalOrder
@@ -78,20 +76,19 @@ package final class PresentState {
     package let stamp: Stamp
     /// The entry's place among all final entries, from 1.
     package let number: UInt64
-    /// The changes of a run share one array: they may be kept for seconds, and many small ones would fragment the heap.
-    package internal(set) var steps: ArraySlice<Step> = []
     /// The entry is the account's own, places no order, and had no effect.
     package internal(set) var rejection: (reason: RejectCause, order: Dot)?
   }
 
   /// The effects of a run.
-  package struct News: Sendable {
+  package struct News {
     package internal(set) var changes: [Change] = []
     package internal(set) var fills: [StoredFill] = []
     /// The transfers that the ledger has recorded, of all accounts.
     package internal(set) var transfers: [TransferRecord] = []
     /// Whether an instrument was defined or changed.
     package internal(set) var changesListings = false
+    fileprivate let onStep: (borrowing Change.Step) -> Void
     /// Changes from here on are of the entry at hand.
     fileprivate var entryStart = 0
     /// By account, the place of its last change that was not the first of an entry.
@@ -106,11 +103,15 @@ package final class PresentState {
   }
 
   /// Takes final entries, and passes over those that it has taken.
-  /// - Parameter room: the news are of all accounts if they have fewer changes and steps than this.
+  /// - Parameters:
+  ///   - room: the news are of all accounts if they have fewer changes and steps than this.
+  ///   - onStep: gets the steps of the changes in order. A step is too large to keep, and one entry may have many.
   /// - Precondition: the run leaves no gap after `position`.
   /// - Complexity: O(events).
-  package func take(_ run: AppliedRun, room: Int = 0) -> News {
-    var news = News()
+  package func take(
+    _ run: AppliedRun, room: Int = 0, onStep: @escaping (borrowing Change.Step) -> Void = { _ in }
+  ) -> News {
+    var news = News(onStep: onStep)
     (news.room, news.entriesBefore, bounds.followed) = (room, entries, followedFills.count)
     run.items.withUnsafeBufferPointer { items in
       guard let first = items.baseAddress else { return }
@@ -134,51 +135,23 @@ package final class PresentState {
       }
     }
     orders.trim(to: bounds)
-    if !told.isEmpty { handOutSteps(&news.changes) }
     return news
   }
 
   /// Prepares for a run with very many events, most of whose cost would be fresh memory.
   @inline(never) private func reserve(for events: EngineEvents, _ news: inout News) {
-    var (events, count) = (events, 0)
-    while events.nextFill() != nil { count += 1 }
-    news.fills.reserveCapacity(count)
-    // A fill is a step of two orders, and often follows a trigger.
-    guard 2 * count >= news.room else { return }
-    news.room = 0
-    if !followedFills.isEmpty { told.reserveCapacity(4 * count) }
-  }
-
-  private func handOutSteps(_ changes: inout [Change]) {
-    // A counting sort in place: the steps of an entry may alternate between accounts.
-    var next = [Int](repeating: 0, count: changes.count + 1)
-    var (steps, targets) = (exchange(&told, with: []), exchange(&toldChanges, with: []))
-    for change in targets { next[change + 1] += 1 }
-    for change in changes.indices { next[change + 1] += next[change] }
-    for index in targets.indices {
-      let change = targets[index]
-      targets[index] = next[change]
-      next[change] += 1
+    var (fills, steps) = (0, 0)
+    for event in events {
+      if case .filled = event { (fills, steps) = (fills + 1, steps + 2) }
+      if case .cancelled = event { steps += 1 }
     }
-    for index in targets.indices {
-      while case let place = targets[index], place != index {
-        steps.swapAt(index, place)
-        targets.swapAt(index, place)
-      }
-    }
-    let isReused = steps.count <= Self.reusedStepsMax
-    let kept = isReused ? steps.withUnsafeBufferPointer { Array($0) } : steps
-    for place in changes.indices { changes[place].steps = kept[(place == 0 ? 0 : next[place - 1])..<next[place]] }
-    guard isReused else { return }
-    steps.removeAll(keepingCapacity: true)
-    targets.removeAll(keepingCapacity: true)
-    (told, toldChanges) = (steps, targets)
+    news.fills.reserveCapacity(fills)
+    if steps >= news.room { news.room = 0 }
   }
 
   /// While an entry is taken, the order of the one this much later is asked for.
   private static var lookahead: Int { 8 }
   private static var lookaheadWords: Int { 128 }
-  private static var reusedStepsMax: Int { 4_096 }
   private static var longRunWords: Int { 131_072 }
   private static var entriesPerTrim: Int { 128 }
 
@@ -336,8 +309,8 @@ package final class PresentState {
     order.state.refersTo = name(of: order.state.refersTo)
     let place = change(of: order.state.order.account, by: cause, &news)
     news.room -= 1
-    told.append(Change.Step(event: event, order: order, trade: trade, listClientID: listClientID(at: slot)))
-    toldChanges.append(place)
+    news.onStep(
+      Change.Step(change: place, event: event, order: order, trade: trade, listClientID: listClientID(at: slot)))
   }
 
   /// - Returns: the place of the account's change by the entry at hand, which is added if it is not there.

@@ -16,8 +16,10 @@ public enum Limits {
 
   // Ledger
   public static let assetsMax = 8_192
-  /// Transfer ids are kept for ever, in memory and in every snapshot. So many take at most 730 MB of one.
+  /// Transfer ids are kept for ever, in memory and in every snapshot. Deposits are refused from here on.
   public static let transfersMax = 6_000_000
+  /// Under rules 5, withdrawals continue up to here. `LedgerLimitTests` shows that so many fit a snapshot.
+  public static let transfersForWithdrawalsMax = 7_000_000
   /// Payments are refused from here on, so that no account can use up the ids that withdrawals need.
   public static let transfersForPaymentsMax = 5_000_000
   /// Accounts that have a cancel-after at one time.

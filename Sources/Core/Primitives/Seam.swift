@@ -28,6 +28,8 @@
     case freeze, thaw, frozenPayment, orderCap, rebate, fillBand
     // Lists and trailing stops
     case otherLeg, legLock, listID, listCancel, extremeUndo, release
+    // Budgets
+    case queueFirst, queueTurns
     // Health
     case selfRepair, scrub, storedRow, serving, accusation, rebuildBase, rebuiltBook, rebuildProof
   }

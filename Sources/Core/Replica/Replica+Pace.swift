@@ -29,7 +29,7 @@ extension Replica {
   private var isInOrder: Bool {
     orderedLog.hasRecovered && (me == nil ? !configuration.wantsMembership : isReady) && !views.isWedged
       && health.state == .sound && own.openCount == 0 && missingEntries == 0 && snapshots.making == nil
-      && !awaitsPromise()
+      && !awaitsPromise() && !hasQueuedOrders
   }
 
   /// Whether the check of the book keeps its pace with one slice for each doze.

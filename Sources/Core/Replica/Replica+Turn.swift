@@ -9,9 +9,7 @@ extension Replica {
   mutating func recover(_ batch: Batch) {
     precondition(!orderedLog.hasRecovered)
     let isOwn = batch.origin == me
-    // Entries known to be final before the restart need no undo log: apply them as they come. Batches arrive by first
-    // stamp, so everything below this one's is here.
-    applyRecovered(through: min(Stamp(batch.firstStamp.value - 1), configuration.finalStamp))
+    while !applyRecovered(before: batch) {}
     if batch.firstSequence == 1, batch.origin.int.isMultiple(of: Self.recoveredOriginsPerRetirement) { retireLogs() }
     if isOwn { notePublished(batch) }
     orderedLog.append(batch)
@@ -25,16 +23,32 @@ extension Replica {
     clock.merge(isOwn ? batch.lastStamp : min(batch.lastStamp, configuration.finalStamp))
   }
 
-  private mutating func applyRecovered(through stamp: Stamp) {
-    guard stamp > .zero else { return }
-    while !closeCheckpoints(through: stamp) {}
-    while orderedLog.apply(through: stamp, atMost: Self.applicationsPerStepMax) > 0 {
-      finalizeApplied(through: stamp)
-    }
+  /// Applies one turn's worth of the entries that were final before the restart. A host that calls it ahead of each
+  /// input of the recovery can take the final entries in between, so that their events do not pile up.
+  /// - Parameter next: batches arrive by first stamp, so everything below it is here; nil after the last one.
+  /// - Returns: whether none is left.
+  package mutating func applyRecovered(before next: Batch?, now clocks: LogicalTime, _ effects: inout [Effect]) -> Bool
+  {
+    swap(&self.effects, &effects)
+    defer { swap(&self.effects, &effects) }
+    clock.show(clocks)
+    return applyRecovered(before: next)
+  }
+
+  private mutating func applyRecovered(before next: Batch?) -> Bool {
+    let stamp = min(Stamp(next.map { $0.firstStamp.value - 1 } ?? .max), configuration.finalStamp)
+    guard stamp > .zero else { return true }
+    let before = exchange(&budget.applying, with: Effort.perTurnMax)
+    defer { budget.applying = before }
+    guard closeCheckpoints(through: stamp) else { return false }
+    apply(through: stamp)
+    finalizeApplied(through: stamp)
+    return orderedLog.appliedReach(of: stamp) == stamp
   }
 
   mutating func finishRecovery() {
-    applyRecovered(through: configuration.finalStamp)
+    while !applyRecovered(before: nil) {}
+    clients.activity = AccountActivity()
     clock.merge(configuration.clockCeiling)
     retireLogs()
     for index in orderedLog.active { orderedLog.logs[index].finishRecovery() }
@@ -53,6 +67,9 @@ extension Replica {
   }
 
   // MARK: A turn
+
+  /// Gives the following steps one budget together. A host calls it whenever it has polled its sockets.
+  package mutating func beginTurn() { budget = TurnBudget(applying: Effort.perTurnMax, trying: Effort.triedPerTurnMax) }
 
   /// Ends a turn: everything that came in at once has been given.
   mutating func flush() {
@@ -110,7 +127,7 @@ extension Replica {
     tallyIfDue()
     guard !health.isStopped else { return }
     applyAndFinalize()
-    if !upgrade.isAdopted { noteAdoption() }
+    if upgrade.adopted < view.rules { noteAdoption() }
     if membership.isApplyingBase, hasAppliedBase { membership.isApplyingBase = false }
     let stamp = viewStamp
     arrivals.noteFinal(stamp, clock.ownMilliseconds)
@@ -134,9 +151,11 @@ extension Replica {
   private mutating func applyAndFinalize() {
     let (final, complete) = (gossip.frontier.final, gossip.frontier.complete)
     let start = orderedLog.counters.applications
+    // Applied entries become final whatever the budget, and most of their cost comes then.
+    budget.applying -= orderedLog.effort(fromTailIndex: 0) - orderedLog.effort(fromTailIndex: firstAhead)
     guard serveCaptures(), closeCheckpoints(through: final) else { return }
     apply(through: final, atMost: applicationsLeft(since: start))
-    apply(through: complete, atMost: min(roomAhead, applicationsLeft(since: start)))
+    applyAhead(through: complete, atMost: applicationsLeft(since: start))
     // A node that is on its way to be a writer takes no orders yet, and has a whole history to apply: once is enough.
     let isCatchingUp = !isWriter && configuration.wantsMembership && orderedLog.unapplied > OrderedLog.unappliedEager
     // The other writers' batches may overtake a new own one, whose reports wait for its commit anyway.
@@ -144,7 +163,7 @@ extension Replica {
     if !isCatchingUp, !isEarly,
       orderedLog.mayApplyTentative(complete: complete, nowMicroseconds: now.monotonicMicroseconds)
     {
-      apply(through: Stamp(UInt64.max), atMost: min(roomAhead, applicationsLeft(since: start)))
+      applyAhead(through: Stamp(UInt64.max), atMost: applicationsLeft(since: start))
     }
     finalizeApplied(through: final)
   }
@@ -153,21 +172,28 @@ extension Replica {
     max(0, Self.applicationsPerStepMax - Int(orderedLog.counters.applications - start))
   }
 
-  /// How many more tentative entries may be applied now.
-  private var roomAhead: Int {
-    let first = orderedLog.tailIndex(above: OrderKey(stamp: gossip.frontier.final, origin: OriginIndex(UInt32.max)))
-    let room = Self.appliedAheadMax - (orderedLog.tail.count - first)
-    guard room < Self.applicationsPerStepMax,
-      orderedLog.tail[first].key.stamp.milliseconds + Self.stalledMilliseconds > now.wallMilliseconds
-    else { return Self.applicationsPerStepMax }
-    return max(0, room)
+  /// The index in the tail of the first entry beyond the final frontier.
+  private var firstAhead: Int {
+    orderedLog.tailIndex(above: OrderKey(stamp: gossip.frontier.final, origin: OriginIndex(UInt32.max)))
   }
 
-  /// Whether final entries wait to be applied. The host then ends another turn as soon as it has read its sockets.
-  package var hasBacklog: Bool { !health.isStopped && viewStamp < gossip.frontier.final }
+  /// Applies tentative entries, as far as the limits ahead of finality allow. A stall lifts them for ordinary entries.
+  private mutating func applyAhead(through stamp: Stamp, atMost count: Int) {
+    let first = firstAhead
+    let (ahead, effortLeft) = (orderedLog.tail.count - first, Effort.aheadMax - orderedLog.effort(fromTailIndex: first))
+    if ahead > 0, orderedLog.tail[first].key.stamp.milliseconds + Self.stalledMilliseconds <= now.wallMilliseconds {
+      apply(through: stamp, atMost: count, effortMax: effortLeft + ahead * Effort.ordinaryMax)
+    } else {
+      apply(through: stamp, atMost: min(count, Self.appliedAheadMax - ahead), effortMax: effortLeft)
+    }
+  }
+
+  /// Whether final entries wait to be applied, or a checkpoint to be closed. The host then ends another turn as soon as
+  /// it has read its sockets.
+  package var hasBacklog: Bool { !health.isStopped && (viewStamp < gossip.frontier.final || audit.closing != nil) }
 
   /// Whether a turn ended before all was done that it could do.
-  var hasMoreToDo: Bool { viewStamp < gossip.frontier.final || isWriter && !own.voidTails.isDone }
+  var hasMoreToDo: Bool { viewStamp < gossip.frontier.final || hasBacklog || isWriter && !own.voidTails.isDone }
 
   // MARK: Commits
 

@@ -12,7 +12,7 @@ import Primitives
 /// A turn is any number of inputs followed by `.flush`; the shell then carries out the effects in order.
 public struct Replica: ~Copyable {
   public static let tickMicroseconds: UInt64 = 10_000
-  /// Entries applied in one step, so that no step is long.
+  /// Entries applied in one step, so that no step is long. `TurnBudget` bounds expensive ones.
   static let applicationsPerStepMax = 1_024
   /// Tentative entries that are applied while finality keeps up. A checkpoint rolls them all back in one step.
   static let appliedAheadMax = 2_048
@@ -40,6 +40,7 @@ public struct Replica: ~Copyable {
   var audit: AuditTrail
   var snapshots: Snapshots
   var clients = Clients()
+  var budget = TurnBudget()
 
   package internal(set) var gossip: Gossip
   var peers = PeerDirectory()

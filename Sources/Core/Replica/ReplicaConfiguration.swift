@@ -1,6 +1,7 @@
 import EventLog
 import Gossip
 import Membership
+import OrderBook
 import Primitives
 
 /// Identity and settings of a replica, all known before the first step.
@@ -18,6 +19,8 @@ public struct ReplicaConfiguration: Sendable {
   public var writers = WriterConfiguration()
   /// With older rules the replica behaves like a program that knows no newer ones: for tests of upgrades.
   public var rulesMax = Rules.newest
+  /// The budget that this node logs when it adopts rules 5. Simulations use small ones.
+  package var stepBudget = StepBudget.standard
   /// The version that this node names to its peers.
   var programVersion: Rules { rulesMax == .writers ? .idLimit : rulesMax }
   /// Where this node listens, as others should dial it.
@@ -53,6 +56,9 @@ public struct ReplicaConfiguration: Sendable {
   public var findings = FindingLog()
   /// Authors that were proven to have signed two logs.
   public var equivocations: [Equivocation] = []
+  /// How much of the books one step hashes or saves: 32,768 orders at one price, or about 2,500 levels.
+  package var bookUnitsPerSlice = Self.bookUnitsPerSliceDefault
+  static let bookUnitsPerSliceDefault = 1 << 16
   package var revocations = Revocations()
   package var seam = Seam()
 

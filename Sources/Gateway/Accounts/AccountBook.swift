@@ -26,17 +26,20 @@ struct AccountBook: Sendable {
     case on(after: UInt64)
   }
 
-  private(set) var orders: [Dot: AccountOrder] = [:]
+  private(set) var orders = OpenOrders()
   private var dots: [ClientOrderID: Dot] = [:]
   /// Expiry times of good-till-date orders.
   private var dates: [Dot: Stamp] = [:]
   private(set) var positions: [InstrumentName: Position] = [:]
   private var counting = Counting.off
-  var lists: OpenLists
+  var lists = OpenLists()
 
-  init(_ orders: [AccountOrder] = []) {
-    lists = OpenLists(orders)
-    for order in orders { take(order) }
+  init(_ orders: [AccountOrder] = []) { add(orders[...]) }
+
+  /// Adds orders that were open before the first event.
+  mutating func add(_ open: ArraySlice<AccountOrder>) {
+    lists.add(open)
+    for order in open { take(order) }
   }
 
   /// - Returns: nil if no open order has that name.
@@ -91,7 +94,7 @@ struct AccountBook: Sendable {
   private mutating func take(_ order: AccountOrder) {
     let id = order.detail.clientOrderID
     let isOpen = !order.detail.status.isTerminal
-    let before = isOpen ? orders.updateValue(order, forKey: order.dot) : orders.removeValue(forKey: order.dot)
+    let before = orders.take(order)
     guard isOpen || before != nil else { return }
     // An amend may have given it another id.
     if let former = before?.detail.clientOrderID, !isOpen || former != id, let place = dots.index(forKey: former),
@@ -121,18 +124,22 @@ struct AccountBook: Sendable {
 
   func isDue(atMilliseconds now: UInt64) -> Bool { dates.values.contains { $0.milliseconds <= now } }
 
-  /// Ends the orders whose date is final, since everything up to `stamp` is.
+  /// The orders whose date is at or before `stamp`, the earliest first.
+  func dueOrders(through stamp: Stamp) -> [Dot] {
+    dates.lazy.filter { $0.value <= stamp }.sorted { ($0.value, $0.key) < ($1.value, $1.key) }.map(\.key)
+  }
+
+  /// Ends orders whose date is final.
   ///
   /// The book drops them with its next entry, which may be long after. `AccountEvent.expired` comes only then, and must
   /// be ignored.
-  mutating func expire(through stamp: Stamp) -> [AccountEvent] {
-    let due = dates.filter { $0.value <= stamp }.sorted { ($0.value, $0.key) < ($1.value, $1.key) }
-    return due.compactMap { dot, date in
+  mutating func expire(_ due: some Sequence<Dot>) -> [AccountEvent] {
+    due.compactMap { dot in
       guard var order = orders[dot] else { return nil }
       order.detail.status = .expired
       order.detail.openLots = 0
       order.detail.isWaiting = false
-      order.changed = date
+      order.changed = order.detail.expiry
       take(order)
       return AccountEvent(.expired, order)
     }

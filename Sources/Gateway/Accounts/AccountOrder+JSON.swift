@@ -72,10 +72,14 @@ extension AccountOrder {
     case .rejected: ("REJECTED", nil)
     case .cancelled where detail.cancelCause == .frozen: ("EXPIRED", "EXCHANGE_CANCELED")
     case .cancelled where detail.cancelCause == .priceBand: ("EXPIRED", "EXECUTION_RULE_PRICE_RANGE_EXCEEDED")
+    case .cancelled where detail.cancelCause == .tooManySteps: ("EXPIRED", "TOO_MANY_STEPS")
+    case .cancelled where detail.cancelCause == .stopsWaiting: ("EXPIRED", "STOPS_WAITING")
     case .cancelled where detail.cancelCause == .otherLeg: ("EXPIRED", "OCO_TRIGGER")
     case .cancelled where detail.cancelCause == .workingOrderEnded: ("EXPIRED", "OTO_PHASE_ONE_EXPIRED")
     case .cancelled where detail.cancelCause == .releaseUnfunded || detail.cancelCause == .releaseRefused:
       ("EXPIRED", "REJECTED")
+    // The usual causes skip `nearest`, which is slow.
+    case .cancelled where detail.cancelCause == .requested || detail.cancelCause == .cancelAll: ("CANCELED", nil)
     case .cancelled:
       switch detail.cancelCause?.nearest {
       case .immediateOrCancel: ("EXPIRED", "UNFILLED_IOC_QUANTITY_EXPIRED")

@@ -47,13 +47,18 @@ extension AccountSession {
   }
 
   /// Includes orders that are not final yet; oldest first.
-  var openOrders: [AccountOrder] { (book.orders.values + tentativeOrders).oldestFirst }
+  /// - Parameter only: nil for all instruments.
+  func openOrders(in only: Market?) -> [OpenOrders.Row] {
+    let pending = tentativeOrders.filter { only.map($0.isIn) ?? true }.map(OpenOrders.Row.init)
+    return (book.orders.rows { only?.isNamed($0) ?? true } + pending).oldestFirst(by: \.order.age)
+  }
 }
 
-extension [AccountOrder] {
-  var oldestFirst: [AccountOrder] {
-    // The orders themselves are large.
-    let ages = map(\.age)
-    return ages.indices.sorted { ages[$0] < ages[$1] }.map { self[$0] }
+extension Array {
+  /// Reads each age once, and moves no order while it sorts.
+  func oldestFirst(by age: (Element) -> (milliseconds: UInt64, number: UInt64)) -> [Element] {
+    var ages = indices.map { (age: age(self[$0]), place: $0) }
+    ages.sort { $0.age < $1.age }
+    return ages.map { self[$0.place] }
   }
 }

@@ -27,6 +27,11 @@ final class AccountSession: @unchecked Sendable {
   private(set) var phase = SessionPhase.opening
   /// How often the book has begun with the node's open orders.
   private(set) var openings = 0
+  /// The book still lacks some of those orders.
+  private var isLoading = false
+  /// The book has only a part of an entry.
+  private var isInsideEntry = false
+  private(set) lazy var backlog = AccountBacklog(on: sessions.loop) { [weak self] in self?.isCongested ?? false }
   private var readyWaiters: [CheckedContinuation<APIError?, Never>] = []
 
   private(set) var followers: [any SocketFollower] = [] { didSet { countFollowed() } }
@@ -63,8 +68,9 @@ final class AccountSession: @unchecked Sendable {
   init(_ account: AccountID, _ sessions: AccountSessions) {
     self.account = account
     self.sessions = sessions
-    lane = sessions.upstream.connection.open(account) { [self] in
-      take($0)
+    lane = sessions.upstream.connection.open(account) { [self] updates in
+      // A tentative state must not overtake the final entries before it.
+      backlog.run(updates) { self.take($0) }
     } onEvent: { [self] in
       take($0)
     }
@@ -74,13 +80,15 @@ final class AccountSession: @unchecked Sendable {
 
   /// Nil once the session is closed.
   var client: RialtoClient? { lane?.client }
-  var isReady: Bool { phase == .ready }
+  var isReady: Bool { phase == .ready && !isLoading }
+  /// Whether `book` is a state that the account has had between two entries.
+  var isBookWhole: Bool { !isLoading && !isInsideEntry }
 
-  /// Resumes `waiter` when the session is ready, or with the reason why it cannot be.
+  /// Resumes `waiter` when the session is ready and has applied all entries so far, or with the reason why it cannot.
   func whenReady(_ waiter: CheckedContinuation<APIError?, Never>) {
     switch phase {
     case .opening, .moving: readyWaiters.append(waiter)
-    case .ready: waiter.resume(returning: nil)
+    case .ready: backlog.run { waiter.resume(returning: self.phase == .closed ? .closing : nil) }
     case .closed: waiter.resume(returning: .closing)
     }
   }
@@ -88,12 +96,36 @@ final class AccountSession: @unchecked Sendable {
   func close() { take(.ended(.closed)) }
 
   private func take(_ event: AccountFeedEvent) {
-    for action in phase.take(event) {
+    switch event {
+    case .entries, .moreEntries:
+      // The followers' reports take most of the time.
+      if backlog.isFull { loseFollowers() }
+      backlog.makeRoom()
+    // After a move the lane repeats each command that still waits for its entry, so no entry may wait here.
+    case .opened, .interrupted, .resumed, .ended: backlog.finish()
+    }
+    perform(phase.take(event))
+  }
+
+  private func perform(_ actions: [SessionPhase.Action]) {
+    for action in actions {
       switch action {
       case .loseFollowers: loseFollowers()
-      case .replaceOrders(let orders, let through):
-        (book, changed, finalStamp, openings) = (AccountBook(orders), max(changed, through), .zero, openings + 1)
-      case .apply(let entries): for entry in entries { take(entry) }
+      case .replaceOrders(let orders, let through, let more):
+        (book, changed, finalStamp, openings) = (AccountBook(), max(changed, through), .zero, openings + 1)
+        isLoading = true
+        // The book needs their memory anyway.
+        backlog.run(orders, bytesEach: 0) { self.book.add($0) }
+        for bytes in more { backlog.append(events: AccountUpdate.eventsMax, bytes: 0) { self.take(bytes) } }
+        backlog.run { self.isLoading = false }
+      case .apply(let entries):
+        backlog.run(events: entries.reduce(0) { $0 + max($1.events.count, 1) }) {
+          for entry in entries { self.take(entry) }
+        }
+      case .applyEncoded(let updates):
+        for bytes in updates {
+          backlog.append(events: AccountUpdate.eventsMax, bytes: bytes.count) { self.take(bytes) }
+        }
       case .dropTentative(let areVoid):
         // No node will correct the tentative states that they were told.
         if !tentative.isEmpty { for stream in watchers { stream.close() } }
@@ -102,7 +134,7 @@ final class AccountSession: @unchecked Sendable {
           // The lane sends it again.
           if submission.isAwaited { unanswered.insert(submission) }
         }
-      case .admitRequests: for waiter in exchange(&readyWaiters, with: []) { waiter.resume(returning: nil) }
+      case .admitRequests: for waiter in exchange(&readyWaiters, with: []) { whenReady(waiter) }
       case .close(let error):
         let refusal = error == .closed ? .closing : sessions.upstream.unreachable(error.cause)
         for waiter in exchange(&readyWaiters, with: []) { waiter.resume(returning: refusal) }
@@ -193,7 +225,17 @@ final class AccountSession: @unchecked Sendable {
 
   // MARK: Updates from the node
 
+  private func take(_ update: [UInt8]) {
+    switch try? AccountUpdate(bytes: update) {
+    case .open(let orders, _, _, _): book.add(orders[...])
+    case .entries(let entries): for entry in entries { take(entry) }
+    // Nobody may get the entries after the gap.
+    case nil: perform(phase.take(.ended(.protocolViolation("an account update is malformed"))))
+    }
+  }
+
   private func take(_ received: AccountEntry) {
+    guard phase != .closed else { return }
     var entry = received
     // The entry's own order may expire at once, if it was void and comes again after its date.
     func isOld(_ event: AccountEvent) -> Bool {
@@ -202,7 +244,7 @@ final class AccountSession: @unchecked Sendable {
     if entry.events.contains(where: isOld) { entry.events.removeAll(where: isOld) }
     counts.entries += 1
     sessions.isFinalityStopped = false
-    changed = entry.stamp
+    (changed, isInsideEntry) = (entry.stamp, entry.isTruncated)
     let formerNames = isFollowed ? book.names(replacedBy: entry.events) : [:]
     let lists = book.take(entry.events)
     let submission = entry.isTruncated ? tentative[entry.entry] : removeTentative(entry.entry)
@@ -210,7 +252,7 @@ final class AccountSession: @unchecked Sendable {
       notifyFollowers(.entry(EntryNews(entry: entry, lists: lists, formerNames: formerNames, name: submission?.name)))
     }
     guard let submission else { return }
-    if entry.isTruncated || !submission.events.isEmpty { submission.events += entry.events }
+    if entry.isTruncated || !submission.events.isEmpty { submission.keep(entry, openOrders: book.orders.count) }
     if !lists.isEmpty { submission.changedLists += lists }
     if entry.isTruncated { return }
     var whole = entry
@@ -218,8 +260,11 @@ final class AccountSession: @unchecked Sendable {
     submission.end(.final(whole, lists: submission.changedLists, wasSentBefore: submission.wasSentBefore))
   }
 
+  /// Balances follow the entries that they cover.
+  func take(_ update: FundsUpdate) { backlog.run { self.notifyFollowers(.funds(update)) } }
+
   /// Handles tentative states, and entries that were dropped from a sealed log. `AccountUpdate` brings all the rest.
-  private func take(_ updates: [OrderUpdate]) {
+  private func take(_ updates: ArraySlice<OrderUpdate>) {
     for update in updates {
       let isCutOff = update.rejectCause == .sealed && update.flags.contains(.final)
       let isCorrection = update.flags.contains(.correction)
@@ -235,6 +280,10 @@ final class AccountSession: @unchecked Sendable {
   // MARK: Followers
 
   var allFollowers: [any AccountFollower] { followers as [any AccountFollower] + entryFollowers }
+
+  private var isCongested: Bool {
+    (allFollowers.map(\.unsentBytes) + watchers.map(\.unsentBytes)).contains { $0 > AccountBacklog.congestedBytes }
+  }
 
   func follow(_ sink: any SocketFollower) { followers.append(sink) }
   func follow(entries sink: any EntryFollower) { entryFollowers.append(sink) }
@@ -314,14 +363,18 @@ final class AccountSession: @unchecked Sendable {
   /// - Parameter now: the node's time, in milliseconds since 1970.
   /// - Returns: whether `finalStamp` should be asked for.
   func expire(_ now: UInt64) -> Bool {
-    guard isReady, book.isDue(atMilliseconds: now) else { return false }
-    for event in book.expire(through: finalStamp) where isFollowed {
-      let entry = AccountEntry(entry: event.order.dot, stamp: event.order.changed, events: [event])
-      notifyFollowers(.entry(EntryNews(entry: entry)))
+    guard isReady, backlog.isEmpty, book.isDue(atMilliseconds: now) else { return false }
+    backlog.run(book.dueOrders(through: finalStamp)) { [self] due in
+      for event in book.expire(due) where isFollowed {
+        let entry = AccountEntry(entry: event.order.dot, stamp: event.order.changed, events: [event])
+        notifyFollowers(.entry(EntryNews(entry: entry)))
+      }
     }
     return true
   }
 
   /// Whether it can be closed without affecting a client.
-  var isIdle: Bool { tentative.isEmpty && unanswered.all.isEmpty && readyWaiters.isEmpty && !isFollowed }
+  var isIdle: Bool {
+    tentative.isEmpty && unanswered.all.isEmpty && readyWaiters.isEmpty && backlog.isEmpty && !isFollowed
+  }
 }

@@ -12,8 +12,9 @@ enum SessionPhase: Equatable {
 
   enum Action: Equatable {
     case loseFollowers
-    case replaceOrders([AccountOrder], through: Stamp)
+    case replaceOrders([AccountOrder], through: Stamp, more: [[UInt8]] = [])
     case apply([AccountEntry])
+    case applyEncoded([[UInt8]])
     /// The commands that the last node had accepted are no longer tentative.
     /// - Parameter areVoid: no entry was missed, so none of them has become final so far.
     case dropTentative(areVoid: Bool)
@@ -24,11 +25,12 @@ enum SessionPhase: Equatable {
   mutating func take(_ event: AccountFeedEvent) -> [Action] {
     guard self != .closed else { return [] }
     switch event {
-    case .opened(let orders, let through):
+    case .opened(let orders, let through, let more):
       let isFirst = exchange(&self, with: .ready) == .opening
       let gap: [Action] = isFirst ? [] : [.loseFollowers, .dropTentative(areVoid: false)]
-      return gap + [.replaceOrders(orders, through: through), .admitRequests]
+      return gap + [.replaceOrders(orders, through: through, more: more), .admitRequests]
     case .entries(let entries): return [.apply(entries)]
+    case .moreEntries(let updates): return [.applyEncoded(updates)]
     case .interrupted:
       self = .moving
       return []

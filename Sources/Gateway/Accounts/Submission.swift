@@ -71,6 +71,15 @@ final class Submission: FinalityWaiter, @unchecked Sendable {
 
   func noteRepeat() { wasSentBefore = true }
 
+  /// Keeps the events of a part of its entry, as far as its answer needs them.
+  /// - Parameter openOrders: how many the account has left.
+  func keep(_ part: AccountEntry, openOrders: Int) {
+    if case .order = command { return events += part.events.lazy.filter { $0.order.dot == part.entry } }
+    // Growing would copy them all.
+    if case .cancelAll = command, events.isEmpty { events.reserveCapacity(part.events.count + openOrders) }
+    events += part.events
+  }
+
   /// Only the first call has an effect.
   func end(_ completion: Completion) { waiter.take()?(completion) }
 

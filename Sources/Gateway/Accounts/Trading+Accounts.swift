@@ -120,7 +120,7 @@ extension Trading {
     let known = Set(final.map(\.dot))
     // A repeat is not a separate order.
     return final.filter { $0.detail.rejectCause != .repeated }
-      + tentative.filter { !known.contains($0.dot) }.oldestFirst
+      + tentative.filter { !known.contains($0.dot) }.oldestFirst(by: \.age)
   }
 
   /// Turns the id of an order, or of an order list, into a time.

@@ -1,3 +1,4 @@
+import NIOCore
 import RialtoClient
 
 /// What a cancel has ended: one order, or the open orders of one list.
@@ -32,7 +33,7 @@ extension Trading {
     let within = try call.parameters.finalWithin()
     let account = try call.signer()
     try access.refuseReplay(call.parameters, of: account)
-    return .array(try await cancelAll(of: account, in: market, within: within).map { $0.json(market) })
+    return try await cancelAll(of: account, in: market, within: within)
   }
 
   /// Cancels an order, and with it its list.
@@ -80,29 +81,37 @@ extension Trading {
     return Cancellation(orders: ended, list: done, name: name)
   }
 
-  /// - Returns: oldest first.
-  func cancelAll(
+  /// - Returns: the cancellations, oldest first.
+  private func cancelAll(
     of account: AccountID, in market: Market, within milliseconds: UInt64
-  ) async throws(APIError) -> [Cancellation] {
+  ) async throws(APIError) -> JSON {
     let all = CancelAll(account: account, instrument: market.dot)
     let completion = await submit(.cancelAll(all), market, within: milliseconds, try await sessionWithLists(account))
     let (entry, wasSentBefore) = try completion.finalEntry()
     // A cancel-after that was due ends the orders of other instruments, too.
-    let ended = entry.events.filter { $0.kind == .cancelled && $0.order.isIn(market) }.map(\.order)
+    let ended = entry.events.indices.filter {
+      entry.events[$0].kind == .cancelled && entry.events[$0].order.isIn(market)
+    }
+    .oldestFirst { entry.events[$0].order.age }
     // An earlier attempt whose answer was lost may have cancelled them.
     if ended.isEmpty { throw wasSentBefore ? .timeout : .unknownToCancel }
     let name = APINames.name(of: entry.entry)
     let lists = Dictionary(completion.lists.map { ($0.dot, $0) }) { _, last in last }
-    var (cancellations, places): ([Cancellation], [Dot: Int]) = ([], [:])
-    for order in ended.oldestFirst {
-      if let place = places[order.detail.list] {
-        cancellations[place].orders.append(order)
-        continue
-      }
-      let list = lists[order.detail.list]
-      if let list { places[list.dot] = cancellations.count }
-      cancellations.append(Cancellation(orders: [order], list: list, name: name))
+    var members: [Dot: [Int]] = [:]
+    for place in ended where !lists.isEmpty && lists[entry.events[place].order.detail.list] != nil {
+      members[entry.events[place].order.detail.list, default: []].append(place)
     }
-    return cancellations
+    var json = JSON.beginArray(reserving: ended.count * Self.orderBytes)
+    for (count, place) in zip(1..., ended) {
+      // The orders have ended, so this does not wait in the slicer, which may refuse it.
+      if count.isMultiple(of: Self.ordersPerStep) { try? await Task.sleep(for: Duration(TimeSlicer.pause)) }
+      let list = entry.events[place].order.detail.list
+      let places = members[list] ?? [place]
+      guard places[0] == place else { continue }
+      json.element(
+        Cancellation(orders: places.map { entry.events[$0].order }, list: lists[list], name: name).json(market))
+    }
+    json.endArray()
+    return json
   }
 }

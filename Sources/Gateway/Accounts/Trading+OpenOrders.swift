@@ -2,40 +2,57 @@ import RialtoClient
 
 /// The list of an account's open orders. It has no limit of rows, so it is written in slices.
 extension Trading {
-  private static let ordersPerStep = 128
+  static let ordersPerStep = 128
+  /// Enough for the text of most orders. A long answer that outgrows its memory is copied in one turn.
+  static let orderBytes = 768
+
+  private enum Attempt {
+    case done(Result<JSON, APIError>)
+    /// The instrument of an order is not known here yet.
+    case lacksMarket
+    /// The session was in the middle of a long entry.
+    case early
+  }
 
   func openOrders(_ call: Call, of account: AccountID) async throws(APIError) -> JSON {
     let only = call.parameters["symbol"] == nil ? nil : try await marketData.market(call)
     let due = try await awaitOrders(of: account)
-    let session = try await session(account)
-    if let json = try await list(session, only: only, due: due) { return json }
-    try await marketData.synchronize(withInstruments: true)
-    guard let json = try await list(session, only: only, due: due) else { throw .symbol }
-    return json
+    var isSynchronized = false
+    while true {
+      switch await list(try await session(account), only: only, due: due) {
+      case .done(let result): return try result.get()
+      case .early: continue
+      case .lacksMarket:
+        if exchange(&isSynchronized, with: true) { throw .symbol }
+        try await marketData.synchronize(withInstruments: true)
+      }
+    }
   }
 
-  /// - Returns: nil if the instrument of an order is not known here yet.
-  private func list(_ session: AccountSession, only: Market?, due: Stamp) async throws(APIError) -> JSON? {
-    let result: Result<JSON?, APIError> = await withCheckedContinuation { waiter in
+  private func list(_ session: AccountSession, only: Market?, due: Stamp) async -> Attempt {
+    await withCheckedContinuation { waiter in
       // The copy is made in the first step, so lists that wait take no memory.
-      var rest: ArraySlice<AccountOrder>?
-      var texts: [JSON] = []
+      var rest: ArraySlice<OpenOrders.Row>?
+      var json = JSON()
       let isTaken = slicer.run(for: session.account) { [catalog] in
-        func end(_ result: Result<JSON?, APIError>) -> Bool {
-          waiter.resume(returning: result)
+        func end(_ attempt: Attempt) -> Bool {
+          waiter.resume(returning: attempt)
           return true
         }
-        guard session.phase != .closed else { return end(.failure(.unavailable("No node is reachable."))) }
-        let orders = rest ?? session.openOrders[...]
-        for order in orders.prefix(Self.ordersPerStep) where only.map(order.isIn) ?? true {
-          guard let market = catalog.markets[order.instrumentName] else { return end(.success(nil)) }
-          texts.append(order.json(market, due: due))
+        guard session.phase != .closed else { return end(.done(.failure(.unavailable("No node is reachable.")))) }
+        guard rest != nil || session.isBookWhole else { return end(.early) }
+        let rows = rest ?? session.openOrders(in: only)[...]
+        if rest == nil { json = .beginArray(reserving: rows.count * Self.orderBytes) }
+        for row in rows.prefix(Self.ordersPerStep) {
+          guard let market = catalog.markets[row.order.instrumentName] else { return end(.lacksMarket) }
+          json.element(row.order.json(market, due: due))
         }
-        rest = orders.dropFirst(Self.ordersPerStep)
-        return orders.count <= Self.ordersPerStep && end(.success(JSON.array(texts)))
+        rest = rows.dropFirst(Self.ordersPerStep)
+        guard rows.count <= Self.ordersPerStep else { return false }
+        json.endArray()
+        return end(.done(.success(json)))
       }
-      if !isTaken { waiter.resume(returning: .failure(.crowded)) }
+      if !isTaken { waiter.resume(returning: .done(.failure(.crowded))) }
     }
-    return try result.get()
   }
 }

@@ -6,18 +6,22 @@ extension Trading {
   private static let searchMilliseconds: Int64 = 250
   private static let searchPauseMilliseconds: Int64 = 25
 
-  /// An account's session, once it is connected.
+  /// An account's session, once it is connected and has applied the entries that have arrived.
   func session(_ account: AccountID) async throws(APIError) -> AccountSession {
     if accounts.all[account] == nil {
       do { try await upstream.connection.node() } catch { throw upstream.unreachable(error.cause) }
     }
     let session = if let known = accounts.all[account] { known } else { try accounts.add(account, of: self) }
     session.lastUsedMilliseconds = Uptime.milliseconds
-    if !session.isReady, let error = await withCheckedContinuation({ session.whenReady($0) }) { throw error }
+    if !session.isReady || !session.backlog.isEmpty,
+      let error = await withCheckedContinuation({ session.whenReady($0) })
+    {
+      throw error
+    }
     return session
   }
 
-  /// The same without waiting; nil unless it is connected.
+  /// The same without waiting, for commands: entries may still be in its backlog. Nil unless it is connected.
   func readySession(_ account: AccountID) -> AccountSession? {
     guard let session = accounts.all[account], session.isReady else { return nil }
     session.lastUsedMilliseconds = Uptime.milliseconds

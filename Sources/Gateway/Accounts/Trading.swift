@@ -43,6 +43,7 @@ actor Trading {
 
 /// Takes the final events of an account, on the gateway's event loop.
 protocol AccountFollower: AnyObject, Sendable {
+  var unsentBytes: Int { get }
   /// It has missed events that no later one replaces, and gets no more.
   func lose()
   /// The node is stale, so events may be overdue.
@@ -62,6 +63,7 @@ protocol EntryFollower: AccountFollower {
 
 /// Takes the tentative and final states of an account's orders, on the gateway's event loop.
 protocol OrderWatcher: AnyObject, Sendable {
+  var unsentBytes: Int { get }
   func send(_ event: ServerEvent)
   func close()
 }

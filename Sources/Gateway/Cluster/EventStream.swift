@@ -28,10 +28,11 @@ final class EventStream: OrderWatcher, @unchecked Sendable {
 
   /// False while the client does not read. An event that the next one replaces is left out then.
   var isWritable: Bool { channel.isWritable }
+  var unsentBytes: Int { channel.waitingBytes }
 
   /// Closes the stream instead if as much waits for the client as a WebSocket keeps.
   func send(_ event: ServerEvent) {
-    guard channel.waitingBytes <= WebSocket.waitingBytesMax else { return close() }
+    guard unsentBytes <= WebSocket.waitingBytesMax else { return close() }
     channel.writeAndFlush(event.bytes, promise: nil)
   }
 

@@ -135,6 +135,8 @@ final class FIXClient: @unchecked Sendable {
 }
 
 extension FIXClient: EntryFollower {
+  var unsentBytes: Int { connection.waitingBytes }
+
   func take(_ news: EntryNews, _ markets: Markets) {
     for event in news.entry.events where event.isReported {
       let request = unanswered.request(answeredBy: event)

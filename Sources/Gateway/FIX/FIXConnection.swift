@@ -65,8 +65,11 @@ final class FIXConnection: ChannelDuplexHandler, @unchecked Sendable {
   }
 
   /// Sends a message for each row. Later messages follow the last one.
-  func send<Row>(_ rows: [Row], _ message: @escaping (Row, _ isLast: Bool) -> FIXBody) {
-    if !hasEnded { outbox.append(rows, message) }
+  /// - Parameter bytesEach: the memory that a row keeps in use.
+  func send<Row>(
+    _ rows: [Row], bytesEach: Int = MemoryLayout<Row>.stride, _ message: @escaping (Row, _ isLast: Bool) -> FIXBody
+  ) {
+    if !hasEnded { outbox.append(rows, bytesEach: bytesEach, message) }
     wake()
   }
 

@@ -23,9 +23,11 @@ struct FIXOutbox {
     bytes += body.bytes.count
   }
 
-  mutating func append<Row>(_ rows: [Row], _ message: @escaping (Row, _ isLast: Bool) -> FIXBody) {
+  mutating func append<Row>(
+    _ rows: [Row], bytesEach: Int = MemoryLayout<Row>.stride, _ message: @escaping (Row, _ isLast: Bool) -> FIXBody
+  ) {
     let bodies = rows.indices.lazy.map { message(rows[$0], $0 == rows.count - 1) }
-    let size = rows.count * MemoryLayout<Row>.stride
+    let size = rows.count * bytesEach
     items.append(.series(AnyIterator(bodies.makeIterator()), bytes: size))
     seriesBytes += size
   }

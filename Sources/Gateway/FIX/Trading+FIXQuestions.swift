@@ -57,13 +57,12 @@ extension Trading {
     // The orders and their place among the reports are taken in one step.
     let isTaken = slicer.run(for: client.account) { [catalog] in
       let markets = catalog.markets
-      let orders = session.book.orders.values.filter {
-        only.map($0.isIn) ?? true && side ?? $0.detail.side == $0.detail.side
-      }
       // An order whose instrument is not known yet has not been reported either.
-      let known = orders.filter { markets[$0.instrumentName] != nil }.oldestFirst
-      client.connection.send(known) { order, isLast in
-        numbered(FIXBody(status: order, markets[order.instrumentName]!), of: known.count, isLast: isLast)
+      var rows = session.book.orders.rows { only?.isNamed($0) ?? true && markets[$0] != nil }
+      if let side { rows.removeAll { $0.order.detail.side != side } }
+      let known = rows.oldestFirst(by: \.order.age)
+      client.connection.send(known, bytesEach: MemoryLayout<AccountOrder>.stride) { row, isLast in
+        numbered(FIXBody(status: row.order, markets[row.order.instrumentName]!), of: known.count, isLast: isLast)
       }
       let none = numbered(FIXBody(reportWithoutOrder: message, execType: "I", id: "0"), of: 0, isLast: true)
       client.finish(request, known.isEmpty ? none : nil)

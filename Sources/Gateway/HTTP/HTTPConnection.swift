@@ -14,6 +14,8 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
   /// Requests that wait for earlier ones. Reading stops while any does, so two chunks and a TLS record of the
   /// smallest requests are the most that comes: further ones end the connection.
   static let waitingMax = 2_048
+  /// A longer body is copied to the channel over several turns.
+  static let pieceBytes = 1024 * 1024
   static let idleSeconds: Int64 = 300
   static let receivingSeconds: Int64 = 30
   static let endingSeconds: Int64 = 2
@@ -182,9 +184,20 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
   /// Writes the answer that `finish` has queued.
   func send(_ response: HTTPResponse) {
     let ends = isLast && waiting.isEmpty
+    write(response.bytes(framing, date: listener.date.now(), isLast: ends, bodyBytesMax: Self.pieceBytes))
+    send(rest: framing.hasBody ? response.body.dropFirst(Self.pieceBytes) : [])
+  }
+
+  private func send(rest: ArraySlice<UInt8>) {
     guard let context else { return }
-    write(response.bytes(framing, date: listener.date.now(), isLast: ends))
-    if ends { return end() }
+    guard rest.isEmpty else {
+      context.eventLoop.scheduleTask(in: TimeSlicer.pause) { [self] in
+        write(ByteBuffer(bytes: rest.prefix(Self.pieceBytes)))
+        send(rest: rest.dropFirst(Self.pieceBytes))
+      }
+      return
+    }
+    if isLast, waiting.isEmpty { return end() }
     state = incoming == nil ? .idle : .receiving
     resume(context)
   }

@@ -132,8 +132,12 @@ struct HTTPResponse: Sendable {
   /// - Parameters:
   ///   - isLast: whether the connection ends with it.
   ///   - isEndless: whether more of the body follows, until the connection ends.
-  func bytes(_ framing: Framing, date: String, isLast: Bool, isEndless: Bool = false) -> ByteBuffer {
-    let bytesMax = Self.ownHeaderBytes + headers.count + date.utf8.count + type.utf8.count + body.count
+  ///   - bodyBytesMax: the caller writes the body beyond it.
+  func bytes(
+    _ framing: Framing, date: String, isLast: Bool, isEndless: Bool = false, bodyBytesMax: Int = .max
+  ) -> ByteBuffer {
+    let start = body.prefix(bodyBytesMax)
+    let bytesMax = Self.ownHeaderBytes + headers.count + date.utf8.count + type.utf8.count + start.count
     var buffer = ByteBufferAllocator().buffer(capacity: bytesMax)
     buffer.writeWithUnsafeMutableBytes(minimumWritableBytes: bytesMax) { room in
       var cursor = TextCursor(room.assumingMemoryBound(to: UInt8.self))
@@ -154,7 +158,7 @@ struct HTTPResponse: Sendable {
         if !isEndless { cursor.write(header: "Content-Length", String(body.count)) }
       }
       cursor.write(text: "\r\n")
-      if framing.hasBody { body.withUnsafeBufferPointer { cursor.write(bytes: $0) } }
+      if framing.hasBody { start.withUnsafeBufferPointer { cursor.write(bytes: $0) } }
       return cursor.count
     }
     return buffer

@@ -22,7 +22,7 @@ final class FundsFollower: Sendable {
     _ start: Task<Updates, any Error>, for session: AccountSession, _ trading: isolated Trading
   ) async {
     while let update = try? await nextWhole(of: start.value), !Task.isCancelled {
-      trading.publish(.funds(update), in: session)
+      session.take(update)
     }
     if !Task.isCancelled { session.loseFollowers() }
   }

@@ -51,7 +51,7 @@ extension Trading {
     guard (1...Self.fiatRows.max).contains(rows) else {
       throw .invalid("rows", because: "Send 1 to \(Self.fiatRows.max).")
     }
-    (search.offset, search.count) = (min(page - 1, UInt64(Limits.transfersMax)) * rows, Int(rows))
+    (search.offset, search.count) = (min(page - 1, UInt64(Limits.transfersForWithdrawalsMax)) * rows, Int(rows))
     // ccxt picks one currency from the rows of all assets, and asks for no second page.
     if parameters["rows"] == nil, parameters["page"] == nil { search.count = TransferPage.countMax }
     let found = try await find(search, call, size: "rows", paging: "page")

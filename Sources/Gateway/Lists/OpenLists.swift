@@ -16,8 +16,8 @@ struct OpenLists: Sendable {
   /// Lists with an order that had ended before the account was followed. Only the node knows that order's name.
   private var incomplete: Set<Dot> = []
 
-  /// - Parameter orders: the account's open orders.
-  init(_ orders: [AccountOrder] = []) {
+  /// - Parameter orders: they were open before the first event.
+  mutating func add(_ orders: ArraySlice<AccountOrder>) {
     for order in orders { if let role = order.detail.protection.role { add(order, role) } }
   }
 

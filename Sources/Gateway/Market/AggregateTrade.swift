@@ -1,11 +1,11 @@
 import RialtoClient
 
-/// Consecutive trades of one taker at one price.
+/// Consecutive trades of one taker at one price, in one entry. A triggered stop may continue in a later entry.
 struct AggregateTrade: Hashable, Sendable {
   private let taker: Dot
   let takerSide: Side
   let priceTicks: Int64
-  let milliseconds: UInt64
+  private let stamp: Stamp
   let first: UInt64
   private(set) var last: UInt64
   private(set) var quantityLots: Int64
@@ -14,14 +14,18 @@ struct AggregateTrade: Hashable, Sendable {
     taker = trade.taker
     takerSide = trade.takerSide
     priceTicks = trade.priceTicks
-    milliseconds = trade.stamp.milliseconds
+    stamp = trade.stamp
     (first, last) = (trade.number, trade.number)
     quantityLots = trade.quantityLots
   }
 
+  var milliseconds: UInt64 { stamp.milliseconds }
+
   /// - Returns: false if `next` is another row.
   fileprivate mutating func join(_ next: AggregateTrade) -> Bool {
-    guard next.taker == taker, next.priceTicks == priceTicks, next.first == last + 1 else { return false }
+    guard next.taker == taker, next.stamp == stamp, next.priceTicks == priceTicks, next.first == last + 1 else {
+      return false
+    }
     last = next.last
     quantityLots += next.quantityLots
     return true

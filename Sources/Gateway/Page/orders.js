@@ -23,7 +23,8 @@ const reasonWords = {
   UNFILLED_FOK_ORDER_EXPIRED: "it could not trade whole", OCO_TRIGGER: "the other leg traded, triggered or ended",
   OTO_PHASE_ONE_EXPIRED: "the first order ended unfilled", RELEASE_UNFUNDED: "not enough free money on release",
   RELEASE_REFUSED: "the book refused it on release", REJECTED: "the book refused it on release",
-  LEG_PRICES: "the last trade is not between the legs",
+  LEG_PRICES: "the last trade is not between the legs", TOO_MANY_STEPS: "it met too many orders at once",
+  STOPS_WAITING: "triggered stops of other accounts come first",
 };
 const listWords = { OCO: "OCO", OTO: "OTO", OTOCO: "bracket" };
 

@@ -15,6 +15,8 @@ final class AccountSink: SocketFollower, @unchecked Sendable {
     self.frame = frame
   }
 
+  var unsentBytes: Int { socket.waitingBytes }
+
   func send(_ event: SocketEvent) { if !isEnded { socket.send(frame(event.converted(to: socket.timeUnit))) } }
   /// The client has to reconnect and query what it missed.
   func lose() { socket.close(.goingAway, "events were missed") }

@@ -114,7 +114,8 @@ public struct EntryText: Sendable {
       (after.milliseconds == 0 ? "cancel-after off" : "cancel-after \(after.milliseconds) ms")
         + ", account \(after.account)"
     case .tick: "tick: something is due"
-    case .adoptRules: "follow rules 4 from here on"
+    case .adoptRules(.shares): "follow rules 4 from here on"
+    case .adoptRules(.budgets(let budget)): "follow rules 5 from here on, with a budget of \(budget.stepsMax) steps"
     case .account(let change): Self.describe(change)
     }
   }

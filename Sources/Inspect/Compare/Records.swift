@@ -196,13 +196,15 @@ extension HashedLevel: ByteRecord {
 /// Bit 1 beside the post-only flag announces the fields of take-profits, trailing stops and lists. Other orders keep
 /// the bytes that released programs read and hash.
 extension ComparedOrder: ByteRecord {
-  private var flags: UInt8 { (resting.postOnly ? 1 : 0) | (self == withoutProtection ? 0 : 2) }
+  private var flags: UInt8 {
+    (resting.postOnly ? 1 : 0) | (self == withoutProtection ? 0 : 2) | (resting.isQueued ? 4 : 0)
+  }
 
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     let (dot, instrument, account) = try (field(\.resting.dot), field(\.resting.instrument), field(\.resting.account))
     let (side, type, timeInForce) = try (field(\.resting.side), field(\.resting.type), field(\.resting.timeInForce))
     let prevention = try field(\.resting.selfTradePrevention)
-    let flags = try field.flags("flag", known: 3, \.flags)
+    let flags = try field.flags("flag", known: 7, \.flags)
     resting = try RestingOrder(
       dot: dot, instrument: instrument, account: account, side: side, type: type, timeInForce: timeInForce,
       selfTradePrevention: prevention, postOnly: flags & 1 != 0,
@@ -213,6 +215,7 @@ extension ComparedOrder: ByteRecord {
     quantityLots = try field(\.quantityLots)
     resting.expiry = try field(\.resting.expiry)
     resting.clientOrderID = try field(\.resting.clientOrderID)
+    resting.isQueued = flags & 4 != 0
     guard flags & 2 != 0 else { return }
     (resting.protection, resting.isHeld) = try (field(\.resting.protection), field(\.resting.isHeld))
     (resting.isTracking, resting.extremeTicks) = try (field(\.resting.isTracking), field(\.resting.extremeTicks))

@@ -75,7 +75,7 @@ package struct Refounding {
       let end = (heads[origin] ?? none).sequence
       return head.sequence > end ? (origin, end) : nil
     }
-    if last.rules >= .shares { try store.raiseMark(to: .shares) }
+    try store.raiseMark(to: FileMark(last.rules))
     try store.commit(batches: [], ends: ends)
     let records: [ViewRecord] = [
       .store(token), .identity(ViewMember(origin: restore.origin, token: token)), .view(decision),

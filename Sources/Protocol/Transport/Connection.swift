@@ -119,6 +119,21 @@ public final class Connection: ChannelInboundHandler {
 
   // MARK: In
 
+  /// While it is set, no frame is delivered and the socket is not read, so TCP makes the other side wait.
+  package var isPaused = false {
+    didSet {
+      guard isPaused != oldValue else { return }
+      lastRead = .now()
+      guard !isPaused else { return updateReading() }
+      context?.eventLoop.assumeIsolated().execute { [self] in
+        deliverFrames()
+        updateReading()
+      }
+    }
+  }
+
+  private func updateReading() { try? context?.channel.syncOptions?.setOption(.autoRead, value: !isPaused) }
+
   public func handlerAdded(context: ChannelHandlerContext) {
     self.context = context
     if context.channel.isActive { begin(context) }
@@ -158,8 +173,12 @@ public final class Connection: ChannelInboundHandler {
     guard !isClosing else { return }
     lastRead = .now()
     splitter.append(unwrapInboundIn(data))
+    deliverFrames()
+  }
+
+  private func deliverFrames() {
     do throws(FrameError) {
-      while !isClosing, let frame = try splitter.next() {
+      while !isClosing, !isPaused, let frame = try splitter.next() {
         if established != nil {
           owner?.connection(self, received: frame)
         } else {

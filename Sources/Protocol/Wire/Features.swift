@@ -31,13 +31,15 @@ package struct Features: OptionSet, Hashable, Sendable, ByteMessage {
   package static let progress = Features(rawValue: 1 << 12)
   /// It knows take-profits, trailing stops, order lists and amends with a new client order id.
   package static let lists = Features(rawValue: 1 << 13)
+  /// It knows the entry, the reasons and the queued orders of rules 5.
+  package static let budgets = Features(rawValue: 1 << 14)
 
   /// Every client of this program names these.
-  package static let client: Features = [.namesFeatures, .money, .shares, .lists]
+  package static let client: Features = [.namesFeatures, .money, .shares, .lists, .budgets]
   /// Every node of this program names these.
   package static let node: Features = [
     .namesFeatures, .money, .rejections, .accounts, .briefStatus, .ordersByTime, .candles, .sharedKeys, .lanes, .shares,
-    .freshness, .progress, .lists,
+    .freshness, .progress, .lists, .budgets,
   ]
 
   package let rawValue: UInt64

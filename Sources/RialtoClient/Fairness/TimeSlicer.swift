@@ -56,13 +56,9 @@ package final class TimeSlicer: @unchecked Sendable {
 
   private func schedule() {
     isScheduled = true
-    // The pause begins after the tasks that the reads have left, such as a flush.
-    loop.execute { [self] in
-      guard !isStopped else { return }
-      loop.scheduleTask(in: Self.pause) { [self] in
-        runSlice()
-        if turns.isEmpty { (isScheduled, spent) = (false, .zero) } else { schedule() }
-      }
+    loop.afterPoll(while: { !self.isStopped }) { [self] in
+      runSlice()
+      if turns.isEmpty { (isScheduled, spent) = (false, .zero) } else { schedule() }
     }
   }
 
@@ -80,6 +76,26 @@ package final class TimeSlicer: @unchecked Sendable {
         turns.append(turns.removeFirst())
       }
       if isOver { return }
+    }
+  }
+}
+
+extension EventLoop {
+  /// Runs the next slice of long work, once the loop has had time to look at its sockets.
+  ///
+  /// One pause is not enough: a flush or another job's slice may fill it. So there is a second one, and another after
+  /// each that ended late.
+  /// - Parameter isWanted: false ends the wait, because a loop that has shut down takes no task.
+  package func afterPoll(while isWanted: @escaping @Sendable () -> Bool, _ slice: @escaping @Sendable () -> Void) {
+    pause(number: 1, isWanted, slice)
+  }
+
+  private func pause(number: Int, _ isWanted: @escaping @Sendable () -> Bool, _ slice: @escaping @Sendable () -> Void) {
+    let (end, pausesMax, lateness) = (now + TimeSlicer.pause, 6, TimeAmount.microseconds(300))
+    scheduleTask(deadline: end) {
+      guard isWanted() else { return }
+      let wasIdle = number > 1 && self.now - end < lateness
+      if wasIdle || number == pausesMax { slice() } else { self.pause(number: number + 1, isWanted, slice) }
     }
   }
 }

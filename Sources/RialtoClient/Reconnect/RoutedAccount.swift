@@ -17,8 +17,11 @@ package struct FeedPosition: Hashable, Sendable, ByteRecord {
 /// What a `SharedConnection` tells about an account.
 package enum AccountFeedEvent: Equatable, Sendable {
   /// All open orders. If it is not the first event, entries were missed.
-  case opened([AccountOrder], through: Stamp)
+  /// - Parameter more: the rest of many orders, encoded as in `moreEntries`.
+  case opened([AccountOrder], through: Stamp, more: [[UInt8]] = [])
   case entries([AccountEntry])
+  /// The rest of a long run of entries, as the bytes of `AccountUpdate`s. The reader can decode them one at a time.
+  case moreEntries([[UInt8]])
   /// The connection is moving. `resumed`, `opened` or `ended` follows.
   case interrupted
   /// The entries since the interruption have been told, each once.
@@ -29,12 +32,27 @@ package enum AccountFeedEvent: Equatable, Sendable {
 /// Joins an account's subscriptions at successive nodes. It passes updates on only when the node has named their
 /// position, so that it always knows where to resume.
 struct AccountFeed {
+  /// Further updates before a position stay encoded: decoded, they take five times the memory.
+  private static let decodedUpdatesMax = 2
+
   /// The reader has everything up to here; nil if it must begin again.
   private(set) var position: FeedPosition?
   /// The current subscription has told its first position.
   private(set) var isLive = false
   private var opening: (orders: [AccountOrder], through: Stamp)?
   private var held: [AccountEntry] = []
+  private var decodedUpdates = 0
+  private var encoded: [[UInt8]] = []
+
+  /// Takes an update from a node that names positions.
+  mutating func take(bytes: [UInt8]) throws(ClientError) {
+    if decodedUpdates < Self.decodedUpdatesMax {
+      decodedUpdates += 1
+      _ = take(try AccountUpdate(received: bytes))
+    } else {
+      encoded.append(bytes)
+    }
+  }
 
   /// - Returns: whether the update is whole.
   mutating func take(_ update: AccountUpdate) -> Bool {
@@ -51,10 +69,11 @@ struct AccountFeed {
 
   /// - Parameter reached: nil if the node names no positions.
   mutating func release(at reached: FeedPosition?) -> [AccountFeedEvent] {
-    position = reached
-    let entries: [AccountFeedEvent] = held.isEmpty ? [] : [.entries(exchange(&held, with: []))]
-    let wasLive = exchange(&isLive, with: true)
-    if let (orders, through) = opening.take() { return [.opened(orders, through: through)] + entries }
+    (position, decodedUpdates) = (reached, 0)
+    var entries: [AccountFeedEvent] = held.isEmpty ? [] : [.entries(exchange(&held, with: []))]
+    let (wasLive, more) = (exchange(&isLive, with: true), exchange(&encoded, with: []))
+    if let (orders, through) = opening.take() { return [.opened(orders, through: through, more: more)] + entries }
+    if !more.isEmpty { entries.append(.moreEntries(more)) }
     return wasLive ? entries : entries + [.resumed]
   }
 
@@ -64,7 +83,7 @@ struct AccountFeed {
   /// - Parameter told: the last position that the node named for all lanes of the connection.
   mutating func interrupt(told: FeedPosition?) -> [AccountFeedEvent] {
     if isLive, let told, told.entries > position?.entries ?? .max { position = told }
-    (opening, held) = (nil, [])
+    (opening, held, decodedUpdates, encoded) = (nil, [], 0, [])
     return exchange(&isLive, with: false) ? [.interrupted] : []
   }
 }
@@ -105,8 +124,9 @@ final class RoutedAccount: RoutedCall, @unchecked Sendable {
       switch try result.get() {
       case .position(let position?): release(at: position)
       case .position(nil): feed.distrust()
-      case .update(let bytes):
-        if feed.take(try AccountUpdate(received: bytes)), link?.features.contains(.lanes) == false { release(at: nil) }
+      case .update(let bytes) where link?.features.contains(.lanes) == false:
+        if feed.take(try AccountUpdate(received: bytes)) { release(at: nil) }
+      case .update(let bytes): try feed.take(bytes: bytes)
       }
     } catch {
       fail(error)
@@ -118,6 +138,7 @@ final class RoutedAccount: RoutedCall, @unchecked Sendable {
     let wasLive = feed.isLive
     for event in feed.release(at: position) {
       if case .entries(let entries) = event, let last = entries.last { router.toldStamp = last.stamp }
+      if case .moreEntries = event, let position { router.toldStamp = position.stamp }
       tell(event)
     }
     if !wasLive { router.endCatchingUp(hasSucceeded: true) }

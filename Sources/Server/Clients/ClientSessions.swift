@@ -150,6 +150,7 @@ final class ClientSessions {
 
   func dropSilent(at now: NIODeadline) {
     for session in all where now - session.connection.lastRead > .milliseconds(Self.silenceMilliseconds) {
+      if session.connection.isPaused { continue }
       session.drop("nothing heard for \(Self.silenceMilliseconds / 1000) s; send pings when idle")
     }
   }

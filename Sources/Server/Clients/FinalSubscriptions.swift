@@ -14,7 +14,7 @@ final class FinalSubscriptions {
   private static let positionInterval = TimeAmount.milliseconds(100)
 
   private let present: NodePresent
-  private var recent = RecentEntries<PresentState.Change>()
+  private var recent = RecentEntries<EncodedEntry>()
   private var followers: [SessionID: Follower] = [:]
   /// The subscriptions to orders and funds, and those to the tape and the catalog.
   private var ofAccount: [AccountID: [Subscription]] = [:]
@@ -40,10 +40,24 @@ final class FinalSubscriptions {
 
   func count(of session: ClientSession) -> Int { followers[session.id]?.subscriptions.count ?? 0 }
 
+  /// Nil unless the request begins with too many open orders for one turn.
+  func draft(for request: Request, of account: AccountID) -> OpeningDraft? {
+    switch request {
+    case .subscribe(let request) where request.content == .accountOrders: break
+    case .followAccount(_, let after) where after.map({ recent.hasAll(after: $0, end: position.entries) }) != true:
+      break
+    default: return nil
+    }
+    let isLong = present.state.hasOrders(of: account, atLeast: OpeningDraft.ordersPerStep)
+    return isLong ? OpeningDraft(of: account, in: present.state) : nil
+  }
+
   /// Confirms the subscription, and sends the state that its changes start from.
   /// - Parameter after: see `Request.followAccount`.
   /// - Precondition: `content` is one of `accountOrders`, `tape`, `funds` and `catalog`.
-  func add(_ call: ClientCall, _ content: SubscribeRequest.Content, isResumable: Bool, after: UInt64?) {
+  func add(
+    _ call: ClientCall, _ content: SubscribeRequest.Content, isResumable: Bool, after: UInt64?, draft: OpeningDraft?
+  ) {
     guard call.isOpen else { return }
     let (subscription, session) = (Subscription(call, content, isResumable: isResumable), call.session)
     let follower = followers[session.id] ?? Follower(session)
@@ -59,24 +73,15 @@ final class FinalSubscriptions {
     call.answer(.subscribed)
     if content == .tape { call.answer(.record(TapeUpdate(through: present.state.fills).bytes)) }
     guard content == .accountOrders else { return }
-    let missed = after.flatMap { recent.entries(of: session.account, after: $0, end: position.entries) }?.compactMap(
-      entry)
-    let updates = missed.map(AccountUpdate.entries(inParts:)) ?? openOrders(of: session.account)
+    let missed = after.flatMap { recent.entries(of: session.account, after: $0, end: position.entries) }
+    let opening =
+      if let draft, draft.present === present.state { draft } else {
+        OpeningDraft(of: session.account, in: present.state)
+      }
+    let updates = missed.map { EncodedUpdate.parts(of: $0) } ?? opening.finish()
     follower.queue(updates, through: position, for: subscription)
     while follower.sendNext() {}
     if follower.isWaiting { _ = turn(of: subscription) }
-  }
-
-  private func entry(_ change: PresentState.Change) -> AccountEntry? {
-    AccountEntry(change) { present.state.symbol(of: $0) }
-  }
-
-  private func openOrders(of account: AccountID) -> [AccountUpdate] {
-    let state = present.state
-    let orders = state.openOrders(of: account).map {
-      AccountOrder($0, state.symbol(of: $0.state.order.instrument), listClientID: state.listClientID(of: $0.state.dot))
-    }
-    return AccountUpdate.open(orders, state.fills, through: state.position.stamp)
   }
 
   /// - Parameter number: nil for all subscriptions of the session.
@@ -123,25 +128,26 @@ final class FinalSubscriptions {
     }
   }
 
-  func publish(_ news: PresentState.News) {
-    let position = position
+  func publish(_ encoded: EncodedNews) {
+    let (news, position) = (encoded.news, position)
     recent.beginRun(news.entriesBefore...position.entries, at: position.stamp, isWhole: news.isOfAllAccounts)
-    var concerned: [Subscription] = []
-    for change in news.changes {
-      recent.add(
-        change, of: change.account, number: change.number, stamp: change.stamp, events: max(change.steps.count, 1))
-      guard let subscriptions = ofAccount[change.account], let entry = entry(change) else { continue }
-      for subscription in subscriptions where subscription.content == .accountOrders {
-        if subscription.entries.isEmpty { concerned.append(subscription) }
-        subscription.entries.append(entry)
-      }
+    // An account's first subscription gathers the entries for all of them.
+    var concerned: [[Subscription]] = []
+    for (place, change) in news.changes.enumerated() {
+      guard let entry = encoded.entry(ofChange: place) else { continue }
+      recent.add(entry, of: change.account, number: change.number, stamp: change.stamp, events: entry.weight)
+      guard let subscriptions = ofAccount[change.account], let first = subscriptions.first else { continue }
+      if first.entries.isEmpty { concerned.append(subscriptions) }
+      first.entries.append(entry)
     }
     guard !followers.isEmpty else { return }
-    for subscription in concerned {
-      let updates = AccountUpdate.entries(inParts: exchange(&subscription.entries, with: []))
-      turn(of: subscription)?.queue(updates, through: position, for: subscription)
+    for subscriptions in concerned {
+      let updates = EncodedUpdate.parts(of: exchange(&subscriptions[0].entries, with: []))
+      for subscription in subscriptions where subscription.content == .accountOrders {
+        turn(of: subscription)?.queue(updates, through: position, for: subscription)
+      }
     }
-    noteLedgerChanges(news)
+    noteLedgerChanges(encoded)
     var fills = ofMarket.contains { $0.content == .tape } ? news.fills[...] : []
     sendWaiting()
     while let last = fills.prefix(TapeUpdate.tradesMax).last {
@@ -153,16 +159,16 @@ final class FinalSubscriptions {
 
   // MARK: The ledger
 
-  private func noteLedgerChanges(_ news: PresentState.News) {
+  private func noteLedgerChanges(_ encoded: EncodedNews) {
+    let news = encoded.news
     func note(_ account: AccountID?, _ record: TransferRecord? = nil) {
       for subscription in account.flatMap({ ofAccount[$0] }) ?? [] {
         if let record { subscription.funds?.take([record]) } else { subscription.funds?.isStale = true }
         noteIfStale(subscription)
       }
     }
-    for change in ofAccount.isEmpty ? [] : news.changes
-    where change.steps.contains(where: { present.state.isFunded($0.order.state.order.instrument) }) {
-      note(change.account)
+    for place in news.changes.indices where !ofAccount.isEmpty && encoded.isFunded(change: place) {
+      note(news.changes[place].account)
     }
     if ofAccount[.fees] != nil, news.fills.contains(where: { $0.fees != .none }) { note(.fees) }
     for record in news.transfers {
@@ -225,48 +231,5 @@ final class FinalSubscriptions {
         session.send(.position(subscription: 0, position))
       }
     }
-  }
-}
-
-extension AccountUpdate {
-  /// Open orders in as many parts as it takes, one at least.
-  fileprivate static func open(_ orders: [AccountOrder], _ trades: UInt64, through stamp: Stamp) -> [AccountUpdate] {
-    stride(from: 0, to: max(orders.count, 1), by: eventsMax).map { start in
-      let end = min(start + eventsMax, orders.count)
-      return .open(Array(orders[start..<end]), isTruncated: end < orders.count, trades: trades, through: stamp)
-    }
-  }
-
-  /// Entries in as many updates as it takes: none has more than `eventsMax` entries and events in all.
-  static func entries(inParts entries: [AccountEntry]) -> [AccountUpdate] {
-    if (1...eventsMax).contains(entries.reduce(0) { $0 + max($1.events.count, 1) }) { return [.entries(entries)] }
-    var updates: [AccountUpdate] = []
-    var part: [AccountEntry] = []
-    var room = eventsMax
-    func close() {
-      if !part.isEmpty { updates.append(.entries(part)) }
-      part = []
-      room = eventsMax
-    }
-    for var entry in entries {
-      let size = max(entry.events.count, 1)
-      if size > room { close() }
-      var rest = entry.events[...]
-      while rest.count > eventsMax {
-        var piece = entry
-        piece.events = Array(rest.prefix(eventsMax))
-        piece.rejectCause = nil
-        piece.target = .none
-        piece.isTruncated = true
-        updates.append(.entries([piece]))
-        rest = rest.dropFirst(eventsMax)
-      }
-      if rest.count < entry.events.count { entry.events = Array(rest) }
-      part.append(entry)
-      room -= max(entry.events.count, 1)
-      if room == 0 { close() }
-    }
-    close()
-    return updates
   }
 }

@@ -21,7 +21,7 @@ final class Follower {
     var funds: FundsFeed?
     var catalog: CatalogFeed?
     /// The account's entries in the run that is being published.
-    var entries: [AccountEntry] = []
+    var entries: [EncodedEntry] = []
 
     init(_ call: ClientCall, _ content: SubscribeRequest.Content, isResumable: Bool) {
       (self.call, self.content, self.isResumable) = (call, content, isResumable)
@@ -35,8 +35,9 @@ final class Follower {
 
   private struct Update {
     let call: ClientCall
-    let message: (any ByteMessage)?
-    let weight: Int
+    /// Called when it is sent.
+    let bytes: () -> [UInt8]?
+    var weight = 1
     var position: FeedPosition?
   }
 
@@ -53,25 +54,23 @@ final class Follower {
 
   var isWaiting: Bool { !waiting.isEmpty }
 
-  func queue(_ message: (any ByteMessage)?, weight: Int = 1, for subscription: Subscription) {
-    waiting.append(Update(call: subscription.call, message: message, weight: weight))
-    self.weight += weight
+  func queue(_ message: some ByteMessage, for subscription: Subscription) {
+    queue(Update(call: subscription.call, bytes: { message.bytes }))
   }
 
-  func queue(_ updates: [AccountUpdate], through position: FeedPosition, for subscription: Subscription) {
-    var parts = 0
+  private func queue(_ update: Update) {
+    waiting.append(update)
+    weight += update.weight
+  }
+
+  func queue(_ updates: [EncodedUpdate], through position: FeedPosition, for subscription: Subscription) {
+    let (call, features) = (subscription.call, session.features)
     for update in updates {
-      var weight = 1
-      if case .entries(let entries) = update {
-        weight = entries.reduce(0) { $0 + max($1.events.count, 1) }
-      } else {
-        parts += 1
-      }
-      queue(update.known(to: session.features), weight: weight, for: subscription)
+      queue(Update(call: call, bytes: { update.bytes(knownTo: features) }, weight: update.weight ?? 1))
     }
-    openingParts = max(openingParts, parts)
+    openingParts = max(openingParts, updates.count { $0.weight == nil })
     guard subscription.isResumable else { return }
-    if updates.isEmpty { queue(nil, for: subscription) }
+    if updates.isEmpty { queue(Update(call: call, bytes: { nil })) }
     waiting[waiting.count - 1].position = position
   }
 
@@ -92,7 +91,7 @@ final class Follower {
     if exchange(&hasBacklog, with: !waiting.isEmpty), waiting.isEmpty { waiting = [] }
     session.send { writer in
       let number = update.call.number
-      if let message = update.message { Response.answer(request: number, .record(message.bytes)).write(to: &writer) }
+      if let bytes = update.bytes() { Response.answer(request: number, .record(bytes)).write(to: &writer) }
       if let position = update.position { Response.position(subscription: number, position).write(to: &writer) }
     }
     return true

@@ -9,13 +9,48 @@ import RialtoClient
 struct MarketRound {
   /// Delisted ones first: their last changes precede the snapshot of a successor with the same symbol.
   let listings: [Listing]
-  var changes: [LevelChange] = []
-  var trades: [(fill: Fill, stamp: Stamp)] = []
+  /// By instrument, as is `trades`.
+  private(set) var levels: [Dot: [MarketLevelChange]] = [:]
+  private(set) var trades: [Dot: [MarketTrade]] = [:]
   var bookHash: Hash256?
 
   init(_ listings: [Listing]) {
     self.listings =
       listings.filter { $0.tradingStatus == .delisted } + listings.filter { $0.tradingStatus != .delisted }
+  }
+
+  /// Sorts the changes by instrument, once for all subscribers.
+  fileprivate mutating func add(_ changes: [LevelChange], _ fills: [(fill: Fill, stamp: Stamp)]) {
+    changes.forEachStretch(of: \.instrument) { instrument, changes in
+      levels[instrument, default: []] += changes.lazy.map {
+        MarketLevelChange(
+          side: $0.side,
+          level: MarketLevel(
+            priceTicks: $0.priceTicks, quantityLots: $0.quantityLots, orders: UInt32(clamping: $0.orders)))
+      }
+    }
+    if fills.isEmpty { return }
+    let symbols = Dictionary(listings.map { ($0.dot, $0.instrument.symbol) }) { first, _ in first }
+    fills.forEachStretch(of: \.fill.instrument) { instrument, fills in
+      guard let symbol = symbols[instrument] else { return }
+      trades[instrument, default: []] += fills.lazy.map { fill, stamp in
+        MarketTrade(
+          symbol: symbol, maker: fill.maker, taker: fill.taker, takerSide: fill.takerSide,
+          priceTicks: fill.priceTicks, quantityLots: fill.quantityLots, stamp: stamp)
+      }
+    }
+  }
+}
+
+extension Array {
+  /// Visits neighbours of the same instrument together.
+  fileprivate func forEachStretch(of instrument: (Element) -> Dot, _ visit: (Dot, ArraySlice<Element>) -> Void) {
+    var rest = self[...]
+    while let first = rest.first.map(instrument) {
+      let stretch = rest.prefix { instrument($0) == first }
+      visit(first, stretch)
+      rest = rest[stretch.endIndex...]
+    }
   }
 }
 
@@ -90,11 +125,12 @@ final class MarketSubscriptions {
     (lastRound, hasBegun) = (now, true)
     let (changes, trades) = (replica.takeChangedLevels(), exchange(&trades, with: []))
     guard !subscriptions.isEmpty, !changes.isEmpty || !trades.isEmpty || owesHash else { return nil }
-    owesHash = now - lastHash < .milliseconds(Self.bookHashMilliseconds)
+    owesHash = now - lastHash < .milliseconds(Self.bookHashMilliseconds) || !replica.prepareBookHash()
     if !owesHash { lastHash = now }
     let hash = owesHash ? nil : replica.bookHash()
     var round = MarketRound(replica.listings)
-    (round.changes, round.trades, round.bookHash) = (changes, trades, hash)
+    round.add(changes, trades)
+    round.bookHash = hash
     return round
   }
 }
@@ -138,21 +174,8 @@ final class MarketSubscription {
           MarketSnapshot(subscription: call.number, symbol: symbol, sequence: 0, bookHash: hash, sides: sides))
       ]
     }
-    var levels =
-      content.contains(.levels)
-      ? round.changes.filter { $0.instrument == dot }.map {
-        MarketLevelChange(
-          side: $0.side,
-          level: MarketLevel(
-            priceTicks: $0.priceTicks, quantityLots: $0.quantityLots, orders: UInt32(clamping: $0.orders)))
-      }[...] : []
-    var fills =
-      content.contains(.trades)
-      ? round.trades.filter { $0.fill.instrument == dot }.map {
-        MarketTrade(
-          symbol: symbol, maker: $0.fill.maker, taker: $0.fill.taker, takerSide: $0.fill.takerSide,
-          priceTicks: $0.fill.priceTicks, quantityLots: $0.fill.quantityLots, stamp: $0.stamp)
-      }[...] : []
+    var levels = content.contains(.levels) ? round.levels[dot, default: []][...] : []
+    var fills = content.contains(.trades) ? round.trades[dot, default: []][...] : []
     guard !levels.isEmpty || !fills.isEmpty || round.bookHash != nil && !isDelisted else { return [] }
     var sequence = last.sequence
     var messages: [Response] = []

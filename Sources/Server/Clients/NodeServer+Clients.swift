@@ -33,12 +33,15 @@ extension NodeServer {
     // Orders that join others need no turn: one is set for those.
     defer { if !gathers(allOf: request, after: waitingBefore) { scheduleTurn() } }
     guard access.permits(request, session) else { return }
-    guard request.takesSlice(isConfined: session.confinement != nil, awaitsSubscription: session.awaitsSubscription)
+    let draft = followers.draft(for: request, of: session.account)
+    guard
+      draft != nil
+        || request.takesSlice(isConfined: session.confinement != nil, awaitsSubscription: session.awaitsSubscription)
     else { return serve(request, session) }
     let subscription = request.subscription
     if let subscription { session.beginWait(ofSubscription: subscription) }
-    let isTaken = inSlice(of: session) { [self] in
-      serve(request, session)
+    let isTaken = inSlice(of: session, after: draft) { [self] in
+      serve(request, session, draft: draft)
       if let subscription, !session.endWait(ofSubscription: subscription) { unsubscribe(subscription, session) }
     }
     if isTaken { return }
@@ -47,7 +50,7 @@ extension NodeServer {
     if case .ping = request { serve(request, session) } else { session.refuse(request.numbers.first, .noTurn) }
   }
 
-  private func serve(_ request: Request, _ session: ClientSession) {
+  private func serve(_ request: Request, _ session: ClientSession, draft: OpeningDraft? = nil) {
     switch request {
     case .features, .lane: break
     case .closeLane:
@@ -61,10 +64,11 @@ extension NodeServer {
       reads.removeClosed()
     case .followAccount(let number, let after):
       let request = SubscribeRequest(request: number, symbol: nil, content: .accountOrders)
-      subscribe(request, ClientCall(session: session, number: number), isResumable: true, after: after)
+      subscribe(request, ClientCall(session: session, number: number), isResumable: true, after: after, draft: draft)
     case .submit(let submit): receive(submit, session)
     case .query(let number, let query): receive(query, ClientCall(session: session, number: number))
-    case .subscribe(let request): subscribe(request, ClientCall(session: session, number: request.request))
+    case .subscribe(let request):
+      subscribe(request, ClientCall(session: session, number: request.request), draft: draft)
     case .unsubscribe(let number): unsubscribe(number, session)
     case .ping(let nonce):
       // A subscriber that gets the pong has seen every earlier change of the book.
@@ -86,7 +90,7 @@ extension NodeServer {
     // A restore would keep these commands.
     if !lostDisks.names.isEmpty, let text = lastingObstacle { return refuse(.notReady, text) }
     if let foreign = submit.engineCommands.first(where: { !$0.mayBeSent(by: account) }) {
-      if foreign == .tick || foreign == .adoptRules {
+      if foreign == .tick || foreign.isAdoption {
         return refuse(.malformed, "only nodes log ticks and adopt rules; leave the command out")
       }
       access.count(.scope, from: session.connection)
@@ -94,7 +98,7 @@ extension NodeServer {
     }
     if let text = withdrawalRefusal(submit.engineCommands, of: session) { return refuse(.unsupported, text) }
     var runs = access.runsWithinLimits(submit, session) {
-      replica.openOrders(of: account, asOf: replica.viewStamp).count + orders.count(of: account)
+      replica.openOrderCount(of: account) + orders.count(of: account)
     }
     if let refusal = memory.refusal { runs = refuseOrders(in: runs, of: submit, session, with: refusal) }
     let author = author(of: submit, session)
@@ -115,18 +119,23 @@ extension NodeServer {
   /// The submissions that a ready node takes now: none while it gathers more, or while a commit is under way. If a
   /// commit lasts, it refuses them.
   func takeOrders() -> [Submission] {
-    // A second batch could not leave before the commit that has waited for its round.
-    if gathersOrders() || runtime.isWriteHeld && !isAboutToStop { return [] }
-    guard runtime.isCommitting, !phase.isStopping else {
-      return isAboutToStop ? orders.takeAll() : orders.takeBatch(at: .now())
+    let isCommitting = runtime.isCommitting && !phase.isStopping
+    let stalled = "this node's disk is stalled; retry on another node"
+    if isCommitting, disk.syncer.busyMilliseconds >= OrderIntake.holdMillisecondsMax {
+      refuse(orders.takeAll(), stalled)
+    } else if orders.waitingCommands > Limits.tentativeEntriesMax {
+      refuse(orders.takeExcess(), isCommitting ? stalled : "too many commands wait at this node; retry later")
     }
-    let isStalled = disk.syncer.busyMilliseconds >= OrderIntake.holdMillisecondsMax
-    guard isStalled || orders.waitingCommands > Limits.tentativeEntriesMax else { return [] }
-    let refusal = RequestRefusal(.notReady, "this node's disk is stalled; retry on another node")
-    for submission in isStalled ? orders.takeAll() : orders.takeExcess() {
+    // A second batch could not leave before the commit that has waited for its round.
+    if gathersOrders() || isCommitting || runtime.isWriteHeld && !isAboutToStop { return [] }
+    return orders.takeBatch(at: .now(), isLast: isAboutToStop) { replica.tryOut($0, room: $1) }
+  }
+
+  private func refuse(_ submissions: [Submission], _ text: String) {
+    let refusal = RequestRefusal(.notReady, text)
+    for submission in submissions {
       sessions[submission.session]?.refuse(submission.firstRequest, count: submission.commands.count, refusal)
     }
-    return []
   }
 
   /// The submissions that a node which is not ready refuses now. It holds the others while it expects to write soon.
@@ -141,7 +150,8 @@ extension NodeServer {
   // MARK: Subscriptions
 
   private func subscribe(
-    _ request: SubscribeRequest, _ call: ClientCall, isResumable: Bool = false, after: UInt64? = nil
+    _ request: SubscribeRequest, _ call: ClientCall, isResumable: Bool = false, after: UInt64? = nil,
+    draft: OpeningDraft?
   ) {
     let (session, content) = (call.session, request.content)
     if content == .ownRejections {
@@ -167,7 +177,7 @@ extension NodeServer {
     if content.isDisjoint(with: [.levels, .trades]) {
       if let fetchingRefusal { return call.refuse(fetchingRefusal) }
       collectFinal()
-      return followers.add(call, content, isResumable: isResumable, after: after)
+      return followers.add(call, content, isResumable: isResumable, after: after, draft: draft)
     }
     // The snapshot includes all earlier changes, so the new subscriber must not get them again.
     publishMarket()

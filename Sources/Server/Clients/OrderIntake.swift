@@ -13,14 +13,15 @@ final class OrderIntake {
   static let commandsShare = 256
   /// With so many commands, the cost of their batch does not matter any more.
   static let gatheredCommandsMax = 2_048
-  /// A request of so few commands is never divided between batches.
-  static let undividedCommandsMax = 16
+  /// With more waiting commands, an account's own connections are not read. The client library never sends more.
+  static let unpausedCommandsMax = Limits.clientRequestsInFlightMax
+  /// How often the node looks whether a rest has ended.
+  private static let restCheck = TimeAmount.milliseconds(5)
 
   /// They enter the replica at the end of the turn, after the messages of peers.
-  private var waiting: [Submission] = []
-  private(set) var waitingCommands = 0
-  /// They wait until the node takes orders again, and are older than those in `waiting`.
-  private var held: [Submission] = []
+  private var queues = AccountQueues()
+  /// The submissions that arrived before this count are held until the node takes orders again.
+  private var heldArrivals: UInt64 = 0
   private var heldPlaces = SharedLimit<CommandHolder>(heldCommandsMax, share: commandsShare)
   private var tailReserve = TailReserve()
   private let account: (SessionID) -> AccountID?
@@ -28,9 +29,7 @@ final class OrderIntake {
   private var holdDeadline: NIODeadline?
   private var pace: BatchPace
   private var window = OrderWindow()
-  /// The accounts that the last batch has left with many waiting commands, and whether another one waits behind them.
-  private var crowding: [AccountID?] = []
-  private var isCrowdedOut = false
+  private var paused: [ClientSession] = []
   private(set) var accepted: UInt64 = 0
   private(set) var times = CommandTimes()
 
@@ -46,141 +45,124 @@ final class OrderIntake {
   }
 
   /// An account's new orders that wait.
-  func count(of account: AccountID) -> Int {
-    [held, waiting].joined().lazy.flatMap(\.commands).count {
-      if case .order(let order) = $0 { order.account == account } else { false }
-    }
-  }
+  func count(of account: AccountID) -> Int { queues.orders(of: account) }
+
+  /// Without those that are held.
+  var waitingCommands: Int { queues.commands - heldPlaces.total }
 
   /// Queues some consecutive commands of a request.
   func add(_ run: Range<Int>, of submit: SubmitRequest, from session: ClientSession, author: Author? = nil) {
     let first = submit.firstRequest + UInt64(run.lowerBound)
     session.noteArrival(of: first..<first + UInt64(run.count))
-    waitingCommands += run.count
-    waiting.append(
-      Submission(
-        session: session.id, firstRequest: first, after: submit.after,
-        commands: run.count == submit.engineCommands.count ? submit.engineCommands : Array(submit.engineCommands[run]),
-        wantsReports: session.wantsReports, wantsRejections: session.wantsRejections))
-    waiting[waiting.count - 1].account = session.holder
-    if let author { waiting[waiting.count - 1].author = author }
-    if !crowding.isEmpty, run.count <= Self.undividedCommandsMax, !crowding.contains(session.holder) {
-      isCrowdedOut = true
+    var submission = Submission(
+      session: session.id, firstRequest: first, after: submit.after,
+      commands: run.count == submit.engineCommands.count ? submit.engineCommands : Array(submit.engineCommands[run]),
+      wantsReports: session.wantsReports, wantsRejections: session.wantsRejections)
+    (submission.account, submission.author) = (session.holder, author)
+    queues.add(submission, at: .now())
+    // A gateway's connection also carries the commands of other accounts.
+    if isFull(session), !session.connection.isPaused, session.confinement != nil || session.link.lanes.count == 1 {
+      session.connection.isPaused = true
+      paused.append(session)
     }
   }
 
-  var isHolding: Bool { !held.isEmpty }
+  private func isFull(_ session: ClientSession) -> Bool {
+    queues.commands > Self.unpausedCommandsMax && queues.commands(of: session.holder) > Self.unpausedCommandsMax
+  }
 
-  private var isBatchFull: Bool { waitingCommands >= Self.gatheredCommandsMax }
+  private func resumeReading() {
+    for session in paused { session.connection.isPaused = isFull(session) && session.connection.isOpen }
+    paused.removeAll { !$0.connection.isPaused }
+  }
+
+  var isHolding: Bool { heldPlaces.total > 0 }
+
+  private var isBatchFull: Bool { queues.offered >= Self.gatheredCommandsMax }
 
   /// Until when the submissions wait for their batch at most; nil if there are none, or they are due.
   func holdOrders(_ round: RoundState, at now: NIODeadline) -> NIODeadline? {
-    guard !waiting.isEmpty, !isHolding else { return nil }
-    return window.hold(waitingCommands, isCrowdedOut: isCrowdedOut, at: now)
-      ?? (isBatchFull ? nil : pace.holdOrders(round, at: now))
+    guard queues.commands > 0, !isHolding else { return nil }
+    guard queues.offered > 0 else { return now + Self.restCheck }
+    return window.hold(queues.offered, at: now) ?? (isBatchFull ? nil : pace.holdOrders(round, at: now))
   }
 
   func roundEnd(at now: NIODeadline) -> NIODeadline? { isBatchFull ? nil : pace.roundEnd(at: now) }
   func noteCommit(inTurnOf time: TimeAmount) { pace.noteCommit(inTurnOf: time) }
 
-  func note(_ round: RoundState, at now: NIODeadline) {
+  func note(_ round: RoundState, _ activity: AccountActivity, at now: NIODeadline) {
     pace.note(round, at: now)
     window.note(round, at: now)
+    queues.note(round, activity, window, at: now)
+    resumeReading()
   }
 
-  /// Takes the submissions that the window has room for, and ends a hold.
-  func takeBatch(at now: NIODeadline) -> [Submission] {
-    var batch = takeAll()
-    let commands = batch.reduce(0) { $0 + $1.commands.count }
-    let room = window.room(for: commands, at: now)
-    if room < commands { (batch, waiting) = divide(batch, room: room) }
-    waitingCommands = waiting.reduce(0) { $0 + $1.commands.count }
-    window.noteTaken(commands - waitingCommands)
+  /// Takes the submissions that the window and the accounts' shares have room for, and ends a hold.
+  /// - Parameter isLast: the node is about to stop, so only the shares count.
+  func takeBatch(at now: NIODeadline, isLast: Bool = false, tryOut: AccountQueues.TryOut) -> [Submission] {
+    holdDeadline = nil
+    endHold()
+    guard queues.offered > 0 else { return [] }
+    let (room, isFull) = (isLast ? queues.offered : window.room(for: queues.offered, at: now), isBatchFull)
+    let batch = queues.take(room: room, at: now, isOpen: { account($0) != nil }, tryOut: tryOut)
+    if !batch.isEmpty { pace.noteBatch(requests: batch.count, isFull: isFull, at: now) }
+    window.noteTaken(batch.reduce(0) { $0 + $1.commands.count })
     return batch
-  }
-
-  /// Shares the room equally among the accounts, so that none waits behind another. Each keeps its own order.
-  private func divide(_ submissions: [Submission], room: Int) -> (now: [Submission], later: [Submission]) {
-    let accounts = submissions.map(\.account)
-    var shares = Dictionary(zip(accounts, submissions.map(\.commands.count)), uniquingKeysWith: +)
-    var left = room
-    for (place, wish) in shares.sorted(by: { $0.value < $1.value }).enumerated() {
-      let share = min(wish.value, max(1, left / (shares.count - place)))
-      shares[wish.key] = share
-      left -= share
-      if wish.value - share >= OrderWindow.worthwhileCommands { crowding.append(wish.key) }
-    }
-    var (now, later): ([Submission], [Submission]) = ([], [])
-    for (account, var submission) in zip(accounts, submissions) {
-      let (share, count) = (shares[account] ?? 0, submission.commands.count)
-      var taken = share <= 0 ? 0 : count <= Self.undividedCommandsMax ? count : min(count, share)
-      if taken > 0 { taken += submission.commands[taken - 1].followers }
-      shares[account] = share - taken
-      if taken > 0 {
-        now.append(submission)
-        guard taken < count else { continue }
-        now[now.count - 1].commands.removeLast(count - taken)
-        submission.commands.removeFirst(taken)
-        submission.firstRequest += UInt64(taken)
-      }
-      later.append(submission)
-    }
-    return (now, later)
   }
 
   /// Takes every submission, and ends a hold.
   func takeAll() -> [Submission] {
-    if !waiting.isEmpty { pace.noteBatch(requests: waiting.count, isFull: isBatchFull, at: .now()) }
     holdDeadline = nil
     return release()
   }
 
-  /// Takes the submissions of these accounts that may wait long for the window. Nil stands for all accounts.
+  /// Takes the submissions of these accounts that may wait long. Nil stands for all accounts.
+  /// - Precondition: none is held.
   func take(of accounts: [AccountID?]) -> [Submission] {
-    guard window.isLimiting(at: .now()) else { return [] }
-    func isMeant(_ submission: Submission) -> Bool { accounts.contains { $0 == nil || $0 == submission.account } }
-    let taken = waiting.filter(isMeant)
-    waiting.removeAll(where: isMeant)
-    waitingCommands -= taken.reduce(0) { $0 + $1.commands.count }
-    return taken
+    let (now, meant) = (NIODeadline.now(), Set(accounts))
+    let isLimiting = window.isLimiting(at: now)
+    return queues.remove(at: now) { account, mayWait in
+      (isLimiting || mayWait) && (meant.contains(nil) || meant.contains(account))
+    }
   }
 
   /// Leaves as many submissions waiting as a hold would.
   /// - Returns: the others, to refuse.
   func takeExcess() -> [Submission] {
     var places = SharedLimit<CommandHolder>(Self.heldCommandsMax, share: Self.commandsShare)
-    var excess: [Submission] = []
-    for submission in exchange(&waiting, with: []) {
-      let fits = places.take(submission.commands.count, for: holder(of: submission))
-      if fits { waiting.append(submission) } else { excess.append(submission) }
+    return sift(at: .now()) { places.take($0.commands.count, for: holder(of: $0)) }
+  }
+
+  /// Asks for each submission that is not held whether it stays, and returns the others.
+  private func sift(at now: NIODeadline, _ stays: (Submission) -> Bool) -> [Submission] {
+    var others: [Submission] = []
+    for submission in queues.remove(since: heldArrivals, at: now) {
+      if stays(submission) { queues.add(submission, at: now) } else { others.append(submission) }
     }
-    waitingCommands = places.total
-    return excess
+    return others
   }
 
   /// Holds submissions back from a node that is not ready, so that a short pause delays orders and refuses none.
   /// - Parameter mayHold: false for a submission that is refused at once; nil if the node does not expect to be ready.
   /// - Returns: the submissions to refuse.
   func takeUnheld(now: NIODeadline, mayHold: ((Submission) -> Bool)?) -> [Submission] {
-    guard let mayHold, isHolding || !waiting.isEmpty else { return release() }
+    guard let mayHold, queues.commands > 0 else { return release() }
     let deadline = holdDeadline ?? now + .milliseconds(Self.holdMillisecondsMax)
     holdDeadline = deadline
-    var refused: [Submission] = []
-    waitingCommands = 0
-    for submission in exchange(&waiting, with: []) {
-      let isHeld = mayHold(submission) && heldPlaces.take(submission.commands.count, for: holder(of: submission))
-      if isHeld { held.append(submission) } else { refused.append(submission) }
-    }
+    let refused = sift(at: now) { mayHold($0) && heldPlaces.take($0.commands.count, for: holder(of: $0)) }
+    heldArrivals = queues.arrivals
     return now < deadline ? refused : release() + refused
   }
 
-  private func release() -> [Submission] {
-    if isHolding { (waiting, held) = (held + waiting, []) }
+  private func endHold() {
     heldPlaces.releaseAll()
-    (crowding, isCrowdedOut) = ([], false)
-    waitingCommands = 0
-    defer { waiting.removeAll(keepingCapacity: true) }
-    return waiting
+    heldArrivals = 0
+  }
+
+  private func release() -> [Submission] {
+    endHold()
+    defer { resumeReading() }
+    return queues.remove(at: .now())
   }
 
   /// - Parameter session: nil if the client has gone.

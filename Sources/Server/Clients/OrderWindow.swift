@@ -7,7 +7,8 @@ import Replica
 ///
 /// Taking an order is cheap, and every node has to match it. So many writers together can take far more than the
 /// cluster gets through. As in TCP, a writer has a window of commands that are not final, sized by the time that they
-/// need. The others wait at their node, where they cost the other nodes nothing.
+/// need. The others wait at their node, where they cost the other nodes nothing. In a small cluster it only times the
+/// batches, for `AccountQueues`.
 struct OrderWindow {
   /// The time to finality at a full load, unless the nodes are too far apart for it.
   static let target = TimeAmount.milliseconds(400)
@@ -19,8 +20,6 @@ struct OrderWindow {
   static let worthwhileCommands = 256
   /// Beyond so many, commands do not wait. The limit of tentative entries then bounds them.
   static let waitingMax = 16_384
-  /// Between two batches that exceed the window for accounts which have not filled it.
-  static let exceptionPause = TimeAmount.milliseconds(50)
   /// If finality stands still for so long, the node takes orders as they come: it may be cut off.
   static let stall = TimeAmount.seconds(2)
 
@@ -37,7 +36,9 @@ struct OrderWindow {
   /// Commands of this turn, which have no stamps yet.
   private var taken = 0
   private var size = 0
-  private var fastest: TimeAmount?
+  /// Nil in a small cluster.
+  private var writers: Int?
+  private(set) var fastest: TimeAmount?
   /// How much longer than the fastest batch the recent ones took. Batches that follow sooner would only add to that.
   private var queueing = TimeAmount.zero
   private var progress = (stamp: Stamp.zero, at: NIODeadline.distantPast)
@@ -47,14 +48,16 @@ struct OrderWindow {
   /// Call before and after each step of the replica.
   mutating func note(_ round: RoundState, at now: NIODeadline) {
     let taken = exchange(&taken, with: 0)
-    guard let writers = round.gossipingWriters else { return self = OrderWindow() }
+    let isVoid = flights.last.map { $0.stamp > round.newest } ?? false
+    if isVoid || (writers == nil) != (round.gossipingWriters == nil) { self = OrderWindow() }
+    writers = round.gossipingWriters
     if round.applied != progress.stamp || flights.isEmpty { progress = (round.applied, now) }
     while let flight = flights.first, flight.stamp <= round.applied {
       underWay -= flights.removeFirst().commands
       resize(by: flight, took: max(now - flight.left, .microseconds(1)))
     }
-    size = max(size, Self.commandsMin / writers)
-    guard taken > 0, round.newest > round.applied, isLimiting(at: now) else { return }
+    size = max(size, Self.commandsMin / (writers ?? 1))
+    guard taken > 0, round.newest > round.applied, !isStalled(at: now) else { return }
     underWay += taken
     flights.append(Flight(stamp: round.newest, commands: taken, total: underWay, left: now))
   }
@@ -68,9 +71,8 @@ struct OrderWindow {
     size = time.nanoseconds > target ? min(size, fitting) : max(size, min(fitting, 2 * flight.total))
   }
 
-  func isLimiting(at now: NIODeadline) -> Bool {
-    size > 0 && (flights.isEmpty || now < progress.at + Self.stall)
-  }
+  func isStalled(at now: NIODeadline) -> Bool { !flights.isEmpty && now >= progress.at + Self.stall }
+  func isLimiting(at now: NIODeadline) -> Bool { writers != nil && !isStalled(at: now) }
 
   /// How many of the waiting commands may leave now.
   func room(for waiting: Int, at now: NIODeadline) -> Int {
@@ -80,14 +82,10 @@ struct OrderWindow {
   }
 
   /// Until when the waiting commands are held at most; nil if some leave now.
-  /// - Parameter isCrowdedOut: a small request waits behind the many commands of another account.
-  func hold(_ waiting: Int, isCrowdedOut: Bool = false, at now: NIODeadline) -> NIODeadline? {
+  func hold(_ waiting: Int, at now: NIODeadline) -> NIODeadline? {
     guard let last = flights.last, isLimiting(at: now), waiting <= Self.waitingMax else { return nil }
     // A batch costs the same however little room there was for it.
-    guard room(for: waiting, at: now) >= min(waiting, size / 2) else {
-      let end = isCrowdedOut ? last.left + Self.exceptionPause : progress.at + Self.stall
-      return now < end ? end : nil
-    }
+    guard room(for: waiting, at: now) >= min(waiting, size / 2) else { return progress.at + Self.stall }
     let end = last.left + queueing
     return now < end && waiting < Self.worthwhileCommands ? end : nil
   }

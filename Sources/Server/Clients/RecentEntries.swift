@@ -67,11 +67,14 @@ struct RecentEntries<Entry> {
     if start != nil { (kept, entries, events, newest, start) = ([], [], 0, [:], nil) }
   }
 
+  /// Whether `entries` has an answer.
+  func hasAll(after number: UInt64, end: UInt64) -> Bool { start ?? end <= number && number <= end }
+
   /// An account's entries after the final entry with this number, oldest first.
   /// - Parameter end: the number of this node's last final entry.
   /// - Returns: nil if some may be lacking, or if this node has not come so far.
   func entries(of account: AccountID, after number: UInt64, end: UInt64) -> [Entry]? {
-    guard start ?? end <= number, number <= end else { return nil }
+    guard hasAll(after: number, end: end) else { return nil }
     var (found, next): ([Entry], Int?) = ([], newest[account])
     while let place = next, place >= firstPlace, kept[place - firstPlace].number > number {
       found.append(entries[place - firstPlace])

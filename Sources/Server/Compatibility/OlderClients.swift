@@ -11,6 +11,8 @@ import RialtoClient
 //
 // A take-profit or a trailing stop is a stop to them, and an order of a list is an order of its own. A held order waits
 // like a stop, and its release is its trigger.
+//
+// Clients of 0.4.0 lack only the cancel reasons of rules 5. They would take an unknown one for a cancel-all.
 
 extension RejectReason {
   var withoutMoney: RejectReason {
@@ -38,14 +40,20 @@ extension CancelReason {
 }
 
 extension Features {
-  fileprivate var isCurrent: Bool { isSuperset(of: [.shares, .lists]) }
+  fileprivate var isCurrent: Bool { contains(.budgets) }
+  fileprivate var knowsRules4: Bool { isSuperset(of: [.shares, .lists]) }
 
   fileprivate func known(_ cause: RejectCause?) -> RejectCause? {
-    cause.map { RejectCause(contains(.money) ? $0.nearest : $0.nearest.withoutMoney) }
+    knowsRules4 ? cause : cause.map { RejectCause(contains(.money) ? $0.nearest : $0.nearest.withoutMoney) }
+  }
+
+  private func known(_ cause: CancelCause) -> CancelCause {
+    if knowsRules4, !cause.isOfRules5 { return cause }
+    return CancelCause(contains(.money) ? cause.nearest : cause.nearest.withoutMoney)
   }
 
   fileprivate func reason(_ rejection: RejectCause?, _ cancel: CancelCause?) -> UInt8? {
-    known(rejection)?.rawValue ?? cancel.map { (contains(.money) ? $0.nearest : $0.nearest.withoutMoney).rawValue }
+    known(rejection)?.rawValue ?? cancel.map { known($0).rawValue }
   }
 }
 
@@ -65,7 +73,7 @@ extension OrderDetail {
     var detail = self
     detail.reason = features.reason(rejectCause, cancelCause) ?? reason
     if !features.contains(.money) { (detail.quoteValue, detail.instrument) = (0, .none) }
-    detail.protection = Protection()
+    if !features.knowsRules4 { detail.protection = Protection() }
     return detail
   }
 }
@@ -80,6 +88,7 @@ extension AccountOrder {
 
 extension AccountTrade {
   func known(to features: Features) -> AccountTrade {
+    guard !features.knowsRules4 else { return self }
     var trade = self
     trade.feeRate = features.contains(.money) ? feeRate.released : .zero
     trade.list = .none
@@ -100,9 +109,10 @@ extension AccountEntry {
     var entry = self
     entry.rejectCause = features.known(rejectCause)
     entry.events = events.compactMap { event in
-      event.releasedKind.map {
-        AccountEvent($0, event.order.known(to: features), lots: event.lots, trade: event.trade?.known(to: features))
-      }
+      var known = event
+      (known.order, known.trade) = (event.order.known(to: features), event.trade?.known(to: features))
+      if features.knowsRules4 { return known }
+      return event.releasedKind.map { AccountEvent($0, known.order, lots: known.lots, trade: known.trade) }
     }
     return entry
   }
@@ -117,6 +127,19 @@ extension AccountUpdate {
     case .entries(let entries): .entries(entries.map { $0.known(to: features) })
     }
   }
+}
+
+extension EncodedUpdate {
+  /// Decoding takes longer than all the rest of a report, so it is done only where the result may differ.
+  func bytes(knownTo features: Features) -> [UInt8] {
+    let isKnown = hasCauseOfRules5 ? features.isCurrent : features.knowsRules4
+    guard !isKnown, let update = try? AccountUpdate(bytes: bytes) else { return bytes }
+    return update.known(to: features).bytes
+  }
+}
+
+extension CancelCause {
+  var isOfRules5: Bool { self == .tooManySteps || self == .stopsWaiting }
 }
 
 extension HistoryAnswer {
@@ -167,7 +190,7 @@ extension TransferRecord {
 
 extension MoneyAnswer {
   func known(to features: Features) -> MoneyAnswer {
-    guard !features.isCurrent else { return self }
+    guard !features.knowsRules4 else { return self }
     switch self {
     case .listings(let listings): return .listings(listings.map(\.released))
     case .transfer(let record): return .transfer(record?.known(to: features))
@@ -181,7 +204,7 @@ extension MoneyAnswer {
 
 extension FundsUpdate {
   func known(to features: Features) -> FundsUpdate {
-    guard !features.isCurrent else { return self }
+    guard !features.knowsRules4 else { return self }
     var update = self
     update.transfers = transfers.map { $0.known(to: features) }
     return update
@@ -190,7 +213,7 @@ extension FundsUpdate {
 
 extension CatalogUpdate {
   func known(to features: Features) -> CatalogUpdate {
-    guard !features.isCurrent else { return self }
+    guard !features.knowsRules4 else { return self }
     return CatalogUpdate(listings: listings.map(\.released), assets: assets, isTruncated: isTruncated)
   }
 }
@@ -201,13 +224,14 @@ extension Answer {
   func known(to features: Features) -> Answer {
     guard !features.isCurrent else { return self }
     switch self {
-    case .orders(let orders, let isMore): return .orders(orders.map(\.withoutProtection), isMore: isMore)
+    case .orders(let orders, let isMore): return .orders(orders.map { $0.known(to: features) }, isMore: isMore)
     case .fate(var outcome?):
-      outcome.wait = nil
+      if !features.knowsRules4 { outcome.wait = nil }
       guard outcome.reason != 0 else { return .fate(outcome) }
       let rejection = outcome.status == .rejected ? RejectCause(rawValue: outcome.reason) : nil
       outcome.reason = features.reason(rejection, CancelCause(rawValue: outcome.reason)) ?? 0
       return .fate(outcome)
+    case _ where features.knowsRules4: return self
     case .effect(var effect):
       (effect.listing, effect.rates) = (effect.listing?.released, effect.rates.map(\.released))
       effect.rejection = features.known(effect.rejection)
@@ -223,6 +247,14 @@ extension Answer {
       return .items(items)
     default: return self
     }
+  }
+}
+
+extension ComparedOrder {
+  fileprivate func known(to features: Features) -> ComparedOrder {
+    var order = features.knowsRules4 ? self : withoutProtection
+    order.resting.isQueued = false
+    return order
   }
 }
 

@@ -4,10 +4,12 @@ import OrderBook
 import Primitives
 import RialtoClient
 
-// Serves clients of 0.1.0 and 0.3.0, which take a batch with a newer entry for damage. A batch is signed, and `explain`
+// Serves clients before 0.5.0, which take a batch with a newer entry for damage. A batch is signed, and `explain`
 // and `diff` check that. `log` does not, so it gets the nearest entries where there are any.
 
 extension EngineCommand {
+  fileprivate var withoutBudgets: EngineCommand { needsBudgets ? .adoptRules(.shares) : self }
+
   fileprivate var withoutShares: EngineCommand {
     guard case .change(var change) = self else { return needsShares ? .tick : self }
     (change.makesFeesExact, change.terms) = (false, TradingTermsChange())
@@ -16,7 +18,7 @@ extension EngineCommand {
     return EngineCommand.change(change).needsShares ? .tick : .change(change)
   }
 
-  fileprivate var isHiddenWithoutMoney: Bool { self == .tick || self == .adoptRules }
+  fileprivate var isHiddenWithoutMoney: Bool { self == .tick || isAdoption }
 
   /// The features that a client needs to decode it in a batch. A new command or field needs a new feature.
   var featuresToRead: Features {
@@ -27,18 +29,19 @@ extension EngineCommand {
     case .order(let order) where !order.protection.isNone: [.shares, .lists]
     case .order(let order): isOfFirstRules && order.voidAge == 0 ? [] : .money
     case .cancelAll(let all): all.firstStamp == .zero ? [] : .money
-    case .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account: needsShares ? .shares : .money
+    case .adoptRules: needsBudgets ? [.shares, .budgets] : .shares
+    case .transfer, .change, .cancelAfter, .tick, .rememberIDs, .account: needsShares ? .shares : .money
     }
   }
 }
 
 extension SealedBatch {
-  /// The batch with the entries that 0.3.0 has in place of those of rules 4. If it changes, its signature fails.
+  /// The batch with the entries that an older client has in place of newer ones. If it changes, its signature fails.
   ///
   /// 0.1.0 has no entry without effect. It gets the pieces around them.
   /// - Parameter from: pieces that end before this sequence are left out.
   func nearest(for features: Features, from: UInt64) -> [SealedBatch] {
-    if features.contains(.lists) { return [self] }
+    if features.contains(.lists), upgradeAdvice(for: features) == nil { return [self] }
     if let (_, rest) = HashChain.splitPrefix(bytes) {
       return SealedBatch(bytes: rest, view: view, signature: signature).nearest(for: features, from: from)
     }
@@ -53,7 +56,7 @@ extension SealedBatch {
           pieces.append(BatchBuilder(origin: batch.origin, firstSequence: pieces[last].nextSequence + 1))
           continue
         }
-        entry.payload = .command(command.withoutShares)
+        entry.payload = .command(features.contains(.shares) ? command.withoutBudgets : command.withoutShares)
       }
       guard pieces[last].canTake(stamp: entry.stamp) else { return [self] }
       pieces[last].append(entry)

@@ -152,6 +152,7 @@ extension NodeServer {
     if replica.healthState.serves {
       let counts = replica.withBook { (transfers: $0.transferCount, assets: $0.assets.count, timers: $0.deadlineCount) }
       (status.transfers, status.assets, status.cancelAfters) = (counts.transfers, counts.assets, counts.timers)
+      if replica.withBook({ $0.queueServedStamp != nil }) { status.hasQueuedOrders = true }
       let ids = replica.withBook { $0.rememberedIDs(asOf: Stamp(milliseconds: time)) }
       (status.clientOrderIDs, status.clientOrderIDsMax, status.clientOrderIDSeconds) = (
         ids.count, ids.countMax, ids.seconds

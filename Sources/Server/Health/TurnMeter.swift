@@ -28,6 +28,8 @@ final class TurnMeter: NIOEventLoopMetricsDelegate, @unchecked Sendable {
 
   /// How long the last commit took, for the log.
   var commitMicroseconds: UInt64 = 0
+  /// Called before each poll of the sockets.
+  var onPoll: () -> Void = {}
 
   private let logger: Logger
   private let processorTime: () -> TimeAmount
@@ -61,7 +63,10 @@ final class TurnMeter: NIOEventLoopMetricsDelegate, @unchecked Sendable {
     lastTickGap.add(now - last, at: now) { now - last }
   }
 
-  func processedTick(info: NIOEventLoopTickInfo) { endTurn(tasksBegan: info.startTime, at: info.endTime) }
+  func processedTick(info: NIOEventLoopTickInfo) {
+    endTurn(tasksBegan: info.startTime, at: info.endTime)
+    onPoll()
+  }
 
   func endTurn(tasksBegan: NIODeadline, at now: NIODeadline) {
     charge(until: now)

@@ -65,7 +65,7 @@ extension NodeServer {
   private func stepReplica(now: NIODeadline) {
     tables.anticipate(replica)
     let before = replica.round
-    orders.note(before, at: now)
+    orders.note(before, replica.takeActivity(), at: now)
     if before.final >= before.newest { outbox.release() }
     let commit = disk.journal.number
     for var submission in replica.isReady ? takeOrders() : takeRefused(now: now) {
@@ -76,9 +76,11 @@ extension NodeServer {
     runtime.endTurn(mayWrite: !awaitsBatches())
     let (round, ended) = (replica.round, NIODeadline.now())
     if disk.journal.number != commit { orders.noteCommit(inTurnOf: ended - now) }
-    orders.note(round, at: ended)
+    orders.note(round, replica.takeActivity(), at: ended)
     // The step may have ended the wait of orders.
-    if orders.waitingCommands > 0, runtime.isDiskIdle, !gathersOrders() { scheduleTurn() }
+    if orders.waitingCommands > 0, runtime.isDiskIdle, !gathersOrders() {
+      if replica.mayTry, !isAboutToStop { scheduleTurn() } else { _ = waits(until: .now() + Self.backlogPause) }
+    }
     if round.final >= round.newest || !waits(until: orders.roundEnd(at: ended)) { outbox.release() }
   }
 

@@ -216,6 +216,8 @@ public final class NodeServer: @unchecked Sendable {
   private func recover(_ settings: ReplicaConfiguration) throws {
     tableReader.restoreChangedRows()
     try runtime.begin(without: try runtime.recover(settings))
+    replica.beginTurn()
+    meter.onPoll = { [weak runtime] in runtime?.replica.beginTurn() }
     health.resetHistory(replica.status)
     reportDepartures()
   }

@@ -78,31 +78,9 @@ extension [AccountTrade] {
   }
 }
 
-extension AccountEntry {
-  /// - Returns: nil if nothing has happened for the account: its node has only sent an order again that was there.
-  init?(_ change: PresentState.Change, symbol: (Dot) -> Symbol?) {
-    self.init(
-      entry: change.entry, stamp: change.stamp, rejection: change.rejection?.reason,
-      target: change.rejection?.order ?? .none)
-    var isSentAgain = false
-    events.reserveCapacity(change.steps.count)
-    for step in change.steps {
-      let state = step.order.state
-      if state.rejectCause == .repeated, state.refersTo == state.name {
-        isSentAgain = true
-      } else if let event = AccountEvent(
-        step, AccountOrder(step.order, symbol(state.order.instrument), listClientID: step.listClientID))
-      {
-        events.append(event)
-      }
-    }
-    if isSentAgain, events.isEmpty { return nil }
-  }
-}
-
 extension AccountEvent {
   /// - Returns: nil for an event that says nothing new to the order's owner.
-  fileprivate init?(_ step: PresentState.Change.Step, _ order: @autoclosure () -> AccountOrder) {
+  init?(_ step: PresentState.Change.Step, _ order: @autoclosure () -> AccountOrder) {
     switch step.event {
     case .accepted:
       self.init(.placed, order())

@@ -109,8 +109,8 @@ final class NodePresent {
 
   // MARK: Final entries, and a peer's present
 
-  func take(_ run: AppliedRun, room: Int = 0) -> PresentState.News {
-    let news = state.take(run, room: room)
+  func take(_ run: AppliedRun, room: Int = 0) -> EncodedNews {
+    let news = EncodedNews(taking: run, into: state, room: room)
     switch exchange(&completion, with: .waiting(until: .distantFuture)) {
     case .waiting(let until): completion = .waiting(until: until)
     case .asking(let entries, var kept):

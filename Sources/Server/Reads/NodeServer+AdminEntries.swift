@@ -7,7 +7,7 @@ import Storage
 extension NodeServer {
   /// Answers with the entries that are final now. It waits for the tables only if they lack one of those.
   func sendAdminEntries(before: UInt64?, count: Int, _ call: ClientCall) {
-    guard replica.hasAdoptedRules else { return call.refuse(.listsNoAdminEntries) }
+    guard replica.adoptedRules >= .shares else { return call.refuse(.listsNoAdminEntries) }
     collectFinal()
     tableReader.restoreChangedRows()
     let last = min(replica.finalAdminEntries, max(before ?? .max, 1) - 1)

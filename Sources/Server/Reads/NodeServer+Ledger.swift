@@ -40,14 +40,11 @@ extension NodeServer {
     let answers = replica.withFinalBook { [followers] book in
       followers.look(at: book, stamp: stamp)
       var answers: [Result<MoneyAnswer, RequestRefusal>] = []
-      // The book keeps a count only for accounts with terms. For others it visits all their orders, once for each look.
-      var openOrders: [AccountID: Int] = [:]
       for (question, call) in questions {
         var answer = reader.answer(question, for: call.session.confinement, from: book)
         if case .usage(let account) = question, case .success(.usage(var usage)) = answer {
-          let kept = book.ordersUnderCap(of: account)
-          usage.openOrders = kept > 0 ? kept : openOrders[account] ?? book.openOrderCount(of: account)
-          (openOrders[account], answer) = (usage.openOrders, .success(.usage(usage)))
+          usage.openOrders = book.openOrderCount(of: account)
+          answer = .success(.usage(usage))
         }
         answers.append(answer)
       }

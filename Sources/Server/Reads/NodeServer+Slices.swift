@@ -7,11 +7,13 @@ extension NodeServer {
     if !inSlice(of: call.session, read) { call.refuse(.noTurn) }
   }
 
+  /// - Parameter draft: it is advanced to its end first, in slices of its own.
   /// - Returns: false if too many reads of the account wait.
-  func inSlice(of session: ClientSession, _ read: @escaping () -> Void) -> Bool {
+  func inSlice(of session: ClientSession, after draft: OpeningDraft? = nil, _ read: @escaping () -> Void) -> Bool {
     slicer.run(for: session.holder) { [self] in
       guard !phase.isStopping, !session.isClosed, !session.isDropped else { return true }
       meter.begin(.reads)
+      if draft?.advance() == false { return false }
       read()
       scheduleTurn()
       return true

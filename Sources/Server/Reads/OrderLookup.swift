@@ -100,20 +100,14 @@ struct OrderLookup {
   }
 
   func openOrders(after: Dot, isFinal: Bool, _ replica: inout Replica) -> QueryAnswer {
-    let stamp = replica.viewStamp
-    var orders: [(state: OrderState, isFinal: Bool)] = []
-    if isFinal {
-      for var order in present.state.openOrders(of: account) where after < order.state.dot {
-        if !order.state.expire(asOf: stamp) { orders.append((order.state, true)) }
-      }
-    } else {
-      orders = replica.openOrders(of: account, asOf: stamp).filter { after < $0.dot }.map { state(of: $0, replica) }
-    }
-    let page = orders.indices.sorted { orders[$0].state.dot < orders[$1].state.dot }.prefix(
-      ClientLimits.ordersPerPageMax)
+    let (stamp, count) = (replica.viewStamp, ClientLimits.ordersPerPageMax + 1)
+    let orders: [(state: OrderState, isFinal: Bool)] =
+      isFinal
+      ? present.state.openOrders(of: account, after: after, count: count, asOf: stamp).map { ($0, true) }
+      : replica.openOrders(of: account, after: after, count: count).map { state(of: $0, replica) }
+    let page = orders.prefix(ClientLimits.ordersPerPageMax)
     let isOfBook = !isFinal || !replica.hasTentative
-    var details = page.map { place in
-      let (state, isFinal) = orders[place]
+    var details = page.map { state, isFinal in
       var detail = OrderDetail(state, as: state.dot, symbol(of: state.order.instrument, replica), isFinal: isFinal)
       guard !state.order.protection.isNone else { return detail }
       let resting = isOfBook ? replica.withBook { $0.order(state.dot) } : nil

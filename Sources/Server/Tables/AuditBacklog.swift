@@ -7,6 +7,11 @@ import Primitives
 struct AuditBacklog: Sendable {
   /// Shorter runs are merged up to this length, so the number of runs does not grow with the number of turns.
   static let mergedItems = 2_048
+  /// The same for their events. A merge may copy the whole run, and one entry can have megabytes of them.
+  static let mergedWords = 65_536
+
+  /// The limits of entries allow each so many words of events: those of a fill.
+  static let wordsPerItem = 10
 
   /// Oldest first; none is empty.
   private(set) var runs: [AppliedRun] = []
@@ -25,11 +30,13 @@ struct AuditBacklog: Sendable {
   mutating func append(_ run: AppliedRun) -> Bool {
     guard isKeeping, !run.isEmpty else { return false }
     items += run.items.count
-    guard run.items.count < Self.mergedItems else {
+    guard run.items.count < Self.mergedItems, run.wordCount < Self.mergedWords else {
       runs.append(run)
       return true
     }
-    if runs.isEmpty || runs[runs.count - 1].items.count + run.items.count > Self.mergedItems {
+    if runs.isEmpty || runs[runs.count - 1].items.count + run.items.count > Self.mergedItems
+      || runs[runs.count - 1].wordCount >= Self.mergedWords
+    {
       runs.append(AppliedRun())
       // At low rates the first run stays short.
       if runs.count > 1 { runs[runs.count - 1].reserve(items: Self.mergedItems) }
@@ -70,6 +77,19 @@ struct AuditBacklog: Sendable {
     return part
   }
 
+  /// The words of all events in memory.
+  var words: Int { runs.reduce(0) { $0 + $1.wordCount } }
+
+  /// The entries after a position, through the run with which their events reach so many words.
+  func count(after position: OrderKey, wordsMax: Int) -> Int {
+    var (entries, words) = (0, 0)
+    for run in runs where words < wordsMax && run.lastKey ?? .zero > position {
+      entries += run.items.count - run.first(after: position)
+      words += run.wordCount
+    }
+    return min(entries, count(after: position))
+  }
+
   /// Entries that are kept.
   func count(after position: OrderKey) -> Int {
     var count = items
@@ -83,6 +103,8 @@ struct AuditBacklog: Sendable {
 }
 
 extension AppliedRun {
+  fileprivate var wordCount: Int { items.last?.eventsEnd ?? 0 }
+
   /// Place of the first item with a later key.
   fileprivate func first(after position: OrderKey) -> Int {
     items.indices.firstInOrder { items[$0].key > position }

@@ -10,6 +10,9 @@ import Storage
 /// So a node under load keeps nothing in memory for the tables, however far behind they are. The book takes the memory
 /// of one more book while it is behind.
 struct AuditReplay: ~Copyable {
+  /// The effort of one step. It keeps a run to some 40,000 fills, however few entries have caused them.
+  static let effortMax = 1 << 20
+
   private var replay: HistoryReplay
   /// The position of the next read in each origin's log.
   private var bases: [LogBase]
@@ -36,15 +39,18 @@ struct AuditReplay: ~Copyable {
     // A new one each time: it sees what was written since.
     var reader = try LogRecovery(store, chainStart: chainStart, base: bases)
     var applied = 0
+    let effortEnd = replay.effort + Self.effortMax
     while recorder.run.items.count < count, applied < 8 * count {
       let batch = try reader.next()
       if let damage = reader.report.damages.first { throw Inconclusive("it is damaged: \(damage)") }
       guard let batch, batch.firstKey <= final else {
         // Nothing that is final comes before what is read later.
         let end = OrderKey(stamp: final.stamp, origin: OriginIndex(final.origin.value + 1))
-        try replay.apply(below: end, &recorder)
-        return (recorder.run, true)
+        let isAtEnd = try replay.apply(below: end, effortEnd: effortEnd, &recorder)
+        return (recorder.run, isAtEnd)
       }
+      // The next step reads this batch again.
+      guard try replay.apply(below: batch.firstKey, effortEnd: effortEnd, &recorder) else { break }
       try replay.add(batch, &recorder)
       bases.advance(past: batch)
       applied += batch.entries.count

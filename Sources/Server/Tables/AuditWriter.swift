@@ -10,6 +10,8 @@ struct AuditWriter: ~Copyable {
   /// The most entries in one transaction. An order that begins and ends within a run is written once; one that
   /// outlasts its run costs three times as much.
   static let runItems = ControlGroup.own.fit(64_000, unitBytes: 512, parts: 64)
+  /// The same for the words of their events: few entries may have very many fills.
+  static let runWords = runItems * AuditBacklog.wordsPerItem
 
   private var replay: AuditReplay?
   /// Replayed entries that did not fit into the last run.
@@ -25,9 +27,10 @@ struct AuditWriter: ~Copyable {
     guard let gap = backlog.gap, position < gap else {
       guard backlog.isKeeping else { return false }
       self = AuditWriter()
-      try store.writeAudit(backlog.runs, atMost: min(count, backlog.count(after: position)))
+      let (all, fitting) = (backlog.count(after: position), backlog.count(after: position, wordsMax: Self.runWords))
+      try store.writeAudit(backlog.runs, atMost: min(count, fitting))
       // A short rest waits for more.
-      return backlog.count(after: store.auditPosition) >= count
+      return fitting < min(count, all) || backlog.count(after: store.auditPosition) >= count
     }
     _ = rest.forget(through: position)
     if rest.count(after: position) == 0 {

@@ -1,4 +1,5 @@
 import EventLog
+import Inspect
 import NIOCore
 import Present
 import Primitives
@@ -18,11 +19,11 @@ extension NodeServer {
     if run.rewind != nil { return rebuildTables(run) }
     present.bounds.areTablesNear = tables.backlog.isKeeping
     present.bounds.stored = (disk.tables.counts.entries, disk.tables.counts.fills)
-    let news = present.take(run, room: followers.room)
+    let encoded = present.take(run, room: followers.room)
     market.collect(run)
-    if news.changesListings { market.requestRound() }
+    if encoded.news.changesListings { market.requestRound() }
     if !tables.append(run) { replica.reuse(consume run) }
-    followers.publish(news)
+    followers.publish(encoded)
   }
 
   // MARK: A wrong book
@@ -93,7 +94,7 @@ extension NodeServer {
     tables.noteLoad(accepted: orders.accepted, isBusy: replica.isBusy, at: now)
     // A crash may have come between the entry and the mark.
     if replica.hasSetIDLimit { disk.raiseMark(to: .idLimit) }
-    if replica.viewValue.rules >= .shares { disk.raiseMark(to: .shares) }
+    disk.raiseMark(to: FileMark(replica.viewValue.rules))
     disk.poll()
     if let failure = disk.report.failure { tableThreadFailed(failure) }
     tables.noteProgress(at: now)

@@ -84,7 +84,7 @@ final class TableKeeper {
   private func fallBehind(ifOver limit: Int, expecting more: Int = 0) {
     guard backlog.isKeeping else { return }
     let count = backlog.count(after: disk.tables.auditPosition) + more
-    if count > limit { fallBehind(by: count) }
+    if count > limit || count > 0 && backlog.words / AuditBacklog.wordsPerItem > limit { fallBehind(by: count) }
   }
 
   /// Drops the backlog. The missing rows are derived from the log instead.
@@ -142,7 +142,7 @@ final class TableKeeper {
     if lacking == 0 { lastRun = now }
     let isTrickle = !replica.isPrompt && lacking <= Self.trickle.entriesMax && report.lock == nil
     let linger = TimeAmount.milliseconds(isTrickle ? Self.trickle.lingerMilliseconds : Self.lingerMilliseconds)
-    let isRunFull = lacking >= min(AuditWriter.runItems, backlogMax / 6)
+    let isRunFull = lacking >= min(AuditWriter.runItems, backlogMax / 6) || backlog.words >= AuditWriter.runWords
     let isRunDue = lacking > 0 && (isUrgent || isRunFull || now - lastRun >= linger)
     // A read-only node's log may lack its latest final entries.
     if !isRunDue || isReadOnly || isBehind && now < nextReplay { time = .zero }

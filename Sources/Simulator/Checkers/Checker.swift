@@ -77,8 +77,8 @@ extension EngineCommand {
 package enum Checkers {
   package static func all(nodes: Int) -> [any Checker] {
     [
-      ConvergenceChecker(), DurabilityChecker(nodes: nodes), DoubleEntryChecker(),
-      ConservationChecker(), FundsChecker(), ControlsChecker(), ShadowChecker(), ReportsChecker(nodes: nodes),
+      ConvergenceChecker(), DurabilityChecker(nodes: nodes), DoubleEntryChecker(), ConservationChecker(),
+      QueuesChecker(), FundsChecker(), ControlsChecker(), ShadowChecker(), ReportsChecker(nodes: nodes),
       CheckpointChecker(nodes: nodes), FillsChecker(), OwnLogChecker(), HeartbeatChecker(nodes: nodes),
       ViewsChecker(nodes: nodes), WritersChecker(), MembersChecker(nodes: nodes), VersionsChecker(nodes: nodes),
       ResubmissionChecker(nodes: nodes), OutcomesChecker(), ExtentChecker(), LimitsChecker(), StructureChecker(),

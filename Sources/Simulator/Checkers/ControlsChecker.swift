@@ -25,13 +25,18 @@ struct ControlsChecker: Checker {
   private var accounts: [AccountID: Account] = [:]
   private var marketsByDot: [Dot: Market] = [:]
   private var ownerByOpenOrder: [Dot: AccountID] = [:]
-  /// The order that takes now, and the last trade before its first.
+  /// The order that takes now, and the last trade before its first. An order that continues in a later entry, or
+  /// after an amend, takes a new band.
   private var taker: (order: Dot, referenceTicks: Int64?)?
 
   mutating func finalised(_ item: FinalEntry, _ node: SimulatedNode, _ world: Simulation) -> String? {
     taker = nil
     for event in item.events {
       if let text = follow(event, of: item) { return "\(item.dot): \(text)" }
+    }
+    // A stop that triggers at once and runs out of steps stays open without an event.
+    for (dot, order) in item.placed where world.isQueued(dot) && ownerByOpenOrder[dot] == nil {
+      if let text = open(dot, order) { return "\(item.dot): \(text)" }
     }
     return item.rejection == nil ? carryOut(item).map { "\(item.dot): \($0)" } : nil
   }
@@ -66,7 +71,9 @@ struct ControlsChecker: Checker {
     case .filled(let fill):
       if fill.makerOpenLots == 0 { close(fill.maker) }
       if fill.takerOpenLots == 0 { close(fill.taker) }
-      return escapedFreeze(item) ?? trade(fill)
+      // Queued orders also trade in the entry of a rejected order.
+      return (item.order(fill.taker) == nil ? nil : escapedFreeze(item)) ?? trade(fill)
+    case .amended: taker = nil
     default: break
     }
     return nil

@@ -2,7 +2,7 @@ import OrderBook
 import Primitives
 
 /// A stop, take-profit or trailing stop triggers exactly when the final trades say. The extremes in the nodes' final
-/// books are those of these trades.
+/// books are those of these trades. Only the budget may delay a stop.
 ///
 /// It keeps an extreme for each order, and compares products of prices. The engine does neither.
 struct TriggersChecker: Checker {
@@ -46,7 +46,9 @@ struct TriggersChecker: Checker {
     }
     guard !item.events.isEmpty else { return nil }
     for stop in stops {
-      if let ticks = stop.dueAtTicks { return "\(item.dot): a trade at \(ticks) does not trigger \(stop.dot)" }
+      if let ticks = stop.dueAtTicks, !world.isQueued(stop.dot) {
+        return "\(item.dot): a trade at \(ticks) does not trigger \(stop.dot)"
+      }
       if stop.extremeTicks != nil, !stop.wasToldTracking { return "\(item.dot): \(stop.dot) does not begin to track" }
     }
     return nil
@@ -102,7 +104,7 @@ struct TriggersChecker: Checker {
   mutating func end(_ world: Simulation) -> String? { world.nodes.compactMap { wrongExtreme(at: $0, world) }.first }
 
   private func wrongExtreme(at node: SimulatedNode, _ world: Simulation) -> String? {
-    let tracking = stops.filter { $0.extremeTicks != nil }
+    let tracking = stops.filter { $0.extremeTicks != nil && $0.dueAtTicks == nil }
     guard !tracking.isEmpty,
       let found = world.readNewestFinalBook(of: node, { book in tracking.map { book.order($0.dot)?.extremeTicks } }),
       let (stop, ticks) = zip(tracking, found).first(where: { $0.extremeTicks != $1 })

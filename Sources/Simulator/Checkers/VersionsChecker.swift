@@ -21,11 +21,17 @@ struct VersionsChecker: Checker {
     if read[node.index].origin != me { read[node.index] = Dot(origin: me, sequence: 0) }
     while read[node.index].sequence < node.disk.end(of: me) {
       read[node.index].sequence += 1
-      guard let command = process.replica.entry(read[node.index])?.command,
-        rules(older) == .first ? !command.isOfFirstRules : command.needsShares
-      else { continue }
+      guard let command = process.replica.entry(read[node.index])?.command, rules(older) < command.rulesMin else {
+        continue
+      }
       return "\(read[node.index]) is \(command), which the member \(older.name) cannot read"
     }
     return nil
+  }
+}
+
+extension EngineCommand {
+  fileprivate var rulesMin: Rules {
+    needsBudgets ? .budgets : needsShares ? .shares : isOfFirstRules ? .first : .writers
   }
 }

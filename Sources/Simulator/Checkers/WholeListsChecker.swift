@@ -21,7 +21,8 @@ struct WholeListsChecker: Checker {
 
   mutating func finalised(_ item: FinalEntry, _ node: SimulatedNode, _ world: Simulation) -> String? {
     for event in item.events { lists.follow(event, of: item) }
-    let text = placement(item) ?? missedCancel(item) ?? item.events.flatMap(lists.lists(in:)).compactMap(remnant).first
+    let touched = item.events.flatMap(lists.lists(in:))
+    let text = placement(item) ?? missedCancel(item) ?? touched.compactMap { remnant(of: $0, world) }.first
     return text.map { "\(item.dot): \($0)" }
   }
 
@@ -72,13 +73,14 @@ struct WholeListsChecker: Checker {
     return "\(open.dot) stays open after a cancel of its list \(list.dot)"
   }
 
-  private func remnant(of list: FinalLists.List) -> String? {
+  private func remnant(of list: FinalLists.List, _ world: Simulation) -> String? {
     guard let open = list.members.first(where: \.isOpen) else { return nil }
     if let cause = list.members.compactMap(\.cancelCause).first(where: Self.sweeping.contains) {
       return "\(open.dot) stays open, although its list \(list.dot) was cancelled (\(cause))"
     }
+    func hasWon(_ leg: FinalLists.Member) -> Bool { leg.hasTraded || leg.isTriggered || world.isQueued(leg.dot) }
     for (leg, other) in zip(list.legs, list.legs.reversed()) where other.isOpen {
-      if leg.hasTraded || leg.isTriggered || !leg.isOpen && !other.hasTraded && !other.isTriggered {
+      if hasWon(leg) || !leg.isOpen && !hasWon(other) {
         return "\(other.dot) stays open, although its other leg has traded, triggered or ended"
       }
       if leg.isOpen, leg.openLots != other.openLots { return "the legs \(leg.dot) and \(other.dot) differ in quantity" }

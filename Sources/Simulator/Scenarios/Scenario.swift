@@ -19,8 +19,8 @@ import Primitives
 ///
 /// **Settings** come first, one a line: `nodes 3`, `spares 1`, `seed 7`, `fanout 3`, `latency 1 ms` or `latency 1 ms to
 /// 5 ms`, `sync 1 ms` or `sync 1 ms to 5 ms`, `transport stream` or `transport datagram`, `loss 10 %`, `duplicates 5
-/// %`, `drop-after 2 s`, `remove-after 5 s`, `rules 4` for the newest rules that the programs know (2), and
-/// `snapshots 1 s` for a snapshot that often, with no log kept below the older one.
+/// %`, `drop-after 2 s`, `remove-after 5 s`, `rules 4` for the newest rules that the programs know (2), `steps 2` for
+/// the budget of rules 5, and `snapshots 1 s` for a snapshot that often, with no log kept below the older one.
 /// Nodes are members from the beginning, n1 to n3; the spare ones after them, n4, do not run before they are
 /// started. **Steps** follow, each `at` a time that is not before the last one's. Time 0 is when all nodes run, know
 /// each other and take orders. Times are whole or decimal: `300 us`, `20 ms`, `1.5 s`. `#` begins a comment.

@@ -33,7 +33,7 @@ extension Scenario {
 
   private mutating func readSetting(_ words: inout ScenarioWords) throws(ScenarioError) {
     let expected =
-      "a setting (nodes, spares, seed, fanout, latency, sync, transport, loss, duplicates, rules, "
+      "a setting (nodes, spares, seed, fanout, latency, sync, transport, loss, duplicates, rules, steps, "
       + "drop-after, remove-after, snapshots), or a step (at …)"
     let name = try words.word(expected)
     guard steps.isEmpty else { throw words.errorBefore("a step (at …): settings come first") }
@@ -54,6 +54,11 @@ extension Scenario {
     case "loss": settings.lossPerMille = try words.percent()
     case "duplicates": settings.duplicatePerMille = try words.percent()
     case "rules": settings.rules = try words.rules()
+    case "steps":
+      let allowed = ProfileSetting.steps.allowed
+      settings[.steps] = try words.value("a number of steps, 1 to \(allowed.upperBound)") { word in
+        UInt64(word).flatMap { allowed.contains($0) ? $0 : nil }
+      }
     case "drop-after": settings.dropAfterMicroseconds = try words.time()
     case "remove-after":
       settings.removeAfterMicroseconds = try words.time()
@@ -138,8 +143,10 @@ extension Scenario {
 
 extension ScenarioWords {
   fileprivate mutating func rules() throws(ScenarioError) -> Rules {
-    try value("a version of the rules, 1, 2 or 4") { word in
-      UInt8(word).map(Rules.init(rawValue:)).flatMap { [Rules.first, .writers, .shares].contains($0) ? $0 : nil }
+    try value("a version of the rules, 1, 2, 4 or 5") { word in
+      UInt8(word).map(Rules.init(rawValue:)).flatMap {
+        [Rules.first, .writers, .shares, .budgets].contains($0) ? $0 : nil
+      }
     }
   }
 }

@@ -115,7 +115,7 @@ extension Store {
     isIndexing = try IndexState.read(from: database)?.isComplete == true ? hasOlderIndexes() : true
   }
 
-  /// The file has just got version 12. Without rows it changes to the index by chunks at once.
+  /// The file has just reached version 12 or later. Without rows it changes to the index by chunks at once.
   /// - Precondition: in a transaction, as for the following.
   func adoptIndex() throws(StoreError) {
     if try !hasRowsToIndex() { while try StoreSchema.dropOlderIndex(database) {} }

@@ -174,14 +174,20 @@ extension Store {
   private func noteLocks(
     _ tally: AuditTally, _ funded: inout FundedInstruments, _ changes: inout BalanceChanges
   ) throws(StoreError) {
-    // The legs of an OCO share the larger lock. If that changes, the run has changed both.
+    // The legs of an OCO share the larger lock.
     var legs: [Dot: UInt128] = [:]
     func lock(_ state: OrderState, ticks: Int64, lots: Int64, isReleased: Bool) throws(StoreError) {
       let order = state.order
       guard lots != 0, let terms = try funded.terms(of: order.instrument) else { return }
       var units = terms.cost(order.side, ticks, lots)
-      if order.protection.role?.isLeg == true, let other = legs.updateValue(units, forKey: state.list) {
-        units -= min(units, other)
+      if let role = order.protection.role, role.isLeg {
+        var shared = legs.updateValue(units, forKey: state.list) ?? 0
+        // A leg that is triggered and queued has no event, so the run may have changed only one of them.
+        let otherDot = role.otherLeg(of: state.dot)
+        if tally.state(of: otherDot) == nil, let other = try soundOrder(otherDot) {
+          shared = terms.cost(order.side, other.order.priceTicks, other.activeLots)
+        }
+        units -= min(units, shared)
       }
       changes[order.account, terms.asset(paidBy: order.side)].locked &+= isReleased ? 0 &- units : units
     }

@@ -9,7 +9,8 @@ extension Replay {
 
   /// Whether rules 4 change a flow's trades, counts or balances. If they might, it is tried both ways.
   package static func dependsOnRules(
-    _ operations: ContiguousArray<FlowOperation>, reusesIDs: Bool, units: FlowUnits, checkMemory: MemoryCheck?
+    _ operations: ContiguousArray<FlowOperation>, reusesIDs: Bool, units: FlowUnits, hasBudgets: Bool,
+    checkMemory: MemoryCheck?
   ) throws -> Bool {
     guard let funding = units.funding else { return false }
     if operations.contains(where: { $0.setsControls || $0.kind.isProtective }) { return true }
@@ -17,7 +18,7 @@ extension Replay {
     guard hasTerms || operations.contains(where: { $0.kind == .change || $0.stopPriceTicks != 0 }) else { return false }
     func results(_ part: ContiguousArray<FlowOperation>, adopts: Bool) throws -> (ReplayCounts, Hash256, [Balance]) {
       var replay = Replay(reusesIDs: reusesIDs, units: units)
-      replay.adoptsRules = adopts
+      (replay.adoptsRules, replay.hasBudgets) = (adopts, hasBudgets)
       try replay.run(part, checkMemory: checkMemory)
       return (replay.counts, replay.tradesHash(), replay.balances)
     }

@@ -15,6 +15,8 @@ package struct Replay: ~Copyable {
   /// Whether a funded flow follows rules 4, as in a new cluster. They decide no trade of a flow without funds, so that
   /// one adopts them only with a row `N`, and otherwise has the same book hash in every version.
   package var adoptsRules = true
+  /// Whether entries have the budgets of rules 5. They change the book hash only if they change the book.
+  package var hasBudgets = true
 
   private var engine = MatchingEngine()
   private let hasher = SHA256()
@@ -60,6 +62,8 @@ package struct Replay: ~Copyable {
   private let units: FlowUnits
   /// Operations between two looks at the tape, and two settlings of the undo log.
   private static let operationsPerRound = 4_096
+  /// A round ends early once its events take so much of the tape.
+  package static let tapeWordsPerRound = 1 << 18
 
   package init(
     reusesIDs: Bool = false, account: AccountID = AccountID(1), run: UInt64? = nil, units: FlowUnits = FlowUnits()
@@ -108,8 +112,11 @@ package struct Replay: ~Copyable {
     // Without money, tick and lot decide nothing, and the book hash does not depend on how the file writes numbers.
     if let funding = units.funding {
       instrument = Instrument(symbol: symbol, tick: units.tick ?? .one, lot: units.lot ?? .one, funding: funding)
-      if adoptsRules { engine.apply(.adoptRules, at: Self.adoption, stamp: Stamp(Self.start.value - 1), into: &tape) }
+      if adoptsRules {
+        engine.apply(.adoptRules(.shares), at: Self.adoption, stamp: Stamp(Self.start.value - 1), into: &tape)
+      }
     }
+    if hasBudgets { engine.assumeBudgets() }
     engine.apply(.instrument(instrument), at: Self.instrument, stamp: Self.start, into: &tape)
     tape.removeAll()
     if operations.contains(where: { $0.kind == .cancelAfter }) {
@@ -119,14 +126,21 @@ package struct Replay: ~Copyable {
     rows = hasLists ? ContiguousArray(operations.lazy.flatMap { $0.orders + [$0] }) : operations
     if reusesIDs { nextName = firstName() }
     var next = 0
-    while next < operations.count {
+    while next < operations.count || engine.queueServedStamp != nil {
       let first = next
-      let end = min(next + Self.operationsPerRound, operations.count)
-      try checkMemory?(
-        restingOrders + waitingStops + operations[first..<end].reduce(0) { $0 + $1.rowCount }, operations[first].line)
-      while next < end {
-        apply(operations[next])
-        if events != nil { eventEnds.append(tape.end) }
+      if next < operations.count {
+        let end = min(next + Self.operationsPerRound, operations.count)
+        try checkMemory?(
+          restingOrders + waitingStops + operations[first..<end].reduce(0) { $0 + $1.rowCount }, operations[first].line)
+        while next < end, tape.end - tape.start < Self.tapeWordsPerRound {
+          apply(operations[next])
+          if events != nil { eventEnds.append(tape.end) }
+          next += 1
+        }
+      } else {
+        // Rows leave no time for a tick between them. So ticks follow the last one, as further operations.
+        apply(EngineCommand.tick)
+        eventEnds.append(tape.end)
         next += 1
       }
       readTape()

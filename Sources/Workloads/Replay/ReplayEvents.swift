@@ -14,6 +14,8 @@ import Primitives
 /// | `reason` | why it was cancelled or rejected |
 /// | `other` | file id of the taker; of a rejection, the order concerned, if there is one |
 /// | `other_open` | lots of the taker that are open after the fill |
+///
+/// The ticks that let queued orders enter after the last row continue the numbers of the operations.
 enum ReplayEvents {
   static let header = "operation,event,order,price,qty,open,reason,other,other_open"
 

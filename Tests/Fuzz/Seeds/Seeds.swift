@@ -53,7 +53,7 @@ struct Seeds {
     switch target.name {
     case "batch": golden
     case "command": commands.map(Self.encode)
-    case "ledger": (commands + [Self.trading, Self.protecting]).map(Self.encode)
+    case "ledger": (commands + [Self.trading, Self.protecting, Self.queueing]).map(Self.encode)
     case "peer": (peerMessages + writerMessages).map { [$0.frameType] + $0.body } + archiveFrames
     case "snapshot": snapshotParts
     // A batch of one byte, the end of a log, and a record.
@@ -191,7 +191,7 @@ extension Seeds {
       engine.write(to: &out)
       parts.append([0] + out.finish().flatMap { $0 })
     }
-    for run in [Self.trading, Self.protecting] {
+    for run in [Self.trading, Self.protecting, Self.queueing] {
       parts.append([0] + LedgerChecks.bytes(of: LedgerChecks.engine(after: run)))
     }
     var list = CheckpointList()
@@ -227,6 +227,19 @@ extension Seeds {
     ]
   }
 
+  /// Likewise: a trade triggers more stops than a budget of one step lets in, and a tick serves one of them in part.
+  private static var queueing: [EngineCommand] {
+    func order(_ side: Side, lots: Int64, stop: Int64 = 0) -> EngineCommand {
+      .order(
+        Order(
+          instrument: Dot(origin: OriginIndex(0), sequence: 1), account: AccountID(7), side: side,
+          type: stop == 0 ? .limit : .stopLimit, priceTicks: 100, quantityLots: lots, stopPriceTicks: stop))
+    }
+    let (bid, stop) = (order(.buy, lots: 5), order(.sell, lots: 10, stop: 100))
+    let budget = StepBudget(slicedSteps: 1, stepsMax: 1)
+    return [.adoptRules(.budgets(budget)), bid, bid, bid, stop, stop, order(.sell, lots: 5), .tick]
+  }
+
   /// Likewise: a trailing stop, a list of each kind, trades that move and release them, and half of one more list.
   private static var protecting: [EngineCommand] {
     func order(_ side: Side, limit: Int64 = 0, stop: Int64? = nil, _ protection: Protection = Protection()) -> Order {
@@ -245,7 +258,7 @@ extension Seeds {
       .otoco(order(.buy, limit: 100), then: takeProfit, or: trailing),
     ]
     let trades = [order(.sell, limit: 100), order(.sell, limit: 103), order(.buy, limit: 103)]
-    return [.adoptRules, .order(trailing)] + lists.flatMap(\.commands) + trades.map { .order($0) }
+    return [.adoptRules(.shares), .order(trailing)] + lists.flatMap(\.commands) + trades.map { .order($0) }
       + lists[2].commands.prefix(2)
   }
 

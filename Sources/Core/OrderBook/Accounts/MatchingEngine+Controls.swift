@@ -5,7 +5,7 @@ import Primitives
 extension MatchingEngine {
   /// Only a cluster under rules 4 logs this entry, so it adopts them too. A lower cap ends no order.
   @inline(never) mutating func applyAccountChange(_ change: AccountChange, _ dot: Dot, _ tape: inout EventTape) {
-    adoptRules()
+    adoptShares()
     let (account, before) = (change.account, accountTable[change.account])
     let terms = change.applied(to: before ?? AccountTerms())
     guard terms.isValid else { return tape.refuse(dot, .invalidTerms) }
@@ -38,15 +38,7 @@ extension MatchingEngine {
     accountTable.changed.map { ($0, accountTable[$0] ?? AccountTerms()) }
   }
 
-  /// Resting orders and waiting stops, in all instruments.
-  /// - Complexity: as `AccountIndex.read`.
-  package mutating func openOrderCount(of account: AccountID) -> Int {
-    if restingOrders + waitingStops == 0 { return 0 }
-    accounts.read(account.value, orders, index, into: &owned)
-    return owned.count
-  }
-
-  /// The same in O(1), but 0 for an account that has no terms of its own, and so no cap.
+  /// As `openOrderCount`, but 0 for an account that has no terms of its own, and so no cap.
   package func ordersUnderCap(of account: AccountID) -> Int { Int(controls[controls.find(account.value)].openOrders) }
 
   func isFrozen(_ account: AccountID) -> Bool { controls[controls.find(account.value)].isFrozen }

@@ -14,7 +14,7 @@ extension MatchingEngine {
   package var sharesSince: Stamp? { adoption?.stamp }
 
   /// Does nothing the second time.
-  mutating func adoptRules() {
+  mutating func adoptShares() {
     guard !hasShares else { return }
     adoption = Adoption(stamp: lastKey.stamp, transfers: transfers.count)
     undoLog.push(UndoRecord(.adopted, slot: 0))
@@ -34,6 +34,7 @@ extension MatchingEngine {
   /// An order has begun to wait (1), or has ended that (-1).
   mutating func count(stop slot: UInt32, _ step: Int) {
     waitingStops += step
+    if orders.terms[orders[slot].terms].isQueued { queuedOrders += step }
     guard orders[slot].balance == noSlot, books[book(of: slot)].money.isFunded else { return }
     accountTable.add(unbackedOrders: step, to: AccountID(orders[slot].account))
   }

@@ -16,8 +16,8 @@ import Primitives
   case tick
   /// Sets how many client order ids the cluster remembers.
   case rememberIDs(atMost: UInt64)
-  /// From here on the book follows rules 4. Writers log it; clients cannot.
-  case adoptRules
+  /// From here on the book follows these rules. Writers log it; clients cannot.
+  case adoptRules(BookRules)
   case account(AccountChange)
   case list(ListEntry)
 
@@ -36,6 +36,11 @@ import Primitives
   }
 
   package var setsIDLimit: Bool { if case .rememberIDs = self { true } else { false } }
+
+  package var isAdoption: Bool { if case .adoptRules = self { true } else { false } }
+
+  /// Whether only a cluster under rules 5 may log it: version 0.4.0 cannot read it.
+  package var needsBudgets: Bool { if case .adoptRules(.budgets) = self { true } else { false } }
 
   /// Whether only a cluster under rules 4 may log it: version 0.3.0 cannot read it.
   package var needsShares: Bool {

@@ -13,7 +13,7 @@ import Primitives
   case change = 9
   case cancelAfter = 10
   case tick = 11
-  /// From here on only without flags: the other 15 first bytes of each kind are free for later commands.
+  /// From here on only with `fixedFlags`, or as `0xC1` for rules 5: the other first bytes are free for later commands.
   case adoptRules = 12
   case rememberIDs = 13
   case account = 14
@@ -120,7 +120,10 @@ extension ByteWriter {
     case .list:
       if case .list(let list) = command.canonical { writeKind(EntryKind.list.rawValue << 4 | 1, list) }
     case .tick: write(EntryKind.tick.rawValue << 4)
-    case .adoptRules: write(EntryKind.adoptRules.rawValue << 4)
+    case .adoptRules(.shares): write(EntryKind.adoptRules.rawValue << 4)
+    case .adoptRules(.budgets(let budget)):
+      write(EntryKind.adoptRules.rawValue << 4 | 1)
+      budget.write(to: &self)
     case .order(let order): write(order, &context)
     case .cancel(let cancel): write(PackedEntry(cancel, .none, .zero), &context)
     case .amend(let amend):
@@ -178,6 +181,7 @@ extension ByteReader {
   package mutating func readCommand(head: UInt8, _ context: inout CommandContext) throws(CodecError) -> EngineCommand? {
     var packed = PackedEntry.blank
     if try readPacked(head: head, into: &packed, &context, at: .none, stamp: .zero) { return packed.unpacked }
+    if head == EntryKind.adoptRules.rawValue << 4 | 1 { return .adoptRules(.budgets(try StepBudget(from: &self))) }
     guard let kind = EntryKind(rawValue: head >> 4),
       kind.rawValue < EntryKind.adoptRules.rawValue || head & 15 == kind.fixedFlags
     else {
@@ -206,7 +210,7 @@ extension ByteReader {
       return .list(list)
     case .tick, .adoptRules:
       guard head & 15 == 0 else { throw .invalid(field: "command flags") }
-      return kind == .tick ? .tick : .adoptRules
+      return kind == .tick ? .tick : .adoptRules(.shares)
     case .order: return .order(try readOrder(head, &context))
     case .amend: return .amend(try readRenaming(head, &context))
     case .cancel: preconditionFailure("a cancel is always packed")

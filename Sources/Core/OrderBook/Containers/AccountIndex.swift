@@ -1,94 +1,111 @@
 import Primitives
 
-/// Finds all orders of an account: for a cancel-all, a query, or a fill-or-kill order that must not meet its own.
-///
-/// Few markets ask often, and every order would pay for the index. So it is built at the first request, from all slots.
-/// New orders are added until as many have come as there were slots; the next request then builds a new index. That is
-/// O(1) for each order, however often it is asked.
-///
-/// Orders that leave stay in the index until it is read: what is not open any more is dropped then.
+/// The open orders of each account, by book. Every change is O(1), and a search costs only what it finds.
 ///
 /// The scrubber does not check it. If a damaged index loses an order, this node keeps the order while others cancel it.
 /// The next checkpoint detects that, and a rebuild repairs it.
 struct AccountIndex: ~Copyable {
+  /// A place in the list of a group's members.
   struct Link {
-    var slot: UInt32 = noSlot
-    var next: UInt32 = 0
-  }
-  /// Orders that may come in any case before the index is let go.
-  private static let spare = 1 << 16
-
-  /// By the account's hash, the newest link of its chain, or 0.
-  private(set) var heads = Slab<UInt32>(capacity: 1)
-  private var mask = 0
-  /// The first one is none.
-  private(set) var links = SlabList<Link>(capacity: 1)
-  private var linksMax = 0
-  /// By slot, the reading that met it last: a slot that was used again has two links.
-  private var met = Slab<UInt32>(capacity: 1)
-  private var reading: UInt32 = 0
-  private(set) var isKept = false
-
-  /// Lets everything go: the next who asks gets an index made from the orders themselves.
-  mutating func drop() { isKept = false }
-
-  /// An order of the account has come into a slot, or come back.
-  @inline(never) mutating func add(_ slot: UInt32, _ account: UInt64) {
-    guard links.count < linksMax else { return drop() }
-    let head = heads.address(home(account))
-    links.append(Link(slot: slot, next: head.pointee))
-    head.pointee = UInt32(links.count - 1)
+    var group = noSlot
+    var previous = noSlot
+    var next = noSlot
   }
 
-  /// The slots of the account's open orders, each once, in no order that may be relied on.
-  /// - Parameter found: emptied first.
-  /// - Complexity: O(its orders, and those that left since the last reading); O(slots) if there is no index.
-  mutating func read(
-    _ account: UInt64, _ orders: borrowing OrderStore, _ index: borrowing DotIndex, into found: inout SlabList<UInt32>
-  ) {
-    if !isKept || reading == .max { build(orders) }
-    reading += 1
-    met.reserve(Int(orders.slotsEnd))
-    found.removeAll()
-    var before: UInt32 = 0
-    let home = home(account)
-    var link = heads[home]
-    while link != 0 {
-      let (slot, next) = (links[Int(link)].slot, links[Int(link)].next)
-      // A slot that another account's order has now is found in that one's chain.
-      let isOpen =
-        met[slot] != reading && self.home(orders[slot].account) == home && index.slot(of: orders[slot].dot) == slot
-      if isOpen {
-        met[slot] = reading
-        if orders[slot].account == account { found.append(slot) }
-        before = link
-      } else if before == 0 {
-        heads[home] = next
-      } else {
-        links[Int(before)].next = next
+  /// An account's orders in one book. The members of its group for `allBooks` are its other groups. None is empty.
+  struct Group {
+    var account: UInt64 = 0
+    /// The level that its orders last had in the book's queue of triggered stops.
+    var ticket: Int64 = 0
+    var book: UInt32 = 0
+    var first = noSlot
+    /// Only the group for `allBooks` counts.
+    var orders: UInt32 = 0
+    var link = Link()
+  }
+
+  private static var allBooks: UInt32 { .max }
+
+  /// Until this is set, the index is empty and orders do not pay for it.
+  var isKept = false
+  private(set) var groups = Pool<Group>(capacity: 1)
+  /// By slot. A write to a missing neighbour goes to `noSlot`, here and in `groups`.
+  private(set) var links = Slab<Link>(capacity: 1)
+  private var table = NameTable(eighthsMax: 4)
+  private let mixer = NameMixer()
+
+  @inline(never) mutating func add(_ slot: UInt32, _ account: UInt64, book: UInt32) {
+    var group = find(account, book)
+    if group == noSlot { group = open(account, book) }
+    if Int(slot) >= links.capacity { links.reserve(Int(slot) + 1) }
+    let next = exchange(&groups[group].first, with: slot)
+    links[slot] = Link(group: group, next: next)
+    links[next].previous = slot
+    groups[groups[group].link.group].orders &+= 1
+  }
+
+  @inline(never) mutating func remove(_ slot: UInt32) {
+    let link = links[slot]
+    links[link.next].previous = link.previous
+    links[link.previous].next = link.next
+    groups[groups[link.group].link.group].orders &-= 1
+    guard link.previous == noSlot else { return }
+    groups[link.group].first = link.next
+    if link.next == noSlot { close(link.group) }
+  }
+
+  mutating func setTicket(_ ticket: Int64, ofGroupOf slot: UInt32) { groups[links[slot].group].ticket = ticket }
+
+  /// 0 if the account has had none since its oldest open order in the book came.
+  func ticket(of account: UInt64, in book: UInt32) -> Int64 { groups[find(account, book)].ticket }
+
+  func count(of account: UInt64) -> Int { Int(groups[find(account, Self.allBooks)].orders) }
+
+  /// Visits the slots of the account's orders in one book or in all, in no order that may be relied on.
+  func forEachSlot(of account: UInt64, in book: UInt32?, _ visit: (UInt32) -> Void) {
+    var group = find(account, book ?? Self.allBooks)
+    if book == nil { group = groups[group].first }
+    while group != noSlot {
+      var slot = groups[group].first
+      while slot != noSlot {
+        visit(slot)
+        slot = links[slot].next
       }
-      link = next
+      group = book == nil ? groups[group].link.next : noSlot
     }
   }
 
-  func home(_ account: UInt64) -> Int { Int(truncatingIfNeeded: mixed(account)) & mask }
+  // MARK: Groups
 
-  /// - Complexity: O(slots).
-  @inline(never) private mutating func build(_ orders: borrowing OrderStore) {
-    let slots = Int(orders.slotsEnd)
-    var buckets = 1024
-    while buckets < slots { buckets *= 2 }
-    heads.reserve(buckets)
-    mask = buckets - 1
-    for place in 0..<buckets { heads[place] = 0 }
-    for place in 0..<met.capacity { met[place] = 0 }
-    reading = 0
-    links.removeAll()
-    linksMax = 2 * slots + Self.spare
-    links.reserve(linksMax)
-    links.append(Link())
-    // Slots that are not in use name the order that they had last, which is not open there any more.
-    for slot in 1..<orders.slotsEnd { add(slot, orders[slot].account) }
-    isKept = true
+  @inline(__always) private func hash(_ account: UInt64, _ book: UInt32) -> UInt32 {
+    UInt32(truncatingIfNeeded: mixer.mix(account, book: book))
+  }
+
+  @inline(__always) private func find(_ account: UInt64, _ book: UInt32) -> UInt32 {
+    table[table.place(of: hash(account, book)) { groups[$0].account == account && groups[$0].book == book }].record
+  }
+
+  @inline(never) private mutating func open(_ account: UInt64, _ book: UInt32) -> UInt32 {
+    let group = groups.insert(Group(account: account, book: book))
+    table.add(group, hash: hash(account, book))
+    guard book != Self.allBooks else { return group }
+    var parent = find(account, Self.allBooks)
+    if parent == noSlot { parent = open(account, Self.allBooks) }
+    let next = exchange(&groups[parent].first, with: group)
+    groups[group].link = Link(group: parent, next: next)
+    groups[next].link.previous = group
+    return group
+  }
+
+  @inline(never) private mutating func close(_ group: UInt32) {
+    let link = groups[group].link
+    table.remove(at: table.place(of: hash(groups[group].account, groups[group].book)) { $0 == group })
+    groups.remove(group)
+    guard link.group != noSlot else { return }
+    groups[link.next].link.previous = link.previous
+    groups[link.previous].link.next = link.next
+    guard link.previous == noSlot else { return }
+    groups[link.group].first = link.next
+    if link.next == noSlot { close(link.group) }
   }
 }

@@ -20,6 +20,7 @@ struct Book {
   var isDirty = true
   /// By side.
   var trails = InlineArray<2, Trail>(repeating: Trail())
+  var turns = Turns()
 
   var listing: Listing {
     var listing = Listing(dot: dot, instrument: instrument, status: status)
@@ -27,7 +28,7 @@ struct Book {
     return listing
   }
 
-  static var noTries: InlineArray<7, TrieRoot> { InlineArray(repeating: TrieRoot()) }
+  static var noTries: InlineArray<8, TrieRoot> { InlineArray(repeating: TrieRoot()) }
 }
 
 /// The root of a price trie, or none, and how many levels are in it.

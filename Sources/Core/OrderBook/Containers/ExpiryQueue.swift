@@ -70,18 +70,17 @@ struct ExpiryQueue: ~Copyable {
   }
 
   private mutating func sink(_ start: Int, _ orders: inout OrderStore) {
+    let item = items[start]
     var place = start
-    while true {
-      var least = place
-      for child in [2 * place + 1, 2 * place + 2] where child < items.count && items[child].isBefore(items[least]) {
-        least = child
-      }
-      if least == place { break }
-      items.swapAt(place, least)
+    while case var child = 2 * place + 1, child < items.count {
+      if child + 1 < items.count, items[child + 1].isBefore(items[child]) { child += 1 }
+      guard items[child].isBefore(item) else { break }
+      items[place] = items[child]
       orders.terms[items[place].terms].expiryPlace = UInt32(place) + 1
-      place = least
+      place = child
     }
-    orders.terms[items[place].terms].expiryPlace = UInt32(place) + 1
+    items[place] = item
+    orders.terms[item.terms].expiryPlace = UInt32(place) + 1
   }
 
   // MARK: Due orders
@@ -94,6 +93,14 @@ struct ExpiryQueue: ~Copyable {
     return slots
   }
 
+  /// Whether more than `count` orders expire by `end`.
+  /// - Complexity: O(count).
+  func hasMore(than count: Int, through end: UInt64) -> Bool {
+    var found = 0
+    walk(through: end, while: { found <= count }) { if $0.expiry <= end { found += 1 } }
+    return found > count
+  }
+
   /// The earliest expiry later than `stamp`; nothing is that late if there is none.
   /// - Complexity: O(k) for k orders that expire by `stamp`.
   func next(after stamp: UInt64) -> UInt64 {
@@ -104,9 +111,9 @@ struct ExpiryQueue: ~Copyable {
 
   /// Meets every order that expires by `end`, and those right below them in the heap. Below one that does not, nothing
   /// does.
-  private func walk(through end: UInt64, _ meet: (Item) -> Void) {
+  private func walk(through end: UInt64, while continues: () -> Bool = { true }, _ meet: (Item) -> Void) {
     var place = 0
-    while true {
+    while continues() {
       if place < items.count {
         meet(items[place])
         if items[place].expiry <= end {

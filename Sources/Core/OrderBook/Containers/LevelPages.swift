@@ -312,14 +312,15 @@ struct LevelPages: ~Copyable {
     return Int(headers[page].marked) == marked + (headers[page].isUsed ? 1 : 0)
   }
 
-  /// Takes the newest level off the list of dirty ones: its number and its marks.
-  mutating func takeDirty() -> (level: UInt32, marks: UInt32)? {
-    guard dirty.count > 0 else { return nil }
+  var newestDirty: UInt32? { dirty.count > 0 ? dirty[dirty.count - 1] : nil }
+
+  /// `newestDirty` has been hashed.
+  mutating func dropDirty() {
     let level = dirty.removeLast()
-    return (level, unmark(level, LevelMark.ofBoth(LevelMark.dirty)))
+    _ = unmark(level, LevelMark.ofBoth(LevelMark.dirty))
   }
 
-  /// As above, of changed ones.
+  /// Takes the newest level off the list of changed ones: its number and its marks.
   mutating func takeChanged() -> (level: UInt32, marks: UInt32)? {
     guard changed.count > 0 else { return nil }
     let level = changed.removeLast()

@@ -62,6 +62,7 @@ struct OrderFlags {
   @inline(__always) var side: Side { bits & 1 == 0 ? .buy : .sell }
   @inline(__always) var isPostOnly: Bool { bits & Self.postOnly != 0 }
   @inline(__always) var isIceberg: Bool { bits & Self.iceberg != 0 }
+  var isStop: Bool { type == .stop || type == .stopLimit }
   @inline(__always) var preventsSelfTrade: Bool { bits & 0x1C0 != 0 }
 
   @inline(__always) private static func known<T>(_ value: T?) -> T {
@@ -96,6 +97,8 @@ struct OrderTerms {
   var protection = Protection()
   /// It is a leg that locks nothing, because the lock of its other leg covers it.
   var sharesLock = false
+  /// It waits in `Queue.triggered`.
+  var isQueued = false
 
   var isRenamed: Bool { secondRecord != noSlot && protection.role == nil }
   var since: OrderKey { OrderKey(stamp: Stamp(sinceStamp), origin: OriginIndex(sinceOrigin)) }

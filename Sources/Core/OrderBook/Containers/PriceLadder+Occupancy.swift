@@ -74,18 +74,14 @@ extension PriceLadder {
   @inline(never) private mutating func farOccupied(_ level: UInt32, _ side: Side) {
     let page = level / LevelPages.width
     let header = pages[page: page]
-    let row = Int(header.row)
-    let position = Self.position(of: header.number, in: far[row][side])
-    if position < far[row][side].count, far[row][side][position].page == page { return }
-    far[row][side].insert(FarPage(number: header.number, page: page), at: position)
+    far[Int(header.row)][side].insert(page, at: header.number)
   }
 
   private mutating func farVacated(_ level: UInt32, _ side: Side) {
     let page = level / LevelPages.width
     if pages.occupied(page, side) != 0 { return }
     let header = pages[page: page]
-    let row = Int(header.row)
-    far[row][side].remove(at: Self.position(of: header.number, in: far[row][side]))
+    far[Int(header.row)][side].remove(header.number)
   }
 
   // MARK: Order of prices
@@ -116,23 +112,19 @@ extension PriceLadder {
   /// As `worse`, of the levels outside the window.
   @inline(__always) private func worseFar(_ row: UInt32, _ side: Side, than ticks: Int64?) -> UInt32 {
     let candidates = far[Int(row)][side]
-    let step = side == .buy ? -1 : 1
-    var position = side == .buy ? candidates.count - 1 : 0
+    var found = side == .buy ? candidates.last : candidates.first
     if let ticks {
       let number = UInt64(bitPattern: ticks) &>> 4
-      position = Self.position(of: number, in: candidates)
-      if position < candidates.count, candidates[position].number == number {
+      found = side == .buy ? candidates.last(below: number + 1) : candidates.first(from: number)
+      if let own = found, own.key == number {
         // Selects the levels below the price on its own page.
         let below: UInt32 = 1 << (UInt32(truncatingIfNeeded: ticks & 15) ^ UInt32(side.rawValue) * 15) - 1
-        let rest = pages.occupied(candidates[position].page, side) & below
-        if rest != 0 { return LevelPages.bestLevel(candidates[position].page, rest, side) }
-        position += step
-      } else if side == .buy {
-        position -= 1
+        let rest = pages.occupied(own.slot, side) & below
+        if rest != 0 { return LevelPages.bestLevel(own.slot, rest, side) }
+        found = side == .buy ? candidates.last(below: number) : candidates.first(from: number + 1)
       }
     }
-    guard candidates.indices.contains(position) else { return noSlot }
-    let page = candidates[position].page
+    guard let page = found?.slot else { return noSlot }
     return LevelPages.bestLevel(page, pages.occupied(page, side), side)
   }
 }

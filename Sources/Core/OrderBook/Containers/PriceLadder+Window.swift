@@ -42,32 +42,31 @@ extension PriceLadder {
     move(row, to: Self.base(around: ticks >> 4))
   }
 
+  /// - Complexity: O(log far pages) for each page of the old window and of the new one.
   private mutating func move(_ row: UInt32, to base: UInt64) {
     let place = rows.address(row)
     let first = place.pointee.cells
-    var kept = far[Int(row)].all
     for cell in first..<first + Self.cellsInWindow where cells[cell] != noSlot {
-      kept.append(FarPage(number: pages[page: cells[cell]].number, page: cells[cell]))
+      let (page, number) = (cells[cell], pages[page: cells[cell]].number)
+      far[Int(row)].all.insert(page, at: number)
+      for side in Side.allCases where pages.occupied(page, side) != 0 { far[Int(row)][side].insert(page, at: number) }
+      place.pointee.farPages += 1
       cells[cell] = noSlot
     }
-    kept.sort { $0.number < $1.number }
     let words = Int(place.pointee.buy.words)
     for word in words..<words + 2 * Self.words { bits[word] = 0 }
-    far[Int(row)] = FarPages()
     place.pointee.base = base
     place.pointee.buy.top = 0
     place.pointee.sell.top = 0
-    for entry in kept {
-      let offset = entry.number &* 16 &- base
-      if offset < Self.span {
-        cells[first + Int(offset) / 16] = entry.page
-        setBits(of: entry.page, place, offset)
-      } else {
-        far[Int(row)].all.append(entry)
-        for side in Side.allCases where pages.occupied(entry.page, side) != 0 { far[Int(row)][side].append(entry) }
-      }
+    while let entry = far[Int(row)].all.first(from: base / 16), case let offset = entry.key * 16 - base,
+      offset < Self.span
+    {
+      far[Int(row)].all.remove(entry.key)
+      for side in Side.allCases { far[Int(row)][side].remove(entry.key) }
+      place.pointee.farPages -= 1
+      cells[first + Int(offset) / 16] = entry.slot
+      setBits(of: entry.slot, place, offset)
     }
-    place.pointee.farPages = UInt32(far[Int(row)].all.count)
   }
 
   private func setBits(of page: UInt32, _ row: UnsafeMutablePointer<Row>, _ offset: UInt64) {

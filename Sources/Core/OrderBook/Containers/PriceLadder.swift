@@ -3,7 +3,7 @@ import Primitives
 /// Finds levels by price, the best one and the next; a row for each book.
 ///
 /// A flat window of 2^16 prices around the market holds a page number for every sixteen prices and, for each side, a
-/// bit for every price, with two tiers of bits above. Prices outside it are found in sorted arrays of pages. Where the
+/// bit for every price, with two tiers of bits above. Prices outside it are found in sorted lists of pages. Where the
 /// window lies is a matter of speed only: it moves when the market has left it. A row without orders has no window.
 ///
 /// Each side counts so that better is higher: asks count prices backwards. Then both sides are one code without
@@ -16,6 +16,7 @@ struct PriceLadder: ~Copyable {
   static let words = tierWords + Int(span) / 64
   /// A window's words: bids, then asks.
   static let wordsInWindow = 2 * words
+  static let releasedAtOnce = 8_192
   /// The key of a side without levels: worse than any price.
   static let noKey = Int64.min
 
@@ -48,18 +49,13 @@ struct PriceLadder: ~Copyable {
     init(spareWindow: UInt32 = 0) { self.spareWindow = spareWindow }
   }
 
-  struct FarPage {
-    var number: UInt64
-    var page: UInt32
-  }
-
   /// Pages outside the window, by number: all, those with bids, those with asks.
   struct FarPages {
-    var all: ContiguousArray<FarPage> = []
-    var bids: ContiguousArray<FarPage> = []
-    var asks: ContiguousArray<FarPage> = []
+    var all = SortedSlots<UInt64>()
+    var bids = SortedSlots<UInt64>()
+    var asks = SortedSlots<UInt64>()
 
-    subscript(side: Side) -> ContiguousArray<FarPage> {
+    subscript(side: Side) -> SortedSlots<UInt64> {
       _read { if side == .buy { yield bids } else { yield asks } }
       _modify { if side == .buy { yield &bids } else { yield &asks } }
     }
@@ -91,7 +87,7 @@ struct PriceLadder: ~Copyable {
         cells[cell] = noSlot
       }
     }
-    for entry in far.removeLast().all { pages.orphan(entry.page) }
+    for entry in far.removeLast().all.items { pages.orphan(entry.slot) }
   }
 
   @inline(__always) subscript(row: UInt32) -> Row { unsafeAddress { UnsafePointer(rows.address(row)) } }
@@ -153,10 +149,7 @@ struct PriceLadder: ~Copyable {
   }
 
   @inline(__always) private func findFar(_ row: UInt32, _ number: UInt64) -> UInt32 {
-    if rows[row].farPages == 0 { return noSlot }
-    let pages = far[Int(row)].all
-    let position = Self.position(of: number, in: pages)
-    return position < pages.count && pages[position].number == number ? pages[position].page : noSlot
+    rows[row].farPages == 0 ? noSlot : far[Int(row)].all.slot(of: number)
   }
 
   /// The level at a price, its page made if it is missing.
@@ -185,19 +178,12 @@ struct PriceLadder: ~Copyable {
       if cells[cell] == noSlot { cells[cell] = pages.allocate(number: number, row: row) }
       return cells[cell]
     }
-    let position = Self.position(of: number, in: far[Int(row)].all)
-    if position < far[Int(row)].all.count, far[Int(row)].all[position].number == number {
-      return far[Int(row)].all[position].page
-    }
+    let known = findFar(row, number)
+    if known != noSlot { return known }
     let page = pages.allocate(number: number, row: row)
-    far[Int(row)].all.insert(FarPage(number: number, page: page), at: position)
+    far[Int(row)].all.insert(page, at: number)
     rows[row].farPages += 1
     return page
-  }
-
-  /// Position of the first page whose number is at least `number`.
-  static func position(of number: UInt64, in pages: ContiguousArray<FarPage>) -> Int {
-    pages.indices.firstInOrder { pages[$0].number >= number }
   }
 
   /// A level of the page has lost its marks: if the page has no others, it is given back as soon as no order can come
@@ -210,9 +196,12 @@ struct PriceLadder: ~Copyable {
     if undoLog.start == undoLog.end { release(page) } else { pages.retire(page, at: undoLog.end) }
   }
 
-  /// Gives back the idle pages that no order can come back to.
+  /// Gives back the idle pages that no order can come back to. If they are very many, later calls do the rest.
   @inline(__always) mutating func releaseIdle(through mark: UInt64) {
-    while let page = pages.takeIdle(through: mark) { release(page) }
+    for _ in 0..<Self.releasedAtOnce {
+      guard let page = pages.takeIdle(through: mark) else { return }
+      release(page)
+    }
   }
 
   private mutating func release(_ page: UInt32) {
@@ -223,7 +212,7 @@ struct PriceLadder: ~Copyable {
       if offset < place.pointee.reach {
         cells[Self.cell(place, offset)] = noSlot
       } else {
-        far[Int(header.row)].all.remove(at: Self.position(of: header.number, in: far[Int(header.row)].all))
+        far[Int(header.row)].all.remove(header.number)
         place.pointee.farPages -= 1
       }
     }

@@ -142,15 +142,22 @@ struct PriceTrie: ~Copyable {
 
   /// The root's hash; zero for an empty trie. Visits marked nodes only.
   mutating func hash(root: UInt32, _ input: inout HashInput, _ sha: SHA256) -> Hash256 {
-    root == noSlot ? .zero : refresh(root, &input, sha)
+    var left = Int.max
+    _ = refresh(root, &left, &input, sha)
+    return root == noSlot ? .zero : nodes[root].hash
   }
 
-  private mutating func refresh(_ node: UInt32, _ input: inout HashInput, _ sha: SHA256) -> Hash256 {
-    guard nodes[node].isDirty else { return nodes[node].hash }
-    for digit in 0..<4 where nodes[node][digit] != noSlot { _ = refresh(nodes[node][digit], &input, sha) }
+  /// Hashes the marked nodes from `node` down, while units are left.
+  /// - Returns: whether none is marked any more.
+  mutating func refresh(_ node: UInt32, _ left: inout Int, _ input: inout HashInput, _ sha: SHA256) -> Bool {
+    guard node != noSlot, nodes[node].isDirty else { return true }
+    for digit in 0..<4 { nodes.prefetch(nodes[node][digit]) }
+    for digit in 0..<4 where !refresh(nodes[node][digit], &left, &input, sha) { return false }
+    guard left > 0 else { return false }
+    left -= SliceUnits.node
     nodes[node].hash = hash(ofChildren: node, &input, sha)
     nodes[node].isDirty = false
-    return nodes[node].hash
+    return true
   }
 
   private func hash(ofChildren node: UInt32, _ input: inout HashInput, _ sha: SHA256) -> Hash256 {

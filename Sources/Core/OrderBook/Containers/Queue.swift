@@ -1,4 +1,4 @@
-/// One of the seven queues of levels that a book has. The raw value is part of the book hash.
+/// One of the eight queues of levels that a book has. The raw value is part of the book hash.
 ///
 /// Bids and asks share a row of the price ladder. Each other queue has a row of the ladder of waiting orders.
 enum Queue: UInt8, CaseIterable {
@@ -11,11 +11,18 @@ enum Queue: UInt8, CaseIterable {
   case trailingBuys, trailingSells
   /// One level, in the order of arrival.
   case held
+  /// By ticket: triggered stops and released orders that wait for a budget. See `Turns`.
+  case triggered
 
-  static var waitingRows: UInt32 { 5 }
+  static var waitingRows: UInt32 { 6 }
   /// The queues that only books with trailing stops or lists use. Hash and snapshot leave them out while all are empty.
   static let protective: [Queue] = [.trailingBuys, .trailingSells, .held]
   static var heldLevelTicks: Int64 { 1 }
+
+  /// The queues that a snapshot has for each book.
+  static func saved(withProtection: Bool, withBudgets: Bool) -> [Queue] {
+    [.bids, .asks, .rising, .falling] + (withProtection ? protective : []) + (withBudgets ? [.triggered] : [])
+  }
 
   init(_ queue: BookQueue) {
     switch queue {
@@ -37,6 +44,8 @@ enum Queue: UInt8, CaseIterable {
   @inline(__always) var waits: Bool { rawValue >= Queue.rising.rawValue }
   @inline(__always) var isTrailing: Bool { self == .trailingBuys || self == .trailingSells }
   var isByStopPrice: Bool { self == .rising || self == .falling }
+  /// Whether its levels are prices.
+  var isByPrice: Bool { !waits || isByStopPrice }
   var int: Int { Int(rawValue) }
 
   /// The side of its ladder's row. The best level there is the first to trade or to trigger.

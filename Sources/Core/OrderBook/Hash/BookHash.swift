@@ -26,6 +26,8 @@ enum HashTag {
   static let balanceSum: UInt8 = 19
   static let protectiveQueues: UInt8 = 20
   static let listParts: UInt8 = 21
+  static let triggeredQueue: UInt8 = 22
+  static let budget: UInt8 = 23
 
   static let blockMax = 64
   static let hasName: UInt32 = 2048
@@ -39,26 +41,24 @@ enum HashTag {
   @inline(__always) static func endsBlock(_ dot: Dot) -> Bool { dot.mix & 15 == 0 }
 }
 
+/// The relative costs by which hashing and saving the books are cut into slices.
+enum SliceUnits {
+  /// Less than they cost. A level needs all of them again after each rollback, so they must fit into one slice.
+  static let keptBlocksPerUnit = 8
+  static let order = 2
+  static let savedLevel = 6
+  static let node = 8
+  static let level = 16
+  static let book = 32
+}
+
 extension MatchingEngine {
   /// The hash of what the books hold now. Two engines that applied the same entries have the same one.
   ///
   /// - Complexity: O(k log n) hashes for k levels changed since the last call, and one each for instruments and the
   ///   buckets of client order ids. Only the changed blocks of a long queue are read.
   public mutating func bookHash() -> Hash256 {
-    while let (level, marks) = ladder.pages.takeDirty() {
-      hasher.refresh(level, marks, &ladder.pages, ofStops: false, &books, orders, ids)
-      ladder.unmarked(level / LevelPages.width, undoLog)
-    }
-    while let (level, marks) = stops.pages.takeDirty() {
-      hasher.refresh(level, marks, &stops.pages, ofStops: true, &books, orders, ids)
-      stops.unmarked(level / LevelPages.width, undoLog)
-    }
-    for book in 0..<books.count where books[book].isDirty {
-      let tops = hasher.tops(of: books[book])
-      books[book].hash = hasher.hash(books[book], tops)
-      books[book].isDirty = false
-    }
-    hasher.generation += 1
+    _ = hashBooks(unitsMax: .max)
     let idsHash = hasher.idsHash(ids, second: second)
     ids.unchangedBelow = ids.total
     let stonesHash = listsHash()
@@ -66,7 +66,31 @@ extension MatchingEngine {
     let ledgerHashes = ledgerHashes()
     let terms = hasher.termsHash(adoption)
     return hasher.rootHash(
-      hashes, ids: idsHash, stones: stonesHash, ledger: ledgerHashes, terms: terms, listParts: listPartBytes)
+      hashes, ids: idsHash, stones: stonesHash, ledger: ledgerHashes, terms: terms, listParts: listPartBytes,
+      budget: budgetBytes)
+  }
+
+  /// Does a slice of the next `bookHash`: the part that grows with the changed orders. The book may change in between.
+  /// - Parameter unitsMax: `SliceUnits`; positive. A slice may exceed them by the kept blocks of one level.
+  /// - Returns: whether that part is done.
+  package mutating func hashBooks(unitsMax: Int) -> Bool {
+    var left = unitsMax
+    hasher.generation += 1
+    guard hasher.refresh(&ladder, ofStops: false, &books, orders, ids, undoLog, &left),
+      hasher.refresh(&stops, ofStops: true, &books, orders, ids, undoLog, &left)
+    else { return false }
+    for book in 0..<books.count where books[book].isDirty {
+      for queue in Queue.allCases {
+        guard hasher.trie.refresh(books[book].tries[queue.int].node, &left, &hasher.input, hasher.sha), left > 0 else {
+          return false
+        }
+      }
+      let tops = hasher.tops(of: books[book])
+      books[book].hash = hasher.hash(books[book], tops)
+      books[book].isDirty = false
+      left -= SliceUnits.book
+    }
+    return true
   }
 
   /// Hashes the new names, transfers and balances if there are many, so that the next `bookHash` is short.
@@ -114,7 +138,7 @@ extension MatchingEngine {
     for account in accountTable.changed { hasher.set(accountTable[account], of: account) }
     let terms = hasher.termsHash(adoption)
     return hasher.rootHash(
-      hashes, ids: idsHash, stones: stonesHash, ledger: recomputedLedgerHashes(), terms: terms, listParts: listPartBytes
-    )
+      hashes, ids: idsHash, stones: stonesHash, ledger: recomputedLedgerHashes(), terms: terms,
+      listParts: listPartBytes, budget: budgetBytes)
   }
 }

@@ -3,11 +3,11 @@ import Primitives
 /// Levels of the book hash: cut into blocks, of which those that did not change are kept.
 extension BookHasher {
   /// Puts the block that starts with `slot` together.
-  /// - Returns: its hash, its last order, the order after it, and whether more orders could join it.
+  /// - Returns: its hash, its last order, the order after it, whether no more orders can join it, and its length.
   private mutating func cut(
     _ slot: UInt32, naming block: UInt32, _ orders: borrowing OrderStore,
     _ ids: borrowing ClientIDIndex
-  ) -> (hash: Hash256, last: UInt32, next: UInt32, isClosed: Bool) {
+  ) -> (hash: Hash256, last: UInt32, next: UInt32, isClosed: Bool, count: Int) {
     self.block.put(HashTag.block)
     self.block.put(UInt32(0))
     var count = 0
@@ -21,7 +21,7 @@ extension BookHasher {
       let isClosed = count == HashTag.blockMax || HashTag.endsBlock(order.pointee.dot)
       if isClosed || next == noSlot {
         self.block.set(UInt32(count), at: 1)
-        return (self.block.hash(with: sha), current, next, isClosed)
+        return (self.block.hash(with: sha), current, next, isClosed, count)
       }
       current = next
     }
@@ -65,11 +65,12 @@ extension BookHasher {
   }
 
   /// The same, from the blocks that are kept; those that changed are cut again, and kept.
+  /// - Returns: nil if the units have run out. The blocks that were cut so far are kept.
   /// - Complexity: O(blocks of the level + orders in blocks that changed).
-  mutating func levelHash(
+  private mutating func levelHash(
     _ level: UInt32, _ pages: inout LevelPages, _ orders: borrowing OrderStore,
-    _ ids: borrowing ClientIDIndex
-  ) -> Hash256 {
+    _ ids: borrowing ClientIDIndex, _ left: inout Int
+  ) -> Hash256? {
     putLevel(pages.price(of: level), orders: pages[level].count, total: pages[level].total)
     var count: UInt32 = 0
     var slot = pages[level].head
@@ -82,11 +83,15 @@ extension BookHasher {
         kept = block
         block = dropEmpty(blocks[kept].next)
         slot = block != noSlot ? blocks[block].first : orders[blocks[kept].last].next
+      } else if left <= 0, before != noSlot {
+        blocks[before].next = block
+        input.removeAll()
+        return nil
       } else {
-        let isReused = block != noSlot && blocks[block].first == slot
-        kept = isReused ? block : blocks.insert(LevelBlock())
-        if isReused { block = blocks[block].next }
+        // A new block, so that the orders beyond the cut still have their own if the units run out.
+        kept = blocks.insert(LevelBlock())
         let cut = cut(slot, naming: kept, orders, ids)
+        left -= cut.count * SliceUnits.order
         blocks[kept] = LevelBlock(
           hash: cut.hash, first: slot, last: cut.last, isClosed: cut.isClosed ? 1 : 0)
         block = dropAbsorbed(block, by: kept, before: cut.next, orders)
@@ -99,6 +104,7 @@ extension BookHasher {
     }
     release(block)
     if before == noSlot { pages.setFirstBlock(level, noSlot) } else { blocks[before].next = noSlot }
+    left -= Int(count) / SliceUnits.keptBlocksPerUnit
     input.set(count, at: Self.blockCountOffset)
     return input.hash(with: sha)
   }
@@ -154,20 +160,29 @@ extension BookHasher {
 }
 
 extension BookHasher {
-  /// Brings a marked level up to date in the tries of its book.
+  /// Brings marked levels up to date in the tries of their books, while units are left.
+  /// - Returns: whether none is marked any more.
   mutating func refresh(
-    _ level: UInt32, _ marks: UInt32, _ pages: inout LevelPages, ofStops: Bool, _ books: inout BookTable,
-    _ orders: borrowing OrderStore, _ ids: borrowing ClientIDIndex
-  ) {
-    let row = pages.row(of: level)
-    if marks & LevelMark.ofBoth(LevelMark.occupied) == 0 { forgetBlocks(level, &pages) }
-    for side in Side.allCases where marks & LevelMark.of(LevelMark.dirty, side) != 0 {
-      let isOccupied = marks & LevelMark.of(LevelMark.occupied, side) != 0
-      let hash = isOccupied ? levelHash(level, &pages, orders, ids) : nil
-      if row == LevelPages.noRow { continue }
-      let (book, queue) = Queue.place(ofRow: row, side, ofStops: ofStops)
-      books[book].isDirty = true
-      trie.update(UInt64(pages.price(of: level)), hash, &books[book].tries[queue.int])
+    _ ladder: inout PriceLadder, ofStops: Bool, _ books: inout BookTable, _ orders: borrowing OrderStore,
+    _ ids: borrowing ClientIDIndex, _ undoLog: borrowing UndoLog, _ left: inout Int
+  ) -> Bool {
+    while let level = ladder.pages.newestDirty {
+      guard left > 0 else { return false }
+      let (row, marks) = (ladder.pages.row(of: level), ladder.pages.marks(of: level))
+      if marks & LevelMark.ofBoth(LevelMark.occupied) == 0 { forgetBlocks(level, &ladder.pages) }
+      for side in Side.allCases where marks & LevelMark.of(LevelMark.dirty, side) != 0 {
+        let isOccupied = marks & LevelMark.of(LevelMark.occupied, side) != 0
+        let hash = isOccupied ? levelHash(level, &ladder.pages, orders, ids, &left) : nil
+        if isOccupied, hash == nil { return false }
+        if row == LevelPages.noRow { continue }
+        let (book, queue) = Queue.place(ofRow: row, side, ofStops: ofStops)
+        books[book].isDirty = true
+        trie.update(UInt64(ladder.pages.price(of: level)), hash, &books[book].tries[queue.int])
+      }
+      left -= SliceUnits.level
+      ladder.pages.dropDirty()
+      ladder.unmarked(level / LevelPages.width, undoLog)
     }
+    return true
   }
 }

@@ -69,6 +69,8 @@ struct BookHasher: ~Copyable {
     if !terms.protection.isNone {
       block.put(terms.protection.word)
       if flags.bits & OrderFlags.waits != 0 { block.put(terms.stopPriceTicks) }
+    } else if terms.isQueued {
+      block.put(terms.stopPriceTicks)
     }
     guard terms.protection.role != nil || terms.isRenamed else { return }
     block.put(terms.secondRecord == noSlot ? ClientOrderID.none : ids[terms.secondRecord].id)
@@ -91,7 +93,7 @@ struct BookHasher: ~Copyable {
       input.put(increment.scale)
     }
     input.put(book.lastTradeTicks)
-    let (usual, protective) = (sides.dropLast(Queue.protective.count), sides.suffix(Queue.protective.count))
+    let (usual, protective) = (sides[...Queue.falling.int], sides[Queue.trailingBuys.int...Queue.held.int])
     for side in usual { input.put(side) }
     if book.listing.hasRules { input.put(book.status.rawValue) }
     if let funding = book.instrument.funding {
@@ -107,6 +109,11 @@ struct BookHasher: ~Copyable {
       for side in protective { input.put(side) }
       for side in Side.allCases { input.put(book.trails[side].checksum) }
     }
+    if sides[Queue.triggered.int] != .zero {
+      input.put(HashTag.triggeredQueue)
+      input.put(sides[Queue.triggered.int])
+      for word in book.turns.words { input.put(word) }
+    }
     return input.hash(with: sha)
   }
 
@@ -120,7 +127,8 @@ struct BookHasher: ~Copyable {
   }
 
   mutating func rootHash(
-    _ books: [Hash256], ids: Hash256, stones: Hash256, ledger: LedgerHashes?, terms: Hash256?, listParts: [UInt8]?
+    _ books: [Hash256], ids: Hash256, stones: Hash256, ledger: LedgerHashes?, terms: Hash256?, listParts: [UInt8]?,
+    budget: [UInt8]?
   ) -> Hash256 {
     input.put(HashTag.root)
     input.put(UInt32(books.count))
@@ -129,9 +137,9 @@ struct BookHasher: ~Copyable {
       for hash in [ledger.balances, ledger.transfers, ledger.deadlines] { input.put(hash) }
     }
     if let terms { input.put(terms) }
-    if let listParts {
-      input.put(HashTag.listParts)
-      for byte in listParts { input.put(byte) }
+    for case (let tag, let bytes?) in [(HashTag.listParts, listParts), (HashTag.budget, budget)] {
+      input.put(tag)
+      for byte in bytes { input.put(byte) }
     }
     return input.hash(with: sha)
   }

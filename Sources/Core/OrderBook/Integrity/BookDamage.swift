@@ -64,6 +64,8 @@ public struct ScrubCursor: Hashable, Sendable {
   var generation: UInt64 = 0
   /// Blocks of the level so far: a chain that is longer than there are blocks goes in a circle.
   var steps: UInt32 = 0
+  /// The check of a long level's links and sums, while it is under way.
+  var walk: LevelWalk?
   public internal(set) var units = 0
   public internal(set) var passes: UInt64 = 0
 
@@ -85,5 +87,27 @@ public struct ScrubCursor: Hashable, Sendable {
     phase = next
     place = 0
     inner = 0
+    walk = nil
   }
+}
+
+/// How far the orders of a level are checked, and what they add up to.
+struct LevelWalk: Hashable, Sendable {
+  /// A longer level is checked in slices.
+  static var ordersAtOnce: Int { 16_384 }
+  static var ordersPerUnit: Int { 8 }
+
+  /// The orders that the level had at the start.
+  var countMax: UInt32
+  /// The level's kept hash at the start, if that was current.
+  var hash: Hash256?
+  /// False once the level may have changed: then the sums say nothing.
+  var isExact = true
+  var isDone = false
+  /// The order that was checked last.
+  var slot = noSlot
+  var dot = Dot.none
+  var count: UInt32 = 0
+  var total: UInt128 = 0
+  var hidden: UInt128 = 0
 }

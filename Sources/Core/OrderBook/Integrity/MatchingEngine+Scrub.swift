@@ -28,8 +28,8 @@ extension MatchingEngine {
   /// - Parameters:
   ///   - cursor: from where on; after the last place it starts again, at most once in one call.
   ///   - damages: what was found is appended.
-  /// - Complexity: O(unitsMax), but that the sums of one level are looked at in one go. No allocation unless something
-  ///   is found.
+  /// - Complexity: O(unitsMax), plus `LevelWalk.ordersAtOnce` orders and the kept hashes of one level. No allocation
+  ///   unless something is found.
   public mutating func scrub(_ cursor: inout ScrubCursor, unitsMax: Int, _ damages: inout [BookDamage]) {
     var left = unitsMax
     let passes = cursor.passes
@@ -77,6 +77,7 @@ extension MatchingEngine {
     if cursor.place < Int(LevelPages.width) { cursor.place = Int(LevelPages.width) }
     while left > 0, cursor.place < end, damages.count < Self.damagesMax {
       let level = UInt32(cursor.place)
+      let walk = cursor.walk.take()
       if level % LevelPages.width == 0 {
         left -= 1
         guard self[ofStops: isStops].pages[page: level / LevelPages.width].isUsed else {
@@ -88,8 +89,8 @@ extension MatchingEngine {
           continue
         }
       }
-      scrubLevel(level, isStops, &cursor, &left, &damages)
-      if cursor.inner == 0 { cursor.place += 1 }
+      scrubLevel(level, isStops, walk, &cursor, &left, &damages)
+      if cursor.inner == 0, cursor.walk == nil { cursor.place += 1 }
     }
     if cursor.place >= end { cursor.enter(isStops ? .nodes : .stops) }
   }
@@ -117,12 +118,12 @@ extension MatchingEngine {
     let side: Side = [.bids, .rising, .trailingBuys].contains(queue) ? .buy : .sell
     return BookDamage(
       kind, instrument: book < books.count ? books[book].dot : .none,
-      side: (isStops || isOccupied) && queue != .held ? side : nil,
-      priceTicks: Queue.protective.contains(queue) ? 0 : self[ofStops: isStops].pages.price(of: level), orders: named)
+      side: (isStops || isOccupied) && queue != .held && queue != .triggered ? side : nil,
+      priceTicks: queue.isByPrice ? self[ofStops: isStops].pages.price(of: level) : 0, orders: named)
   }
 
   private mutating func scrubLevel(
-    _ level: UInt32, _ isStops: Bool, _ cursor: inout ScrubCursor, _ left: inout Int,
+    _ level: UInt32, _ isStops: Bool, _ begun: LevelWalk?, _ cursor: inout ScrubCursor, _ left: inout Int,
     _ damages: inout [BookDamage]
   ) {
     let marks = self.marks(level, isStops)
@@ -136,11 +137,12 @@ extension MatchingEngine {
     var block = UInt32(truncatingIfNeeded: cursor.inner)
     if cursor.inner == 0 {
       left -= 1
-      if let (kind, slot) = structureDamage(level, isStops) {
+      var walk = begun ?? LevelWalk(countMax: self[ofStops: isStops].pages[level].count)
+      if let (kind, slot) = walkSome(level, isStops, &walk, &left) {
         let named = slot != noSlot && slot < orders.slotsEnd ? [orders[slot].dot] : []
         return damages.append(damage(kind, level, isStops, named))
       }
-      left -= Int(self[ofStops: isStops].pages[level].count) / 8
+      guard walk.isDone else { return cursor.walk = walk }
       block = self[ofStops: isStops].pages.firstBlock(level)
       cursor.generation = hasher.generation
       cursor.steps = 0
@@ -181,6 +183,27 @@ extension MatchingEngine {
     cursor.inner = 0
     guard !isDirty, isSame || isPassing, self[ofStops: isStops].pages.row(of: level) != LevelPages.noRow else { return }
     if !isLevelSound(level, isStops, &left) { damages.append(damage(.level, level, isStops)) }
+  }
+
+  /// Checks the links and sums of a level, or a slice of a long one.
+  private func walkSome(
+    _ level: UInt32, _ isStops: Bool, _ walk: inout LevelWalk, _ left: inout Int
+  ) -> (BookDamage.Kind, UInt32)? {
+    let before = walk.count
+    defer { left -= Int(walk.count - before) / LevelWalk.ordersPerUnit }
+    guard walk.countMax > LevelWalk.ordersAtOnce else { return structureDamage(level, isStops, &walk, ordersMax: .max) }
+    let hash = marks(level, isStops) & LevelMark.ofBoth(LevelMark.dirty) == 0 ? keptHash(level, isStops) : nil
+    if walk.slot == noSlot {
+      walk.hash = hash
+    } else {
+      if hash == nil || hash != walk.hash { walk.isExact = false }
+      // If that order has left, the rest of the level waits for the next pass.
+      let order = orders[walk.slot]
+      walk.isDone = index.soundSlot(of: walk.dot) != walk.slot || order.level != level || order.isWaiting != isStops
+      if walk.isDone { return nil }
+    }
+    let units = max(1, min(left, Int(walk.countMax)))
+    return structureDamage(level, isStops, &walk, ordersMax: units * LevelWalk.ordersPerUnit)
   }
 
   /// Whether a block is one of this level still: a call may have ended within a long one.
@@ -267,42 +290,53 @@ extension MatchingEngine {
     }
     hasher.input.set(blocks, at: BookHasher.blockCountOffset)
     let hash = hasher.input.hash(with: hasher.sha)
+    return keptHash(level, isStops) == hash
+  }
+
+  private func keptHash(_ level: UInt32, _ isStops: Bool) -> Hash256? {
     let (book, queue) = place(of: level, isStops)
-    guard book < books.count else { return false }
-    return hasher.trie.soundLeaf(UInt64(ticks), root: books[book].tries[queue.int].node) == hash
+    guard book < books.count else { return nil }
+    let ticks = self[ofStops: isStops].pages.price(of: level)
+    return hasher.trie.soundLeaf(UInt64(bitPattern: ticks), root: books[book].tries[queue.int].node)
   }
 
   /// The first thing that does not fit in a level's queue, and the order that has it.
   /// - Complexity: O(orders of the level), without a hash.
   func structureDamage(_ level: UInt32, _ isStops: Bool) -> (BookDamage.Kind, UInt32)? {
+    var walk = LevelWalk(countMax: self[ofStops: isStops].pages[level].count)
+    return structureDamage(level, isStops, &walk, ordersMax: .max)
+  }
+
+  private func structureDamage(
+    _ level: UInt32, _ isStops: Bool, _ walk: inout LevelWalk, ordersMax: Int
+  ) -> (BookDamage.Kind, UInt32)? {
     let value = self[ofStops: isStops].pages[level]
     let side: Side = self[ofStops: isStops].pages.isOccupied(level, .buy) ? .buy : .sell
     let ticks = self[ofStops: isStops].pages.price(of: level)
-    var total: UInt128 = 0
-    var hidden: UInt128 = 0
-    var count: UInt32 = 0
-    var previous = noSlot
-    var slot = value.head
-    while slot != noSlot {
-      guard slot < orders.slotsEnd, count < value.count else { return (.links, previous) }
+    let before = walk.count
+    var slot = walk.slot == noSlot ? value.head : orders[walk.slot].next
+    while slot != noSlot, walk.isExact || walk.count < walk.countMax {
+      guard walk.count - before < ordersMax else { return nil }
+      guard slot < orders.slotsEnd, walk.count < walk.countMax else { return (.links, walk.slot) }
       let order = orders[slot]
-      guard order.previous == previous, order.level == level, order.isWaiting == isStops,
+      guard order.previous == walk.slot, order.level == level, order.isWaiting == isStops,
         side == (isStops ? queue(ofWaiting: slot).ladderSide : order.side), areExtrasSound(slot)
       else { return (.links, slot) }
       guard index.soundSlot(of: order.dot) == slot else { return (.index, slot) }
       guard order.openLots > 0, order.filledLots >= 0 else { return (.orders, slot) }
       guard areTermsSound(slot, order, ticks) else { return (.terms, slot) }
-      total &+= UInt128(truncatingIfNeeded: order.openLots)
+      walk.total &+= UInt128(truncatingIfNeeded: order.openLots)
       if !isStops, order.terms != noSlot, order.flags.isIceberg {
-        hidden &+= UInt128(truncatingIfNeeded: order.openLots &- orders.terms[order.terms].visibleLots)
+        walk.hidden &+= UInt128(truncatingIfNeeded: order.openLots &- orders.terms[order.terms].visibleLots)
       }
-      count += 1
-      previous = slot
+      (walk.slot, walk.dot, walk.count) = (slot, order.dot, walk.count + 1)
       slot = order.next
     }
-    guard previous == value.tail else { return (.links, previous) }
-    guard count == value.count, total == value.total,
-      hidden == self[ofStops: isStops].pages.hiddenLots(level),
+    walk.isDone = true
+    guard slot != noSlot || walk.slot == value.tail else { return (.links, walk.slot) }
+    guard walk.isExact else { return nil }
+    guard walk.count == value.count, walk.total == value.total,
+      walk.hidden == self[ofStops: isStops].pages.hiddenLots(level),
       self[ofStops: isStops].pages.isCounted(level / LevelPages.width)
     else { return (.sum, noSlot) }
     return nil
@@ -323,6 +357,8 @@ extension MatchingEngine {
   /// Whether a waiting order is in the queue and at the level that its terms say.
   private func belongs(_ slot: UInt32, at ticks: Int64) -> Bool {
     let (side, terms, queue) = (orders[slot].side, orders.terms[orders[slot].terms], queue(ofWaiting: slot))
+    guard terms.isQueued == (queue == .triggered) else { return false }
+    if terms.isQueued { return orders[slot].flags.isStop || terms.protection.role?.isHeldAtFirst == true }
     if queue == .held { return terms.protection.role?.isHeldAtFirst == true && ticks == Queue.heldLevelTicks }
     guard queue.isTrailing else {
       return queue == Queue(rises: terms.protection.waitsForRise(side)) && terms.stopPriceTicks == ticks

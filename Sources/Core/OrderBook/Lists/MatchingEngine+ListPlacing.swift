@@ -52,7 +52,7 @@ extension MatchingEngine {
       tape.append(.held(order: member.dot))
     }
     start(members[..<active], in: book, &tape)
-    if triggered.count != 0 { enterTriggered(&tape) }
+    if triggered.count != 0 { enterTriggered(by: entry.account.value, &tape) }
   }
 
   /// Places the held orders of a list whose working order is filled.
@@ -134,6 +134,7 @@ extension MatchingEngine {
 
   private mutating func start(_ member: ListMember, in book: UInt32, _ tape: inout EventTape) {
     var incoming = member.incoming(in: book)
+    incoming.mayQueue = member.order.protection.role?.isHeldAtFirst == true
     start(member.order, &incoming, &tape)
     guard let role = member.order.protection.role, role.isWorking, index.slot(of: member.dot) == noSlot else { return }
     endWorkingOrder(member.dot, role, isFilled: incoming.openLots == 0 && !incoming.isCancelled, &tape)

@@ -131,10 +131,10 @@ extension MatchingEngine {
       else { return false }
     }
     let other = otherLeg(of: slot)
-    guard other != noSlot else { return !terms.sharesLock && !(role.isLeg && order.isWaiting) }
+    guard other != noSlot else { return !terms.sharesLock && !(role.isLeg && order.isWaiting && !terms.isQueued) }
     let sharer = legThatSharesLock(slots[slots.count - 2], slots[slots.count - 1])
     return terms.sharesLock == (sharer == slot) && order.side == orders[other].side
-      && order.openLots == orders[other].openLots && order.filledLots == 0
+      && order.openLots == orders[other].openLots && order.filledLots == 0 && !terms.isQueued
       && (isPair(stop: slot, target: other) || isPair(stop: other, target: slot))
   }
 

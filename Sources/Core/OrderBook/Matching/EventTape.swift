@@ -9,13 +9,16 @@ import Primitives
 #endif
 public struct EventTape: ~Copyable {
   @usableFromInline var words: UnsafeMutablePointer<UInt64>
-  private var capacity: Int
+  private(set) var capacity: Int
   @usableFromInline var used = 0
   /// Position of the oldest event that is kept.
   public internal(set) var start: UInt64 = 0
 
   /// Words of the longest that is written at once: a fill, or an order's amending and resting.
   @inline(__always) fileprivate static var longest: Int { 10 }
+
+  /// A larger tape shrinks to so many words, 16 MiB, once it is nearly empty.
+  static var keptMax: Int { 1 << 21 }
 
   public init() {
     capacity = 4096
@@ -29,7 +32,7 @@ public struct EventTape: ~Copyable {
 
   /// - Complexity: O(1); O(kept events) when the memory doubles.
   @inline(__always) package mutating func append(_ event: EngineEvent) {
-    if !hasRoom { widen() }
+    if !hasRoom { resize(to: 2 &* capacity) }
     put(event)
   }
 
@@ -105,12 +108,12 @@ public struct EventTape: ~Copyable {
     return put(at, kind, dot, detail) &+ 1
   }
 
-  @inline(never) private mutating func widen() {
-    let wider = UnsafeMutablePointer<UInt64>.allocate(capacity: capacity * 2)
-    wider.update(from: words, count: used)
+  @inline(never) private mutating func resize(to capacity: Int) {
+    let other = UnsafeMutablePointer<UInt64>.allocate(capacity: capacity)
+    other.update(from: words, count: used)
     words.deallocate()
-    words = wider
-    capacity *= 2
+    words = other
+    self.capacity = capacity
   }
 
   /// The events from one position to another; positions between two events are no positions.
@@ -137,6 +140,7 @@ public struct EventTape: ~Copyable {
     words.update(from: words + dead, count: used - dead)
     used -= dead
     start = position
+    if capacity > Self.keptMax, used < Self.keptMax / 16 { resize(to: Self.keptMax) }
   }
 
   /// Drops all events. Positions keep counting.

@@ -28,8 +28,8 @@ extension MatchingEngine {
     if isNotionalTooLarge(ticks, open) { return tape.refuse(dot, .notionalOverflow, order.dot) }
     let keepsPlace = ticks == ticksBefore && open <= order.openLots && !amend.forfeitsPriority
     let terms = order.terms == noSlot ? OrderTerms() : orders.terms[order.terms]
-    // Entering again would lose an extreme, or break what the list was checked for.
-    if !keepsPlace, terms.protection.role != nil || terms.protection.isTrailing && order.isWaiting {
+    // Entering again would lose an extreme or a turn, or break what the list was checked for.
+    if !keepsPlace, terms.protection.role != nil || terms.protection.isTrailing && order.isWaiting || terms.isQueued {
       return tape.refuse(dot, .onlyReducible, order.dot)
     }
     if amend.renames, terms.protection.role != nil { return tape.refuse(dot, .onlyReducible, order.dot) }
@@ -99,7 +99,7 @@ extension MatchingEngine {
     }
     // A resting order is good till cancelled or till a date, whatever its original time in force.
     enter(&incoming, .goodTillCancel, &tape)
-    if triggered.count != 0 { enterTriggered(&tape) }
+    if triggered.count != 0 { enterTriggered(by: order.account, &tape) }
   }
 }
 

@@ -67,16 +67,6 @@ extension MatchingEngine {
     for (_, slot) in slots(of: all.account.value, in: only) { cancel(slot, .cancelAll, &tape) }
   }
 
-  /// The account's open orders by dot, of one book or of all.
-  mutating func slots(of account: UInt64, in book: UInt32?) -> [(dot: Dot, slot: UInt32)] {
-    accounts.read(account, orders, index, into: &owned)
-    var found: [(dot: Dot, slot: UInt32)] = []
-    for place in 0..<owned.count where book == nil || self.book(of: owned[place]) == book {
-      found.append((orders[owned[place]].dot, owned[place]))
-    }
-    return found.sorted { $0.dot < $1.dot }
-  }
-
   @inline(__always) func book(of slot: UInt32) -> UInt32 {
     let order = orders[slot]
     return order.isWaiting ? stops.pages.row(of: order.level) / Queue.waitingRows : ladder.pages.row(of: order.level)

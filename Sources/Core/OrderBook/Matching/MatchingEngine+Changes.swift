@@ -31,7 +31,7 @@ extension MatchingEngine {
       packed: OrderSlot.pack(dot.origin, flags), level: level, clientRecord: clientRecord, balance: balance)
     ladder.append(slot, order, flags.side, orders, row: book, ticks: ticks)
     if clientRecord != noSlot { ids.retain(clientRecord) }
-    if accounts.isKept { accounts.add(slot, account) }
+    if accounts.isKept { accounts.add(slot, account, book: book) }
     if balance != noSlot { lock(order, lots: openLots) }
     restingOrders &+= 1
     return slot
@@ -94,6 +94,7 @@ extension MatchingEngine {
     // Whatever calls comes last, so that nothing has to be kept for what follows.
     if order.pointee.block != noSlot { hasher.blocks.leave(slot, orders) }
     if order.pointee.balance != noSlot { unlock(order, lots: order.pointee.openLots) }
+    if accounts.isKept { accounts.remove(slot) }
     if isUnfinished { ladder.finishVacating(order.pointee.level, order.pointee.side) }
   }
 
@@ -103,6 +104,7 @@ extension MatchingEngine {
     if order.block != noSlot { hasher.blocks.leave(slot, orders) }
     if order.balance != noSlot { unlock(orders.address(slot), lots: order.openLots) }
     count(stop: slot, -1)
+    if accounts.isKept { accounts.remove(slot) }
     if orders.terms[order.terms].group != noSlot { leaveTrail(slot) }
     stops.unlink(slot, orders.address(slot), queue(ofWaiting: slot).ladderSide, orders)
     index.clear(cell, order.dot, from: slot)
@@ -212,7 +214,7 @@ extension MatchingEngine {
     hasher.blocks.join(slot, orders)
     index.set(order.dot, to: slot)
     controls.add(openOrders: 1, of: order.account)
-    if accounts.isKept { accounts.add(slot, order.account) }
+    indexByAccount(slot)
   }
 
   /// The order got `lots` back, of which `filled` had been traded.

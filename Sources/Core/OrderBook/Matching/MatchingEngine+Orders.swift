@@ -28,7 +28,7 @@ extension MatchingEngine {
     if order.postOnly && crosses(book, order.side, incoming.limitTicks) { return tape.refuse(dot, .wouldTrade) }
     tape.append(.accepted(order: dot))
     start(order, &incoming, &tape)
-    if triggered.count != 0 { enterTriggered(&tape) }
+    if triggered.count != 0 { enterTriggered(by: order.account.value, &tape) }
   }
 
   @inline(__always) func crosses(_ book: UInt32, _ side: Side, _ limit: Int64) -> Bool {
@@ -40,10 +40,13 @@ extension MatchingEngine {
     _ incoming: inout Incoming, _ timeInForce: TimeInForce, _ tape: inout EventTape
   ) {
     if crosses(incoming.book, incoming.side, incoming.limitTicks) {
-      if timeInForce == .fillOrKill, let reason = obstacle(toFilling: &incoming) {
+      if progress.mustYield { return kill(incoming, .stopsWaiting, &tape) }
+      if timeInForce == .fillOrKill, let reason = obstacle(toFilling: incoming) {
         return kill(incoming, reason, &tape)
       }
-      trade(&incoming, &tape)
+      guard trade(&incoming, &tape) else {
+        return incoming.mayQueue ? enqueue(interrupted: &incoming) : kill(incoming, .tooManySteps, &tape)
+      }
       if incoming.openLots == 0 { return }
     } else if timeInForce == .fillOrKill {
       return kill(incoming, .fillOrKill, &tape)
@@ -58,23 +61,6 @@ extension MatchingEngine {
     }
     rest(incoming)
     tape.append(.rested(order: incoming.dot, openLots: incoming.openLots))
-  }
-
-  /// Why a fill-or-kill order cannot trade whole; nil if it can.
-  private mutating func obstacle(toFilling incoming: inout Incoming) -> CancelCause? {
-    guard canFill(incoming) else { return .fillOrKill }
-    if books[incoming.book].hasTerms, !canFillInBand(&incoming) { return .priceBand }
-    guard spendsFreely(incoming) else { return nil }
-    return lots(for: freeValue(incoming), incoming).lots < UInt128(incoming.openLots) ? .insufficientFunds : nil
-  }
-
-  /// - Precondition: the order crosses the book.
-  private mutating func canFillInBand(_ incoming: inout Incoming) -> Bool {
-    let (band, limit) = (fillBand(of: incoming), incoming.limitTicks)
-    incoming.limitTicks = incoming.side == .buy ? min(limit, band.upperBound) : max(limit, band.lowerBound)
-    defer { incoming.limitTicks = limit }
-    return band.contains(ladder.pages.price(of: ladder.best(incoming.book, incoming.side.opposite)))
-      && canFill(incoming)
   }
 
   private mutating func kill(_ incoming: borrowing Incoming, _ reason: CancelCause, _ tape: inout EventTape) {

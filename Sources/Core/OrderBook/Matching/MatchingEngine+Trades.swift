@@ -3,7 +3,10 @@ import Primitives
 /// How an incoming order meets those that rest.
 extension MatchingEngine {
   /// Trades the incoming order against the other side while prices allow.
-  @inline(never) mutating func trade(_ incoming: inout Incoming, _ tape: inout EventTape) {
+  /// - Returns: false if it has used up its steps, and would trade on.
+  @inline(never) mutating func trade(_ incoming: inout Incoming, _ tape: inout EventTape) -> Bool {
+    let stepsEnd = progress.steps &+ budget.stepsMax
+    var isDone = true
     var last: Int64 = 0
     let makers = incoming.side.opposite
     let limit = PriceLadder.key(incoming.limitTicks, makers)
@@ -17,11 +20,13 @@ extension MatchingEngine {
         end(&incoming, .priceBand, &tape)
         break
       }
+      isDone = progress.steps < stepsEnd
+      guard isDone else { break }
       let filledBefore = incoming.filledLots
-      sweep(best.pointee.best, ticks, &incoming, &tape)
+      sweep(best.pointee.best, ticks, stepsEnd, &incoming, &tape)
       if incoming.filledLots == filledBefore { continue }
       last = ticks
-      if waitingStops != 0 { trigger(incoming.book, ticks, &tape) }
+      if waitingStops != 0 { counting(asForeign: true) { $0.trigger(incoming.book, ticks, &tape) } }
     }
     if last != 0 && books[incoming.book].lastTradeTicks != last {
       undoLog.push(
@@ -29,6 +34,7 @@ extension MatchingEngine {
       books[incoming.book].lastTradeTicks = last
       books[incoming.book].isDirty = true
     }
+    return isDone
   }
 
   /// Cancels the rest of an incoming order.
@@ -37,13 +43,13 @@ extension MatchingEngine {
     (incoming.openLots, incoming.isCancelled) = (0, true)
   }
 
-  /// Meets the orders of one level, first in the queue first, until either side is used up.
+  /// Meets the orders of one level, first in the queue first, until either side or the steps are used up.
   @inline(__always) private mutating func sweep(
-    _ level: UInt32, _ ticks: Int64, _ incoming: inout Incoming, _ tape: inout EventTape
+    _ level: UInt32, _ ticks: Int64, _ stepsEnd: Int, _ incoming: inout Incoming, _ tape: inout EventTape
   ) {
     let instrument = books[incoming.book].dot
     let isSpecial = incoming.flags.preventsSelfTrade || books[incoming.book].hasRules
-    while true {
+    while progress.steps < stepsEnd {
       let slot = ladder.pages.address(level).pointee.head
       if slot == noSlot { return }
       let maker = orders.address(slot)
@@ -53,6 +59,7 @@ extension MatchingEngine {
         if incoming.openLots == 0 { return }
         continue
       }
+      progress.steps &+= 1
       let available = maker.pointee.openLots
       let lots = min(available, incoming.openLots)
       incoming.openLots &-= lots
@@ -83,8 +90,9 @@ extension MatchingEngine {
   ) {
     let maker = orders[slot]
     let visible = orders.visibleLots(slot)
-    var lots = min(visible, incoming.openLots)
+    var lots = min(progress.steps < budget.slicedSteps ? visible : maker.openLots, incoming.openLots)
     if incoming.flags.preventsSelfTrade, maker.account == incoming.account {
+      progress.steps &+= 1
       return preventSelfTrade(slot, lots, &incoming, &tape)
     }
     let affordable = spendsFreely(incoming) ? Int64(clamping: freeValue(incoming) / UInt128(ticks)) : lots
@@ -93,6 +101,7 @@ extension MatchingEngine {
     defer { if isLast { end(&incoming, .insufficientFunds, &tape) } }
     lots = min(lots, affordable)
     if lots == 0 { return }
+    progress.steps &+= 1
     if maker.terms != noSlot { endOtherLeg(of: slot, &tape) }
     incoming.openLots &-= lots
     incoming.filledLots &+= lots
@@ -105,9 +114,9 @@ extension MatchingEngine {
       remove(slot)
       if maker.terms != noSlot { makerEnded(slot, isFilled: true, &tape) }
     } else {
-      if maker.flags.isIceberg { show(slot, visible - lots) }
+      if maker.flags.isIceberg { show(slot, max(0, visible - lots)) }
       fill(slot, lots)
-      if lots == visible { refresh(slot, &tape) }
+      if lots >= visible { refresh(slot, &tape) }
     }
     if maker.balance != noSlot { settle(lots, at: ticks, trade.fees, maker: orders.address(slot), taker: incoming) }
   }
@@ -148,9 +157,9 @@ extension MatchingEngine {
       makerEnded(slot, isFilled: false, &tape)
     } else {
       reduceOtherLeg(of: slot, by: lots, &tape)
-      if maker.flags.isIceberg { show(slot, visible - lots) }
+      if maker.flags.isIceberg { show(slot, max(0, visible - lots)) }
       reduce(slot, by: lots)
-      if lots == visible { refresh(slot, &tape) }
+      if lots >= visible { refresh(slot, &tape) }
     }
     let total = incoming.openLots &+ incoming.filledLots
     let isTooSmall = !incoming.isMarket && isReducedTooFar(incoming.book, ticks: incoming.limitTicks, lots: total)
@@ -163,98 +172,5 @@ extension MatchingEngine {
     requeue(slot)
     show(slot, visible)
     tape.append(.refreshed(order: orders[slot].dot, visibleLots: visible))
-  }
-
-  // MARK: Fill or kill
-
-  /// Could the order trade whole, now?
-  /// - Complexity: O(levels down to its limit); with self-trade prevention also O(orders of its account), and O(orders
-  ///   of the level where the first of them is met).
-  @inline(never) mutating func canFill(_ incoming: borrowing Incoming) -> Bool {
-    if let answer = canFillNearby(incoming) { return answer }
-    let makers = incoming.side.opposite
-    let wanted = UInt128(incoming.openLots)
-    var own = Own()
-    if incoming.flags.preventsSelfTrade { own = ownOrders(facing: incoming) }
-    let stopsAtOwn = incoming.flags.selfTradePrevention != .cancelOldest
-    var found: UInt128 = 0
-    var level = ladder.best(incoming.book, makers)
-    while level != noSlot {
-      let ticks = ladder.pages.price(of: level)
-      if makers == .sell ? ticks > incoming.limitTicks : ticks < incoming.limitTicks { break }
-      if stopsAtOwn && ticks == own.bestTicks {
-        return found + visibleAhead(ofAccount: incoming.account, in: level) >= wanted
-      }
-      found += ladder.pages[level].total
-      if stopsAtOwn && found >= wanted { return true }
-      if found >= wanted + own.lots { return true }
-      level = ladder.worse(incoming.book, makers, than: ticks)
-    }
-    return found >= wanted + own.lots
-  }
-
-  /// As above, by looking at the orders that it would meet, one after another; nil if that takes long.
-  private mutating func canFillNearby(_ incoming: borrowing Incoming) -> Bool? {
-    let makers = incoming.side.opposite
-    let stopsAtOwn = incoming.flags.selfTradePrevention != .cancelOldest
-    var wanted = incoming.openLots
-    var met = 0
-    var level = ladder.best(incoming.book, makers)
-    while level != noSlot {
-      let ticks = ladder.pages.price(of: level)
-      if makers == .sell ? ticks > incoming.limitTicks : ticks < incoming.limitTicks { break }
-      // The quantity still wanted after the level's visible lots up to here; and after all of its lots.
-      var shown = wanted
-      var slot = ladder.pages[level].head
-      while slot != noSlot {
-        met += 1
-        if met > nearbyMax { return nil }
-        if incoming.flags.preventsSelfTrade && orders[slot].account == incoming.account {
-          if stopsAtOwn { return false }
-        } else {
-          shown -= orders.visibleLots(slot)
-          if shown <= 0 { return true }
-          wanted = max(0, wanted - orders[slot].openLots)
-        }
-        slot = orders[slot].next
-      }
-      if wanted == 0 { return true }
-      level = ladder.worse(incoming.book, makers, than: ticks)
-    }
-    return false
-  }
-
-  /// Orders of one account that an incoming order would meet.
-  private struct Own {
-    /// Price of the best; 0: there is none.
-    var bestTicks: Int64 = 0
-    var lots: UInt128 = 0
-  }
-
-  private mutating func ownOrders(facing incoming: borrowing Incoming) -> Own {
-    var own = Own()
-    let (side, book, limit) = (incoming.side, incoming.book, incoming.limitTicks)
-    accounts.read(incoming.account, orders, index, into: &owned)
-    for place in 0..<owned.count {
-      let order = orders[owned[place]]
-      guard !order.isWaiting, order.side != side, ladder.pages.row(of: order.level) == book else { continue }
-      let ticks = ladder.pages.price(of: order.level)
-      guard side == .buy ? ticks <= limit : ticks >= limit else { continue }
-      own.lots += UInt128(order.openLots)
-      if own.bestTicks == 0 || (side == .buy) == (ticks < own.bestTicks) { own.bestTicks = ticks }
-    }
-    return own
-  }
-
-  /// The quantity that trades before the account's first order in the level: the visible lots of the orders ahead.
-  /// Refreshed slices queue behind it.
-  private mutating func visibleAhead(ofAccount account: UInt64, in level: UInt32) -> UInt128 {
-    var found: UInt128 = 0
-    var slot = ladder.pages[level].head
-    while slot != noSlot, orders[slot].account != account {
-      found += UInt128(orders.visibleLots(slot))
-      slot = orders[slot].next
-    }
-    return found
   }
 }

@@ -7,6 +7,9 @@ extension MatchingEngine {
   /// - Complexity: O(undo records after `mark`).
   public mutating func rollback(to mark: UInt64) {
     precondition(mark >= undoLog.start && mark <= undoLog.end, "no such mark in the undo log")
+    // `work` counts from the end of the log, which falls now.
+    lookedAt &+= 2 &* (undoLog.end - mark)
+    foreignWork &+= undoLog.end - mark
     while undoLog.end > mark { undo(undoLog.pop()) }
     finish()
   }
@@ -51,11 +54,12 @@ extension MatchingEngine {
       case .adopted: hasher.keepsBalanceTries = false
       case .limited: formerLimits.removeFirst()
       case .termsChanged: formerTerms.remove(record.slot)
+      case .turned: formerTurns.remove(record.slot)
       case .listPart: if record.slot != noSlot { formerParts.remove(record.slot) }
       case .renamed: if record.slot != noSlot { ids.forget(record.slot) }
       case .removed, .cancelled, .replaced, .applied, .placed, .inserted, .filled, .reduced, .lastTrade, .laid,
         .defined, .shown, .requeued, .freeLow, .freeHigh, .transferred, .assetAdded, .armed, .lost, .extremeMoved,
-        .merged, .lockShared:
+        .merged, .lockShared, .budgeted:
         break
       }
     }
@@ -107,6 +111,8 @@ extension MatchingEngine {
       ids.recount()
     case .lost: lostBeforeSecond = record.old
     case .adopted: adoption = nil
+    case .budgeted: (budgetsSince, budget) = (nil, .unlimited)
+    case .turned: undoTurns(record)
     case .extremeMoved, .merged: undoExtreme(record)
     case .lockShared: setSharesLock(record.slot, record.old != 0)
     case .listPart: undoPart(record)

@@ -67,7 +67,7 @@ extension MatchingEngine {
       balance: balance)
     if record != noSlot { ids.retain(record) }
     if balance != noSlot { lock(order, units: units) }
-    if accounts.isKept { accounts.add(slot, entry.pointee.account) }
+    if accounts.isKept { accounts.add(slot, entry.pointee.account, book: books.recentBook) }
     controls.add(openOrders: 1, inRow: control)
     restingOrders &+= 1
     finishUsually(.placed, slot, entry)
@@ -108,7 +108,7 @@ extension MatchingEngine {
       limitTicks: entry.pointee.priceTicks, book: books.recentBook, clientRecord: record, flags: entry.pointee.flags,
       balance: balance)
     enter(&incoming, entry.pointee.flags.timeInForce, &tape)
-    if triggered.count != 0 { enterTriggered(&tape) }
+    if triggered.count != 0 { enterTriggered(by: entry.pointee.account, &tape) }
     finish()
     return tape.outcome(since: start)
   }

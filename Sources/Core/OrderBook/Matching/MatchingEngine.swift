@@ -43,7 +43,7 @@ public struct MatchingEngine: ~Copyable {
   /// stop, the slot of a list's first held order, or none for a leg that has lost to its other leg.
   var triggered = SlabList<UInt32>(capacity: 16)
   public internal(set) var restingOrders = 0
-  /// Stops that have not triggered, and held orders.
+  /// Stops that have not entered the book, and held orders.
   public internal(set) var waitingStops = 0
   /// Position after the newest undo record. Only what this is between two entries is a mark.
   public var undoMark: UInt64 { undoLog.end }
@@ -52,14 +52,24 @@ public struct MatchingEngine: ~Copyable {
   /// otherwise copy 1.2 kB for a method that only reads, and spend half of its time on checking those methods.
   private let passedByAddress: (any Sendable)? = nil
   let bounds = Bounds()
-  /// Entries stamped before this find no order to expire, no deadline, no list part and no clock to advance.
+  /// Entries stamped before this find no expiry, deadline, list part or queued stop, and no clock to advance.
   var quietEnd: UInt64 = 0
   /// Levels of instruments whose definition was rolled back, for `takeChangedLevels`.
   var vanishedLevels: ContiguousArray<LevelChange> = []
   /// Scratch of `prepare`: for each entry of a run, the cell where the slot of its order is kept, then that slot.
   var awaited = Slab<Int>(capacity: Self.lookaheadRun)
-  /// Orders that a fill-or-kill order looks at one by one before it asks for sums. Time depends on it, and no answer.
-  var nearbyMax = 32
+  var budget = StepBudget.unlimited
+  /// The stamp of the entry that adopted rules 5; nil before it.
+  package internal(set) var budgetsSince: Stamp?
+  var progress = EntryProgress()
+  /// The part of `work` that left no undo record.
+  var lookedAt: UInt64 = 0
+  /// The part of `work` that was not done for the account of its entry: others' stops, expiries and rollbacks.
+  package internal(set) var foreignWork: UInt64 = 0
+  /// Orders in the queues of triggered stops of all books.
+  var queuedOrders = 0
+  /// Turns from before the changes that may still be undone.
+  var formerTurns = Pool<Turns>(capacity: 1)
   var ledger = Ledger()
   var transfers = TransferLog()
   var deadlines = Deadlines()
@@ -73,8 +83,6 @@ public struct MatchingEngine: ~Copyable {
   var controls = AccountControls()
   /// Terms of accounts from before the changes that may still be undone.
   var formerTerms = Pool<AccountTerms?>(capacity: 1)
-  /// Scratch space for listing an account's orders.
-  var owned = SlabList<UInt32>(capacity: 64)
   var extremes = Extremes()
   /// In the order of their entries: at most three of each origin.
   var listParts: ContiguousArray<ListPart> = []
@@ -107,9 +115,8 @@ public struct MatchingEngine: ~Copyable {
   ///   - tape: what happened is appended, in order.
   /// - Precondition: `dot.sequence == appliedSequence(dot.origin) + 1`; the key lies above that of the entry before.
   /// - Complexity: O(1), plus fills; O(log n) for an order with an expiry. A price outside its book's window costs
-  ///   O(far pages), since sorted arrays are searched and their ends moved. A fill-or-kill order costs O(levels within
-  ///   its limit), with self-trade prevention also O(orders of its account). No allocation once the slabs have grown,
-  ///   unless a trade triggers dozens of stops.
+  ///   O(far pages), since sorted arrays are searched and their ends moved. A fill-or-kill order also looks at the
+  ///   orders that it would meet. Under rules 5, the `StepBudget` bounds fills and looks.
   package mutating func apply(_ command: EngineCommand?, at dot: Dot, stamp: Stamp, into tape: inout EventTape) {
     let entry = PackedEntry(command, at: dot, stamp: stamp, other: 0)
     if entry.kind == .other {
@@ -183,6 +190,7 @@ public struct MatchingEngine: ~Copyable {
     begin(dot, stamp, &tape)
     if command != nil { keepTime(stamp) }
     if !listParts.isEmpty { dropStrayParts(before: command, at: dot, &tape) }
+    if queuedOrders != 0, let command { serveQueues(before: command, at: dot, &tape) }
     var isEntombed = false
     if lists.awaitedDots != 0 { isEntombed = liftTombstones(of: dot, command) }
     switch command {
@@ -200,8 +208,8 @@ public struct MatchingEngine: ~Copyable {
     case .rememberIDs(let count): applyLimit(count, dot, &tape)
     case .account(let change): applyAccountChange(change, dot, &tape)
     case .list(let list): applyList(list, dot, isEntombed, &tape)
-    case .adoptRules:
-      adoptRules()
+    case .adoptRules(let rules):
+      adopt(rules)
       tape.append(.done(entry: dot))
     }
     finish()
@@ -224,11 +232,11 @@ public struct MatchingEngine: ~Copyable {
     let isInOrder =
       stamp.value > before.stamp.value || stamp.value == before.stamp.value && dot.origin.value > before.origin.value
     precondition(isInOrder || seam(.keyOrder, isInOrder), "entries are applied in the order of their keys")
-    if expiries.next <= stamp.value { expire(through: stamp.value, &tape) }
+    if expiries.next <= stamp.value { counting(asForeign: true) { $0.expire(through: stamp.value, &tape) } }
     if deadlines.next <= stamp.value {
       // The book must remember this for a whole window, even if the entry is no command.
       keepTime(stamp)
-      cancelOverdue(through: stamp, &tape)
+      counting(asForeign: true) { $0.cancelOverdue(through: stamp, &tape) }
     }
     undoLog.push(
       UndoRecord(.applied, slot: noSlot, old: before.stamp.value, payload: before.origin.value))
@@ -239,7 +247,8 @@ public struct MatchingEngine: ~Copyable {
   /// After every entry, and after a rollback.
   @inline(__always) mutating func finish() {
     let (secondEnd, isLast) = secondStart.addingReportingOverflow(Self.stampsPerSecond)
-    quietEnd = isLast || !listParts.isEmpty ? 0 : min(expiries.next, deadlines.next, secondEnd)
+    progress = EntryProgress()
+    quietEnd = isLast || !listParts.isEmpty || queuedOrders != 0 ? 0 : min(expiries.next, deadlines.next, secondEnd)
   }
 
   /// The orders whose time is up leave, in the order of (expiry, dot).
@@ -299,6 +308,8 @@ struct Incoming: ~Copyable {
   var protection = Protection()
   /// It was ended during its match, and not by a fill.
   var isCancelled = false
+  /// A trigger or a release lets it enter, so it waits for a budget instead of ending.
+  var mayQueue = false
 
   @inline(__always) var side: Side { flags.side }
   @inline(__always) var isMarket: Bool { limitTicks == Self.anyAsk || limitTicks == Self.anyBid }

@@ -1,4 +1,4 @@
-/// The change that a record of the undo log undoes. Below 32.
+/// The change that a record of the undo log undoes. The cases are numbered in order, without gaps.
 enum UndoKind: UInt8 {
   /// An order left its level, or a stop those that wait. slot: the order, whose links still name its neighbours.
   case removed = 0
@@ -67,11 +67,15 @@ enum UndoKind: UInt8 {
   /// An amend gave an order a new client order id. slot: its second record before, or none; old: the order; payload: 1
   /// if it had no terms.
   case renamed = 31
+  /// Rules 5 were adopted.
+  case budgeted = 32
+  /// A book's `Turns` changed. slot: those before, among the former ones; old: the book.
+  case turned = 33
 }
 
 /// Sixteen bytes that take one change back.
 struct UndoRecord {
-  /// Kind in the low 5 bits, then `extras`, `releases` and `other`, payload from bit 8 on.
+  /// Kind in the low byte, then `extras`, `releases` and `other`, then 21 bits of payload.
   @inline(__always) var tag: UInt32 { UInt32(truncatingIfNeeded: head) }
   @inline(__always) var slot: UInt32 { UInt32(truncatingIfNeeded: head &>> 32) }
   /// Tag and slot, written as one word.
@@ -81,14 +85,14 @@ struct UndoRecord {
   // Settling visits millions of records, so each property that it tests is one bit of the tag.
 
   /// On a record that releases an order: the order has a name or terms, which are released with it.
-  static let extras: UInt32 = 32
-  private static let releasesBit: UInt32 = 6
+  static let extras: UInt32 = 1 << 8
+  private static let releasesBit: UInt32 = 9
   /// There is more to it when it is settled.
-  static let other: UInt32 = 128
+  static let other: UInt32 = 1 << 10
 
   @inline(__always) init(_ kind: UndoKind, slot: UInt32, old: UInt64 = 0, payload: UInt32 = 0, hasExtras: Bool = false)
   {
-    let tag = UInt32(kind.rawValue) | Self.marks(kind) | payload &<< 8 | (hasExtras ? Self.extras : 0)
+    let tag = UInt32(kind.rawValue) | Self.marks(kind) | payload &<< 11 | (hasExtras ? Self.extras : 0)
     head = UInt64(slot) &<< 32 | UInt64(tag)
     self.old = old
   }
@@ -96,24 +100,29 @@ struct UndoRecord {
   @inline(__always) private static func marks(_ kind: UndoKind) -> UInt32 {
     switch kind {
     case .removed, .cancelled, .replaced: 1 << releasesBit
-    case .clock, .identified, .lifted, .relisted, .disarmed, .limited, .termsChanged, .listPart, .renamed: other
+    case .clock, .identified, .lifted, .relisted, .disarmed, .limited, .termsChanged, .listPart, .renamed, .adopted,
+      .turned:
+      other
     case .applied, .placed, .inserted, .filled, .reduced, .lastTrade, .laid, .defined, .shown, .requeued,
-      .freeLow, .freeHigh, .transferred, .assetAdded, .armed, .adopted, .lost, .extremeMoved, .merged, .lockShared:
+      .freeLow, .freeHigh, .transferred, .assetAdded, .armed, .budgeted, .lost, .extremeMoved, .merged, .lockShared:
       0
     }
   }
 
   @inline(__always) var kind: UndoKind {
-    // `init(rawValue:)` is a call with so many kinds. The cast is safe: all 32 are declared, in order.
-    unsafeBitCast(UInt8(truncatingIfNeeded: tag & 31), to: UndoKind.self)
+    // `init(rawValue:)` is a call with so many kinds. The cast is safe: the byte was a kind's raw value.
+    unsafeBitCast(UInt8(truncatingIfNeeded: tag), to: UndoKind.self)
   }
-  @inline(__always) var payload: UInt32 { tag &>> 8 }
+  @inline(__always) var payload: UInt32 { tag &>> 11 }
   /// 1 if an order's slot is let go when it is settled, else 0.
   @inline(__always) var releasedOrders: UInt32 { tag &>> Self.releasesBit & 1 }
 }
 
 /// The undo records that are not settled yet, by absolute position: a ring in raw memory that doubles when full.
 struct UndoLog: ~Copyable {
+  /// A larger ring shrinks to this, 16 MiB, once it is nearly empty.
+  static var keptMax: UInt64 { 1 << 20 }
+
   // Unchecked: a masked position cannot lie outside.
   private var ring = Slab<UndoRecord>(capacity: 1 << 9)
   private var mask: UInt64 = 1 << 9 - 1
@@ -124,9 +133,11 @@ struct UndoLog: ~Copyable {
 
   /// - Complexity: O(1); O(kept records) when the ring doubles.
   @inline(__always) mutating func push(_ record: UndoRecord) {
-    if !hasRoom { widen() }
+    if !hasRoom { resize(to: 2 &* capacity) }
     put(record)
   }
+
+  var capacity: UInt64 { mask &+ 1 }
 
   /// Is there room for two more records?
   @inline(__always) var hasRoom: Bool { end &+ 1 < full }
@@ -153,14 +164,14 @@ struct UndoLog: ~Copyable {
     precondition(position <= end, "nothing left to settle")
     start = max(start, position)
     full = start &+ mask &+ 1
+    if mask >= Self.keptMax, end &- start < Self.keptMax / 16 { resize(to: Self.keptMax) }
   }
 
-  @inline(never) private mutating func widen() {
-    let wideMask = 2 * mask + 1
-    var wider = Slab<UndoRecord>(capacity: Int(wideMask) + 1)
-    for position in start..<end { wider[Int(position & wideMask)] = self[position] }
-    ring = wider
-    mask = wideMask
+  @inline(never) private mutating func resize(to capacity: UInt64) {
+    var other = Slab<UndoRecord>(capacity: Int(capacity))
+    for position in start..<end { other[Int(position & (capacity - 1))] = self[position] }
+    ring = other
+    mask = capacity - 1
     full = start &+ mask &+ 1
   }
 }

@@ -15,23 +15,24 @@ public struct Deadline: Hashable, Sendable, ByteRecord {
     try self.init(account: field(\.account), stamp: field(\.stamp), entry: field(\.entry))
   }
 
-  func isBefore(_ other: Deadline) -> Bool { (stamp, account) < (other.stamp, other.account) }
+  fileprivate var key: UInt128 { UInt128(stamp.value) << 64 | UInt128(account.value) }
+
+  func isBefore(_ other: Deadline) -> Bool { key < other.key }
 }
 
 /// The deadlines of all accounts, earliest first. One that is taken out keeps its slot until that is settled.
 struct Deadlines: ~Copyable {
   private var slots = Pool<Deadline>(capacity: 1)
-  private var queue: ContiguousArray<UInt32> = []
+  private var queue = SortedSlots<UInt128>()
   /// Looked up, never iterated.
   private var byAccount: [AccountID: UInt32] = [:]
   /// The earliest stamp; nothing is that late if there is none.
   private(set) var next = UInt64.max
 
-  var count: Int { queue.count }
-  var all: [Deadline] { queue.map { slots[$0] } }
-  var last: Deadline? { queue.last.map { slots[$0] } }
-  /// - Precondition: there is one.
-  var first: UInt32 { queue[0] }
+  var count: Int { byAccount.count }
+  var all: [Deadline] { queue.items.map { slots[$0.slot] } }
+  var last: Deadline? { queue.last.map { slots[$0.slot] } }
+  var first: UInt32 { queue.first?.slot ?? noSlot }
 
   subscript(slot: UInt32) -> Deadline { slots[slot] }
 
@@ -41,20 +42,16 @@ struct Deadlines: ~Copyable {
   mutating func release(_ slot: UInt32) { slots.remove(slot) }
 
   /// - Precondition: its account has none in the queue.
-  /// - Complexity: O(log n), and one move of up to 4n bytes; `leave` too.
+  /// - Complexity: O(log n); `leave` too.
   mutating func enter(_ slot: UInt32) {
-    queue.insert(slot, at: place(of: slot))
+    queue.insert(slot, at: slots[slot].key)
     byAccount[slots[slot].account] = slot
     next = slots[first].stamp.value
   }
 
   mutating func leave(_ slot: UInt32) {
-    queue.remove(at: place(of: slot))
+    queue.remove(slots[slot].key)
     byAccount[slots[slot].account] = nil
-    next = queue.isEmpty ? .max : slots[first].stamp.value
-  }
-
-  private func place(of slot: UInt32) -> Int {
-    queue.indices.firstInOrder { !slots[queue[$0]].isBefore(slots[slot]) }
+    next = count == 0 ? .max : slots[first].stamp.value
   }
 }

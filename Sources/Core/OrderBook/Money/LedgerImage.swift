@@ -105,7 +105,7 @@ public struct LedgerImage: Sendable {
   public func marks(of part: Part) -> [Mark] {
     switch part {
     case .listings: listings.map { Self.mark(key: $0.dot.mix, record: $0) }
-    // 24 bits hold `Limits.transfersMax`.
+    // 24 bits hold `Limits.transfersForWithdrawalsMax`.
     case .transfers: transferEnds.indices.map { Self.mark(key: UInt64($0) &<< 40, bytes: bytes(ofTransfer: $0)) }
     case .balances:
       balances.map { balance in

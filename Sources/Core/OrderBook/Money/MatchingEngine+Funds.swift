@@ -41,7 +41,7 @@ extension MatchingEngine {
 
   /// Judges an order by the book and the ledger as they are. Sets its balance, and its quantity if it names a value.
   /// - Returns: false if the order has ended, which the tape then says.
-  @inline(never) func isAdmitted(_ order: Order, _ incoming: inout Incoming, _ tape: inout EventTape) -> Bool {
+  @inline(never) mutating func isAdmitted(_ order: Order, _ incoming: inout Incoming, _ tape: inout EventTape) -> Bool {
     func refuse(_ reason: RejectCause) -> Bool {
       tape.refuse(incoming.dot, reason)
       return false
@@ -96,7 +96,7 @@ extension MatchingEngine {
   func waitsUnbacked(_ order: Order, in book: UInt32) -> Bool {
     guard books[book].money.isFunded else { return false }
     return order.protection.role?.isHeldAtFirst == true
-      || order.type == .stop && order.side == .buy && wouldWait(order, in: book)
+      || order.type == .stop && order.side == .buy && (wouldWait(order, in: book) || mustQueue(in: book))
   }
 
   /// Judges an amend that enters an order again. The order's own lock counts as free.
@@ -119,40 +119,6 @@ extension MatchingEngine {
   }
 
   // MARK: Market orders
-
-  /// The lots that a value in ticks × lots trades against the book as it is, hidden quantities included.
-  /// - Returns: also the last price met (0 if none), and the value left over if the book ran out.
-  /// - Complexity: O(levels met); O(orders met) if the order would cancel those of its own account.
-  func lots(for value: UInt128, _ incoming: borrowing Incoming) -> (lots: UInt128, ticks: Int64, unspent: UInt128) {
-    let makers = incoming.side.opposite
-    var (lots, left, last): (UInt128, UInt128, Int64) = (0, value, 0)
-    var level = ladder.best(incoming.book, makers)
-    while level != noSlot {
-      let ticks = ladder.pages.price(of: level)
-      var available = ladder.pages[level].total
-      var slot = incoming.flags.selfTradePrevention == .cancelOldest ? ladder.pages[level].head : noSlot
-      while slot != noSlot {
-        if orders[slot].account == incoming.account { available &-= UInt128(orders[slot].openLots.magnitude) }
-        slot = orders[slot].next
-      }
-      if available > 0 {
-        let taken = min(available, left / UInt128(ticks))
-        (lots, left, last) = (lots + taken, left - taken * UInt128(ticks), ticks)
-        if taken < available { return (lots, last, 0) }
-      }
-      level = ladder.worse(incoming.book, makers, than: ticks)
-    }
-    return (lots, last, left)
-  }
-
-  /// The quantity of an order that names a quote value. If the book is too thin, the rest counts at the last price: it
-  /// stays unfilled, which tells the client that the value was not used up.
-  /// - Returns: 0 if the book is empty; nil if the value is less than one lot at the best price.
-  @inline(never) func quantity(for value: Int64, _ incoming: borrowing Incoming) -> Int64? {
-    let (lots, ticks, unspent) = lots(for: UInt128(value), incoming)
-    if ticks == 0 { return 0 }
-    return lots == 0 ? nil : Int64(lots + unspent / UInt128(ticks))
-  }
 
   /// Whether the order is a market buy in a funded book: only the free balance limits what it spends.
   @inline(__always) func spendsFreely(_ incoming: borrowing Incoming) -> Bool {

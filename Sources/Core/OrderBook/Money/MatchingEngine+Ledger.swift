@@ -7,8 +7,7 @@ extension MatchingEngine {
     if let first = transfers.find(transfer.id, owner: transfer.idOwner), seam(.transferID, true) {
       return tape.refuse(dot, first.transfer == transfer ? .repeated : .duplicateID, first.entry)
     }
-    let countMax = transfer.idOwner == nil ? Limits.transfersMax : Limits.transfersForPaymentsMax
-    guard transfers.count < countMax else { return tape.refuse(dot, .tooManyTransfers) }
+    guard transfers.count < idsMax(for: transfer) else { return tape.refuse(dot, .tooManyTransfers) }
     let rejection = refusal(of: transfer)
     if rejection == nil {
       let (asset, units) = (ledger.place(of: transfer.asset) ?? addAsset(transfer.asset), transfer.amount.units)
@@ -21,6 +20,13 @@ extension MatchingEngine {
     transfers.append(record)
     undoLog.push(UndoRecord(.transferred, slot: 0))
     if let rejection { tape.refuse(dot, rejection) } else { tape.append(.done(entry: dot)) }
+  }
+
+  /// Payments end first and withdrawals last. A restored cluster pays nothing out before its reconciliation.
+  func idsMax(for transfer: Transfer) -> Int {
+    guard transfer.idOwner == nil else { return Limits.transfersForPaymentsMax }
+    let letsMoneyOut = transfer.kind == .withdrawal || transfer.isReconciliation
+    return hasBudgets && letsMoneyOut ? Limits.transfersForWithdrawalsMax : Limits.transfersMax
   }
 
   /// Why a transfer with a new id would move no money now.

@@ -27,7 +27,9 @@ struct ListRecord {
   /// The order's dot, if it is known.
   var sequence: UInt64 = 0
   var origin: UInt32 = 0
+  /// Neighbours among the records of its hash.
   var chain = noSlot
+  var chainBack = noSlot
   /// Neighbours in the list, and among the account's records there; kept after lifting until that is settled.
   var previous = noSlot
   var next = noSlot
@@ -71,6 +73,8 @@ struct NameLists: ~Copyable {
   var records = Pool<ListRecord>(capacity: 16)
   /// Has the first record of each hash, which links to the others.
   private var chains = NameTable()
+  /// By account and dot, the tombstones of dots that are not first in their chains. All accounts may await one dot.
+  private var followers = NameTable()
   private let mixer = NameMixer()
   private var ends = InlineArray<4, Ends>(repeating: Ends())
   private var owners = RecordOwners()
@@ -108,8 +112,17 @@ struct NameLists: ~Copyable {
     while slot != noSlot {
       if records[slot].dot == dot, records[slot].awaitsDot, account == nil || records[slot].account == account { break }
       slot = records[slot].chain
+      if slot != noSlot, let account { return followers[placeOfFollower(dot, account)].record }
     }
     return slot
+  }
+
+  private func hashOfFollower(_ dot: Dot, _ account: UInt64) -> UInt32 {
+    chain(mixer.mix(account, ClientOrderID(naming: dot)))
+  }
+
+  private func placeOfFollower(_ dot: Dot, _ account: UInt64) -> Int {
+    followers.place(of: hashOfFollower(dot, account)) { records[$0].dot == dot && records[$0].account == account }
   }
 
   @inline(__always) func tombstone(_ account: UInt64, _ id: ClientOrderID) -> UInt32 {
@@ -221,19 +234,26 @@ struct NameLists: ~Copyable {
   private mutating func enterChain(_ slot: UInt32) {
     let hash = chain(of: records[slot])
     let place = chains.place(of: hash) { _ in true }
-    records[slot].chain = chains[place].record
+    let next = chains[place].record
+    (records[slot].chain, records[slot].chainBack) = (next, noSlot)
     chains.put(NameTable.Cell(hash: hash, record: slot), at: place)
+    guard next != noSlot else { return }
+    records[next].chainBack = slot
+    if records[next].awaitsDot { followers.add(next, hash: hashOfFollower(records[next].dot, records[next].account)) }
   }
 
   private mutating func leaveChain(_ slot: UInt32) {
-    let (hash, next) = (chain(of: records[slot]), records[slot].chain)
-    let place = chains.place(of: hash) { _ in true }
-    var before = chains[place].record
-    if before == slot {
-      return next == noSlot ? chains.remove(at: place) : chains.put(NameTable.Cell(hash: hash, record: next), at: place)
+    let (before, next) = (records[slot].chainBack, records[slot].chain)
+    if next != noSlot { records[next].chainBack = before }
+    let follower = before == noSlot ? next : slot
+    if records[follower].awaitsDot {
+      followers.remove(at: placeOfFollower(records[follower].dot, records[follower].account))
     }
-    while records[before].chain != slot { before = records[before].chain }
-    records[before].chain = next
+    guard before == noSlot else { return records[before].chain = next }
+    let hash = chain(of: records[slot])
+    let place = chains.place(of: hash) { _ in true }
+    if next == noSlot { return chains.remove(at: place) }
+    chains.put(NameTable.Cell(hash: hash, record: next), at: place)
   }
 
   // MARK: Snapshots
@@ -275,7 +295,7 @@ struct NameLists: ~Copyable {
   func isSound(_ slot: UInt32) -> Bool {
     let record = records[slot]
     guard record.isListed else { return true }
-    return record.mix == record.contentMix && max(record.next, record.newer, record.chain) < end
+    return record.mix == record.contentMix && max(record.next, record.newer, record.chain, record.chainBack) < end
       && (record.next == noSlot || records[record.next].previous == slot)
       && (record.newer == noSlot || records[record.newer].older == slot)
   }

@@ -19,6 +19,8 @@ struct NameMixer {
 
   @inline(__always) func mix(_ dot: Dot) -> UInt64 { mixed(fold(dot.sequence, UInt64(dot.origin.value))) }
 
+  @inline(__always) func mix(_ account: UInt64, book: UInt32) -> UInt64 { mixed(fold(account, UInt64(book))) }
+
   @inline(__always) private func fold(_ first: UInt64, _ second: UInt64) -> UInt64 {
     let product = (first ^ left).multipliedFullWidth(by: second ^ right)
     return product.high ^ product.low

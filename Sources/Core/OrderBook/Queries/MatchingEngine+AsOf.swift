@@ -23,6 +23,15 @@ extension MatchingEngine {
 
   public func hasDueOrders(asOf stamp: Stamp) -> Bool { expiries.next <= stamp.value }
 
+  /// So many orders may be due before a tick is logged to remove them, since every query walks them.
+  package static var dueOrdersMax: Int { 256 }
+
+  /// As `nextDueStamp`, and under rules 4 also for unfunded orders, if too many are due.
+  package func nextTickStamp(asOf stamp: Stamp) -> Stamp? {
+    guard hasShares, expiries.hasMore(than: Self.dueOrdersMax, through: stamp.value) else { return nextDueStamp }
+    return Stamp(min(deadlines.next, expiries.next))
+  }
+
   /// The orders, waiting stops included, whose dates are later than `start` and not later than `stamp`, in the order in
   /// which they will expire.
   /// - Complexity: O(k + m log m) for m orders returned.
@@ -58,6 +67,7 @@ extension MatchingEngine {
           instrument: books[ladder.pages.row(of: level)].dot, side: orders[slot].side,
           priceTicks: ladder.pages.price(of: level), quantityLots: 0, orders: 0))
     }
+    if changes.isEmpty { return [] }
     changes.sort { $0.sortsBefore($1) }
     let due = dueByLevel(stamp)
     var out: [LevelChange] = []

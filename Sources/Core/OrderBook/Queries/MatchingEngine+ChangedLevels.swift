@@ -29,12 +29,12 @@ extension MatchingEngine {
       addChanges(of: level, marks, to: &changes)
       ladder.unmarked(level / LevelPages.width, undoLog)
     }
-    let live = changes.count
-    for gone in vanishedLevels where !changes[..<live].contains(where: { $0.isSameLevel(gone) }) {
-      changes.append(gone)
-    }
-    vanishedLevels.removeAll(keepingCapacity: true)
+    changes += vanishedLevels
     changes.sort { $0.sortsBefore($1) }
+    if vanishedLevels.isEmpty { return }
+    vanishedLevels.removeAll()
+    // The sort is stable, so a level that exists again comes first.
+    changes = changes.indices.filter { $0 == 0 || !changes[$0].isSameLevel(changes[$0 - 1]) }.map { changes[$0] }
   }
 
   /// - Parameter marks: say on which sides it has changed.
@@ -58,9 +58,7 @@ extension MatchingEngine {
     for level in ladder.pages.changed.elements where ladder.pages.row(of: level) == book {
       addChanges(of: level, ladder.pages.marks(of: level), to: &gone)
     }
-    for change in gone where !vanishedLevels.contains(where: { $0.isSameLevel(change) }) {
-      vanishedLevels.append(change)
-    }
+    vanishedLevels += gone
   }
 }
 

@@ -2,8 +2,8 @@ import Primitives
 
 /// One of the four queues in which an instrument's orders are listed.
 ///
-/// A take-profit is listed with the stops that wait for the same move of the price, which are of the other side. Held
-/// and tracking orders are listed with the stops of their own side, as one level at price 0.
+/// A take-profit is listed with the stops that wait for the same move of the price, which are of the other side. Held,
+/// tracking and queued orders are listed with the stops of their own side, as one level at price 0.
 public enum BookQueue: UInt8, Hashable, Sendable, CaseIterable {
   case bids = 0
   case asks = 1
@@ -127,7 +127,7 @@ extension MatchingEngine {
     return [unpriced] + priced
   }
 
-  /// The held and tracking orders of one side as one level, with their extremes; nil if there is none.
+  /// The `unpricedOrders` of one side as one level, with their extremes and tickets; nil if there is none.
   private func hashedLevel(ofUnpriced side: Side, in book: UInt32) -> HashedLevel? {
     let slots = unpricedOrders(side, in: book)
     if slots.isEmpty { return nil }
@@ -135,16 +135,16 @@ extension MatchingEngine {
     var lots: UInt128 = 0
     for slot in slots {
       hasher.put(orders[slot], orders, ids)
-      if !isHeld(slot) { hasher.block.put(extreme(of: slot)) }
+      if !isHeld(slot) { hasher.block.put(ticket(of: slot) ?? extreme(of: slot)) }
       lots &+= UInt128(truncatingIfNeeded: orders[slot].openLots)
     }
     return HashedLevel(priceTicks: 0, orders: slots.count, sumLots: lots, hash: hasher.block.hash(with: hasher.sha))
   }
 
-  /// The slots of one side's tracking orders, and then of its held ones.
+  /// The slots of one side's tracking orders, then of its held ones, then of its queued ones.
   func unpricedOrders(_ side: Side, in book: UInt32) -> [UInt32] {
     var slots: [UInt32] = []
-    for queue in [Queue(trailing: side), .held] {
+    for queue in [Queue(trailing: side), .held, .triggered] {
       forEachOrder(in: queue, of: book) { if orders[$0].side == side { slots.append($0) } }
     }
     return slots

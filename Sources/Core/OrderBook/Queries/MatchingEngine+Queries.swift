@@ -61,16 +61,18 @@ public struct RestingOrder: Hashable, Sendable {
   public var extremeTicks: Int64 = 0
   /// The client id of its list.
   public var listClientID = ClientOrderID.none
+  /// It was triggered or released, and waits for a budget. It is in no level, even if it has begun to trade.
+  package var isQueued = false
 
-  /// Whether it is outside the levels that trade.
+  /// Whether it has yet to enter the book.
   public var isWaiting: Bool { stopPriceTicks != 0 || isHeld || isTracking }
 
-  /// Its level in a `BookImage`. Held and tracking orders wait for no fixed price, and are listed at price 0.
+  /// Its level in a `BookImage`. Held, tracking and queued orders wait for no fixed price, and are listed at price 0.
   package var level: LevelName {
-    guard isWaiting else {
+    guard isWaiting || isQueued else {
       return LevelName(QueueName(instrument, side == .buy ? .bids : .asks), priceTicks: priceTicks)
     }
-    let hasPrice = !isHeld && !isTracking
+    let hasPrice = !isHeld && !isTracking && !isQueued
     let rises = hasPrice ? protection.waitsForRise(side) : side == .buy
     return LevelName(QueueName(instrument, rises ? .buyStops : .sellStops), priceTicks: hasPrice ? stopPriceTicks : 0)
   }
@@ -181,8 +183,8 @@ extension MatchingEngine {
     return out
   }
 
-  /// The waiting orders of one side: stops, take-profits, tracking stops and held orders. Each kind begins with the
-  /// first to be triggered; at one price, with those that wait longest.
+  /// The waiting orders of one side: stops, take-profits, tracking stops, held and queued orders. Each kind begins with
+  /// the first to be triggered; at one price, with those that wait longest.
   public func stops(of instrument: Dot, _ side: Side, asOf stamp: Stamp = .zero) -> [RestingOrder] {
     guard let book = books.search(instrument) else { return [] }
     var slots: [UInt32] = []
@@ -193,14 +195,23 @@ extension MatchingEngine {
   }
 
   /// The open orders of an account, by dot, in one instrument or (none) in all.
-  /// - Complexity: O(k log k) for an account with k open orders; for who asks first in a long time O(all orders), some
-  ///   20 ms for a million (`AccountIndex`).
+  /// - Complexity: O(k log k) for k orders found.
   public mutating func orders(
     of account: AccountID, instrument: Dot = .none, asOf stamp: Stamp = .zero
   ) -> [RestingOrder] {
     let book = books.search(instrument)
     if book == nil && !instrument.isNone { return [] }
     return slots(of: account.value, in: book).map { resting($0.slot) }.filter { !$0.isDue(asOf: stamp) }
+  }
+
+  /// A page of the account's orders in all instruments: the first ones after a dot.
+  package mutating func orders(of account: AccountID, after: Dot, count: Int, asOf stamp: Stamp) -> [RestingOrder] {
+    var page: [RestingOrder] = []
+    for (dot, slot) in slots(of: account.value, in: nil) where page.count < count && after < dot {
+      let order = resting(slot)
+      if !order.isDue(asOf: stamp) { page.append(order) }
+    }
+    return page
   }
 
   /// Every order that is open, stops that wait included.
@@ -230,9 +241,12 @@ extension MatchingEngine {
       visibleLots: order.isWaiting ? 0 : orders.visibleLots(slot),
       stopPriceTicks: order.isWaiting ? terms.stopPriceTicks : 0, expiry: Stamp(terms.expiry),
       clientOrderID: terms.isRenamed ? ids[terms.secondRecord].id : placedID(of: slot))
+    found.isQueued = terms.isQueued
     guard !terms.protection.isNone else { return found }
     (found.protection, found.isHeld, found.isTracking) = (terms.protection, isHeld(slot), terms.group != noSlot)
     if found.isTracking { found.extremeTicks = extreme(of: slot) }
+    // No event tells of the queue, so a trailing stop counts as tracking until it enters.
+    if terms.isQueued { found.isTracking = terms.protection.isTrailing && ticket(of: slot) != Turns.interrupted }
     if terms.secondRecord != noSlot, !terms.isRenamed { found.listClientID = ids[terms.secondRecord].id }
     return found
   }

@@ -43,7 +43,7 @@ extension MatchingEngine {
   /// Also checks that the balances add up to deposits less withdrawals.
   private mutating func readTransfers(_ reader: inout ByteReader) throws(CodecError) {
     var supplies = [UInt128](repeating: 0, count: ledger.assets.count)
-    for _ in 0..<(try reader.readCount("transfers", max: Limits.transfersMax)) {
+    for _ in 0..<(try reader.readCount("transfers", max: Limits.transfersForWithdrawalsMax)) {
       let record = try TransferRecord(from: &reader)
       let transfer = record.transfer
       guard isApplied(record.entry), record.stamp <= lastKey.stamp, !transfer.id.isNone,

@@ -18,8 +18,10 @@ extension MatchingEngine {
   /// - Precondition: nothing was applied.
   mutating func read(_ reader: inout ByteReader) throws(CodecError) {
     let found = try reader.readByte("book version")
-    let withProtection = found >= EngineFormat.version + EngineFormat.withProtection
-    let rest = found - (withProtection ? EngineFormat.withProtection : 0)
+    let withBudgets = found >= EngineFormat.version + EngineFormat.withBudgets
+    let unbudgeted = found - (withBudgets ? EngineFormat.withBudgets : 0)
+    let withProtection = unbudgeted >= EngineFormat.version + EngineFormat.withProtection
+    let rest = unbudgeted - (withProtection ? EngineFormat.withProtection : 0)
     let withShares = rest >= EngineFormat.version + EngineFormat.withShares
     let earlier = rest - (withShares ? EngineFormat.withShares : 0)
     let hasSetLimit = earlier > EngineFormat.versionWithMoney
@@ -44,6 +46,7 @@ extension MatchingEngine {
       if origin + 1 == origins, applied == 0 { throw .invalid(field: "applied") }
       index.restore(OriginIndex(UInt32(origin)), applied: applied)
     }
+    if withBudgets { try readBudget(&reader) }
     if withShares { try readTerms(&reader) }
     try readNames(&reader)
     try readLists(&reader)
@@ -113,9 +116,10 @@ extension MatchingEngine {
     let book = addBook(listing)
     books[book].lastTradeTicks = Int64(
       try reader.readVarint("last trade price", max: UInt64(Limits.priceTicksMax)))
-    for queue in Queue.allCases where withProtection || !Queue.protective.contains(queue) {
+    for queue in Queue.saved(withProtection: withProtection, withBudgets: hasBudgets) {
       try read(queue, of: book, &reader)
     }
+    if !isEmpty(.triggered, of: book) { try readTurns(of: book, &reader) }
   }
 
   /// - Returns: the record of the first name of the order `dot`, with the others hanging on it.

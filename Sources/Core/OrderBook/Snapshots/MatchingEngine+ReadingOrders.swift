@@ -48,6 +48,8 @@ extension MatchingEngine {
     if bits & HashTag.hasProtection != 0 {
       extreme = try readProtection(&terms, flags, queue, &reader)
       if terms.protection.role != nil { try readList(&terms, of: dot, account, &reader) }
+    } else if queue == .triggered {
+      terms.stopPriceTicks = try reader.readTicks("stop price")
     } else if Queue.protective.contains(queue) {
       throw .invalid(field: "order flags")
     }
@@ -114,12 +116,12 @@ extension MatchingEngine {
   ) throws(CodecError) -> Int64 {
     let protection = try Protection(from: &reader)
     terms.protection = protection
-    if Queue.protective.contains(queue) { terms.stopPriceTicks = try reader.readTicks("stop price") }
+    if !queue.isByPrice { terms.stopPriceTicks = try reader.readTicks("stop price") }
     let isPossible =
       flags.isStop
       ? protection.isTrailing
         ? Protection.trailingBasisPointsRange.contains(protection.trailingBasisPoints)
-        : !queue.waits || terms.stopPriceTicks != 0
+        : !queue.waits || queue == .triggered || terms.stopPriceTicks != 0
       : !protection.isTakeProfit && !protection.isTrailing && terms.stopPriceTicks == 0
     guard !protection.isNone, isPossible, protection.role == nil || terms.expiry == 0 else {
       throw .invalid(field: "protection")
@@ -154,14 +156,12 @@ extension MatchingEngine {
 }
 
 extension OrderFlags {
-  fileprivate var isStop: Bool { type == .stop || type == .stopLimit }
-
   /// Whether an order of a queue can have them.
   fileprivate func isPossible(in queue: Queue) -> Bool {
     guard bits &>> 6 & 7 <= UInt32(SelfTradePrevention.decrement.rawValue), (bits & Self.waits != 0) == queue.waits,
       !isPostOnly || type == .limit
     else { return false }
-    if queue.waits { return isStop || queue == .held }
+    if queue.waits { return isStop || queue == .held || queue == .triggered && !isPostOnly }
     guard side == queue.ladderSide, timeInForce.rests else { return false }
     return type == .limit || type == .stopLimit
   }

@@ -16,6 +16,8 @@ enum EngineFormat {
   static let withShares: UInt8 = 4
   /// Added while there is a tracking stop, a held order or a list part.
   static let withProtection: UInt8 = 8
+  /// Added under rules 5.
+  static let withBudgets: UInt8 = 16
   /// Sequences that the index of dots can hold.
   static let sequenceMax = UInt64.max >> 2
   /// A name with its second, account, fingerprint and dot.
@@ -36,8 +38,9 @@ extension MatchingEngine {
   var headBytes: [UInt8] {
     var out = ByteWriter()
     let version = hasMoney ? EngineFormat.versionWithMoney : EngineFormat.version
+    let budgets = hasBudgets ? EngineFormat.withBudgets : 0
     out.write(
-      version + (hasSetIDLimit ? EngineFormat.withSetLimit : 0) + (hasShares ? EngineFormat.withShares : 0)
+      version + budgets + (hasSetIDLimit ? EngineFormat.withSetLimit : 0) + (hasShares ? EngineFormat.withShares : 0)
         + (hasProtection ? EngineFormat.withProtection : 0))
     out.writeVarint(lastKey.stamp.value)
     out.writeVarint(UInt64(lastKey.origin.value))
@@ -48,31 +51,25 @@ extension MatchingEngine {
     while origins > 0, index.applied(OriginIndex(UInt32(origins - 1))) == 0 { origins -= 1 }
     out.writeVarint(UInt64(origins))
     for origin in 0..<origins { out.writeVarint(index.applied(OriginIndex(UInt32(origin)))) }
+    writeBudget(to: &out)
     if let adoption { out.writeFields(adoption.stamp, adoption.transfers, accountTable.changed.count) }
     return out.bytes
   }
 
-  func writeBooks(_ windowStart: UInt64, to out: inout PieceWriter) {
-    let (hasMoney, hasProtection) = (hasMoney, hasProtection)
-    out.open.writeVarint(UInt64(books.count))
-    for book in 0..<books.count {
-      if hasMoney {
-        books[book].listing.write(to: &out.open)
-      } else {
-        out.open.write(books[book].dot)
-        out.open.write(books[book].instrument)
-      }
-      out.open.writeVarint(UInt64(bitPattern: books[book].lastTradeTicks))
-      out.cut()
-      for queue in Queue.allCases where hasProtection || !Queue.protective.contains(queue) {
-        if queue.waits {
-          writeSide(stops, queue.row(of: book), queue.ladderSide, windowStart, &out)
-        } else {
-          writeSide(ladder, book, queue.ladderSide, windowStart, &out)
-        }
-      }
+  /// A book's fields before its queues.
+  func writeHead(of book: UInt32, hasMoney: Bool, to out: inout ByteWriter) {
+    if hasMoney {
+      books[book].listing.write(to: &out)
+    } else {
+      out.write(books[book].dot)
+      out.write(books[book].instrument)
     }
-    if hasProtection { writeListParts(to: &out.open) }
+    out.writeVarint(UInt64(bitPattern: books[book].lastTradeTicks))
+  }
+
+  /// And those after them.
+  func writeTail(of book: UInt32, to out: inout ByteWriter) {
+    if !isEmpty(.triggered, of: book) { for word in books[book].turns.words { out.writeVarint(word) } }
   }
 
   var hasProtection: Bool {
@@ -97,36 +94,16 @@ extension MatchingEngine {
     }
   }
 
-  private func writeSide(
-    _ ladder: borrowing PriceLadder, _ row: UInt32, _ side: Side, _ windowStart: UInt64, _ out: inout PieceWriter
-  ) {
-    var before: Int64 = 0
-    var level = ladder.worse(row, side, than: nil)
-    while level != noSlot {
-      let ticks = ladder.pages.price(of: level)
-      out.open.writeVarint(UInt64(ladder.pages[level].count))
-      out.open.writeVarint((ticks - before).magnitude)
-      before = ticks
-      var slot = ladder.pages[level].head
-      while slot != noSlot {
-        let order = orders.address(slot)
-        slot = order.pointee.next
-        write(order.pointee, windowStart, &out.open)
-        out.cut()
-      }
-      level = ladder.worse(row, side, than: ticks)
+  @inline(__always) func write(_ order: OrderSlot, _ windowStart: UInt64, _ out: inout ByteWriter) {
+    let (record, bits) = (order.clientRecord, order.formatBits(orders, ids))
+    out.write(atMost: EngineFormat.recordBytesMax) { out in
+      out.writeNumbers(of: order.dot)
+      out.writeVarint(order.account)
+      out.writeVarint(UInt64(bits))
+      // A damaged quantity may be negative. That gives an unreadable state, and does not stop the process.
+      out.writeVarint(UInt64(bitPattern: order.openLots))
+      out.writeVarint(UInt64(bitPattern: order.filledLots))
     }
-    out.open.writeVarint(0)
-  }
-
-  @inline(__always) private func write(_ order: OrderSlot, _ windowStart: UInt64, _ out: inout ByteWriter) {
-    out.write(order.dot)
-    out.writeVarint(order.account)
-    let record = order.clientRecord
-    out.writeVarint(UInt64(order.formatBits(orders, ids)))
-    // A damaged quantity may be below zero: that gives a state that nobody can read, and does not stop the process.
-    out.writeVarint(UInt64(bitPattern: order.openLots))
-    out.writeVarint(UInt64(bitPattern: order.filledLots))
     if order.terms != noSlot { writeTerms(of: order, windowStart, &out) }
     if record != noSlot { writeNames(of: record, windowStart, &out) }
   }
@@ -144,8 +121,7 @@ extension MatchingEngine {
       out.writeVarint(UInt64(terms.sinceOrigin))
     }
     if terms.isRenamed { writeNames(of: terms.secondRecord, windowStart, &out) }
-    guard !terms.protection.isNone else { return }
-    terms.protection.write(to: &out)
+    if !terms.protection.isNone { terms.protection.write(to: &out) }
     if order.isWaiting, !Queue(waitingRow: stops.pages.row(of: order.level)).isByStopPrice {
       out.writeVarint(UInt64(bitPattern: terms.stopPriceTicks))
     }

@@ -2,7 +2,7 @@ import Primitives
 
 /// Writes an engine's state in slices, while the engine applies further entries.
 ///
-/// It encodes the books and the small fields at once, and only notes the extent of each large table. Names and
+/// It starts with the books and the small fields encoded, and only notes the extent of each large table. Names and
 /// transfers never change, so the engine just keeps them. For lists and balances it keeps `FormerValues`.
 package struct StateWriter {
   /// A stretch of the output that is still to be written.
@@ -30,7 +30,7 @@ package struct StateWriter {
   /// Whether the engine keeps former values for this writer. If not, the engine MUST NOT change.
   private let isFrozen: Bool
 
-  init(_ engine: borrowing MatchingEngine, isFrozen: Bool) {
+  init(_ engine: borrowing MatchingEngine, books: BooksWriter = BooksWriter(), isFrozen: Bool) {
     self.isFrozen = isFrozen
     balanceCounts = Array(repeating: 0, count: engine.ledger.assets.count)
     parts.append(.bytes(engine.headBytes))
@@ -52,8 +52,9 @@ package struct StateWriter {
       parts.append(.transfers(0..<engine.transfers.count))
       engine.writeDeadlines(to: &rest)
     }
-    engine.writeBooks(windowStart, to: &rest)
+    rest.open.writeVarint(UInt64(engine.books.count))
     append(rest)
+    append(books.finish(engine))
   }
 
   package var isDone: Bool { parts.isEmpty }
@@ -164,13 +165,13 @@ extension MatchingEngine {
   /// Starts to write the present state. An earlier writer MUST NOT be used any more.
   ///
   /// A state that can still be rolled back is written at once.
-  /// - Complexity: O(open orders + cancel-afters).
-  package mutating func beginWriting(to out: inout PieceWriter) -> StateWriter {
+  /// - Complexity: O(open orders that `books` has not encoded yet + cancel-afters).
+  package mutating func beginWriting(_ books: BooksWriter = BooksWriter(), to out: inout PieceWriter) -> StateWriter {
     // Only a clean balance reports its next change.
     refreshBalances()
     ledger.freeze()
     lists.freeze()
-    var writer = StateWriter(self, isFrozen: true)
+    var writer = StateWriter(self, books: books, isFrozen: true)
     continueWriting(&writer, recordsMax: undoLog.start == undoLog.end ? 0 : .max, to: &out)
     return writer
   }

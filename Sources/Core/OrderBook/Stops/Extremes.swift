@@ -7,8 +7,32 @@ struct Trail {
   var newest = noSlot
   /// No stop's trigger price has a higher ladder key. It may be too high, which only costs one search.
   var triggerKeyMax = PriceLadder.noKey
+  /// The furthest price to which a trade has moved extremes since the last search; 0 if none has.
+  var movedTicks: Int64 = 0
   /// The sum of `Extremes.term` over its stops: their extremes, as the book hash has them.
   var checksum: UInt64 = 0
+}
+
+/// As `Trail.triggerKeyMax`, for each band of distances, so that a search passes over most of them.
+///
+/// A bound does not include `Trail.movedTicks`.
+struct TrailBands: ~Copyable {
+  /// Basis points in a band.
+  static var width: Int64 { 32 }
+  private static var count: Int { Int(Protection.trailingBasisPointsRange.upperBound) / Int(width) + 1 }
+
+  private var bounds = Slab<Int64>(capacity: 1)
+
+  mutating func reserve(book: UInt32) { bounds.reserve(Self.place(book + 1, .buy, 0)) }
+
+  subscript(book: UInt32, side: Side, distance: Int64) -> Int64 {
+    get { bounds[Self.place(book, side, distance)] }
+    set { bounds[Self.place(book, side, distance)] = newValue }
+  }
+
+  private static func place(_ book: UInt32, _ side: Side, _ distance: Int64) -> Int {
+    (2 * Int(book) + Int(side.rawValue)) * count + Int(distance / width)
+  }
 }
 
 /// The extremes of all trailing stops that track.
@@ -38,6 +62,7 @@ struct Extremes: ~Copyable {
   }
 
   var groups = Pool<Group>(capacity: 4)
+  var bands = TrailBands()
 
   subscript(group: UInt32) -> Group { groups[group] }
   /// Groups in memory.

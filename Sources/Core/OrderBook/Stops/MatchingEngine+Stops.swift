@@ -12,6 +12,8 @@ struct Trigger {
 
 /// Stops and take-profits: orders that wait until a trade reaches their trigger price.
 extension MatchingEngine {
+  static var estimatedStopsMax: Int { 1_000 }
+
   /// Whether the instrument has traded at a price that reaches a stop price.
   @inline(__always) func isReached(_ stop: Int64, rises: Bool, _ book: UInt32) -> Bool {
     let last = books[book].lastTradeTicks
@@ -30,6 +32,13 @@ extension MatchingEngine {
     if wouldWait(order, in: incoming.book) {
       let trigger = Trigger(stopTicks: order.stopPriceTicks, limitTicks: order.priceTicks, since: lastKey)
       return arm(incoming, trigger, &tape)
+    }
+    if order.isStop { incoming.mayQueue = true }
+    if incoming.mayQueue, mustQueue(in: incoming.book),
+      order.isStop || crosses(incoming.book, incoming.side, incoming.limitTicks)
+    {
+      if order.isStop { tape.append(.waiting(order: incoming.dot, openLots: incoming.openLots)) }
+      return enqueue(&incoming, stopTicks: order.stopPriceTicks)
     }
     if order.isStop { tape.append(.triggered(order: incoming.dot)) }
     enter(&incoming, order.timeInForce, &tape)
@@ -58,6 +67,7 @@ extension MatchingEngine {
     let slot = orders.allocate()
     var terms = OrderTerms(incoming)
     terms.trigger = trigger
+    terms.isQueued = queue == .triggered
     orders[slot] = OrderSlot(
       openLots: incoming.openLots, filledLots: incoming.filledLots, sequence: incoming.dot.sequence,
       account: incoming.account,
@@ -70,7 +80,7 @@ extension MatchingEngine {
     index.set(incoming.dot, to: slot)
     count(stop: slot, 1)
     controls.add(openOrders: 1, of: incoming.account)
-    if accounts.isKept { accounts.add(slot, incoming.account) }
+    indexByAccount(slot)
     if incoming.expiry != 0 { expiries.insert(slot, &orders) }
     undoLog.push(UndoRecord(.inserted, slot: slot))
     return slot
@@ -80,11 +90,16 @@ extension MatchingEngine {
   /// time. Trailing stops whose stop price it reaches begin to track.
   @inline(never) mutating func trigger(_ book: UInt32, _ ticks: Int64, _ tape: inout EventTape) {
     let first = triggered.count
-    if books[book].trails[.buy].newest != noSlot { follow(book, .buy, ticks) }
-    if books[book].trails[.sell].newest != noSlot { follow(book, .sell, ticks) }
+    let countMax = progress.isEstimate ? Self.estimatedStopsMax : .max
+    if !progress.isEstimate, books[book].trails[.buy].newest != noSlot { follow(book, .buy, ticks) }
+    if !progress.isEstimate, books[book].trails[.sell].newest != noSlot { follow(book, .sell, ticks) }
     let (rising, falling) = (Queue.rising.row(of: book), Queue.falling.row(of: book))
-    while stops.reaches(rising, .sell, ticks) { takeReached(stops.pages[stops.best(rising, .sell)].head) }
-    while stops.reaches(falling, .buy, ticks) { takeReached(stops.pages[stops.best(falling, .buy)].head) }
+    while triggered.count < countMax, stops.reaches(rising, .sell, ticks) {
+      takeReached(stops.pages[stops.best(rising, .sell)].head)
+    }
+    while triggered.count < countMax, stops.reaches(falling, .buy, ticks) {
+      takeReached(stops.pages[stops.best(falling, .buy)].head)
+    }
     if triggered.count > first { queueReached(from: first, at: ticks, &tape) }
   }
 
@@ -95,11 +110,7 @@ extension MatchingEngine {
 
   /// Sorts the stops that one trade has reached, and keeps those that it has triggered.
   private mutating func queueReached(from first: Int, at ticks: Int64, _ tape: inout EventTape) {
-    var newest = triggered.elements[first...]
-    newest.sort {
-      let (left, right) = (orders.terms[orders[$0].terms].since, orders.terms[orders[$1].terms].since)
-      return left == right ? orders[$0].dot < orders[$1].dot : left < right
-    }
+    if triggered.count > first + 1 { sortTriggered(from: first) }
     var kept = first
     for place in first..<triggered.count {
       let slot = triggered[place]
@@ -118,8 +129,24 @@ extension MatchingEngine {
     triggered.removeAll(after: kept)
   }
 
+  /// Sorts copies of the keys, because many stops fit no cache.
+  private mutating func sortTriggered(from first: Int) {
+    var keys = triggered.elements[first...].map { slot in
+      (
+        stamp: orders.terms[orders[slot].terms].sinceStamp, origin: orders.terms[orders[slot].terms].sinceOrigin,
+        slot: slot
+      )
+    }
+    keys.sort {
+      if $0.stamp != $1.stamp { return $0.stamp < $1.stamp }
+      return $0.origin != $1.origin ? $0.origin < $1.origin : orders[$0.slot].dot < orders[$1.slot].dot
+    }
+    for (place, key) in keys.enumerated() { triggered[first + place] = key.slot }
+  }
+
   /// The orders that this entry triggered or released enter, the first one first. They may trigger and release more.
-  @inline(never) mutating func enterTriggered(_ tape: inout EventTape) {
+  /// - Parameter account: that of the entry, if it has one.
+  @inline(never) mutating func enterTriggered(by account: UInt64?, _ tape: inout EventTape) {
     var (place, decided) = (0, 0)
     while place < triggered.count {
       if undecidedLegs.count != 0 { decideLegs(decided..<triggered.count, &tape) }
@@ -127,16 +154,29 @@ extension MatchingEngine {
       let slot = triggered[place]
       place += 1
       if slot == noSlot { continue }
-      if queue(ofWaiting: slot) == .held {
-        release(held: slot, &tape)
-        continue
-      }
-      reserve(forTriggered: slot, false)
-      var incoming = incoming(slot)
-      tape.append(.triggered(order: incoming.dot))
-      enter(&incoming, incoming.flags.timeInForce, &tape)
+      counting(asForeign: orders[slot].account != account) { $0.enter(triggered: slot, &tape) }
     }
     triggered.removeAll()
+  }
+
+  private mutating func enter(triggered slot: UInt32, _ tape: inout EventTape) {
+    if queue(ofWaiting: slot) == .held {
+      progress.steps &+= 1
+      return release(held: slot, &tape)
+    }
+    reserve(forTriggered: slot, false)
+    guard mustQueue(in: book(of: slot)) else { return enter(removed: slot, &tape) }
+    var incoming = incoming(slot)
+    enqueue(&incoming, stopTicks: orders.terms[orders[slot].terms].stopPriceTicks)
+  }
+
+  /// Lets a triggered or queued order trade. Its money is free.
+  mutating func enter(removed slot: UInt32, _ tape: inout EventTape) {
+    var incoming = incoming(slot)
+    incoming.mayQueue = true
+    progress.steps &+= 1
+    if incoming.flags.isStop, ticket(of: slot) != Turns.interrupted { tape.append(.triggered(order: incoming.dot)) }
+    enter(&incoming, incoming.flags.timeInForce, &tape)
   }
 
   /// An order that has just been removed, on its way back into the book.

@@ -38,7 +38,11 @@ extension MatchingEngine {
     let (order, book) = (orders[slot], book(of: slot))
     books[book].isDirty = true
     extremes.enter(orders.terms[order.terms].group, order.dot, &books[book].trails[order.side])
-    expectTrigger(book, order.side, extreme(of: slot), stops.pages.price(of: order.level))
+    let (ticks, distance) = (extreme(of: slot), stops.pages.price(of: order.level))
+    expectTrigger(book, order.side, ticks, distance)
+    extremes.bands.reserve(book: book)
+    let known = extremes.bands[book, order.side, distance]
+    extremes.bands[book, order.side, distance] = max(known, Self.triggerKey(order.side, ticks, distance))
   }
 
   mutating func leaveTrail(_ slot: UInt32) {
@@ -55,11 +59,12 @@ extension MatchingEngine {
   /// Moves the extremes that a trade passes, and takes the stops that it triggers.
   /// - Precondition: a stop of this side tracks.
   /// - Complexity: O(1), and once for each stop when its group merges. A trade that triggers stops also searches
-  ///   the distances that are in use, of which there are fewer than 2,000.
+  ///   up to 63 bands of distances, and the 32 distances of each band in which a stop may trigger.
   @inline(never) mutating func follow(_ book: UInt32, _ side: Side, _ ticks: Int64) {
     let newest = books[book].trails[side].newest
     if Self.passes(ticks, extremes[newest].ticks, side) {
       moveExtremes(book, side, to: ticks)
+      if Self.passes(ticks, books[book].trails[side].movedTicks, side) { books[book].trails[side].movedTicks = ticks }
       // Every extreme is at least this far now, so the stop with the least distance gives the exact bound.
       let nearest = stops.best(Queue(trailing: side).row(of: book), .sell)
       expectTrigger(book, side, ticks, stops.pages.price(of: nearest))
@@ -97,10 +102,28 @@ extension MatchingEngine {
   private mutating func takeTrailing(_ book: UInt32, _ side: Side, triggeredAt ticks: Int64) {
     let (row, key) = (Queue(trailing: side).row(of: book), PriceLadder.key(ticks, side.opposite))
     let furthest = extremes[books[book].trails[side].oldest].ticks
+    let moved = exchange(&books[book].trails[side].movedTicks, with: 0)
     var next = PriceLadder.noKey
     var level = stops.best(row, .sell)
     while level != noSlot {
       let distance = stops.pages.price(of: level)
+      var bound = max(extremes.bands[book, side, distance], Self.triggerKey(side, moved, distance))
+      if bound >= key { bound = takeBand(from: level, side, triggeredAt: key, furthest: furthest) }
+      extremes.bands[book, side, distance] = bound
+      next = max(next, bound)
+      level = stops.worse(row, .sell, than: distance | (TrailBands.width - 1))
+    }
+    books[book].trails[side].triggerKeyMax = next
+  }
+
+  /// Takes the triggered stops of the band that begins with this level.
+  /// - Returns: the highest trigger key of those that stay.
+  private mutating func takeBand(from first: UInt32, _ side: Side, triggeredAt key: Int64, furthest: Int64) -> Int64 {
+    let (row, last) = (stops.pages.row(of: first), stops.pages.price(of: first) | (TrailBands.width - 1))
+    var next = PriceLadder.noKey
+    var level = first
+    while level != noSlot, case let distance = stops.pages.price(of: level), distance <= last {
+      lookedAt += 1
       // No stop of this distance or a greater one would trigger before one that stays.
       if Self.triggerKey(side, furthest, distance) <= next { break }
       while case let slot = stops.pages[level].head, slot != noSlot {
@@ -113,7 +136,7 @@ extension MatchingEngine {
       }
       level = stops.worse(row, .sell, than: distance)
     }
-    books[book].trails[side].triggerKeyMax = next
+    return next
   }
 
   /// `Trail.checksum` from the stops themselves.

@@ -89,9 +89,12 @@ func powerOfTen(_ exponent: Int) -> UInt128 { (0..<exponent).reduce(1) { power, 
 
 func trimmedDecimal(_ count: UInt128, decimals: Int) -> String {
   var text = Increment.decimal(count, times: 1, decimals: decimals)
-  while text.last == "0" { text.removeLast() }
-  if text.last == "." { text.removeLast() }
-  return text
+  return text.withUTF8 { digits in
+    var end = digits.count
+    while end > 0, digits[end - 1] == UInt8(ascii: "0") { end -= 1 }
+    if end > 0, digits[end - 1] == UInt8(ascii: ".") { end -= 1 }
+    return String(decoding: UnsafeBufferPointer(rebasing: digits[..<end]), as: UTF8.self)
+  }
 }
 
 /// - Returns: the number times 10^`decimals`.

@@ -118,11 +118,16 @@ public struct CancelCause: OpenEnum {
   public static let releaseUnfunded = Self(rawValue: 15)
   /// It was held, and the book refused it or its other leg for another reason when it was released.
   public static let releaseRefused = Self(rawValue: 16)
+  /// Remainder of an order that has met as many resting orders as one order may; or a fill-or-kill that needs more.
+  public static let tooManySteps = Self(rawValue: 17)
+  /// It would have traded while another account's triggered stop waited in one queue with its own account's.
+  public static let stopsWaiting = Self(rawValue: 18)
 
   public static let additions: [(value: Self, name: String, nearest: CancelReason)] = [
     (.frozen, "frozen", .cancelAll), (.priceBand, "priceBand", .market), (.otherLeg, "otherLeg", .requested),
     (.workingOrderEnded, "workingOrderEnded", .requested), (.releaseUnfunded, "releaseUnfunded", .insufficientFunds),
-    (.releaseRefused, "releaseRefused", .requested),
+    (.releaseRefused, "releaseRefused", .requested), (.tooManySteps, "tooManySteps", .market),
+    (.stopsWaiting, "stopsWaiting", .market),
   ]
   public static let fallback = CancelReason.cancelAll
 }

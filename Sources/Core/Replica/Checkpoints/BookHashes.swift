@@ -46,13 +46,15 @@ struct BookHashes: Sendable {
 
   func known(_ vector: Hash256) -> Hash256? { recent.last { $0.applied == vector }?.book }
 
-  /// Hash of the book at the present vector, remembered; nil if one was worked out a moment ago at another vector.
+  /// Hash of the book at the present vector, remembered; nil if one was worked out a moment ago at another vector,
+  /// or if it needs more than these units.
   mutating func forDigest(
-    _ vector: Hash256, of log: inout OrderedLog, canWait: Bool, nowMicroseconds now: UInt64
+    _ vector: Hash256, of log: inout OrderedLog, canWait: Bool, units: Int, nowMicroseconds now: UInt64
   ) -> Hash256? {
     if let known = known(vector) { return known }
     guard now >= lastMicroseconds + (canWait ? Self.longPauseMicroseconds : Self.pauseMicroseconds) else { return nil }
     lastMicroseconds = now
+    guard log.engine.hashBooks(unitsMax: units) else { return nil }
     let hash = book(of: &log)
     recent.append((vector, hash))
     if recent.count > Self.recentMax { recent.removeFirst() }
@@ -135,7 +137,8 @@ extension Replica {
     let canWait = !isPrompt && digest.bookHash == nil
     guard health.state.serves,
       let mine = health.books.forDigest(
-        digest.appliedHash, of: &orderedLog, canWait: canWait, nowMicroseconds: now.monotonicMicroseconds)
+        digest.appliedHash, of: &orderedLog, canWait: canWait, units: configuration.bookUnitsPerSlice,
+        nowMicroseconds: now.monotonicMicroseconds)
     else { return }
     if let theirs = digest.bookHash {
       // The same entries must give the same book. The side that disagrees with its own recomputation is wrong.

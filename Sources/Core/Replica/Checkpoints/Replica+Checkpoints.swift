@@ -31,6 +31,7 @@ extension Replica {
   /// somebody asks for something.
   public var isAtRest: Bool {
     orderedLog.tentative == 0 && audit.checkpoints.interval.number == nil && unpublished == 0 && !hasVoidCommands
+      && !hasQueuedOrders
   }
 
   /// Describes why the replica is not at rest.
@@ -62,7 +63,7 @@ extension Replica {
       // If several seconds are to be closed, roll back the later entries once instead of once per second. Skip this
       // while clients follow orders: reapplying may take several steps.
       if clients.orders.count == 0, stamp >= Checkpoint.lastStamp(number + 1) { orderedLog.rollBackForCheckpoint() }
-      if audit.checkpoints.interval.number == number { closeCheckpoint() }
+      if audit.checkpoints.interval.number == number, !closeCheckpoint(number) { return false }
       closed += 1
       let spent = orderedLog.counters.applications - applied
       if closed == Self.checkpointsPerStepMax || spent >= UInt64(Self.applicationsPerStepMax) { return false }
@@ -70,19 +71,35 @@ extension Replica {
     return true
   }
 
-  private mutating func closeCheckpoint() {
-    guard let number = audit.checkpoints.interval.number else { return }
+  /// - Returns: false if it needs another turn.
+  private mutating func closeCheckpoint(_ number: UInt64) -> Bool {
     let boundary = Checkpoint.boundary(number)
     let isSnapshotDue = snapshotRule(for: number)
-    let cluster = configuration.cluster
+    let (cluster, units) = (configuration.cluster, configuration.bookUnitsPerSlice)
+    var closing = audit.closing.take() ?? ClosingCheckpoint()
+    guard budget.applying > 0 else {
+      audit.closing = closing
+      return false
+    }
     var snapshot: (writer: StateWriter, out: PieceWriter)?
-    let bookHash = orderedLog.withFinalBook { engine in
-      if isSnapshotDue(engine.savedRecords) {
+    let bookHash = orderedLog.withFinalBook { engine -> Hash256? in
+      let withSnapshot = isSnapshotDue(engine.savedRecords)
+      guard closing.prepare(&engine, withSnapshot: withSnapshot, units: units) else { return nil }
+      if withSnapshot {
         var out = SnapshotContents.writeHead(cluster: cluster)
-        let writer = engine.beginWriting(to: &out)
+        let writer = engine.beginWriting(closing.books, to: &out)
         snapshot = (writer, out)
       }
       return Self.bookHash(at: boundary, of: &engine)
+    }
+    guard let bookHash else {
+      audit.closing = closing
+      budget.applying -= Effort.perTurnMax
+      if let first = orderedLog.tail.first, orderedLog.engine.undoMark - first.mark > closing.tailRecordsMax {
+        undoReports(fromTailIndex: 0)
+        orderedLog.rollBackForCheckpoint()
+      }
+      return false
     }
     let (checkpoint, isAttested, differences) = audit.checkpoints.close(bookHash: bookHash, sha)
     if isAttested { audit.publisher.mustAttest(checkpoint) }
@@ -93,6 +110,7 @@ extension Replica {
     if let snapshot { beginSnapshot(snapshot, of: checkpoint) }
     // It goes with the next commit; nothing waits for it.
     if orderedLog.hasRecovered { persistCheckpoints(checkpoint) }
+    return true
   }
 
   /// The newest checkpoint as a record of its own, and all that are kept.

@@ -11,6 +11,7 @@ struct Clients: ~Copyable {
   /// Void commands that get no copy, until the book has been asked about their ids. They were tentative entries.
   var voids: [(dot: Dot, command: EngineCommand)] = []
   var payments = PaymentShares()
+  var activity = AccountActivity()
   var awaitedStamp: Stamp?
   var captures: [Replica.CaptureRequest] = []
   var captured: [Replica.CapturedBook] = []
@@ -75,7 +76,7 @@ extension Replica {
     guard count - (submission.usesReserve ? TailReserve.entriesMax : 0) <= roomForCommands else {
       return refuse(.tailFull)
     }
-    if !upgrade.isAdopted, let reason = refusal(underOlderRules: submission.commands) { return refuse(reason) }
+    if upgrade.adopted < .shares, let reason = refusal(underOlderRules: submission.commands) { return refuse(reason) }
     let latest = submission.commands.reduce(submission.after) { max($0, $1.targetStamp) }
     guard !clock.isTooFarAhead(latest) else { return refuse(.stampAhead) }
     clock.merge(latest)
@@ -115,8 +116,10 @@ extension Replica {
       }
       if !own.open.canTake(stamp: stamp) { sealOpenBatch() }
       if submission.wantsReports {
+        let lots: Int64 = if case .order(let order) = command { order.quantityLots } else { 0 }
         clients.orders.follow(
-          Dot(origin: me, sequence: own.open.nextSequence), session: submission.session, kind: .init(command))
+          Dot(origin: me, sequence: own.open.nextSequence), session: submission.session, kind: .init(command),
+          lots: lots)
       }
       if case .cancelAll(var all) = command, view.rules >= .writers {
         all.firstStamp = stamp
@@ -168,22 +171,6 @@ extension Replica {
     return view.number > 0
       || view.members.allSatisfy { $0 == me || peer(of: $0).flatMap { rules(of: $0) } ?? .first >= .writers }
       || !orderedLog.engine.assets.isEmpty
-  }
-
-  /// Each writer waits this much longer than the one before it, so that one tick is usually enough.
-  private static let tickStaggerMilliseconds: UInt64 = 100
-
-  /// Logs a tick if a deadline or a funded order's date has passed and no entry has come since. The book is a function
-  /// of entries alone, so only an entry cancels those orders and frees their money.
-  mutating func logTickIfDue() {
-    guard !health.isStopped, let due = orderedLog.engine.nextDueStamp, let me, orderedLog[me].heldStamp < due,
-      own.open.isEmpty, let rank = view.writers.firstIndex(of: me)
-    else { return }
-    let stagger = Stamp(milliseconds: UInt64(rank) * Self.tickStaggerMilliseconds).value
-    guard clock.reaches(Stamp(due.value + min(stagger, .max - due.value))), orderedLog.unapplied == 0, isReady,
-      views.mayVote, !views.isWedged, !views.isBehind, tentativeRoom > 0
-    else { return }
-    _ = log(.tick, at: clock.proposal())
   }
 
   /// Hashes and signs the open batch; it is appended and offered when the turn ends.
@@ -300,7 +287,11 @@ extension Replica {
   /// goes back.
   ///
   /// - Complexity: O(origins).
-  public var viewStamp: Stamp { orderedLog.appliedReach(of: gossip.frontier.final) }
+  public var viewStamp: Stamp {
+    // While a checkpoint closes in slices, later entries stay in the tail and may be rolled back.
+    let settled = orderedLog.tail.first.map { Stamp($0.key.stamp.value - 1) } ?? Stamp(.max)
+    return min(settled, orderedLog.appliedReach(of: gossip.frontier.final))
+  }
 
   /// Whether an open order's date has come by this node's clock but is not final yet. Promises then continue as if
   /// something were tentative; otherwise an idle cluster would show the order as open for ever.

@@ -28,9 +28,7 @@ struct DotMap<Value>: ~Copyable {
 
   /// Changes a value, if there is one, without copying its arrays.
   @inline(__always) mutating func update(_ dot: Dot, _ change: (inout Value) -> Void) {
-    guard let slot = index.slot(of: dot), var value = take(slot) else { return }
-    change(&value)
-    pages[slot / Self.pageSize][slot % Self.pageSize] = value
+    if let slot = index.slot(of: dot) { change(&pages[slot / Self.pageSize][slot % Self.pageSize]!) }
   }
 
   @discardableResult mutating func remove(_ dot: Dot) -> Value? {

@@ -36,7 +36,8 @@ public struct OrderReport: Hashable, Sendable {
 ///
 /// For each entry of a listening client it keeps the events that concern it, as they stand on the tape now, and how
 /// many of them were told. A rollback removes events; the next report is the difference. Tentative events are reported
-/// again, unchanged, once all of them are final.
+/// again, unchanged, once all of them are final. Events that are final and told are summed up and dropped, so a report
+/// costs only the new events, however often its order has traded.
 struct FollowedOrders: ~Copyable {
   enum Kind: Sendable {
     case order
@@ -62,19 +63,43 @@ struct FollowedOrders: ~Copyable {
   private struct Tracked: Sendable {
     let session: SessionID
     let kind: Kind
-    /// The dot that its client was told.
-    let name: Dot
+    /// The quantity with which an order was placed.
+    let lots: Int64
+    /// The sum of the events before `now`, under the dot that the client was told.
+    var settled: OrderReport
     var now: [Happening] = []
     /// As told; compared with `now` to find what changed.
     var told: [Happening] = []
     /// How many of `now`, from the first, are final; events become final in the order in which they happened.
     var finalCount = 0
-    /// How many of `told` were final when they were told.
-    var toldFinalCount = 0
     var isChanged = false
 
     var isOrder: Bool { kind == .order }
-    var isFinal: Bool { !now.isEmpty && finalCount == now.count }
+    var name: Dot { settled.entry }
+    var isApplied: Bool { !now.isEmpty || settled.state != .pending }
+    var isFinal: Bool { isApplied && finalCount == now.count }
+
+    /// Sums up `now`, and drops its final events.
+    /// - Parameter standing: how many of `now` the client knows.
+    mutating func takeReport(of dot: Dot, standing: Int) -> OrderReport {
+      var report = settled
+      for (index, happening) in now.enumerated() {
+        switch happening {
+        case .done: report.state = .done
+        case .event(.triggered), .event(.released):
+          // The order may join its instrument's queue before any event has named its quantity.
+          if report.openLots == 0 { report.openLots = lots }
+        case .event(let event): report.apply(event, of: dot, isNew: index >= standing)
+        }
+        guard index + 1 == finalCount else { continue }
+        settled = report
+        settled.fillsStanding += exchange(&settled.newFills, with: []).count
+      }
+      (report.isCorrection, report.isFinal) = (standing < told.count, isFinal)
+      if finalCount > 0, finalCount <= now.count { (now, finalCount) = (Array(now[finalCount...]), 0) }
+      told = now
+      return report
+    }
   }
 
   private var tracked = DotMap<Tracked>()
@@ -93,8 +118,11 @@ struct FollowedOrders: ~Copyable {
 
   func follows(_ dot: Dot) -> Bool { tracked.contains(dot) }
 
-  mutating func follow(_ dot: Dot, session: SessionID, kind: Kind) {
-    track(dot, Tracked(session: session, kind: kind, name: dot))
+  /// How many events the entry's next report has to sum up.
+  func unsettledEvents(of dot: Dot) -> Int { tracked[dot]?.now.count ?? 0 }
+
+  mutating func follow(_ dot: Dot, session: SessionID, kind: Kind, lots: Int64 = 0) {
+    track(dot, Tracked(session: session, kind: kind, lots: lots, settled: OrderReport(entry: dot, state: .pending)))
   }
 
   private mutating func track(_ dot: Dot, _ entry: Tracked) {
@@ -114,7 +142,9 @@ struct FollowedOrders: ~Copyable {
     let isClosed = sessions.isClosed(entry.session)
     drop(dot)
     if isClosed { return }
-    track(other, Tracked(session: entry.session, kind: entry.kind, name: entry.name, told: entry.told))
+    track(
+      other,
+      Tracked(session: entry.session, kind: entry.kind, lots: entry.lots, settled: entry.settled, told: entry.told))
   }
 
   /// The entry of an order or a list became void, and was rolled back.
@@ -229,8 +259,8 @@ struct FollowedOrders: ~Copyable {
   ///   - openLots: nil if it is not open.
   ///   - filledLots: likewise.
   mutating func forgetUnless(_ dot: Dot, openLots: Int64?, filledLots: Int64?) {
-    guard let entry = tracked[dot], entry.isOrder else { return }
-    let report = Self.report(dot, entry.name, entry.now, standing: 0, told: [])
+    guard var copy = tracked[dot], copy.isOrder else { return }
+    let report = copy.takeReport(of: dot, standing: 0)
     if let openLots {
       if report.openLots == openLots, report.filledLots == filledLots { return }
     } else if report.state != .open, report.state != .partiallyFilled {
@@ -244,23 +274,20 @@ struct FollowedOrders: ~Copyable {
   mutating func takeReports() -> [(SessionID, OrderReport)] {
     guard !changed.isEmpty || !retiring.isEmpty else { return [] }
     var reports: [(SessionID, OrderReport)] = []
+    reports.reserveCapacity(changed.count)
     var waiting: [Dot] = []
     for dot in changed {
       tracked.update(dot) { entry in
-        if entry.now.isEmpty, !entry.told.isEmpty {
+        if !entry.isApplied, !entry.told.isEmpty {
           // Rolled back and about to be applied again. There is nothing to report until then.
           return waiting.append(dot)
         }
         entry.isChanged = false
         let standing = zip(entry.told, entry.now).prefix { $0 == $1 }.count
         // Report finality once no tentative event is left: then the client knows where it stands.
-        let isNewlyFinal = entry.isFinal && entry.toldFinalCount < entry.finalCount
+        let isNewlyFinal = entry.isFinal && entry.finalCount > 0
         if standing < entry.told.count || standing < entry.now.count || isNewlyFinal {
-          var report = Self.report(dot, entry.name, entry.now, standing: standing, told: entry.told)
-          report.isFinal = entry.isFinal
-          reports.append((entry.session, report))
-          entry.told = entry.now
-          entry.toldFinalCount = entry.finalCount
+          reports.append((entry.session, entry.takeReport(of: dot, standing: standing)))
         }
       }
     }
@@ -271,20 +298,6 @@ struct FollowedOrders: ~Copyable {
     retiring.removeAll(keepingCapacity: true)
     if tracked.isEmpty { awaitingCopy.removeAll() }
     return reports
-  }
-
-  private static func report(
-    _ dot: Dot, _ name: Dot, _ happenings: [Happening], standing: Int, told: [Happening]
-  ) -> OrderReport {
-    var report = OrderReport(entry: name, state: .pending)
-    report.isCorrection = standing < told.count
-    for (index, happening) in happenings.enumerated() {
-      switch happening {
-      case .done: report.state = .done
-      case .event(let event): report.apply(event, of: dot, isNew: index >= standing)
-      }
-    }
-    return report
   }
 }
 

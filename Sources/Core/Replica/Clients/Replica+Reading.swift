@@ -76,6 +76,12 @@ extension Replica {
   /// Hash of the book as applied now, tentative entries included.
   public mutating func bookHash() -> Hash256 { health.books.book(of: &orderedLog) }
 
+  /// Does a slice of `bookHash`, for a caller that can wait.
+  /// - Returns: whether the rest is short.
+  package mutating func prepareBookHash() -> Bool {
+    orderedLog.engine.hashBooks(unitsMax: configuration.bookUnitsPerSlice)
+  }
+
   /// Names the applied entries: `SHA-256("rialto.applied.1" ‖ count u32 ‖ (sequence u64 ‖ chain hash 32)…)`, by place
   /// in the register. The hash is that of the chain at the end of the batch that holds the last applied entry, so two
   /// logs of one author are two; after nothing it is left off, and so are origins at the end of which nothing is
@@ -106,12 +112,24 @@ extension Replica {
   /// The size of the run that `takeFinalRun` would give; not 0 if that run rewinds.
   public var finalRunCount: Int { orderedLog.finalRun.items.count + (orderedLog.finalRun.rewind == nil ? 0 : 1) }
 
+  /// The words of that run's events.
+  package var finalRunWords: Int { orderedLog.finalRun.items.last?.eventsEnd ?? 0 }
+
   /// Reads the book as applied now. For views, ask it as of `viewStamp`.
   public func withBook<Result>(_ body: (borrowing MatchingEngine) -> Result) -> Result { body(orderedLog.engine) }
 
-  /// The account's open orders, as `MatchingEngine.orders(of:asOf:)` gives them.
-  public mutating func openOrders(of account: AccountID, asOf stamp: Stamp) -> [RestingOrder] {
-    orderedLog.engine.orders(of: account, asOf: stamp)
+  /// The account's first open orders after a dot, ascending, as of `viewStamp`.
+  package mutating func openOrders(of account: AccountID, after: Dot, count: Int) -> [RestingOrder] {
+    let stamp = viewStamp
+    return orderedLog.engine.orders(of: account, after: after, count: count, asOf: stamp)
+  }
+
+  /// The number of the account's orders that views show as open.
+  /// - Complexity: O(1), unless some order is due and no entry has ended it yet.
+  package mutating func openOrderCount(of account: AccountID) -> Int {
+    let stamp = viewStamp
+    guard orderedLog.engine.hasDueOrders(asOf: stamp) else { return orderedLog.engine.openOrderCount(of: account) }
+    return orderedLog.engine.orders(of: account, asOf: stamp).count
   }
 
   /// Reads the book without what is tentative; ask it as of `viewStamp`, too.

@@ -8,6 +8,10 @@ struct Application: Sendable {
   var mark: UInt64
   /// Tape position before it.
   var tapeStart: UInt64
+  /// The sum of the `Effort` of the entries before it.
+  var effortStart: Int
+  /// The part of its own effort that was for its account.
+  var ownEffort: Int
   var dot: Dot { Dot(origin: key.origin, sequence: sequence) }
 }
 

@@ -7,6 +7,8 @@ import Primitives
 /// The checkpoints and fills derived from final entries, and the members' attestations of them.
 struct AuditTrail: ~Copyable {
   var checkpoints: CheckpointKeeper
+  /// Set between the turns of a checkpoint that takes several.
+  var closing: ClosingCheckpoint?
   var fills = FillLedger()
   var publisher = Publisher()
   /// Second of the wrong fill that was told last.

@@ -86,9 +86,9 @@ package struct FillLedger: Sendable {
       isRegular = own.isEmpty || isRegular && isFirst && place == 0
     }
 
-    /// How many of `derived` are not in `own`.
-    /// - Complexity: O(1) if `isRegular`, else O(derived + own).
-    var unpublished: Int { isRegular ? derived.count - own.count : remaining(atMost: .max).count }
+    /// How many of `derived` are not in `own`. Unless `isRegular`, it counts only as many as one turn publishes.
+    /// - Complexity: O(1) if `isRegular`, else O(own + `Limits.publishedPerTurnMax`).
+    var unpublished: Int { isRegular ? derived.count - own.count : remaining(atMost: Limits.publishedPerTurnMax).count }
 
     /// The oldest of `derived` that are not in `own`.
     func remaining(atMost count: Int) -> [FillAttestation] {
@@ -97,7 +97,7 @@ package struct FillLedger: Sendable {
       var counts: [FillAttestation: Int] = [:]
       for fill in own { counts[fill, default: 0] += 1 }
       var found: [FillAttestation] = []
-      for fill in derived where found.count < count {
+      for fill in derived.prefix(own.count + count) where found.count < count {
         if let known = counts[fill], known > 0 { counts[fill] = known - 1 } else { found.append(fill) }
       }
       return found

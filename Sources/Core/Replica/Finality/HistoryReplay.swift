@@ -15,8 +15,8 @@ import Primitives
 /// try replay.finish(&observer)
 /// ```
 package struct HistoryReplay: ~Copyable {
-  /// Applied entries between two settlings of the undo log.
-  private static let entriesPerSettling: UInt64 = 4_096
+  /// The engine's work between two settlings of the undo log.
+  private static let workPerSettling: UInt64 = 8_192
 
   private var engine: MatchingEngine
   private var history: FinalHistory
@@ -31,7 +31,7 @@ package struct HistoryReplay: ~Copyable {
   package private(set) var bases: [LogBase]
   private var tape = EventTape()
   private let sha = SHA256()
-  private var unsettled: UInt64 = 0
+  private var settledWork: UInt64 = 0
 
   /// Applied entries; with a snapshot, those that it stands for as well.
   package private(set) var entries: UInt64
@@ -74,6 +74,8 @@ package struct HistoryReplay: ~Copyable {
   package var checkpoints: CheckpointList { history.keeper.list }
   /// Number of the second that is open; nil if none is.
   package var openNumber: UInt64? { history.keeper.interval.number }
+  /// The sum of the `Effort` so far.
+  package var effort: Int { Effort.of(work: engine.work, words: tape.end) }
   package var restingOrders: Int { engine.restingOrders }
   package var waitingStops: Int { engine.waitingStops }
 
@@ -104,9 +106,18 @@ package struct HistoryReplay: ~Copyable {
   }
 
   /// Applies what was added, up to a key.
-  /// - Parameter limit: nothing that is added later has a lower key; nil if nothing is added any more.
-  package mutating func apply(below limit: OrderKey?, _ observer: inout some HistoryObserver) throws {
-    while !isDone, let item = merge.next(below: limit) { try apply(item, &observer) }
+  /// - Parameters:
+  ///   - limit: nothing that is added later has a lower key; nil if nothing is added any more.
+  ///   - effortEnd: it starts no entry once `effort` has reached this.
+  /// - Returns: false if it has stopped for that reason.
+  @discardableResult package mutating func apply(
+    below limit: OrderKey?, effortEnd: Int = .max, _ observer: inout some HistoryObserver
+  ) throws -> Bool {
+    while effort < effortEnd {
+      guard !isDone, let item = merge.next(below: limit) else { return true }
+      try apply(item, &observer)
+    }
+    return false
   }
 
   private mutating func apply(_ item: EntryMerge.Item, _ observer: inout some HistoryObserver) throws {
@@ -135,13 +146,12 @@ package struct HistoryReplay: ~Copyable {
     }
     try observer.applied(dot, entry, events, isFinal: isFinal)
     tape.removeAll()
-    unsettled += 1
-    if unsettled == Self.entriesPerSettling { settle() }
+    if engine.work - settledWork >= Self.workPerSettling { settle() }
   }
 
   private mutating func settle() {
     engine.settle(through: engine.undoMark)
-    unsettled = 0
+    settledWork = engine.work
   }
 
   // MARK: Checkpoints

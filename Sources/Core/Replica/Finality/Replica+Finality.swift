@@ -4,9 +4,13 @@ import Primitives
 
 /// Entries on their way through the book: applied, rolled back, final, reported.
 extension Replica {
-  mutating func apply(through stamp: Stamp, atMost count: Int = Replica.applicationsPerStepMax) {
+  /// Applies entries within the turn's budget.
+  mutating func apply(through stamp: Stamp, atMost count: Int = Replica.applicationsPerStepMax, effortMax: Int = .max) {
     let (first, start) = (orderedLog.tail.count, orderedLog.tape.end)
-    guard orderedLog.apply(through: stamp, atMost: count) > 0 else { return }
+    guard orderedLog.apply(through: stamp, atMost: count, effortMax: min(effortMax, budget.applying)) > 0 else {
+      return
+    }
+    budget.applying -= orderedLog.effort(fromTailIndex: first)
     writers.lag.expectStall(forWords: orderedLog.tape.end - start)
     guard clients.orders.count > 0 else { return }
     for index in first..<orderedLog.tail.count {
@@ -30,6 +34,7 @@ extension Replica {
         for place in final.places {
           let events = orderedLog.events(ofTail: count)
           takeFinal(entries + place, of: final.batch, events)
+          clients.activity.note(entries + place, of: final.batch, effort: orderedLog.tail[count].ownEffort)
           if clients.orders.count > 0 { clients.orders.finalized(entries[place].entryDot, events: events) }
           if clients.rejections.isFollowing(entries[place].entryDot) {
             clients.rejections.finalized(entries[place].entryDot, events: events)
@@ -67,8 +72,10 @@ extension Replica {
     arrivals.noteRollback(
       first: orderedLog.tail[index].key, last: orderedLog.tail[orderedLog.tail.count - 1].key, depth: depth,
       clock.ownMilliseconds)
+    let surplus = Effort.surplus(orderedLog.effort(fromTailIndex: index), entries: depth)
+    budget.applying -= surplus * Effort.ofCommand
     orderedLog.rollBack(toTailIndex: index)
-    orderedLog.restTentative(depth: depth, nowMicroseconds: now.monotonicMicroseconds)
+    orderedLog.restTentative(depth: depth + surplus, nowMicroseconds: now.monotonicMicroseconds)
     if depth > 100_000 { notify(.deepRollback(depth: depth)) }
   }
 

@@ -6,7 +6,7 @@ package struct RoundState: Equatable, Sendable {
   package var newest = Stamp.zero
   /// Everything up to here is final.
   package var final = Stamp.zero
-  /// And in the book. Set only with `gossipingWriters`.
+  /// And in the book.
   package var applied = Stamp.zero
   /// The number of writers; nil in a small cluster, or if this node is not one of them.
   package var gossipingWriters: Int?
@@ -25,10 +25,10 @@ extension Replica {
   package var round: RoundState {
     var round = RoundState()
     guard let me else { return round }
-    (round.newest, round.final) = (orderedLog[me].heldStamp, gossip.frontier.final)
+    (round.newest, round.final, round.applied) = (orderedLog[me].heldStamp, gossip.frontier.final, viewStamp)
     round.awaitsFinality = round.final < round.newest
     guard gossip.isPrompt, gossip.authorReachesAll else {
-      if isWriter { (round.applied, round.gossipingWriters) = (viewStamp, view.writers.count) }
+      if isWriter { round.gossipingWriters = view.writers.count }
       return round
     }
     let hasOwnBatch = orderedLog[me].durable < orderedLog[me].held.sequence

@@ -15,6 +15,7 @@ final class Rebuild {
   static let differencesMax = 256
   /// Final entries that are kept for the audit tables while nothing is known of their checkpoints.
   static let runMax = 100_000
+  static let runWordsMax = 1 << 20
   /// Slots that one step compares.
   static let slotsPerStep = 4_096
 
@@ -111,14 +112,18 @@ final class Rebuild {
   /// - Returns: false if there was too much for one step.
   func advance(_ list: CheckpointList) -> Bool {
     var left = Self.appliedPerStepMax
+    let effortEnd = orderedLog.effort + Effort.perTurnMax
     while let number = history.keeper.interval.number ?? orderedLog.oldestOpenSecond {
       let last = Checkpoint.lastStamp(number)
       let limit = min(last, floor)
-      left -= orderedLog.apply(through: limit, atMost: left)
+      left -= orderedLog.apply(through: limit, atMost: left, effortMax: effortEnd - orderedLog.effort)
       let before = orderedLog.finalRun.items.count
       if orderedLog.finalize(through: limit) > 0 { takeFinal(from: before) }
+      // Only a repair hands its run to the tables.
+      if purpose == .check { orderedLog.finalRun.removeAll() }
       if let next = orderedLog.oldestUnapplied, next <= limit { return false }
       guard last <= min(floor, closedThrough), history.keeper.interval.number == number else { return true }
+      guard orderedLog.engine.hashBooks(unitsMax: ReplicaConfiguration.bookUnitsPerSliceDefault) else { return false }
       close(number, list)
       if left <= 0 { return false }
     }
@@ -180,7 +185,8 @@ final class Rebuild {
   /// The replica no longer keeps old checkpoints, so they cannot be compared. Assume that they are equal: a later one
   /// will show a difference.
   private func forgetIfLong() {
-    guard orderedLog.finalRun.items.count > Self.runMax else { return }
+    let words = orderedLog.finalRun.items.last?.eventsEnd ?? 0
+    guard orderedLog.finalRun.items.count > Self.runMax || words > Self.runWordsMax else { return }
     equalThrough = history.keeper.list.newest?.number ?? 0
     equalEntries += UInt64(orderedLog.finalRun.items.count)
     orderedLog.finalRun.removeAll()

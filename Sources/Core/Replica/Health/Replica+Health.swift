@@ -244,6 +244,7 @@ extension Replica {
     health.disputes.wereRight()
     audit.publisher.restart([], attestedThrough: audit.publisher.attestedThrough)
     snapshots.making = nil
+    audit.closing = nil
     orderedLog.engine.abandonWriting()
     // Discard the final entries that were not handed out: their events may be wrong.
     orderedLog.finalRun.removeAll()

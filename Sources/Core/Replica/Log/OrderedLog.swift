@@ -7,7 +7,7 @@ import Primitives
 /// The book is the replay of all visible entries in key order; nothing else decides anything. Entries between the final
 /// frontier and the applied tail can be undone; what happened to each is on the tape until it is final.
 struct OrderedLog: ~Copyable {
-  /// After a rollback, tentative application rests this long for each entry that was undone.
+  /// After a rollback, tentative application rests this long for each plain entry that was undone.
   static let rollbackRestMicroseconds: UInt64 = 20
   static let rollbackRestMicrosecondsMax: UInt64 = 100_000
   /// More entries than this are not applied before they are known to be complete, for as long as this.
@@ -28,6 +28,8 @@ struct OrderedLog: ~Copyable {
   var retainedBatchesMax = OriginLog.retainedBatchesDefault
   private(set) var tail = ApplicationTail()
   private(set) var tape = EventTape()
+  /// The sum of the `Effort` of all applied entries.
+  private(set) var effort = 0
   private(set) var finalKey = OrderKey.zero
   private(set) var counters = ApplicationCounts()
   /// Final entries that nobody has taken yet.
@@ -109,6 +111,9 @@ struct OrderedLog: ~Copyable {
     index + 1 < tail.count ? tail[index + 1].tapeStart : tape.end
   }
 
+  /// The effort of the tail's records from `index` on.
+  func effort(fromTailIndex index: Int) -> Int { index < tail.count ? effort - tail[index].effortStart : 0 }
+
   var appliedVector: VersionVector { vector { $0.applied } }
   var unapplied: UInt64 { live.reduce(0) { $0 + logs[$1].visible - logs[$1].applied } }
   var tentative: UInt64 { live.reduce(0) { $0 + logs[$1].held.sequence - logs[$1].final } }
@@ -162,12 +167,14 @@ struct OrderedLog: ~Copyable {
     return origins
   }
 
-  /// Applies visible entries with stamps up to `limit`, at most `count` of them.
+  /// Applies visible entries with stamps up to `limit`, at most `count` of them. It starts none once they have
+  /// taken `effortMax`.
   /// - Precondition: nothing visible has a key below the applied tail; `rollBack` first.
   /// - Returns: how many were applied.
-  mutating func apply(through limit: Stamp, atMost count: Int) -> Int {
+  mutating func apply(through limit: Stamp, atMost count: Int, effortMax: Int = .max) -> Int {
+    let effortEnd = effort + min(effortMax, .max - effort)
     var done = 0
-    while done < count {
+    while done < count, effort < effortEnd {
       // The origin with the smallest next key, and how far it may run before another one's turn.
       var lowest = OrderKey(stamp: limit, origin: OriginIndex(UInt32.max))
       var bound = lowest
@@ -183,20 +190,21 @@ struct OrderedLog: ~Copyable {
         }
       }
       guard chosen >= 0 else { break }
-      done += applyNext(of: chosen, below: bound, atMost: count - done)
+      done += applyNext(of: chosen, below: bound, atMost: count - done, effortEnd: effortEnd)
     }
     return done
   }
 
   /// Applies the next entries of a log that lie in one batch.
   /// - Returns: how many.
-  private mutating func applyNext(of index: Int, below bound: OrderKey, atMost count: Int) -> Int {
+  private mutating func applyNext(of index: Int, below bound: OrderKey, atMost count: Int, effortEnd: Int) -> Int {
     let (batch, first, there) = logs[index].nextToApply
     let applied = batch.entries.withPacked { entries, inBatch in
       var place = first
       let end = first + min(count, there)
       var mark = engine.undoMark
-      while place < end, entries[place].key < bound {
+      var (work, foreignWork) = (engine.work, engine.foreignWork)
+      while place < end, entries[place].key < bound, effort < effortEnd {
         let entry = entries + place
         let sequence = entry.pointee.entryDot.sequence
         if sequence > preparedThrough[index] {
@@ -204,13 +212,21 @@ struct OrderedLog: ~Copyable {
           engine.prepare(entry, run)
           preparedThrough[index] = sequence + UInt64(run) - 1
         }
-        tail.append(Application(key: entry.pointee.key, sequence: sequence, mark: mark, tapeStart: tape.end))
+        let before = (mark: mark, tape: tape.end, work: work, foreignWork: foreignWork)
         if entry.pointee.otherPlace == nil {
           mark = engine.apply(entry, into: &tape)
         } else {
           applyOther(batch.entries[place], entry.pointee.entryDot)
           mark = engine.undoMark
         }
+        (work, foreignWork) = (engine.work, engine.foreignWork)
+        let (all, foreign) = (work &- before.work, foreignWork &- before.foreignWork)
+        let spent = Effort.of(work: all, words: tape.end &- before.tape)
+        tail.append(
+          Application(
+            key: entry.pointee.key, sequence: sequence, mark: before.mark, tapeStart: before.tape, effortStart: effort,
+            ownEffort: foreign == 0 ? spent : spent - spent * Int(foreign) / Int(max(all, foreign))))
+        effort &+= spent
         place += 1
       }
       return place - first
@@ -240,6 +256,7 @@ struct OrderedLog: ~Copyable {
     guard index < tail.count else { return }
     let depth = tail.count - index
     engine.rollback(to: tail[index].mark)
+    effort = tail[index].effortStart
     let tapeStart = tail[index].tapeStart
     // The lowest undone sequence of an origin comes last when walking backwards.
     for place in stride(from: tail.count - 1, through: index, by: -1) {

@@ -25,6 +25,7 @@ struct OwnLog: Sendable {
   var areKeysCompared: Bool?
   var confirmation = DiskConfirmation()
   var term = Term.plain
+  var queuePace = QueuePace()
 
   init(_ origin: OriginIndex?, _ record: ResubmissionRecord) {
     open = BatchBuilder(origin: origin ?? OriginIndex(0), firstSequence: 1)

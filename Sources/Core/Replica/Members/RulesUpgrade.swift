@@ -12,8 +12,8 @@ struct RulesUpgrade: Sendable {
   /// Since when this writer could have logged the entry in this view, and whether it has.
   fileprivate var dueMicroseconds: UInt64?
   fileprivate var hasLogged = false
-  /// The view names `Rules.shares`, and the final book follows them.
-  fileprivate(set) var isAdopted = false
+  /// The newest rules that both the view and the final book follow. Those before `shares` need no entry.
+  fileprivate(set) var adopted = Rules.assumed
   /// A new cluster takes no orders until it has adopted the rules, or cannot soon. Once cleared, it stays so.
   fileprivate(set) var delaysStart: Bool
   fileprivate var delayedSinceMicroseconds: UInt64?
@@ -38,8 +38,8 @@ extension Replica {
   /// Bounds the delay of a start, in case no member ever has links to all others.
   private static let startDelayMicrosecondsMax: UInt64 = 4_000_000
 
-  /// Whether `EngineCommand.adoptRules` is final.
-  package var hasAdoptedRules: Bool { upgrade.isAdopted }
+  /// The newest rules whose `EngineCommand.adoptRules` is final.
+  package var adoptedRules: Rules { upgrade.adopted }
 
   /// The newest rules that a peer's program knows; nil while it has said nothing.
   public func rules(of peer: PeerIndex) -> Rules? { peers.rules(of: peer) }
@@ -88,18 +88,26 @@ extension Replica {
   func rulesToPropose(_ micros: UInt64, after wait: UInt64) -> Rules? {
     guard view.rules < configuration.rulesMax else { return nil }
     // A restored log may have the entry already. No older program can read that log, so none is waited for.
-    if seam(.rise, hasRestoredShares, with: configuration.rulesMax) { return configuration.rulesMax }
+    let restored = seam(.rise, hasRestoredRules ? bookRules() : view.rules, with: configuration.rulesMax)
+    if restored > view.rules { return restored }
     guard let (rules, since) = upgrade.common, let doubt = upgrade.doubtMicroseconds else { return nil }
     let start = isNewCluster && orderedLog.tentative == 0 ? since : max(since, doubt + Self.redialMicroseconds)
     return micros - min(micros, wait) >= start ? rules : nil
   }
 
   private var isNewCluster: Bool { orderedLog.finalEntries == 0 }
-  private var hasRestoredShares: Bool { view.members.count == 1 && orderedLog.engine.hasShares }
+  private var hasRestoredRules: Bool { view.members.count == 1 && bookRules() > max(view.rules, .assumed) }
 
-  /// Whether the rules should be adopted in a moment. An absent writer arrives or is dropped within seconds.
+  /// The newest rules that the book has adopted by this stamp.
+  private func bookRules(through stamp: Stamp = Stamp(.max)) -> Rules {
+    if let since = orderedLog.engine.budgetsSince, since <= stamp { return .budgets }
+    if let since = orderedLog.engine.sharesSince, since <= stamp { return .shares }
+    return .assumed
+  }
+
+  /// Whether rules 4 should be adopted in a moment. An absent writer arrives or is dropped within seconds.
   var expectsShares: Bool {
-    if view.rules >= .shares || hasRestoredShares { return true }
+    if view.rules >= .shares || hasRestoredRules { return true }
     return configuration.rulesMax >= .shares && views.tieBreaker == nil
       && !view.members.contains { isAway($0) && !view.isWriter($0) }
       && gossip.connectedPeers.allSatisfy { peers.rules(of: $0) ?? .shares >= .shares }
@@ -108,20 +116,21 @@ extension Replica {
   // MARK: The entry
 
   mutating func tickAdoption() {
-    guard !upgrade.isAdopted, mayLog else { return }
+    guard upgrade.adopted < configuration.rulesMax, mayLog else { return }
     let micros = now.monotonicMicroseconds
-    if upgrade.delaysStart, view.rules < .shares, !hasRestoredShares {
+    if upgrade.delaysStart, view.rules < .shares, !hasRestoredRules {
       let since = upgrade.delayedSinceMicroseconds ?? micros
       upgrade.delayedSinceMicroseconds = since
       let hasProspect = upgrade.common != nil || views.isWedged || micros < since + Self.startDelayMicrosecondsMax
       upgrade.delaysStart = isNewCluster && expectsShares && hasProspect
     }
-    if seam(.adoption, view.rules >= .shares, with: configuration.rulesMax) { logAdoption(micros) }
+    let rules = seam(.adoption, view.rules, with: configuration.rulesMax)
+    if rules > max(upgrade.adopted, bookRules()) { logAdoption(of: rules, micros) }
   }
 
   /// The last writer goes first, so that the first node's log begins with a client's command.
-  private mutating func logAdoption(_ micros: UInt64) {
-    guard !upgrade.hasLogged, !orderedLog.engine.hasShares, let me, let rank = view.writers.firstIndex(of: me),
+  private mutating func logAdoption(of rules: Rules, _ micros: UInt64) {
+    guard !upgrade.hasLogged, let me, let rank = view.writers.firstIndex(of: me),
       views.mayVote, !views.isWedged, !views.isBehind, tentativeRoom > own.openCount
     else { return }
     let since = upgrade.dueMicroseconds ?? micros
@@ -130,12 +139,12 @@ extension Replica {
     upgrade.hasLogged = true
     // It gets a batch of its own, because released clients cannot check the signature of that batch.
     sealOpenBatch()
-    _ = log(.adoptRules, at: clock.proposal())
+    _ = log(.adoptRules(rules >= .budgets ? .budgets(configuration.stepBudget) : .shares), at: clock.proposal())
     sealOpenBatch()
   }
 
   mutating func noteAdoption() {
-    guard view.rules >= .shares, let since = orderedLog.engine.sharesSince, since <= newestFinalStamp else { return }
-    (upgrade.isAdopted, upgrade.delaysStart) = (true, false)
+    let rules = min(view.rules, bookRules(through: newestFinalStamp))
+    if rules > upgrade.adopted { (upgrade.adopted, upgrade.delaysStart) = (rules, false) }
   }
 }

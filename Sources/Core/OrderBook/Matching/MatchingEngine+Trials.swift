@@ -1,0 +1,109 @@
+import Primitives
+
+/// Looks at the resting orders that an incoming order would meet, and changes none. The budget bounds each look.
+extension MatchingEngine {
+  /// A match as it would go without bands and with enough money.
+  private struct Trial {
+    var wantedLots: Int64
+    var steps = 0
+    /// In ticks × lots.
+    var value: UInt128 = 0
+    /// The price of the level that it has reached.
+    var ticks: Int64 = 0
+    /// Set if it cannot continue.
+    var obstacle: CancelCause?
+
+    var isOver: Bool { wantedLots == 0 || obstacle != nil }
+
+    mutating func take(_ lots: Int64) {
+      wantedLots &-= lots
+      value &+= notional(ticks, lots)
+    }
+  }
+
+  /// Why a fill-or-kill order cannot trade whole; nil if it can. The steps of a failed trial count for the entry.
+  /// - Precondition: the order crosses the book.
+  @inline(never) mutating func obstacle(toFilling incoming: borrowing Incoming) -> CancelCause? {
+    let makers = incoming.side.opposite
+    var level = ladder.best(incoming.book, makers)
+    var trial = Trial(wantedLots: incoming.openLots)
+    let (band, best) = (fillBand(of: incoming), ladder.pages.price(of: level))
+    while level != noSlot, !trial.isOver {
+      trial.ticks = ladder.pages.price(of: level)
+      if PriceLadder.key(trial.ticks, makers) < PriceLadder.key(incoming.limitTicks, makers) { break }
+      tryLevel(level, incoming, &trial)
+      level = ladder.worse(incoming.book, makers, than: trial.ticks)
+    }
+    if trial.wantedLots > 0 {
+      trial.obstacle = trial.obstacle ?? .fillOrKill
+    } else if !band.contains(best) || !band.contains(trial.ticks) {
+      trial.obstacle = .priceBand
+    } else if spendsFreely(incoming), freeValue(incoming) < trial.value {
+      trial.obstacle = .insufficientFunds
+    }
+    lookedAt &+= UInt64(trial.steps)
+    if trial.obstacle != nil { progress.steps &+= trial.steps }
+    return trial.obstacle
+  }
+
+  /// Meets each order of a level, and then the icebergs again, as they would go to its tail.
+  private func tryLevel(_ level: UInt32, _ incoming: borrowing Incoming, _ trial: inout Trial) {
+    // Nothing bounds a look before rules 5, so it takes a level whole where it can.
+    if !hasBudgets, !incoming.flags.preventsSelfTrade {
+      trial.steps &+= 1
+      return trial.take(min(Int64(clamping: ladder.pages[level].total), trial.wantedLots))
+    }
+    var refreshed: ArraySlice<(slot: UInt32, openLots: Int64)> = []
+    var next = ladder.pages[level].head
+    while !trial.isOver {
+      let (slot, open, visible): (UInt32, Int64, Int64)
+      if next != noSlot {
+        (slot, open, visible) = (next, orders[next].openLots, orders.visibleLots(next))
+        next = orders[next].next
+      } else if let iceberg = refreshed.popFirst() {
+        (slot, open) = iceberg
+        // Without a budget the slices need no counting.
+        visible = hasBudgets ? min(open, orders.terms[orders[slot].terms].displayLots) : open
+      } else {
+        return
+      }
+      guard trial.steps < budget.stepsMax else { return trial.obstacle = .tooManySteps }
+      let lots = min(progress.steps &+ trial.steps < budget.slicedSteps ? visible : open, trial.wantedLots)
+      trial.steps &+= 1
+      if incoming.flags.preventsSelfTrade, orders[slot].account == incoming.account {
+        if incoming.flags.selfTradePrevention != .cancelOldest { trial.obstacle = .fillOrKill }
+        continue
+      }
+      trial.take(lots)
+      if lots < open, !trial.isOver { refreshed.append((slot, open &- lots)) }
+    }
+  }
+
+  /// The quantity of an order that names a quote value, hidden quantities included. If the book is too thin, or the
+  /// budget too small, the rest counts at the last price: it stays unfilled, which tells the client that the value was
+  /// not used up.
+  /// - Returns: 0 if it finds nobody to trade with; nil if the value is less than one lot at the best price.
+  @inline(never) mutating func quantity(for value: Int64, _ incoming: borrowing Incoming) -> Int64? {
+    let makers = incoming.side.opposite
+    var (lots, left, last, met): (Int64, Int64, Int64, Int) = (0, value, 0, 0)
+    let skipsOwn = incoming.flags.selfTradePrevention == .cancelOldest
+    let byOrder = hasBudgets || skipsOwn
+    defer { lookedAt &+= UInt64(met) }
+    var level = ladder.best(incoming.book, makers)
+    while level != noSlot, met < budget.stepsMax {
+      let ticks = ladder.pages.price(of: level)
+      var slot = ladder.pages[level].head
+      while slot != noSlot, met < budget.stepsMax {
+        let maker = orders[slot]
+        (slot, met) = (byOrder ? maker.next : noSlot, met + 1)
+        if skipsOwn, maker.account == incoming.account { continue }
+        let available = byOrder ? maker.openLots : Int64(clamping: ladder.pages[level].total)
+        let taken = min(available, left / ticks)
+        (lots, left, last) = (lots &+ taken, left &- taken &* ticks, ticks)
+        if taken < available { return lots == 0 ? nil : lots }
+      }
+      level = ladder.worse(incoming.book, makers, than: ticks)
+    }
+    return last == 0 ? 0 : lots &+ left / last
+  }
+}

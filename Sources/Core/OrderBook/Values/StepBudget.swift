@@ -1,0 +1,37 @@
+import Primitives
+
+/// The rules that an entry can adopt. Each includes the earlier ones.
+@usableFromInline package enum BookRules: Hashable, Sendable {
+  /// Rules 4.
+  case shares
+  /// Rules 5.
+  case budgets(StepBudget)
+}
+
+/// Bounds the matching of one entry. A step is a fill, a self-trade prevention, a stop that enters, or a release.
+/// - Source: `docs/orders.md`.
+@usableFromInline package struct StepBudget: Hashable, Sendable {
+  /// After so many steps of an entry, an iceberg trades its hidden rest in one fill.
+  package var slicedSteps: Int
+  /// An order may take so many steps of its own. After so many steps of an entry, no further stop enters.
+  package var stepsMax: Int
+
+  /// That of every cluster. Tests and simulations adopt smaller ones.
+  package static var standard: Self { Self(slicedSteps: 1_000, stepsMax: 10_000) }
+  /// Before rules 5.
+  package static var unlimited: Self { Self(slicedSteps: .max / 2, stepsMax: .max / 2) }
+
+  package init(slicedSteps: Int, stepsMax: Int) { (self.slicedSteps, self.stepsMax) = (slicedSteps, stepsMax) }
+
+  init(from reader: inout ByteReader) throws(CodecError) {
+    slicedSteps = Int(try reader.readVarint("sliced steps", max: UInt64(Self.standard.slicedSteps)))
+    stepsMax = Int(try reader.readVarint("steps at most", max: UInt64(Self.standard.stepsMax)))
+    guard stepsMax > 0 else { throw .invalid(field: "steps at most") }
+  }
+}
+
+extension StepBudget: ByteEncodable {
+  @usableFromInline package func write(to writer: inout ByteWriter) {
+    for number in [slicedSteps, stepsMax] { writer.writeVarint(UInt64(truncatingIfNeeded: number)) }
+  }
+}

@@ -1,0 +1,26 @@
+import OrderBook
+
+/// The work on the final book that precedes a checkpoint. For a large book it takes several turns.
+///
+/// No further entry becomes final meanwhile, so every slice sees the same book.
+struct ClosingCheckpoint {
+  /// A slice of hashing grows by its first size within so many turns.
+  private static let slicesPerGrowth = 32
+
+  /// The encoded orders, if a snapshot is due.
+  private(set) var books = BooksWriter()
+  private var hashedSlices = 0
+
+  /// Each slice rolls back the tentative entries. If they have more undo records than this, they stay rolled back.
+  /// Their clients may then get corrections, so the limit is high until hashing has proved slow.
+  var tailRecordsMax: UInt64 { hashedSlices < 8 ? 16_384 : 512 }
+
+  /// Does the next slice.
+  /// - Returns: whether the checkpoint can close now.
+  mutating func prepare(_ engine: inout MatchingEngine, withSnapshot: Bool, units: Int) -> Bool {
+    if withSnapshot, !books.write(engine, unitsMax: units) { return false }
+    // Each rollback marks the same levels again, so slices of one size might never finish.
+    defer { hashedSlices += 1 }
+    return engine.hashBooks(unitsMax: units + units * hashedSlices / Self.slicesPerGrowth)
+  }
+}

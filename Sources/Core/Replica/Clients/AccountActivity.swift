@@ -1,0 +1,87 @@
+import EventLog
+import OrderBook
+import Primitives
+
+/// Whose commands have become final, through any node, and which of them were expensive.
+package struct AccountActivity: Sendable {
+  /// More than a turn finalises. It bounds the memory of a replica whose host never asks.
+  private static let chargesMax = 4_096
+
+  /// The account of the newest command, and the last other one before it.
+  package private(set) var newest: AccountID?
+  package private(set) var other: AccountID?
+  /// What entries cost beyond an ordinary one, in plain commands. Work for other accounts is left out.
+  package private(set) var charges: [(account: AccountID, surplus: Int)] = []
+
+  package init() {}
+
+  @inline(__always) package mutating func note(_ account: AccountID, surplus: Int) {
+    if account != newest { (other, newest) = (newest, account) }
+    if surplus > 0, charges.count < Self.chargesMax { charges.append((account, surplus)) }
+  }
+
+  @inline(__always) mutating func note(_ entry: UnsafePointer<PackedEntry>, of batch: Batch, effort: Int) {
+    guard !entry.pointee.isFill,
+      let account = entry.pointee.otherPlace == nil ? entry.pointee.accountID : Self.sender(of: entry, in: batch)
+    else { return }
+    note(account, surplus: Effort.surplus(effort, entries: 1))
+  }
+
+  /// Nil for the entries of nodes and admins.
+  @inline(never) private static func sender(of entry: UnsafePointer<PackedEntry>, in batch: Batch) -> AccountID? {
+    switch batch.entries[Int(entry.pointee.entryDot.sequence - batch.firstSequence)].payload {
+    case .command(.transfer(let transfer)): transfer.idOwner
+    case .command(let command): command.account
+    case .fill, .checkpoint: nil
+    }
+  }
+}
+
+/// How many commands a trial has got through, and what they cost beyond ordinary ones, in plain commands.
+package typealias Trial = (commands: Int, surplus: Int)
+
+/// What a host needs to know to let accounts take turns.
+extension Replica {
+  /// The activity since the last call.
+  package mutating func takeActivity() -> AccountActivity { exchange(&clients.activity, with: AccountActivity()) }
+
+  /// Whether this turn has effort left for a trial.
+  package var mayTry: Bool { budget.trying > 0 }
+
+  /// Applies commands to the book and rolls them back, to learn their cost before every node has to pay it.
+  ///
+  /// The result is an estimate: other entries may come before them. The trial ends early with the turn's budget, or
+  /// once the commands and their surplus fill the room. It ends neither within a list nor after a cancel, whose
+  /// replacement may follow.
+  /// - Precondition: `isReady`; lists are whole.
+  package mutating func tryOut(_ runs: [ArraySlice<EngineCommand>], room: Int) -> Trial {
+    guard let me, mayTry else { return (0, 0) }
+    let (mark, work) = (orderedLog.engine.undoMark, orderedLog.engine.work)
+    var stamp = max(clock.proposal(), orderedLog.engine.newestKey.stamp)
+    var sequence = orderedLog.engine.appliedSequence(me)
+    var (count, effort, surplus) = (0, 0, 0)
+    var tape = EventTape()
+    for command in runs.joined() {
+      count += 1
+      guard isWorthTrying(command), !clock.isTooFarAhead(command.targetStamp) else { continue }
+      (stamp, sequence) = (Stamp(max(stamp, command.targetStamp).value + 1), sequence + 1)
+      orderedLog.engine.estimate(command.canonical, at: Dot(origin: me, sequence: sequence), stamp: stamp, into: &tape)
+      effort = Effort.of(work: orderedLog.engine.work - work, words: tape.end)
+      surplus = Effort.surplus(effort, entries: count)
+      if case .cancel = command { continue }
+      if effort >= budget.trying || surplus > 0 && count + surplus >= room, command.followers == 0 { break }
+    }
+    orderedLog.engine.rollback(to: mark)
+    budget.trying -= effort
+    budget.applying -= surplus * Effort.ofCommand
+    return (count, surplus)
+  }
+
+  /// Only matching can be expensive again and again. A cancel-all costs no more than placing its orders did.
+  private func isWorthTrying(_ command: EngineCommand) -> Bool {
+    switch command {
+    case .order, .amend, .cancel, .list: orderedLog.engine.hasShares || !command.needsShares
+    case .instrument, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account: false
+    }
+  }
+}

@@ -1,0 +1,27 @@
+/// What entries cost a node, in units of roughly 0.1 µs. It paces the node, and never decides an outcome.
+package enum Effort {
+  /// About that of a fill, or of a plain command on its way through a node.
+  package static let ofCommand = 32
+  /// Most entries take less. Their number alone bounds what they cost.
+  static let ordinaryMax = 2 * ofCommand
+  /// A turn starts no further entry beyond this.
+  static let perTurnMax = 65_536
+  /// The same for the entries ahead of finality: one turn may have to undo, redo or finalise them all.
+  static let aheadMax = perTurnMax
+  /// The same for the trials of a turn. They pay only for the engine.
+  static let triedPerTurnMax = 4 * perTurnMax
+
+  /// - Parameters:
+  ///   - work: the engine's.
+  ///   - words: of events, which everything after the engine has to read. A fill has ten.
+  @inline(__always) static func of(work: UInt64, words: UInt64) -> Int { Int(truncatingIfNeeded: work &+ 2 &* words) }
+
+  /// The effort beyond that of so many ordinary entries, counted in plain commands.
+  static func surplus(_ effort: Int, entries: Int) -> Int { max(0, effort - entries * ordinaryMax) / ofCommand }
+}
+
+/// The effort that is left in a turn. It has no limit until the host begins a turn.
+struct TurnBudget {
+  var applying = Int.max
+  var trying = Int.max
+}

@@ -1,0 +1,77 @@
+import OrderBook
+import Primitives
+
+/// When the queued orders get their next budget.
+struct QueuePace {
+  /// The pause after a budget is so many times as long as that took to become final. It leaves room for other orders.
+  static let pauseFactor: UInt64 = 2
+  static let pauseMillisecondsMax: UInt64 = 200
+
+  /// This node's newest tick.
+  var ticked = Stamp.zero
+  private var pause: (after: Stamp, end: Stamp)?
+
+  /// - Parameters:
+  ///   - served: the engine's `queueServedStamp`.
+  ///   - final: everything up to here is final and applied.
+  /// - Returns: nil while the last budget or this node's last tick is not final.
+  mutating func due(served: Stamp, final: Stamp, nowMilliseconds now: UInt64) -> Stamp? {
+    guard max(served, ticked) <= final else {
+      pause = nil
+      return nil
+    }
+    if pause?.after != served {
+      let took = now - min(now, max(served, ticked).milliseconds)
+      pause = (served, Stamp(milliseconds: now + min(Self.pauseFactor * took, Self.pauseMillisecondsMax)))
+    }
+    return pause?.end
+  }
+
+  mutating func noteTick(at stamp: Stamp) { (ticked, pause) = (stamp, nil) }
+}
+
+/// The book is a function of entries alone. So writers log ticks when it has work to do that no entry asks for.
+extension Replica {
+  /// Each writer waits this much longer than the one before it, so that one tick is usually enough.
+  private static let tickStaggerMilliseconds: UInt64 = 100
+
+  /// Whether triggered or released orders wait for a budget, and could enter.
+  var hasQueuedOrders: Bool { !health.isStopped && orderedLog.engine.queueServedStamp != nil }
+
+  mutating func logTickIfDue() {
+    guard !health.isStopped, let me, isDeadlineDue(me) || isQueueDue(me), own.open.isEmpty, isReady, views.mayVote,
+      !views.isWedged, !views.isBehind, tentativeRoom > 0
+    else { return }
+    let stamp = clock.proposal()
+    _ = log(.tick, at: stamp)
+    own.queuePace.noteTick(at: stamp)
+  }
+
+  /// Whether a deadline, a funded order's date or many other dates have passed, and no entry has come since.
+  private func isDeadlineDue(_ me: OriginIndex) -> Bool {
+    guard let due = orderedLog.engine.nextTickStamp(asOf: viewStamp), orderedLog[me].heldStamp < due else {
+      return false
+    }
+    return reachedTurn(of: me, after: due) != nil && orderedLog.unapplied == 0
+  }
+
+  private mutating func isQueueDue(_ me: OriginIndex) -> Bool {
+    guard let served = orderedLog.engine.queueServedStamp else { return false }
+    // A void tick never becomes final.
+    own.queuePace.ticked = min(own.queuePace.ticked, orderedLog[me].heldStamp)
+    let (final, milliseconds) = (viewStamp, now.wallMilliseconds)
+    guard let due = own.queuePace.due(served: served, final: final, nowMilliseconds: milliseconds),
+      let turn = reachedTurn(of: me, after: due)
+    else { return false }
+    // An earlier entry may be another writer's tick. Under load, some later ones always wait.
+    return orderedLog.appliedReach(of: turn) == turn
+  }
+
+  /// This writer's time for a tick; nil if it has not come.
+  private func reachedTurn(of me: OriginIndex, after due: Stamp) -> Stamp? {
+    guard let rank = view.writers.firstIndex(of: me) else { return nil }
+    let stagger = Stamp(milliseconds: UInt64(rank) * Self.tickStaggerMilliseconds).value
+    let turn = Stamp(due.value + min(stagger, .max - due.value))
+    return clock.reaches(turn) ? turn : nil
+  }
+}

@@ -1,0 +1,275 @@
+import DequeModule
+import NIOCore
+import OrderBook
+import Primitives
+import Replica
+
+/// The commands that wait for a batch, in one queue for each account.
+///
+/// Every customer of every node waits behind whatever a node has logged. So an account may have only its share under
+/// way, and the rest waits here. Shares count plain commands; an expensive command counts as many.
+/// - Source: `docs/internals/protocol.md`.
+struct AccountQueues {
+  /// The share of an account that is alone keeps the cluster busy.
+  static let loneShare = 32_768
+  /// The share beside other accounts takes a few milliseconds. It grows with the time that finality needs anyway.
+  static let shareMin = 256
+  static let sharePerMillisecond = 64
+  /// An account is alone once no command of another has become final for so long.
+  static let companyTime = TimeAmount.seconds(5)
+  /// Beside others, an account rests after expensive commands, a few times as long as the cluster has worked.
+  static let restPerCommand = TimeAmount.microseconds(50)
+  /// Plain commands earn a rest too, if they have taken longer than the fastest batch: so many times that delay.
+  static let restPerDelay = 4
+  static let restPerPlainCommandMax = TimeAmount.microseconds(100)
+  /// After this wait an account gets a wider share, and rests only for expensive commands. So a client's longest
+  /// pipeline of plain commands is answered before it times out.
+  static let overdueTime = TimeAmount.seconds(6)
+  static let overdueShare = 4_096
+  static let restMax = TimeAmount.seconds(2)
+  /// A shorter rest is only remembered.
+  static let restMin = TimeAmount.milliseconds(5)
+  /// For so long after it has earned a rest, all commands of an account get a trial.
+  static let expensiveTime = TimeAmount.seconds(60)
+  /// A request of so few commands is not divided between batches, unless a trial ends within it.
+  static let undividedCommandsMax = 16
+  /// Clients wait ten seconds for an answer. The older commands of a client that has gone are dropped.
+  static let abandonedTime = TimeAmount.seconds(10)
+
+  typealias TryOut = (_ runs: [ArraySlice<EngineCommand>], _ room: Int) -> Trial
+
+  private struct Request {
+    /// Counts arrivals.
+    let number: UInt64
+    let arrived: NIODeadline
+    var submission: Submission
+  }
+
+  private final class Queue {
+    let account: AccountID?
+    var requests: Deque<Request> = []
+    var (commands, orders) = (0, 0)
+    /// How many of its commands its share has room for.
+    var offer = 0
+    var underWay: Trial = (0, 0)
+    var restEnd = NIODeadline.distantPast
+    var expensiveUntil = NIODeadline.distantPast
+
+    init(_ account: AccountID?) { self.account = account }
+
+    func isOverdue(at now: NIODeadline) -> Bool { requests.first.map { $0.arrived + overdueTime < now } ?? false }
+
+    /// The first commands: so many, and the rest of a small request or a list.
+    func runs(of count: Int) -> [ArraySlice<EngineCommand>] {
+      var (runs, left): ([ArraySlice<EngineCommand>], Int) = ([], count)
+      for request in requests {
+        guard left > 0 else { break }
+        let all = request.submission.commands
+        let length = all.count <= max(left, undividedCommandsMax) ? all.count : left + all[left - 1].followers
+        runs.append(all[..<length])
+        left -= length
+      }
+      return runs
+    }
+
+    func takeFirst(atMost count: Int) -> Request {
+      guard count < requests[0].submission.commands.count else { return requests.removeFirst() }
+      var first = requests[0]
+      first.submission.commands = Array(first.submission.commands[..<count])
+      requests[0].submission.commands.removeFirst(count)
+      requests[0].submission.firstRequest += UInt64(count)
+      return first
+    }
+  }
+
+  private var queues: [AccountID?: Queue] = [:]
+  /// The queues that are not empty.
+  private var line: [Queue] = []
+  /// Commands of this turn, which have no stamps yet.
+  private var leaving: [(queue: Queue, load: Trial)] = []
+  /// Commands that are logged and not final.
+  private var flights: Deque<(queue: Queue, load: Trial, stamp: Stamp, left: NIODeadline)> = []
+  private var newest = Stamp.zero
+  private var share = shareMin
+  private var isStalled = false
+  /// The account of the newest final command; and until when it, and any other one, counts as company.
+  private var company: (account: AccountID?, until: NIODeadline, otherUntil: NIODeadline) = (
+    nil, .distantPast, .distantPast
+  )
+  private var nextSweep = NIODeadline.distantPast
+  private(set) var arrivals: UInt64 = 0
+  private(set) var commands = 0
+  /// The commands that the shares have room for.
+  private(set) var offered = 0
+
+  func commands(of account: AccountID) -> Int { queues[account]?.commands ?? 0 }
+  func orders(of account: AccountID) -> Int { queues[account]?.orders ?? 0 }
+
+  mutating func add(_ submission: Submission, at now: NIODeadline) {
+    guard !submission.commands.isEmpty else { return }
+    let queue = queue(of: submission.account)
+    if queue.requests.isEmpty { line.append(queue) }
+    queue.requests.append(Request(number: arrivals, arrived: now, submission: submission))
+    arrivals += 1
+    count(submission, in: queue, 1)
+    updateOffer(of: queue, at: now)
+  }
+
+  private mutating func queue(of account: AccountID?) -> Queue {
+    if let queue = queues[account] { return queue }
+    let queue = Queue(account)
+    queues[account] = queue
+    return queue
+  }
+
+  private mutating func count(_ submission: Submission, in queue: Queue, _ sign: Int) {
+    queue.orders += sign * submission.commands.count { if case .order = $0 { true } else { false } }
+    queue.commands += sign * submission.commands.count
+    commands += sign * submission.commands.count
+  }
+
+  // MARK: Shares
+
+  private func isAlone(_ queue: Queue, at now: NIODeadline) -> Bool {
+    now >= (queue.account == company.account ? company.otherUntil : company.until)
+  }
+
+  private func room(of queue: Queue, at now: NIODeadline) -> Int {
+    // A writer that is cut off still takes plain orders.
+    if isStalled { return Self.loneShare - queue.underWay.surplus }
+    let usual = queue.isOverdue(at: now) ? max(share, Self.overdueShare) : share
+    let share = isAlone(queue, at: now) ? Self.loneShare : queue.restEnd > now + Self.restMin ? 0 : usual
+    return share - queue.underWay.commands - queue.underWay.surplus
+  }
+
+  private mutating func updateOffer(of queue: Queue, at now: NIODeadline) {
+    let room = room(of: queue, at: now)
+    // A batch costs the same however little room there was for it.
+    let offer = room >= min(queue.commands, Self.shareMin / 2) ? min(queue.commands, room) : 0
+    offered += offer - exchange(&queue.offer, with: offer)
+  }
+
+  private mutating func updateLine(at now: NIODeadline) {
+    for queue in line { updateOffer(of: queue, at: now) }
+    line.removeAll { $0.commands == 0 }
+  }
+
+  /// Call before and after each step of the replica.
+  /// - Complexity: O(accounts that wait); once a second, O(accounts that were active).
+  mutating func note(_ round: RoundState, _ activity: AccountActivity, _ window: OrderWindow, at now: NIODeadline) {
+    isStalled = window.isStalled(at: now)
+    let milliseconds = Int((window.fastest ?? .zero).nanoseconds / 1_000_000)
+    share = min(max(Self.shareMin, Self.sharePerMillisecond * milliseconds), Self.loneShare)
+    for (queue, load) in leaving {
+      // The replica has refused them all if its log has not grown. Their trial has still cost time.
+      guard round.newest != newest else {
+        rest(queue, for: Self.restPerCommand * load.surplus, at: now)
+        continue
+      }
+      queue.underWay = (queue.underWay.commands + load.commands, queue.underWay.surplus + load.surplus)
+      flights.append((queue, load, round.newest, now))
+    }
+    leaving.removeAll(keepingCapacity: true)
+    newest = round.newest
+    // A stamp beyond the own log is void.
+    while let (queue, load, stamp, left) = flights.first, stamp <= round.applied || stamp > round.newest {
+      queue.underWay = (queue.underWay.commands - load.commands, queue.underWay.surplus - load.surplus)
+      flights.removeFirst()
+      guard !queue.isOverdue(at: now) else { continue }
+      let delay = max(.zero, now - left - (window.fastest ?? .zero))
+      rest(queue, for: min(delay * Self.restPerDelay, Self.restPerPlainCommandMax * load.commands), at: now)
+    }
+    note(activity, at: now)
+    updateLine(at: now)
+    guard now >= nextSweep else { return }
+    nextSweep = now + .seconds(1)
+    queues = queues.filter { $1.commands + $1.underWay.commands > 0 || now < max($1.expensiveUntil, $1.restEnd) }
+  }
+
+  private mutating func note(_ activity: AccountActivity, at now: NIODeadline) {
+    guard let newest = activity.newest else { return }
+    let until = now + Self.companyTime
+    let otherUntil = activity.other != nil ? until : newest == company.account ? company.otherUntil : company.until
+    company = (newest, until, otherUntil)
+    for (account, surplus) in activity.charges {
+      let queue = queue(of: account)
+      if rest(queue, for: Self.restPerCommand * surplus, at: now) { queue.expensiveUntil = now + Self.expensiveTime }
+    }
+  }
+
+  /// - Returns: whether the account would have to wait beside others.
+  @discardableResult private func rest(_ queue: Queue, for time: TimeAmount, at now: NIODeadline) -> Bool {
+    let end = max(queue.restEnd, now) + time
+    queue.restEnd = min(end, now + (isAlone(queue, at: now) ? Self.restMin : Self.restMax))
+    return end > now + Self.restMin
+  }
+
+  // MARK: Taking
+
+  /// Takes what the shares allow, in order of arrival. Accounts divide too small a room equally.
+  mutating func take(room: Int, at now: NIODeadline, isOpen: (SessionID) -> Bool, tryOut: TryOut) -> [Submission] {
+    let isShort = room < offered
+    if isShort { line.sort { $0.offer < $1.offer } }
+    var (taken, left): ([Request], Int) = ([], room)
+    var (served, passed): ([Queue], [Queue]) = ([], [])
+    for (place, queue) in line.enumerated() {
+      while let first = queue.requests.first, first.arrived + Self.abandonedTime < now,
+        !isOpen(first.submission.session)
+      {
+        count(queue.requests.removeFirst().submission, in: queue, -1)
+      }
+      let part = isShort ? max(1, left / (line.count - place)) : queue.offer
+      let load = load(ofFirst: min(part, queue.offer, queue.commands), in: queue, at: now, tryOut)
+      guard load.commands > 0 else {
+        passed.append(queue)
+        continue
+      }
+      let rest = queue.commands - load.commands
+      while queue.commands > rest {
+        let request = queue.takeFirst(atMost: queue.commands - rest)
+        count(request.submission, in: queue, -1)
+        taken.append(request)
+      }
+      leaving.append((queue, load))
+      served.append(queue)
+      left -= load.commands
+    }
+    // A turn's trials may not reach all accounts.
+    line = passed + served
+    updateLine(at: now)
+    return inOrder(taken)
+  }
+
+  /// A trial doubles the engine's work here. So the many small accounts of a busy market get none.
+  private func load(ofFirst count: Int, in queue: Queue, at now: NIODeadline, _ tryOut: TryOut) -> Trial {
+    guard count > 0 else { return (0, 0) }
+    let isLarge =
+      queue.commands + queue.underWay.commands > Self.shareMin || count > max(Self.undividedCommandsMax, offered / 2)
+    if isLarge || now < queue.expensiveUntil { return tryOut(queue.runs(of: count), room(of: queue, at: now)) }
+    return (count == queue.commands ? count : queue.runs(of: count).reduce(0) { $0 + $1.count }, 0)
+  }
+
+  /// Removes submissions whatever the shares allow, and returns them in order of arrival.
+  /// - Parameters:
+  ///   - first: an earlier value of `arrivals`. Older submissions stay.
+  ///   - isMeant: gets each account, and whether its commands may have to wait for its share.
+  mutating func remove(
+    since first: UInt64 = 0, at now: NIODeadline, of isMeant: (AccountID?, Bool) -> Bool = { _, _ in true }
+  ) -> [Submission] {
+    var removed: [Request] = []
+    for queue in line {
+      let mayWait = queue.commands > min(queue.offer, Self.undividedCommandsMax) || now < queue.expensiveUntil
+      guard isMeant(queue.account, mayWait) else { continue }
+      while let last = queue.requests.last, last.number >= first {
+        count(last.submission, in: queue, -1)
+        removed.append(queue.requests.removeLast())
+      }
+    }
+    updateLine(at: now)
+    return inOrder(removed)
+  }
+
+  private func inOrder(_ requests: [Request]) -> [Submission] {
+    requests.indices.sorted { requests[$0].number < requests[$1].number }.map { requests[$0].submission }
+  }
+}

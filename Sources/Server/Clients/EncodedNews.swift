@@ -1,0 +1,104 @@
+import EventLog
+import OrderBook
+import Present
+import Primitives
+import RialtoClient
+
+/// An `AccountEntry` whose events are bytes already, which take a fifth of their memory.
+struct EncodedEntry {
+  struct Event {
+    /// Where it lies in `bytes`.
+    var range: Range<Int>
+    var hasCauseOfRules5 = false
+  }
+
+  /// Without events.
+  var head: AccountEntry
+  var events: ArraySlice<Event>
+  /// The entries of a run share both arrays: they may be kept for seconds, and many small ones would fragment the heap.
+  let bytes: [UInt8]
+
+  var weight: Int { max(events.count, 1) }
+
+  func write(to writer: inout ByteWriter) {
+    head.write(to: &writer, eventCount: events.count) { writer in
+      bytes.withUnsafeBytes { for event in events { writer.write(UnsafeRawBufferPointer(rebasing: $0[event.range])) } }
+    }
+  }
+}
+
+/// The effects of a run of final entries, with each event of an account encoded once for all its followers.
+struct EncodedNews {
+  private struct Summary {
+    var eventCount = 0
+    var eventsEnd = 0
+    var isSentAgain = false
+    var isFunded = false
+  }
+
+  let news: PresentState.News
+  /// One for each of `news.changes`.
+  private let summaries: [Summary]
+  /// Grouped by change.
+  private let events: [EncodedEntry.Event]
+  private let bytes: [UInt8]
+
+  /// Takes the steps of one run.
+  private final class Encoder {
+    let present: PresentState
+    @exclusivity(unchecked) var writer = ByteWriter()
+    @exclusivity(unchecked) var written: [(change: Int, event: EncodedEntry.Event)] = []
+    @exclusivity(unchecked) var summaries: [Summary] = []
+
+    init(_ present: PresentState) { self.present = present }
+
+    func take(_ step: PresentState.Change.Step) {
+      while summaries.count <= step.change { summaries.append(Summary()) }
+      let instrument = step.order.state.order.instrument
+      if !summaries[step.change].isFunded { summaries[step.change].isFunded = present.isFunded(instrument) }
+      if step.order.state.rejectCause == .repeated, step.order.state.refersTo == step.order.state.name {
+        return summaries[step.change].isSentAgain = true
+      }
+      let symbol = present.symbol(of: instrument)
+      guard let event = AccountEvent(step, AccountOrder(step.order, symbol, listClientID: step.listClientID)) else {
+        return
+      }
+      if written.isEmpty { writer.bytes.reserveCapacity(256) }
+      let (start, isLater) = (writer.count, step.order.state.cancelCause?.isOfRules5 == true)
+      event.write(to: &writer)
+      written.append((step.change, EncodedEntry.Event(range: start..<writer.count, hasCauseOfRules5: isLater)))
+      summaries[step.change].eventCount += 1
+    }
+  }
+
+  /// As `PresentState.take`.
+  init(taking run: AppliedRun, into present: PresentState, room: Int = 0) {
+    let encoder = Encoder(present)
+    news = present.take(run, room: room) { encoder.take($0) }
+    var summaries = exchange(&encoder.summaries, with: [])
+    summaries += repeatElement(Summary(), count: news.changes.count - summaries.count)
+    // A counting sort: the events of an entry may alternate between accounts.
+    for place in summaries.indices.dropFirst() {
+      summaries[place].eventsEnd = summaries[place - 1].eventsEnd + summaries[place - 1].eventCount
+    }
+    var events = Array(repeating: EncodedEntry.Event(range: 0..<0), count: encoder.written.count)
+    for (change, event) in encoder.written {
+      events[summaries[change].eventsEnd] = event
+      summaries[change].eventsEnd += 1
+    }
+    (self.summaries, self.events, bytes) = (summaries, events, encoder.writer.bytes)
+  }
+
+  /// - Returns: nil if nothing has happened for the account: its node has only resubmitted an order that was there.
+  func entry(ofChange place: Int) -> EncodedEntry? {
+    let (change, summary) = (news.changes[place], summaries[place])
+    if summary.isSentAgain, summary.eventCount == 0 { return nil }
+    let head = AccountEntry(
+      entry: change.entry, stamp: change.stamp, rejection: change.rejection?.reason,
+      target: change.rejection?.order ?? .none)
+    return EncodedEntry(head: head, events: events[..<summary.eventsEnd].suffix(summary.eventCount), bytes: bytes)
+  }
+
+  /// Whether the change concerns an order in a funded instrument.
+  func isFunded(change place: Int) -> Bool { summaries[place].isFunded }
+}

@@ -1,0 +1,42 @@
+import Primitives
+import RialtoClient
+
+/// The bytes of an `AccountUpdate`, as a current client reads them.
+struct EncodedUpdate {
+  private static let eventsMax = AccountUpdate.eventsMax
+  static let usualEventBytes = 112
+
+  let bytes: [UInt8]
+  /// The weight of its entries; nil for open orders.
+  let weight: Int?
+  var hasCauseOfRules5 = false
+
+  /// Entries in as many updates as it takes: none has more than `eventsMax` entries and events in all.
+  static func parts(of entries: consuming [EncodedEntry]) -> [EncodedUpdate] {
+    var updates: [EncodedUpdate] = []
+    var (start, weight) = (0, 0)
+    for place in entries.indices {
+      if weight > 0, weight + entries[place].weight > eventsMax {
+        updates.append(update(entries[start..<place], weight: weight))
+        (start, weight) = (place, 0)
+      }
+      while entries[place].events.count > eventsMax {
+        var piece = entries[place]
+        piece.head = AccountEntry(entry: piece.head.entry, stamp: piece.head.stamp, isTruncated: true)
+        (piece.events, entries[place].events) = (piece.events.prefix(eventsMax), piece.events.dropFirst(eventsMax))
+        updates.append(update([piece], weight: eventsMax))
+      }
+      weight += entries[place].weight
+    }
+    if weight > 0 { updates.append(update(entries[start...], weight: weight)) }
+    return updates
+  }
+
+  private static func update(_ entries: ArraySlice<EncodedEntry>, weight: Int) -> EncodedUpdate {
+    var writer = ByteWriter(reserving: (weight + 1) * usualEventBytes)
+    AccountUpdate.writeHead(entries: entries.count, to: &writer)
+    for entry in entries { entry.write(to: &writer) }
+    let isLater = entries.contains { $0.events.contains(where: \.hasCauseOfRules5) }
+    return EncodedUpdate(bytes: writer.bytes, weight: weight, hasCauseOfRules5: isLater)
+  }
+}

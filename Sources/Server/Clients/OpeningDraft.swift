@@ -1,0 +1,70 @@
+import OrderBook
+import Present
+import Primitives
+import RialtoClient
+
+/// Encodes the open orders with which an account's subscription begins.
+///
+/// They must be those of one moment, and many take too long for one turn. So `advance` encodes them beforehand, and
+/// `finish` encodes only those that have changed since.
+final class OpeningDraft {
+  /// Fewer orders need no `advance`.
+  static let ordersPerStep = 2_048
+
+  let present: PresentState
+  private let account: AccountID
+  /// How many entries were final at the first step.
+  private var entries: UInt64 = 0
+  private var rest: ArraySlice<Int>?
+  private var encoded = ByteWriter()
+  private var ranges: [Range<Int>] = []
+  /// By an order's slot, its place in `ranges`.
+  private var places = SlotIndex()
+
+  init(of account: AccountID, in present: PresentState) { (self.account, self.present) = (account, present) }
+
+  /// - Returns: whether it has passed all orders.
+  func advance(by count: Int = ordersPerStep) -> Bool {
+    let slots = rest ?? present.openSlots(of: account)[...]
+    if rest == nil {
+      (entries, encoded) = (present.entries, ByteWriter(reserving: slots.count * EncodedUpdate.usualEventBytes))
+    }
+    for slot in slots.prefix(count) where !present.hasChanged(slot: slot, after: entries) {
+      let start = encoded.count
+      write(slot, to: &encoded)
+      places.set(UInt64(slot), to: ranges.count)
+      ranges.append(start..<encoded.count)
+    }
+    rest = slots.dropFirst(count)
+    return slots.count <= count
+  }
+
+  /// The orders that are open now, in as many parts as it takes, one at least.
+  func finish() -> [EncodedUpdate] {
+    let slots = present.openSlots(of: account)
+    return stride(from: 0, to: max(slots.count, 1), by: AccountUpdate.eventsMax).map { start in
+      let part = slots[start...].prefix(AccountUpdate.eventsMax)
+      var writer = ByteWriter(reserving: part.count * EncodedUpdate.usualEventBytes)
+      AccountUpdate.write(
+        open: part.count, isTruncated: part.endIndex < slots.count, trades: present.fills,
+        through: present.position.stamp,
+        to: &writer
+      ) { writer in
+        for slot in part {
+          if let place = places.slot(of: UInt64(slot)), !present.hasChanged(slot: slot, after: entries) {
+            encoded.bytes.withUnsafeBytes { writer.write(UnsafeRawBufferPointer(rebasing: $0[ranges[place]])) }
+          } else {
+            write(slot, to: &writer)
+          }
+        }
+      }
+      return EncodedUpdate(bytes: writer.bytes, weight: nil)
+    }
+  }
+
+  private func write(_ slot: Int, to writer: inout ByteWriter) {
+    let order = present.order(at: slot)
+    let list = order.state.list.isNone ? .none : present.listClientID(of: order.state.dot)
+    AccountOrder(order, present.symbol(of: order.state.order.instrument), listClientID: list).write(to: &writer)
+  }
+}

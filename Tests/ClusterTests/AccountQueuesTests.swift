@@ -1,0 +1,132 @@
+import NIOCore
+import OrderBook
+import Primitives
+import Replica
+import Testing
+
+@testable import Server
+
+/// A writer of a small cluster, in virtual time.
+@Suite final class AccountQueuesTests {
+  private let (hostile, honest) = (AccountID(66), AccountID(7))
+  private var queues = AccountQueues()
+  private var window = OrderWindow()
+  private var round = RoundState()
+  private var now = NIODeadline.uptimeNanoseconds(1)
+  private var nextRequest = 0
+  private var isOpen = true
+  private var tryOut: AccountQueues.TryOut = { runs, _ in (runs.joined().count, 0) }
+
+  private func add(_ count: Int, of account: AccountID) {
+    let order = Order(instrument: .none, account: account, side: .buy, priceTicks: 1, quantityLots: 1)
+    var submission = Submission(
+      session: SessionID(1), firstRequest: UInt64(nextRequest), commands: Array(repeating: .order(order), count: count),
+      wantsReports: false)
+    submission.account = account
+    nextRequest += count
+    queues.add(submission, at: now)
+  }
+
+  private func pass(milliseconds: Int64, _ activity: AccountActivity = AccountActivity()) {
+    now = now + .milliseconds(milliseconds)
+    window.note(round, at: now)
+    queues.note(round, activity, window, at: now)
+  }
+
+  /// - Returns: the numbers of the requests that leave.
+  private func send() -> [Range<Int>] {
+    let batch = queues.take(room: queues.offered, at: now, isOpen: { _ in isOpen }, tryOut: tryOut)
+    window.noteTaken(batch.count)
+    round.newest = Stamp(round.newest.value + UInt64(batch.count))
+    pass(milliseconds: 0)
+    return batch.map { Int($0.firstRequest)..<Int($0.firstRequest) + $0.commands.count }
+  }
+
+  /// Makes everything final, with an entry of this account from any node.
+  private func finalize(_ account: AccountID, surplus: Int = 0, milliseconds: Int64 = 1) {
+    var activity = AccountActivity()
+    activity.note(account, surplus: surplus)
+    round.applied = round.newest
+    pass(milliseconds: milliseconds, activity)
+  }
+
+  @Test func aFloodWaitsOnlyWhileAnotherAccountIsActive() {
+    finalize(honest)
+    add(4_000, of: hostile)
+    add(1, of: honest)
+    add(1, of: hostile)
+    #expect(send() == [0..<256, 4_000..<4_001])
+    add(1, of: honest)
+    #expect(send() == [4_002..<4_003] && queues.orders(of: hostile) == 3_745)
+    finalize(hostile)
+    #expect(send() == [256..<512])
+    finalize(hostile, surplus: 100_000, milliseconds: 5_000)
+    #expect(send() == [512..<4_000, 4_001..<4_002] && queues.commands == 0)
+  }
+
+  @Test func anExpensiveAccountRestsAndIsThenTriedFirst() {
+    tryOut = { _, _ in (1, 1_000) }
+    finalize(honest)
+    finalize(hostile, surplus: 1_000)
+    add(3, of: hostile)
+    add(3, of: honest)
+    pass(milliseconds: 44)
+    #expect(send() == [3..<6])
+    pass(milliseconds: 1)
+    #expect([send(), send()] == [[0..<1], []])
+  }
+
+  @Test func plainCommandsThatDelayFinalityEarnARestUntilTheyAreOverdue() {
+    add(1, of: honest)
+    _ = send()
+    finalize(honest)
+    add(20_000, of: hostile)
+    _ = send()
+    finalize(hostile, milliseconds: 6)
+    pass(milliseconds: 14)
+    #expect(send().isEmpty)
+    pass(milliseconds: 1)
+    #expect(send().map(\.count) == [256])
+    finalize(honest, milliseconds: 6_000)
+    #expect(send().map(\.count) == [AccountQueues.overdueShare])
+  }
+
+  @Test func accountsTakeTurnsAtTheTrials() {
+    for account in [hostile, honest] { add(1_000, of: account) }
+    var left = 0
+    tryOut = { _, _ in (exchange(&left, with: 0), 0) }
+    let batches = (0..<3).flatMap { _ in
+      left = 1
+      return send()
+    }
+    #expect(batches == [0..<1, 1_000..<1_001, 1..<2])
+  }
+
+  @Test func distanceWidensAShareAndAStallLiftsIt() {
+    finalize(honest)
+    add(10_000, of: hostile)
+    _ = send()
+    finalize(honest, milliseconds: 40)
+    #expect(send().map(\.count) == [2_560])
+    pass(milliseconds: 2_000)
+    #expect(send().last?.upperBound == 10_000)
+  }
+
+  @Test func refusedCommandsUseNoShare() {
+    finalize(honest)
+    add(1, of: honest)
+    _ = send()
+    add(1_000, of: hostile)
+    _ = queues.take(room: 256, at: now, isOpen: { _ in true }, tryOut: tryOut)
+    pass(milliseconds: 0)
+    #expect(queues.offered == 256)
+  }
+
+  @Test func oldCommandsOfAClosedSessionAreDropped() {
+    add(5, of: hostile)
+    pass(milliseconds: 10_001)
+    add(5, of: hostile)
+    isOpen = false
+    #expect(send() == [5..<10] && queues.commands == 0)
+  }
+}

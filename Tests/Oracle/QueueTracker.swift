@@ -1,0 +1,97 @@
+import OrderBook
+import Primitives
+
+/// Judges from events alone whether the queues of triggered stops are fair to every account.
+///
+/// It knows nothing of the tickets and rounds that engine and oracle keep. Once it has thrown it is of no more use.
+package struct QueueTracker: Sendable {
+  package typealias Mistake = LotTracker.Mistake
+
+  /// An account that joins a queue waits for the current round, and for its place in the next.
+  private static let turnsAheadMax = 2
+
+  private struct Member: Hashable {
+    let instrument: Dot
+    let account: AccountID
+
+    init(_ order: Order) { (instrument, account) = (order.instrument, order.account) }
+  }
+
+  private struct Turns {
+    /// The accounts whose stops have entered since a queued account's last turn. Looked up only.
+    var ahead: [Member: [AccountID]] = [:]
+    /// The accounts that have had a turn in this entry.
+    var served: Set<AccountID> = []
+    /// Why this entry's own order must not trade.
+    var objection: String?
+  }
+
+  package private(set) var lots = LotTracker()
+  /// In the order in which they were placed.
+  package private(set) var queued: [LotTracker.Account] = []
+  private var turns = Turns()
+  private var halted: Set<Dot> = []
+
+  package init() {}
+
+  /// A queued order whose instrument is trading.
+  package var runnable: Dot? { queued.first { !halted.contains($0.order.instrument) }?.dot }
+
+  /// Takes the next entry, in the order of keys.
+  /// - Throws: an unfair event, or a mistake that `LotTracker` finds.
+  package mutating func follow(
+    _ command: EngineCommand?, at dot: Dot, stamp: Stamp, _ events: [EngineEvent]
+  ) throws(Mistake) {
+    var turns = Turns(ahead: turns.ahead)
+    try lots.follow(command, at: dot, stamp: stamp, events) { lots, event throws(Mistake) in
+      try Self.checkOvertaking(event, lots, &turns)
+      try Self.checkRotation(event, lots, &turns)
+    }
+    self.turns = turns
+    queued = lots.openIndices.filter { lots.accounts[$0].isQueued }.map { lots.accounts[$0] }
+    if case .change(let change) = command, let status = change.tradingStatus, events.contains(.done(entry: dot)) {
+      if status == .trading { halted.remove(change.instrument) } else { halted.insert(change.instrument) }
+    }
+    if command == .tick, let runnable {
+      try expect(lots.mayHaveSpentBudget, "a tick with steps to spare leaves \(runnable) queued")
+    }
+  }
+
+  /// A later order passes a queued one only after it has spent a budget on the queue, and never if its own account's
+  /// stops compete for that budget.
+  private static func checkOvertaking(_ event: EngineEvent, _ lots: LotTracker, _ turns: inout Turns) throws(Mistake) {
+    switch event {
+    case .accepted(let dot), .amended(let dot, _, _, _, _):
+      guard lots.progress.servesQueue, let own = lots[dot]?.order else { return }
+      let due = lots.due(in: own.instrument)
+      guard let other = due.first(where: { $0.order.account != own.account }) else { return }
+      let text = "\(dot) of account \(own.account) trades ahead of \(other.dot) of account \(other.order.account)"
+      if turns.served.contains(own.account) || due.contains(where: { $0.order.account == own.account }) {
+        turns.objection = text + ", which its own stops hold back"
+      } else if !lots.mayHaveSpentBudget {
+        turns.objection = text + ", without spending a budget on the queue"
+      }
+    case .cancelled(_, .stopsWaiting, _):
+      try expect(turns.objection != nil, "\(event), but its account holds nobody back")
+    default:
+      if case .filled = event, let text = turns.objection { throw Mistake(text: text) }
+      if let taker = lots.taker(in: event) { turns.served.insert(taker.order.account) }
+    }
+  }
+
+  private static func checkRotation(_ event: EngineEvent, _ lots: LotTracker, _ turns: inout Turns) throws(Mistake) {
+    guard let order = lots.taker(in: event) ?? event.subjects.first.flatMap({ lots[$0] }), order.isDue else { return }
+    turns.ahead[Member(order.order)] = nil
+    guard case .triggered = event else { return }
+    let account = order.order.account
+    var seen: Set = [account]
+    for other in lots.due(in: order.order.instrument) where other.isQueued && seen.insert(other.order.account).inserted
+    {
+      let ahead = turns.ahead[Member(other.order), default: []] + [account]
+      turns.ahead[Member(other.order)] = ahead
+      try expect(
+        ahead.count { $0 == account } <= turnsAheadMax,
+        "account \(account) takes a third turn while \(other.dot) of account \(other.order.account) waits for one")
+    }
+  }
+}

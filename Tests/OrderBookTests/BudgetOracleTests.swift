@@ -1,0 +1,22 @@
+import Primitives
+import Testing
+
+@testable import BookHarness
+
+/// Rules 5 with budgets of a few steps against the oracle, with rollbacks, scrubbing and restarts from snapshots.
+///
+/// One seed is 4,000 entries over all profiles. For a million:
+///
+///     RIALTO_SEEDS=1-250 Scripts/test --filter BudgetOracleTests
+@Suite struct BudgetOracleTests {
+  @Test func agrees() {
+    var tally = RoughComparison.Tally()
+    for profile in FlowProfile.budgeted {
+      let failure = explore(profile, seeds: 1...12, entries: 400) { RoughComparison.difference($0, seed: $1, &tally) }
+      #expect(failure == nil, "\(failure ?? "")")
+    }
+    #expect(
+      tally.queued * 50 > tally.entries && min(tally.interrupted, tally.unsliced) * 500 > tally.entries, "\(tally)")
+    print("budgets: \(tally)")
+  }
+}

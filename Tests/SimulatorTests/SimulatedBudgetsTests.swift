@@ -1,0 +1,62 @@
+import Membership
+import Primitives
+import Testing
+
+@testable import Simulator
+
+/// Runs with a small budget of steps: they reach the queues, and the checker of queues alone sees each planted defect.
+@Suite struct SimulatedBudgetsTests {
+  private func world(
+    _ seed: UInt64, _ name: SimulationProfile.Name, defect: Defect? = nil, only: (any Checker)? = nil
+  ) -> Simulation {
+    var recipe = SimulationRecipe(seed: seed, name: name, nodes: 3, seconds: 4)
+    recipe.hasFunds = true
+    return Simulation(seed: seed, profile: recipe.profile, defect: defect, checkers: only.map { [$0] })
+  }
+
+  @Test func everyCaseIsMet() {
+    var missing = BudgetCount.allCases
+    for seed in stride(from: UInt64(2), through: 60, by: 2) where !missing.isEmpty {
+      let simulation = world(seed, .swarm)
+      simulation.run()
+      #expect(simulation.violation == nil, "seed \(seed): \(simulation.violation?.description ?? "")")
+      missing.removeAll { simulation.budgetCounts[$0] != nil }
+    }
+    #expect(missing.isEmpty)
+  }
+
+  @Test(arguments: [(Defect.overtakesQueue, "trades ahead of"), (.keepsTurn, "takes a third turn")])
+  func aDefectIsSeen(_ defect: Defect, words: String) throws {
+    let broken = world(2, .calm, defect: defect, only: QueuesChecker())
+    broken.run()
+    let seen = try #require(broken.violation)
+    #expect(seen.checker == "queues" && seen.message.contains(words), "\(seen)")
+    let sound = world(2, .calm)
+    sound.advance(until: seen.atMicroseconds)
+    #expect(sound.violation == nil)
+  }
+
+  @Test func aWhaleCannotHoldBackASingleStop() throws {
+    let result = try ScenarioRun.run(ScenarioTests.text("stops-take-turns"), defect: .overtakesQueue)
+    #expect(result.failure?.contains("which its own stops hold back") == true, "\(result.failure ?? "no failure")")
+  }
+
+  @Test func aRunMustNotEndWithAQueue() {
+    var checker = QueuesChecker()
+    let simulation = world(2, .calm, only: checker)
+    while simulation.stopQueues?.runnable == nil, simulation.violation == nil, simulation.now < 4_000_000 {
+      simulation.advance(until: simulation.now + 100)
+    }
+    #expect(checker.end(simulation)?.contains("still queued") == true)
+  }
+
+  @Test func budgetsWaitForTheLastUpgradeFromRules4() {
+    let sound = world(6, .upgrade)
+    sound.run()
+    #expect(sound.profile.rules == .shares && sound.violation == nil, "\(sound.report)")
+    #expect(sound.history.entries.contains { $0.entry.command?.needsBudgets == true })
+    let broken = world(6, .upgrade, defect: .adoptsRulesEarly, only: VersionsChecker(nodes: 5))
+    broken.run()
+    #expect(broken.violation?.checker == "versions" && broken.violation?.message.contains("budgets") == true)
+  }
+}
