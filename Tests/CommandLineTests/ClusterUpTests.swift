@@ -120,6 +120,16 @@ import Testing
     }
   }
 
+  @Test func aNodeStartsIfItsOwnListenerGetsItsFormerHTTPPort() async throws {
+    try await BackgroundCluster.with { background in
+      #expect(try await background.run("up", "--nodes", "1").code == 0)
+      #expect(try await background.run("down").code == 0)
+      let former = try #require(background.directory.settings().httpAddresses?["n1"])
+      let node = try await background.directory.start("n1", attached: false, further: ["--listen", former])
+      #expect(node.address == former && node.http != nil && node.http != former)
+    }
+  }
+
   /// The number of a node that was killed belongs to a stranger later.
   @Test func strangersAreNeitherCountedNorSignalled() async throws {
     try await BackgroundCluster.with { background in

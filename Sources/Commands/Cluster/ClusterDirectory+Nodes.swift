@@ -20,9 +20,13 @@ extension ClusterDirectory {
     let settings = try settings()
     let (http, fix) = (settings.httpAddresses?[name], settings.fixAddresses?[name])
     // Pages, monitors and trading programs find a restarted node where it was, unless that port is taken by now.
-    func ports() -> [String] {
+    func ports(after failure: String = "") -> [String] {
       [("--http", settings.http, http), ("--fix", settings.fix, fix)].flatMap { option, isOn, last -> [String] in
-        isOn == true ? [option, last.flatMap { Self.isFree($0) ? $0 : nil } ?? Self.anyPort] : []
+        guard isOn == true else { return [] }
+        guard let last, Self.isFree(last), !failure.contains("cannot listen on \(last):") else {
+          return [option, Self.anyPort]
+        }
+        return [option, last]
       }
     }
     let asked = ports()
@@ -33,8 +37,8 @@ extension ClusterDirectory {
     do {
       process = try await spawn(name, attached, asked + own + further, spawned)
     } catch {
-      // A node that starts at the same time may have got a port.
-      let free = ports()
+      // The system may have given a port to another socket, also to one that has ended with this node.
+      let free = ports(after: node(name).logTail(lines: 5).joined())
       guard error is CommandError, free != asked else { throw error }
       process = try await spawn(name, attached, free + own + further, spawned)
     }
