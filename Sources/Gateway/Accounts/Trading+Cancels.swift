@@ -62,7 +62,7 @@ extension Trading {
     _ cancel: Cancel, ending orders: [Dot], of list: Dot, _ request: CancelRequest, _ market: Market
   ) async throws(APIError) -> Cancellation {
     let account = cancel.account
-    let session = list.isNone ? try await session(account) : try await sessionWithLists(account)
+    let session = list.isNone ? try await connectedSession(account) : try await sessionWithLists(account)
     let completion = await submit(
       .cancel(cancel), market, name: request.name, within: request.finalWithinMilliseconds, session)
     let (entry, wasSentBefore) = try completion.finalEntry()
@@ -86,7 +86,10 @@ extension Trading {
     of account: AccountID, in market: Market, within milliseconds: UInt64
   ) async throws(APIError) -> JSON {
     let all = CancelAll(account: account, instrument: market.dot)
-    let completion = await submit(.cancelAll(all), market, within: milliseconds, try await sessionWithLists(account))
+    // If it waited for the backlog, the account's later orders would overtake it.
+    let session = try await connectedSession(account)
+    await completeLists(of: session)
+    let completion = await submit(.cancelAll(all), market, within: milliseconds, try await connectedSession(account))
     let (entry, wasSentBefore) = try completion.finalEntry()
     // A cancel-after that was due ends the orders of other instruments, too.
     let ended = entry.events.indices.filter {

@@ -28,6 +28,11 @@ extension Trading {
     return session
   }
 
+  /// As `readySession`, but it connects first if it must.
+  func connectedSession(_ account: AccountID) async throws(APIError) -> AccountSession {
+    if let session = readySession(account) { session } else { try await session(account) }
+  }
+
   /// Returns once nothing of it runs any more, since the event loop ends next.
   func stop() async {
     let readers = accounts.all.values.compactMap(\.funds)
@@ -55,14 +60,16 @@ extension Trading {
       defer { examination = nil }
       guard let status = await upstream.connection.examine(moves: true).status else { return }
       accounts.isFinalityStopped = status.isFinalityStopped
-      if status.isFinalityStopped { for session in accounts.all.values { session.stopWaiting() } }
+      if status.isFinalityStopped {
+        for session in accounts.all.values { session.backlog.run { session.stopWaiting() } }
+      }
     }
   }
 
   // MARK: Asking
 
   func client(of account: AccountID) async throws(APIError) -> RialtoClient {
-    guard let client = try await session(account).client else { throw .unavailable("No node is reachable.") }
+    guard let client = try await connectedSession(account).client else { throw .unavailable("No node is reachable.") }
     return client
   }
 

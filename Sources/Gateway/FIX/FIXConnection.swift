@@ -102,7 +102,7 @@ final class FIXConnection: ChannelDuplexHandler, @unchecked Sendable {
     if isInputClosed, needsInput, departure == nil { session.close() }
     if hasEnded { return end(context) }
     isTurnDue = isWritable && isBehind && !awaitsSlice
-    if isTurnDue { context.eventLoop.scheduleTask(in: TimeSlicer.pause) { self.takeTurn() } }
+    if isTurnDue { context.eventLoop.afterPoll(while: { self.context != nil }) { self.takeTurn() } }
     if isWritable, session.outputBytes > 0 { context.writeAndFlush(takeOutput(), promise: nil) }
     if needsInput, exchange(&isReadHeld, with: false) { context.read() }
   }

@@ -191,7 +191,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
   private func send(rest: ArraySlice<UInt8>) {
     guard let context else { return }
     guard rest.isEmpty else {
-      context.eventLoop.scheduleTask(in: TimeSlicer.pause) { [self] in
+      context.eventLoop.afterPoll(while: { self.context != nil }) { [self] in
         write(ByteBuffer(bytes: rest.prefix(Self.pieceBytes)))
         send(rest: rest.dropFirst(Self.pieceBytes))
       }

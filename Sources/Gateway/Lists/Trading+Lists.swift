@@ -121,8 +121,12 @@ extension Trading {
   func sessionWithLists(_ account: AccountID) async throws(APIError) -> AccountSession {
     let session = try await session(account)
     if session.book.lists.isComplete { return session }
-    if let lists = try? await session.client?.openLists() { session.complete(lists) }
+    await completeLists(of: session)
     return try await self.session(account)
+  }
+
+  func completeLists(of session: AccountSession) async {
+    if !session.book.lists.isComplete, let lists = try? await session.client?.openLists() { session.complete(lists) }
   }
 
   /// A list that is open, or that is not final yet. The node's answer may also be a list that is done.
