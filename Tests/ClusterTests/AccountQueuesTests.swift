@@ -91,6 +91,34 @@ import Testing
     #expect(send().map(\.count) == [AccountQueues.overdueShare])
   }
 
+  /// The library has one timeout for a call, and sends more of it as answers come.
+  @Test func aCallOfAMillionCommandsEndsInTimeBesideAnotherAccount() {
+    add(1, of: honest)
+    _ = send()
+    finalize(honest)
+    let end = now + .seconds(10)
+    var unsent = 1_000_000
+    while unsent + queues.commands > 0, now < end {
+      let more = min(unsent, Limits.clientRequestsInFlightMax - queues.commands)
+      add(more, of: hostile)
+      unsent -= more
+      _ = send()
+      finalize(honest, milliseconds: 20)
+    }
+    #expect(unsent + queues.commands == 0)
+  }
+
+  @Test func aNewViewMayHaveMoreDistantMembers() {
+    add(1, of: honest)
+    _ = send()
+    finalize(honest)
+    window.note(view: 2)
+    add(10_000, of: hostile)
+    _ = send()
+    finalize(honest, milliseconds: 40)
+    #expect(send().map(\.count) == [2_560])
+  }
+
   @Test func accountsTakeTurnsAtTheTrials() {
     for account in [hostile, honest] { add(1_000, of: account) }
     var left = 0
@@ -122,11 +150,11 @@ import Testing
     #expect(queues.offered == 256)
   }
 
-  @Test func oldCommandsOfAClosedSessionAreDropped() {
+  @Test func aClosedSessionLosesAllCommandsOnceOneIsOld() {
     add(5, of: hostile)
     pass(milliseconds: 10_001)
     add(5, of: hostile)
     isOpen = false
-    #expect(send() == [5..<10] && queues.commands == 0)
+    #expect(send().isEmpty && queues.commands == 0)
   }
 }

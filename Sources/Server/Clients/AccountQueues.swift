@@ -22,8 +22,8 @@ struct AccountQueues {
   /// Plain commands earn a rest too, if they have taken longer than the fastest batch: so many times that delay.
   static let restPerDelay = 4
   static let restPerPlainCommandMax = TimeAmount.microseconds(100)
-  /// After this wait an account gets a wider share, and rests only for expensive commands. So a client's longest
-  /// pipeline of plain commands is answered before it times out.
+  /// After this wait an account gets a wider share, and rests only for expensive commands. So plain commands are
+  /// answered before their client times out.
   static let overdueTime = TimeAmount.seconds(6)
   static let overdueShare = 4_096
   static let restMax = TimeAmount.seconds(2)
@@ -33,7 +33,7 @@ struct AccountQueues {
   static let expensiveTime = TimeAmount.seconds(60)
   /// A request of so few commands is not divided between batches, unless a trial ends within it.
   static let undividedCommandsMax = 16
-  /// Clients wait ten seconds for an answer. The older commands of a client that has gone are dropped.
+  /// Clients wait ten seconds for an answer. After that, the commands of a client that has gone are dropped.
   static let abandonedTime = TimeAmount.seconds(10)
 
   typealias TryOut = (_ runs: [ArraySlice<EngineCommand>], _ room: Int) -> Trial
@@ -54,10 +54,15 @@ struct AccountQueues {
     var underWay: Trial = (0, 0)
     var restEnd = NIODeadline.distantPast
     var expensiveUntil = NIODeadline.distantPast
+    /// It has held half of a client's pipeline since it was last empty. More commands of the same call may wait at the
+    /// client, and they share its timeout.
+    var isBulk = false
 
     init(_ account: AccountID?) { self.account = account }
 
-    func isOverdue(at now: NIODeadline) -> Bool { requests.first.map { $0.arrived + overdueTime < now } ?? false }
+    func isOverdue(at now: NIODeadline) -> Bool {
+      isBulk || requests.first.map { $0.arrived + overdueTime < now } ?? false
+    }
 
     /// The first commands: so many, and the rest of a small request or a list.
     func runs(of count: Int) -> [ArraySlice<EngineCommand>] {
@@ -125,6 +130,7 @@ struct AccountQueues {
   private mutating func count(_ submission: Submission, in queue: Queue, _ sign: Int) {
     queue.orders += sign * submission.commands.count { if case .order = $0 { true } else { false } }
     queue.commands += sign * submission.commands.count
+    queue.isBulk = queue.commands > (queue.isBulk ? 0 : Limits.clientRequestsInFlightMax / 2)
     commands += sign * submission.commands.count
   }
 
@@ -213,11 +219,7 @@ struct AccountQueues {
     var (taken, left): ([Request], Int) = ([], room)
     var (served, passed): ([Queue], [Queue]) = ([], [])
     for (place, queue) in line.enumerated() {
-      while let first = queue.requests.first, first.arrived + Self.abandonedTime < now,
-        !isOpen(first.submission.session)
-      {
-        count(queue.requests.removeFirst().submission, in: queue, -1)
-      }
+      dropAbandoned(in: queue, at: now, isOpen)
       let part = isShort ? max(1, left / (line.count - place)) : queue.offer
       let load = load(ofFirst: min(part, queue.offer, queue.commands), in: queue, at: now, tryOut)
       guard load.commands > 0 else {
@@ -238,6 +240,19 @@ struct AccountQueues {
     line = passed + served
     updateLine(at: now)
     return inOrder(taken)
+  }
+
+  /// The later commands of a session go too, since they may rely on the dropped ones.
+  private mutating func dropAbandoned(in queue: Queue, at now: NIODeadline, _ isOpen: (SessionID) -> Bool) {
+    guard let first = queue.requests.first, first.arrived + Self.abandonedTime < now, !isOpen(first.submission.session)
+    else { return }
+    for request in exchange(&queue.requests, with: []) {
+      if isOpen(request.submission.session) {
+        queue.requests.append(request)
+      } else {
+        count(request.submission, in: queue, -1)
+      }
+    }
   }
 
   /// A trial doubles the engine's work here. So the many small accounts of a busy market get none.

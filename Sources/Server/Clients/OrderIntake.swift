@@ -89,6 +89,7 @@ final class OrderIntake {
 
   func roundEnd(at now: NIODeadline) -> NIODeadline? { isBatchFull ? nil : pace.roundEnd(at: now) }
   func noteCommit(inTurnOf time: TimeAmount) { pace.noteCommit(inTurnOf: time) }
+  func note(view: UInt64) { window.note(view: view) }
 
   func note(_ round: RoundState, _ activity: AccountActivity, at now: NIODeadline) {
     pace.note(round, at: now)

@@ -38,12 +38,18 @@ struct OrderWindow {
   private var size = 0
   /// Nil in a small cluster.
   private var writers: Int?
+  private var view: UInt64 = 0
   private(set) var fastest: TimeAmount?
   /// How much longer than the fastest batch the recent ones took. Batches that follow sooner would only add to that.
   private var queueing = TimeAmount.zero
   private var progress = (stamp: Stamp.zero, at: NIODeadline.distantPast)
 
   mutating func noteTaken(_ commands: Int) { taken += commands }
+
+  /// A new view may have more distant members. In a large cluster the next batch would measure the queue instead.
+  mutating func note(view number: UInt64) {
+    if exchange(&view, with: number) != number, writers == nil { fastest = nil }
+  }
 
   /// Call before and after each step of the replica.
   mutating func note(_ round: RoundState, at now: NIODeadline) {

@@ -65,6 +65,7 @@ extension NodeServer {
   private func stepReplica(now: NIODeadline) {
     tables.anticipate(replica)
     let before = replica.round
+    orders.note(view: replica.viewValue.number)
     orders.note(before, replica.takeActivity(), at: now)
     if before.final >= before.newest { outbox.release() }
     let commit = disk.journal.number
