@@ -162,7 +162,7 @@ import Testing
       (
         "node 3",
         "line 1: expected a setting (nodes, spares, seed, fanout, latency, sync, transport, loss, duplicates, "
-          + "rules, drop-after, remove-after, snapshots), or a step (at …), found ‘node’"
+          + "rules, steps, drop-after, remove-after, snapshots), or a step (at …), found ‘node’"
       ),
       ("rules 3", "line 1: expected a version of the rules, 1, 2, 4 or 5, found ‘3’"),
       ("spares 14", "line 1: expected 16 nodes at most, spare ones among them, found ‘14’"),
