@@ -133,6 +133,8 @@ extension Replica {
     guard !upgrade.hasLogged, let me, let rank = view.writers.firstIndex(of: me),
       views.mayVote, !views.isWedged, !views.isBehind, tentativeRoom > own.openCount
     else { return }
+    // Just after a restart the log may have the entry, and the book not yet.
+    guard orderedLog.counters.applications > 0 || orderedLog.unapplied == 0 else { return }
     let since = upgrade.dueMicroseconds ?? micros
     upgrade.dueMicroseconds = since
     guard micros >= since + UInt64(view.writers.count - 1 - rank) * Self.adoptionStaggerMicroseconds else { return }
