@@ -57,6 +57,21 @@ struct TurnBudgetTests {
     #expect(totals.last == 12_000 && zip([0] + totals, totals).allSatisfy { $1 - $0 <= 4_000 })
   }
 
+  @Test func aSecondClosesAlthoughSweepsAreAppliedBeyondIt() {
+    let millisecond = cluster.now(cluster.nodes[0]).wallMilliseconds % 1_000
+    cluster.run(milliseconds: 1_950 - millisecond)
+    cluster.cut = [1_000, 2_000]
+    cluster.submit([order(.buy, 1) { $0.priceTicks = 1 }], to: 0, reports: true)
+    cluster.run(milliseconds: 100)
+    cluster.submit(sweeps(4), to: 0, request: 2, reports: true)
+    cluster.run(milliseconds: 100)
+    let ahead = cluster.nodes[0].replica.orderedLog.effort(fromTailIndex: 0)
+    #expect(ahead >= Effort.perTurnMax)
+    cluster.cut = []
+    cluster.run(milliseconds: 2_000)
+    #expect(cluster.nodes.map(fills) == [4_000, 4_000, 4_000])
+  }
+
   @Test func failingFillOrKillsCountAlthoughTheyChangeNothing() {
     adopt(StepBudget(slicedSteps: 100, stepsMax: 1_000))
     cluster.submit(Array(repeating: order(.sell, 1), count: 1_001), to: 0)

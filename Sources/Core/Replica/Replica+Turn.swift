@@ -151,9 +151,8 @@ extension Replica {
   private mutating func applyAndFinalize() {
     let (final, complete) = (gossip.frontier.final, gossip.frontier.complete)
     let start = orderedLog.counters.applications
-    // Applied entries become final whatever the budget, and most of their cost comes then.
-    budget.applying -= orderedLog.effort(fromTailIndex: 0) - orderedLog.effort(fromTailIndex: firstAhead)
     guard serveCaptures(), closeCheckpoints(through: final) else { return }
+    chargeApplied(through: final)
     apply(through: final, atMost: applicationsLeft(since: start))
     applyAhead(through: complete, atMost: applicationsLeft(since: start))
     // A node that is on its way to be a writer takes no orders yet, and has a whole history to apply: once is enough.
@@ -172,14 +171,20 @@ extension Replica {
     max(0, Self.applicationsPerStepMax - Int(orderedLog.counters.applications - start))
   }
 
-  /// The index in the tail of the first entry beyond the final frontier.
-  private var firstAhead: Int {
-    orderedLog.tailIndex(above: OrderKey(stamp: gossip.frontier.final, origin: OriginIndex(UInt32.max)))
+  /// The index in the tail of the first entry beyond a stamp.
+  private func tailIndex(after stamp: Stamp) -> Int {
+    orderedLog.tailIndex(above: OrderKey(stamp: stamp, origin: OriginIndex(UInt32.max)))
+  }
+
+  /// Applied entries become final whatever the budget, and most of their cost comes then. The caller MUST make them
+  /// final in this turn, or they would use up every turn.
+  mutating func chargeApplied(through stamp: Stamp) {
+    budget.applying -= orderedLog.effort(fromTailIndex: 0) - orderedLog.effort(fromTailIndex: tailIndex(after: stamp))
   }
 
   /// Applies tentative entries, as far as the limits ahead of finality allow. A stall lifts them for ordinary entries.
   private mutating func applyAhead(through stamp: Stamp, atMost count: Int) {
-    let first = firstAhead
+    let first = tailIndex(after: gossip.frontier.final)
     let (ahead, effortLeft) = (orderedLog.tail.count - first, Effort.aheadMax - orderedLog.effort(fromTailIndex: first))
     if ahead > 0, orderedLog.tail[first].key.stamp.milliseconds + Self.stalledMilliseconds <= now.wallMilliseconds {
       apply(through: stamp, atMost: count, effortMax: effortLeft + ahead * Effort.ordinaryMax)

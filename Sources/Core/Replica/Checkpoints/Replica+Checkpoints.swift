@@ -57,6 +57,7 @@ extension Replica {
       stamp >= Checkpoint.lastStamp(number)
     {
       let last = Checkpoint.lastStamp(number)
+      chargeApplied(through: last)
       apply(through: last)
       finalizeApplied(through: last)
       guard orderedLog.appliedReach(of: last) == last else { return false }

@@ -73,7 +73,8 @@ extension Replica {
     }
     orderedLog.engine.rollback(to: mark)
     budget.trying -= effort
-    budget.applying -= surplus * Effort.ofCommand
+    // Commands that are refused can be tried in every turn, so some of the turn stays for the log.
+    budget.applying = min(budget.applying, max(budget.applying - surplus * Effort.ofCommand, Effort.perTurnMax / 4))
     return (count, surplus)
   }
 
