@@ -153,6 +153,9 @@ struct CascadeRun: Sendable {
           let began = Timing.microseconds()
           let order = try await send([limit(.sell, Self.bidTicks, Self.stopLots, instrument)], dealer)
           report.finalMicroseconds = await Self.times(untilFinal: order, since: began, at: clients)
+          try await wait(for: "the queued stops to trade") {
+            try await cluster.all(isBrief: true) { status, _ in status.fills > accounts + stops }
+          }
           try await Task.sleep(for: Self.aftermath)
           _ = try await poll(seconds: Self.tablesSecondsMax, everyMilliseconds: 100) {
             try await cluster.all(isBrief: true) { status, _ in status.auditLag <= Self.rate } ? true : nil
