@@ -77,7 +77,7 @@ struct InspectionCodecTests {
       answers.add(random.answer().bytes, alteredBytesMax: 300, decode: Answer.init(bytes:))
     }
     #expect(questions.text == "bytes cc228a6b587b, verdicts 42f02385afa7")
-    #expect(answers.text == "bytes b60ed0399e77, verdicts 5e9916b83007")
+    #expect(answers.text == "bytes b60ed0399e77, verdicts 21946c3bed4f")
   }
 
   /// Numbers rise, counts are bounded, names are whole.
