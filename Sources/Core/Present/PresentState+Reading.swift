@@ -38,19 +38,16 @@ extension PresentState {
   }
 
   /// The account's first open orders after a dot, ascending, without those that have expired as of `stamp`.
-  /// - Complexity: sorts the dots of the account's later orders, and reads only the page's.
+  /// - Complexity: O(n log `count`) for the n orders of the account that are in memory.
   package func openOrders(of account: AccountID, after: Dot, count: Int, asOf stamp: Stamp) -> [OrderState] {
-    var later: [(key: UInt64, slot: Int)] = []
-    for slot in slots(of: account) where after.slotKey < orders.links[slot].key {
-      later.append((orders.links[slot].key, slot))
-    }
-    later.sort { $0.key < $1.key }
-    var page: [OrderState] = []
-    for (_, slot) in later where page.count < count && orders.records[slot].state.status.isOpen {
+    var page = LowestSlots(count: count)
+    for slot in slots(of: account).reversed() {
+      let key = orders.links[slot].key
+      guard after.slotKey < key, page.wants(key), orders.records[slot].state.status.isOpen else { continue }
       var state = orders.records[slot].state
-      if after < state.dot, !state.expire(asOf: stamp) { page.append(state) }
+      if after < state.dot, !state.expire(asOf: stamp) { page.add(slot, key: key) }
     }
-    return page
+    return page.slots().map { orders.records[$0].state }
   }
 
   private func slots(of account: AccountID) -> [Int] { orders.owner(account).map { orders.slots(of: $0) } ?? [] }

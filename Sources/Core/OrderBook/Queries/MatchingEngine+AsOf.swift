@@ -46,6 +46,11 @@ extension MatchingEngine {
     restingOrders - expiries.slots(after: 0, through: stamp.value).count { !orders[$0].isWaiting }
   }
 
+  package mutating func openOrderCount(of account: AccountID, asOf stamp: Stamp) -> Int {
+    let due = expiries.slots(after: 0, through: stamp.value).count { orders[$0].account == account.value }
+    return openOrderCount(of: account) - due
+  }
+
   public func waitingStops(asOf stamp: Stamp) -> Int {
     waitingStops - expiries.slots(after: 0, through: stamp.value).count { orders[$0].isWaiting }
   }

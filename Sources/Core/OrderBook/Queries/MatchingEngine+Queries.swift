@@ -206,12 +206,14 @@ extension MatchingEngine {
 
   /// A page of the account's orders in all instruments: the first ones after a dot.
   package mutating func orders(of account: AccountID, after: Dot, count: Int, asOf stamp: Stamp) -> [RestingOrder] {
-    var page: [RestingOrder] = []
-    for (dot, slot) in slots(of: account.value, in: nil) where page.count < count && after < dot {
-      let order = resting(slot)
-      if !order.isDue(asOf: stamp) { page.append(order) }
+    keepAccountIndex()
+    var page = LowestSlots(count: count)
+    accounts.forEachSlot(of: account.value, in: nil) { slot in
+      let dot = orders[slot].dot
+      guard after < dot, page.wants(dot.slotKey) else { return }
+      if !hasDueOrders(asOf: stamp) || !resting(slot).isDue(asOf: stamp) { page.add(Int(slot), key: dot.slotKey) }
     }
-    return page
+    return page.slots().map { resting(UInt32($0)) }
   }
 
   /// Every order that is open, stops that wait included.

@@ -125,11 +125,10 @@ extension Replica {
   }
 
   /// The number of the account's orders that views show as open.
-  /// - Complexity: O(1), unless some order is due and no entry has ended it yet.
+  /// - Complexity: O(orders that are due, and that no entry has ended yet).
   package mutating func openOrderCount(of account: AccountID) -> Int {
     let stamp = viewStamp
-    guard orderedLog.engine.hasDueOrders(asOf: stamp) else { return orderedLog.engine.openOrderCount(of: account) }
-    return orderedLog.engine.orders(of: account, asOf: stamp).count
+    return orderedLog.engine.openOrderCount(of: account, asOf: stamp)
   }
 
   /// Reads the book without what is tentative; ask it as of `viewStamp`, too.
