@@ -7,8 +7,9 @@ struct EntryProgress {
   var isServingQueue = false
   /// Its own order may not trade, because that would overtake a stop which its account's stops have delayed.
   var mustYield = false
-  /// It will be rolled back, so it need not trigger every stop.
+  /// It will be rolled back, so it need not trigger every stop, nor end the orders that are due.
   var isEstimate = false
+  var reachedStops = 0
 }
 
 /// Rules 5, under which every entry has a budget of steps; and the measure of work by which a node ends its turns.

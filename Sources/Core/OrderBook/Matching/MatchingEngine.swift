@@ -232,8 +232,10 @@ public struct MatchingEngine: ~Copyable {
     let isInOrder =
       stamp.value > before.stamp.value || stamp.value == before.stamp.value && dot.origin.value > before.origin.value
     precondition(isInOrder || seam(.keyOrder, isInOrder), "entries are applied in the order of their keys")
-    if expiries.next <= stamp.value { counting(asForeign: true) { $0.expire(through: stamp.value, &tape) } }
-    if deadlines.next <= stamp.value {
+    if expiries.next <= stamp.value, !progress.isEstimate {
+      counting(asForeign: true) { $0.expire(through: stamp.value, &tape) }
+    }
+    if deadlines.next <= stamp.value, !progress.isEstimate {
       // The book must remember this for a whole window, even if the entry is no command.
       keepTime(stamp)
       counting(asForeign: true) { $0.cancelOverdue(through: stamp, &tape) }

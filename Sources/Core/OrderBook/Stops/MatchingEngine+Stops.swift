@@ -94,10 +94,10 @@ extension MatchingEngine {
     if !progress.isEstimate, books[book].trails[.buy].newest != noSlot { follow(book, .buy, ticks) }
     if !progress.isEstimate, books[book].trails[.sell].newest != noSlot { follow(book, .sell, ticks) }
     let (rising, falling) = (Queue.rising.row(of: book), Queue.falling.row(of: book))
-    while triggered.count < countMax, stops.reaches(rising, .sell, ticks) {
+    while progress.reachedStops < countMax, stops.reaches(rising, .sell, ticks) {
       takeReached(stops.pages[stops.best(rising, .sell)].head)
     }
-    while triggered.count < countMax, stops.reaches(falling, .buy, ticks) {
+    while progress.reachedStops < countMax, stops.reaches(falling, .buy, ticks) {
       takeReached(stops.pages[stops.best(falling, .buy)].head)
     }
     if triggered.count > first { queueReached(from: first, at: ticks, &tape) }
@@ -106,6 +106,7 @@ extension MatchingEngine {
   mutating func takeReached(_ slot: UInt32) {
     remove(slot)
     triggered.append(slot)
+    progress.reachedStops &+= 1
   }
 
   /// Sorts the stops that one trade has reached, and keeps those that it has triggered.

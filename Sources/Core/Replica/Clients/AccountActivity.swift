@@ -56,7 +56,7 @@ extension Replica {
   /// - Precondition: `isReady`; lists are whole.
   package mutating func tryOut(_ runs: [ArraySlice<EngineCommand>], room: Int) -> Trial {
     guard let me, mayTry else { return (0, 0) }
-    let (mark, work) = (orderedLog.engine.undoMark, orderedLog.engine.work)
+    let (mark, work, foreignWork) = (orderedLog.engine.undoMark, orderedLog.engine.work, orderedLog.engine.foreignWork)
     var stamp = max(clock.proposal(), orderedLog.engine.newestKey.stamp)
     var sequence = orderedLog.engine.appliedSequence(me)
     var (count, effort, surplus) = (0, 0, 0)
@@ -66,15 +66,17 @@ extension Replica {
       guard isWorthTrying(command), !clock.isTooFarAhead(command.targetStamp) else { continue }
       (stamp, sequence) = (Stamp(max(stamp, command.targetStamp).value + 1), sequence + 1)
       orderedLog.engine.estimate(command.canonical, at: Dot(origin: me, sequence: sequence), stamp: stamp, into: &tape)
-      effort = Effort.of(work: orderedLog.engine.work - work, words: tape.end)
-      surplus = Effort.surplus(effort, entries: count)
+      let (all, foreign) = (orderedLog.engine.work - work, orderedLog.engine.foreignWork &- foreignWork)
+      effort = Effort.of(work: all, words: tape.end)
+      surplus = Effort.surplus(Effort.own(effort, work: all, foreignWork: foreign), entries: count)
       if case .cancel = command { continue }
       if effort >= budget.trying || surplus > 0 && count + surplus >= room, command.followers == 0 { break }
     }
     orderedLog.engine.rollback(to: mark)
     budget.trying -= effort
     // Commands that are refused can be tried in every turn, so some of the turn stays for the log.
-    budget.applying = min(budget.applying, max(budget.applying - surplus * Effort.ofCommand, Effort.perTurnMax / 4))
+    let spent = Effort.surplus(effort, entries: count) * Effort.ofCommand
+    budget.applying = min(budget.applying, max(budget.applying - spent, Effort.perTurnMax / 4))
     return (count, surplus)
   }
 
