@@ -6,6 +6,8 @@ import OrderBook
 struct ClosingCheckpoint {
   /// A slice of hashing grows by its first size within so many turns.
   private static let slicesPerGrowth = 32
+  /// A tail with more undo records is too long to be applied again within even the first slice.
+  static let reappliedRecordsMax: UInt64 = 131_072
 
   /// The encoded orders, if a snapshot is due.
   private(set) var books = BooksWriter()

@@ -82,6 +82,7 @@ extension Replica {
       audit.closing = closing
       return false
     }
+    rollBackTail(ifOver: ClosingCheckpoint.reappliedRecordsMax)
     var snapshot: (writer: StateWriter, out: PieceWriter)?
     let bookHash = orderedLog.withFinalBook { engine -> Hash256? in
       let withSnapshot = isSnapshotDue(engine.savedRecords)
@@ -96,10 +97,7 @@ extension Replica {
     guard let bookHash else {
       audit.closing = closing
       budget.applying -= Effort.perTurnMax
-      if let first = orderedLog.tail.first, orderedLog.engine.undoMark - first.mark > closing.tailRecordsMax {
-        undoReports(fromTailIndex: 0)
-        orderedLog.rollBackForCheckpoint()
-      }
+      rollBackTail(ifOver: closing.tailRecordsMax)
       return false
     }
     let (checkpoint, isAttested, differences) = audit.checkpoints.close(bookHash: bookHash, sha)
@@ -112,6 +110,13 @@ extension Replica {
     // It goes with the next commit; nothing waits for it.
     if orderedLog.hasRecovered { persistCheckpoints(checkpoint) }
     return true
+  }
+
+  /// Leaves tentative entries with so many undo records to later turns.
+  private mutating func rollBackTail(ifOver records: UInt64) {
+    guard let first = orderedLog.tail.first, orderedLog.engine.undoMark - first.mark > records else { return }
+    undoReports(fromTailIndex: 0)
+    orderedLog.rollBackForCheckpoint()
   }
 
   /// The newest checkpoint as a record of its own, and all that are kept.
