@@ -32,7 +32,7 @@ public actor Gateway {
   package init(reportingOn configuration: GatewayConfiguration) {
     precondition(!configuration.nodes.isEmpty, "a gateway without nodes")
     self.configuration = configuration
-    group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+    group = MultiThreadedEventLoopGroup(numberOfThreads: 1, metricsDelegate: PollObserver())
     loop = group.next()
     executor = LoopExecutor(loop)
     upstream = Upstream(configuration, loop: loop)

@@ -15,9 +15,6 @@ struct AccountBacklogTests {
     backlog.run { taken.append(3 * slice) }
     for slices in 1...3 {
       #expect(taken.count == slices * slice)
-      // A flush may fill the first pause.
-      loop.advanceTime(by: TimeSlicer.pause)
-      #expect(taken.count == slices * slice)
       loop.advanceTime(by: TimeSlicer.pause)
     }
     #expect(taken == Array(0...3 * slice) && backlog.isEmpty)

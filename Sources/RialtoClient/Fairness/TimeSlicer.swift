@@ -79,23 +79,3 @@ package final class TimeSlicer: @unchecked Sendable {
     }
   }
 }
-
-extension EventLoop {
-  /// Runs the next slice of long work, once the loop has had time to look at its sockets.
-  ///
-  /// One pause is not enough: a flush or another job's slice may fill it. So there is a second one, and another after
-  /// each that ended late.
-  /// - Parameter isWanted: false ends the wait, because a loop that has shut down takes no task.
-  package func afterPoll(while isWanted: @escaping @Sendable () -> Bool, _ slice: @escaping @Sendable () -> Void) {
-    pause(number: 1, isWanted, slice)
-  }
-
-  private func pause(number: Int, _ isWanted: @escaping @Sendable () -> Bool, _ slice: @escaping @Sendable () -> Void) {
-    let (end, pausesMax, lateness) = (now + TimeSlicer.pause, 6, TimeAmount.microseconds(300))
-    scheduleTask(deadline: end) {
-      guard isWanted() else { return }
-      let wasIdle = number > 1 && self.now - end < lateness
-      if wasIdle || number == pausesMax { slice() } else { self.pause(number: number + 1, isWanted, slice) }
-    }
-  }
-}

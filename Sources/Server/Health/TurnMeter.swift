@@ -65,6 +65,7 @@ final class TurnMeter: NIOEventLoopMetricsDelegate, @unchecked Sendable {
 
   func processedTick(info: NIOEventLoopTickInfo) {
     endTurn(tasksBegan: info.startTime, at: info.endTime)
+    PollObserver().processedTick(info: info)
     onPoll()
   }
 
