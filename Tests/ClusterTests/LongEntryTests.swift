@@ -55,9 +55,27 @@ import Testing
       }
     }
   }
+
+  @Test func aRequestBehindReportsIsNotOvertakenAndEndsWithItsKey() async throws {
+    try await withCluster(1) { cluster in
+      try await cluster.startAll()
+      try await cluster.withOwnGateway(at: "n1") { gateway, _ in
+        try await gateway.trading.removeKeyWhileARequestWaits(of: AccountID(7))
+      }
+    }
+  }
 }
 
 extension Trading {
+  fileprivate func removeKeyWhileARequestWaits(of account: AccountID) async throws {
+    try await session(account).backlog.append { @Sendable in
+      self.assumeIsolated { if $0.readySession(account) == nil { $0.withdrawCommands(of: [account]) } }
+    }
+    #expect(readySession(account) != nil)
+    let waited = try? await session(account)
+    #expect(waited == nil && readySession(account) != nil)
+  }
+
   fileprivate func follow(_ account: AccountID, entries follower: any EntryFollower) async throws {
     try await sessionForEntries(account).follow(entries: follower)
   }

@@ -33,6 +33,9 @@ final class AccountSession: @unchecked Sendable {
   private var isInsideEntry = false
   private(set) lazy var backlog = AccountBacklog(on: sessions.loop) { [weak self] in self?.isCongested ?? false }
   private var readyWaiters: [CheckedContinuation<APIError?, Never>] = []
+  /// Requests that have called `whenReady`, and do not run again yet. Later commands must not overtake them.
+  var waitingRequests = 0
+  private(set) var withdrawals = 0
 
   private(set) var followers: [any SocketFollower] = [] { didSet { countFollowed() } }
   private(set) var entryFollowers: [any EntryFollower] = [] { didSet { countFollowed() } }
@@ -172,7 +175,10 @@ final class AccountSession: @unchecked Sendable {
   /// - Precondition: not called from a callback of the connection.
   func sendEarlyIfMany() { if sessions.countOutgoing() { lane?.writeNow() } }
 
-  func withdrawCommands() { lane?.withdrawCommands() }
+  func withdrawCommands() {
+    withdrawals += 1
+    lane?.withdrawCommands()
+  }
 
   private func take(_ outcome: Outcome, _ submission: Submission) {
     unanswered.remove(submission)

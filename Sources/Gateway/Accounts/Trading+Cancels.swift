@@ -86,8 +86,7 @@ extension Trading {
     of account: AccountID, in market: Market, within milliseconds: UInt64
   ) async throws(APIError) -> JSON {
     let all = CancelAll(account: account, instrument: market.dot)
-    // If it waited for the backlog, the account's later orders would overtake it.
-    let session = try await connectedSession(account)
+    let session = if let ready = readySession(account) { ready } else { try await session(account) }
     await completeLists(of: session)
     let completion = await submit(.cancelAll(all), market, within: milliseconds, try await connectedSession(account))
     let (entry, wasSentBefore) = try completion.finalEntry()

@@ -13,24 +13,28 @@ extension Trading {
     }
     let session = if let known = accounts.all[account] { known } else { try accounts.add(account, of: self) }
     session.lastUsedMilliseconds = Uptime.milliseconds
-    if !session.isReady || !session.backlog.isEmpty,
-      let error = await withCheckedContinuation({ session.whenReady($0) })
-    {
-      throw error
-    }
+    if session.isReady, session.backlog.isEmpty { return session }
+    let withdrawals = session.withdrawals
+    session.waitingRequests += 1
+    defer { session.waitingRequests -= 1 }
+    if let error = await withCheckedContinuation({ session.whenReady($0) }) { throw error }
+    guard session.withdrawals == withdrawals else { throw .unavailable("The account's keys have changed meanwhile.") }
     return session
   }
 
-  /// The same without waiting, for commands: entries may still be in its backlog. Nil unless it is connected.
+  /// The same without waiting, for new commands: entries may still be in its backlog.
+  /// - Returns: nil unless it is connected, and no earlier request waits.
   func readySession(_ account: AccountID) -> AccountSession? {
-    guard let session = accounts.all[account], session.isReady else { return nil }
+    guard let session = accounts.all[account], session.isReady, session.waitingRequests == 0 else { return nil }
     session.lastUsedMilliseconds = Uptime.milliseconds
     return session
   }
 
-  /// As `readySession`, but it connects first if it must.
+  /// For a request that has had its turn: it waits only if the session must connect.
   func connectedSession(_ account: AccountID) async throws(APIError) -> AccountSession {
-    if let session = readySession(account) { session } else { try await session(account) }
+    guard let session = accounts.all[account], session.isReady else { return try await session(account) }
+    session.lastUsedMilliseconds = Uptime.milliseconds
+    return session
   }
 
   /// Returns once nothing of it runs any more, since the event loop ends next.
