@@ -73,7 +73,7 @@ extension RejectCause {
         advice: "A sell needs its target above the last trade and its stop below; a buy needs the reverse.")
     case .onlyReducible:
       CommandError(
-        "an amend may only reduce the quantity of an order of a list, or of a trailing stop that waits",
+        "an amend may only reduce the quantity of a queued order, an order of a list, or a trailing stop that waits",
         advice: "For any other change, cancel it and place it again.")
     default: nil
     }

@@ -192,7 +192,8 @@ extension RejectCause {
       switch self {
       case .stale: "TransactTime (60) is too old to tell whether this repeats an order."
       case .invalidExpiry: "ExpireTime (126) has passed."
-      case .onlyReducible: "A waiting trailing stop can only be reduced, and an order of a list cannot be replaced."
+      case .onlyReducible:
+        "A queued order or a waiting trailing stop can only be reduced, and an order of a list cannot be replaced."
       default: apiError.message
       }
     return "\(self): \(sentence)"
