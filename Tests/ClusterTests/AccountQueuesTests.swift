@@ -64,6 +64,29 @@ import Testing
     #expect(send() == [512..<4_000, 4_001..<4_002] && queues.commands == 0)
   }
 
+  @Test func aRefusedTrialEarnsARestAlthoughOthersAreLogged() {
+    tryOut = { _, _ in (1, 1_000) }
+    finalize(honest)
+    add(300, of: hostile)
+    add(1, of: honest)
+    queues.noteRefusal(of: hostile)
+    #expect(send() == [0..<1, 300..<301])
+    finalize(honest)
+    #expect(send().isEmpty)
+    pass(milliseconds: 50)
+    #expect(send() == [1..<2])
+  }
+
+  @Test func onlyTheDelayedCommandsOfAClosedSessionAreDropped() {
+    finalize(honest)
+    add(300, of: hostile)
+    add(1, of: honest)
+    queues.dropDelayed(of: SessionID(2), account: hostile, at: now)
+    #expect(queues.commands == 301)
+    for account in [hostile, honest] { queues.dropDelayed(of: SessionID(1), account: account, at: now) }
+    #expect(send() == [300..<301] && queues.commands == 0)
+  }
+
   @Test func anExpensiveAccountRestsAndIsThenTriedFirst() {
     tryOut = { _, _ in (1, 1_000) }
     finalize(honest)

@@ -37,6 +37,29 @@ import Testing
     }
   }
 
+  @Test func aStoppingNodeTakesTheOrdersThatWaitForACommit() async throws {
+    try await withCluster(3) { cluster in
+      try await cluster.startAll()
+      let instrument = try await cluster.defineInstrument()
+      let (server, client) = (try cluster.server("n1"), try await cluster.connect("n1"))
+      let order = EngineCommand.limit(instrument, .buy, 5, 1)
+      var sent: [Task<Acceptance, any Error>] = []
+      try await withStalledDisk(server) {
+        sent.append(Task { try await client.accepted(order) })
+        try await eventually("a commit lasts") { try await client.status().syncMilliseconds ?? 0 >= 100 }
+        let before = try await server.loop.submit { server.orders.waitingCommands }.get()
+        sent.append(Task { try await client.accepted(order) })
+        try await eventually("the second order waits") {
+          try await server.loop.submit { server.orders.waitingCommands }.get() > before
+        }
+        server.stop()
+        #expect(try await server.loop.submit { server.isAboutToStop }.get())
+      }
+      for order in sent { _ = try await order.value }
+      _ = try await cluster.waitUntilStopped("n1")
+    }
+  }
+
   @Test func theOthersContinueAndItsTablesStayBehindItsJournal() async throws {
     try await withCluster(3) { cluster in
       try await cluster.startAll()

@@ -57,6 +57,8 @@ struct AccountQueues {
     /// It has held half of a client's pipeline since it was last empty. More commands of the same call may wait at the
     /// client, and they share its timeout.
     var isBulk = false
+    /// The replica has refused some of its commands in this turn.
+    var wasRefused = false
 
     init(_ account: AccountID?) { self.account = account }
 
@@ -107,8 +109,14 @@ struct AccountQueues {
   /// The commands that the shares have room for.
   private(set) var offered = 0
 
-  func commands(of account: AccountID) -> Int { queues[account]?.commands ?? 0 }
+  func commands(of account: AccountID?) -> Int { queues[account]?.commands ?? 0 }
   func orders(of account: AccountID) -> Int { queues[account]?.orders ?? 0 }
+
+  /// Whether commands of the account wait, and all are those of other sessions.
+  func hasOnlyOthers(than session: SessionID, of account: AccountID) -> Bool {
+    guard let requests = queues[account]?.requests, !requests.isEmpty else { return false }
+    return requests.reversed().allSatisfy { $0.submission.session != session }
+  }
 
   mutating func add(_ submission: Submission, at now: NIODeadline) {
     guard !submission.commands.isEmpty else { return }
@@ -167,11 +175,13 @@ struct AccountQueues {
     let milliseconds = Int((window.fastest ?? .zero).nanoseconds / 1_000_000)
     share = min(max(Self.shareMin, Self.sharePerMillisecond * milliseconds), Self.loneShare)
     for (queue, load) in leaving {
-      // The replica has refused them all if its log has not grown. Their trial has still cost time.
-      guard round.newest != newest else {
+      // The replica has refused them all if its log has not grown.
+      let isLogged = round.newest != newest
+      // The trial of refused commands has still cost time.
+      if exchange(&queue.wasRefused, with: false) || !isLogged {
         rest(queue, for: Self.restPerCommand * load.surplus, at: now)
-        continue
       }
+      guard isLogged else { continue }
       queue.underWay = (queue.underWay.commands + load.commands, queue.underWay.surplus + load.surplus)
       flights.append((queue, load, round.newest, now))
     }
@@ -191,6 +201,8 @@ struct AccountQueues {
     nextSweep = now + .seconds(1)
     queues = queues.filter { $1.commands + $1.underWay.commands > 0 || now < max($1.expensiveUntil, $1.restEnd) }
   }
+
+  func noteRefusal(of account: AccountID) { queues[account]?.wasRefused = true }
 
   private mutating func note(_ activity: AccountActivity, at now: NIODeadline) {
     guard let newest = activity.newest else { return }
@@ -246,8 +258,19 @@ struct AccountQueues {
   private mutating func dropAbandoned(in queue: Queue, at now: NIODeadline, _ isOpen: (SessionID) -> Bool) {
     guard let first = queue.requests.first, first.arrived + Self.abandonedTime < now, !isOpen(first.submission.session)
     else { return }
+    keep(in: queue, ofSessions: isOpen)
+  }
+
+  /// Drops the commands of a session, unless they all leave with the next batch.
+  mutating func dropDelayed(of session: SessionID, account: AccountID, at now: NIODeadline) {
+    guard let queue = queues[account], queue.commands > queue.offer else { return }
+    keep(in: queue) { $0 != session }
+    updateLine(at: now)
+  }
+
+  private mutating func keep(in queue: Queue, ofSessions isKept: (SessionID) -> Bool) {
     for request in exchange(&queue.requests, with: []) {
-      if isOpen(request.submission.session) {
+      if isKept(request.submission.session) {
         queue.requests.append(request)
       } else {
         count(request.submission, in: queue, -1)

@@ -21,6 +21,7 @@ extension NodeServer {
     market.remove(session)
     followers.remove(session)
     if !phase.isStopping { input(.sessionClosed(session.id)) }
+    orders.noteClosed(session)
   }
 
   func receiveRequest(_ frame: Frame, on connection: Connection) {
@@ -127,7 +128,7 @@ extension NodeServer {
       refuse(orders.takeExcess(), isCommitting ? stalled : "too many commands wait at this node; retry later")
     }
     // A second batch could not leave before the commit that has waited for its round.
-    if gathersOrders() || isCommitting || runtime.isWriteHeld && !isAboutToStop { return [] }
+    if gathersOrders() || (isCommitting || runtime.isWriteHeld) && !isAboutToStop { return [] }
     return orders.takeBatch(at: .now(), isLast: isAboutToStop) { replica.tryOut($0, room: $1) }
   }
 

@@ -58,7 +58,9 @@ final class OrderIntake {
       session: session.id, firstRequest: first, after: submit.after,
       commands: run.count == submit.engineCommands.count ? submit.engineCommands : Array(submit.engineCommands[run]),
       wantsReports: session.wantsReports, wantsRejections: session.wantsRejections)
-    (submission.account, submission.author) = (session.holder, author)
+    submission.author = author
+    if overtakes(submission, from: session) { return queues.add(submission, at: .now()) }
+    submission.account = session.holder
     queues.add(submission, at: .now())
     // A gateway's connection also carries the commands of other accounts.
     if isFull(session), !session.connection.isPaused, session.confinement != nil || session.link.lanes.count == 1 {
@@ -66,6 +68,23 @@ final class OrderIntake {
       paused.append(session)
     }
   }
+
+  /// An admin's freeze or halt does not wait behind the flood that it is meant to end.
+  private func overtakes(_ submission: Submission, from session: ClientSession) -> Bool {
+    guard session.confinement == nil, submission.commands.count == 1 else { return false }
+    return switch submission.commands[0] {
+    case .account, .change: queues.commands(of: nil) == 0 && queues.hasOnlyOthers(than: session.id, of: session.holder)
+    default: false
+    }
+  }
+
+  /// A client that reroutes sends its commands to another node. A late copy of its cancel-all would end newer orders.
+  func noteClosed(_ session: ClientSession) {
+    guard session.features.contains(.reroutes) else { return }
+    queues.dropDelayed(of: session.id, account: session.holder, at: .now())
+  }
+
+  func noteRefusal(to session: ClientSession) { queues.noteRefusal(of: session.holder) }
 
   private func isFull(_ session: ClientSession) -> Bool {
     queues.commands > Self.unpausedCommandsMax && queues.commands(of: session.holder) > Self.unpausedCommandsMax

@@ -62,6 +62,7 @@ extension NodeServer: Host {
 
   package func refused(_ session: SessionID, firstRequest: UInt64, count: Int, _ reason: RefusalReason) {
     guard let client = sessions[session] else { return }
+    orders.noteRefusal(to: client)
     let lost = lastingObstacle.map { RequestRefusal(.notReady, $0) }
     let refusal = reason == .notReady ? lost ?? health.notReady(replica, now: now(), leaving) : reason.refusal
     client.refuse(firstRequest, count: count, refusal)
