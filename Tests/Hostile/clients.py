@@ -21,6 +21,7 @@ ROUTES = {
     "order.place": "POST /api/v3/order",
     "order.cancel": "DELETE /api/v3/order",
     "openOrders.status": "GET /api/v3/openOrders",
+    "openOrders.cancelAll": "DELETE /api/v3/openOrders",
     "allOrders": "GET /api/v3/allOrders",
     "account.status": "GET /api/v3/account",
     "account.rateLimits.orders": "GET /api/v3/rateLimit/order",

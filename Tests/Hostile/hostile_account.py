@@ -7,6 +7,7 @@ import traceback
 from collections.abc import Callable, Coroutine
 from pathlib import Path
 
+import million
 from clients import Refused
 from customers import Customers
 from floods import FLOODS
@@ -54,6 +55,8 @@ def on_new_nodes(program: str, test: Callable[..., Coroutine], subject: object) 
 
 
 def main(program, *names):
+    if names == ("million_orders",):
+        return million.measure(program)
     known = [*FLOODS, *LOADS]
     if not set(names) <= set(known):
         sys.exit(f"hostile: the floods are {', '.join(known)}")

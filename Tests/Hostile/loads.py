@@ -58,11 +58,11 @@ LOADS = {
 }
 
 
-def flow(venue: Venue, symbol: str, rows: Iterable[str], ids: Iterator[int]) -> list[str]:
+def flow(venue: Venue, symbol: str, rows: Iterable[str], ids: Iterator[int], account: int = RICH) -> list[str]:
     """Writes a flow file. Returns the arguments that send it to the first node."""
     lines = (row if row == START else f"{'' if row[0] == 'X' else next(ids)},{row},,,," for row in rows)
     Path("flow.csv").write_text("\n".join([HEADER, *lines, ""]))
-    return ["flow", "flow.csv", f"--symbol={symbol}", f"--account={RICH}", f"--to={venue.nodes[0]['address']}"]
+    return ["flow", "flow.csv", f"--symbol={symbol}", f"--account={account}", f"--to={venue.nodes[0]['address']}"]
 
 
 @dataclasses.dataclass

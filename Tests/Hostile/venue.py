@@ -23,7 +23,8 @@ MEMORY_MIB = 1024
 
 
 class Venue:
-    def __init__(self, program):
+    def __init__(self, program, memory_mib, log_level):
+        self.memory_kib, self.log_level = memory_mib << 10, log_level
         self.program, self.processes, self.nodes, self.keys = program, [], [], {}
         self.environment = dict(os.environ)
 
@@ -42,7 +43,7 @@ class Venue:
         return self.rialto(*words, "--to", self.nodes[0]["address"])
 
     def spawn(self, *words: str, account: int | None = None) -> subprocess.Popen:
-        limited = ["sh", "-c", f'ulimit -n {FILES} && ulimit -d {MEMORY_MIB << 10} && exec "$@"', "sh", self.program]
+        limited = ["sh", "-c", f'ulimit -n {FILES} && ulimit -d {self.memory_kib} && exec "$@"', "sh", self.program]
         with open("log", "a") as log:
             process = subprocess.Popen(
                 [*limited, *words], env=self.environment_of(account), stdout=subprocess.PIPE, stderr=log
@@ -51,7 +52,8 @@ class Venue:
         return process
 
     def start(self, *words):
-        process = self.spawn(*words, "--secure", "--keys", "keys", "--http", "127.0.0.1:0", "--json")
+        options = ["--secure", "--keys", "keys", "--http", "127.0.0.1:0", "--json", "--log-level", self.log_level]
+        process = self.spawn(*words, *options)
         return json.loads(process.stdout.readline())
 
     def open(self):
@@ -105,7 +107,8 @@ class Venue:
 
 
 @contextlib.contextmanager
-def new_venue(program: str) -> Iterator[Venue]:
-    with tempfile.TemporaryDirectory() as work, contextlib.chdir(work), contextlib.closing(Venue(program)) as venue:
+def new_venue(program: str, memory_mib: int = MEMORY_MIB, log_level: str = "warning") -> Iterator[Venue]:
+    venue = Venue(program, memory_mib, log_level)
+    with tempfile.TemporaryDirectory() as work, contextlib.chdir(work), contextlib.closing(venue):
         venue.open()
         yield venue
