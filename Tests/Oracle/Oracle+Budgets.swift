@@ -15,6 +15,7 @@ extension Oracle {
     var lastServed: Int64 = 1
     var lastOfRound: Int64 = 1
     var lastDrawn: Int64 = 1
+    var highestServed: Int64 = 1
     var stamp = Stamp.zero
   }
 
@@ -71,8 +72,16 @@ extension Oracle {
       let rota = books[book].rota
       if next.ticket != 1 {
         let ofRound = queue(book).first { $0.place.level > rota.lastServed && $0.place.level <= rota.lastOfRound }
-        if let ofRound { next = ofRound } else { books[book].rota.lastOfRound = rota.lastDrawn }
-        books[book].rota.lastServed = next.place.level
+        let regular = ofRound ?? next
+        next = regular
+        while let unserved = queue(book).first(where: { $0.place.level > max(rota.highestServed, next.place.level) }),
+          unserved.key < next.key
+        {
+          next = unserved
+        }
+        books[book].rota.highestServed = max(rota.highestServed, next.place.level)
+        if next == regular { books[book].rota.lastServed = next.place.level }
+        if next == regular, ofRound == nil { books[book].rota.lastOfRound = rota.lastDrawn }
       }
       books[book].rota.stamp = current.key.stamp
       if let place = place(of: next.order.dot) { remove(place) }

@@ -87,7 +87,9 @@ extension Oracle {
     guard !book.waiting(in: .triggered).isEmpty else { return node.hash }
     node.writer.write(UInt8(22))
     node.writer.write(sideNode(.triggered, book))
-    for ticket in [book.rota.lastServed, book.rota.lastOfRound, book.rota.lastDrawn] { node.writer.writeFixed(ticket) }
+    for ticket in [book.rota.lastServed, book.rota.lastOfRound, book.rota.lastDrawn, book.rota.highestServed] {
+      node.writer.writeFixed(ticket)
+    }
     node.writer.writeFixed(book.rota.stamp.value)
     return node.hash
   }

@@ -7,8 +7,9 @@ import Primitives
 package struct QueueTracker: Sendable {
   package typealias Mistake = LotTracker.Mistake
 
-  /// An account that joins a queue waits for the current round, and for its place in the next.
-  private static let turnsAheadMax = 2
+  /// An account that joins a queue waits for the current round, and for its place in the next. Another account's
+  /// first turn may come on top.
+  private static let turnsAheadMax = 3
 
   private struct Member: Hashable {
     let instrument: Dot
@@ -31,6 +32,8 @@ package struct QueueTracker: Sendable {
   package private(set) var queued: [LotTracker.Account] = []
   private var turns = Turns()
   private var halted: Set<Dot> = []
+  /// Queued stops that came alone for their account, with the number of orders that were placed by then.
+  private var singles: [Dot: Int] = [:]
 
   package init() {}
 
@@ -43,17 +46,41 @@ package struct QueueTracker: Sendable {
     _ command: EngineCommand?, at dot: Dot, stamp: Stamp, _ events: [EngineEvent]
   ) throws(Mistake) {
     var turns = Turns(ahead: turns.ahead)
+    let (singles, before) = (singles, queued)
     try lots.follow(command, at: dot, stamp: stamp, events) { lots, event throws(Mistake) in
+      try Self.checkLaterStop(event, lots, singles)
       try Self.checkOvertaking(event, lots, &turns)
       try Self.checkRotation(event, lots, &turns)
     }
     self.turns = turns
     queued = lots.openIndices.filter { lots.accounts[$0].isQueued }.map { lots.accounts[$0] }
+    if !queued.isEmpty { noteSingles(before: before, events) }
     if case .change(let change) = command, let status = change.tradingStatus, events.contains(.done(entry: dot)) {
       if status == .trading { halted.remove(change.instrument) } else { halted.insert(change.instrument) }
     }
     if command == .tick, let runnable {
       try expect(lots.mayHaveSpentBudget, "a tick with steps to spare leaves \(runnable) queued")
+    }
+  }
+
+  /// Leaves out accounts that may have had a turn already.
+  private mutating func noteSingles(before: [LotTracker.Account], _ events: [EngineEvent]) {
+    let named = events.flatMap { [$0.subjects.first, $0.subjects.second] }.compactMap { $0.flatMap { lots[$0] } }
+    let known = Set((before + named).map { Member($0.order) })
+    for (member, orders) in Dictionary(grouping: queued, by: { Member($0.order) })
+    where orders.count == 1 && !known.contains(member) {
+      singles[orders[0].dot] = lots.accounts.count
+    }
+  }
+
+  /// A stop never enters before a single one that was queued when it was placed, unless a third account helps.
+  private static func checkLaterStop(_ event: EngineEvent, _ lots: LotTracker, _ singles: [Dot: Int]) throws(Mistake) {
+    guard case .triggered(let dot) = event, !singles.isEmpty, let own = lots[dot]?.order else { return }
+    let others = lots.due(in: own.instrument).filter { $0.isQueued && $0.order.account != own.account }
+    guard others.allSatisfy({ singles[$0.dot] != nil }) else { return }
+    for other in others {
+      let later = lots.accounts.dropFirst(singles[other.dot] ?? .max)
+      try expect(!later.contains { $0.dot == dot }, "the later stop \(dot) enters before \(other.dot)")
     }
   }
 
@@ -91,7 +118,7 @@ package struct QueueTracker: Sendable {
       turns.ahead[Member(other.order)] = ahead
       try expect(
         ahead.count { $0 == account } <= turnsAheadMax,
-        "account \(account) takes a third turn while \(other.dot) of account \(other.order.account) waits for one")
+        "account \(account) takes a fourth turn while \(other.dot) of account \(other.order.account) waits for one")
     }
   }
 }

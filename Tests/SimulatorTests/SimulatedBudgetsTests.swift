@@ -25,7 +25,7 @@ import Testing
     #expect(missing.isEmpty)
   }
 
-  @Test(arguments: [(Defect.overtakesQueue, "trades ahead of"), (.keepsTurn, "takes a third turn")])
+  @Test(arguments: [(Defect.overtakesQueue, "trades ahead of"), (.keepsTurn, "takes a fourth turn")])
   func aDefectIsSeen(_ defect: Defect, words: String) throws {
     let broken = world(2, .calm, defect: defect, only: QueuesChecker())
     broken.run()

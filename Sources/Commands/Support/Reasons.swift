@@ -96,7 +96,7 @@ extension CancelCause {
       "one order may meet at most \(StepBudget.standard.stepsMax.grouped) resting orders; place the rest again, or "
         + "use smaller orders"
     case .stopsWaiting:
-      "this account's triggered stops have delayed another account's, which trade first; place it again in a moment"
+      "triggered stops of this and another account were queued, and trade first; place it again in a moment"
     case .otherLeg: "the other leg of its OCO traded, triggered or ended"
     case .workingOrderEnded: "the working order of its list ended before it was completely filled"
     case .releaseUnfunded: "the account's free money did not cover the held orders when they were released"

@@ -3,7 +3,8 @@ import Primitives
 /// Whose turn it is in a book's queue of triggered stops. It counts only while that queue has orders.
 ///
 /// An account draws a ticket with its first order there. The ticket is the level in which its orders wait. A round
-/// takes one order from each level that was there when the round began.
+/// takes one order from each level that was there when the round began. But no order passes an older one whose
+/// level still awaits its first turn: else a later order could inherit the place of an earlier one.
 struct Turns: Equatable {
   /// The level of an order that has used up its steps. It continues before any other.
   static var interrupted: Int64 { 1 }
@@ -12,11 +13,13 @@ struct Turns: Equatable {
   var current = interrupted
   var roundEnd = interrupted
   var newest = interrupted
+  /// The highest ticket that has had a turn.
+  var reached = interrupted
   /// The stamp of the entry that began the queue, or served it last.
   var served: UInt64 = 0
 
   /// As hash and snapshot have them.
-  var words: [UInt64] { [current, roundEnd, newest].map(UInt64.init(bitPattern:)) + [served] }
+  var words: [UInt64] { [current, roundEnd, newest, reached].map(UInt64.init(bitPattern:)) + [served] }
 }
 
 /// Triggered stops and released orders that wait for a budget.
@@ -127,17 +130,26 @@ extension MatchingEngine {
     let row = Queue.triggered.row(of: book)
     var (turns, level) = (books[book].turns, stops.best(row, .sell))
     turns.served = lastKey.stamp.value
-    if stops.pages.price(of: level) != Turns.interrupted {
-      let next = stops.worse(row, .sell, than: turns.current)
-      if next != noSlot, stops.pages.price(of: next) <= turns.roundEnd, seam(.queueTurns, true) {
-        level = next
-      } else {
-        turns.roundEnd = turns.newest
-      }
+    if stops.pages.price(of: level) == Turns.interrupted { return (stops.pages[level].head, turns) }
+    let next = stops.worse(row, .sell, than: turns.current)
+    let isInRound = next != noSlot && stops.pages.price(of: next) <= turns.roundEnd && seam(.queueTurns, true)
+    if isInRound { level = next }
+    let regular = level
+    while true {
+      turns.reached = max(turns.reached, stops.pages.price(of: level))
+      let newcomer = stops.worse(row, .sell, than: turns.reached)
+      guard newcomer != noSlot, waitingSince(newcomer) < waitingSince(level) else { break }
+      level = newcomer
+    }
+    if level == regular {
       turns.current = stops.pages.price(of: level)
+      if !isInRound { turns.roundEnd = turns.newest }
     }
     return (stops.pages[level].head, turns)
   }
+
+  /// The entry by which the first order of a level has joined the queue.
+  private func waitingSince(_ level: UInt32) -> OrderKey { orders.terms[orders[stops.pages[level].head].terms].since }
 
   /// - Complexity: O(1), since an account has at most two levels.
   private func hasQueuedOrder(notOf account: UInt64, in book: UInt32) -> Bool {
@@ -168,10 +180,11 @@ extension MatchingEngine {
     func number() throws(CodecError) -> Int64 {
       Int64(try reader.readVarint("turns", max: UInt64(Limits.priceTicksMax)))
     }
-    var turns = try Turns(current: number(), roundEnd: number(), newest: number())
+    var turns = try Turns(current: number(), roundEnd: number(), newest: number(), reached: number())
     turns.served = try reader.readVarint("turns", max: lastKey.stamp.value)
     var isSound =
       Turns.interrupted <= turns.current && turns.current <= turns.roundEnd && turns.roundEnd <= turns.newest
+      && turns.current <= turns.reached && turns.reached <= turns.newest
     forEachOrder(in: .triggered, of: book) { slot in
       let (order, ticket) = (orders[slot], stops.pages.price(of: orders[slot].level))
       let fits =
