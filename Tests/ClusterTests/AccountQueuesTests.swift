@@ -64,6 +64,16 @@ import Testing
     #expect(send() == [512..<4_000, 4_001..<4_002] && queues.commands == 0)
   }
 
+  @Test func whileStopsAreQueuedAFewOrdersGetATrial() {
+    tryOut = { _, _ in (1, 1_000) }
+    finalize(honest)
+    var activity = AccountActivity()
+    activity.hasQueuedOrders = true
+    pass(milliseconds: 1, activity)
+    add(3, of: hostile)
+    #expect([send(), send()] == [[0..<1], []])
+  }
+
   @Test func aRefusedTrialEarnsARestAlthoughOthersAreLogged() {
     tryOut = { _, _ in (1, 1_000) }
     finalize(honest)

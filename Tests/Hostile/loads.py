@@ -13,7 +13,7 @@ from pathlib import Path
 from clients import Refused, Socket
 from customers import Customers, limit
 from floods import is_refused
-from venue import HONEST, MEMORY_MIB, RICH, Venue
+from venue import HONEST, MEMORY_MIB, POOR, RICH, Venue
 
 SLOWDOWN_MAX = 5
 # From here on, a node in a container would refuse orders.
@@ -38,6 +38,8 @@ class Load:
     symbol: str = "ETH-USD"
     # Fewer fills mean that the load has missed its aim.
     fills: int = 0
+    # What another account places in ETH-USD first.
+    accomplice: Sequence[str] = ()
 
 
 def sweeps(count: int) -> Load:
@@ -48,12 +50,15 @@ def sweeps(count: int) -> Load:
 # The first two rows lift the last price above the stops.
 STOPS = ["L,S,101,1,,", "I,B,101,1,,", f"L,B,100,{ORDERS + 1},,", *["M,S,,1,,100"] * ORDERS]
 ASKS = [f"L,S,{100 + level},1,," for level in range(ORDERS)]
+# Each of these stops looks at 10,000 orders, and takes none.
+QUEUE = [*ASKS[:10_500], *[f"F,B,{100 + ORDERS},{ORDERS},,100"] * 10_000, "I,B,100,1,,"]
 LOADS = {
     "icebergs_200": sweeps(200),
     "icebergs_5000": sweeps(5000),
     "empty_cancel_alls": Load(ASKS, ["X,,,,,"], symbol="BTC-USD"),
     "triggered_stops": Load(STOPS, ["M,S,,1,,", *STOPS], fills=ORDERS),
     "failing_fill_or_kills": Load(ASKS, [f"F,B,{100 + ORDERS},{ORDERS + 1},,"]),
+    "orders_beside_queued_stops": Load([], ["I,B,1,1,,"], fills=1, accomplice=QUEUE),
     "plain_commands": Load([], ["L,S,100,1,,", "I,B,100,1,,"], fills=100),
 }
 
@@ -114,6 +119,10 @@ async def withstand(venue: Venue, load: Load) -> str:
     quiet = await time_orders(customers, HONEST[0], QUIET_SECONDS)
     assert not quiet.refusal, quiet
 
+    if load.accomplice:
+        for number, asset in enumerate(("USD", "ETH"), start=3):
+            venue.admin("funds", "deposit", 10**9, asset, "--account", POOR, "--id", number)
+        venue.rialto(*flow(venue, "ETH-USD", load.accomplice, ids, POOR), account=POOR)
     before = venue.statuses()
     if load.book:
         venue.rialto(*flow(venue, "ETH-USD", load.book, ids), account=RICH)

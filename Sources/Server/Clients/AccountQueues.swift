@@ -99,6 +99,8 @@ struct AccountQueues {
   private var newest = Stamp.zero
   private var share = shareMin
   private var isStalled = false
+  /// An account with more commands that wait or are under way gets a trial.
+  private var untriedMax = shareMin
   /// The account of the newest final command; and until when it, and any other one, counts as company.
   private var company: (account: AccountID?, until: NIODeadline, otherUntil: NIODeadline) = (
     nil, .distantPast, .distantPast
@@ -172,6 +174,7 @@ struct AccountQueues {
   /// - Complexity: O(accounts that wait); once a second, O(accounts that were active).
   mutating func note(_ round: RoundState, _ activity: AccountActivity, _ window: OrderWindow, at now: NIODeadline) {
     isStalled = window.isStalled(at: now)
+    untriedMax = activity.hasQueuedOrders ? 1 : Self.shareMin
     let milliseconds = Int((window.fastest ?? .zero).nanoseconds / 1_000_000)
     share = min(max(Self.shareMin, Self.sharePerMillisecond * milliseconds), Self.loneShare)
     for (queue, load) in leaving {
@@ -282,7 +285,7 @@ struct AccountQueues {
   private func load(ofFirst count: Int, in queue: Queue, at now: NIODeadline, _ tryOut: TryOut) -> Trial {
     guard count > 0 else { return (0, 0) }
     let isLarge =
-      queue.commands + queue.underWay.commands > Self.shareMin || count > max(Self.undividedCommandsMax, offered / 2)
+      queue.commands + queue.underWay.commands > untriedMax || count > max(Self.undividedCommandsMax, offered / 2)
     if isLarge || now < queue.expensiveUntil { return tryOut(queue.runs(of: count), room(of: queue, at: now)) }
     return (count == queue.commands ? count : queue.runs(of: count).reduce(0) { $0 + $1.count }, 0)
   }

@@ -12,6 +12,8 @@ package struct AccountActivity: Sendable {
   package private(set) var other: AccountID?
   /// What entries cost beyond an ordinary one, in plain commands. Work for other accounts is left out.
   package private(set) var charges: [(account: AccountID, surplus: Int)] = []
+  /// Stops are queued, so any order may have to spend a budget on them.
+  package var hasQueuedOrders = false
 
   package init() {}
 
@@ -43,7 +45,10 @@ package typealias Trial = (commands: Int, surplus: Int)
 /// What a host needs to know to let accounts take turns.
 extension Replica {
   /// The activity since the last call.
-  package mutating func takeActivity() -> AccountActivity { exchange(&clients.activity, with: AccountActivity()) }
+  package mutating func takeActivity() -> AccountActivity {
+    clients.activity.hasQueuedOrders = hasQueuedOrders
+    return exchange(&clients.activity, with: AccountActivity())
+  }
 
   /// Whether this turn has effort left for a trial.
   package var mayTry: Bool { budget.trying > 0 }
@@ -53,10 +58,11 @@ extension Replica {
   /// The result is an estimate: other entries may come before them. The trial ends early with the turn's budget, or
   /// once the commands and their surplus fill the room. It ends neither within a list nor after a cancel, whose
   /// replacement may follow.
+  /// Work for other accounts' stops counts here, because it delays everybody just as much.
   /// - Precondition: `isReady`; lists are whole.
   package mutating func tryOut(_ runs: [ArraySlice<EngineCommand>], room: Int) -> Trial {
     guard let me, mayTry else { return (0, 0) }
-    let (mark, work, foreignWork) = (orderedLog.engine.undoMark, orderedLog.engine.work, orderedLog.engine.foreignWork)
+    let (mark, work) = (orderedLog.engine.undoMark, orderedLog.engine.work)
     var stamp = max(clock.proposal(), orderedLog.engine.newestKey.stamp)
     var sequence = orderedLog.engine.appliedSequence(me)
     var (count, effort, surplus) = (0, 0, 0)
@@ -66,17 +72,15 @@ extension Replica {
       guard isWorthTrying(command), !clock.isTooFarAhead(command.targetStamp) else { continue }
       (stamp, sequence) = (Stamp(max(stamp, command.targetStamp).value + 1), sequence + 1)
       orderedLog.engine.estimate(command.canonical, at: Dot(origin: me, sequence: sequence), stamp: stamp, into: &tape)
-      let (all, foreign) = (orderedLog.engine.work - work, orderedLog.engine.foreignWork &- foreignWork)
-      effort = Effort.of(work: all, words: tape.end)
-      surplus = Effort.surplus(Effort.own(effort, work: all, foreignWork: foreign), entries: count)
+      effort = Effort.of(work: orderedLog.engine.work - work, words: tape.end)
+      surplus = Effort.surplus(effort, entries: count)
       if case .cancel = command { continue }
       if effort >= budget.trying || surplus > 0 && count + surplus >= room, command.followers == 0 { break }
     }
     orderedLog.engine.rollback(to: mark)
     budget.trying -= effort
     // Commands that are refused can be tried in every turn, so some of the turn stays for the log.
-    let spent = Effort.surplus(effort, entries: count) * Effort.ofCommand
-    budget.applying = min(budget.applying, max(budget.applying - spent, Effort.perTurnMax / 4))
+    budget.applying = min(budget.applying, max(budget.applying - surplus * Effort.ofCommand, Effort.perTurnMax / 4))
     return (count, surplus)
   }
 

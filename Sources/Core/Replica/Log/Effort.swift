@@ -16,11 +16,6 @@ package enum Effort {
   ///   - words: of events, which everything after the engine has to read. A fill has ten.
   @inline(__always) static func of(work: UInt64, words: UInt64) -> Int { Int(truncatingIfNeeded: work &+ 2 &* words) }
 
-  /// The part of an effort that was not for other accounts.
-  @inline(__always) static func own(_ effort: Int, work: UInt64, foreignWork foreign: UInt64) -> Int {
-    foreign == 0 ? effort : effort - effort * Int(foreign) / Int(max(work, foreign))
-  }
-
   /// The effort beyond that of so many ordinary entries, counted in plain commands.
   static func surplus(_ effort: Int, entries: Int) -> Int { max(0, effort - entries * ordinaryMax) / ofCommand }
 }

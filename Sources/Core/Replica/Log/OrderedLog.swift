@@ -225,7 +225,7 @@ struct OrderedLog: ~Copyable {
         tail.append(
           Application(
             key: entry.pointee.key, sequence: sequence, mark: before.mark, tapeStart: before.tape, effortStart: effort,
-            ownEffort: Effort.own(spent, work: all, foreignWork: foreign)))
+            ownEffort: foreign == 0 ? spent : spent - spent * Int(foreign) / Int(max(all, foreign))))
         effort &+= spent
         place += 1
       }
