@@ -143,6 +143,11 @@ class Measurement:
         async with self.measured("a batch of eight such orders", reports=8 * SWEEP):
             await self.send([f"I,B,{TOP},{SWEEP},,"] * 8, POOR)
         await self.send(ASKS[: 9 * SWEEP])
+        # The first order lowers the last price. The second uses up its budget, so both stops wait for the third.
+        await self.send([f"I,B,{TOP},1,,", *(f"M,B,,{lots},,{ASK + 1}" for lots in (SWEEP - 2, SWEEP))], POOR)
+        async with self.measured("an order with 30,000 fills, by two queued stops", reports=3 * SWEEP):
+            await self.send([f"I,B,{TOP},{SWEEP},,"] * 2, POOR)
+        await self.send(ASKS[: 4 * SWEEP - 1])
         async with self.measured("100 fill-or-kills that fail"):
             await self.send([f"F,B,{TOP},{2 * OWN},,"] * 100, POOR)
         async with self.measured("a cancel-all of 100,000", reports=OWN):
