@@ -59,6 +59,7 @@ import Testing
   @Test func aRequestBehindReportsIsNotOvertakenAndEndsWithItsKey() async throws {
     try await withCluster(1) { cluster in
       try await cluster.startAll()
+      _ = try await cluster.defineInstrument()
       try await cluster.withOwnGateway(at: "n1") { gateway, _ in
         try await gateway.trading.removeKeyWhileARequestWaits(of: AccountID(7))
       }
