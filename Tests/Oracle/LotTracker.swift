@@ -193,9 +193,10 @@ package struct LotTracker: Sendable {
       try amend(dot, event, entry, price, lots)
     case .rejected(let by, _, let order):
       if self[by]?.order.protection.role != nil { return try reject(by, event) }
-      // A cancel may name its own dot.
+      // A cancel or an amend may name its own dot.
       var isTarget = false
       if case .cancel(let cancel) = entry.command { isTarget = cancel.target == .dot(order) }
+      if case .amend(let amend) = entry.command { isTarget = amend.target == .dot(order) }
       try expect(by == entry.dot && (order.isNone || order != entry.dot || isTarget), "\(event) at \(entry)")
       if case .order = entry.command { try reject(by, event) }
     case .instrumentDefined(let by, _), .done(let by): try expect(by == entry.dot, "\(event) at \(entry)")
