@@ -129,7 +129,7 @@ package final class PresentState {
           }
           let events = rest.take(words: item.pointee.eventsEnd - start)
           start = item.pointee.eventsEnd
-          if item.pointee.key > position { take(item, events, &news) }
+          if item.pointee.packed.key > position { take(item, events, &news) }
           if (place + 1).isMultiple(of: Self.entriesPerTrim) { orders.trim(to: bounds) }
         }
       }
@@ -159,7 +159,7 @@ package final class PresentState {
   private typealias Item = UnsafePointer<AppliedRun.Item>
 
   @inline(__always) private func take(_ item: Item, _ events: EngineEvents, _ news: inout News) {
-    position = item.pointee.key
+    position = item.pointee.packed.key
     entries += 1
     news.entryStart = news.changes.count
     var placed: Int?
@@ -171,7 +171,12 @@ package final class PresentState {
     }
     if news.room > 0 || !followedFills.isEmpty { tellAuthor(of: item, &news) }
     guard !events.words.isEmpty else { return }
-    let cause = item.pointee.cause
+    // `Item.cause` copies the whole item.
+    let cause =
+      item.pointee.packed.otherPlace == nil
+      ? OrderState.Cause(
+        entry: item.pointee.packed.entryDot, stamp: position.stamp, givesQuantity: item.pointee.packed.amendsQuantity)
+      : item.pointee.cause
     var events = events
     if let placed, let dot = events.nextAccepted() {
       take(.accepted(order: dot), of: dot == cause.entry ? placed : orders.slot(of: dot), cause, &news)

@@ -17,6 +17,8 @@ struct AuditBacklog: Sendable {
   private(set) var runs: [AppliedRun] = []
   /// The entries of `runs` that count. In a `prefix`, more may follow them.
   private var items = 0
+  /// The words of all events in memory.
+  private(set) var words = 0
   /// Missing entries through this key are only in the log.
   private(set) var gap: OrderKey?
   /// Whether new final entries are kept.
@@ -30,6 +32,7 @@ struct AuditBacklog: Sendable {
   mutating func append(_ run: AppliedRun) -> Bool {
     guard isKeeping, !run.isEmpty else { return false }
     items += run.items.count
+    words += run.wordCount
     guard run.items.count < Self.mergedItems, run.wordCount < Self.mergedWords else {
       runs.append(run)
       return true
@@ -46,7 +49,7 @@ struct AuditBacklog: Sendable {
   }
 
   mutating func fallBehind() {
-    (runs, items, gap) = ([], 0, nil)
+    (runs, items, words, gap) = ([], 0, 0, nil)
     isKeeping = false
   }
 
@@ -63,6 +66,7 @@ struct AuditBacklog: Sendable {
   mutating func forget(through position: OrderKey) -> Bool {
     let written = runs.prefix { $0.lastKey ?? .zero <= position }.count
     items -= runs[..<written].reduce(0) { $0 + $1.items.count }
+    words -= runs[..<written].reduce(0) { $0 + $1.wordCount }
     runs.removeFirst(written)
     guard gap != nil, !isBehind(position) else { return false }
     gap = nil
@@ -76,9 +80,6 @@ struct AuditBacklog: Sendable {
     if let gap, gap > key { (part.gap, part.isKeeping) = (key, false) }
     return part
   }
-
-  /// The words of all events in memory.
-  var words: Int { runs.reduce(0) { $0 + $1.wordCount } }
 
   /// The entries after a position, through the run with which their events reach so many words.
   func count(after position: OrderKey, wordsMax: Int) -> Int {
