@@ -64,6 +64,16 @@ import Testing
     #expect(send() == [512..<4_000, 4_001..<4_002] && queues.commands == 0)
   }
 
+  @Test func aShareGrowsWithWhatOthersHaveUnderWay() {
+    finalize(honest)
+    for account in UInt64(100)..<164 { add(256, of: AccountID(account)) }
+    _ = send()
+    add(4_000, of: hostile)
+    #expect(send().map(\.count) == [1_024] && send().isEmpty)
+    finalize(honest)
+    #expect(send().map(\.count) == [256])
+  }
+
   @Test func whileStopsAreQueuedAFewOrdersGetATrial() {
     tryOut = { _, _ in (1, 1_000) }
     finalize(honest)

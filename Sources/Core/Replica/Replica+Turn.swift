@@ -179,7 +179,9 @@ extension Replica {
   /// Applied entries become final whatever the budget, and most of their cost comes then. The caller MUST make them
   /// final in this turn, or they would use up every turn.
   mutating func chargeApplied(through stamp: Stamp) {
-    budget.applying -= orderedLog.effort(fromTailIndex: 0) - orderedLog.effort(fromTailIndex: tailIndex(after: stamp))
+    let count = tailIndex(after: stamp)
+    let effort = orderedLog.effort(fromTailIndex: 0) - orderedLog.effort(fromTailIndex: count)
+    budget.applying -= Effort.charge(effort, entries: count)
   }
 
   /// Applies tentative entries, as far as the limits ahead of finality allow. A stall lifts them for ordinary entries.

@@ -15,6 +15,8 @@ struct AccountQueues {
   /// The share beside other accounts takes a few milliseconds. It grows with the time that finality needs anyway.
   static let shareMin = 256
   static let sharePerMillisecond = 64
+  /// An account hardly adds to the delay while others have so many times its commands under way.
+  static let crowdFactor = 16
   /// An account is alone once no command of another has become final for so long.
   static let companyTime = TimeAmount.seconds(5)
   /// Beside others, an account rests after expensive commands, a few times as long as the cluster has worked.
@@ -97,6 +99,7 @@ struct AccountQueues {
   /// Commands that are logged and not final.
   private var flights: Deque<(queue: Queue, load: Trial, stamp: Stamp, left: NIODeadline)> = []
   private var newest = Stamp.zero
+  private var commandsUnderWay = 0
   private var share = shareMin
   private var isStalled = false
   /// An account with more commands that wait or are under way gets a trial.
@@ -150,10 +153,14 @@ struct AccountQueues {
     now >= (queue.account == company.account ? company.otherUntil : company.until)
   }
 
+  private func shareInCrowd(of queue: Queue) -> Int {
+    min((commandsUnderWay - queue.underWay.commands) / Self.crowdFactor, Self.overdueShare)
+  }
+
   private func room(of queue: Queue, at now: NIODeadline) -> Int {
     // A writer that is cut off still takes plain orders.
     if isStalled { return Self.loneShare - queue.underWay.surplus }
-    let usual = queue.isOverdue(at: now) ? max(share, Self.overdueShare) : share
+    let usual = max(share, queue.isOverdue(at: now) ? Self.overdueShare : shareInCrowd(of: queue))
     let share = isAlone(queue, at: now) ? Self.loneShare : queue.restEnd > now + Self.restMin ? 0 : usual
     return share - queue.underWay.commands - queue.underWay.surplus
   }
@@ -187,6 +194,7 @@ struct AccountQueues {
       guard isLogged else { continue }
       queue.underWay = (queue.underWay.commands + load.commands, queue.underWay.surplus + load.surplus)
       flights.append((queue, load, round.newest, now))
+      commandsUnderWay += load.commands
     }
     leaving.removeAll(keepingCapacity: true)
     newest = round.newest
@@ -194,7 +202,8 @@ struct AccountQueues {
     while let (queue, load, stamp, left) = flights.first, stamp <= round.applied || stamp > round.newest {
       queue.underWay = (queue.underWay.commands - load.commands, queue.underWay.surplus - load.surplus)
       flights.removeFirst()
-      guard !queue.isOverdue(at: now) else { continue }
+      commandsUnderWay -= load.commands
+      guard !queue.isOverdue(at: now), load.commands > shareInCrowd(of: queue) else { continue }
       let delay = max(.zero, now - left - (window.fastest ?? .zero))
       rest(queue, for: min(delay * Self.restPerDelay, Self.restPerPlainCommandMax * load.commands), at: now)
     }

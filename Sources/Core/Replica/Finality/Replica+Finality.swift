@@ -10,7 +10,7 @@ extension Replica {
     guard orderedLog.apply(through: stamp, atMost: count, effortMax: min(effortMax, budget.applying)) > 0 else {
       return
     }
-    budget.applying -= orderedLog.effort(fromTailIndex: first)
+    budget.applying -= Effort.charge(orderedLog.effort(fromTailIndex: first), entries: orderedLog.tail.count - first)
     writers.lag.expectStall(forWords: orderedLog.tape.end - start)
     guard clients.orders.count > 0 else { return }
     for index in first..<orderedLog.tail.count {

@@ -16,6 +16,9 @@ package enum Effort {
   ///   - words: of events, which everything after the engine has to read. A fill has ten.
   @inline(__always) static func of(work: UInt64, words: UInt64) -> Int { Int(truncatingIfNeeded: work &+ 2 &* words) }
 
+  /// What entries take from a turn's budget. Plain ones count a third: turns of fewer would only make batches smaller.
+  static func charge(_ effort: Int, entries: Int) -> Int { max(effort / 3, effort - entries * ofCommand / 2) }
+
   /// The effort beyond that of so many ordinary entries, counted in plain commands.
   static func surplus(_ effort: Int, entries: Int) -> Int { max(0, effort - entries * ordinaryMax) / ofCommand }
 }
