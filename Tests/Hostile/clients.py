@@ -34,6 +34,7 @@ REASONS = {
     "cancelled": {1: "requested", 2: "immediateOrCancel", 6: "cancelAll", 7: "tombstone"},
     "rejected": {5: "repeated", 6: "stale", 17: "sealed", 21: "insufficientFunds"},
 }
+READERS: set[asyncio.Task] = set()
 
 
 class Refused(Exception):
@@ -62,6 +63,9 @@ class Client:
             self.close()
             raise Refused(0, "the connection was closed") from error
         self.reading = asyncio.create_task(self.read_all())
+        # The loop refers to tasks only weakly.
+        READERS.add(self.reading)
+        self.reading.add_done_callback(READERS.discard)
         return self
 
     async def greet(self):
