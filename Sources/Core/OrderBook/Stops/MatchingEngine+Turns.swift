@@ -3,8 +3,8 @@ import Primitives
 /// Whose turn it is in a book's queue of triggered stops. It counts only while that queue has orders.
 ///
 /// An account draws a ticket with its first order there. The ticket is the level in which its orders wait. A round
-/// takes one order from each level that was there when the round began. But no order passes an older one whose
-/// level still awaits its first turn: else a later order could inherit the place of an earlier one.
+/// takes one order from each level that was there when the round began. But the next level that has had no turn goes
+/// first if its order is older: else a later order could inherit the place of an earlier one.
 struct Turns: Equatable {
   /// The level of an order that has used up its steps. It continues before any other.
   static var interrupted: Int64 { 1 }
