@@ -25,7 +25,7 @@ struct EngineState: Equatable {
   var audits: [AssetAudit]
   var transfers: Int
   var deadlines: [Deadline]
-  var listParts: [UInt8]?
+  var listParts: [UInt8]
 
   init(_ engine: inout MatchingEngine) {
     restingOrders = engine.restingOrders

@@ -183,7 +183,24 @@ struct RoughComparison: ~Copyable {
 
   private mutating func differenceInState() -> String? {
     if let broken = engine.brokenInvariant { return "\(broken)" }
-    return OracleComparison.differenceInState(&engine, oracle)
+    return OracleComparison.differenceInState(&engine, oracle) ?? falseAlarm()
+  }
+
+  /// Neither the self-check nor `diff` may take a rollback or a restart for damage.
+  private mutating func falseAlarm() -> String? {
+    var (cursor, damages) = (ScrubCursor(), [BookDamage]())
+    engine.scrub(&cursor, unitsMax: .max, &damages)
+    if let damage = damages.first { return "the self-check finds \(damage)" }
+    let mine = LedgerImage(engine, isWhole: true, namesMax: .max)
+    let theirs = LedgerImage(straight, isWhole: true, namesMax: .max)
+    for group in ItemGroup.allCases {
+      let (marks, expected) = (mine.marks(of: group), Set(theirs.marks(of: group)))
+      if let place = marks.firstIndex(where: { !expected.contains($0) }) {
+        return "an engine without rollbacks lacks \(mine.item(of: group, at: place))"
+      }
+      if marks.count < expected.count { return "an engine without rollbacks has more \(group)" }
+    }
+    return nil
   }
 
   private static func bytes(_ engine: borrowing MatchingEngine) -> [UInt8] {

@@ -16,6 +16,9 @@ struct HashNode {
     for hash in hashes { writer.write(hash) }
   }
 
+  /// The top of a trie of extremes or of a list's blocks.
+  mutating func put(top: Hash256?) { if let top { writer.write(top) } else { writer.writeFixed(UInt64(0)) } }
+
   mutating func put(optional number: UInt64?) {
     writer.write(UInt8(number == nil ? 0 : 1))
     if let number { writer.writeVarint(number) }

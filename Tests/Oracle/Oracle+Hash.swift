@@ -10,7 +10,7 @@ extension Oracle {
     root.writer.writeFixed(UInt32(books.count))
     for book in books { root.writer.write(node(book)) }
     root.writer.write(idsNode)
-    root.writer.write(hasShares ? listsNode : stonesNode)
+    root.writer.write(budgets != nil ? listTriesNode : hasShares ? listsNode : stonesNode)
     if let ledger = ledgerHashes() {
       for hash in [ledger.balances, ledger.transfers, ledger.deadlines] { root.writer.write(hash) }
     }
@@ -105,8 +105,23 @@ extension Oracle {
       for stop in stops.map(\.order) where stop.isTracking && !stop.isQueued {
         sum &+= (Self.mix(stop.dot) | 1) &* Self.mix(UInt64(stop.extremeTicks) + 1)
       }
-      node.writer.writeFixed(sum)
+      if budgets == nil { node.writer.writeFixed(sum) } else { node.put(top: Self.extremesNode(stops.map(\.order))) }
     }
+  }
+
+  private static func extremesNode(_ stops: [RestingOrder]) -> Hash256? {
+    let tracking = stops.filter { $0.isTracking && !$0.isQueued }
+    let leaves = Dictionary(grouping: tracking, by: \.extremeTicks).map { ticks, stops in
+      var leaf = HashNode(25)
+      leaf.writer.writeFixed(ticks)
+      let distances = stops.map(\.protection.trailingBasisPoints)
+      for distance in Set(distances).sorted() {
+        leaf.writer.writeFixed(UInt16(distance))
+        leaf.writer.writeFixed(UInt32(distances.count { $0 == distance }))
+      }
+      return (price: UInt64(ticks), hash: leaf.hash)
+    }
+    return trieNode(leaves, tier: 31)
   }
 
   private func sideNode(_ queue: WaitingQueue, _ book: Book) -> Hash256 {
@@ -222,7 +237,7 @@ extension Oracle {
       + 256 * UInt32(protection.trailingBasisPoints)
   }
 
-  private static func fingerprint(_ content: Content) -> UInt64 {
+  static func fingerprint(_ content: Content) -> UInt64 {
     if let amend = content.amend {
       var changes: UInt64 = amend.priceTicks == nil ? 0 : 1
       if amend.quantityLots != nil { changes += amend.quantityMeaning == .open ? 6 : 2 }
@@ -255,7 +270,7 @@ extension Oracle {
   }
 
   /// The finaliser of SplitMix64.
-  private static func mix(_ value: UInt64) -> UInt64 {
+  static func mix(_ value: UInt64) -> UInt64 {
     let first = (value ^ value >> 30) &* 0xBF58_476D_1CE4_E5B9
     let second = (first ^ first >> 27) &* 0x94D0_49BB_1331_11EB
     return second ^ second >> 31
@@ -296,72 +311,6 @@ extension Oracle {
       node.writer.writeFixed(UInt64(idsMax))
       node.writer.writeFixed(idsSet.second)
     }
-    return node.hash
-  }
-
-  private var listsNode: Hash256 {
-    let lost: [[UInt64]] = losses.map { [$0.second, $0.account.value, $0.stoneSecond, 0, 0, 0, 0] }
-    let names = ownNames.map { Self.words(of: taken[$0]) }
-    var node = HashNode(18)
-    for list in [stones.map(Self.words(ofStone:)), ownStones.map(Self.words(ofStone:)), names, lost] {
-      let mixes: [UInt64] = list.map { Self.mix($0) }
-      var sum: UInt64 = 0
-      for (first, second) in zip([0] + mixes, mixes + [0]) {
-        sum &+= Self.mix(first &* 0x9E37_79B9_7F4A_7C15 &+ second)
-      }
-      node.writer.writeFixed(UInt64(list.count))
-      node.writer.writeFixed(sum)
-    }
-    node.writer.writeFixed(lostBeforeSecond)
-    return node.hash
-  }
-
-  private static func words(ofStone stone: Stone) -> [UInt64] {
-    switch stone.target {
-    case .dot(let dot): [stone.second, stone.account.value, 0, dot.sequence, UInt64(dot.origin.value), 0, 0]
-    case .client(let id): [stone.second, stone.account.value, 0, 0, 0] + words(ofID: id)
-    }
-  }
-
-  private static func words(of name: Taken) -> [UInt64] {
-    let value = name.cancelAll?.firstStamp.value ?? fingerprint(name.content)
-    let head = [name.second, name.content.account.value, value, name.dot.sequence, UInt64(name.dot.origin.value)]
-    if let dot = name.cancelAll?.instrument { return head + [4, dot.sequence, UInt64(dot.origin.value)] }
-    switch name.name {
-    case .dot(let dot): return head + [3, dot.sequence, UInt64(dot.origin.value)]
-    case .client(let id): return head + words(ofID: id)
-    }
-  }
-
-  private static func words(ofID id: ClientOrderID) -> [UInt64] {
-    if id.kind == .integer { return [1, id.integer ?? 0] }
-    var words: [UInt64] = [2, 0, 0, 0, 0, 0, UInt64(id.utf8.count)]
-    for (place, byte) in id.utf8.enumerated() { words[1 + place / 8] |= UInt64(byte) << (place % 8 * 8) }
-    return words
-  }
-
-  private var stonesNode: Hash256 {
-    var node = HashNode(10)
-    node.writer.writeFixed(UInt64(stones.count))
-    let blocks = stride(from: 0, to: stones.count, by: 64).map { start in
-      let run = stones[start..<min(start + 64, stones.count)]
-      var block = HashNode(9)
-      block.writer.writeFixed(UInt32(run.count))
-      for stone in run {
-        block.writer.writeFixed(stone.second)
-        block.writer.writeFixed(stone.account.value)
-        switch stone.target {
-        case .dot(let dot):
-          block.put(dot)
-          block.put(ClientOrderID.none)
-        case .client(let id):
-          block.put(Dot.none)
-          block.put(id)
-        }
-      }
-      return block.hash
-    }
-    node.put(blocks)
     return node.hash
   }
 

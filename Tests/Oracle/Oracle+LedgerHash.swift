@@ -7,7 +7,8 @@ extension Oracle {
   package func ledgerHashes() -> LedgerHashes? {
     if vaults.isEmpty && transfers.isEmpty && deadlines.isEmpty { return nil }
     return LedgerHashes(
-      balances: hasShares ? balanceSumNode : balancesNode, transfers: transfersNode, deadlines: deadlinesNode)
+      balances: hasShares && budgets == nil ? balanceSumNode : balancesNode, transfers: transfersNode,
+      deadlines: deadlinesNode)
   }
 
   private var balanceSumNode: Hash256 {

@@ -8,6 +8,7 @@ extension Oracle {
     var account: AccountID
     var stoneSecond: UInt64
     var second: UInt64
+    var number: UInt64
   }
 
   /// How many of `taken` the shared room has dropped.
@@ -29,21 +30,24 @@ extension Oracle {
       let mine = ownNames.indices.filter { taken[ownNames[$0]].content.account == account }
       if mine.count == ownLimits.perAccount { ownNames.remove(at: mine[0]) }
       if ownNames.count == ownLimits.inAll { lose(through: taken[ownNames.removeFirst()].second) }
+      taken[index].number = (ownNames.last.map { taken[$0].number } ?? 0) + 1
       ownNames.append(index)
     }
   }
 
   mutating func dropOldestStone() {
-    let stone = stones.removeFirst()
+    var stone = stones.removeFirst()
     guard hasShares else { return }
     let mine = ownStones.indices.filter { ownStones[$0].account == stone.account }
     if mine.count == ownLimits.perAccount {
       let lost = ownStones.remove(at: mine[0])
       losses.removeAll { $0.account == stone.account }
       if losses.count == ownLimits.inAll { lose(through: losses.removeFirst().second) }
-      losses.append(Loss(account: stone.account, stoneSecond: lost.second, second: second))
+      losses.append(
+        Loss(account: stone.account, stoneSecond: lost.second, second: second, number: (losses.last?.number ?? 0) + 1))
     }
     if ownStones.count == ownLimits.inAll { lose(through: ownStones.removeFirst().second) }
+    stone.number = (ownStones.last?.number ?? 0) + 1
     ownStones.append(stone)
   }
 
@@ -61,6 +65,14 @@ extension Oracle {
     losses.removeAll { $0.second + 600 < now }
     guard exchange(&ownNamesSecond, with: now) != now else { return }
     ownNames.removeFirst(min(ownNames.count - liveOwnNames.count, ownLimits.expiredAtOnce))
+  }
+
+  /// At the adoption of rules 5.
+  mutating func numberLists() {
+    for place in stones.indices { stones[place].number = UInt64(place + 1) }
+    for place in ownStones.indices { ownStones[place].number = UInt64(place + 1) }
+    for place in ownNames.indices { taken[ownNames[place]].number = UInt64(place + 1) }
+    for place in losses.indices { losses[place].number = UInt64(place + 1) }
   }
 
   /// The lists have nothing that was dropped before they began.

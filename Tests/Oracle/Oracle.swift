@@ -63,12 +63,15 @@ package struct Oracle: Sendable {
     package var second: UInt64
     /// Set if this is no order's name but a cancel-all; `content` then has only its account.
     var cancelAll: CancelAll?
+    /// Its number among the own names.
+    var number: UInt64 = 0
   }
   /// A cancel that came before its order.
   package struct Stone: Sendable {
     package var account: AccountID
     package var target: OrderReference
     package var second: UInt64
+    var number: UInt64
   }
 
   /// How many client order ids are remembered for the window.
@@ -147,7 +150,10 @@ package struct Oracle: Sendable {
     case .rememberIDs(let count): rememberIDs(atMost: count, dot)
     case .adoptRules(let rules):
       adoptRules(stamp)
-      if case .budgets(let budget) = rules { budgets = budgets ?? (stamp, budget) }
+      if case .budgets(let budget) = rules, budgets == nil {
+        budgets = (stamp, budget)
+        numberLists()
+      }
       events.append(.done(entry: dot))
     case .account(let change): apply(change, dot, stamp)
     case .cancelAfter(let after): apply(after, dot, stamp)
@@ -248,7 +254,8 @@ package struct Oracle: Sendable {
   mutating func layStone(_ cancel: Cancel) {
     if (ownStones + stones).contains(where: { $0.account == cancel.account && $0.target == cancel.target }) { return }
     while stones.count >= stonesMax { dropOldestStone() }
-    stones.append(Stone(account: cancel.account, target: cancel.target, second: second))
+    stones.append(
+      Stone(account: cancel.account, target: cancel.target, second: second, number: (stones.last?.number ?? 0) + 1))
   }
 
   // MARK: Expiry

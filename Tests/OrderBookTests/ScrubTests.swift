@@ -146,9 +146,9 @@ import Testing
     engine.books[0].lastTradeTicks ^= 1
     Self.expect([.book], &engine)
     engine.books[0].lastTradeTicks ^= 1
-    engine.hasher.stonesHash.word0 ^= 1
+    engine.hasher.$stonesHash.raw.word0 ^= 1
     Self.expect([.tombstones], &engine)
-    engine.hasher.stonesHash.word0 ^= 1
+    engine.hasher.$stonesHash.raw.word0 ^= 1
     engine.hasher.idBlocks[0].hash.word3 ^= 4
     Self.expect([.names], &engine)
     engine.hasher.idBlocks[0].hash.word3 ^= 4
@@ -271,9 +271,9 @@ import Testing
     _ = crowd.engine.bookHash()
     var cursor = ScrubCursor()
     var damages: [BookDamage] = []
-    let phase: ScrubCursor.Phase = ofNames ? .names : .tombstones
-    for _ in 0..<100 where cursor.phase != phase { crowd.engine.scrub(&cursor, unitsMax: 32, &damages) }
-    #expect(cursor.phase == phase && damages.isEmpty)
+    let part = StateParts.all.firstIndex { $0 == (ofNames ? ClientIDsPart.self : NameListsPart.self) }
+    for _ in 0..<100 where cursor.part != part { crowd.engine.scrub(&cursor, unitsMax: 32, &damages) }
+    #expect(cursor.part == part && damages.isEmpty)
     let order = crowd.engine.index.slot(of: Dot(origin: OriginIndex(1), sequence: 2))
     crowd.engine.ladder.pages[crowd.engine.orders[order].level].total += 1 << 15
     for _ in 0..<100 where damages.isEmpty {

@@ -5,7 +5,7 @@ import Primitives
 /// The rows follow from the terms and the open orders, so neither hash nor snapshot has them. All other accounts share
 /// the row in `noSlot`, which limits nothing.
 struct AccountControls: ~Copyable {
-  struct Row {
+  struct Row: Equatable {
     var account: UInt64 = 0
     var openOrders: Int32 = 0
     /// 0 while the account is frozen, so one comparison lets a usual order pass.
@@ -15,10 +15,17 @@ struct AccountControls: ~Copyable {
     var takerFee: FeeRate?
 
     @inline(__always) var hasRoom: Bool { openOrders < openOrdersMax }
+
+    mutating func follow(_ terms: AccountTerms) {
+      isFrozen = terms.isFrozen
+      openOrdersMax = terms.isFrozen ? 0 : Int32(clamping: terms.openOrdersMax ?? .max)
+      (makerFee, takerFee) = (terms.makerFee, terms.takerFee)
+    }
   }
 
-  private var count: UInt32 = 0
-  private var rows = Slab<Row>(capacity: 2)
+  private(set) var count: UInt32 = 0
+  /// Only injected faults change them from outside.
+  var rows = Slab<Row>(capacity: 2)
   private var table = NameTable(eighthsMax: 2)
 
   init() { rows[noSlot] = Row() }
@@ -50,10 +57,7 @@ struct AccountControls: ~Copyable {
       rows[count] = Row(account: account)
       table.add(count, hash: hash(account))
     }
-    let row = rows.address(find(account))
-    row.pointee.isFrozen = terms.isFrozen
-    row.pointee.openOrdersMax = terms.isFrozen ? 0 : Int32(clamping: terms.openOrdersMax ?? .max)
-    (row.pointee.makerFee, row.pointee.takerFee) = (terms.makerFee, terms.takerFee)
+    rows[find(account)].follow(terms)
   }
 
   @inline(__always) mutating func add(openOrders: Int32, inRow row: UInt32) {

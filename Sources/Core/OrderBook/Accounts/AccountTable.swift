@@ -2,14 +2,23 @@ import Primitives
 
 /// The terms that admins have given to accounts, and what each account has used of its shares.
 struct AccountTable {
+  struct Used: Checksummed {
+    var account: AccountID
+    var unbackedOrders = 0
+    var payments = 0
+    var refusedPayments = 0
+  }
+
   /// Accounts that may have terms of their own.
   static var countMax: Int { 1_000_000 }
 
   /// In the order in which they were first changed.
-  private(set) var changed: ContiguousArray<AccountID> = []
+  var changed: ContiguousArray<AccountID> = []
   private(set) var terms = AccountMap<AccountTerms>()
   /// These follow from the open orders and the transfers, so neither hash nor snapshot has them.
-  private var used = AccountMap<(unbackedOrders: Int, payments: Int, refusedPayments: Int)>()
+  var used = AccountMap<Checked<Used>>()
+  /// The accounts in `used`.
+  private(set) var users = 0
 
   /// Nil if the account's terms were never changed. Only the newest of `changed` may be set to nil.
   subscript(account: AccountID) -> AccountTerms? {
@@ -23,15 +32,23 @@ struct AccountTable {
   func usage(of account: AccountID) -> AccountUsage {
     var usage = AccountUsage()
     if let own = terms[account] { usage.terms = own }
-    if let own = used[account] { (usage.unbackedOrders, usage.payments, usage.refusedPayments) = own }
+    guard let own = used[account]?.raw else { return usage }
+    (usage.unbackedOrders, usage.payments, usage.refusedPayments) = (
+      own.unbackedOrders, own.payments, own.refusedPayments
+    )
     return usage
   }
 
   mutating func add(unbackedOrders: Int = 0, payments: Int = 0, refusedPayments: Int = 0, to account: AccountID) {
-    var own = used[account] ?? (0, 0, 0)
+    let (none, before) = (Used(account: account), used[account])
+    var checked = before ?? Checked(wrappedValue: none)
+    var own = checked.raw
     own.unbackedOrders += unbackedOrders
     own.payments += payments
     own.refusedPayments += refusedPayments
-    used[account] = own == (0, 0, 0) ? nil : own
+    checked.wrappedValue = own
+    let isKept = own != none || !checked.isSound
+    used[account] = isKept ? checked : nil
+    users += (isKept ? 1 : 0) - (before == nil ? 0 : 1)
   }
 }

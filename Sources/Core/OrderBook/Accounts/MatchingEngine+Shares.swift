@@ -1,7 +1,7 @@
 import Primitives
 
 /// The first entry under rules 4.
-struct Adoption {
+struct Adoption: Hashable {
   var stamp: Stamp
   /// How many transfers the book had then. They count against no account.
   var transfers: Int
@@ -33,7 +33,7 @@ extension MatchingEngine {
 
   /// An order has begun to wait (1), or has ended that (-1).
   mutating func count(stop slot: UInt32, _ step: Int) {
-    waitingStops += step
+    waitingCount += step
     if orders.terms[orders[slot].terms].isQueued { queuedOrders += step }
     guard orders[slot].balance == noSlot, books[book(of: slot)].money.isFunded else { return }
     accountTable.add(unbackedOrders: step, to: AccountID(orders[slot].account))
@@ -43,41 +43,5 @@ extension MatchingEngine {
   mutating func count(_ record: TransferRecord, _ step: Int) {
     guard let payer = record.transfer.idOwner, transfers.count >= adoption?.transfers ?? .max else { return }
     accountTable.add(payments: step, refusedPayments: record.rejectCause == nil ? 0 : step, to: payer)
-  }
-
-  // MARK: Snapshots
-
-  mutating func readTerms(_ reader: inout ByteReader) throws(CodecError) {
-    hasher.keepsBalanceTries = false
-    adoption = Adoption(
-      stamp: Stamp(try reader.readVarint("adoption", max: lastKey.stamp.value)),
-      transfers: Int(try reader.readVarint("earlier transfers", max: UInt64(Limits.transfersMax))))
-    for _ in 0..<(try reader.readCount("accounts with terms", max: AccountTable.countMax)) {
-      let account: AccountID = try reader.readField()
-      guard accountTable[account] == nil else { throw .invalid(field: "account with terms") }
-      set(try AccountTerms(from: &reader), of: account)
-    }
-  }
-}
-
-extension BookHasher {
-  mutating func set(_ terms: AccountTerms?, of account: AccountID) {
-    guard let terms else { return trie.update(account.value, nil, &termsRoot) }
-    input.put(HashTag.accountTerms)
-    input.put(account.value)
-    input.put(record: terms)
-    trie.update(account.value, input.hash(with: sha), &termsRoot)
-  }
-
-  /// Nil before rules 4.
-  mutating func termsHash(_ adoption: Adoption?) -> Hash256? {
-    guard let adoption else { return nil }
-    let top = trie.hash(root: termsRoot.node, &input, sha)
-    input.put(HashTag.terms)
-    input.put(adoption.stamp.value)
-    input.put(UInt64(adoption.transfers))
-    input.put(termsRoot.levels)
-    input.put(top)
-    return input.hash(with: sha)
   }
 }

@@ -1,9 +1,6 @@
 import Primitives
 
 /// The open orders of each account, by book. Every change is O(1), and a search costs only what it finds.
-///
-/// The scrubber does not check it. If a damaged index loses an order, this node keeps the order while others cancel it.
-/// The next checkpoint detects that, and a rebuild repairs it.
 struct AccountIndex: ~Copyable {
   /// A place in the list of a group's members.
   struct Link {
@@ -73,6 +70,17 @@ struct AccountIndex: ~Copyable {
       }
       group = book == nil ? groups[group].link.next : noSlot
     }
+  }
+
+  /// The group of an open order; nil unless its neighbours link back to it.
+  func soundGroup(of slot: UInt32) -> Group? {
+    guard slot < links.capacity else { return nil }
+    let link = links[slot]
+    guard link.group < groups.end, max(link.previous, link.next) < links.capacity,
+      (link.previous == noSlot ? groups[link.group].first : links[link.previous].next) == slot,
+      link.next == noSlot || links[link.next].previous == slot
+    else { return nil }
+    return groups[link.group]
   }
 
   // MARK: Groups

@@ -4,7 +4,7 @@ import Primitives
 package struct AccountMap<Value: Sendable>: Sendable {
   private static var shardCount: Int { 256 }
 
-  /// Empty until the first change. Looked up, never iterated.
+  /// Empty until the first change.
   private var shards: ContiguousArray<[AccountID: Value]> = []
   /// Differs from process to process, since a payer could choose accounts of one shard. Only time depends on it.
   private let seed = UInt64(truncatingIfNeeded: 0.hashValue)
@@ -18,6 +18,11 @@ package struct AccountMap<Value: Sendable>: Sendable {
       yield &shards[shard(of: account)][account]
     }
   }
+
+  var shardNumbers: Range<Int> { shards.indices }
+
+  /// Shards and their order differ from process to process, so no result may depend on them.
+  func pairs(inShard shard: Int) -> [AccountID: Value] { shards[shard] }
 
   private func shard(of account: AccountID) -> Int { Int(mixed(account.value ^ seed) % UInt64(Self.shardCount)) }
 }

@@ -28,6 +28,9 @@ struct Book {
     return listing
   }
 
+  /// The tries of its queues, and then those of its extremes.
+  var roots: [TrieRoot] { Queue.allCases.map { tries[$0.int] } + Side.allCases.map { trails[$0].trie } }
+
   static var noTries: InlineArray<8, TrieRoot> { InlineArray(repeating: TrieRoot()) }
 }
 
@@ -42,12 +45,12 @@ struct BookTable: ~Copyable {
   private var books: Slab<Book>
   private(set) var count: UInt32 = 0
   /// Whether the book found last has rules. It lies in what would be padding.
-  private(set) var recentHasRules = false
+  var recentHasRules = false
   private var byDot = Slab<UInt32>(capacity: 64)
   private var mask = 63
   /// Caches the last lookup: consecutive orders mostly name the same instrument.
   private var recentDot = Dot.none
-  private(set) var recentBook: UInt32 = 0
+  var recentBook: UInt32 = 0
 
   init() {
     books = Slab(capacity: 4)
@@ -85,6 +88,12 @@ struct BookTable: ~Copyable {
     return nil
   }
 
+  /// Whether `find` leads to this book, and tells its rules.
+  func isFound(_ book: UInt32) -> Bool {
+    let dot = books[book].dot
+    return search(dot) == book && (!isRecent(dot) || recentBook == book && recentHasRules == books[book].hasRules)
+  }
+
   /// The book that has this symbol and is not delisted.
   /// - Complexity: O(books). Only a definition asks.
   func find(_ symbol: Symbol) -> UInt32? {
@@ -100,10 +109,7 @@ struct BookTable: ~Copyable {
     books[book].hasTerms = !listing.terms.isDefault
     books[book].isDirty = true
     recentDot = .none
-    guard let funding = listing.instrument.funding else { return }
-    let (whole, rest) = funding.minNotional.units.quotientAndRemainder(dividingBy: tender(book, .buy).stepUnits)
-    books[book].money.valueMin = whole + min(rest, 1)
-    books[book].money.fees = FillFees(maker: funding.makerFee, taker: funding.takerFee)
+    if let funding = listing.instrument.funding { books[book].money.follow(funding) }
   }
 
   /// - Precondition: neither dot nor symbol is in the table.

@@ -12,6 +12,8 @@ struct ExpiryQueue: ~Copyable {
     /// The slot's terms, which hold its place.
     var terms: UInt32 = 0
 
+    var dot: Dot { Dot(origin: OriginIndex(origin), sequence: sequence) }
+
     @inline(__always) func isBefore(_ other: Item) -> Bool {
       if expiry != other.expiry { return expiry < other.expiry }
       return origin == other.origin ? sequence < other.sequence : origin < other.origin
@@ -20,12 +22,16 @@ struct ExpiryQueue: ~Copyable {
 
   private(set) var items = SlabList<Item>(capacity: 16)
   /// The earliest expiry; nothing is that late if there is none.
-  private(set) var next = UInt64.max
+  var next = UInt64.max
   var count: Int { items.count }
 
-  /// Whether the order at a place, counted from 1, is this one.
+  var isNextSound: Bool { next == (count == 0 ? .max : items[0].expiry) }
+
+  /// - Parameter place: counted from 1.
+  func item(at place: UInt32) -> Item? { place > 0 && place <= count ? items[Int(place) - 1] : nil }
+
   func holds(_ slot: UInt32, at place: UInt32, expiry: UInt64) -> Bool {
-    place > 0 && place <= items.count && items[Int(place) - 1].slot == slot && items[Int(place) - 1].expiry == expiry
+    item(at: place).map { $0.slot == slot && $0.expiry == expiry } ?? false
   }
 
   /// The order that expires first.

@@ -99,7 +99,11 @@ struct OrderTerms {
   var sharesLock = false
   /// It waits in `Queue.triggered`.
   var isQueued = false
+  /// `contentParity` after the last change.
+  var parity: UInt8 = 0
 
+  /// Covers the fields that the hash of the order lacks.
+  var contentParity: UInt8 { parityByte(UInt64(group)) ^ (sharesLock ? 0xFF : 0) }
   var isRenamed: Bool { secondRecord != noSlot && protection.role == nil }
   var since: OrderKey { OrderKey(stamp: Stamp(sinceStamp), origin: OriginIndex(sinceOrigin)) }
 

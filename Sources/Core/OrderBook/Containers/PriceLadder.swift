@@ -115,6 +115,21 @@ struct PriceLadder: ~Copyable {
 
   @inline(__always) func best(_ row: UInt32, _ side: Side) -> UInt32 { address(row, side).pointee.best }
 
+  /// The next worse level, or none. A walk ends even if a damaged price leads back.
+  func following(_ level: UInt32, _ row: UInt32, _ side: Side) -> UInt32 {
+    let ticks = pages.price(of: level)
+    let next = worse(row, side, than: ticks)
+    return next != noSlot && Self.key(pages.price(of: next), side) < Self.key(ticks, side) ? next : noSlot
+  }
+
+  /// Whether the side's best level has orders, and the price that is kept beside it.
+  func isBestSound(_ row: UInt32, _ side: Side) -> Bool {
+    let kept = address(row, side).pointee
+    guard kept.best != noSlot else { return kept.bestKey == Self.noKey }
+    return kept.best / LevelPages.width < pages.end && pages.isOccupied(kept.best, side)
+      && kept.bestKey == Self.key(pages.price(of: kept.best), side)
+  }
+
   /// Is the side's best price at least as good as `ticks`?
   @inline(__always) func reaches(_ row: UInt32, _ side: Side, _ ticks: Int64) -> Bool {
     Self.reaches(rows.address(row), side, ticks)

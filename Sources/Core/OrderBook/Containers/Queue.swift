@@ -81,7 +81,7 @@ extension MatchingEngine {
         visit(slot)
         slot = orders[slot].next
       }
-      level = self[ofStops: waits].worse(row, side, than: self[ofStops: waits].pages.price(of: level))
+      level = self[ofStops: waits].following(level, row, side)
     }
   }
 }

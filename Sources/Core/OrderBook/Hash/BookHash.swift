@@ -2,8 +2,8 @@ import Primitives
 
 /// The book hash of format 1: a Merkle root over everything that a later result can depend on.
 ///
-/// Its shape is a function of what the book holds, never of how it came to hold it. `docs/internals/formats.md` defines
-/// every field. Neither the applied sequences nor the clock are in it: the log's own hashes speak for them.
+/// It is a function of what a snapshot holds, and never depends on slots or rollbacks. `docs/internals/formats.md` defines
+/// every field.
 enum HashTag {
   static let block: UInt8 = 1
   static let level: UInt8 = 2
@@ -28,6 +28,8 @@ enum HashTag {
   static let listParts: UInt8 = 21
   static let triggeredQueue: UInt8 = 22
   static let budget: UInt8 = 23
+  static let listBlock: UInt8 = 24
+  static let extreme: UInt8 = 25
 
   static let blockMax = 64
   static let hasName: UInt32 = 2048
@@ -49,51 +51,33 @@ enum SliceUnits {
   static let savedLevel = 6
   static let node = 8
   static let level = 16
+  static let balance = 16
   static let book = 32
+  static let listBlock = 48
 }
 
 extension MatchingEngine {
   /// The hash of what the books hold now. Two engines that applied the same entries have the same one.
   ///
-  /// - Complexity: O(k log n) hashes for k levels changed since the last call, and one each for instruments and the
-  ///   buckets of client order ids. Only the changed blocks of a long queue are read.
+  /// - Complexity: O(k log n) hashes for k levels, balances and blocks that changed since the last call, and one pass over
+  ///   instruments, assets, cancel-afters and the buckets of client order ids.
   public mutating func bookHash() -> Hash256 {
     _ = hashBooks(unitsMax: .max)
-    let idsHash = hasher.idsHash(ids, second: second)
-    ids.unchangedBelow = ids.total
-    let stonesHash = listsHash()
-    let hashes = (0..<books.count).map { books[$0].hash }
-    let ledgerHashes = ledgerHashes()
-    let terms = hasher.termsHash(adoption)
-    return hasher.rootHash(
-      hashes, ids: idsHash, stones: stonesHash, ledger: ledgerHashes, terms: terms, listParts: listPartBytes,
-      budget: budgetBytes)
+    var root = ByteWriter(reserving: 512)
+    root.write(HashTag.root)
+    for part in StateParts.all { part.hash(&self, to: &root) }
+    return hasher.sha.hash(root.bytes)
   }
 
-  /// Does a slice of the next `bookHash`: the part that grows with the changed orders. The book may change in between.
+  /// Does a slice of the next `bookHash`: the part that grows with the changes. The book may change in between.
   /// - Parameter unitsMax: `SliceUnits`; positive. A slice may exceed them by the kept blocks of one level.
   /// - Returns: whether that part is done.
   package mutating func hashBooks(unitsMax: Int) -> Bool {
     var left = unitsMax
-    hasher.generation += 1
-    guard hasher.refresh(&ladder, ofStops: false, &books, orders, ids, undoLog, &left),
-      hasher.refresh(&stops, ofStops: true, &books, orders, ids, undoLog, &left)
-    else { return false }
-    for book in 0..<books.count where books[book].isDirty {
-      for queue in Queue.allCases {
-        guard hasher.trie.refresh(books[book].tries[queue.int].node, &left, &hasher.input, hasher.sha), left > 0 else {
-          return false
-        }
-      }
-      let tops = hasher.tops(of: books[book])
-      books[book].hash = hasher.hash(books[book], tops)
-      books[book].isDirty = false
-      left -= SliceUnits.book
-    }
-    return true
+    return StateParts.all.allSatisfy { $0.hashSome(&self, &left) }
   }
 
-  /// Hashes the new names, transfers and balances if there are many, so that the next `bookHash` is short.
+  /// Hashes the new names and transfers if there are many. They never change, so no work is wasted.
   /// - Parameter least: so many records of a kind are worth it.
   package mutating func hashAhead(least: Int = 2_048) {
     if ids.total - ids.unchangedBelow >= UInt64(least) {
@@ -101,44 +85,14 @@ extension MatchingEngine {
       ids.unchangedBelow = ids.total
     }
     if transfers.count - transfers.hashedBlocks * HashTag.blockMax >= least { _ = transfers.hash(hasher.sha) }
-    // The tries cost several times as much in small steps.
-    if !hasher.keepsBalanceTries, ledger.dirtyCount >= 2 * least { refreshBalances() }
   }
 
-  mutating func listsHash() -> Hash256 {
-    if hasShares { return hasher.hash(lists, lostBeforeSecond: lostBeforeSecond, isRaw: false) }
-    if lists.isDirty {
-      hasher.stonesHash = hasher.hash(tombstonesOf: lists)
-      hasher.stonesGeneration += 1
-      lists.isDirty = false
-    }
-    return hasher.stonesHash
-  }
-
-  /// `bookHash` from the raw fields of every order, with nothing cached: the same value, unless memory was damaged.
-  /// - Complexity: O(book).
+  /// `bookHash` from the raw fields, with nothing cached: the same value, unless memory was damaged.
+  /// - Complexity: O(state).
   public func recomputedBookHash() -> Hash256 {
-    var hasher = BookHasher()
-    var hashes: [Hash256] = []
-    for place in 0..<books.count {
-      var book = books[place]
-      book.tries = Book.noTries
-      for side in Side.allCases { book.trails[side].checksum = recomputedChecksum(ofTrailing: side, in: place) }
-      for queue in Queue.allCases {
-        for level in hashedLevels(place, queue, isRaw: true) {
-          hasher.trie.update(UInt64(level.priceTicks), level.hash, &book.tries[queue.int])
-        }
-      }
-      let tops = hasher.tops(of: book)
-      hashes.append(hasher.hash(book, tops))
-    }
-    let idsHash = hasher.idsHash(ids, second: second)
-    let stonesHash =
-      hasShares ? hasher.hash(lists, lostBeforeSecond: lostBeforeSecond, isRaw: true) : hasher.hash(tombstonesOf: lists)
-    for account in accountTable.changed { hasher.set(accountTable[account], of: account) }
-    let terms = hasher.termsHash(adoption)
-    return hasher.rootHash(
-      hashes, ids: idsHash, stones: stonesHash, ledger: recomputedLedgerHashes(), terms: terms,
-      listParts: listPartBytes, budget: budgetBytes)
+    var root = ByteWriter()
+    root.write(HashTag.root)
+    for part in StateParts.all { part.recomputeHash(self, to: &root) }
+    return SHA256().hash(root.bytes)
   }
 }

@@ -9,20 +9,17 @@ struct BookHasher: ~Copyable {
   var trie = PriceTrie()
   /// The terms of accounts, in `trie`.
   var termsRoot = TrieRoot()
+  /// Likewise the blocks of each `NameList`.
+  var listRoots = InlineArray<4, TrieRoot>(repeating: TrieRoot())
   var blocks = Pool<LevelBlock>(capacity: 64)
-  var stonesHash = Hash256.zero
-  /// How often the tombstones were hashed: each time they had changed.
-  var stonesGeneration: UInt64 = 0
+  /// Before rules 4.
+  @Checked var stonesHash = Hash256.zero
   /// How often the book was hashed: what is kept was last brought up to date then.
   var generation: UInt64 = 0
-  /// The hash input of the tombstones' blocks, while they are checked incrementally.
-  var stones = HashInput()
   /// The cached hashes of the client order ids, oldest first.
   var idBlocks: ContiguousArray<ClientIDBlock> = []
   /// Likewise those of whole seconds.
   var idBuckets: ContiguousArray<ClientIDBlock> = []
-  /// False once the adoption of rules 4 can no longer be rolled back.
-  var keepsBalanceTries = true
 
   @inline(__always) mutating func put(
     _ order: OrderSlot, _ orders: borrowing OrderStore, _ ids: borrowing ClientIDIndex
@@ -77,12 +74,19 @@ struct BookHasher: ~Copyable {
     if terms.secondRecord != noSlot { block.put(ids[terms.secondRecord].fingerprint) }
   }
 
-  /// The top node of each queue's kept trie, or zero.
-  mutating func tops(of book: Book) -> [Hash256] {
-    Queue.allCases.map { trie.hash(root: book.tries[$0.int].node, &input, sha) }
+  /// The top node of a trie, or zero.
+  mutating func top(of root: TrieRoot) -> Hash256 { trie.hash(root: root.node, &input, sha) }
+
+  /// Does a slice of `top`.
+  /// - Returns: whether the trie is up to date.
+  mutating func refresh(_ root: TrieRoot, _ left: inout Int) -> Bool { trie.refresh(root.node, &left, &input, sha) }
+
+  mutating func damage(ofNode node: UInt32) -> BookDamage? {
+    trie.isSound(node, &input, sha) ? nil : BookDamage(.node, priceTicks: Int64(bitPattern: trie.price(of: node)))
   }
 
-  mutating func hash(_ book: Book, _ tops: [Hash256]) -> Hash256 {
+  /// - Parameter tops: those of `Book.roots`.
+  mutating func hash(_ book: Book, _ tops: [Hash256], hasBudgets: Bool) -> Hash256 {
     let sides = Queue.allCases.map { sideHash($0, book.tries[$0.int].levels, tops[$0.int]) }
     input.put(HashTag.book)
     input.put(book.dot)
@@ -107,7 +111,9 @@ struct BookHasher: ~Copyable {
     if protective.contains(where: { $0 != .zero }) {
       input.put(HashTag.protectiveQueues)
       for side in protective { input.put(side) }
-      for side in Side.allCases { input.put(book.trails[side].checksum) }
+      for (side, top) in zip(Side.allCases, tops[sides.count...]) {
+        if hasBudgets { input.put(topOrWord: top) } else { input.put(book.trails[side].checksum) }
+      }
     }
     if sides[Queue.triggered.int] != .zero {
       input.put(HashTag.triggeredQueue)
@@ -126,70 +132,14 @@ struct BookHasher: ~Copyable {
     return input.hash(with: sha)
   }
 
-  mutating func rootHash(
-    _ books: [Hash256], ids: Hash256, stones: Hash256, ledger: LedgerHashes?, terms: Hash256?, listParts: [UInt8]?,
-    budget: [UInt8]?
-  ) -> Hash256 {
-    input.put(HashTag.root)
-    input.put(UInt32(books.count))
-    for hash in books + [ids, stones] { input.put(hash) }
-    if let ledger {
-      for hash in [ledger.balances, ledger.transfers, ledger.deadlines] { input.put(hash) }
-    }
-    if let terms { input.put(terms) }
-    for case (let tag, let bytes?) in [(HashTag.listParts, listParts), (HashTag.budget, budget)] {
-      input.put(tag)
-      for byte in bytes { input.put(byte) }
-    }
-    return input.hash(with: sha)
-  }
-
-  /// The lists under rules 4. One account can keep a million tombstones changing, so only checksums are hashed.
-  /// - Parameter isRaw: computes the checksums again.
-  mutating func hash(_ lists: borrowing NameLists, lostBeforeSecond: UInt64, isRaw: Bool) -> Hash256 {
-    input.put(HashTag.lists)
-    for list in NameList.allCases {
-      input.put(UInt64(lists[list].count))
-      input.put(isRaw ? lists.recomputedChecksum(of: list) : lists[list].checksum)
-    }
-    input.put(lostBeforeSecond)
-    return input.hash(with: sha)
-  }
-
-  /// Before rules 4.
-  /// - Complexity: O(tombstones).
-  mutating func hash(tombstonesOf lists: borrowing NameLists) -> Hash256 {
-    let tombstones = lists[.tombstones]
-    input.put(HashTag.stones)
-    input.put(UInt64(tombstones.count))
-    input.put(UInt32((tombstones.count + HashTag.blockMax - 1) / HashTag.blockMax))
-    var left = tombstones.count
-    var stone = tombstones.oldest
-    while left > 0 {
-      let inBlock = min(left, HashTag.blockMax)
-      block.put(HashTag.stoneBlock)
-      block.put(UInt32(inBlock))
-      for _ in 0..<inBlock {
-        put(lists[stone])
-        stone = lists[stone].next
-      }
-      input.put(block.hash(with: sha))
-      left -= inBlock
-    }
-    return input.hash(with: sha)
-  }
-
-  mutating func put(_ stone: ListRecord) {
-    block.put(stone.second)
-    block.put(stone.account)
-    block.put(stone.dot)
-    block.put(stone.id)
-  }
-
   /// The book is about to go.
   mutating func forget(_ book: inout Book) {
-    for queue in Queue.allCases { trie.removeAll(root: book.tries[queue.int].node) }
+    for root in book.roots { trie.removeAll(root: root.node) }
     book.tries = Book.noTries
+  }
+
+  mutating func forgetLists() {
+    for list in NameList.allCases { trie.removeAll(root: exchange(&listRoots[list.int], with: TrieRoot()).node) }
   }
 }
 

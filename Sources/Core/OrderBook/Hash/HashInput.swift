@@ -24,6 +24,9 @@ struct HashInput: ~Copyable {
     put(hash.word3.byteSwapped)
   }
 
+  /// The top of a trie that has replaced a checksum. An empty one stays 8 zero bytes, so old flows keep their hashes.
+  mutating func put(topOrWord top: Hash256) { if top == .zero { put(UInt64(0)) } else { put(top) } }
+
   /// A value in its canonical bytes.
   mutating func put(record: some ByteEncodable) {
     var writer = ByteWriter()

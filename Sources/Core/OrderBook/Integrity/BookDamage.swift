@@ -11,13 +11,13 @@ public struct BookDamage: Hashable, Sendable {
     case links = 3
     /// An order is not found by its dot.
     case index = 4
-    /// An order's visible quantity or expiry is impossible.
+    /// The terms of an order or an account are damaged, or a cancel-after is.
     case terms = 5
     /// A level's kept hash is not that of its blocks.
     case level = 6
     /// An inner node of the kept tree is not that of its children.
     case node = 7
-    /// An instrument's kept hash is not that of its fields and sides.
+    /// An instrument's kept hash is not that of its fields and sides, or the rules are damaged.
     case book = 8
     /// Client order ids are not those whose hash is kept.
     case names = 9
@@ -38,6 +38,13 @@ public struct BookDamage: Hashable, Sendable {
   public var priceTicks: Int64
   /// Those of the block that is damaged, or the one; at most 64. Dots are read from what may be damaged.
   public var orders: [Dot]
+  /// Names the item if `kind` does not, since that enum cannot grow.
+  package var item = ""
+
+  init(_ kind: Kind, of item: String) {
+    self.init(kind)
+    self.item = item
+  }
 
   public init(
     _ kind: Kind, instrument: Dot = .none, side: Side? = nil, priceTicks: Int64 = 0, orders: [Dot] = []
@@ -52,15 +59,14 @@ public struct BookDamage: Hashable, Sendable {
 
 /// The position and progress of a scrub.
 public struct ScrubCursor: Hashable, Sendable {
-  enum Phase: UInt8, Hashable, Sendable {
-    case levels, stops, nodes, books, names, balances, transfers, tombstones, lists
-  }
-  var phase = Phase.levels
-  /// Level, node or book; of names the ordinal of a record, of tombstones the one that comes next.
+  /// A place in `StateParts.all`, and a stage of that part's check.
+  var part = 0
+  var stage = 0
+  /// The item that comes next.
   var place = 0
-  /// Within a level, a block that comes next; of names, the ordinal at which to end; of tombstones, how many are done.
+  /// Within a level, the block that comes next; elsewhere, the item at which the stage ends.
   var inner = 0
-  /// `BookHasher.generation` (for a level) or `stonesGeneration` (for tombstones) when `inner` first exceeded 0.
+  /// `BookHasher.generation` when the level was begun.
   var generation: UInt64 = 0
   /// Blocks of the level so far: a chain that is longer than there are blocks goes in a circle.
   var steps: UInt32 = 0
@@ -73,7 +79,8 @@ public struct ScrubCursor: Hashable, Sendable {
 
   /// Begins a new pass; what is done of the present one does not count.
   public mutating func restart() {
-    enter(.levels)
+    part = 0
+    enter(stage: 0)
     units = 0
   }
 
@@ -83,8 +90,8 @@ public struct ScrubCursor: Hashable, Sendable {
     passes += 1
   }
 
-  mutating func enter(_ next: Phase) {
-    phase = next
+  mutating func enter(stage next: Int) {
+    stage = next
     place = 0
     inner = 0
     walk = nil

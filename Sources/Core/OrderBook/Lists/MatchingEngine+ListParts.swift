@@ -1,7 +1,7 @@
 import Primitives
 
 /// An order of a list whose `ListEntry` has not been applied yet. It does nothing until then.
-struct ListPart {
+struct ListPart: Hashable {
   /// How long it waits. A list's entries are logged together, so only a faulty node leaves one without its list.
   static var lifetimeMilliseconds: UInt64 { 1_000 }
 
@@ -81,15 +81,8 @@ extension MatchingEngine {
 
   // MARK: Hash and snapshot
 
-  /// Nil if there is no part.
-  var listPartBytes: [UInt8]? {
-    if listParts.isEmpty { return nil }
+  var listPartBytes: [UInt8] {
     var out = ByteWriter()
-    writeListParts(to: &out)
-    return out.bytes
-  }
-
-  func writeListParts(to out: inout ByteWriter) {
     out.writeVarint(UInt64(listParts.count))
     for part in listParts {
       var context = CommandContext()
@@ -98,6 +91,7 @@ extension MatchingEngine {
       out.write(UInt8(part.isCancelled ? 1 : 0))
       out.write(command: .order(part.order), &context)
     }
+    return out.bytes
   }
 
   mutating func readListParts(_ reader: inout ByteReader) throws(CodecError) {

@@ -111,6 +111,7 @@ extension MatchingEngine {
     let order = orders.address(slot)
     let units = need(of: order, lots: order.pointee.openLots)
     orders.terms[order.pointee.terms].sharesLock = shares
+    orders.terms[order.pointee.terms].parity = orders.terms[order.pointee.terms].contentParity
     lock(order, units: shares ? 0 &- units : units)
   }
 

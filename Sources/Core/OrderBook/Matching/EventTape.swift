@@ -4,6 +4,8 @@ import Primitives
 ///
 /// An engine writes two or three events an entry, millions a second: an `EngineEvent` takes 88 bytes and its tape 16 to
 /// 80. Positions count from the tape's beginning and stay valid while earlier events are let go.
+///
+/// Checkpoints hash these words, so their layout is part of the rules.
 #if RIALTO_DEPENDENCY
   @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
 #endif

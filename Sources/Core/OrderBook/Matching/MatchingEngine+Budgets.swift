@@ -14,39 +14,29 @@ struct EntryProgress {
 
 /// Rules 5, under which every entry has a budget of steps; and the measure of work by which a node ends its turns.
 extension MatchingEngine {
+  package var budgetsSince: Stamp? { budgetsAdoption }
   package var hasBudgets: Bool { budgetsSince != nil }
 
-  /// Follows the budgets of rules 5 without an entry that adopts them. The book hash does not show this.
-  package mutating func assumeBudgets() { (budgetsSince, budget) = (.zero, .standard) }
+  /// Follows rules 5 without an entry that adopts them. The book hash changes only where it had a checksum.
+  package mutating func assumeBudgets() { setBudget(.standard, since: .zero) }
 
   /// Rules that the book has already stay as they are.
   mutating func adopt(_ rules: BookRules) {
     adoptShares()
     guard case .budgets(let adopted) = rules, !hasBudgets else { return }
-    (budgetsSince, budget) = (lastKey.stamp, adopted)
+    setBudget(adopted, since: lastKey.stamp)
     undoLog.push(UndoRecord(.budgeted, slot: 0))
     keepAccountIndex()
   }
 
-  /// The adoption of rules 5, as a snapshot has it.
-  func writeBudget(to out: inout ByteWriter) {
-    guard let budgetsSince else { return }
-    out.writeVarint(budgetsSince.value)
-    budget.write(to: &out)
-  }
-
-  mutating func readBudget(_ reader: inout ByteReader) throws(CodecError) {
-    budgetsSince = Stamp(try reader.readVarint("adoption", max: lastKey.stamp.value))
-    budget = try StepBudget(from: &reader)
-    keepAccountIndex()
-  }
-
-  /// The same bytes for the book hash; nil unless an entry has adopted rules 5.
-  var budgetBytes: [UInt8]? {
-    guard budgetsSince ?? .zero != .zero else { return nil }
-    var out = ByteWriter()
-    writeBudget(to: &out)
-    return out.bytes
+  /// Also switches the hashes of extremes and lists.
+  /// - Parameter since: nil returns to the earlier rules.
+  mutating func setBudget(_ steps: StepBudget, since: Stamp?) {
+    (budgetsAdoption, budget) = (since, steps)
+    hasher.forgetLists()
+    lists.setBlocks(since != nil)
+    lookedAt &+= UInt64(lists.count)
+    for book in 0..<books.count { books[book].isDirty = true }
   }
 
   /// Rises with each change that is made or undone, and with each order that is only looked at. It is no part of the

@@ -33,7 +33,7 @@ extension MatchingEngine {
     if clientRecord != noSlot { ids.retain(clientRecord) }
     if accounts.isKept { accounts.add(slot, account, book: book) }
     if balance != noSlot { lock(order, lots: openLots) }
-    restingOrders &+= 1
+    restingCount &+= 1
     return slot
   }
 
@@ -89,7 +89,7 @@ extension MatchingEngine {
 
   /// Takes an order that does not wait out of its level. The index and the account's count are the caller's.
   @inline(__always) mutating func take(_ slot: UInt32, _ order: UnsafeMutablePointer<OrderSlot>) {
-    restingOrders &-= 1
+    restingCount &-= 1
     let isUnfinished = ladder.leave(slot, order, order.pointee.side, orders)
     // Whatever calls comes last, so that nothing has to be kept for what follows.
     if order.pointee.block != noSlot { hasher.blocks.leave(slot, orders) }
@@ -207,7 +207,7 @@ extension MatchingEngine {
       if orders.terms[order.terms].expiry != 0 { expiries.insert(slot, &orders) }
     } else {
       ladder.relink(slot, order.side, orders)
-      restingOrders += 1
+      restingCount += 1
       if order.terms != noSlot { enterTerms(slot) }
     }
     if order.balance != noSlot { lock(orders.address(slot), lots: order.openLots) }

@@ -22,14 +22,14 @@ extension MatchingEngine {
     for _ in 0..<Queue.waitingRows { stops.append() }
     let book = books.append(listing.dot, listing.instrument)
     if let funding = listing.instrument.funding {
-      guard let base = ledger.place(of: funding.base), let quote = ledger.place(of: funding.quote),
-        let valueUnits = listing.instrument.valueUnits
-      else { preconditionFailure("a funded instrument needs its assets") }
-      let fees = AccountID.fees.value
-      let buyers = Tender(stepUnits: valueUnits, priceMask: -1, asset: quote, feeBalance: ledger.open(fees, quote))
-      let sellers = Tender(stepUnits: listing.instrument.lot.units, asset: base, feeBalance: ledger.open(fees, base))
-      books[book].money = BookMoney(tenders: [buyers, sellers], isFunded: true)
+      for case let asset? in [ledger.place(of: funding.quote), ledger.place(of: funding.base)] {
+        _ = ledger.open(AccountID.fees.value, asset)
+      }
     }
+    guard let money = BookMoney(listing.instrument, in: ledger) else {
+      preconditionFailure("a funded instrument needs its assets")
+    }
+    books[book].money = money
     books.relist(book, as: listing)
     return book
   }

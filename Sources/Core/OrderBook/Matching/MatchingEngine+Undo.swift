@@ -51,7 +51,6 @@ extension MatchingEngine {
       case .lifted: lists.release(record.slot)
       case .relisted: formerListings.remove(record.slot)
       case .disarmed: deadlines.release(record.slot)
-      case .adopted: hasher.keepsBalanceTries = false
       case .limited: formerLimits.removeFirst()
       case .termsChanged: formerTerms.remove(record.slot)
       case .turned: formerTurns.remove(record.slot)
@@ -59,7 +58,7 @@ extension MatchingEngine {
       case .renamed: if record.slot != noSlot { ids.forget(record.slot) }
       case .removed, .cancelled, .replaced, .applied, .placed, .inserted, .filled, .reduced, .lastTrade, .laid,
         .defined, .shown, .requeued, .freeLow, .freeHigh, .transferred, .assetAdded, .armed, .lost, .extremeMoved,
-        .merged, .lockShared, .budgeted:
+        .merged, .lockShared, .adopted, .budgeted:
         break
       }
     }
@@ -111,7 +110,7 @@ extension MatchingEngine {
       ids.recount()
     case .lost: lostBeforeSecond = record.old
     case .adopted: adoption = nil
-    case .budgeted: (budgetsSince, budget) = (nil, .unlimited)
+    case .budgeted: setBudget(.unlimited, since: nil)
     case .turned: undoTurns(record)
     case .extremeMoved, .merged: undoExtreme(record)
     case .lockShared: setSharesLock(record.slot, record.old != 0)

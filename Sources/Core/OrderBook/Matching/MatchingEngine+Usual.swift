@@ -69,7 +69,7 @@ extension MatchingEngine {
     if balance != noSlot { lock(order, units: units) }
     if accounts.isKept { accounts.add(slot, entry.pointee.account, book: books.recentBook) }
     controls.add(openOrders: 1, inRow: control)
-    restingOrders &+= 1
+    restingCount &+= 1
     finishUsually(.placed, slot, entry)
     tape.put(.accepted(order: entry.pointee.dot))
     tape.put(.rested(order: entry.pointee.dot, openLots: lots))

@@ -25,49 +25,51 @@ public struct MatchingEngine: ~Copyable {
   var accounts = AccountIndex()
   var ids: ClientIDIndex
   var lists = NameLists()
-  var ownLimits = OwnListLimits()
+  @Checked var ownLimits = OwnListLimits()
   /// Any account may have lost names and tombstones of earlier seconds than this, whatever its share.
-  var lostBeforeSecond: UInt64 = 0
+  @Checked var lostBeforeSecond: UInt64 = 0
   var expiries = ExpiryQueue()
   var undoLog = UndoLog()
   var hasher = BookHasher()
 
   var lastKey = OrderKey.zero
   /// Second of the newest command's stamp: the clock by which client order ids are forgotten.
-  private(set) var second: UInt64 = 0
-  private var secondStart: UInt64 = 0
+  var second: UInt64 = 0
+  var secondStart: UInt64 = 0
   /// The clock's second, and the number of client order id records, at the end of what is settled.
   var settledSecond: UInt64 = 0
   var settledRecords: UInt64 = 0
   /// What the entry being applied has triggered, in order; empty between entries. An item is the removed slot of a
   /// stop, the slot of a list's first held order, or none for a leg that has lost to its other leg.
   var triggered = SlabList<UInt32>(capacity: 16)
-  public internal(set) var restingOrders = 0
+  @Checked var restingCount = 0
+  @Checked var waitingCount = 0
+  public var restingOrders: Int { restingCount }
   /// Stops that have not entered the book, and held orders.
-  public internal(set) var waitingStops = 0
+  public var waitingStops: Int { waitingCount }
   /// Position after the newest undo record. Only what this is between two entries is a mark.
   public var undoMark: UInt64 { undoLog.end }
   package var seam = Seam()
   /// Never set. An existential makes the compiler pass the engine, and every value that holds one, by address. It would
   /// otherwise copy 1.2 kB for a method that only reads, and spend half of its time on checking those methods.
   private let passedByAddress: (any Sendable)? = nil
-  let bounds = Bounds()
+  var bounds = Bounds()
   /// Entries stamped before this find no expiry, deadline, list part or queued stop, and no clock to advance.
   var quietEnd: UInt64 = 0
   /// Levels of instruments whose definition was rolled back, for `takeChangedLevels`.
   var vanishedLevels: ContiguousArray<LevelChange> = []
   /// Scratch of `prepare`: for each entry of a run, the cell where the slot of its order is kept, then that slot.
   var awaited = Slab<Int>(capacity: Self.lookaheadRun)
-  var budget = StepBudget.unlimited
+  @Checked var budget = StepBudget.unlimited
   /// The stamp of the entry that adopted rules 5; nil before it.
-  package internal(set) var budgetsSince: Stamp?
+  @Checked var budgetsAdoption: Stamp?
   var progress = EntryProgress()
   /// The part of `work` that left no undo record.
   var lookedAt: UInt64 = 0
   /// The part of `work` that was not done for the account of its entry: others' stops, expiries and rollbacks.
   package internal(set) var foreignWork: UInt64 = 0
   /// Orders in the queues of triggered stops of all books.
-  var queuedOrders = 0
+  @Checked var queuedOrders = 0
   /// Turns from before the changes that may still be undone.
   var formerTurns = Pool<Turns>(capacity: 1)
   var ledger = Ledger()
@@ -78,14 +80,14 @@ public struct MatchingEngine: ~Copyable {
   /// Likewise limits of client order ids, oldest first.
   var formerLimits: ContiguousArray<ClientIDLimit> = []
   /// Nil before rules 4.
-  var adoption: Adoption?
+  @Checked var adoption: Adoption?
   var accountTable = AccountTable()
   var controls = AccountControls()
   /// Terms of accounts from before the changes that may still be undone.
   var formerTerms = Pool<AccountTerms?>(capacity: 1)
   var extremes = Extremes()
   /// In the order of their entries: at most three of each origin.
-  var listParts: ContiguousArray<ListPart> = []
+  @Checked var listParts: ContiguousArray<ListPart> = []
   /// List parts from before the changes that may still be undone.
   var formerParts = Pool<ListPart>(capacity: 1)
   /// By dot, the place in `triggered` of each leg whose other leg may still trade first.
@@ -93,7 +95,7 @@ public struct MatchingEngine: ~Copyable {
   /// Spares a book without lists the search for one. Time depends on it, and no answer.
   var hasSeenLists = false
 
-  private static var stampsPerSecond: UInt64 { 1000 << 16 }
+  static var stampsPerSecond: UInt64 { 1000 << 16 }
 
   /// An empty book.
   /// - Parameters:
@@ -222,6 +224,8 @@ public struct MatchingEngine: ~Copyable {
   /// How far an origin's log is applied; 0 for an origin never seen.
   public func appliedSequence(_ origin: OriginIndex) -> UInt64 { index.applied(origin) }
 
+  func isApplied(_ dot: Dot) -> Bool { dot.sequence > 0 && dot.sequence <= index.applied(dot.origin) }
+
   /// Frees the memory that is kept for an origin's next orders. Its resting orders stay.
   package mutating func release(_ origin: OriginIndex) { index.release(origin) }
 
@@ -248,9 +252,13 @@ public struct MatchingEngine: ~Copyable {
 
   /// After every entry, and after a rollback.
   @inline(__always) mutating func finish() {
-    let (secondEnd, isLast) = secondStart.addingReportingOverflow(Self.stampsPerSecond)
     progress = EntryProgress()
-    quietEnd = isLast || !listParts.isEmpty || queuedOrders != 0 ? 0 : min(expiries.next, deadlines.next, secondEnd)
+    quietEnd = quietEndMax
+  }
+
+  @inline(__always) var quietEndMax: UInt64 {
+    let (secondEnd, isLast) = secondStart.addingReportingOverflow(Self.stampsPerSecond)
+    return isLast || !listParts.isEmpty || queuedOrders != 0 ? 0 : min(expiries.next, deadlines.next, secondEnd)
   }
 
   /// The orders whose time is up leave, in the order of (expiry, dot).
@@ -281,7 +289,7 @@ public struct MatchingEngine: ~Copyable {
 }
 
 /// The limits of values, as constants of this module: those of another one cost a call each time.
-struct Bounds {
+struct Bounds: Equatable {
   let priceTicksMax = Limits.priceTicksMax
   let quantityLotsMax = Limits.quantityLotsMax
   let quoteValueMax = Limits.quoteValueMax

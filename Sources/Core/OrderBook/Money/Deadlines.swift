@@ -20,38 +20,57 @@ public struct Deadline: Hashable, Sendable, ByteRecord {
   func isBefore(_ other: Deadline) -> Bool { key < other.key }
 }
 
+extension Deadline: Checksummed {}
+
 /// The deadlines of all accounts, earliest first. One that is taken out keeps its slot until that is settled.
 struct Deadlines: ~Copyable {
-  private var slots = Pool<Deadline>(capacity: 1)
+  /// Only injected faults change them from outside.
+  var slots = Pool<Checked<Deadline>>(capacity: 1)
   private var queue = SortedSlots<UInt128>()
   /// Looked up, never iterated.
   private var byAccount: [AccountID: UInt32] = [:]
   /// The earliest stamp; nothing is that late if there is none.
-  private(set) var next = UInt64.max
+  var next = UInt64.max
 
   var count: Int { byAccount.count }
-  var all: [Deadline] { queue.items.map { slots[$0.slot] } }
-  var last: Deadline? { queue.last.map { slots[$0.slot] } }
+  var all: [Deadline] { queue.items.map { self[$0.slot] } }
+  var last: Deadline? { queue.last.map { self[$0.slot] } }
   var first: UInt32 { queue.first?.slot ?? noSlot }
 
-  subscript(slot: UInt32) -> Deadline { slots[slot] }
+  subscript(slot: UInt32) -> Deadline { slots[slot].raw }
 
   func slot(of account: AccountID) -> UInt32? { byAccount[account] }
 
-  mutating func allocate(_ deadline: Deadline) -> UInt32 { slots.insert(deadline) }
+  mutating func allocate(_ deadline: Deadline) -> UInt32 { slots.insert(Checked(wrappedValue: deadline)) }
   mutating func release(_ slot: UInt32) { slots.remove(slot) }
 
   /// - Precondition: its account has none in the queue.
   /// - Complexity: O(log n); `leave` too.
   mutating func enter(_ slot: UInt32) {
-    queue.insert(slot, at: slots[slot].key)
-    byAccount[slots[slot].account] = slot
-    next = slots[first].stamp.value
+    queue.insert(slot, at: self[slot].key)
+    byAccount[self[slot].account] = slot
+    next = self[first].stamp.value
   }
 
   mutating func leave(_ slot: UInt32) {
-    queue.remove(slots[slot].key)
-    byAccount[slots[slot].account] = nil
-    next = count == 0 ? .max : slots[first].stamp.value
+    queue.remove(self[slot].key)
+    byAccount[self[slot].account] = nil
+    next = count == 0 ? .max : self[first].stamp.value
+  }
+
+  // MARK: Checking
+
+  var runs: Range<Int> { queue.runs.indices }
+  var isNextSound: Bool { next == queue.first.map { UInt64($0.key >> 64) } ?? .max }
+
+  /// The first account in a run of the queue whose deadline has changed, or cannot be found.
+  func damagedAccount(inRun run: Int) -> AccountID? {
+    for item in queue.runs[run] {
+      let account = AccountID(UInt64(truncatingIfNeeded: item.key))
+      guard byAccount[account] == item.slot, slots[item.slot].isSound, self[item.slot].key == item.key else {
+        return account
+      }
+    }
+    return nil
   }
 }

@@ -17,7 +17,7 @@ struct BalanceSlot {
   var total: UInt128 { free &+ locked }
   var isEmpty: Bool { free | locked == 0 }
 
-  /// Part of the book hash under rules 4.
+  /// For the self-check, and part of the book hash under rules 4.
   var contentMix: UInt64 {
     guard !isEmpty else { return 0 }
     var print = Fingerprint()
@@ -33,10 +33,10 @@ struct BalanceSlot {
 
 /// An asset that an instrument or a deposit has named.
 struct AssetSlot {
-  let name: Asset
+  var name: Asset
   /// Deposits less withdrawals.
-  var supply: UInt128 = 0
-  /// The hashes of its balances, by account, before rules 4.
+  @Checked var supply: UInt128 = 0
+  /// The hashes of its balances, by account.
   var trie = TrieRoot()
 }
 

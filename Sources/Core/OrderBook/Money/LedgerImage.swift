@@ -11,7 +11,7 @@ public enum LedgerItem: Hashable, Sendable {
   case supply(Asset, Amount)
 }
 
-/// A frozen copy of a book's ledger and of its terms, for comparison with another copy.
+/// A frozen copy of a book's ledger, its terms and its other items, for comparison with another copy.
 #if RIALTO_DEPENDENCY
   @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
 #endif
@@ -33,41 +33,44 @@ public struct LedgerImage: Sendable {
     public let digest: UInt64
   }
 
-  private let listings: [Listing]
-  private let balances: [Balance]
-  private let deadlines: [Deadline]
-  private let supplies: [(asset: Asset, amount: Amount)]
+  var listings: [Listing] = []
+  var balances: [Balance] = []
+  var deadlines: [Deadline] = []
+  var supplies: [(asset: Asset, amount: Amount)] = []
   /// The records' bytes, and the offset after each.
-  private let transferBytes: [UInt8]
-  private let transferEnds: [UInt32]
+  var transferBytes: [UInt8] = []
+  var transferEnds: [UInt32] = []
   /// They are no `Part`, because that enum cannot grow.
   package var accounts: [(account: AccountID, terms: AccountTerms)] = []
+  /// By `ItemGroup`, as far as it has them.
+  private var items: [ItemList] = []
+  /// False leaves out orders, balances, transfers and accounts, of which there may be millions.
+  private(set) var isWhole = true
 
-  /// - Parameter isWhole: false leaves out balances, transfers and accounts' terms, of which there may be millions.
-  /// - Complexity: O(balances + transfers) if whole.
-  init(_ engine: borrowing MatchingEngine, isWhole: Bool) {
-    listings = engine.listings
-    if isWhole { accounts = engine.allAccountTerms }
-    deadlines = engine.allDeadlines
-    supplies = engine.ledger.assets.map { ($0.name, Amount(units: $0.supply)) }
-    var balances: [Balance] = []
-    balances.reserveCapacity(isWhole ? Int(engine.ledger.end) : 0)
-    for slot in 1..<(isWhole ? engine.ledger.end : 1) {
-      if let balance = engine.soundBalance(slot) { balances.append(balance) }
-    }
-    self.balances = balances
-    let count = isWhole ? engine.transfers.count : 0
-    transferBytes = Array(engine.transfers.raw(0..<count))
-    var ends: [UInt32] = []
-    ends.reserveCapacity(count)
-    for number in 0..<count { ends.append(UInt32(clamping: engine.transfers.raw(0..<number + 1).count)) }
-    transferEnds = ends
+  package var groups: ArraySlice<ItemGroup> { ItemGroup.allCases.prefix(items.count) }
+  var hasNames: Bool { items.count > ItemGroup.clientIDs.rawValue }
+
+  /// - Parameter namesMax: if client ids and waiting cancels are more, it leaves them out.
+  /// - Complexity: O(items).
+  init(_ engine: borrowing MatchingEngine, isWhole: Bool, namesMax: Int) {
+    self.isWhole = isWhole
+    let groups = engine.rememberedNames <= namesMax ? ItemGroup.allCases.count : ItemGroup.clientIDs.rawValue
+    items = Array(repeating: ItemList(), count: groups)
+    for part in StateParts.all { part.list(engine, in: &self) }
   }
+
+  @inline(__always) mutating func add(_ kind: ItemKind, key: UInt64 = 0, _ fields: (inout ItemList) -> Void) {
+    items[kind.group.rawValue].begin(kind, key: key)
+    fields(&items[kind.group.rawValue])
+  }
+
+  package func marks(of group: ItemGroup) -> [Mark] { group.rawValue < items.count ? items[group.rawValue].marks : [] }
+  package func item(of group: ItemGroup, at place: Int) -> StateItem { items[group.rawValue].item(at: place) }
 
   /// A ledger as tables have it.
   /// - Parameter transfers: in the order of their entries.
   public init(listings: [Listing], balances: [Balance], transfers: [TransferRecord]) {
-    (self.listings, self.balances, deadlines, supplies) = (listings, balances, [], [])
+    (self.listings, self.balances) = (listings, balances)
     var writer = ByteWriter()
     var ends: [UInt32] = []
     for record in transfers {
@@ -130,7 +133,7 @@ public struct LedgerImage: Sendable {
     return mark(key: key, bytes: writer.bytes[...])
   }
 
-  private static func mark(key: UInt64, bytes: ArraySlice<UInt8>) -> Mark {
+  static func mark(key: UInt64, bytes: ArraySlice<UInt8>) -> Mark {
     var (digest, word, count) = (mixed(key &+ UInt64(bytes.count)), UInt64(0), 0)
     for byte in bytes {
       (word, count) = (word &<< 8 | UInt64(byte), count &+ 1)

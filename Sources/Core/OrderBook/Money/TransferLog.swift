@@ -26,6 +26,8 @@ struct TransferLog: ~Copyable {
   private var newest = AccountMap<Link>()
   /// The chain's hash after each full block of records, as far as it was computed.
   private var links = SlabList<Hash256>(capacity: 1)
+  /// The result of `hash`, until one of the records below `count` is rolled back.
+  private var last: (count: Int, hash: Hash256)?
 
   var count: Int { places.count }
   var hashedBlocks: Int { links.count }
@@ -89,6 +91,7 @@ struct TransferLog: ~Copyable {
     if let account = record?.transfer.account { newest[account] = earlier.own }
     if let payee = record?.payee { newest[payee] = earlier.payee }
     links.removeAll(after: min(links.count, count / HashTag.blockMax))
+    if count < last?.count ?? 0 { last = nil }
     return record
   }
 
@@ -111,7 +114,9 @@ struct TransferLog: ~Copyable {
   /// - Complexity: O(records since the last call).
   mutating func hash(_ sha: SHA256) -> Hash256 {
     while links.count < count / HashTag.blockMax { links.append(link(links.count, after: before(links.count), sha)) }
-    return link(links.count, after: before(links.count), sha)
+    let hash = link(links.count, after: before(links.count), sha)
+    last = (count, hash)
+    return hash
   }
 
   /// As `hash`, with nothing cached.
@@ -120,8 +125,10 @@ struct TransferLog: ~Copyable {
   }
 
   /// Whether a hashed block still gives its hash, and its records can be found.
+  /// - Parameter block: `hashedBlocks` for the last one, which is not full.
   func isSound(block: Int, _ sha: SHA256) -> Bool {
-    link(block, after: before(block), sha) == links[block]
+    guard let kept = block < links.count ? (count, links[block]) : last else { return true }
+    return link(block, after: before(block), below: kept.0, sha) == kept.1
       && numbers(of: block).allSatisfy { number in
         guard let transfer = self[number]?.transfer else { return false }
         return places[number].key == Self.key(transfer.id, transfer.idOwner) && cell(of: number) != nil
@@ -134,11 +141,11 @@ struct TransferLog: ~Copyable {
 
   private func before(_ block: Int) -> Hash256 { block == 0 ? .zero : links[block - 1] }
 
-  private func link(_ block: Int, after previous: Hash256, _ sha: SHA256) -> Hash256 {
+  private func link(_ block: Int, after previous: Hash256, below end: Int = .max, _ sha: SHA256) -> Hash256 {
     sha.begin()
     sha.update([HashTag.transfers])
     sha.update(previous)
-    sha.update(raw(numbers(of: block)))
+    sha.update(raw(numbers(of: block).clamped(to: 0..<end)))
     return sha.finish()
   }
 }

@@ -8,6 +8,8 @@ struct ClientIDRecord {
   var id = ClientOrderID.none
   /// Cleared when the record has left the window for good.
   var isInWindow = true
+  /// `contentParity` when it was made.
+  var parity: UInt8 = 0
   var sequence: UInt64 = 0
   var origin: UInt32 = 0
   /// Order slots that name this record, removed ones included until their removal is settled.
@@ -25,6 +27,12 @@ struct ClientIDRecord {
   var nextName: UInt32 = noSlot
 
   var dot: Dot { Dot(origin: OriginIndex(origin), sequence: sequence) }
+
+  var isSound: Bool { parity == contentParity }
+
+  @inline(__always) var contentParity: UInt8 {
+    id.parity ^ parityByte(sequence ^ UInt64(origin) ^ account ^ fingerprint ^ second ^ ordinal)
+  }
 }
 
 /// The names of orders by (account, name), and in order of acceptance.
@@ -48,24 +56,25 @@ struct ClientIDIndex: ~Copyable {
     let record: UInt32
   }
 
-  private var records = Pool<ClientIDRecord>(capacity: 64)
+  /// Only injected faults change them from outside.
+  var records = Pool<ClientIDRecord>(capacity: 64)
   /// Has the newest record of each name.
-  private(set) var table = NameTable()
+  var table = NameTable()
   /// Slots of the records `first..<total`, by ordinal: a ring.
   private var ring = Slab<UInt32>(capacity: 64)
   /// Ordinal of the oldest record in the ring, and the number of records ever made.
   private(set) var first: UInt64 = 0
   private(set) var total: UInt64 = 0
   /// Records whose names are dots.
-  private(set) var dotNames = 0
+  @Checked var dotNames = 0
   /// Records with an ordinal below this are as they were when they were last hashed.
   var unchangedBelow: UInt64 = 0
   /// A snapshot still needs the records from this ordinal on.
   var pinnedFrom = UInt64.max
-  var limit: ClientIDLimit
+  @Checked var limit: ClientIDLimit
   private let mixer = NameMixer()
   /// How many of the records `counted..<total` each account has: of those that `limit` has room for.
-  private(set) var owners = RecordOwners()
+  var owners = RecordOwners()
   private(set) var counted: UInt64 = 0
   /// Beside `ring`, the row in `owners` of each counted record.
   private var ownerRing = Slab<UInt32>(capacity: 64)
@@ -109,7 +118,7 @@ struct ClientIDIndex: ~Copyable {
   /// Ordinal of the first record in the window when the clock shows `second`.
   /// - Complexity: O(log records).
   func windowStart(at second: UInt64) -> UInt64 {
-    let oldest = max(first, limit.oldest(of: total))
+    let oldest = min(total, max(first, limit.oldest(of: total)))
     return (oldest..<total).firstInOrder { records[record(at: $0)].second + Self.windowSeconds >= second }
   }
 
@@ -124,6 +133,18 @@ struct ClientIDIndex: ~Copyable {
     let hash = self.hash(account, id)
     let cell = table.place(of: hash) { records[$0].id.isSame(as: id) && records[$0].account == account }
     return Place(hash: hash, cell: cell, record: table[cell].record)
+  }
+
+  /// Whether a lookup reaches a record of the ring, or a newer one of its name, and its account's count is sound.
+  func isFound(_ record: UInt32) -> Bool {
+    let value = records.address(record)
+    guard value.pointee.isInWindow, !value.pointee.id.isNone else { return true }
+    let (account, id) = (value.pointee.account, value.pointee.id)
+    let cell = table.place(of: hash(account, id)) {
+      $0 < records.end && records[$0].id.isSame(as: id) && records[$0].account == account
+    }
+    return table[cell].record != noSlot
+      && (value.pointee.ordinal < counted || owners[owners.find(account)].$count.isSound)
   }
 
   /// Takes a name. It hides the older record of the same name, which stays hidden unless this one is rolled back.
@@ -205,9 +226,11 @@ struct ClientIDIndex: ~Copyable {
   ) -> UInt32 {
     if name.namesDot { dotNames += 1 }
     let record = records.allocate()
-    records[record] = ClientIDRecord(
+    var value = ClientIDRecord(
       id: name, sequence: dot.sequence, origin: dot.origin.value, account: account, fingerprint: fingerprint,
       second: second, ordinal: ordinal)
+    value.parity = value.contentParity
+    records[record] = value
     // For the next names.
     records.prefetch(records.upcoming)
     return record
@@ -271,6 +294,7 @@ struct ClientIDIndex: ~Copyable {
     let place = table.place(of: hash(value.pointee.account, value.pointee.id)) { $0 == record }
     if table[place].record != noSlot { table.remove(at: place) }
     value.pointee.id = .none
+    value.pointee.parity = value.pointee.contentParity
     records.remove(record)
   }
 
@@ -308,6 +332,10 @@ struct ClientIDIndex: ~Copyable {
 }
 
 extension ClientOrderID {
+  @inline(__always) var parity: UInt8 {
+    parityByte(word0 ^ word1 ^ word2 ^ word3 ^ UInt64(tail)) ^ length ^ kind.rawValue
+  }
+
   /// As `==`, without a branch for each word.
   @inline(__always) func isSame(as other: ClientOrderID) -> Bool {
     let words = (word0 ^ other.word0) | (word1 ^ other.word1) | (word2 ^ other.word2) | (word3 ^ other.word3)

@@ -1,7 +1,7 @@
 import Primitives
 
 /// How many client order ids the window has room for. As many cancels may wait for their orders.
-struct ClientIDLimit {
+struct ClientIDLimit: Checksummed {
   var recordsMax: UInt64
   /// Records with a lower ordinal are forgotten for good: a higher limit does not bring them back.
   var floor: UInt64 = 0

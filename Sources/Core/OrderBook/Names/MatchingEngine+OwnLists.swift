@@ -1,7 +1,7 @@
 import Primitives
 
 /// The room in each list of `NameLists` under rules 4. Only tests use other values.
-package struct OwnListLimits: Sendable {
+package struct OwnListLimits: Checksummed, Sendable {
   /// So many of an account's newest names last the whole window, and as many of its tombstones.
   package var perAccount = 100
   /// Bounds memory and snapshots, however many accounts there are.

@@ -12,6 +12,7 @@ enum NameList: UInt8, CaseIterable {
   case losses
 
   var holdsTombstones: Bool { self == .tombstones || self == .ownTombstones }
+  var int: Int { Int(rawValue) }
 }
 
 /// A record of one of the lists.
@@ -20,6 +21,8 @@ struct ListRecord {
   var id = ClientOrderID.none
   var list = NameList.tombstones
   var isListed = false
+  /// One more than that of the newest record of its list when it was laid. It counts only under rules 5.
+  var number: UInt64 = 0
   var account: UInt64 = 0
   var second: UInt64 = 0
   /// A name's fingerprint. For a loss, the second of the newest tombstone that is lost.
@@ -39,11 +42,14 @@ struct ListRecord {
   var formerPlace: UInt32 = 0
   /// `contentMix` when it was laid.
   var mix: UInt64 = 0
+  /// That of its name then. The mix leaves out unused words, but a lookup compares them.
+  var parity: UInt8 = 0
 
   var dot: Dot { Dot(origin: OriginIndex(origin), sequence: sequence) }
   var awaitsDot: Bool { id.isNone && sequence != 0 }
+  var block: ListBlock { ListBlock(list: list, number: number / ListBlock.width) }
 
-  /// Part of the book hash.
+  /// For the self-check, and part of the book hash under rules 4.
   var contentMix: UInt64 {
     var print = Fingerprint()
     print.take(second)
@@ -65,27 +71,30 @@ struct NameLists: ~Copyable {
     var oldest = noSlot
     var newest = noSlot
     var count = 0
-    /// The sum of `pairMix` over all neighbours. It covers content and order, and follows a change in O(1).
+    /// The sum of `pairMix` over all neighbours. Only the book hash of rules 4 has it.
     var checksum: UInt64 = 0
   }
 
-  /// Only tests change them from outside.
+  /// Only injected faults change them from outside, here and below.
   var records = Pool<ListRecord>(capacity: 16)
   /// Has the first record of each hash, which links to the others.
   private var chains = NameTable()
   /// By account and dot, the tombstones of dots that are not first in their chains. All accounts may await one dot.
   private var followers = NameTable()
   private let mixer = NameMixer()
-  private var ends = InlineArray<4, Ends>(repeating: Ends())
+  var ends = InlineArray<4, Ends>(repeating: Ends())
   private var owners = RecordOwners()
   /// Records in all lists.
-  private(set) var count = 0
+  @Checked var count = 0
   /// Tombstones that wait for a dot: any entry may be the one.
-  private(set) var awaitedDots = 0
+  @Checked var awaitedDots = 0
   /// Names that are dots.
-  private(set) var dotNames = 0
+  @Checked var dotNames = 0
   /// Changed since the last `bookHash`.
   var isDirty = true
+  /// Set under rules 5.
+  var hasBlocks = false
+  var changed = ChangedBlocks()
   private var formerNexts = FormerValues<UInt32>()
   /// Slots that were released while a snapshot still needed them.
   private var withheld = SlabList<UInt32>(capacity: 1)
@@ -100,6 +109,15 @@ struct NameLists: ~Copyable {
   var end: UInt32 { records.end }
 
   // MARK: Finding
+
+  /// Visits a list's records, oldest first, as far as its links lead.
+  func forEachSlot(in list: NameList, _ visit: (UInt32) -> Void) {
+    var (slot, left) = (self[list].oldest, end)
+    while slot != noSlot, slot < end, left > 0 {
+      visit(slot)
+      (slot, left) = (records[slot].next, left - 1)
+    }
+  }
 
   /// An account's part of a list.
   @inline(__always) func share(of account: UInt64, in list: NameList) -> RecordOwners.Row {
@@ -161,11 +179,13 @@ struct NameLists: ~Copyable {
   // MARK: Changing
 
   /// Appends a record to its list.
-  mutating func lay(_ record: ListRecord) -> UInt32 {
+  /// - Parameter step: from the number of the list's newest record to its own.
+  mutating func lay(_ record: ListRecord, step: UInt64 = 1) -> UInt32 {
     var record = record
+    record.number = records[self[record.list].newest].number &+ step
     (record.previous, record.next) = (self[record.list].newest, noSlot)
     (record.older, record.newer) = (share(of: record.account, in: record.list).newest, noSlot)
-    (record.mix, record.isListed) = (record.contentMix, false)
+    (record.mix, record.parity, record.isListed) = (record.contentMix, record.id.parity, false)
     let slot = records.insert(record)
     restore(slot)
     return slot
@@ -187,6 +207,7 @@ struct NameLists: ~Copyable {
     owners.remove(from: row)
     leaveChain(slot)
     records[slot].isListed = false
+    if hasBlocks { changed.note(record.block, member: companion(of: slot)) }
     tally(record, -1)
   }
 
@@ -200,6 +221,7 @@ struct NameLists: ~Copyable {
     join(slot, record.newer, of: row)
     enterChain(slot)
     records[slot].isListed = true
+    if hasBlocks { changed.note(record.block, member: slot) }
     tally(record, 1)
   }
 
@@ -291,13 +313,23 @@ struct NameLists: ~Copyable {
     return sum &+ Self.pairMix(before, 0)
   }
 
-  /// Whether a slot is unused, or its record is as it was laid and its successors link back to it.
+  var areCountsSound: Bool {
+    $count.isSound && $awaitedDots.isSound && $dotNames.isSound
+      && NameList.allCases.reduce(0) { $0 &+ self[$1].count } == count
+  }
+
+  /// Whether a slot is unused, or its record is as it was laid, can be found, and is linked from its successors.
   func isSound(_ slot: UInt32) -> Bool {
     let record = records[slot]
     guard record.isListed else { return true }
-    return record.mix == record.contentMix && max(record.next, record.newer, record.chain, record.chainBack) < end
-      && (record.next == noSlot || records[record.next].previous == slot)
+    return record.mix == record.contentMix && record.parity == record.id.parity
+      && max(record.previous, record.next, record.newer, record.chain, record.chainBack) < end
+      && (record.next == noSlot
+        ? self[record.list].newest == slot
+        : records[record.next].previous == slot && records[record.next].list == record.list)
       && (record.newer == noSlot || records[record.newer].older == slot)
+      && (record.chainBack == noSlot ? chains.likelyRecord(chain(of: record)) : records[record.chainBack].chain) == slot
+      && share(of: record.account, in: record.list).$count.isSound
   }
 }
 

@@ -3,7 +3,7 @@ struct RecordOwners: ~Copyable {
   struct Row {
     var account: UInt64 = 0
     var list: UInt8 = 0
-    var count: UInt32 = 0
+    @Checked var count = 0
     /// The ends of the account's records, for a user that links them.
     var oldest = noSlot
     var newest = noSlot
@@ -47,7 +47,7 @@ struct RecordOwners: ~Copyable {
     let left = rows[row].count - 1
     rows[row].count = left
     if left == 0 { close(row) }
-    return Int(left)
+    return left
   }
 
   @inline(never) private mutating func open(_ account: UInt64, _ list: UInt8) -> UInt32 {

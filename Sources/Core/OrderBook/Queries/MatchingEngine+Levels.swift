@@ -84,6 +84,11 @@ public struct BookImage: Sendable {
   ///   - levels: whose orders are kept; nil for all.
   /// - Complexity: O(levels log levels); O(orders + balances + transfers) if raw or all are kept.
   public init(_ engine: inout MatchingEngine, isRaw: Bool = false, levels: [LevelName]? = nil) {
+    self.init(&engine, isRaw: isRaw, levels: levels, namesMax: isRaw || levels == nil ? .max : 0)
+  }
+
+  /// - Parameter namesMax: it copies client ids and waiting cancels if they are at most so many.
+  package init(_ engine: inout MatchingEngine, isRaw: Bool, levels: [LevelName]?, namesMax: Int) {
     var queues: [QueueName: [HashedLevel]] = [:]
     var orders: [LevelName: [RestingOrder]] = [:]
     root = engine.bookHash()
@@ -104,12 +109,12 @@ public struct BookImage: Sendable {
     self.queues = queues
     self.orders = orders
     hasAllOrders = levels == nil
-    ids = engine.hasher.idsHash(engine.ids, second: engine.second)
-    stones = engine.listsHash()
+    ids = ClientIDsPart.node(&engine)
+    stones = NameListsPart.node(&engine)
     ledgerHashes = engine.ledgerHashes()
     let isLedgerWhole = isRaw || levels == nil
     self.isLedgerWhole = isLedgerWhole
-    ledger = LedgerImage(engine, isWhole: isLedgerWhole)
+    ledger = LedgerImage(engine, isWhole: isLedgerWhole, namesMax: namesMax)
   }
 }
 
@@ -163,7 +168,7 @@ extension MatchingEngine {
         ? hasher.recomputedLevelHash(level, self[ofStops: ofStops].pages, orders, ids)
         : self.hasher.trie.soundLeaf(UInt64(clamping: ticks), root: books[book].tries[queue.int].node) ?? .zero
       found.append(HashedLevel(priceTicks: ticks, orders: Int(value.count), sumLots: value.total, hash: hash))
-      level = self[ofStops: ofStops].worse(row, side, than: ticks)
+      level = self[ofStops: ofStops].following(level, row, side)
     }
     return found.sorted { $0.priceTicks < $1.priceTicks }
   }

@@ -43,7 +43,6 @@ package struct BooksWriter {
   /// Encodes the rest at once.
   consuming func finish(_ engine: borrowing MatchingEngine) -> PieceWriter {
     _ = write(engine, unitsMax: .max)
-    if engine.hasProtection { engine.writeListParts(to: &out.open) }
     return out
   }
 

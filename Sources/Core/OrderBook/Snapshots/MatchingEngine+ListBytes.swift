@@ -4,31 +4,31 @@ import Primitives
 extension MatchingEngine {
   var savedLists: [NameList] { hasShares ? NameList.allCases : [.tombstones] }
 
-  mutating func readLists(_ reader: inout ByteReader) throws(CodecError) {
-    for list in savedLists {
-      let count = try reader.readVarint(
-        "tombstones", max: list == .tombstones ? ids.limit.recordsMax : UInt64(ownLimits.inAll))
-      var at: UInt64 = 0
-      let latest = latestSecond(in: list)
-      for _ in 0..<count {
-        at += try reader.readVarint("second of a tombstone", max: latest - at)
-        guard list == .ownNames || at + ClientIDIndex.windowSeconds >= second else {
-          throw .invalid(field: "second of a tombstone")
-        }
-        var record = ListRecord(list: list, account: try reader.readVarint("account"), second: at)
-        let held = lists.share(of: record.account, in: list).count
-        guard list == .tombstones || held < (list == .losses ? 1 : ownLimits.perAccount) else {
-          throw .invalid(field: "share of an account")
-        }
-        switch list {
-        case .tombstones, .ownTombstones: try readTarget(of: &record, &reader)
-        case .ownNames: try readName(of: &record, &reader)
-        case .losses: record.value = try reader.readFixed("second of a loss")
-        }
-        _ = lists.lay(record)
+  mutating func read(_ list: NameList, _ reader: inout ByteReader) throws(CodecError) {
+    let count = try reader.readVarint(
+      "tombstones", max: list == .tombstones ? ids.limit.recordsMax : UInt64(ownLimits.inAll))
+    var at: UInt64 = 0
+    let latest = latestSecond(in: list)
+    for _ in 0..<count {
+      let stepMax = EngineFormat.sequenceMax - lists[lists[list].newest].number
+      let step = try hasBudgets ? reader.readVarint("number of a record", max: stepMax) : 1
+      guard step > 0 else { throw .invalid(field: "number of a record") }
+      at += try reader.readVarint("second of a tombstone", max: latest - at)
+      guard list == .ownNames || at + ClientIDIndex.windowSeconds >= second else {
+        throw .invalid(field: "second of a tombstone")
       }
+      var record = ListRecord(list: list, account: try reader.readVarint("account"), second: at)
+      let held = lists.share(of: record.account, in: list).count
+      guard list == .tombstones || held < (list == .losses ? 1 : ownLimits.perAccount) else {
+        throw .invalid(field: "share of an account")
+      }
+      switch list {
+      case .tombstones, .ownTombstones: try readTarget(of: &record, &reader)
+      case .ownNames: try readName(of: &record, &reader)
+      case .losses: record.value = try reader.readFixed("second of a loss")
+      }
+      _ = lists.lay(record, step: step)
     }
-    if hasShares { lostBeforeSecond = try reader.readVarint("second of a loss", max: second + 1) }
   }
 
   /// An own list is no newer than the records that may still move to it.
@@ -73,7 +73,7 @@ extension ListRecord {
   /// - Parameter earlier: the second of the record before.
   func write(after earlier: UInt64, to out: inout ByteWriter) {
     out.write(atMost: EngineFormat.recordBytesMax) { out in
-      out.writeVarint(second - earlier)
+      out.writeVarint(second &- earlier)
       out.writeVarint(account)
       if !list.holdsTombstones { out.writeFixed(value) }
       guard list != .losses else { return }

@@ -17,45 +17,9 @@ extension MatchingEngine {
 
   /// - Precondition: nothing was applied.
   mutating func read(_ reader: inout ByteReader) throws(CodecError) {
-    let found = try reader.readByte("book version")
-    let withBudgets = found >= EngineFormat.version + EngineFormat.withBudgets
-    let unbudgeted = found - (withBudgets ? EngineFormat.withBudgets : 0)
-    let withProtection = unbudgeted >= EngineFormat.version + EngineFormat.withProtection
-    let rest = unbudgeted - (withProtection ? EngineFormat.withProtection : 0)
-    let withShares = rest >= EngineFormat.version + EngineFormat.withShares
-    let earlier = rest - (withShares ? EngineFormat.withShares : 0)
-    let hasSetLimit = earlier > EngineFormat.versionWithMoney
-    let version = earlier - (hasSetLimit ? EngineFormat.withSetLimit : 0)
-    let withMoney = version == EngineFormat.versionWithMoney
-    guard withMoney || version == EngineFormat.version else {
-      throw .unknown(field: "book version", value: UInt64(found))
-    }
-    let stamp = Stamp(try reader.readVarint("newest stamp"))
-    lastKey = OrderKey(stamp: stamp, origin: try reader.readPlace())
-    setClock(try reader.readVarint("clock", max: stamp.second))
-    let idsMax = try reader.readVarint("ids at most")
-    guard hasSetLimit ? RememberedIDs.limits.contains(idsMax) : idsMax == ids.limit.recordsMax else {
-      throw .invalid(field: "ids at most")
-    }
-    if hasSetLimit {
-      ids.limit = ClientIDLimit(recordsMax: idsMax, setSecond: try reader.readVarint("ids set at", max: second))
-    }
-    let origins = try reader.readVarint("origins", max: UInt64(Limits.originsMax))
-    for origin in 0..<origins {
-      let applied = try reader.readVarint("applied", max: EngineFormat.sequenceMax)
-      if origin + 1 == origins, applied == 0 { throw .invalid(field: "applied") }
-      index.restore(OriginIndex(UInt32(origin)), applied: applied)
-    }
-    if withBudgets { try readBudget(&reader) }
-    if withShares { try readTerms(&reader) }
-    try readNames(&reader)
-    try readLists(&reader)
-    if withMoney { try readLedger(&reader) }
-    guard adoption?.transfers ?? 0 <= transfers.count else { throw .invalid(field: "earlier transfers") }
-    let books = try reader.readVarint("books", max: UInt64(Limits.instrumentsMax))
-    for _ in 0..<books { try readBook(&reader, withMoney: withMoney, withProtection: withProtection) }
-    if withProtection { try readListParts(&reader) }
-    guard hasMoney == withMoney, hasProtection == withProtection else { throw .invalid(field: "book version") }
+    let layout = try SavedLayout(from: &reader)
+    for part in StateParts.saved { try part.read(&reader, layout, into: &self) }
+    guard SavedLayout(of: self) == layout else { throw .invalid(field: "book version") }
     try checkNames()
     try checkOwnNames()
     settledSecond = second
@@ -70,25 +34,6 @@ extension MatchingEngine {
     return dot
   }
 
-  private mutating func readNames(_ reader: inout ByteReader) throws(CodecError) {
-    let total = try reader.readVarint("ids", max: EngineFormat.sequenceMax)
-    let count = try reader.readVarint("ids in the window", max: min(total, ids.limit.recordsMax))
-    ids.begin(at: total - count)
-    var at: UInt64 = 0
-    for place in 0..<count {
-      let step = try reader.readVarint("second of an id", max: second - at)
-      guard place > 0 || step + ClientIDIndex.windowSeconds >= second else { throw .invalid(field: "second of an id") }
-      at += step
-      let account = try reader.readVarint("account")
-      let fingerprint: UInt64 = try reader.readFixed("fingerprint")
-      let dot = try readAppliedDot(&reader)
-      let name = try reader.readName()
-      guard !name.isNone else { throw .invalid(field: "name") }
-      _ = ids.add(
-        name, at: ids.find(account, name), dot, account: account, fingerprint: fingerprint, second: at, head: noSlot)
-    }
-  }
-
   /// Checks that each name that the window holds for an open order is one that the order lists, or a replaced id.
   private func checkNames() throws(CodecError) {
     for ordinal in ids.first..<ids.total {
@@ -101,7 +46,7 @@ extension MatchingEngine {
     }
   }
 
-  private mutating func readBook(_ reader: inout ByteReader, withMoney: Bool, withProtection: Bool) throws(CodecError) {
+  mutating func readBook(_ reader: inout ByteReader, withMoney: Bool, withProtection: Bool) throws(CodecError) {
     let listing =
       try withMoney
       ? Listing(from: &reader) : Listing(dot: readAppliedDot(&reader), instrument: reader.readInstrument())

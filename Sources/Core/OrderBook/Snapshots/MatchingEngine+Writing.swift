@@ -7,17 +7,6 @@ import Primitives
 ///
 /// `docs/internals/formats.md` says every byte.
 enum EngineFormat {
-  static let version: UInt8 = 2
-  /// With a ledger, and with each book's status, funding and terms. Only a state that needs them has this version.
-  static let versionWithMoney: UInt8 = 3
-  /// Added to either version if an operator has set the limit of client order ids.
-  static let withSetLimit: UInt8 = 2
-  /// Added under rules 4.
-  static let withShares: UInt8 = 4
-  /// Added while there is a tracking stop, a held order or a list part.
-  static let withProtection: UInt8 = 8
-  /// Added under rules 5.
-  static let withBudgets: UInt8 = 16
   /// Sequences that the index of dots can hold.
   static let sequenceMax = UInt64.max >> 2
   /// A name with its second, account, fingerprint and dot.
@@ -32,28 +21,6 @@ extension MatchingEngine {
   public func write(to out: inout PieceWriter) {
     var writer = StateWriter(self, isFrozen: false)
     writer.write(self, recordsMax: .max, to: &out)
-  }
-
-  /// The fields before the terms of accounts.
-  var headBytes: [UInt8] {
-    var out = ByteWriter()
-    let version = hasMoney ? EngineFormat.versionWithMoney : EngineFormat.version
-    let budgets = hasBudgets ? EngineFormat.withBudgets : 0
-    out.write(
-      version + budgets + (hasSetIDLimit ? EngineFormat.withSetLimit : 0) + (hasShares ? EngineFormat.withShares : 0)
-        + (hasProtection ? EngineFormat.withProtection : 0))
-    out.writeVarint(lastKey.stamp.value)
-    out.writeVarint(UInt64(lastKey.origin.value))
-    out.writeVarint(second)
-    out.writeVarint(ids.limit.recordsMax)
-    if let since = ids.limit.setSecond { out.writeVarint(since) }
-    var origins = index.origins
-    while origins > 0, index.applied(OriginIndex(UInt32(origins - 1))) == 0 { origins -= 1 }
-    out.writeVarint(UInt64(origins))
-    for origin in 0..<origins { out.writeVarint(index.applied(OriginIndex(UInt32(origin)))) }
-    writeBudget(to: &out)
-    if let adoption { out.writeFields(adoption.stamp, adoption.transfers, accountTable.changed.count) }
-    return out.bytes
   }
 
   /// A book's fields before its queues.
@@ -83,7 +50,7 @@ extension MatchingEngine {
     for ordinal in ordinals {
       let record = ids[ids.record(passing: ordinal)]
       out.open.write(atMost: EngineFormat.recordBytesMax) { out in
-        out.writeVarint(record.second - second)
+        out.writeVarint(record.second &- second)
         out.writeVarint(record.account)
         out.writeFixed(record.fingerprint)
         out.writeNumbers(of: record.dot)

@@ -6,12 +6,13 @@ import Primitives
 /// transfers never change, so the engine just keeps them. For lists and balances it keeps `FormerValues`.
 package struct StateWriter {
   /// A stretch of the output that is still to be written.
-  private enum Part {
+  enum Stretch {
     case bytes([UInt8])
     case terms(ArraySlice<AccountID>, AccountMap<AccountTerms>)
     /// `second` is that of the record before.
     case names(Range<UInt64>, second: UInt64)
-    case list(slot: UInt32, second: UInt64)
+    /// Likewise `number`, which is nil before rules 5.
+    case list(slot: UInt32, second: UInt64, number: UInt64?)
     /// Writes nothing, but gives these slots to the sorter.
     case slots(Range<UInt32>)
     case asset(Int, name: Asset)
@@ -23,7 +24,9 @@ package struct StateWriter {
   private static var bytesPerRecord: Int { 256 }
   private static var runMax: Int { 65_536 }
 
-  private var parts: ArraySlice<Part> = []
+  private var stretches: ArraySlice<Stretch> = []
+  /// The books as far as they were encoded ahead, until their part takes them.
+  var books: BooksWriter?
   private var sorter = BalanceSorter()
   /// By asset, its rows in the sorter.
   private var balanceCounts: [Int]
@@ -33,64 +36,51 @@ package struct StateWriter {
   init(_ engine: borrowing MatchingEngine, books: BooksWriter = BooksWriter(), isFrozen: Bool) {
     self.isFrozen = isFrozen
     balanceCounts = Array(repeating: 0, count: engine.ledger.assets.count)
-    parts.append(.bytes(engine.headBytes))
-    parts.append(.terms(engine.accountTable.changed[...], engine.accountTable.terms))
-    let windowStart = engine.ids.windowStart(at: engine.second)
-    append(numbers: engine.ids.total, engine.ids.total - windowStart)
-    parts.append(.names(windowStart..<engine.ids.total, second: 0))
-    for list in engine.savedLists {
-      append(numbers: UInt64(engine.lists[list].count))
-      parts.append(.list(slot: engine.lists[list].oldest, second: 0))
-    }
-    if engine.hasShares { append(numbers: engine.lostBeforeSecond) }
-    var rest = PieceWriter(pieceBytes: 16_384)
-    if engine.hasMoney {
-      append(numbers: UInt64(engine.ledger.assets.count))
-      parts.append(.slots(1..<engine.ledger.end))
-      for (place, asset) in engine.ledger.assets.enumerated() { parts.append(.asset(place, name: asset.name)) }
-      append(numbers: UInt64(engine.transfers.count))
-      parts.append(.transfers(0..<engine.transfers.count))
-      engine.writeDeadlines(to: &rest)
-    }
-    rest.open.writeVarint(UInt64(engine.books.count))
-    append(rest)
-    append(books.finish(engine))
+    self.books = books
+    append(.bytes([SavedLayout(of: engine).version]))
+    for part in StateParts.saved { part.save(engine, to: &self) }
   }
 
-  package var isDone: Bool { parts.isEmpty }
+  package var isDone: Bool { stretches.isEmpty }
 
-  /// Adds bytes that follow the state.
-  package mutating func append(_ more: PieceWriter) { parts += more.finish().map(Part.bytes) }
+  /// Adds bytes, also those that follow the state.
+  package mutating func append(_ more: PieceWriter) { stretches += more.finish().map(Stretch.bytes) }
 
-  private mutating func append(numbers: UInt64...) {
+  mutating func append(_ stretch: Stretch) { stretches.append(stretch) }
+
+  mutating func append(numbers: UInt64...) {
     var writer = ByteWriter()
     for number in numbers { writer.writeVarint(number) }
-    parts.append(.bytes(writer.bytes))
+    stretches.append(.bytes(writer.bytes))
   }
 
   /// Writes about so many more records.
   mutating func write(_ engine: borrowing MatchingEngine, recordsMax: Int, to out: inout PieceWriter) {
     var left = recordsMax
-    while left > 0, let part = parts.first {
-      if let rest = write(part, engine, &left, &out) { parts[parts.startIndex] = rest } else { parts.removeFirst() }
+    while left > 0, let stretch = stretches.first {
+      if let rest = write(stretch, engine, &left, &out) {
+        stretches[stretches.startIndex] = rest
+      } else {
+        stretches.removeFirst()
+      }
       out.cut()
     }
   }
 
   /// The first name that is still to be written; nil if there is none.
   fileprivate var nextName: UInt64? {
-    for case .names(let ordinals, _) in parts { return ordinals.lowerBound }
+    for case .names(let ordinals, _) in stretches { return ordinals.lowerBound }
     return nil
   }
 
-  fileprivate var needsLists: Bool { parts.contains { if case .list = $0 { true } else { false } } }
-  fileprivate var needsLedger: Bool { parts.contains { if case .slots = $0 { true } else { false } } }
+  fileprivate var needsLists: Bool { stretches.contains { if case .list = $0 { true } else { false } } }
+  fileprivate var needsLedger: Bool { stretches.contains { if case .slots = $0 { true } else { false } } }
 
-  /// - Returns: the rest of the part; nil if it is done.
+  /// - Returns: the rest of the stretch; nil if it is done.
   private mutating func write(
-    _ part: Part, _ engine: borrowing MatchingEngine, _ left: inout Int, _ out: inout PieceWriter
-  ) -> Part? {
-    switch part {
+    _ stretch: Stretch, _ engine: borrowing MatchingEngine, _ left: inout Int, _ out: inout PieceWriter
+  ) -> Stretch? {
+    switch stretch {
     case .bytes(let bytes):
       out.open.write(bytes)
       left -= bytes.count / Self.bytesPerRecord
@@ -105,14 +95,18 @@ package struct StateWriter {
     case .names(var ordinals, var second):
       engine.writeNames(ordinals.takeFirst(.max, of: &left), after: &second, &out)
       return ordinals.isEmpty ? nil : .names(ordinals, second: second)
-    case .list(var slot, var second):
+    case .list(var slot, var second, var number):
       while left > 0, slot != noSlot {
         let record = engine.lists[slot]
+        if let before = number {
+          out.open.writeVarint(record.number &- before)
+          number = record.number
+        }
         record.write(after: second, to: &out.open)
         out.cut()
         (slot, second, left) = (isFrozen ? engine.lists.frozenNext(slot) : record.next, record.second, left - 1)
       }
-      return slot == noSlot ? nil : .list(slot: slot, second: second)
+      return slot == noSlot ? nil : .list(slot: slot, second: second, number: number)
     case .slots(var slots):
       sort(slots.takeFirst(Self.runMax, of: &left), of: engine.ledger)
       return slots.isEmpty ? nil : .slots(slots)
@@ -160,7 +154,8 @@ extension Range where Bound: FixedWidthInteger {
 
 extension MatchingEngine {
   /// The records in the large tables, apart from balances. Like the state's bytes, it depends only on the entries.
-  package var savedRecords: Int { Int(ids.total - ids.windowStart(at: second)) + lists.count + transfers.count }
+  package var savedRecords: Int { rememberedNames + transfers.count }
+  var rememberedNames: Int { Int(ids.total - ids.windowStart(at: second)) + lists.count }
 
   /// Starts to write the present state. An earlier writer MUST NOT be used any more.
   ///

@@ -9,8 +9,10 @@ struct Trail {
   var triggerKeyMax = PriceLadder.noKey
   /// The furthest price to which a trade has moved extremes since the last search; 0 if none has.
   var movedTicks: Int64 = 0
-  /// The sum of `Extremes.term` over its stops: their extremes, as the book hash has them.
+  /// The sum of `Extremes.term` over its stops: their extremes, as the book hash of rules 4 has them.
   var checksum: UInt64 = 0
+  /// The hashes of its `ExtremeLeaves`, by extreme.
+  var trie = TrieRoot()
 }
 
 /// As `Trail.triggerKeyMax`, for each band of distances, so that a search passes over most of them.
@@ -41,7 +43,7 @@ struct TrailBands: ~Copyable {
 /// only merge, and a trade changes one number for a whole group. The groups are disjoint sets with union by size and
 /// without path compression, so that a merge can be undone.
 ///
-/// Groups depend on history. Hash and snapshot have only each stop's extreme.
+/// The tree of groups depends on history. Hash and snapshot depend only on each stop's extreme.
 struct Extremes: ~Copyable {
   struct Group {
     /// 0 before the instrument's first trade.
@@ -63,6 +65,7 @@ struct Extremes: ~Copyable {
 
   var groups = Pool<Group>(capacity: 4)
   var bands = TrailBands()
+  var leaves = ExtremeLeaves()
 
   subscript(group: UInt32) -> Group { groups[group] }
   /// Groups in memory.
@@ -102,9 +105,10 @@ struct Extremes: ~Copyable {
 
   /// The group for a stop that begins to track. The stop must `enter` it next, and `release` it in the end.
   /// - Precondition: no group of the trail has a nearer extreme.
-  mutating func retainGroup(at ticks: Int64, in trail: Trail) -> UInt32 {
+  mutating func retainGroup(at ticks: Int64, in trail: Trail, of book: UInt32, _ side: Side) -> UInt32 {
     let isKnown = trail.newest != noSlot && groups[trail.newest].ticks == ticks
     let group = isKnown ? trail.newest : groups.insert(Group(ticks: ticks, older: trail.newest))
+    if !isKnown { leaves.open(group, book: book, side) }
     groups[group].references += 1
     return group
   }
@@ -120,17 +124,19 @@ struct Extremes: ~Copyable {
   }
 
   /// Also undoes `leave`.
-  mutating func enter(_ group: UInt32, _ stop: Dot, _ trail: inout Trail) {
+  mutating func enter(_ group: UInt32, _ stop: Dot, distance: Int64, _ trail: inout Trail) {
     let root = root(of: group)
     if groups[root].members == 0 { link(root, &trail) }
     groups[root].members += 1
+    leaves.add(1, at: distance, to: root)
     groups[root].weight &+= Self.weight(of: stop)
     recount(root, &trail)
   }
 
-  mutating func leave(_ group: UInt32, _ stop: Dot, _ trail: inout Trail) {
+  mutating func leave(_ group: UInt32, _ stop: Dot, distance: Int64, _ trail: inout Trail) {
     let root = root(of: group)
     groups[root].members -= 1
+    leaves.add(-1, at: distance, to: root)
     groups[root].weight &-= Self.weight(of: stop)
     recount(root, &trail)
     if groups[root].members == 0 { unlink(root, &trail) }
@@ -140,6 +146,7 @@ struct Extremes: ~Copyable {
 
   mutating func move(_ root: UInt32, to ticks: Int64, _ trail: inout Trail) {
     groups[root].ticks = ticks
+    leaves.touch(root)
     recount(root, &trail)
   }
 
@@ -156,6 +163,7 @@ struct Extremes: ~Copyable {
     groups[root].size += part.size
     groups[root].members += part.members
     groups[root].references += 1
+    leaves.merge(child, into: root, sign: 1)
     return child
   }
 
@@ -166,6 +174,7 @@ struct Extremes: ~Copyable {
     groups[part.parent].size -= part.size
     groups[part.parent].members -= part.members
     groups[part.parent].references -= 1
+    leaves.merge(child, into: part.parent, sign: -1)
     groups[child].parent = noSlot
     link(child, &trail)
   }

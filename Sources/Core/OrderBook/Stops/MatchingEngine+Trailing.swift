@@ -29,16 +29,17 @@ extension MatchingEngine {
 
   /// Completes a stop that has just joined a trailing queue. Undoing that also undoes this.
   mutating func setExtreme(of slot: UInt32, to ticks: Int64) {
-    let trail = books[book(of: slot)].trails[orders[slot].side]
-    orders.terms[orders[slot].terms].group = extremes.retainGroup(at: ticks, in: trail)
+    let (book, side, terms) = (book(of: slot), orders[slot].side, orders.terms.address(orders[slot].terms))
+    terms.pointee.group = extremes.retainGroup(at: ticks, in: books[book].trails[side], of: book, side)
+    terms.pointee.parity = terms.pointee.contentParity
     enterTrail(slot)
   }
 
   mutating func enterTrail(_ slot: UInt32) {
     let (order, book) = (orders[slot], book(of: slot))
     books[book].isDirty = true
-    extremes.enter(orders.terms[order.terms].group, order.dot, &books[book].trails[order.side])
     let (ticks, distance) = (extreme(of: slot), stops.pages.price(of: order.level))
+    extremes.enter(orders.terms[order.terms].group, order.dot, distance: distance, &books[book].trails[order.side])
     expectTrigger(book, order.side, ticks, distance)
     extremes.bands.reserve(book: book)
     let known = extremes.bands[book, order.side, distance]
@@ -48,7 +49,8 @@ extension MatchingEngine {
   mutating func leaveTrail(_ slot: UInt32) {
     let (order, book) = (orders[slot], book(of: slot))
     books[book].isDirty = true
-    extremes.leave(orders.terms[order.terms].group, order.dot, &books[book].trails[order.side])
+    let distance = stops.pages.price(of: order.level)
+    extremes.leave(orders.terms[order.terms].group, order.dot, distance: distance, &books[book].trails[order.side])
   }
 
   private mutating func expectTrigger(_ book: UInt32, _ side: Side, _ extreme: Int64, _ basisPoints: Int64) {
@@ -82,7 +84,9 @@ extension MatchingEngine {
       undoLog.push(UndoRecord(.extremeMoved, slot: group, old: UInt64(extremes[group].ticks), payload: place))
       extremes.move(group, to: ticks, &books[book].trails[side])
       if group != books[book].trails[side].newest {
-        undoLog.push(UndoRecord(.merged, slot: extremes.mergeNewest(&books[book].trails[side]), payload: place))
+        let child = extremes.mergeNewest(&books[book].trails[side])
+        undoLog.push(UndoRecord(.merged, slot: child, payload: place))
+        lookedAt &+= UInt64(extremes.leaves.size(of: child))
       }
       group = extremes[books[book].trails[side].newest].older
     } while group != noSlot && !Self.passes(extremes[group].ticks, ticks, side)
@@ -137,6 +141,15 @@ extension MatchingEngine {
       level = stops.worse(row, .sell, than: distance)
     }
     return next
+  }
+
+  /// Whether the bounds of its trail and its band let a trade find a stop that tracks.
+  func isTriggerExpected(_ slot: UInt32) -> Bool {
+    let (book, side, distance) = (book(of: slot), orders[slot].side, stops.pages.price(of: orders[slot].level))
+    guard Protection.trailingBasisPointsRange.contains(Int(distance)) else { return false }
+    let (trail, key) = (books[book].trails[side], Self.triggerKey(side, extreme(of: slot), distance))
+    return trail.newest != noSlot && key <= trail.triggerKeyMax
+      && key <= max(extremes.bands[book, side, distance], Self.triggerKey(side, trail.movedTicks, distance))
   }
 
   /// `Trail.checksum` from the stops themselves.

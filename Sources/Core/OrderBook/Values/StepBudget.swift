@@ -30,6 +30,8 @@ import Primitives
   }
 }
 
+extension StepBudget: Checksummed {}
+
 extension StepBudget: ByteEncodable {
   @usableFromInline package func write(to writer: inout ByteWriter) {
     for number in [slicedSteps, stepsMax] { writer.writeVarint(UInt64(truncatingIfNeeded: number)) }

@@ -120,3 +120,8 @@ public struct AssetAudit: Hashable, Sendable, ByteRecord {
     (accounts, wrongAccounts) = try (field(\.accounts), field(\.wrongAccounts))
   }
 }
+
+extension Balance {
+  /// Free plus locked. The parts of a damaged balance may overflow, and that must stop no reader.
+  package var wrappingTotal: Amount { Amount(units: free.units &+ locked.units) }
+}

@@ -1,55 +1,10 @@
 import Primitives
 
-/// Looks whether the book in memory is still what was hashed.
+/// The self-check of levels and their orders.
 ///
-/// The book hash is kept incrementally, which hides a flipped bit until somebody touches its level. A scrub hashes
-/// blocks of orders again from their raw fields and compares each with the cached hash; likewise sums, links, the index
-/// of dots, terms, the inner nodes of the kept tree, instruments, client order ids, the ledger and tombstones. A
-/// block that has changed since it was last hashed is left for the next pass, but its sums and links are still checked.
-///
-/// No link is followed before it was looked at: damage must not stop the process that is to find it.
+/// It hashes blocks of orders again from their raw fields, and compares each with the kept hash. A block that has changed
+/// since it was hashed waits for the next pass, but its sums and links are still checked.
 extension MatchingEngine {
-  /// Damages that one call reports; where there are more, the first ones are enough.
-  static let damagesMax = 16
-  /// A transfer has to be decoded, which takes as long as the check of several orders.
-  static let scrubUnitsPerTransfer = 4
-
-  /// About how many units of `scrub` one whole pass takes; 0 for an empty book.
-  /// - Complexity: O(1).
-  public var scrubUnits: Int {
-    let ordersAndLevels = 2 * (restingOrders + waitingStops)
-    let pages = Int(ladder.pages.end + stops.pages.end) - 2
-    return ordersAndLevels + pages + Int(hasher.trie.end - 1) + Int(ids.total - ids.first) + Int(lists.end - 1)
-      + Int(books.count) + Int(ledger.end - 1) + transfers.count * Self.scrubUnitsPerTransfer
-  }
-
-  /// Does about `unitsMax` units of work, one for each order. The next call continues from there.
-  ///
-  /// - Parameters:
-  ///   - cursor: from where on; after the last place it starts again, at most once in one call.
-  ///   - damages: what was found is appended.
-  /// - Complexity: O(unitsMax), plus `LevelWalk.ordersAtOnce` orders and the kept hashes of one level. No allocation
-  ///   unless something is found.
-  public mutating func scrub(_ cursor: inout ScrubCursor, unitsMax: Int, _ damages: inout [BookDamage]) {
-    var left = unitsMax
-    let passes = cursor.passes
-    while left > 0, cursor.passes == passes, damages.count < Self.damagesMax {
-      let before = left
-      switch cursor.phase {
-      case .levels: scrubLevels(&cursor, &left, stops: false, &damages)
-      case .stops: scrubLevels(&cursor, &left, stops: true, &damages)
-      case .nodes: scrubNodes(&cursor, &left, &damages)
-      case .books: scrubBooks(&cursor, &left, &damages)
-      case .names: scrubNames(&cursor, &left, &damages)
-      case .balances: scrubBalances(&cursor, &left, &damages)
-      case .transfers: scrubTransfers(&cursor, &left, &damages)
-      case .tombstones: scrubTombstones(&cursor, &left, &damages)
-      case .lists: scrubLists(&cursor, &left, &damages)
-      }
-      cursor.units += before - left
-    }
-  }
-
   /// One pass over sums, links and the index alone, without a hash: whether the book may be walked at all. Sums and
   /// quantities that are wrong are not reported.
   /// - Complexity: O(orders) in one go.
@@ -70,12 +25,13 @@ extension MatchingEngine {
 
   // MARK: Levels
 
-  private mutating func scrubLevels(
+  /// - Returns: whether all levels of the ladder are done.
+  mutating func scrubLevels(
     _ cursor: inout ScrubCursor, _ left: inout Int, stops isStops: Bool, _ damages: inout [BookDamage]
-  ) {
+  ) -> Bool {
     let end = Int(self[ofStops: isStops].pages.end) * Int(LevelPages.width)
     if cursor.place < Int(LevelPages.width) { cursor.place = Int(LevelPages.width) }
-    while left > 0, cursor.place < end, damages.count < Self.damagesMax {
+    while left > 0, cursor.place < end, damages.count < Scrub.damagesMax {
       let level = UInt32(cursor.place)
       let walk = cursor.walk.take()
       if level % LevelPages.width == 0 {
@@ -92,7 +48,7 @@ extension MatchingEngine {
       scrubLevel(level, isStops, walk, &cursor, &left, &damages)
       if cursor.inner == 0, cursor.walk == nil { cursor.place += 1 }
     }
-    if cursor.place >= end { cursor.enter(isStops ? .nodes : .stops) }
+    return cursor.place >= end
   }
 
   private func isEmpty(_ level: UInt32, _ isStops: Bool) -> Bool {
@@ -227,7 +183,7 @@ extension MatchingEngine {
     return found
   }
 
-  /// Whether the orders of a block that has not changed give its kept hash.
+  /// Whether the orders of a block that has not changed give its kept hash, and agree with their copies.
   private mutating func isBlockSound(_ block: UInt32) -> (isSame: Bool, orders: Int) {
     let kept = hasher.blocks[block]
     hasher.block.put(HashTag.block)
@@ -235,7 +191,9 @@ extension MatchingEngine {
     var count = 0
     var slot = kept.first
     var isWhole = false
-    while slot != noSlot, slot < orders.slotsEnd, count < HashTag.blockMax, areExtrasSound(slot) {
+    while slot != noSlot, slot < orders.slotsEnd, count < HashTag.blockMax, areExtrasSound(slot),
+      areCopiesSound(ofOrder: slot)
+    {
       hasher.put(orders[slot], orders, ids)
       count += 1
       if slot == kept.last {
@@ -365,142 +323,5 @@ extension MatchingEngine {
     }
     return queue == Queue(trailing: side) && terms.protection.trailingBasisPoints == ticks
       && extremes.isSound(terms.group)
-  }
-
-  // MARK: Cached data above the levels
-
-  private mutating func scrubNodes(_ cursor: inout ScrubCursor, _ left: inout Int, _ damages: inout [BookDamage]) {
-    if cursor.place == 0 { cursor.place = 1 }
-    let end = Int(hasher.trie.end)
-    while left > 0, cursor.place < end, damages.count < Self.damagesMax {
-      let node = UInt32(cursor.place)
-      if !hasher.trie.isSound(node, &hasher.input, hasher.sha) {
-        damages.append(BookDamage(.node, priceTicks: Int64(truncatingIfNeeded: hasher.trie.price(of: node))))
-      }
-      cursor.place += 1
-      left -= 1
-    }
-    if cursor.place >= end { cursor.enter(.books) }
-  }
-
-  private mutating func scrubBooks(_ cursor: inout ScrubCursor, _ left: inout Int, _ damages: inout [BookDamage]) {
-    while left > 0, cursor.place < Int(books.count), damages.count < Self.damagesMax {
-      let book = UInt32(cursor.place)
-      cursor.place += 1
-      left -= 1
-      if books[book].isDirty { continue }
-      if !isBookSound(book) { damages.append(BookDamage(.book, instrument: books[book].dot)) }
-    }
-    if cursor.place >= Int(books.count) { cursor.enter(.names) }
-  }
-
-  private mutating func isBookSound(_ book: UInt32) -> Bool {
-    var tops: [Hash256] = []
-    for queue in Queue.allCases {
-      guard let top = hasher.trie.kept(root: books[book].tries[queue.int].node) else { return false }
-      tops.append(top)
-    }
-    return hasher.hash(books[book], tops) == books[book].hash
-  }
-
-  // MARK: Names
-
-  /// From record to record, not from block to block: blocks and buckets come and go at both ends whenever the book is
-  /// hashed, records keep their ordinals. So the next call continues where this one ended, whatever happens in between;
-  /// records that are new since it began are looked at the next time.
-  private mutating func scrubNames(_ cursor: inout ScrubCursor, _ left: inout Int, _ damages: inout [BookDamage]) {
-    if cursor.inner == 0 {
-      cursor.place = Int(ids.first)
-      cursor.inner = Int(ids.total)
-    }
-    while left > 0, damages.count < Self.damagesMax {
-      let place = hasher.firstBlock(after: UInt64(cursor.place))
-      guard cursor.place < cursor.inner, place < hasher.idBlocks.count else { return cursor.enter(.balances) }
-      let block = hasher.idBlocks[place]
-      // Blocks follow each other without a gap, but that older ones may have gone.
-      guard block.start <= cursor.place || place == 0, block.end > block.start,
-        block.end - block.start <= HashTag.blockMax
-      else {
-        damages.append(BookDamage(.names))
-        return cursor.enter(.balances)
-      }
-      cursor.place = Int(clamping: block.end)
-      // A block may have ended where it does because of the record after it.
-      guard block.start >= ids.first, block.end < min(ids.unchangedBelow, ids.total) else {
-        left -= 1
-        continue
-      }
-      left -= Int(block.end - block.start)
-      if !isSound(block) { damages.append(BookDamage(.names)) }
-    }
-  }
-
-  private mutating func isSound(_ block: ClientIDBlock) -> Bool {
-    for ordinal in block.start..<block.end where ids.record(passing: ordinal) >= ids.recordsEnd { return false }
-    let found = hasher.idBlock(ids, from: block.start).block
-    return found.end == block.end && found.hash == block.hash
-  }
-
-  // MARK: Tombstones
-
-  /// Block by block, in the order of the list. If the list was hashed again meanwhile, it has changed and is left for
-  /// the next pass. Restarting each time would never reach the end of a long list, and nothing else would be checked.
-  private mutating func scrubTombstones(
-    _ cursor: inout ScrubCursor, _ left: inout Int, _ damages: inout [BookDamage]
-  ) {
-    if hasShares { return cursor.enter(.lists) }
-    if cursor.inner == 0 {
-      cursor.generation = hasher.stonesGeneration
-      cursor.place = Int(tombstones.oldest)
-      hasher.stones.removeAll()
-      hasher.stones.put(HashTag.stones)
-      hasher.stones.put(UInt64(tombstones.count))
-      hasher.stones.put(UInt32((tombstones.count + HashTag.blockMax - 1) / HashTag.blockMax))
-    }
-    let isSame = !lists.isDirty && cursor.generation == hasher.stonesGeneration
-    var isSound = true
-    while isSame, isSound, cursor.inner < tombstones.count {
-      guard left > 0 else { return }
-      isSound = putStones(&cursor, &left)
-    }
-    if isSame, !isSound || hasher.stones.hash(with: hasher.sha) != hasher.stonesHash {
-      damages.append(BookDamage(.tombstones))
-    }
-    cursor.enter(.levels)
-    cursor.units = 0
-    cursor.passes += 1
-  }
-
-  /// Under rules 4: slot by slot, up to those that were used when it began.
-  private func scrubLists(_ cursor: inout ScrubCursor, _ left: inout Int, _ damages: inout [BookDamage]) {
-    if cursor.inner == 0 { (cursor.place, cursor.inner) = (1, Int(lists.end)) }
-    while cursor.place < min(cursor.inner, Int(lists.end)) {
-      guard left > 0, damages.count < Self.damagesMax else { return }
-      if !lists.isSound(UInt32(cursor.place)) { damages.append(BookDamage(.tombstones)) }
-      cursor.place += 1
-      left -= 1
-    }
-    cursor.skip()
-  }
-
-  /// One block; false if a link leads nowhere.
-  private mutating func putStones(_ cursor: inout ScrubCursor, _ left: inout Int) -> Bool {
-    let inBlock = min(tombstones.count - cursor.inner, HashTag.blockMax)
-    var stone = UInt32(truncatingIfNeeded: cursor.place)
-    hasher.block.put(HashTag.stoneBlock)
-    hasher.block.put(UInt32(inBlock))
-    for _ in 0..<inBlock {
-      guard stone != noSlot, stone < lists.end else {
-        _ = hasher.block.hash(with: hasher.sha)
-        return false
-      }
-      hasher.put(lists[stone])
-      stone = lists[stone].next
-    }
-    hasher.stones.put(hasher.block.hash(with: hasher.sha))
-    cursor.place = Int(stone)
-    cursor.inner += inBlock
-    left -= inBlock
-    return true
   }
 }

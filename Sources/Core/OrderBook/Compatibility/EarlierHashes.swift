@@ -1,0 +1,66 @@
+import Primitives
+
+/// The nodes of the book hash before rules 5. They serve old logs, and clusters that have an older node.
+extension MatchingEngine {
+  /// Rules 4 hash only checksums of the balances.
+  var hashesChecksums: Bool { hasShares && !hasBudgets }
+
+  /// Before rules 4.
+  mutating func tombstonesHash() -> Hash256 {
+    if lists.isDirty { hasher.stonesHash = hasher.hash(tombstonesOf: lists) }
+    lists.isDirty = false
+    return hasher.stonesHash
+  }
+}
+
+extension BookHasher {
+  /// The balances under rules 4.
+  mutating func hash(_ assets: ContiguousArray<AssetSlot>, checksum: UInt64) -> Hash256 {
+    input.put(HashTag.balanceSum)
+    input.put(UInt32(assets.count))
+    for asset in assets {
+      input.put(asset.name)
+      input.put(asset.supply)
+    }
+    input.put(checksum)
+    return input.hash(with: sha)
+  }
+
+  /// The lists under rules 4.
+  /// - Parameter isRaw: computes the checksums again.
+  mutating func hash(checksumsOf lists: borrowing NameLists, _ lostBeforeSecond: UInt64, isRaw: Bool) -> Hash256 {
+    input.put(HashTag.lists)
+    for list in NameList.allCases {
+      input.put(Int64(lists[list].count))
+      input.put(isRaw ? lists.recomputedChecksum(of: list) : lists[list].checksum)
+    }
+    input.put(lostBeforeSecond)
+    return input.hash(with: sha)
+  }
+
+  /// Before rules 4.
+  /// - Complexity: O(tombstones).
+  mutating func hash(tombstonesOf lists: borrowing NameLists) -> Hash256 {
+    let tombstones = lists[.tombstones]
+    input.put(HashTag.stones)
+    input.put(UInt64(tombstones.count))
+    input.put(UInt32((tombstones.count + HashTag.blockMax - 1) / HashTag.blockMax))
+    var left = tombstones.count
+    var stone = tombstones.oldest
+    while left > 0 {
+      let inBlock = min(left, HashTag.blockMax)
+      block.put(HashTag.stoneBlock)
+      block.put(UInt32(inBlock))
+      for _ in 0..<inBlock {
+        block.put(lists[stone].second)
+        block.put(lists[stone].account)
+        block.put(lists[stone].dot)
+        block.put(lists[stone].id)
+        stone = lists[stone].next
+      }
+      input.put(block.hash(with: sha))
+      left -= inBlock
+    }
+    return input.hash(with: sha)
+  }
+}

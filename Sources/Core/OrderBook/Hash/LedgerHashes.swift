@@ -1,0 +1,44 @@
+import Primitives
+
+/// The hashes of the ledger's three parts.
+public struct LedgerHashes: Hashable, Sendable, ByteRecord {
+  public var balances: Hash256
+  public var transfers: Hash256
+  public var deadlines: Hash256
+
+  public init(balances: Hash256, transfers: Hash256, deadlines: Hash256) {
+    (self.balances, self.transfers, self.deadlines) = (balances, transfers, deadlines)
+  }
+
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(balances: field(\.balances), transfers: field(\.transfers), deadlines: field(\.deadlines))
+  }
+}
+
+extension MatchingEngine {
+  /// Without a ledger, hash and snapshot are those of version 0.1.0.
+  var hasLedger: Bool { !ledger.assets.isEmpty || transfers.count > 0 || deadlines.count > 0 }
+
+  /// - Returns: nil if there is no asset, transfer or cancel-after.
+  /// - Complexity: O(assets + cancel-afters), and O(log n) hashes for each changed balance.
+  public mutating func ledgerHashes() -> LedgerHashes? {
+    refreshBalances()
+    guard hasLedger else { return nil }
+    return LedgerHashes(
+      balances: BalancesPart.node(&self), transfers: transfers.hash(hasher.sha), deadlines: hasher.hash(deadlines.all))
+  }
+
+  mutating func refreshBalances() {
+    var left = Int.max
+    _ = BalancesPart.hashSome(&self, &left)
+  }
+
+  /// As `ledgerHashes`, from every balance and transfer, with nothing cached.
+  public func recomputedLedgerHashes() -> LedgerHashes? {
+    guard hasLedger else { return nil }
+    var hasher = BookHasher()
+    return LedgerHashes(
+      balances: BalancesPart.recomputedNode(self), transfers: transfers.recomputedHash(hasher.sha),
+      deadlines: hasher.hash(deadlines.all))
+  }
+}

@@ -1,0 +1,55 @@
+import Primitives
+
+/// A value with a checksum, for the self-check of state that has no kept hash.
+///
+/// A change moves the checksum by the difference, so earlier damage stays visible.
+@propertyWrapper struct Checked<Value: Checksummed> {
+  /// Only injected faults change it directly.
+  var raw: Value
+  private var checksum: Int
+
+  init(wrappedValue: Value) { (raw, checksum) = (wrappedValue, wrappedValue.checksum) }
+
+  var wrappedValue: Value {
+    @inline(__always) get { raw }
+    @inline(__always) set {
+      checksum &+= newValue.checksum &- raw.checksum
+      raw = newValue
+    }
+  }
+
+  var projectedValue: Self {
+    get { self }
+    set { self = newValue }
+  }
+
+  var isSound: Bool { checksum == raw.checksum }
+}
+
+extension Checked: Sendable where Value: Sendable {}
+
+protocol Checksummed: Hashable {
+  /// It may differ from process to process, and never leaves one.
+  var checksum: Int { get }
+}
+
+extension Checksummed {
+  var checksum: Int { hashValue }
+}
+
+extension Int: Checksummed {
+  @inline(__always) var checksum: Int { ~self }
+}
+
+extension UInt64: Checksummed {}
+extension UInt128: Checksummed {}
+extension Hash256: Checksummed {}
+extension Optional: Checksummed where Wrapped: Hashable {}
+extension ContiguousArray: Checksummed where Element: Hashable {}
+
+/// A checksum for records that have only one byte to spare. Any single flipped bit changes it.
+@inline(__always) func parityByte(_ word: UInt64) -> UInt8 {
+  let half = word ^ word &>> 32
+  let quarter = half ^ half &>> 16
+  return UInt8(truncatingIfNeeded: quarter ^ quarter &>> 8)
+}

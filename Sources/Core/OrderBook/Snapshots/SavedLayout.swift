@@ -1,0 +1,37 @@
+import Primitives
+
+/// The optional sections of a saved book. Its first byte is their sum plus 2.
+struct SavedLayout: OptionSet {
+  /// A ledger, and each book's status, funding and terms.
+  static var money: Self { Self(rawValue: 1) }
+  /// An operator has set the limit of client order ids.
+  static var setLimit: Self { Self(rawValue: 2) }
+  /// Rules 4.
+  static var shares: Self { Self(rawValue: 4) }
+  /// A tracking stop, a held order or a list part.
+  static var protection: Self { Self(rawValue: 8) }
+  /// Rules 5.
+  static var budgets: Self { Self(rawValue: 16) }
+
+  let rawValue: UInt8
+
+  var version: UInt8 { rawValue + 2 }
+}
+
+extension SavedLayout {
+  /// Exactly the sections that a state needs.
+  init(of engine: borrowing MatchingEngine) {
+    self = []
+    if engine.hasMoney { insert(.money) }
+    if engine.hasSetIDLimit { insert(.setLimit) }
+    if engine.hasShares { insert(.shares) }
+    if engine.hasProtection { insert(.protection) }
+    if engine.hasBudgets { insert(.budgets) }
+  }
+
+  init(from reader: inout ByteReader) throws(CodecError) {
+    let version = try reader.readByte("book version")
+    rawValue = version &- 2
+    guard rawValue < 2 * Self.budgets.rawValue else { throw .unknown(field: "book version", value: UInt64(version)) }
+  }
+}

@@ -1,0 +1,122 @@
+import Primitives
+
+/// The rules in force, the clock, and the totals by which matching skips work.
+///
+/// The book hash has neither the clock nor the applied sequences: the log's own hashes cover them.
+enum RulesPart: StatePart {
+  static func hashSome(_ engine: inout MatchingEngine, _ left: inout Int) -> Bool { true }
+  static func hash(_ engine: inout MatchingEngine, to root: inout ByteWriter) { recomputeHash(engine, to: &root) }
+
+  static func recomputeHash(_ engine: borrowing MatchingEngine, to root: inout ByteWriter) {
+    guard let since = engine.budgetsSince, since != .zero else { return }
+    root.write(HashTag.budget)
+    root.writeVarint(since.value)
+    engine.budget.write(to: &root)
+  }
+
+  // MARK: Self-check
+
+  static func checkedUnits(_ engine: borrowing MatchingEngine) -> Int { engine.hasShares ? 1 : 0 }
+
+  static func check(_ engine: inout MatchingEngine, _ scrub: inout Scrub) -> Bool {
+    scrub.expect(
+      engine.$adoption.isSound && engine.$budgetsAdoption.isSound && engine.$budget.isSound
+        && engine.$ownLimits.isSound && engine.ids.$limit.isSound && engine.bounds == Bounds(), .book, "the rules")
+    scrub.expect(
+      engine.secondStart == engine.second &* MatchingEngine.stampsPerSecond && engine.quietEnd <= engine.quietEndMax
+        && engine.expiries.isNextSound, .book, "the clock")
+    scrub.expect(
+      engine.$restingCount.isSound && engine.$waitingCount.isSound && engine.$queuedOrders.isSound, .sum,
+      "the counts of orders")
+    return true
+  }
+
+  // MARK: Snapshot
+
+  static func save(_ engine: borrowing MatchingEngine, to writer: inout StateWriter) {
+    var out = ByteWriter()
+    out.writeVarint(engine.lastKey.stamp.value)
+    out.writeVarint(UInt64(engine.lastKey.origin.value))
+    out.writeVarint(engine.second)
+    out.writeVarint(engine.ids.limit.recordsMax)
+    if let since = engine.ids.limit.setSecond { out.writeVarint(since) }
+    var origins = engine.index.origins
+    while origins > 0, engine.index.applied(OriginIndex(UInt32(origins - 1))) == 0 { origins -= 1 }
+    out.writeVarint(UInt64(origins))
+    for origin in 0..<origins { out.writeVarint(engine.index.applied(OriginIndex(UInt32(origin)))) }
+    if let since = engine.budgetsSince {
+      out.writeVarint(since.value)
+      engine.budget.write(to: &out)
+    }
+    if let adoption = engine.adoption { out.writeFields(adoption.stamp, adoption.transfers) }
+    writer.append(.bytes(out.bytes))
+  }
+
+  static func read(
+    _ reader: inout ByteReader, _ layout: SavedLayout, into engine: inout MatchingEngine
+  )
+    throws(CodecError)
+  {
+    let stamp = Stamp(try reader.readVarint("newest stamp"))
+    engine.lastKey = OrderKey(stamp: stamp, origin: try reader.readPlace())
+    engine.setClock(try reader.readVarint("clock", max: stamp.second))
+    let idsMax = try reader.readVarint("ids at most")
+    guard layout.contains(.setLimit) ? RememberedIDs.limits.contains(idsMax) : idsMax == engine.ids.limit.recordsMax
+    else { throw .invalid(field: "ids at most") }
+    if layout.contains(.setLimit) {
+      let second = try reader.readVarint("ids set at", max: engine.second)
+      engine.ids.limit = ClientIDLimit(recordsMax: idsMax, setSecond: second)
+    }
+    let origins = try reader.readVarint("origins", max: UInt64(Limits.originsMax))
+    for origin in 0..<origins {
+      let applied = try reader.readVarint("applied", max: EngineFormat.sequenceMax)
+      if origin + 1 == origins, applied == 0 { throw .invalid(field: "applied") }
+      engine.index.restore(OriginIndex(UInt32(origin)), applied: applied)
+    }
+    if layout.contains(.budgets) {
+      let since = Stamp(try reader.readVarint("adoption", max: stamp.value))
+      engine.setBudget(try StepBudget(from: &reader), since: since)
+      engine.keepAccountIndex()
+    }
+    guard layout.contains(.shares) else { return }
+    engine.adoption = Adoption(
+      stamp: Stamp(try reader.readVarint("adoption", max: stamp.value)),
+      transfers: Int(try reader.readVarint("earlier transfers", max: UInt64(Limits.transfersMax))))
+  }
+
+  // MARK: Comparison
+
+  static func list(_ engine: borrowing MatchingEngine, in image: inout LedgerImage) {
+    image.add(.rules) { item in
+      item.add(.sharesSince, engine.adoption?.stamp.value ?? 0)
+      item.add(.earlierTransfers, engine.adoption?.transfers ?? 0)
+      item.add(.budgetsSince, engine.budgetsSince?.value ?? 0)
+      item.add(.slicedSteps, engine.budget.slicedSteps)
+      item.add(.stepsMax, engine.budget.stepsMax)
+      item.add(.idsMax, engine.ids.limit.recordsMax)
+      item.add(.idsMaxSince, engine.ids.limit.setSecond ?? 0)
+    }
+    image.add(.limits) { item in
+      item.add(.ownRecordsMax, engine.ownLimits.perAccount)
+      item.add(.recordsMax, engine.ownLimits.inAll)
+      item.add(.expiredAtOnce, engine.ownLimits.expiredAtOnce)
+      item.add(.priceTicks, engine.bounds.priceTicksMax)
+      item.add(.openLots, engine.bounds.quantityLotsMax)
+      item.add(.quoteValue, engine.bounds.quoteValueMax)
+      item.add(.windowMilliseconds, engine.bounds.windowMilliseconds)
+      item.add(.aheadMilliseconds, engine.bounds.aheadMillisecondsMax)
+    }
+    image.add(.clock) { item in
+      item.add(.second, engine.second)
+      item.add(.stamp, engine.secondStart)
+      item.add(.nextExpiry, engine.expiries.next == .max ? 0 : engine.expiries.next)
+      item.add(.nextDeadline, engine.deadlines.next == .max ? 0 : engine.deadlines.next)
+      item.add(.quietUntil, max(engine.quietEnd, engine.quietEndMax))
+    }
+    image.add(.orderCounts) { item in
+      item.add(.resting, engine.restingOrders)
+      item.add(.waiting, engine.waitingStops)
+      item.add(.queued, engine.queuedOrders)
+    }
+  }
+}

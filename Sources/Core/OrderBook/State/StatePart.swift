@@ -1,0 +1,45 @@
+import Primitives
+
+/// A part of the engine's state: of everything that a later result can depend on.
+///
+/// Each part says how it is hashed, checked, saved and compared. The copies that matching reads belong to it too.
+/// `docs/internals/formats.md` defines the bytes of hash and snapshot.
+protocol StatePart: Sendable {
+  /// Does a slice of the work that grows with the changes. The state may change between two slices.
+  /// - Parameter left: `SliceUnits`.
+  /// - Returns: whether that work is done.
+  static func hashSome(_ engine: inout MatchingEngine, _ left: inout Int) -> Bool
+  /// Appends its bytes to the root of the book hash.
+  /// - Precondition: `hashSome` is done.
+  static func hash(_ engine: inout MatchingEngine, to root: inout ByteWriter)
+  /// The same bytes, without any kept hash.
+  static func recomputeHash(_ engine: borrowing MatchingEngine, to root: inout ByteWriter)
+
+  /// About the units that `check` needs in all.
+  static func checkedUnits(_ engine: borrowing MatchingEngine) -> Int
+  /// Continues the self-check. It MUST NOT follow a link that it has not checked.
+  /// - Returns: whether the part is done.
+  static func check(_ engine: inout MatchingEngine, _ scrub: inout Scrub) -> Bool
+
+  static func save(_ engine: borrowing MatchingEngine, to writer: inout StateWriter)
+  static func read(
+    _ reader: inout ByteReader, _ layout: SavedLayout, into engine: inout MatchingEngine)
+    throws(CodecError)
+
+  /// Lists its items for `diff`. They MUST NOT depend on slots, or on what was rolled back.
+  static func list(_ engine: borrowing MatchingEngine, in image: inout LedgerImage)
+}
+
+enum StateParts {
+  /// In the order of the book hash, and of the self-check.
+  static let all: [any StatePart.Type] = [
+    BooksPart.self, ClientIDsPart.self, NameListsPart.self, BalancesPart.self, TransfersPart.self, DeadlinesPart.self,
+    TermsPart.self, PendingOrdersPart.self, RulesPart.self,
+  ]
+
+  /// In the order of a snapshot.
+  static let saved: [any StatePart.Type] = [
+    RulesPart.self, TermsPart.self, ClientIDsPart.self, NameListsPart.self, BalancesPart.self, TransfersPart.self,
+    DeadlinesPart.self, BooksPart.self, PendingOrdersPart.self,
+  ]
+}
