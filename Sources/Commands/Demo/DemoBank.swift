@@ -42,7 +42,7 @@ struct DemoBank: Sendable {
     _ = try await traders.flatMap { [$0.maker, $0.taker] }.mapAtOnce { account in
       let funds = try await client.funds(of: account)
       for (amount, asset) in Self.stock {
-        let held = funds.balances.first { $0.asset == asset }.map { $0.free + $0.locked } ?? .zero
+        let held = funds.balances.first { $0.asset == asset }?.wrappingTotal ?? .zero
         guard held < Amount(whole: amount / 2) else { continue }
         try await deposit(Amount(whole: amount) - held, asset, account, id: "\(funds.stamp.milliseconds)", at: client)
       }

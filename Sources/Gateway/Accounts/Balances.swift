@@ -27,7 +27,7 @@ extension AssetBalance {
       SignedAmount(amount.units / unit, exponent: max(0, places - Amount.decimals))
     }
     self.init(
-      asset: balance.asset.description, decimals: places, total: scaled(balance.free + balance.locked),
+      asset: balance.asset.description, decimals: places, total: scaled(balance.wrappingTotal),
       locked: scaled(balance.locked))
   }
 }

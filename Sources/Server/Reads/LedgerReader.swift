@@ -42,7 +42,7 @@ struct LedgerReader {
     case .usage(let account): return book.hasShares ? .success(.usage(book.usage(of: account))) : .failure(.hasNoTerms)
     case .totals(let account):
       let totals = book.balances(of: account).map {
-        AccountStatement.Total($0.asset, Amount(units: $0.free.units &+ $0.locked.units))
+        AccountStatement.Total($0.asset, $0.wrappingTotal)
       }
       return .success(.totals(LedgerTotals(point: point, finalThrough: stamp, totals: totals)))
     case .audit: preconditionFailure("FundsAuditor answers audits")
