@@ -1,7 +1,7 @@
 import OrderBook
 import Primitives
 
-/// Hashes one interval's final entries and fills as they come, in key order.
+/// Hashes one interval's final entries, their outcomes and their fills as they come, in key order.
 ///
 /// `docs/internals/formats.md` says over which bytes. A fill has what a fill entry has, so a reader of the log that
 /// does not match can check it. Every node hashes every entry once for this: what is short here is fast.
@@ -16,6 +16,7 @@ public struct CheckpointInterval: ~Copyable {
   private var logBuffer = ByteWriter(reserving: bufferBytes + BatchBuilder.entryBytesMax)
   private var fillsBuffer = ByteWriter(reserving: bufferBytes + ByteCursor.fillBytesMax)
   private var context = PayloadContext()
+  private var outcomes = OutcomesHash()
   private var fillsContext = PayloadContext()
   private var lastStamp = Stamp.zero
   /// By origin, the sequence that its next entry has if it has one in the interval; they begin at 1.
@@ -56,6 +57,11 @@ public struct CheckpointInterval: ~Copyable {
     if logBuffer.count >= Self.bufferBytes { Self.drain(&logBuffer, into: log) }
   }
 
+  /// Takes everything that the last entry did. It counts only after the adoption of rules 5.
+  package mutating func take(_ events: EngineEvents, budgetsSince: Stamp?) {
+    if let budgetsSince, budgetsSince < lastStamp { outcomes.take(events, ofEntry: entries) }
+  }
+
   /// Takes the next fill of the entry that was taken last.
   public mutating func take(_ fill: FillAttestation) {
     fillCount += 1
@@ -71,6 +77,7 @@ public struct CheckpointInterval: ~Copyable {
   ) -> Checkpoint {
     guard let number else { preconditionFailure("a second without entries has no checkpoint") }
     logBuffer.writeFixed(entries)
+    if let hash = outcomes.finish() { logBuffer.write(hash) }
     fillsBuffer.writeFixed(fillCount)
     Self.drain(&logBuffer, into: log)
     Self.drain(&fillsBuffer, into: fills)

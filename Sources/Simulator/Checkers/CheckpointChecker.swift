@@ -41,7 +41,7 @@ struct CheckpointChecker: Checker {
   private func difference(_ one: Checkpoint, _ other: Checkpoint) -> String {
     var parts: [String] = []
     if one.previous != other.previous { parts.append("other ones before it") }
-    if one.logHash != other.logHash { parts.append("other entries") }
+    if one.logHash != other.logHash { parts.append("other entries or outcomes") }
     if one.fillsHash != other.fillsHash || one.fills != other.fills { parts.append("other fills") }
     if one.bookHash != other.bookHash { parts.append("another book") }
     return parts.joined(separator: ", ")

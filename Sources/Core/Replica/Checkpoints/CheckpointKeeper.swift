@@ -65,6 +65,11 @@ package struct CheckpointKeeper: ~Copyable {
     interval.take(entry)
   }
 
+  /// Takes the events of the entry that was taken last.
+  package mutating func take(_ events: EngineEvents, budgetsSince: Stamp?) {
+    interval.take(events, budgetsSince: budgetsSince)
+  }
+
   /// Takes the next fill of the entry that was taken last.
   package mutating func take(_ fill: FillAttestation) { interval.take(fill) }
 

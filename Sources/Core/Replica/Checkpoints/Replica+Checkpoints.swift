@@ -165,6 +165,7 @@ extension Replica {
       } else {
         audit.checkpoints.take(dot, batch.entries[Int(dot.sequence - batch.firstSequence)])
       }
+      audit.checkpoints.take(events, budgetsSince: orderedLog.engine.budgetsSince)
     }
     while let fill = events.nextFill() {
       orderedLog.finalFills += 1

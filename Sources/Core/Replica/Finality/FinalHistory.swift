@@ -25,15 +25,16 @@ struct FinalHistory: ~Copyable {
   /// Takes the next final entry and its events.
   /// - Returns: the difference, if the entry attests something that the log does not lead to.
   mutating func take(
-    _ dot: Dot, _ entry: Entry, _ events: some Sequence<EngineEvent>, sharesSince: Stamp?
+    _ dot: Dot, _ entry: Entry, _ events: EngineEvents, of engine: borrowing MatchingEngine
   ) -> HistoryDifference? {
     keeper.take(dot, entry)
+    keeper.take(events, budgetsSince: engine.budgetsSince)
     for case .filled(let fill) in events {
       fills += 1
       if fills == omittedFill { continue }
       let attestation = FillAttestation(fill)
       keeper.take(attestation)
-      ledger.derive(attestation, at: entry.stamp, sharesSince: sharesSince)
+      ledger.derive(attestation, at: entry.stamp, sharesSince: engine.sharesSince)
     }
     switch entry.payload {
     case .command: return nil

@@ -133,8 +133,9 @@ final class Rebuild {
   private func takeFinal(from first: Int) {
     for index in first..<orderedLog.finalRun.items.count {
       let item = orderedLog.finalRun.items[index]
-      let found = history.take(
-        item.dot, item.entry, orderedLog.finalRun.events(at: index), sharesSince: orderedLog.engine.sharesSince)
+      let found = orderedLog.finalRun.withEvents(of: index..<index + 1) {
+        history.take(item.dot, item.entry, $0, of: orderedLog.engine)
+      }
       if case .attestation(let difference) = found { note(difference) }
     }
   }
