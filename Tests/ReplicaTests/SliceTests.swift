@@ -28,6 +28,25 @@ struct SliceTests {
     _ = try SnapshotContents(snapshot.info, snapshot.bytes, cluster: cluster.genesis.clusterID, origins: 1)
   }
 
+  /// Each turn brings more changes than a slice hashes.
+  @Test func aReaderOfTheHashIsNotOutrunByChanges() throws {
+    let cluster = try VirtualCluster(nodes: 1, seed: 1, rules: .budgets)
+    cluster.bookUnitsPerSlice[0] = 160
+    cluster.restart(0)
+    cluster.run(milliseconds: 3_100 - cluster.now(cluster.nodes[0]).wallMilliseconds % 1_000)
+    let node = cluster.nodes[0]
+    cluster.submit(deposits(0..<200), to: 0)
+    var turns: UInt64 = 0
+    while turns < 100, !node.replica.prepareBookHash() {
+      node.replica.setMatching(paused: true)
+      turns += 1
+      cluster.submit(deposits(200 + 20 * turns..<220 + 20 * turns), to: 0)
+    }
+    node.replica.setMatching(paused: false)
+    #expect((20..<30).contains(turns))
+    #expect(cluster.rest() && node.replica.withBook { $0.transferCount } == 200 + 20 * turns)
+  }
+
   /// The last order is tentative when the checkpoint begins, and takes the orders that it saves.
   @Test(arguments: [20, 600] as [Int64]) func aCheckpointOverManyTurnsIsTheSame(taken: Int64) throws {
     let cluster = try VirtualCluster(nodes: 3, seed: 1, snapshotSeconds: 1)

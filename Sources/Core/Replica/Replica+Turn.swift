@@ -69,7 +69,16 @@ extension Replica {
   // MARK: A turn
 
   /// Gives the following steps one budget together. A host calls it whenever it has polled its sockets.
-  package mutating func beginTurn() { budget = TurnBudget(applying: Effort.perTurnMax, trying: Effort.triedPerTurnMax) }
+  package mutating func beginTurn() {
+    budget.hashSlices = 1
+    if !budget.isPaused { (budget.applying, budget.trying) = (Effort.perTurnMax, Effort.triedPerTurnMax) }
+  }
+
+  /// Keeps the book as it is, so that `prepareBookHash` can finish. Matching resumes in the turn after the pause.
+  package mutating func setMatching(paused: Bool) {
+    budget.isPaused = paused
+    if paused { (budget.applying, budget.trying) = (0, 0) }
+  }
 
   /// Ends a turn: everything that came in at once has been given.
   mutating func flush() {

@@ -60,7 +60,7 @@ final class MarketSubscriptions {
   private static let intervalMilliseconds: Int64 = 20
   /// Without subscribers they are dropped this often: the book cannot release a level until its change is taken.
   private static let idleMilliseconds: Int64 = 1_000
-  /// A book hash is computed at most this often for subscribers.
+  /// Subscribers get a book hash, or a slice of its work, at most this often.
   private static let bookHashMilliseconds: Int64 = 100
   /// Trades kept for subscribers between two rounds; beyond it the oldest are dropped. One entry may bring them all.
   private static let tradesMax = 1_000_000
@@ -125,8 +125,9 @@ final class MarketSubscriptions {
     (lastRound, hasBegun) = (now, true)
     let (changes, trades) = (replica.takeChangedLevels(), exchange(&trades, with: []))
     guard !subscriptions.isEmpty, !changes.isEmpty || !trades.isEmpty || owesHash else { return nil }
-    owesHash = now - lastHash < .milliseconds(Self.bookHashMilliseconds) || !replica.prepareBookHash()
-    if !owesHash { lastHash = now }
+    let isHashDue = now - lastHash >= .milliseconds(Self.bookHashMilliseconds)
+    if isHashDue { lastHash = now }
+    owesHash = !isHashDue || !replica.prepareBookHash()
     let hash = owesHash ? nil : replica.bookHash()
     var round = MarketRound(replica.listings)
     round.add(changes, trades)

@@ -38,17 +38,29 @@ extension NodeServer {
     guard
       draft != nil
         || request.takesSlice(isConfined: session.confinement != nil, awaitsSubscription: session.awaitsSubscription)
+        || request.subscribesToMarket && !isBookHashReady()
     else { return serve(request, session) }
+    serveInSlice(request, session, draft: draft)
+  }
+
+  private func serveInSlice(_ request: Request, _ session: ClientSession, draft: OpeningDraft?) {
     let subscription = request.subscription
-    if let subscription { session.beginWait(ofSubscription: subscription) }
-    let isTaken = inSlice(of: session, after: draft) { [self] in
+    let isPing = if case .ping = request { true } else { false }
+    func run() {
       serve(request, session, draft: draft)
       if let subscription, !session.endWait(ofSubscription: subscription) { unsubscribe(subscription, session) }
     }
-    if isTaken { return }
-    if let subscription { _ = session.endWait(ofSubscription: subscription) }
-    // No answer could refuse a ping.
-    if case .ping = request { serve(request, session) } else { session.refuse(request.numbers.first, .noTurn) }
+    func refuse() {
+      if let subscription { _ = session.endWait(ofSubscription: subscription) }
+      // No answer could refuse a ping.
+      if isPing { serve(request, session) } else { session.refuse(request.numbers.first, .noTurn) }
+    }
+    if let subscription { session.beginWait(ofSubscription: subscription) }
+    let isTaken = inSlice(of: session, after: draft) { [self] in
+      guard request.subscribesToMarket || isPing && session.awaitsSubscription else { return run() }
+      withBookHash(for: session, run, orElse: refuse)
+    }
+    if !isTaken { refuse() }
   }
 
   private func serve(_ request: Request, _ session: ClientSession, draft: OpeningDraft? = nil) {

@@ -19,8 +19,8 @@ extension NodeServer {
     if !replica.isBusy { tables.hurryIfQuiet() }
     tradesHash.read(for: call.session.holder, patience: Self.hashPatience) { [self] result in
       finishRead(call, result) { trades in
-        guard call.session.confinement != nil else { return sendStatus(call, trades) }
-        inSlice(call) { [self] in sendStatus(call, trades) }
+        let send = { [self] in withBookHash(call) { [self] in sendStatus(call, trades) } }
+        if call.session.confinement == nil { send() } else { inSlice(call, send) }
       }
     }
   }

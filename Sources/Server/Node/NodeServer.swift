@@ -69,6 +69,7 @@ public final class NodeServer: @unchecked Sendable {
   let market = MarketSubscriptions()
   let followers: FinalSubscriptions
   let reads = WaitingReads()
+  var hashWaiters = HashWaiters()
   let auditor = FundsAuditor()
   let tradesHash: TradesHashReader
   let slicer: TimeSlicer

@@ -33,6 +33,7 @@ extension NodeServer {
 
   /// Answers the reads whose stamp is final or whose time is up. Called at the end of every turn.
   func serveReads() {
+    serveHashWaiters()
     // Without a tentative tail a look costs little, and followers need not wait for their turn.
     if followers.awaitsLedger, !replica.hasTentative { lookAtLedger([]) }
     guard !reads.isEmpty || followers.awaitsLedger else { return }
@@ -52,6 +53,8 @@ extension NodeServer {
         "stamp \(stamp) is not final here yet, only \(replica.viewStamp) is; "
           + "retry, and check with `rialto status` that a majority of the members is connected")
     }
+    // A look would mark the changes of the tail for hashing again.
+    if hashWaiters.pausesMatching { return }
     reads.serveBook(at: now, isAwaited: followers.awaitsLedger) { reads in
       for read in reads where read.query.money == nil { answer(read.query, read.call, isFinal: true) }
       lookAtLedger(reads.compactMap { read in read.query.money.map { ($0, read.call) } })
@@ -69,6 +72,13 @@ extension NodeServer {
   }
 
   private func answer(_ query: Query, _ call: ClientCall, isFinal: Bool) {
+    switch query {
+    case .book, .briefStatus: withBookHash(call) { [self] in answerNow(query, call, isFinal: isFinal) }
+    default: answerNow(query, call, isFinal: isFinal)
+    }
+  }
+
+  private func answerNow(_ query: Query, _ call: ClientCall, isFinal: Bool) {
     if query.readsBook, !replica.healthState.serves { return call.refuse(.rebuilding) }
     meter.begin(.reads)
     let (lookup, level) = (lookup(for: call.session.account), isFinal ? ReadLevel.final : .tentative)
@@ -117,7 +127,10 @@ extension NodeServer {
         call.answer(.record([]))
       case .backup(let slice): sendBackup(slice: slice, call)
       case .candidate: call.refuse(.unsupported, "this node has a cluster already")
-      case .comparison(let bytes): answer(try Question(bytes: bytes), call)
+      case .comparison(let bytes):
+        let question = try Question(bytes: bytes)
+        guard case .book = question else { return answer(question, call) }
+        withBookHash(call) { [self] in answer(question, call) }
       case .olderHistory(let bytes): answer(try OlderHistoryQuestion(bytes: bytes), call)
       case .export(let bytes): answer(try ExportQuestion(bytes: bytes), call)
       case .keys(let bytes): try answer(KeyRequest(bytes: bytes), call)

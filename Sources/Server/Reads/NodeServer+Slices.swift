@@ -46,6 +46,11 @@ extension Request {
     }
   }
 
+  /// Whether it begins a subscription whose snapshots name the book hash.
+  var subscribesToMarket: Bool {
+    if case .subscribe(let request) = self { !request.content.isDisjoint(with: [.levels, .trades]) } else { false }
+  }
+
   /// The number of the subscription that it begins.
   var subscription: UInt64? {
     switch self {

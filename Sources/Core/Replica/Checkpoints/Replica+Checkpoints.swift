@@ -97,6 +97,7 @@ extension Replica {
     guard let bookHash else {
       audit.closing = closing
       budget.applying -= Effort.perTurnMax
+      budget.hashSlices -= 1
       rollBackTail(ifOver: closing.tailRecordsMax)
       return false
     }

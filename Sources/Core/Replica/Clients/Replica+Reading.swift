@@ -76,10 +76,13 @@ extension Replica {
   /// Hash of the book as applied now, tentative entries included.
   public mutating func bookHash() -> Hash256 { health.books.book(of: &orderedLog) }
 
-  /// Does a slice of `bookHash`, for a caller that can wait.
+  /// Does a slice of `bookHash`, for a caller that can wait. A turn has one such slice.
   /// - Returns: whether the rest is short.
   package mutating func prepareBookHash() -> Bool {
-    orderedLog.engine.hashBooks(unitsMax: configuration.bookUnitsPerSlice)
+    if health.isStopped { return true }
+    if budget.hashSlices > 0, orderedLog.engine.hashBooks(unitsMax: configuration.bookUnitsPerSlice) { return true }
+    budget.hashSlices -= 1
+    return false
   }
 
   /// Names the applied entries: `SHA-256("rialto.applied.1" ‖ count u32 ‖ (sequence u64 ‖ chain hash 32)…)`, by place

@@ -27,4 +27,8 @@ package enum Effort {
 struct TurnBudget {
   var applying = Int.max
   var trying = Int.max
+  /// Slices of the book hash that may stay unfinished.
+  var hashSlices = Int.max
+  /// Turns get no budget for entries.
+  var isPaused = false
 }
