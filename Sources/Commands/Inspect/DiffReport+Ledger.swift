@@ -3,11 +3,17 @@ import OrderBook
 import RialtoClient
 import Storage
 
-/// Differences in money, for people and for scripts.
+/// Differences in money and in the rest of the state, for people and for scripts.
 extension DiffReport {
+  /// Leaves out the orders if the lines of the level show a difference in one.
+  func unshownState(of book: Divergence.BookDifference) -> [Divergence.LedgerDifference] {
+    let isOrderShown = book.orders.left.map(text.text) != book.orders.right.map(text.text)
+    return book.state.filter { $0.part != .orders || !isOrderShown }
+  }
+
   func ledgerLines(_ difference: Divergence.LedgerDifference) -> [String] {
     let (title, items) = (Self.word(difference.part), difference.items)
-    guard let item = items.left ?? items.right else { return section(title, "differs; the first one was not found") }
+    guard let item = Self.naming(items) else { return section(title, "differs; the first one was not found") }
     var lines = section(title, name(item)) + pair(items.left.map(content), items.right.map(content))
     if let fields = differingFields(items) { lines += section("", "differs in: \(fields.joined(separator: ", "))") }
     if difference.others > 0 { lines += section("", "also different: at least \(difference.others.grouped) more") }
@@ -17,7 +23,7 @@ extension DiffReport {
   func json(_ difference: Divergence.LedgerDifference) -> JSONLine {
     let items = difference.items
     var line = JSONLine(["part": Self.word(difference.part)])
-    switch items.left ?? items.right {
+    switch Self.naming(items) {
     case .listing(let listing)?: line.add("instrument", listing.dot.description)
     case .transfer(let number, let record)?:
       line.add(present: ["number": number + 1, "entry": record?.entry.description])
@@ -26,11 +32,17 @@ extension DiffReport {
     case .deadline(let deadline)?: line.add("account", deadline.account)
     case .supply(let asset, _)?: line.add("asset", asset.description)
     case .account(let account, _)?: line.add("account", account)
+    case .item(let item)?: line.add("item", item.state.name)
     case nil: break
     }
     let (left, right): (String?, String?) = (items.left.map(content), items.right.map(content))
     line.add(present: ["left": left, "right": right, "others_min": difference.others, "fields": differingFields(items)])
     return line
+  }
+
+  /// A damaged side may have sent only bytes.
+  private static func naming(_ items: Divergence.Pair<LedgerFact>) -> LedgerFact? {
+    if case .item? = items.left { items.right ?? items.left } else { items.left ?? items.right }
   }
 
   private static func word(_ part: LedgerPart) -> String {
@@ -41,6 +53,7 @@ extension DiffReport {
     case .deadlines: "cancel-after"
     case .supplies: "supply"
     case .accounts: "terms"
+    case .rules, .markets, .accountCopies, .orders, .clientIDs, .nameLists: "state"
     }
   }
 
@@ -52,6 +65,7 @@ extension DiffReport {
     case .deadline(let deadline): "of account \(deadline.account)"
     case .supply(let asset, _): "of \(asset): deposits less withdrawals"
     case .account(let account, _): "of account \(account)"
+    case .item(let item): item.state.name.printable
     }
   }
 
@@ -69,6 +83,9 @@ extension DiffReport {
     case .deadline(let deadline):
       return "until \(EntryText.time(deadline.stamp)) (\(deadline.stamp)), set by \(deadline.entry)"
     case .supply(_, let amount): return "\(amount)"
+    case .item(let item):
+      let words = item.state.fields.map { "\($0.name) \($0.value)".printable }
+      return words.isEmpty ? "all zero" : words.joined(separator: ", ")
     }
   }
 
@@ -77,7 +94,7 @@ extension DiffReport {
   /// A term by its name in SQL and JSON. The value is nil if the term is not set.
   private typealias Field = (name: String, value: String?)
 
-  /// Nil unless they are terms. An account that one side lacks has the default terms there.
+  /// Nil unless they have named fields. An account that one side lacks has the default terms there.
   private func differingFields(_ items: Divergence.Pair<LedgerFact>) -> [String]? {
     let sides: ([Field], [Field])
     switch (items.left, items.right) {
@@ -85,6 +102,8 @@ extension DiffReport {
     case (.account(_, let one)?, .account(_, let other)?): sides = (Self.fields(of: one), Self.fields(of: other))
     case (.account(_, let terms)?, nil), (nil, .account(_, let terms)?):
       sides = (Self.fields(of: terms), Self.fields(of: AccountTerms()))
+    case (.item(let one)?, .item(let other)?):
+      return Set(Set(one.state.fields).symmetricDifference(other.state.fields).map(\.name.printable)).sorted()
     default: return nil
     }
     let names = zip(sides.0, sides.1).filter { $0.value != $1.value }.map(\.0.name)

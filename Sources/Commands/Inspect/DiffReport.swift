@@ -59,7 +59,9 @@ package struct DiffReport {
     if let differing = divergence.differing { lines += section("differs at", checkpointText(differing)) }
     if let entry = divergence.entry { lines += entryLines(entry) }
     if let fill = divergence.fill { lines += fillLines(fill) }
-    if let book = divergence.book { lines += bookLines(book) + book.ledger.flatMap(ledgerLines) }
+    if let book = divergence.book {
+      lines += bookLines(book) + (book.ledger + unshownState(of: book)).flatMap(ledgerLines)
+    }
     lines += section("cause", causeText)
     for remark in divergence.remarks { lines += section("", remark) }
     for fork in divergence.forks { lines += forkLines(fork) }
@@ -90,6 +92,7 @@ package struct DiffReport {
 
   package var json: JSONLine {
     let ledger: [JSONLine] = divergence.book?.ledger.map { json($0) } ?? []
+    let state: [JSONLine] = divergence.book?.state.map { json($0) } ?? []
     return JSONLine([
       "left": left, "right": right, "verdict": divergence.verdict.rawValue, "cause": divergence.cause?.rawValue,
       "checkpoint": divergence.checkpoint, "entry": divergence.entry?.dot.description,
@@ -103,7 +106,7 @@ package struct DiffReport {
           "text": finding.text,
         ])
       }, "exchanges": divergence.cost.exchanges, "bytes": divergence.cost.bytes, "milliseconds": milliseconds,
-      "ledger": ledger,
+      "ledger": ledger, "state": state,
     ])
   }
 

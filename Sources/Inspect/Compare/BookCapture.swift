@@ -26,8 +26,7 @@ public struct BookCapture: Sendable {
     ledger = LedgerCapture(image.ledger, hashes: image.ledgerHashes, isWhole: image.isLedgerWhole)
     summary = BookSummary(
       id: id, stamp: stamp, finalVector: finalVector, root: image.root, ids: image.ids, stones: image.stones,
-      books: image.books.map { Self.name($0.instrument, lastTradeTicks: $0.lastTradeTicks, image.queues, sha) },
-      hasMoney: ledger.hasMoney)
+      books: image.books.map { Self.name($0.instrument, lastTradeTicks: $0.lastTradeTicks, image.queues, sha) })
   }
 
   /// A book of which nothing but the open orders and the ledger is known, as tables have them.
@@ -60,7 +59,7 @@ public struct BookCapture: Sendable {
     hasAllOrders = true
     summary = BookSummary(
       id: id, stamp: position.stamp, finalVector: sha.hash(vector.bytes), root: sha.hash(root.bytes), ids: .zero,
-      stones: .zero, books: books, hasMoney: ledger.hasMoney)
+      stones: .zero, books: books)
   }
 
   /// - Parameter lastTradeTicks: nil if it is not known, as in tables.
@@ -161,8 +160,6 @@ public struct BookSummary: Hashable, Sendable {
   public var ids: Hash256
   public var stones: Hash256
   public var books: [BookName]
-  /// Nil if it came over a connection: its bytes are those of 0.1.0.
-  var hasMoney: Bool?
 
   /// Whether the two hold the same, wherever it is kept. Of the ledgers it compares only the kept hashes.
   public func isSame(as other: BookSummary) -> Bool {

@@ -128,6 +128,8 @@ public struct Divergence: Sendable {
     public var other: String?
     /// One for each part of the ledger that differs, causes before effects.
     public var ledger: [LedgerDifference] = []
+    /// Likewise for the rest of the state, and for the copies that matching reads.
+    public var state: [LedgerDifference] = []
   }
 
   /// The first item in which a part of two ledgers differs.

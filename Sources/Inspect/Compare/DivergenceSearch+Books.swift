@@ -62,12 +62,14 @@ extension DivergenceSearch {
       case .own(let side, let stored, let derived): pair = try await captureOwn(side, stored, derived)
       }
       guard let pair else { return nil }
-      if case .differences(let found) = try await compareLedgers(pair) { return (pair, found) }
-      copiesLedgers = true
+      switch try await compareLedgers(pair) {
+      case .differences(let found): return (pair, found)
+      case .needs(let closer): closerHashing = closer
+      }
     }
   }
 
-  private var hashing: BookHashing { options.isDeep || copiesLedgers ? .raw : .rawIfSmall }
+  var hashing: BookHashing { closerHashing ?? (options.isDeep ? .raw : .rawIfSmall) }
 
   private func bookPlans() -> [Plan] {
     guard hasStored else { return [.both(.now)] }
@@ -209,7 +211,7 @@ extension DivergenceSearch {
     _ wanted: BookSummary, _ found: BookSummary, at source: any ReplicaSource
   ) async throws -> Bool {
     guard wanted.isSame(as: found) else { return false }
-    if divergence.book?.ledger.isEmpty != false { return true }
+    guard let book = divergence.book, !(book.ledger + book.state).isEmpty else { return true }
     let expected = try await ask(left, .ledger(book: wanted.id))
     return try await ask(source, .ledger(book: found.id)) == expected
   }
@@ -241,13 +243,19 @@ extension DivergenceSearch {
       point: pair.point, roots: Divergence.Pair(pair.left.root, pair.right.root))
     let found = try await differingLevels(pair)
     difference.otherLevels = max(0, found.count - 1)
-    difference.ledger = ledger
-    if found.isEmpty, ledger.isEmpty { difference.other = otherDifference(pair) }
+    difference.ledger = ledger.filter { $0.part.group == nil }
+    difference.state = ledger.filter { $0.part.group != nil }
+    if found.isEmpty, difference.ledger.isEmpty {
+      difference.other =
+        otherDifference(pair)
+        ?? (ledger.isEmpty
+          ? "the rules or the cached hashes; the orders, balances and terms themselves are the same" : nil)
+    }
     divergence.book = difference
     return found.isEmpty ? true : try await compareOrders(found, pair)
   }
 
-  private func otherDifference(_ pair: Pair) -> String {
+  private func otherDifference(_ pair: Pair) -> String? {
     if pair.left.books.map(\.instrument) != pair.right.books.map(\.instrument) { return "the instruments" }
     if let (one, other) = zip(pair.left.books, pair.right.books).first(where: { $0.lastTradeTicks != $1.lastTradeTicks }
     ) {
@@ -256,6 +264,6 @@ extension DivergenceSearch {
     }
     if pair.left.ids != pair.right.ids { return "the remembered client order ids" }
     if pair.left.stones != pair.right.stones { return "the cancels that wait for their orders, or older ids" }
-    return "the rules or the cached hashes; the orders, balances and terms themselves are the same"
+    return nil
   }
 }

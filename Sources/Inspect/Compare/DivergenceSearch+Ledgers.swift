@@ -1,18 +1,15 @@
 import OrderBook
 
-/// The first item in which each part of two ledgers differs. A million balances take five pairs of questions.
+/// The first item in which each part of two states differs. A million balances take five pairs of questions.
 extension DivergenceSearch {
   enum LedgerVerdict {
     /// Empty if they are equal, or cannot be compared.
     case differences([Divergence.LedgerDifference])
-    /// The kept hashes differ, and a side has not copied its large parts.
-    case needsWholeLedgers
+    /// A side has not copied a large part that must be compared.
+    case needs(BookHashing)
   }
 
   mutating func compareLedgers(_ pair: Pair) async throws -> LedgerVerdict {
-    // Only the root has the hash of the accounts' terms.
-    let mayTermsDiffer = pair.left.root != pair.right.root && pair.left.books == pair.right.books
-    if !mayTermsDiffer, pair.left.hasMoney == false, pair.right.hasMoney == false { return .differences([]) }
     let (first, second) = try await ask(pair) { .ledger(book: $0) }
     guard case .ledger(let mine) = first, case .ledger(let theirs) = second else {
       // A node of 0.1.0 has no ledger, and does not know the question.
@@ -22,13 +19,34 @@ extension DivergenceSearch {
       isBookUnknown = true
       return .differences([])
     }
-    let areWhole = mine.isWhole && theirs.isWhole
-    if !areWhole, mine.hashes != theirs.hashes || mayTermsDiffer, !copiesLedgers { return .needsWholeLedgers }
+    let common = LedgerPart.causal.filter { mine.has($0) && theirs.has($0) }
+    // Only the root has the hash of the accounts' terms.
+    let mayDiffer =
+      mine.hashes != theirs.hashes || pair.left.root != pair.right.root && pair.left.books == pair.right.books
+    let doNamesDiffer = pair.left.ids != pair.right.ids || pair.left.stones != pair.right.stones
+    if doNamesDiffer || options.isDeep, common.contains(.rules), !common.contains(.clientIDs), hashing != .rawWithNames
+    {
+      return .needs(.rawWithNames)
+    }
+    if mayDiffer, !common.contains(.balances), hashing == .rawIfSmall { return .needs(.raw) }
+    if isMoving(pair.point), let omission = Self.omission(besides: common) { divergence.remarks.append(omission) }
     var found: [Divergence.LedgerDifference] = []
-    for part in LedgerPart.causal where mine[part] != theirs[part] && (areWhole || !part.mayBeLarge) {
+    for part in common where mine[part] != theirs[part] {
       found.append(try await narrow(LedgerBranch(part), max(mine[part].count, theirs[part].count), pair))
     }
     return .differences(found)
+  }
+
+  private static func omission(besides compared: [LedgerPart]) -> String? {
+    guard compared.contains(.rules) else {
+      return "a node runs an older version, so client order ids and waiting cancels were compared only by kept hashes"
+    }
+    let large = [
+      (LedgerPart.balances, "orders, balances, transfers"), (.clientIDs, "client order ids, waiting cancels"),
+    ]
+    let names = large.filter { !compared.contains($0.0) }.map(\.1).joined(separator: ", ")
+    return names.isEmpty
+      ? nil : "the book is large, so only kept hashes were compared of its \(names); --deep reads them"
   }
 
   /// Follows the first differing child until a branch's items fit one answer.
@@ -53,9 +71,11 @@ extension DivergenceSearch {
       divergence.remarks.append("ledgers cannot be compared: \(Self.reasons(first, second))")
       return difference
     }
-    let keys = Set(Set(mine).symmetricDifference(theirs).map(\.key))
+    let differing = Set(mine).symmetricDifference(theirs)
+    let keys = Set(differing.map(\.key))
     guard let key = keys.min() else { return difference }
-    difference.items = Divergence.Pair(mine.first { $0.key == key }?.item, theirs.first { $0.key == key }?.item)
+    let items = [mine, theirs].map { $0.first { $0.key == key && differing.contains($0) }?.item }
+    difference.items = Divergence.Pair(items[0], items[1])
     difference.others += keys.count - 1
     return difference
   }

@@ -99,7 +99,9 @@ extension DivergenceSearch {
       divergence.book?.otherOrders = differing.count - 1
       return true
     }
-    divergence.remarks.append("the level changed before its orders could be compared")
+    if divergence.book?.state.isEmpty != false {
+      divergence.remarks.append("the level changed before its orders could be compared")
+    }
     return true
   }
 

@@ -23,8 +23,8 @@ public struct DivergenceSearch: Sendable {
   var divergence: Divergence
   /// A book could not be compared: that nothing else differs does not make the two equal.
   var isBookUnknown = false
-  /// The kept hashes of two large ledgers differ, so running nodes must copy them after all.
-  var copiesLedgers = false
+  /// Set once running nodes must copy more of their large books than they did at first.
+  var closerHashing: BookHashing?
 
   public struct Options: Sendable {
     /// Works hashes of logs and books out from what is stored instead of believing those that are kept beside it. What

@@ -12,18 +12,9 @@ struct LedgerCapture: Sendable {
   init(_ image: LedgerImage, hashes: LedgerHashes?, isWhole: Bool) {
     self.image = image
     marks = LedgerPart.allCases.map { image.marks(in: $0) }
-    let parts = marks.dropLast(image.accounts.isEmpty ? 1 : 0)
+    let parts = marks.dropLast(ItemGroup.allCases.count - image.groups.count)
     summary = LedgerSummary(
       hashes: hashes, isWhole: isWhole, parts: parts.map { $0.reduce(into: LedgerDigest()) { $0.add($1) } })
-  }
-
-  /// Whether it holds more than instruments that trade without money.
-  var hasMoney: Bool {
-    summary.hashes != nil || summary.items > image.count(of: .listings)
-      || (0..<image.count(of: .listings)).contains { place in
-        guard case .listing(let listing) = image.item(of: .listings, at: place) else { return false }
-        return listing.hasRules
-      }
   }
 
   func digests(below branch: LedgerBranch) -> [LedgerDigest] {
@@ -39,7 +30,7 @@ struct LedgerCapture: Sendable {
     var items: [KeyedItem] = []
     for (place, mark) in marks[Int(branch.part.rawValue)].enumerated() where branch.contains(mark.key) {
       guard items.count < Answer.itemsMax else { break }
-      items.append(KeyedItem(key: mark.key, item: image.fact(in: branch.part, at: place)))
+      items.append(KeyedItem(key: mark.key, item: image.fact(in: branch.part, at: place)).readable)
     }
     return items
   }
@@ -51,10 +42,15 @@ public struct LedgerSummary: Hashable, Sendable, ByteRecord {
   public var hashes: LedgerHashes?
   /// False if the balances, transfers and accounts' terms were too many to copy unasked.
   public var isWhole: Bool
-  /// By `LedgerPart`. The accounts are left out if none has terms, so it equals the summary of a node of 0.3.0.
+  /// By `LedgerPart`. A node of 0.3.0 or 0.4.0 leaves the accounts out if none has terms.
   public var parts: [LedgerDigest]
 
   subscript(part: LedgerPart) -> LedgerDigest { parts.dropFirst(Int(part.rawValue)).first ?? LedgerDigest() }
+
+  /// Whether the part was copied.
+  func has(_ part: LedgerPart) -> Bool {
+    (isWhole || !part.mayBeLarge) && (part.group == nil || part.rawValue < parts.count)
+  }
 
   var items: Int { parts.reduce(0) { $0 &+ Int(clamping: $1.count) } }
 
@@ -119,6 +115,14 @@ public struct KeyedItem: Hashable, Sendable, ByteCodable {
 
   init(key: UInt64, item: LedgerFact) { (self.key, self.item) = (key, item) }
 
+  /// Damage can leave values that no reader accepts. Such an item travels as its bytes.
+  fileprivate var readable: KeyedItem {
+    var writer = ByteWriter()
+    write(to: &writer)
+    guard (try? writer.bytes.withReader(KeyedItem.init(from:))) == nil else { return self }
+    return KeyedItem(key: key, item: .item(ComparedItem(state: StateItem(unreadable: writer.bytes))))
+  }
+
   public static func == (left: KeyedItem, right: KeyedItem) -> Bool {
     if case .listing(let one) = left.item, case .listing(let other) = right.item, !one.isIdentical(to: other) {
       return false
@@ -134,6 +138,7 @@ public struct KeyedItem: Hashable, Sendable, ByteCodable {
     case .deadline(let deadline): writer.writeKind(3, deadline)
     case .supply(let asset, let amount): writer.writeKind(4, asset, amount)
     case .account(let account, let terms): writer.writeKind(5, account, terms)
+    case .item(let item): writer.writeKind(6, item.state)
     }
     writer.writeFields(key)
   }
@@ -146,6 +151,7 @@ public struct KeyedItem: Hashable, Sendable, ByteCodable {
     case 3: item = try reader.readFields(LedgerFact.deadline)
     case 4: item = try reader.readFields(LedgerFact.supply)
     case 5: item = try reader.readFields(LedgerFact.account)
+    case 6: item = .item(ComparedItem(state: try reader.readField()))
     case let kind: throw .unknown(field: "ledger item", value: UInt64(kind))
     }
     key = try reader.readField()

@@ -4,12 +4,18 @@ import Primitives
 /// The parts of a `LedgerImage`, with those that its frozen enum lacks. The raw value is part of the wire.
 public enum LedgerPart: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
   case listings, transfers, balances, deadlines, supplies, accounts
+  // One for each `ItemGroup`. Tables and nodes of version 0.4.0 have none.
+  case rules, markets, accountCopies, orders, clientIDs, nameLists
 
   /// Causes come before their effects.
-  static let causal: [LedgerPart] = [.listings, .accounts, .transfers, .balances, .deadlines, .supplies]
+  static let causal: [LedgerPart] = [
+    .listings, .accounts, .transfers, .balances, .deadlines, .supplies,
+    .markets, .accountCopies, .orders, .clientIDs, .nameLists, .rules,
+  ]
 
   /// Whether only a whole image has it.
-  var mayBeLarge: Bool { self == .transfers || self == .balances || self == .accounts }
+  var mayBeLarge: Bool { [.transfers, .balances, .accounts, .accountCopies, .orders].contains(self) }
+  package var group: ItemGroup? { ItemGroup(rawValue: Int(rawValue) - Int(Self.rules.rawValue)) }
 }
 
 /// An item of a `LedgerPart`.
@@ -22,13 +28,22 @@ public enum LedgerFact: Hashable, Sendable {
   /// Deposits less withdrawals.
   case supply(Asset, Amount)
   case account(AccountID, AccountTerms)
+  case item(ComparedItem)
+}
+
+/// Lets a public enum carry a `StateItem`.
+public struct ComparedItem: Hashable, Sendable {
+  package var state: StateItem
 }
 
 extension LedgerImage {
-  func marks(in part: LedgerPart) -> [Mark] { Part(rawValue: part.rawValue).map(marks(of:)) ?? accountMarks }
+  func marks(in part: LedgerPart) -> [Mark] {
+    part.group.map(marks(of:)) ?? Part(rawValue: part.rawValue).map(marks(of:)) ?? accountMarks
+  }
 
   func fact(in part: LedgerPart, at place: Int) -> LedgerFact {
-    switch Part(rawValue: part.rawValue).map({ item(of: $0, at: place) }) {
+    if let group = part.group { return .item(ComparedItem(state: item(of: group, at: place))) }
+    return switch Part(rawValue: part.rawValue).map({ item(of: $0, at: place) }) {
     case .listing(let listing)?: .listing(listing)
     case .transfer(let number, let record)?: .transfer(number: number, record)
     case .balance(let balance)?: .balance(balance)

@@ -62,6 +62,8 @@ public enum Question: Hashable, Sendable {
   public static let ordersHashedMax = 250_000
   /// Balances and transfers that a running node copies for `BookHashing.rawIfSmall`.
   public static let ledgerCopiedMax = 250_000
+  /// Client order ids and waiting cancels that it copies without `BookHashing.rawWithNames`.
+  public static let namesCopiedMax = 100_000
 }
 
 extension Question: ByteMessage {
@@ -195,6 +197,8 @@ public enum BookHashing: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
   case rawIfSmall = 1
   /// Worked out from every order, balance and transfer.
   case raw = 2
+  /// As `raw`, and it copies the names however many they are. Nodes of 0.4.0 do not know it.
+  case rawWithNames = 3
 }
 
 /// Which hashes of a chain are asked for: `u8, of 2: hash`.

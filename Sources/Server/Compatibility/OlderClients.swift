@@ -263,7 +263,7 @@ extension LedgerFact {
     switch self {
     case .listing(let listing): .listing(listing.released)
     case .transfer(let number, let record): .transfer(number: number, record?.known(to: features))
-    case .balance, .deadline, .supply, .account: self
+    case .balance, .deadline, .supply, .account, .item: self
     }
   }
 }

@@ -10,7 +10,7 @@ import Replica
 final class NodeInspector {
   /// Books held at once; the oldest makes room.
   private static let booksMax = 8
-  /// Balances and transfers in all of them, at some 70 bytes each. The newest book is held whatever its size.
+  /// Items in all of them, at some 70 bytes each. The newest book is held whatever its size.
   private static let ledgerItemsMax = 2_000_000
   private static let holdMilliseconds: Int64 = 30_000
   /// How long a capture waits for its stamp to become final.
@@ -108,9 +108,11 @@ final class NodeInspector {
     let isSmall =
       replica.status.restingOrders <= Question.ordersHashedMax
       && replica.withBook { $0.ledgerSize } <= Question.ledgerCopiedMax
-    let isRaw = hashing == .raw || hashing == .rawIfSmall && isSmall
+    let isRaw = hashing == .rawIfSmall ? isSmall : hashing != .kept
     lastBook += 1
-    switch replica.capture(lastBook, at: stamp, isRaw: isRaw, levels: levels) {
+    // A question that names levels wants only their orders.
+    let namesMax = !levels.isEmpty ? 0 : hashing == .rawWithNames ? .max : Question.namesCopiedMax
+    switch replica.capture(lastBook, at: stamp, isRaw: isRaw, levels: levels, namesMax: namesMax) {
     case .ready(let captured): return .answer(hold(captured))
     case .pending:
       waiting.append((lastBook, call, .now() + .milliseconds(Self.waitMilliseconds)))

@@ -199,6 +199,7 @@ extension Replica {
     var stamp: Stamp
     var isRaw: Bool
     var levels: [LevelName]?
+    var namesMax: Int
   }
 
   /// A book with exactly the final entries up to a requested stamp.
@@ -238,17 +239,16 @@ extension Replica {
   ///   - id: by which it is known; not one that waits.
   ///   - stamp: nil for what is final now.
   /// - Complexity: that of `BookImage`, and O(tentative entries).
-  public mutating func capture(_ id: UInt64, at stamp: Stamp?, isRaw: Bool, levels: [LevelName]?) -> CaptureOutcome {
-    guard let stamp else {
-      return .ready(
-        image(CaptureRequest(id: id, stamp: max(viewStamp, newestFinalStamp), isRaw: isRaw, levels: levels)))
-    }
+  public mutating func capture(
+    _ id: UInt64, at stamp: Stamp?, isRaw: Bool, levels: [LevelName]?, namesMax: Int = 0
+  ) -> CaptureOutcome {
+    let request = CaptureRequest(
+      id: id, stamp: stamp ?? max(viewStamp, newestFinalStamp), isRaw: isRaw, levels: levels, namesMax: namesMax)
+    guard let stamp else { return .ready(image(request)) }
     if newestFinalStamp > stamp { return .passed(newestFinalStamp) }
-    if viewStamp >= stamp {
-      return .ready(image(CaptureRequest(id: id, stamp: stamp, isRaw: isRaw, levels: levels)))
-    }
+    if viewStamp >= stamp { return .ready(image(request)) }
     guard clients.captures.count < Self.capturesMax else { return .tooMany }
-    clients.captures.append(CaptureRequest(id: id, stamp: stamp, isRaw: isRaw, levels: levels))
+    clients.captures.append(request)
     return .pending
   }
 
@@ -276,7 +276,7 @@ extension Replica {
   private mutating func image(_ request: CaptureRequest) -> CapturedBook {
     let vector = finalVectorHash()
     let image = orderedLog.withFinalBook { engine in
-      BookImage(&engine, isRaw: request.isRaw, levels: request.levels)
+      BookImage(&engine, isRaw: request.isRaw, levels: request.levels, namesMax: request.namesMax)
     }
     return CapturedBook(id: request.id, stamp: request.stamp, finalVector: vector, image: image)
   }
