@@ -53,6 +53,7 @@ public enum ReadLevel: Hashable, Sendable, ByteCodable {
 /// | 17 | how far the log and the tables have come | | 12: `NodeProgress` |
 /// | 18 | admin entries, newest first | [number to end before] · count (1 … `AdminPage.countMax`) | 12: `AdminPage` |
 /// | 19 | order lists of the account | `ListQuestion` | 12: `ListPage` |
+/// | 20 | flip a bit of a demo node's state | `StateFlip` · seed | as for a fault |
 ///
 /// Refused with `unknownSymbol` or `notFound` where that applies (an order of another account is not found; at a final
 /// level, neither is one that is not final yet; a log that is not kept from there on any more).
@@ -73,6 +74,8 @@ package enum Query: Equatable, Sendable, ByteMessage {
   case progress
   case adminEntries(before: UInt64?, count: Int)
   case lists(ListQuestion)
+  /// Answered by `damaged`.
+  case flip(StateFlip, seed: UInt64)
   /// The status without the hash of the trades. Answered by `status`.
   case briefStatus
   case history(HistoryQuestion)
@@ -133,6 +136,7 @@ package enum Query: Equatable, Sendable, ByteMessage {
     case .progress: writer.write(17)
     case .adminEntries(let before, let count): writer.writeKind(18, before, count)
     case .lists(let question): writer.writeKind(19, question)
+    case .flip(let kind, let seed): writer.writeKind(20, kind, seed)
     case .briefStatus, .history, .money, .present, .leave, .damage, .slowSyncs, .paidOut, .backup, .candidate,
       .comparison, .olderHistory, .export, .keys, .members, .unreadable:
       writer.writeKind(12, enveloped ?? [])
@@ -169,6 +173,7 @@ package enum Query: Equatable, Sendable, ByteMessage {
       self = try .adminEntries(
         before: reader.readField(), count: reader.readVarint("count", in: 1...AdminPage.countMax))
     case 19: self = .lists(try reader.readField())
+    case 20: self = try reader.readFields(Query.flip)
     case let kind: throw .unknown(field: "query kind", value: UInt64(kind))
     }
   }

@@ -309,6 +309,13 @@ extension RialtoClient {
   @discardableResult
   public func damage(_ fault: LogFault) async throws(ClientError) -> String { try await order(.damage(fault)) }
 
+  /// Flips a bit in the memory of a demo cluster's node.
+  /// - Returns: what exactly was done.
+  /// - Throws: `requestRefused` with `notADemo`, or with `notFound` if its book has no such item.
+  package func flip(_ kind: StateFlip, seed: UInt64) async throws(ClientError) -> String {
+    try await order(.flip(kind, seed: seed))
+  }
+
   /// Makes each sync of a demo cluster's node take that much longer; 0 ends it.
   /// - Throws: `requestRefused` with `notADemo`.
   package func slowSyncs(milliseconds: UInt64) async throws(ClientError) {

@@ -282,14 +282,16 @@ struct LiveDiffRun {
   }
 }
 
-/// The damage that `bench diff --live` injects: each kind of `rialto cluster corrupt`, and runs of neighbours.
+/// The damage that `bench diff --live` injects: kinds of `rialto cluster corrupt`, and runs of neighbours.
 struct LiveDamage: Hashable, Sendable, CaseIterable {
   let kind: CorruptionKind
   var run: Int?
 
-  /// The benchmark's flow has no money, so there is no balance to flip.
+  /// The benchmark's flow has no money, so only its orders and logs are damaged.
   static let allCases =
-    CorruptionKind.allCases.filter { $0 != .one(.bitflipBalance) }.map { LiveDamage(kind: $0) } + [
+    CorruptionKind.allCases.filter { if case .state = $0 { false } else { $0 != .one(.bitflipBalance) } }.map {
+      LiveDamage(kind: $0)
+    } + [
       LiveDamage(kind: .one(.bitflipLog), run: 8), LiveDamage(kind: .one(.dropEntry), run: 8),
     ]
 

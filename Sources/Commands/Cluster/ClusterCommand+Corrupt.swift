@@ -13,6 +13,14 @@ extension ClusterCommand {
                          quantity, or of a level's total
           bitflip-balance
                          flip one bit in memory: of an account's free balance
+          bitflip-instrument, bitflip-terms, bitflip-rules
+                         likewise of an instrument's fee or step, of an
+                         account's fee or cap, of the budget of steps
+          bitflip-stop, bitflip-extreme, bitflip-list
+                         of a waiting stop, a trailing extreme, an order list
+          bitflip-id, bitflip-cancel, bitflip-transfer, bitflip-deadline
+                         of a remembered client order id, a cancel that waits
+                         for its order, a transfer, a cancel-after
           bitflip-log    flip one bit of a stored batch
           drop-entry     delete the row of a stored batch
           alter-entry    change an order's price or quantity in a stored batch
@@ -90,11 +98,14 @@ extension ClusterCommand {
 /// A value of `--kind`: corruption of one item, or of adjacent items in the file.
 package enum CorruptionKind: Hashable, Sendable, CaseIterable, ExpressibleByArgument {
   case one(Corruption)
+  case state(StateFlip)
   case neighbours(LogCorruption)
 
   /// A kind that exists for one batch and for adjacent batches has one name.
   package static let allCases: [CorruptionKind] =
-    Corruption.allCases.map { .one($0) } + [.neighbours(.badSector), .neighbours(.lostPage)]
+    Corruption.allCases.map { Self.one($0) } + StateFlip.allCases.map { Self.state($0) } + [
+      .neighbours(.badSector), .neighbours(.lostPage),
+    ]
 
   package init?(argument: String) {
     guard let found = Self.allCases.first(where: { $0.name == argument }) else { return nil }
@@ -106,6 +117,7 @@ package enum CorruptionKind: Hashable, Sendable, CaseIterable, ExpressibleByArgu
   package var name: String {
     switch self {
     case .one(let kind): kind.name
+    case .state(let kind): "bitflip-\(kind)"
     case .neighbours(let kind): kind.name
     }
   }
@@ -114,6 +126,7 @@ package enum CorruptionKind: Hashable, Sendable, CaseIterable, ExpressibleByArgu
   package var ofNeighbours: LogCorruption? {
     switch self {
     case .one(let kind): LogCorruption.allCases.first { $0.name == kind.name }
+    case .state: nil
     case .neighbours(let kind): kind
     }
   }
@@ -125,6 +138,7 @@ package enum CorruptionKind: Hashable, Sendable, CaseIterable, ExpressibleByArgu
         return try await client.inject(.corrupt(kind, seed: seed))
       }
       return try await client.damage(LogFault(several, run: run, seed: seed))
+    case .state(let kind): return try await client.flip(kind, seed: seed)
     case .neighbours(let kind):
       return try await client.damage(LogFault(kind, run: run ?? (kind == .badSector ? 8 : 1), seed: seed))
     }

@@ -79,7 +79,8 @@ extension Query {
     switch self {
     case .book, .order, .openOrders, .trades, .status, .instruments, .peers, .finality, .log, .findings: true
     case .briefStatus, .history, .money, .present, .comparison, .freshness, .progress, .adminEntries, .lists: true
-    case .fault, .leave, .damage, .slowSyncs, .paidOut, .backup, .candidate, .olderHistory, .export, .keys, .members,
+    case .fault, .leave, .damage, .flip, .slowSyncs, .paidOut, .backup, .candidate, .olderHistory, .export, .keys,
+      .members,
       .unreadable:
       false
     }

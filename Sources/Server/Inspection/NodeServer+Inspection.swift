@@ -163,6 +163,12 @@ extension NodeServer {
     }
   }
 
+  func flip(_ kind: StateFlip, seed: UInt64) throws(RequestRefusal) -> QueryAnswer {
+    try checkDemo(needsSoundBook: true)
+    if let done = replica.flip(kind, seed: seed) { return injected(done) }
+    throw RequestRefusal(.notFound, "the book has no \(kind.target): there is no bit to flip")
+  }
+
   func slowSyncs(milliseconds: UInt64) throws(RequestRefusal) -> QueryAnswer {
     try checkDemo(needsSoundBook: false)
     disk.syncer.delayMilliseconds = milliseconds

@@ -121,6 +121,7 @@ extension NodeServer {
       case .present(let question): answer(question, call)
       case .leave: leave(call)
       case .damage(let fault): call.answer(try inject(fault))
+      case .flip(let kind, let seed): call.answer(try flip(kind, seed: seed))
       case .slowSyncs(let milliseconds): call.answer(try slowSyncs(milliseconds: milliseconds))
       case .paidOut:
         call.session.booksPaidOut = true
@@ -414,7 +415,7 @@ extension Query {
   /// Whether the answer depends on the book. Other queries are answered even while the book is wrong.
   fileprivate var readsBook: Bool {
     switch self {
-    case .status, .peers, .fault, .findings, .log, .briefStatus, .history, .present, .leave, .damage, .slowSyncs,
+    case .status, .peers, .fault, .findings, .log, .briefStatus, .history, .present, .leave, .damage, .flip, .slowSyncs,
       .paidOut, .backup, .candidate, .comparison, .olderHistory, .export, .keys, .members, .unreadable, .freshness,
       .progress, .lists:
       false

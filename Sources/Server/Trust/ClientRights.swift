@@ -62,7 +62,7 @@ extension Query {
     case .history(.order), .history(.orders), .history(.accountTrades), .history(.holdings), .lists: .read
     case .money(.conditions(nil, _, _)): []
     case .backup, .export, .keys, .money(.audit), .paidOut, .olderHistory, .present(.piece), .candidate: .admin
-    case .leave, .fault, .damage, .slowSyncs, .comparison, .members, .adminEntries: .admin
+    case .leave, .fault, .damage, .flip, .slowSyncs, .comparison, .members, .adminEntries: .admin
     }
   }
 }

@@ -281,6 +281,9 @@ extension Replica {
   /// - Returns: nil if nobody has money.
   public mutating func flipBalanceBit(seed: UInt64) -> BalanceFlip? { orderedLog.engine.flipBalanceBit(seed: seed) }
 
+  /// Likewise in another part of the state.
+  package mutating func flip(_ kind: StateFlip, seed: UInt64) -> String? { orderedLog.engine.flip(kind, seed: seed) }
+
   /// Whether a fill that has just become final is left out, as was asked for.
   mutating func leavesOut(_ entry: Dot, _ fill: FillAttestation) -> Bool {
     guard health.damage.skipsNextFill else { return false }
