@@ -257,7 +257,7 @@ let package = Package(
       dependencies: ["MembershipHarness", "Membership", "EventLog", "Primitives", "Simulator"],
       swiftSettings: tests),
     .testTarget(
-      name: "ReplicaTests", dependencies: ["Replica", "Membership", "Runtime", "Simulator", "TestSupport"],
+      name: "ReplicaTests", dependencies: ["Replica", "Inspect", "Membership", "Runtime", "Simulator", "TestSupport"],
       swiftSettings: tests),
     .testTarget(
       name: "SimulatorTests", dependencies: ["Simulator", "Replica", "Membership", "OrderBook", "Primitives"],

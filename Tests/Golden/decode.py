@@ -117,6 +117,7 @@ class State:
         self.account = self.price = self.shape = self.id = self.time = self.target = 0
         self.maker = self.taker = self.fill_price = 0
         self.protection = ""
+        self.in_batch = True
 
     def moves(self, name, reader, field):
         """Reads `field`, which moves `name`; modulo 2^64."""
@@ -327,7 +328,7 @@ def read_order(reader, state, flags):
     if not flags & 8:
         shape = int.from_bytes(reader.raw(2, "shape"), "little")
         state.shape = another(shape, state.shape, "shape")
-    shape = state.shape
+    shape = state.shape if state.in_batch else state.shape & ~(1 << 14)
     kind, time, prevention = shape & 3, shape >> 2 & 3, shape >> 4 & 7
     id_kind = shape >> 8 & 3
     if prevention > 4 or id_kind > 2 or shape >> 11 not in (0, 1, 3, 4, 5, 7):
@@ -346,7 +347,7 @@ def read_order(reader, state, flags):
         if shape >> 10 & 1:
             raise Refused("invalid", "quote value")
         out += f" value={another(reader.signed('quote value'), 0, 'quote value')}"
-    out += state.protection
+    out += protection_text(reader.varint("protection", 1, (1 << 24) - 1)) if state.shape >> 14 else state.protection
     if time == 3:
         out += f" expiry={stamp_text(reader.varint('expiry'))}"
     if prevention:
@@ -524,8 +525,12 @@ class Checker:
                 self.check_refused(name, lines, long["bytes"])
             elif kind == "checkpoint":
                 self.check_checkpoint(int(name), lines, long["stream"])
+            elif kind == "saved":
+                import check_books  # Not at the top: it imports this module.
+                for what, expected, found in check_books.compare(name, long["bytes"], field(lines, "hash")):
+                    self.same(f"saved {name}, {what}", expected, found)
             else:
-                self.same("block", "log, batch, head, refused or checkpoint", lines[0])
+                self.same("block", "log, batch, head, refused, checkpoint or saved", lines[0])
         return self.differences
 
     def check_log(self, lines):
@@ -636,4 +641,5 @@ def main(arguments):
 
 
 if __name__ == "__main__":
+    sys.dont_write_bytecode = True
     sys.exit(main(sys.argv[1:]))

@@ -133,8 +133,10 @@ final class VirtualCluster {
     nodes members: Int, observers: Int = 0, fanout: Int = 3, seed: UInt64,
     tentativeEntriesMax: Int = Limits.tentativeEntriesMax, snapshotSeconds: UInt64 = 0, defect: Defect? = nil,
     liars: [Int] = [], scrubMicroseconds: UInt64 = 1_000_000, retainedBatchesMax: Int = 16,
-    dropsLateWriters: Bool = true, olderPrograms: [Int] = [], rules: Rules = .writers
+    dropsLateWriters: Bool = true, olderPrograms: [Int] = [], rules: Rules = .writers,
+    stepBudget: StepBudget = .standard
   ) throws {
+    self.stepBudget = stepBudget
     programs = Array(repeating: rules, count: members + observers)
     self.olderPrograms = olderPrograms
     let count = members + observers
@@ -171,6 +173,7 @@ final class VirtualCluster {
   /// Nodes that know only the first rules at their next start.
   var olderPrograms: [Int]
   let fanout: Int
+  let stepBudget: StepBudget
   let tentativeEntriesMax: Int
   let snapshotSeconds: UInt64
   let defect: Defect?
@@ -200,6 +203,7 @@ final class VirtualCluster {
       cluster: genesis.clusterID, records: records, name: "n\(index + 1)",
       listenAddress: "node\(index):1", seeds: [], bootMilliseconds: 1, seed: generator.next())
     configuration.rulesMax = rules
+    configuration.stepBudget = stepBudget
     configuration.gossip.fanout = fanout
     if !dropsLateWriters { configuration.writers.dropAfterMicroseconds = 60_000_000 }
     configuration.tentativeEntriesMax = tentativeEntriesMax
