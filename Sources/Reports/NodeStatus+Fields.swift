@@ -199,6 +199,9 @@ extension NodeStatus {
 
 extension NodeFinding {
   package var json: JSONLine {
+    let rows: [JSONLine] = (correctedRows ?? []).map {
+      JSONLine(["table": $0.table, "id": $0.id, "change": $0.change])
+    }
     let fill: JSONLine? = self.fill.map {
       JSONLine(["maker": $0.maker, "taker": $0.taker, "price_ticks": $0.priceTicks, "quantity_lots": $0.quantityLots])
     }
@@ -207,7 +210,7 @@ extension NodeFinding {
       "origin": origin, "member": member, "checkpoint": checkpoint, "mine": mine, "theirs": theirs, "damage": damage,
       "symbol": symbol, "side": side, "price": price, "orders": orders, "entry": entry, "fill": fill,
       "attempts": attempts, "differences": differences.map(\.json), "differences_total": differencesTotal,
-      "text": text,
+      "text": text, "corrected_rows": rows, "corrected_rows_total": correctedRowsTotal,
     ])
   }
 }

@@ -103,3 +103,9 @@ public enum Outcome: Equatable, Sendable {
   /// Not known: the connection ended, or no answer came in time. Given to callbacks only; the async calls throw.
   case unknown(ClientError)
 }
+
+extension ClientError {
+  /// A node's goodbye to subscribers whose updates may have been false. Gateways compare the text.
+  package static let wrongBookGoodbye =
+    "this node's book failed verification and is being rebuilt; connect to another node"
+}

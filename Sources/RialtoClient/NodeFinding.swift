@@ -47,6 +47,17 @@ public struct NodeFinding: Codable, Equatable, Sendable {
     }
   }
 
+  /// An exported row that a repair has corrected.
+  public struct Row: Codable, Equatable, Sendable {
+    /// `fills`, `orders`, `transfers` or `admin`.
+    public var table: String
+    /// The number of a fill or an admin entry; the id of an order or a transfer.
+    public var id: String
+    /// `changed`, `added` or `removed`.
+    public var change: String
+    public init(table: String, id: String, change: String) { (self.table, self.id, self.change) = (table, id, change) }
+  }
+
   public var number: UInt64
   /// `book_damage`, `contradicted`, `replay_differs`, `wrong_attestation`, `wrong_digest`, `log_damage` or
   /// `equivocation`.
@@ -77,6 +88,9 @@ public struct NodeFinding: Codable, Equatable, Sendable {
   public var differencesTotal: UInt64 = 0
   /// A fill that the rebuilt book showed to be missing; nil if none is known.
   public var fill: Fill?
+  /// The oldest corrected rows of each table, and the count of all; nil from a node before version 0.5.0.
+  public var correctedRows: [Row]?
+  public var correctedRowsTotal: UInt64?
   /// All of it in words.
   public var text: String
 

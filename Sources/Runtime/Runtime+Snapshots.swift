@@ -11,6 +11,8 @@ extension Runtime {
 
   /// Writes more of the pending snapshot, and drops entries that no restart needs.
   package func keepSnapshots() {
+    // A repair needs its snapshot and the log after it, and a restart must not begin at a later one.
+    guard replica.healthState.serves else { return }
     writeSnapshot()
     let now = host.now()
     guard let retainedEntries, now.monotonicMicroseconds >= lastCompactionMicroseconds + Self.compactionMicroseconds

@@ -48,7 +48,7 @@ public final class Store {
   static let cacheKilobytes = ControlGroup.own.fit(65_536, unitBytes: 1_024, parts: 32)
 
   public let path: String
-  var directory: String { String(path.dropLast(Self.fileName.count + 1)) }
+  package var directory: String { String(path.dropLast(Self.fileName.count + 1)) }
   public let isReadOnly: Bool
   public let identity: StoreIdentity
   /// Last sequence and chain hash of every origin that has a batch here.

@@ -161,7 +161,11 @@ struct CheckpointTests {
     let other = Checkpoint(
       number: newest.number, previous: newest.previous, bookHash: .zero, logHash: newest.logHash,
       fillsHash: newest.fillsHash, fills: newest.fills, SHA256())
-    #expect(notices(other) == [.checkpointChanged(number: newest.number, before: other.hash, now: newest.hash)])
+    let told = notices(other)
+    #expect(told.first == .checkpointChanged(number: newest.number, before: other.hash, now: newest.hash))
+    var causes: [Finding.Cause] = []
+    for case .finding(let finding) in told { causes.append(finding.cause) }
+    #expect(told.count == 2 && causes == [.replayDiffers])
   }
 
   /// A restart finds in the own log what was said, and says nothing twice; what was not said yet is said.

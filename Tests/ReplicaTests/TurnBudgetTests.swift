@@ -107,7 +107,7 @@ struct TurnBudgetTests {
       purpose: .check, cluster: id, chainStarts: [.zero, .zero, .zero], target: [24, 0, 1], closedThrough: .zero,
       from: nil, SHA256())
     rebuild.take(LogPiece(rebuild: 0, batches: batches, isEnd: true))
-    let isRebuilt = rebuild.advance(cluster.nodes[0].replica.checkpoints)
+    let isRebuilt = rebuild.advance(cluster.nodes[0].replica.checkpoints, FollowedOrders())
     let counts = [replay.fills, rebuild.history.fills]
     #expect(!isReplayed && !isRebuilt && counts.allSatisfy { $0 >= 1_000 && $0 <= 4_000 })
   }

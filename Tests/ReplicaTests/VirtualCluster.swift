@@ -81,7 +81,7 @@ final class VirtualCluster {
     func halt(_ reason: String) { halted = reason }
 
     func becameFinal() {
-      let run = replica.takeFinalRun()
+      let run = runtime.takeRederivedRun()
       if let rewind = run.rewind { final = final.prefix(Int(rewind.entries)) }
       for index in run.items.indices {
         final.append(dot: run.items[index].dot, entry: run.items[index].entry, events: run.events(at: index))

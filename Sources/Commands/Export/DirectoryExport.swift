@@ -62,7 +62,12 @@ struct DirectoryExport {
     _ reader: ExportReader, within transaction: (() throws -> ExportAnswer) throws -> ExportAnswer
   ) throws {
     while true {
-      let answer = try transaction { try reader.answer(sink.question, from: store) }
+      let answer = try transaction {
+        guard store.isUnderRepair else { return try reader.answer(sink.question, from: store) }
+        throw CommandError(
+          "the tables of \(directory) may hold rows of a wrong book",
+          advice: "Let its node finish the repair, or export from another node.")
+      }
       if let problem = sink.problem(answer, at: directory) { throw problem }
       if case .searching(let mark) = answer { sink.resumeSearch(at: mark) }
       guard case .page(let page) = answer else { continue }

@@ -31,8 +31,8 @@ struct DiffCommand: AsyncParsableCommand, ReviewsOptions {
   @Flag(help: "Compare every node of the cluster with the first.") var cluster = false
   @Flag(
     help: """
-      Recompute everything from stored data. Finds corruption that a running node has not \
-      noticed yet; the time grows with the history.
+      Recompute everything from stored data, and compare all exported rows. Finds corruption that a running node \
+      has not noticed yet; the time grows with the history.
       """)
   var deep = false
   @Option(help: "Member list of the cluster, if a directory has none and its view never changed.") var genesis: String?
@@ -147,6 +147,7 @@ package struct Comparison {
     }
     let start = ContinuousClock.now
     let divergence = try await DivergenceSearch.run(left, right, signatures: NodeFile.signatures, options: options)
+    let tables = isDeep && divergence.verdict == .equal ? try await TableComparison(left, right) : nil
     let milliseconds = Int((ContinuousClock.now - start) / .milliseconds(1))
     let found = try await findings(left) + findings(right)
     let damaged = try await damaged(found, divergence)
@@ -156,6 +157,7 @@ package struct Comparison {
       divergence: divergence, left: left.label, right: right.label, text: EntryText(instruments),
       milliseconds: milliseconds)
     report.note(found, damaged, before: before)
+    if let tables { report.note(tables) }
     return report
   }
 

@@ -31,6 +31,18 @@ package struct DiffReport {
   private(set) var damaged: [Damaged] = []
   /// Findings that were repaired before the comparison, and so cannot explain a present difference.
   private(set) var past: [(node: String, number: UInt64)] = []
+  private(set) var tables: [TableComparison.Difference] = []
+
+  mutating func note(_ comparison: TableComparison) {
+    tables = comparison.differences
+    divergence.remarks += comparison.remarks
+    guard divergence.verdict == .equal else { return }
+    if !tables.isEmpty {
+      (divergence.verdict, divergence.cause) = (.divergent, .sameLog)
+    } else if comparison.isUndetermined {
+      (divergence.verdict, divergence.cause) = (.undetermined, nil)
+    }
+  }
 
   /// Adds the nodes' own findings. A node with an open finding never counts as equal.
   /// - Parameter before: the same, from before they were compared.
@@ -62,6 +74,7 @@ package struct DiffReport {
     if let book = divergence.book {
       lines += bookLines(book) + (book.ledger + unshownState(of: book)).flatMap(ledgerLines)
     }
+    lines += tables.flatMap(tableLines)
     lines += section("cause", causeText)
     for remark in divergence.remarks { lines += section("", remark) }
     for fork in divergence.forks { lines += forkLines(fork) }
@@ -106,7 +119,7 @@ package struct DiffReport {
           "text": finding.text,
         ])
       }, "exchanges": divergence.cost.exchanges, "bytes": divergence.cost.bytes, "milliseconds": milliseconds,
-      "ledger": ledger, "state": state,
+      "ledger": ledger, "state": state, "tables": tables.map(\.json),
     ])
   }
 
@@ -305,6 +318,12 @@ package struct DiffReport {
         ? "compare again with both running or both stopped; rialto verify DIR checks one directory"
         : "name two replicas of one cluster"
     case .divergent: break
+    }
+    if !tables.isEmpty, divergence.culprit == nil {
+      return """
+        logs and books are equal, but a table is wrong. `rialto verify DIR` or a third node shows whose. Stop that
+        node, and repair it with: rialto verify DIR --repair
+        """
     }
     // The fill table follows from the log: it can be rebuilt.
     if divergence.fill != nil, divergence.entry == nil { return fillAdvice }

@@ -60,19 +60,17 @@ public struct AppliedRun: Sendable {
     public func hash(into hasher: inout Hasher) { hasher.combine(dot) }
   }
 
-  /// Marks a run that starts before the end of the previous one.
+  /// Marks the first run of a repaired book.
   public struct Rewind: Hashable, Sendable {
-    /// All entries above this stamp come again.
-    public var above: Stamp
-    /// Entries up to it since the beginning of the log.
+    /// The number of the snapshot from which the book was rebuilt; 0 for the start of the log.
+    public var snapshot: UInt64
+    /// The final entries before this run.
     public var entries: UInt64
-    public init(above: Stamp, entries: UInt64) {
-      self.above = above
-      self.entries = entries
-    }
+    public init(snapshot: UInt64, entries: UInt64) { (self.snapshot, self.entries) = (snapshot, entries) }
   }
 
-  /// If set, discard what earlier runs reported above its stamp: this run and the following ones replace it.
+  /// If set, earlier runs may have been wrong or incomplete. The host MUST derive everything after the snapshot again
+  /// from the log, and then call `Replica.noteTablesDerived`.
   public var rewind: Rewind?
   public private(set) var items: ContiguousArray<Item> = []
   @usableFromInline var words: ContiguousArray<UInt64> = []
@@ -141,14 +139,6 @@ public struct AppliedRun: Sendable {
         visit(fill, items[place].packed.entryStamp)
       }
     }
-  }
-
-  public func dropFirst(_ count: Int) -> AppliedRun {
-    var rest = AppliedRun()
-    for index in min(count, items.count)..<items.count {
-      rest.append(dot: items[index].dot, entry: items[index].entry, events: events(at: index))
-    }
-    return rest
   }
 
   /// Leaves out the first event of an item that is like this, if there is one.

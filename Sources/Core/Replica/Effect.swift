@@ -56,6 +56,10 @@ public enum Input: Sendable {
   case logDamaged(LogHole)
   /// The scrubber has gone over the whole stored log.
   case logScrubbed
+  /// The host has derived its tables again, and these rows have changed.
+  case rowsCorrected(CorrectedRows)
+  /// The host cannot read the snapshot of the last `AppliedRun.Rewind`.
+  case rewindFailed
   /// The result of `Effect.repairLog`.
   case logRepaired(LogHole, Bool)
   /// The result of `Effect.beginLog`.

@@ -165,6 +165,8 @@ public struct Replica: ~Copyable {
     case .logRead(let piece): receive(piece)
     case .inject(let damage): inject(damage)
     case .logDamaged(let hole): logDamaged(hole)
+    case .rowsCorrected(let rows): note(rows)
+    case .rewindFailed: if isBookProven { failAttempt { _ in } }
     case .logScrubbed: logScrubbed()
     case .logRepaired(let hole, let isDone): logRepaired(hole, isDone)
     case .logBegun(let hole, let isDone): logBegun(after: hole, isDone)

@@ -107,6 +107,7 @@ actor MarketData {
       } catch {
         if refusal != error.cause { logger.info("market not connected", metadata: ["reason": "\(error.cause)"]) }
         (refusal, isMoving) = (error.cause, client != nil)
+        if case .goodbye(ClientError.wrongBookGoodbye) = error { tape.distrust() }
       }
       let ended = client.take() ?? reached
       tape.disconnect()

@@ -13,6 +13,7 @@ struct TradeSequence: Sendable {
   private(set) var missing: ClosedRange<UInt64>?
   /// Trades after the missing ones.
   private var held: [StoredFill] = []
+  private var isDistrusted = false
 
   /// This connection's node is behind the previous one.
   var isAheadOfNode: Bool { through < last ?? 0 }
@@ -21,6 +22,7 @@ struct TradeSequence: Sendable {
   mutating func take(_ update: TapeUpdate) -> [StoredFill] {
     through = update.through
     let before = update.through - min(update.through, UInt64(update.trades.count))
+    if exchange(&isDistrusted, with: false) { self.last = self.last.map { min($0, before) } }
     let last = self.last ?? before
     if missing == nil, before > last { missing = last + 1...before }
     guard missing == nil else {
@@ -40,6 +42,9 @@ struct TradeSequence: Sendable {
     defer { disconnect() }
     return trades + held
   }
+
+  /// The node may have told trades that never happened, so the next node's count holds even if it is lower.
+  mutating func distrust() { isDistrusted = true }
 
   /// The next connection shows what is missing.
   mutating func disconnect() {

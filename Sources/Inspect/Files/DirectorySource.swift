@@ -10,6 +10,7 @@ public actor DirectorySource: ReplicaSource {
   public nonisolated let label: String
   /// See `NodeFile.clusterID`.
   package nonisolated let clusterID: Hash256
+  package nonisolated let directory: String
   public nonisolated var isStored: Bool { true }
   private let file: NodeFile
   private let inspector: StoreInspector
@@ -31,6 +32,7 @@ public actor DirectorySource: ReplicaSource {
     self.label = label
     self.file = file
     clusterID = file.clusterID
+    directory = file.store.directory
     guard let register = file.decision?.value.register else {
       throw Inconclusive("\(label): its origins are unknown; pass the member list with --genesis")
     }

@@ -16,6 +16,9 @@ extension Store {
     try commit(batches: [], records: records, checkpoints: checkpoints)
   }
 
+  /// Whether a repair of the book has not ended, so that the tables may hold false rows.
+  package var isUnderRepair: Bool { (try? record(RecordKey.findings).map(FindingLog.init(bytes:)))?.openOfBook != nil }
+
   /// Whether a snapshot covers every entry that the log has dropped.
   func isCovered(by snapshot: Snapshot) -> Bool {
     logBase.enumerated().allSatisfy { place, dropped in

@@ -157,6 +157,12 @@ package final class NodeDisk {
   /// - Returns: false if other work is waiting.
   func offerUpkeep(_ chore: @escaping TableThread.Chore) -> Bool { heldSave == nil && thread.offer(chore) }
 
+  /// Whether `tables` shows the result of all work that was offered.
+  func hasReportedChores() -> Bool {
+    poll()
+    return !isReading && !report.hasChore
+  }
+
   func takeReplayFailure() -> String? { replayFailure.take() }
 
   func wake(_ audit: TableThread.Audit, onProgress: (@Sendable () -> Void)?) {
@@ -438,7 +444,8 @@ extension NodeDisk: Disk {
     return attempt { store -> Void in
       try store.raiseMark(to: mark)
       thread.forgetAudit()
-      try store.install(snapshot, ends: ends, records: records, seed: seed, checkpoints: checkpoints)
+      try store.install(
+        snapshot, ends: ends, records: records, seed: seed, checkpoints: checkpoints, isBookWrong: store.isUnderRepair)
     } != nil
   }
 

@@ -41,6 +41,10 @@ struct FindingFormatter {
         rebuilt: difference.other.map { order($0) })
     }
     report.differencesTotal = finding.differencesTotal
+    report.correctedRows = finding.correctedRows.rows.map {
+      NodeFinding.Row(table: $0.table, id: $0.id, change: "\($0.change)")
+    }
+    report.correctedRowsTotal = finding.correctedRows.total
     report.member = finding.origin.flatMap { register[$0]?.name }
     report.fill = finding.fill.map { fill in
       NodeFinding.Fill(

@@ -100,7 +100,7 @@ extension NodeServer {
         let reason = disk.report.lock.map { "\($0.error)" } ?? "retry in a few seconds"
         return call.send(.unavailable("the file of \(name) is behind its journal: \(reason)"))
       }
-      readInBackground(.bulk, call) { [register = replica.viewValue.register] store in
+      readInBackground(.bulk, call, showsDamage: true) { [register = replica.viewValue.register] store in
         // Origins may have been added, and logs compacted, since the last read.
         try store.refresh()
         return try StoreInspector(store, register: register, cluster: store.identity.cluster).answer(

@@ -83,10 +83,11 @@ extension NodeServer: Host {
   package func halt(_ reason: String) { stopForGood(reason, hasFailed: true) }
 
   package func willReadLog() {
-    tables.reset()
+    tableRepair.reset(isRepairing: replica.findings.openOfBook != nil)
     pruner.reset()
     fetcher.reset()
     adminFetcher.reset()
+    if tableRepair.isUnderWay { return present.reset(to: PresentState(), needsSaving: false) }
     if present.load(restoredEntries: replica.restoredEntries, tableReader, logger: logger) { return }
     present.reset(to: PresentState(finalBookOf: &replica), needsSaving: false)
   }

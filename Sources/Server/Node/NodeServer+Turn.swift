@@ -103,7 +103,7 @@ extension NodeServer {
 
   /// The pause before the next tick.
   private var tickPauseMilliseconds: Int64 {
-    if !runtime.isKeepingSnapshot, reads.isEmpty, hashWaiters.isEmpty {
+    if !runtime.isKeepingSnapshot, reads.isEmpty, hashWaiters.isEmpty, !replica.isBookProven {
       if replica.mayDoze, !hasWorkForTicks { return Int64(Replica.dozeMicroseconds / 1_000) }
       if replica.isAtEase { return Self.idleTickMilliseconds }
     }

@@ -44,6 +44,7 @@ public final class NodeServer: @unchecked Sendable {
   package let disk: NodeDisk
   let backgroundReader: BackgroundReader
   let tables: TableKeeper
+  let tableRepair: TableRepair
   let present = NodePresent()
   let pruner: HistoryPruner
   let fetcher: HistoryFetcher
@@ -106,6 +107,7 @@ public final class NodeServer: @unchecked Sendable {
     tables = TableKeeper(disk, configuration)
     followers = FinalSubscriptions(present: present)
     peerQueries = PeerQueries(configuration, group: group)
+    tableRepair = TableRepair(disk, tables, backgroundReader, peerQueries, logger: logger)
     pruner = HistoryPruner(disk, configuration)
     adminFetcher = AdminFetcher(disk, peerQueries, logger: logger)
     fetcher = HistoryFetcher(disk, peerQueries, logger: logger)

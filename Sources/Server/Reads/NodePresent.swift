@@ -78,7 +78,6 @@ final class NodePresent {
     }
   }
 
-  func markUnsaved() { needsSaving = true }
   func saveIfNeeded(to disk: NodeDisk) { if needsSaving, disk.savePresent() { needsSaving = false } }
 
   // MARK: Copies for other threads

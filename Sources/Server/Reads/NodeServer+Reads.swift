@@ -199,13 +199,21 @@ extension NodeServer {
   }
 
   /// Reads this node's file on another thread, and refuses the call if that fails.
-  /// - Parameter then: called on the loop, unless the client has gone.
+  /// - Parameters:
+  ///   - showsDamage: the client wants to see even the rows of a wrong book.
+  ///   - then: called on the loop, unless the client has gone.
   func readInBackground<Value: Sendable>(
-    _ kind: BackgroundReader.Kind, _ call: ClientCall, _ body: @escaping @Sendable (Store) throws -> Value,
-    then: @escaping (Value) -> Void
+    _ kind: BackgroundReader.Kind, _ call: ClientCall, showsDamage: Bool = false,
+    _ body: @escaping @Sendable (Store) throws -> Value, then: @escaping (Value) -> Void
   ) {
+    guard showsDamage || replica.healthState.serves else { return call.refuse(.rebuilding) }
     let isTaken = backgroundReader.read(kind, for: call.session.holder, isWanted: { call.isOpen }, body) {
-      [weak self] result in self?.finishRead(call, result, then: then)
+      [weak self, edition = tableRepair.edition] result in
+      guard let self else { return }
+      finishRead(call, result) { value in
+        let isSound = self.replica.healthState.serves && edition == self.tableRepair.edition
+        if showsDamage || isSound { then(value) } else { call.refuse(.rebuilding) }
+      }
     }
     if !isTaken { call.refuse(.crowded("for the file")) }
   }

@@ -4,6 +4,7 @@ import NIOCore
 import Present
 import Primitives
 import Replica
+import RialtoClient
 import Storage
 
 /// Passes final entries to the present, the subscribers and the tables.
@@ -16,7 +17,11 @@ extension NodeServer {
   func collectFinal() {
     guard replica.finalRunCount > 0 else { return }
     let run = replica.takeFinalRun()
-    if run.rewind != nil { return rebuildTables(run) }
+    if let rewind = run.rewind { tableRepair.begin(at: rewind.snapshot) }
+    guard !tableRepair.isUnderWay else {
+      _ = tables.append(run)
+      return tableRepair.keep(run)
+    }
     present.bounds.areTablesNear = tables.backlog.isKeeping
     present.bounds.stored = (disk.tables.counts.entries, disk.tables.counts.fills)
     let encoded = present.take(run, room: followers.room)
@@ -32,34 +37,18 @@ extension NodeServer {
   func distrustBook() {
     market.dropTrades()
     disk.forgetPresent()
-    present.markUnsaved()
-    dropSubscribers()
+    backup?.end(.rebuilding, RequestRefusal.rebuilding.text)
+    for session in market.removeAll() + followers.removeAll() { session.drop(ClientError.wrongBookGoodbye) }
   }
 
-  /// Rewrites the audit tables from the log, because some rows came from a wrong book. If the log is compacted, the
-  /// tables keep these rows, and the node logs an error.
-  private func rebuildTables(_ run: AppliedRun) {
-    dropSubscribers()
-    let isCompacted = disk.isCompacted
-    tables.reset()
-    guard !isCompacted else {
-      logger.error(
-        "audit tables may be wrong above \(run.rewind?.above ?? .zero): the log does not reach back to rewrite them")
-      present.reset(to: PresentState(finalBookOf: &replica), needsSaving: true)
-      return tables.fallBehind(by: run.items.count)
-    }
-    do {
-      try disk.withFile { try $0.eraseAudit() }
-    } catch {
-      return cannotWrite("cannot erase the audit tables", error)
-    }
-    logger.notice("rewriting the audit tables from the log")
-    mustRecover()
-  }
-
-  private func dropSubscribers() {
-    for session in market.removeAll() + followers.removeAll() {
-      session.drop("this node's book failed verification and is being rebuilt; connect to another node")
+  private func tendRepair() {
+    switch tableRepair.tend(finalEntries: replica.finalEntries, peers: replica.isOnlyMember ? nil : reachablePeers) {
+    case nil: break
+    case .lostSnapshot?: input(.rewindFailed)
+    case .corrected(let rows)?: input(.rowsCorrected(rows))
+    case .finished(let state)?:
+      present.reset(to: state ?? PresentState(finalBookOf: &replica), needsSaving: true)
+      replica.noteTablesDerived()
     }
   }
 
@@ -68,12 +57,8 @@ extension NodeServer {
   /// Saves the present, and fetches a complete one from a peer if this one began with a snapshot.
   func tendPresent() {
     collectFinal()
+    if replica.isBookProven, isRunning { tendRepair() }
     guard replica.healthState.serves, isRunning else { return }
-    if present.state.entries < replica.finalEntries {
-      logger.warning("the book's repair skipped final entries; fetching balances and candles from another member")
-      dropSubscribers()
-      present.reset(to: PresentState(finalBookOf: &replica), needsSaving: true)
-    }
     if present.beginAsking(at: .now()) {
       peerQueries.fetchPresent(from: reachablePeers) { [self] fetched in
         present.endAsking(with: fetched, at: .now())

@@ -41,6 +41,7 @@ final class TableKeeper {
   private var lastAccepted: UInt64 = 0
   /// Whether a reader wants the tables written now.
   private var isUrgent = false
+  private var isSuspended = false
   private var lastWaking = NIODeadline.now()
   private var lastFinal = NIODeadline.distantPast
   /// When the latest run began, or when the tables last lacked nothing.
@@ -88,16 +89,25 @@ final class TableKeeper {
   }
 
   /// Drops the backlog. The missing rows are derived from the log instead.
-  func fallBehind(by count: Int) {
+  private func fallBehind(by count: Int) {
     if backlog.gap == nil { logger.info("audit tables fall behind", metadata: ["entries": "\(count)"]) }
     backlog.fallBehind()
   }
 
   /// Prepares for a new replica, whose final entries continue where the tables end.
   func reset() {
-    backlog = AuditBacklog()
+    (backlog, isSuspended) = (AuditBacklog(), false)
     disk.forgetAudit()
   }
+
+  /// Writes no final entries until `resume`, because the tables are about to be rolled back.
+  func suspend() {
+    isSuspended = true
+    backlog.fallBehind()
+  }
+
+  /// The log supplies the entries after the tables' end.
+  func resume() { isSuspended = false }
 
   // MARK: The thread
 
@@ -145,7 +155,7 @@ final class TableKeeper {
     let isRunFull = lacking >= min(AuditWriter.runItems, backlogMax / 6) || backlog.words >= AuditWriter.runWords
     let isRunDue = lacking > 0 && (isUrgent || isRunFull || now - lastRun >= linger)
     // A read-only node's log may lack its latest final entries.
-    if !isRunDue || isReadOnly || isBehind && now < nextReplay { time = .zero }
+    if !isRunDue || isSuspended || isReadOnly || isBehind && now < nextReplay { time = .zero }
     // Each waking does one step of the index, so new rows never wait for all of it.
     let hasChore = report.hasChore || report.tables.isIndexing && !isReadOnly
     guard time > .zero || !disk.isFiled || hasChore || report.lock != nil else {
@@ -158,7 +168,7 @@ final class TableKeeper {
     lastWaking = now
     isUrgent = false
     if time > .zero { lastRun = now }
-    if !backlog.isKeeping {
+    if !backlog.isKeeping, !isSuspended {
       let keeps = lag(replica) <= backlogMax / 4
       backlog.skip(through: replica.finalKey, keeps: keeps)
     }

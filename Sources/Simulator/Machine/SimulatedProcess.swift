@@ -127,7 +127,7 @@ extension SimulatedProcess: Host {
 
   func becameFinal() {
     guard replica.finalRunCount > 0 else { return }
-    let run = replica.takeFinalRun()
+    let run = runtime.takeRederivedRun()
     if let key = run.lastKey {
       node.timeline.note(.finalised(through: key.stamp, count: run.items.count), at: world.now)
     }

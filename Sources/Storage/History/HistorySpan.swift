@@ -64,19 +64,23 @@ extension Store {
   // MARK: Beginning a gap
 
   /// Moves the tables to the end of a snapshot. Their history stays, except where it differs from the snapshot's.
-  /// - Parameter checkpoints: the snapshot's.
+  /// - Parameters:
+  ///   - checkpoints: the snapshot's.
+  ///   - isBookWrong: only rows that an equal checkpoint covers may stay.
   /// - Complexity: O(open orders + transfers), and O(rejections) if rows have to go.
-  func skipTables(to seed: AuditSeed, _ checkpoints: CheckpointList) throws(StoreError) {
+  func skipTables(to seed: AuditSeed, _ checkpoints: CheckpointList, isBookWrong: Bool) throws(StoreError) {
     try putBackChangedRows()
+    try dropFormerRows()
+    let agreed = agreement(with: checkpoints, isBookWrong: isBookWrong)
     var start = seed.historyStart
     let isAhead = audit.counts.entries >= seed.counts.entries
     // Further entries may share the stamp of the tables' position.
     let reached = isAhead ? seed.state.position.stamp : Stamp(max(audit.position.stamp.value, 1) - 1)
-    let end = min(reached, agreement(with: checkpoints))
+    let end = min(reached, agreed)
     let own = try historyStart()
     var spans = try spans(from: own.mark, through: end)
     guard audit.counts.orders > 0, seed.counts.orders > 0, let newest = spans.last else {
-      try deleteAuditRows(keepingAdminEntriesThrough: min(seed.state.position.stamp, agreement(with: checkpoints)))
+      try deleteAuditRows(keepingAdminEntriesThrough: min(seed.state.position.stamp, agreed))
       try insert(seed)
       return try save(start)
     }
@@ -97,14 +101,14 @@ extension Store {
   }
 
   /// The stamp through which this node's history can be the one of these checkpoints.
-  private func agreement(with checkpoints: CheckpointList) -> Stamp {
+  private func agreement(with checkpoints: CheckpointList, isBookWrong: Bool) -> Stamp {
     var agreed = Stamp.zero
     for row in checkpointRows where row.hash != .zero {
       guard let theirs = checkpoints.kept.first(where: { $0.number == row.number }) else { continue }
       guard theirs.hash == row.hash else { return agreed }
       agreed = Checkpoint.lastStamp(row.number)
     }
-    return Stamp(.max)
+    return isBookWrong ? agreed : Stamp(.max)
   }
 
   /// The stored spans and the rest of the tables, cut off after a stamp.

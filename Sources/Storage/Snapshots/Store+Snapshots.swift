@@ -41,7 +41,7 @@ extension Store {
   /// - Throws: `io` stops all writing.
   public func install(
     _ snapshot: Snapshot, ends: [(origin: OriginIndex, sequence: UInt64)],
-    records: [(key: String, value: [UInt8])], seed: AuditSeed, checkpoints: CheckpointList
+    records: [(key: String, value: [UInt8])], seed: AuditSeed, checkpoints: CheckpointList, isBookWrong: Bool = false
   ) throws(StoreError) {
     try write {
       for end in ends { try setAside(end.origin, from: end.sequence + 1, .sealed) }
@@ -52,7 +52,7 @@ extension Store {
       try insert(snapshot, snapshot.pieces.indices)
       try insertRow(snapshot)
       for record in records { try put(record.key, record.value) }
-      try skipTables(to: seed, checkpoints)
+      try skipTables(to: seed, checkpoints, isBookWrong: isBookWrong)
       try replace(with: checkpoints)
     }
     try beginAgain(with: [snapshot.info], seed.state, checkpoints)

@@ -72,7 +72,7 @@ public struct AuditSeed: Sendable {
     var balances: [Balance] = []
     var deadlines: [Deadline] = []
 
-    var isEmpty: Bool { listings.isEmpty && transfers.isEmpty && deadlines.isEmpty }
+    var isEmpty: Bool { listings.isEmpty && transfers.isEmpty && balances.isEmpty && deadlines.isEmpty }
   }
 
   /// - Complexity: O(n log n) for n orders and balances, and O(transfers).

@@ -83,6 +83,11 @@ extension Store {
     let protected = seed.open.filter { !$0.protection.isNone }
     try insertProtection(of: protected.map { OrderState($0, at: stamp) } + seed.pending, ListState.all(of: protected))
     try insert(placedIDs: seed.placedIDs)
+    try insertState(of: seed)
+  }
+
+  /// Writes the tables that a snapshot holds whole, and the position.
+  func insertState(of seed: AuditSeed) throws(StoreError) {
     try insert(seed.money)
     for (account, terms) in seed.accounts { try put(terms, of: account) }
     if let stamp = seed.sharesSince { try insert(sharesSince: stamp) }
@@ -99,17 +104,7 @@ extension Store {
         try database.run("DELETE FROM \(table.name)")
       }
       for dot in seed.orderDots { try database.run("DELETE FROM orders WHERE dot = ?", [dot]) }
-      for table in DerivedTable.all where table.scope == .entries {
-        var next: Int64 = 0
-        for (place, base) in seed.bases.enumerated() {
-          let origin = OriginIndex(UInt32(place))
-          // Delete from the end of the previous origin's covered part to the start of this origin.
-          try database.run(
-            "DELETE FROM \(table.name) WHERE dot >= ? AND dot < ?", [next, Dot(origin: origin, sequence: 0)])
-          next = AuditDot.encode(Dot(origin: origin, sequence: base.head.sequence)) + 1
-        }
-        try database.run("DELETE FROM \(table.name) WHERE dot >= ?", [next])
-      }
+      try deleteEntryRows(after: seed.bases)
       for table in DerivedTable.all where table.scope == .fills {
         try database.run("DELETE FROM \(table.name) WHERE number > ?", [Int64(clamping: seed.counts.fills)])
       }
@@ -118,6 +113,21 @@ extension Store {
       try insert(seed)
     }
     restartAudit(at: seed.state)
+  }
+
+  /// Deletes the rows of the entries that a snapshot does not cover.
+  func deleteEntryRows(after bases: [LogBase]) throws(StoreError) {
+    for table in DerivedTable.all where table.scope == .entries {
+      var next: Int64 = 0
+      for (place, base) in bases.enumerated() {
+        let origin = OriginIndex(UInt32(place))
+        // Delete from the end of the previous origin's covered part to the start of this origin.
+        try database.run(
+          "DELETE FROM \(table.name) WHERE dot >= ? AND dot < ?", [next, Dot(origin: origin, sequence: 0)])
+        next = AuditDot.encode(Dot(origin: origin, sequence: base.head.sequence)) + 1
+      }
+      try database.run("DELETE FROM \(table.name) WHERE dot >= ?", [next])
+    }
   }
 
   // MARK: One transaction

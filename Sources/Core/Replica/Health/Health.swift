@@ -96,6 +96,7 @@ public struct Finding: Hashable, Sendable {
   public var balancesTotal: UInt64 = 0
   /// A fill that had not been derived here and is one, as the rebuilt book shows; nil if none is known.
   public var fill: FillAttestation?
+  public var correctedRows = CorrectedRows()
 
   public static let ordersMax = 64
 
@@ -145,7 +146,14 @@ extension Finding: CustomStringConvertible {
       let size = missed ?? "\(fill.quantityLots) lots at \(fill.priceTicks) ticks"
       text += "; missing fill: \(size), maker \(fill.maker), taker \(fill.taker)"
     }
-    return text + balancesText + stateText
+    return text + balancesText + correctedText + stateText
+  }
+
+  private var correctedText: String {
+    guard correctedRows.total > 0 else { return "" }
+    var names = correctedRows.rows.map { "\($0.table) \($0.id) \($0.change)" }
+    if correctedRows.total > names.count { names.append("and \(correctedRows.total - UInt64(names.count)) more") }
+    return "; \(correctedRows.total.counted("exported row")) corrected: \(names.joined(separator: ", "))"
   }
 
   private var balancesText: String {
@@ -162,6 +170,7 @@ extension Finding: CustomStringConvertible {
     switch cause {
     case .bookDamage: "the book in memory is damaged (\(damage.map { "\($0)" } ?? "location unknown"))"
     case .contradicted: "a majority attests a different checkpoint \(checkpoint)"
+    case .replayDiffers where checkpoint == 0: "replaying the log gives a different book"
     case .replayDiffers: "replaying the log gives a different checkpoint \(checkpoint)"
     case .wrongAttestation: "\(who) attests a wrong checkpoint \(checkpoint)"
     case .wrongDigest: "\(who) has a different book for the same entries"
@@ -232,6 +241,9 @@ public struct FindingLog: Hashable, Sendable {
 
   public var open: Int { findings.count { $0.state.isOpen } }
 
+  /// The repair of the book that has not ended. Until it has, the tables may hold false rows.
+  package var openOfBook: Finding? { findings.last { $0.state.isOpen && $0.cause.isOfBook } }
+
   mutating func add(_ finding: Finding) {
     total = finding.number
     findings.append(finding)
@@ -276,6 +288,31 @@ public struct FindingLog: Hashable, Sendable {
         findings.last.map({ $0.number <= total }) ?? true
       else { throw .invalid(field: "finding number") }
       return (total, findings)
+    }
+  }
+}
+
+/// The corrected rows have a record of their own, so that earlier versions still read the findings.
+///
+/// ```
+/// count, each: finding number, noticed, total, rows count, each: table text, id text, change u8
+/// ```
+extension FindingLog {
+  var correctedRowsBytes: [UInt8] {
+    let correcting = findings.filter { $0.correctedRows.total > 0 }
+    var writer = ByteWriter()
+    writer.writeVarint(UInt64(correcting.count))
+    for finding in correcting { writer.writeFields(finding.number, finding.noticedMilliseconds, finding.correctedRows) }
+    return writer.bytes
+  }
+
+  package mutating func readCorrectedRows(_ bytes: [UInt8]) throws(CodecError) {
+    try bytes.withReader { (reader) throws(CodecError) in
+      for _ in 0..<(try reader.readVarint("findings", max: UInt64(Self.kept))) {
+        let (number, noticed) = try (reader.readVarint("finding number"), reader.readVarint("finding time"))
+        let rows: CorrectedRows = try reader.readField()
+        if self[number]?.noticedMilliseconds == noticed { self[number]?.correctedRows = rows }
+      }
     }
   }
 }

@@ -165,19 +165,20 @@ struct BookRepair: ~Copyable {
   var lacks = 0
   /// The newest checkpoint that a majority attested before.
   var lastGood: UInt64 = 0
-  /// Final entries that were not handed out when the book was given up.
-  var untakenEntries: UInt64 = 0
   /// The damaged book was brought back to its final entries, so it can be compared.
   var isComparable = false
   /// The book was rebuilt, and still has to be verified.
   var isProving = false
+  var isProven = false
+  /// The host has yet to derive its tables again.
+  var awaitsTables = false
   /// The checkpoint that a majority must attest as it is here, and the pass of the scrubber after which the book agrees
   /// with its own recomputation.
   var provenNumber: UInt64 = 0
   var provenPasses: UInt64 = 0
 
   /// The book that is here is given up.
-  mutating func begin(isComparable: Bool, lastGood: UInt64, untakenEntries: Int) {
+  mutating func begin(isComparable: Bool, lastGood: UInt64) {
     made = nil
     isReading = false
     attempts = 0
@@ -186,12 +187,12 @@ struct BookRepair: ~Copyable {
     nextAttemptMicroseconds = 0
     self.isComparable = isComparable
     self.lastGood = lastGood
-    self.untakenEntries = UInt64(untakenEntries)
   }
 
   /// The rebuilt book serves nothing before others attest what it leads to.
   mutating func awaitProof(of checkpoint: UInt64, afterPasses passes: UInt64) {
     isProving = true
+    isProven = false
     provenNumber = checkpoint
     provenPasses = passes
   }

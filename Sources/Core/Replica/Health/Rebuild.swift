@@ -13,9 +13,6 @@ final class Rebuild {
   static let entriesPerStep = 2_000
   static let appliedPerStepMax = 8_192
   static let differencesMax = 256
-  /// Final entries that are kept for the audit tables while nothing is known of their checkpoints.
-  static let runMax = 100_000
-  static let runWordsMax = 1 << 20
   /// Slots that one step compares.
   static let slotsPerStep = 4_096
 
@@ -39,9 +36,10 @@ final class Rebuild {
   var differences: [CheckpointKeeper.Difference] = []
   /// The snapshot that it started from; 0 for the beginning of the log.
   private(set) var baseNumber: UInt64 = 0
-  /// The newest checkpoint that equals the replica's, and the number of final entries through it.
-  var equalThrough: UInt64 = 0
-  var equalEntries: UInt64
+  /// The orders that it has changed and that clients follow.
+  private(set) var followed: [Dot] = []
+  /// Looked up only, never walked.
+  private var followedSet: Set<Dot> = []
   /// The first checkpoint that differs from the replica's.
   var firstDiffering: (mine: Checkpoint, theirs: Checkpoint)?
   /// The differences in the replica's book that were found so far.
@@ -65,14 +63,11 @@ final class Rebuild {
     orderedLog = OrderedLog(
       logs: chainStarts.enumerated().map { OriginLog(origin: OriginIndex(UInt32($0)), chainStart: $1) })
     history = FinalHistory(cluster: cluster)
-    equalEntries = 0
     orderedLog.retainedBatchesMax = 0
     if let state = consume state {
       history.restore(state)
       let info = state.info
       baseNumber = info.number
-      equalThrough = info.number
-      equalEntries = info.entries
       floor = info.lastStamp
       orderedLog.restore(state, fills: history.keeper.fills)
     }
@@ -110,17 +105,14 @@ final class Rebuild {
   /// Applies what has been read, makes it final and closes its checkpoints.
   /// - Parameter list: the replica's checkpoints.
   /// - Returns: false if there was too much for one step.
-  func advance(_ list: CheckpointList) -> Bool {
+  func advance(_ list: CheckpointList, _ orders: borrowing FollowedOrders) -> Bool {
     var left = Self.appliedPerStepMax
     let effortEnd = orderedLog.effort + Effort.perTurnMax
     while let number = history.keeper.interval.number ?? orderedLog.oldestOpenSecond {
       let last = Checkpoint.lastStamp(number)
       let limit = min(last, floor)
       left -= orderedLog.apply(through: limit, atMost: left, effortMax: effortEnd - orderedLog.effort)
-      let before = orderedLog.finalRun.items.count
-      if orderedLog.finalize(through: limit) > 0 { takeFinal(from: before) }
-      // Only a repair hands its run to the tables.
-      if purpose == .check { orderedLog.finalRun.removeAll() }
+      if orderedLog.finalize(through: limit) > 0 { takeFinal(orders) }
       if let next = orderedLog.oldestUnapplied, next <= limit { return false }
       guard last <= min(floor, closedThrough), history.keeper.interval.number == number else { return true }
       guard orderedLog.engine.hashBooks(unitsMax: ReplicaConfiguration.bookUnitsPerSliceDefault) else { return false }
@@ -130,14 +122,21 @@ final class Rebuild {
     return true
   }
 
-  private func takeFinal(from first: Int) {
-    for index in first..<orderedLog.finalRun.items.count {
+  private func takeFinal(_ orders: borrowing FollowedOrders) {
+    for index in orderedLog.finalRun.items.indices {
       let item = orderedLog.finalRun.items[index]
       let found = orderedLog.finalRun.withEvents(of: index..<index + 1) {
         history.take(item.dot, item.entry, $0, of: orderedLog.engine)
       }
       if case .attestation(let difference) = found { note(difference) }
+      guard purpose == .repair, orders.count > 0 else { continue }
+      for event in orderedLog.finalRun.events(at: index) {
+        for case let dot? in [event.subjects.first, event.subjects.second] where orders.follows(dot) {
+          if followedSet.insert(dot).inserted { followed.append(dot) }
+        }
+      }
     }
+    orderedLog.finalRun.removeAll()
   }
 
   private func note(_ difference: CheckpointKeeper.Difference) {
@@ -152,15 +151,7 @@ final class Rebuild {
       attested.append(checkpoint)
       if attested.count > Limits.unattestedCheckpointsMax { attested.removeFirst() }
     }
-    guard case .kept(let other) = list.find(number) else {
-      if firstDiffering == nil { return forgetIfLong() }
-      return
-    }
-    if other == checkpoint, firstDiffering == nil {
-      equalThrough = number
-      equalEntries += UInt64(orderedLog.finalRun.items.count)
-      orderedLog.finalRun.removeAll()
-    } else if firstDiffering == nil {
+    if firstDiffering == nil, case .kept(let other) = list.find(number), other != checkpoint {
       firstDiffering = (checkpoint, other)
     }
   }
@@ -181,16 +172,6 @@ final class Rebuild {
     }
     orderedLog.engine.compare(slots, with: damaged, isMirrored: true, &difference)
     return nextSlot >= orderedLog.engine.comparedSlots
-  }
-
-  /// The replica no longer keeps old checkpoints, so they cannot be compared. Assume that they are equal: a later one
-  /// will show a difference.
-  private func forgetIfLong() {
-    let words = orderedLog.finalRun.items.last?.eventsEnd ?? 0
-    guard orderedLog.finalRun.items.count > Self.runMax || words > Self.runWordsMax else { return }
-    equalThrough = history.keeper.list.newest?.number ?? 0
-    equalEntries += UInt64(orderedLog.finalRun.items.count)
-    orderedLog.finalRun.removeAll()
   }
 }
 

@@ -28,13 +28,26 @@ extension Replica {
   // MARK: Ticks
 
   /// Resumes the findings that were open before the restart. The book has just been rebuilt from the log, so only the
-  /// proof is missing.
+  /// proof and the tables are missing.
   mutating func resumeHealth() {
-    guard let open = health.findings.findings.last(where: { $0.state.isOpen && $0.cause.isOfBook }) else { return }
+    if health.findings.openOfBook == nil { checkLastRun() }
+    guard let open = health.findings.openOfBook else { return }
     health.state = .rebuilding
     health.current = open.number
     health.bookRepair.attempts = 0
+    rewind(to: snapshots.kept.last { $0.entries <= snapshots.restoredEntries }?.number ?? 0)
     awaitProof()
+  }
+
+  /// A wrong book may have ended with its process, before a finding was stored. Its last checkpoint then shows it.
+  private mutating func checkLastRun() {
+    guard let stored = configuration.checkpoint, case .kept(let replayed) = audit.checkpoints.list.find(stored.number),
+      replayed != stored
+    else { return }
+    var finding = newFinding(.replayDiffers, .rebuilding)
+    finding.tell(stored.number, mine: stored.hash, theirs: replayed.hash)
+    add(finding)
+    persistCheckpoints(audit.checkpoints.list.newest ?? replayed)
   }
 
   mutating func tickHealth() {
@@ -239,8 +252,7 @@ extension Replica {
     let isComparable = cause != .bookDamage || areLinksSound
     rollBackTail(undoing: isComparable)
     health.state = .rebuilding
-    health.bookRepair.begin(
-      isComparable: isComparable, lastGood: newestAttestedByMajority, untakenEntries: orderedLog.finalRun.items.count)
+    health.bookRepair.begin(isComparable: isComparable, lastGood: newestAttestedByMajority)
     health.disputes.wereRight()
     audit.publisher.restart([], attestedThrough: audit.publisher.attestedThrough)
     snapshots.making = nil

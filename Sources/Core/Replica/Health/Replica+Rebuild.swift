@@ -39,7 +39,7 @@ extension Replica {
     }
     let made = health.bookRepair.made.take() ?? makeRebuild(piece.base)
     if !made.isAtTarget || !made.isEnd { made.take(piece) }
-    if !made.advance(audit.checkpoints.list) {
+    if !made.advance(audit.checkpoints.list, clients.orders) {
       health.bookRepair.made = made
       return read(0)
     }
@@ -109,35 +109,20 @@ extension Replica {
   // MARK: Taking its place
 
   private mutating func install(_ rebuilt: Rebuild) {
-    let run = rebuilt.orderedLog.finalRun
     let difference = rebuilt.difference
-    let areTablesWrong =
-      rebuilt.firstDiffering != nil || rebuilt.history.keeper.fillsSoFar() != audit.checkpoints.fillsSoFar()
-    let missed = areTablesWrong ? audit.fills.firstMissing(of: rebuilt.history.ledger) : nil
+    let missed = audit.fills.firstMissing(of: rebuilt.history.ledger)
     if seam(.rebuiltBook, true) {
-      // Later ones may be the damaged book's, even where a majority attests their checkpoints: a kept hash hides a
-      // flipped bit, bytes do not. The log has just been read from here on, so they are not needed.
-      effects.append(.dropSnapshots(after: rebuilt.baseNumber))
       orderedLog.takeBook(of: &rebuilt.orderedLog)
       swap(&audit.checkpoints, &rebuilt.history.keeper)
       audit.fills = rebuilt.history.ledger
-      if areTablesWrong {
-        orderedLog.finalRun = run
-        orderedLog.finalRun.rewind = AppliedRun.Rewind(
-          above: rebuilt.equalThrough == 0 ? .zero : Checkpoint.lastStamp(rebuilt.equalThrough),
-          entries: rebuilt.equalEntries)
-      } else {
-        // The entries that were handed out are correct; only the rest follows.
-        let handedOut = finalEntries - min(finalEntries, health.bookRepair.untakenEntries)
-        orderedLog.finalRun = run.dropFirst(Int(handedOut - min(handedOut, rebuilt.equalEntries)))
-      }
+      rewind(to: rebuilt.baseNumber)
     }
     if let newest = audit.checkpoints.list.newest {
       // The stored checkpoints may come from the damaged book.
       persistCheckpoints(newest)
       commits.isDue = true
     }
-    forgetReports(run)
+    forgetReports(of: rebuilt.followed)
     restartPublisher(rebuilt.attested)
     health.books.forget()
     clients.forgetBook()
@@ -179,18 +164,36 @@ extension Replica {
   }
 
   /// Keeps following a client's order only if the reports sent so far were correct.
-  private mutating func forgetReports(_ run: AppliedRun) {
-    guard clients.orders.count > 0 else { return }
-    for index in run.items.indices {
-      for event in run.events(at: index) {
-        let (first, second) = event.subjects
-        for dot in [first, second] {
-          guard let dot else { continue }
-          let order = orderedLog.engine.order(dot)
-          clients.orders.forgetUnless(dot, openLots: order?.openLots, filledLots: order?.filledLots)
-        }
-      }
+  private mutating func forgetReports(of followed: [Dot]) {
+    for dot in followed {
+      let order = orderedLog.engine.order(dot)
+      clients.orders.forgetUnless(dot, openLots: order?.openLots, filledLots: order?.filledLots)
     }
+  }
+
+  // MARK: The host's tables
+
+  /// Gives up everything that was derived after the snapshot from which the book has just been rebuilt.
+  mutating func rewind(to snapshot: UInt64) {
+    // Later snapshots may be the damaged book's, even where a majority attests their checkpoints: a kept hash hides a
+    // flipped bit, bytes do not.
+    effects.append(.dropSnapshots(after: snapshot))
+    orderedLog.finalRun.rewind = AppliedRun.Rewind(
+      snapshot: snapshot, entries: finalEntries - UInt64(orderedLog.finalRun.items.count))
+    health.bookRepair.awaitsTables = true
+  }
+
+  /// Whether the rebuilt book has passed its proof, so that the repair waits only for the host.
+  package var isBookProven: Bool { health.bookRepair.isProving && health.bookRepair.isProven }
+
+  /// The host has carried out the last `AppliedRun.Rewind`.
+  package mutating func noteTablesDerived() { health.bookRepair.awaitsTables = false }
+
+  mutating func note(_ corrected: CorrectedRows) {
+    // A repair that a restart has repeated finds nothing more.
+    guard corrected.total > 0 else { return }
+    changeCurrent { $0.correctedRows = corrected }
+    persist(RecordKey.correctedRows, health.findings.correctedRowsBytes)
   }
 
   // MARK: Proof
@@ -217,7 +220,9 @@ extension Replica {
     let number = health.bookRepair.provenNumber
     let others = attesters(of: number).count { $0 != me }
     let needed = view.majority - (me.map { view.contains($0) } == true ? 1 : 0)
-    if number == 0 || others >= needed { becomeSound() }
+    guard number == 0 || others >= needed else { return }
+    health.bookRepair.isProven = true
+    if !health.bookRepair.awaitsTables { becomeSound() }
   }
 
   mutating func becomeSound() {
@@ -235,7 +240,6 @@ extension Replica {
     if health.bookRepair.isProving {
       health.bookRepair.isProving = false
       health.bookRepair.isComparable = false
-      health.bookRepair.untakenEntries = UInt64(orderedLog.finalRun.items.count)
       orderedLog.finalRun.removeAll()
       rollBackTail(undoing: true)
     }
