@@ -3,6 +3,7 @@ import Foundation
 import Measuring
 import RialtoClient
 import Server
+import Synchronization
 
 /// Harms the nodes of a soak, heals them, and upgrades them.
 ///
@@ -18,11 +19,17 @@ struct SoakFaults: Sendable {
     case deaf = "hears nothing"
     case outage = "majority killed"
     case absence = "down for longer than --keep"
+    case flip = "bit flipped"
 
     /// The first round has only these, so that a minute covers them.
     static let basic = Array(allCases.prefix(5))
     var keepsProcess: Bool { [.pause, .cut, .deaf].contains(self) }
   }
+
+  /// The kinds of `cluster corrupt` from which a flip is drawn.
+  private static let flips: [CorruptionKind] = [.one(.bitflipBook), .one(.bitflipBalance)]
+  /// A node checks its whole book in ten seconds.
+  private static let selfCheckSeconds = 15
 
   let venue: SoakVenue
   let seconds: Int
@@ -38,6 +45,7 @@ struct SoakFaults: Sendable {
       if .now > start + .seconds(seconds) / 4, let old = servers.all.first(where: \.isOld) { try await upgrade(old) }
       if due.isEmpty { due = Kind.allCases.shuffled(using: &random) }
       let kind = due.removeLast()
+      if kind == .flip, !servers.isUpgraded { continue }
       if .now + Self.leastTime(of: kind) < start + .seconds(seconds) { try await strike(kind) }
     }
   }
@@ -71,7 +79,8 @@ struct SoakFaults: Sendable {
         let time = Self.leastTime(of: kind) + .milliseconds(milliseconds)
         venue.recorder.announce(
           "\(node.name): \(kind.rawValue), \(DisplayUnit.usAsMs.format(time / .milliseconds(1))) s")
-        group.addTask { [self] in try await inflict(kind, on: node, for: time) }
+        let seed = kind == .flip ? random.next() : 0
+        group.addTask { [self] in try await inflict(kind, on: node, for: time, seed: seed) }
       }
     }
     try await servers.waitUntilHealthy()
@@ -79,22 +88,25 @@ struct SoakFaults: Sendable {
     for kind in first == .outage ? [first] : kinds { venue.recorder.count(kind.rawValue) }
   }
 
-  private func inflict(_ kind: Kind, on node: SoakServer, for time: Duration) async throws {
+  private func inflict(_ kind: Kind, on node: SoakServer, for time: Duration, seed: UInt64) async throws {
     switch kind {
     case .kill, .outage, .absence, .replace, .restart:
       try await node.stop(kind == .restart ? SIGTERM : SIGKILL)
       try await Task.sleep(for: time)
-      if kind == .replace { try FileManager.default.removeItem(atPath: node.dataPath) }
+      if kind == .replace {
+        try FileManager.default.removeItem(atPath: node.dataPath)
+        node.expectedFindings.store(0, ordering: .relaxed)
+      }
       try servers.start(node)
     case .pause:
       node.signal(SIGSTOP)
       try await Task.sleep(for: time)
       node.signal(SIGCONT)
     case .cut, .deaf:
-      let others = servers.nodes.filter { $0 !== node }.compactMap { try? KeyFile.load($0.dataPath + "/key").publicKey }
-      try await cut(node, others.map { CutLink(node: $0.nodeID, direction: kind == .cut ? .both : .inbound) })
+      try await cut(node, links(of: node, isBothWays: kind == .cut))
       try await Task.sleep(for: time)
       try await cut(node, [])
+    case .flip: try await flipBit(of: node, after: time, seed: seed)
     case .fullDisk:
       // The kernel then refuses every write beyond that place in a file. The node's messages still fit.
       let logged = try FileManager.default.attributesOfItem(atPath: node.logPath)[.size] as? Int ?? 0
@@ -105,6 +117,46 @@ struct SoakFaults: Sendable {
       try await node.stop(SIGTERM)
       try servers.start(node)
     }
+  }
+
+  /// A damaged book may give false answers until the node notices. So the node is cut off from finality for that long,
+  /// and the checker has no answer to excuse.
+  private func flipBit(of node: SoakServer, after time: Duration, seed: UInt64) async throws {
+    try await cut(node, links(of: node, isBothWays: true))
+    try await Task.sleep(for: max(time, .seconds(1)))
+    let kind = Self.flips[Int(seed % UInt64(Self.flips.count))]
+    let known = node.expectedFindings.add(1, ordering: .relaxed).oldValue
+    let done = try await ask(node, "flipping a bit") { client -> String in
+      do {
+        return try await kind.inject(into: client, run: nil, seed: seed)
+      } catch ClientError.requestRefused(let refusal) where refusal.code == .notFound {
+        return refusal.text
+      }
+    }
+    venue.recorder.log("\(node.name): \(done ?? kind.name)")
+    func hasFound() async throws -> Bool {
+      try await ask(node, "counting findings") { try await $0.briefStatus().findingsTotal } != known
+    }
+    let isFound = try await poll(seconds: Self.selfCheckSeconds, everyMilliseconds: 250) {
+      try await hasFound() ? true : nil
+    }
+    guard isFound == nil else { return try await cut(node, []) }
+    // A tentative order may have carried the bit into the hash. Then only a false checkpoint would show it.
+    venue.recorder.announce("\(node.name): its self-check has found nothing; restarting it")
+    try await node.stop(SIGKILL)
+    try servers.start(node)
+    if try await !hasFound() { node.expectedFindings.store(known, ordering: .relaxed) }
+  }
+
+  private func ask<Value>(
+    _ node: SoakServer, _ what: String, _ work: (RialtoClient) async throws -> Value
+  ) async throws -> Value? {
+    try await servers.insist(on: what, at: [node]) { try await servers.askAsAdmin($0, work) }
+  }
+
+  private func links(of node: SoakServer, isBothWays: Bool) -> [CutLink] {
+    let others = servers.nodes.filter { $0 !== node }.compactMap { try? KeyFile.load($0.dataPath + "/key").publicKey }
+    return others.map { CutLink(node: $0.nodeID, direction: isBothWays ? .both : .inbound) }
   }
 
   private func cut(_ node: SoakServer, _ links: [CutLink]) async throws {

@@ -13,6 +13,8 @@ final class SoakServer: Sendable {
   let address: Address
   let http: Address
   let fix: Address
+  /// One for each bit that the soak has flipped here.
+  let expectedFindings = Atomic<UInt64>(0)
   private let logPrefix: String
   /// The process is nil while the soak wants none.
   private let state: Mutex<(process: StartedNode?, starts: Int, isOld: Bool)>

@@ -81,7 +81,9 @@ final class SoakServers: Sendable {
         let status = try await client.briefStatus()
         if status.members.sorted() != nodes.map(\.name) { return "its members are \(status.members)" }
         if status.origin == nil { return status.notReadyReason ?? "it is no member" }
-        if status.findingsTotal > 0 { return "it has found damage: \(status.lastFinding)" }
+        if status.findingsTotal > node.expectedFindings.load(ordering: .relaxed) || !status.serves {
+          return "it has found damage: \(status.lastFinding)"
+        }
         return try await client.staleness(askingMajority: true)
       }
     } catch {
