@@ -30,6 +30,12 @@ extension DivergenceSearch {
       guard let found = try await firstDifference(in: differing, one, other),
         var difference = try await lasting(found)
       else { continue }
+      let begins = try await presentLogBeginning()
+      guard begins <= after else {
+        after = begins
+        if after < through { continue }
+        return false
+      }
       difference.otherOrigins = differing.filter { $0 != difference.dot.origin }
       note(difference)
       return true
@@ -38,6 +44,16 @@ extension DivergenceSearch {
     divergence.remarks.append(
       "the logs of \(differing.count) origins differ, and changed while they were compared: try again")
     return true
+  }
+
+  /// A running node with snapshots may have dropped old batches since its overview.
+  private mutating func presentLogBeginning() async throws -> Stamp {
+    var begins = Stamp.zero
+    for (source, first) in [(left, divergence.left), (right, divergence.right)] {
+      guard first.isRunning, !first.snapshots.isEmpty else { continue }
+      if case .overview(let overview) = try await ask(source, .overview) { begins = max(begins, overview.logBegins) }
+    }
+    return begins
   }
 
   private mutating func firstDifference(
