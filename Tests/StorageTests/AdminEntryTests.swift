@@ -84,7 +84,7 @@ import Testing
     let run = market.run
     try withStore { store in
       try store.writeAudit(run)
-      try store.write { try store.skipTables(to: seed, CheckpointList()) }
+      try store.write { try store.skipTables(to: seed, CheckpointList(), isBookWrong: false) }
       #expect(try store.adminEntries(from: 1, count: 99).map(\.number) == Array(1...9))
       #expect(try store.lackedAdminEntries() == nil)
     }

@@ -42,7 +42,9 @@ extension NodeServer {
   }
 
   private func tendRepair() {
-    switch tableRepair.tend(finalEntries: replica.finalEntries, peers: replica.isOnlyMember ? nil : reachablePeers) {
+    let peers = replica.isOnlyMember ? nil : reachablePeers
+    let isLogSound = !replica.findings.findings.contains { $0.cause == .logDamage && $0.state.isOpen }
+    switch tableRepair.tend(finalEntries: replica.finalEntries, peers: peers, isLogSound: isLogSound) {
     case nil: break
     case .lostSnapshot?: input(.rewindFailed)
     case .corrected(let rows)?: input(.rowsCorrected(rows))

@@ -16,6 +16,8 @@ final class TableRepair {
   /// With more orders in the tables, or more new entries meanwhile, another member supplies the present.
   private static let readOrdersMax: UInt64 = 5_000_000
   private static let keptEntriesMax = 200_000
+  /// A longer log is not replayed only to replace estimates.
+  private static let replayedEntriesMax: UInt64 = 1_000_000
   /// The members' tables may be a moment behind.
   private static let roundsMax = 20
   private static let roundPause = TimeAmount.milliseconds(250)
@@ -62,6 +64,7 @@ final class TableRepair {
   private var base: UInt64 = 0
   /// The final entries since the rewind began, for the new present.
   private var kept = AuditBacklog()
+  private var isLogSound = false
   /// Rises whenever earlier reads of the tables become void.
   private(set) var edition = 0
 
@@ -91,7 +94,8 @@ final class TableRepair {
 
   /// - Parameter peers: those that can be reached; nil for the only member.
   /// - Precondition: the book is proven, and `keep` has had all final entries.
-  func tend(finalEntries: UInt64, peers: [PeerQueries.Peer]?) -> Event? {
+  func tend(finalEntries: UInt64, peers: [PeerQueries.Peer]?, isLogSound: Bool) -> Event? {
+    self.isLogSound = isLogSound
     if case .writing(let poll) = state, let next = poll() { state = next }
     if case .due(let step) = state { take(step, finalEntries: finalEntries, peers) }
     guard case .reporting(let event) = state else { return nil }
@@ -155,8 +159,8 @@ final class TableRepair {
 
   private func ask(_ peers: [PeerQueries.Peer]?, _ requests: [HistoryRequest], round: Int) {
     guard let peers, round < Self.roundsMax else {
-      guard disk.isCompacted else { return begin(at: 0) }
-      logger.warning("no member has sent the last change and the placed quantity of older orders; both are estimates")
+      if isLogSound, !disk.isCompacted, disk.tables.counts.entries <= Self.replayedEntriesMax { return begin(at: 0) }
+      logger.warning("the last change and placed quantity of some older orders are estimates; see `rialto verify`")
       return state = .due(.compare)
     }
     state = .waiting

@@ -103,12 +103,14 @@ extension Store {
   /// The stamp through which this node's history can be the one of these checkpoints.
   private func agreement(with checkpoints: CheckpointList, isBookWrong: Bool) -> Stamp {
     var agreed = Stamp.zero
+    // A repair corrects the stored checkpoints before the rows.
+    let trusted = isBookWrong ? snapshots.first?.lastStamp ?? logBegins : Stamp(.max)
     for row in checkpointRows where row.hash != .zero {
       guard let theirs = checkpoints.kept.first(where: { $0.number == row.number }) else { continue }
-      guard theirs.hash == row.hash else { return agreed }
+      guard theirs.hash == row.hash else { return min(agreed, trusted) }
       agreed = Checkpoint.lastStamp(row.number)
     }
-    return isBookWrong ? agreed : Stamp(.max)
+    return isBookWrong ? min(agreed, trusted) : Stamp(.max)
   }
 
   /// The stored spans and the rest of the tables, cut off after a stamp.

@@ -77,7 +77,7 @@ extension Store {
       unfilled = 0, reason = 0, refers_to = 0, reduced = quantity + reduced - ?4,
       prevented = iif(prevented = 0, 0, max(0, quantity + prevented - ?4)),
       triggered = iif(triggered > ?2, 0, triggered), changed_by = dot, changed_stamp = iif(stamp = 0, ?2, stamp)
-    WHERE dot = ?1 AND changed_stamp > ?2
+    WHERE dot = ?1 AND (changed_stamp > ?2 OR dot IN (SELECT dot FROM reopened_orders))
     """
 
   /// An estimate of the last change. The replay overwrites it, unless only the wrong book has changed the order.

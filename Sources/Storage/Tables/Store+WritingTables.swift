@@ -195,19 +195,19 @@ extension Store {
   }
 
   /// Reads open orders with the columns that events change, and those that say whose they are. The rest is blank,
-  /// except in protective orders.
+  /// except in protective orders. An ended order stays as it is, even if a damaged book names it.
   private func storedOrders() throws(StoreError) -> AuditTally.StoredOrder {
     let row = try database.statement(
       """
       SELECT price, quantity, open, filled, reduced, prevented, triggered, account, instrument, side
-      FROM orders WHERE dot = ?
+      FROM orders WHERE dot = ? AND status < 3
       """)
     let protected = try hasProtection() ? database.statement("SELECT 1 FROM order_protection WHERE dot = ?") : nil
     return { [self] (dot) throws(StoreError) in
       if let protected {
         defer { protected.reset() }
         _ = dot.bind(to: protected.handle, at: 1)
-        if try protected.step(), let whole = try soundOrder(dot) { return whole }
+        if try protected.step(), let whole = try soundOrder(dot) { return whole.status.isTerminal ? nil : whole }
       }
       defer { row.reset() }
       _ = dot.bind(to: row.handle, at: 1)
