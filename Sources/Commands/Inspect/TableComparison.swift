@@ -15,6 +15,8 @@ struct TableComparison {
     let columns: [(name: String, left: String?, right: String?)]
   }
 
+  private static let outcomeColumns = ["id", "time", "filled", "status", "reason"]
+
   private(set) var differences: [Difference] = []
   /// The parts that could not be compared.
   private(set) var remarks: [String] = []
@@ -40,7 +42,7 @@ struct TableComparison {
           return
         }
         remarks.append("table \(table) was not compared to its end: \(error.label): \(error.cause)")
-        if code == .storage || code == nil && !(error.cause is SearchError) { isUndetermined = true }
+        isUndetermined = true
       }
     }
   }
@@ -62,7 +64,9 @@ struct TableComparison {
         skipped += 1
       } else if Self.content(first) != Self.content(second) {
         // A snapshot does not say when or how its orders were placed.
-        guard question.table == .orders, [first, second].contains(where: { $0.values["placed"] == nil }) else {
+        guard question.table == .orders, [first, second].contains(where: { $0.values["placed"] == nil }),
+          Self.outcomeColumns.allSatisfy({ first.values[$0] == second.values[$0] })
+        else {
           return note(first.number, first, second, question)
         }
         skipped += 1

@@ -31,7 +31,8 @@ extension DivergenceSearch {
         var difference = try await lasting(found)
       else { continue }
       let begins = try await presentLogBeginning()
-      guard begins <= after else {
+      let isLacking = difference.batches.left == nil || difference.batches.right == nil
+      guard !isLacking || begins <= after || difference.key.stamp > begins else {
         after = begins
         if after < through { continue }
         return false
