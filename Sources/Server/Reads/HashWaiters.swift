@@ -11,6 +11,7 @@ import RialtoClient
 struct HashWaiters {
   private static let restFactor: Int64 = 4
   private static let restMax = TimeAmount.milliseconds(250)
+  private static let readsPerPauseMax = 256
 
   private var waiting: Deque<(account: AccountID, read: () -> Void)> = []
   private var places = SharedLimit<AccountID>(WaitingReads.waitingMax, share: 64)
@@ -32,11 +33,15 @@ struct HashWaiters {
   /// - Returns: the next read, if it may run now.
   mutating func next(at now: NIODeadline, prepare: () -> Bool) -> (() -> Void)? {
     guard !waiting.isEmpty, now >= restEnd else { return nil }
-    let (start, reads) = pause ?? (now, waiting.count)
-    pause = (start, reads)
-    guard prepare() else { return nil }
-    pause = reads > 1 ? (start, reads - 1) : nil
-    if pause == nil { restEnd = now + min((now - start) * Self.restFactor, Self.restMax) }
+    guard prepare() else {
+      pause = pause ?? (now, waiting.count)
+      return nil
+    }
+    if let (start, reads) = pause {
+      let rest = min((now - start) * Self.restFactor, Self.restMax)
+      pause = reads > 1 ? (start, min(reads - 1, Self.readsPerPauseMax)) : nil
+      if pause == nil { restEnd = now + rest }
+    }
     places.release(waiting[0].account)
     return waiting.removeFirst().read
   }
