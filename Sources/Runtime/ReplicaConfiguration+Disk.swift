@@ -9,7 +9,7 @@ extension ReplicaConfiguration {
     if let record = try disk.record(RecordKey.equivocations) { equivocations = try Equivocation.read(record) }
     if let record = try disk.record(RecordKey.revocations) { revocations = try Revocations(bytes: record) }
     if let record = try disk.record(RecordKey.findings) { findings = try FindingLog(bytes: record) }
-    if let record = try disk.record(RecordKey.correctedRows) { try findings.readCorrectedRows(record) }
+    if let record = try disk.record(RecordKey.findingDetails) { try findings.readDetails(record) }
     if let record = try disk.record(RecordKey.clockCeiling) {
       clockCeiling = Stamp(try record.withReader { (reader) throws(CodecError) in try reader.readFixed("ceiling") })
     }

@@ -128,7 +128,7 @@ struct RoughComparison: ~Copyable {
 
   /// Starts, continues or replaces a snapshot.
   private mutating func writeSlice(_ tally: inout Tally) -> String? {
-    if tally.entries % 7 == 0 { _ = engine.hashBooks(unitsMax: 1 + tally.entries % 90) }
+    if tally.entries % 7 == 0 { _ = engine.hashSlice(unitsMax: 1 + tally.entries % 90) }
     if generator.chance(1, of: 5) { engine.hashAhead(least: 2) }
     if generator.chance(1, of: sliced == nil ? 15 : 200) {
       engine.settle(through: engine.undoMark)

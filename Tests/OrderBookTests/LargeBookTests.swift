@@ -55,7 +55,7 @@ import Testing
     market.apply(.order(market.order(.buy, at: 1, account: 2)))
     for _ in 0..<2 {
       var slices = 1
-      while !market.engine.hashBooks(unitsMax: 200) { slices += 1 }
+      while !market.engine.hashSlice(unitsMax: 200) { slices += 1 }
       #expect(slices >= (apart == 0 ? 12 : 180))
       #expect(market.engine.bookHash() == market.engine.recomputedBookHash())
       // At one price, all orders return into the last one's block.
@@ -67,7 +67,7 @@ import Testing
     let market = Market()
     var generator = SeededGenerator(seed: seed)
     var (dots, cursor, damages) = (market.bid(300), ScrubCursor(), [BookDamage]())
-    func hashSome() { _ = market.engine.hashBooks(unitsMax: generator.pick(1...60)) }
+    func hashSome() { _ = market.engine.hashSlice(unitsMax: generator.pick(1...60)) }
     for step in 1...400 {
       switch generator.pick(0...3) {
       case 0: dots += market.bid(3)

@@ -304,6 +304,7 @@ struct LiveDamage: Hashable, Sendable, CaseIterable {
     switch kind {
     case .one(let kind): kind
     case .neighbours(.lostPage), .neighbours(.dropEntry): .dropEntry
+    case .state: .bitflipBook
     case .neighbours(.alterEntry): .alterEntry
     case .neighbours(.bitflipLog), .neighbours(.badSector): .bitflipLog
     }

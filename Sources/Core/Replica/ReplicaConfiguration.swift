@@ -84,8 +84,8 @@ public enum RecordKey {
   public static let checkpoint = "checkpoint"
   /// `FindingLog.bytes`.
   public static let findings = "findings"
-  /// `FindingLog.correctedRowsBytes`.
-  public static let correctedRows = "corrected rows"
+  /// `FindingLog.detailsBytes`.
+  public static let findingDetails = "finding details"
   public static let equivocations = "equivocations"
   /// `Revocations.bytes`.
   public static let revocations = "revoked"

@@ -23,8 +23,8 @@ enum StateCensus {
     "Extremes": "groups:Extremes.Group bands:TrailBands",
   ]
 
-  /// Links, indexes, sizes and free lists. They lead to the state, and differ between sound nodes. The self-check covers
-  /// most of them. Damage to the others shows in the first checkpoint whose outcomes it changes.
+  /// Links, indexes, sizes and free lists. They lead to the state, and differ between sound nodes. The self-check
+  /// covers most of them. Damage to the others shows in the first checkpoint whose outcomes it changes.
   private static let structure = [
     "MatchingEngine": "index", "BookTable": "count byDot mask recentDot", "Trail": "oldest newest movedTicks",
     "PriceLadder": "cells bits far windows", "PriceLadder.Row": "base reach cells farPages farHits spareWindow filling",

@@ -26,8 +26,9 @@ struct SoakFaults: Sendable {
     var keepsProcess: Bool { [.pause, .cut, .deaf].contains(self) }
   }
 
-  /// The kinds of `cluster corrupt` from which a flip is drawn.
-  private static let flips: [CorruptionKind] = [.one(.bitflipBook), .one(.bitflipBalance)]
+  /// The kinds of `cluster corrupt` from which a flip is drawn. If the book has no such item, a balance is hit.
+  private static let flips: [CorruptionKind] =
+    [.one(.bitflipBook), .one(.bitflipBalance)] + StateFlip.allCases.map { .state($0) }
   /// A node checks its whole book in ten seconds.
   private static let selfCheckSeconds = 15
 
@@ -130,7 +131,7 @@ struct SoakFaults: Sendable {
       do {
         return try await kind.inject(into: client, run: nil, seed: seed)
       } catch ClientError.requestRefused(let refusal) where refusal.code == .notFound {
-        return refusal.text
+        return try await client.inject(.corrupt(.bitflipBalance, seed: seed))
       }
     }
     venue.recorder.log("\(node.name): \(done ?? kind.name)")

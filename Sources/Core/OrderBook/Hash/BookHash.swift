@@ -2,8 +2,8 @@ import Primitives
 
 /// The book hash of format 1: a Merkle root over everything that a later result can depend on.
 ///
-/// It is a function of what a snapshot holds, and never depends on slots or rollbacks. `docs/internals/formats.md` defines
-/// every field.
+/// It is a function of what a snapshot holds, and never depends on slots or rollbacks.
+/// `docs/internals/formats.md` defines every field.
 enum HashTag {
   static let block: UInt8 = 1
   static let level: UInt8 = 2
@@ -59,10 +59,10 @@ enum SliceUnits {
 extension MatchingEngine {
   /// The hash of what the books hold now. Two engines that applied the same entries have the same one.
   ///
-  /// - Complexity: O(k log n) hashes for k levels, balances and blocks that changed since the last call, and one pass over
-  ///   instruments, assets, cancel-afters and the buckets of client order ids.
+  /// - Complexity: O(k log n) hashes for k levels, balances and blocks that changed since the last call, and one
+  ///   pass over instruments, assets, cancel-afters and the buckets of client order ids.
   public mutating func bookHash() -> Hash256 {
-    _ = hashBooks(unitsMax: .max)
+    _ = hashSlice(unitsMax: .max)
     var root = ByteWriter(reserving: 512)
     root.write(HashTag.root)
     for part in StateParts.all { part.hash(&self, to: &root) }
@@ -72,7 +72,7 @@ extension MatchingEngine {
   /// Does a slice of the next `bookHash`: the part that grows with the changes. The book may change in between.
   /// - Parameter unitsMax: `SliceUnits`; positive. A slice may exceed them by the kept blocks of one level.
   /// - Returns: whether that part is done.
-  package mutating func hashBooks(unitsMax: Int) -> Bool {
+  package mutating func hashSlice(unitsMax: Int) -> Bool {
     var left = unitsMax
     return StateParts.all.allSatisfy { $0.hashSome(&self, &left) }
   }

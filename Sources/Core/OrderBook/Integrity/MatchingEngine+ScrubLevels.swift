@@ -2,8 +2,8 @@ import Primitives
 
 /// The self-check of levels and their orders.
 ///
-/// It hashes blocks of orders again from their raw fields, and compares each with the kept hash. A block that has changed
-/// since it was hashed waits for the next pass, but its sums and links are still checked.
+/// It hashes blocks of orders again from their raw fields, and compares each with the kept hash. A block that has
+/// changed since it was hashed waits for the next pass, but its sums and links are still checked.
 extension MatchingEngine {
   /// One pass over sums, links and the index alone, without a hash: whether the book may be walked at all. Sums and
   /// quantities that are wrong are not reported.

@@ -54,7 +54,7 @@ struct BookHashes: Sendable {
     if let known = known(vector) { return known }
     guard now >= lastMicroseconds + (canWait ? Self.longPauseMicroseconds : Self.pauseMicroseconds) else { return nil }
     lastMicroseconds = now
-    guard log.engine.hashBooks(unitsMax: units) else { return nil }
+    guard log.engine.hashSlice(unitsMax: units) else { return nil }
     let hash = book(of: &log)
     recent.append((vector, hash))
     if recent.count > Self.recentMax { recent.removeFirst() }

@@ -94,8 +94,6 @@ package struct CheckpointKeeper: ~Copyable {
     return (checkpoint, isAttested, found)
   }
 
-  mutating func fillsSoFar() -> Hash256? { interval.fillsSoFar() }
-
   // MARK: Attestations
 
   /// Compares a member's attestation with the checkpoint derived here. A checkpoint that was already dropped cannot be

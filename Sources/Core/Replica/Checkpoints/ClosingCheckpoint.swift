@@ -23,6 +23,6 @@ struct ClosingCheckpoint {
     if withSnapshot, !books.write(engine, unitsMax: units) { return false }
     // Each rollback marks the same levels again, so slices of one size might never finish.
     defer { hashedSlices += 1 }
-    return engine.hashBooks(unitsMax: units + units * hashedSlices / Self.slicesPerGrowth)
+    return engine.hashSlice(unitsMax: units + units * hashedSlices / Self.slicesPerGrowth)
   }
 }

@@ -80,7 +80,7 @@ extension Replica {
   /// - Returns: whether the rest is short.
   package mutating func prepareBookHash() -> Bool {
     if health.isStopped { return true }
-    if budget.hashSlices > 0, orderedLog.engine.hashBooks(unitsMax: configuration.bookUnitsPerSlice) { return true }
+    if budget.hashSlices > 0, orderedLog.engine.hashSlice(unitsMax: configuration.bookUnitsPerSlice) { return true }
     budget.hashSlices -= 1
     return false
   }

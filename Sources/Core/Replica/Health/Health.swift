@@ -76,6 +76,8 @@ public struct Finding: Hashable, Sendable {
   public var theirs = Hash256.zero
   /// The damaged part of the book; nil if the scrubber did not find it.
   public var damage: BookDamage.Kind?
+  /// Names the damaged item if `damage` does not.
+  public var item = ""
   /// Place in the book: the instrument's dot, side and price; none, nil and 0 if no such place is known.
   public var instrument = Dot.none
   public var side: Side?
@@ -111,6 +113,8 @@ public struct Finding: Hashable, Sendable {
 }
 
 extension Finding {
+  var hasDetails: Bool { !item.isEmpty || correctedRows.total > 0 }
+
   /// Notes a checkpoint that differs, or the books at one.
   mutating func tell(_ checkpoint: UInt64 = 0, mine: Hash256, theirs: Hash256, entry: Dot = .none) {
     self.checkpoint = checkpoint
@@ -168,6 +172,7 @@ extension Finding: CustomStringConvertible {
 
   private func what(_ who: String) -> String {
     switch cause {
+    case .bookDamage where !item.isEmpty: "the book in memory is damaged (\(item))"
     case .bookDamage: "the book in memory is damaged (\(damage.map { "\($0)" } ?? "location unknown"))"
     case .contradicted: "a majority attests a different checkpoint \(checkpoint)"
     case .replayDiffers where checkpoint == 0: "replaying the log gives a different book"
@@ -292,26 +297,29 @@ public struct FindingLog: Hashable, Sendable {
   }
 }
 
-/// The corrected rows have a record of their own, so that earlier versions still read the findings.
+/// The items and corrected rows have a record of their own, so that earlier versions still read the findings.
 ///
 /// ```
-/// count, each: finding number, noticed, total, rows count, each: table text, id text, change u8
+/// count, each: finding number, noticed, item text, total, rows count, each: table text, id text, change u8
 /// ```
 extension FindingLog {
-  var correctedRowsBytes: [UInt8] {
-    let correcting = findings.filter { $0.correctedRows.total > 0 }
+  var detailsBytes: [UInt8] {
+    let detailed = findings.filter(\.hasDetails)
     var writer = ByteWriter()
-    writer.writeVarint(UInt64(correcting.count))
-    for finding in correcting { writer.writeFields(finding.number, finding.noticedMilliseconds, finding.correctedRows) }
+    writer.writeVarint(UInt64(detailed.count))
+    for one in detailed { writer.writeFields(one.number, one.noticedMilliseconds, one.item, one.correctedRows) }
     return writer.bytes
   }
 
-  package mutating func readCorrectedRows(_ bytes: [UInt8]) throws(CodecError) {
+  package mutating func readDetails(_ bytes: [UInt8]) throws(CodecError) {
     try bytes.withReader { (reader) throws(CodecError) in
       for _ in 0..<(try reader.readVarint("findings", max: UInt64(Self.kept))) {
         let (number, noticed) = try (reader.readVarint("finding number"), reader.readVarint("finding time"))
+        let item = try reader.readText("finding item", max: Limits.reasonBytesMax)
         let rows: CorrectedRows = try reader.readField()
-        if self[number]?.noticedMilliseconds == noticed { self[number]?.correctedRows = rows }
+        guard self[number]?.noticedMilliseconds == noticed else { continue }
+        self[number]?.item = item
+        self[number]?.correctedRows = rows
       }
     }
   }

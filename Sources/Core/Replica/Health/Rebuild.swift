@@ -115,7 +115,7 @@ final class Rebuild {
       if orderedLog.finalize(through: limit) > 0 { takeFinal(orders) }
       if let next = orderedLog.oldestUnapplied, next <= limit { return false }
       guard last <= min(floor, closedThrough), history.keeper.interval.number == number else { return true }
-      guard orderedLog.engine.hashBooks(unitsMax: ReplicaConfiguration.bookUnitsPerSliceDefault) else { return false }
+      guard orderedLog.engine.hashSlice(unitsMax: ReplicaConfiguration.bookUnitsPerSliceDefault) else { return false }
       close(number, list)
       if left <= 0 { return false }
     }

@@ -91,6 +91,7 @@ extension Replica {
       tellMismatch(passed: false)
       return becomeUnsound(.bookDamage) { finding in
         finding.damage = damage.kind
+        finding.item = damage.item
         finding.instrument = damage.instrument
         finding.side = damage.side
         finding.priceTicks = damage.priceTicks
@@ -241,6 +242,7 @@ extension Replica {
 
   private mutating func tell(_ finding: Finding) {
     persist(RecordKey.findings, health.findings.bytes)
+    if finding.hasDetails { persist(RecordKey.findingDetails, health.findings.detailsBytes) }
     notify(.finding(finding))
   }
 

@@ -193,7 +193,6 @@ extension Replica {
     // A repair that a restart has repeated finds nothing more.
     guard corrected.total > 0 else { return }
     changeCurrent { $0.correctedRows = corrected }
-    persist(RecordKey.correctedRows, health.findings.correctedRowsBytes)
   }
 
   // MARK: Proof
@@ -212,7 +211,7 @@ extension Replica {
     guard viewStamp >= gossip.frontier.final else { return }
     if health.scrubbing.cursor.passes < health.bookRepair.provenPasses {
       var damages: [BookDamage] = []
-      _ = bookHash()
+      if prepareBookHash() { _ = bookHash() }
       orderedLog.engine.scrub(&health.scrubbing.cursor, unitsMax: Scrubbing.urgentUnitsMax, &damages)
       guard damages.isEmpty else { return failAttempt { _ in } }
       guard health.scrubbing.cursor.passes >= health.bookRepair.provenPasses else { return }
