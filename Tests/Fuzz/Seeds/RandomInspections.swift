@@ -60,7 +60,7 @@ struct RandomInspections {
     case 8:
       .book(
         pick([.now, .at(stamp()), .snapshot(number()), .tables, .derivedTables, .derivedSnapshot(number())]),
-        pick(BookHashing.allCases),
+        pick([.kept, .rawIfSmall, .raw]),
         levels: list(max: Question.namedLevelsMax) { $0.level() })
     case 9: .levels(book: number(), queue(), at: numbers())
     case 10: .orders(book: number(), level(), skipping: Int(random.below(1 << 31)))
