@@ -42,10 +42,11 @@ enum StateCensus {
 
   /// Kept hashes and checksums. No outcome depends on them, and a wrong hash shows in a digest or a checkpoint.
   private static let hashes = [
-    "MatchingEngine": "hasher", "Book": "tries hash isDirty", "Trail": "checksum trie", "LevelPages": "blocks dirty",
+    "MatchingEngine": "hasher", "Book": "tries hash isDirty listingChecksum", "Trail": "checksum trie",
+    "LevelPages": "blocks dirty",
     "OrderSlot": "block", "OrderTerms": "parity", "ClientIDIndex": "unchangedBelow", "ClientIDRecord": "parity",
     "NameLists": "isDirty hasBlocks changed", "NameLists.Ends": "checksum", "ListRecord": "mix parity",
-    "Ledger": "dirty checksum", "BalanceSlot": "mix isDirty", "AssetSlot": "trie", "TransferLog": "links last",
+    "Ledger": "dirty checksum", "BalanceSlot": "mix isDirty parity", "AssetSlot": "trie", "TransferLog": "links last",
     "Extremes": "leaves", "Extremes.Group": "weight term",
   ]
 

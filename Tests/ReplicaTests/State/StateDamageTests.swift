@@ -30,6 +30,16 @@ struct StateDamageTests {
     }
   }
 
+  /// An only member has no peer whose hash would differ.
+  @Test(arguments: ["BalanceSlot.free", "BalanceSlot.locked", "TradingTerms.quantityStepLots"])
+  func aChangeDoesNotHideIt(field: String) throws {
+    var engine = FullState.engine()
+    try #require(FieldDamage.all.first { $0.description == field }).apply(&engine)
+    engine.remove(engine.orders(of: FullState.Owner.plain.id)[0].dot)
+    _ = engine.bookHash()
+    #expect(!Self.findings(&engine).isEmpty)
+  }
+
   /// Otherwise a repeated order could trade twice before a checkpoint shows it.
   @Test func theSelfCheckFindsDamagedLookupsOfNames() {
     let trader = FullState.Owner.trader.rawValue

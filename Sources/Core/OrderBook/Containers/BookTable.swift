@@ -21,6 +21,8 @@ struct Book {
   /// By side.
   var trails = InlineArray<2, Trail>(repeating: Trail())
   var turns = Turns()
+  /// `listing.hashValue` after its last change. The kept hash cannot tell, since every order outdates it.
+  var listingChecksum = 0
 
   var listing: Listing {
     var listing = Listing(dot: dot, instrument: instrument, status: status)
@@ -108,6 +110,7 @@ struct BookTable: ~Copyable {
     books[book].terms = listing.terms
     books[book].hasTerms = !listing.terms.isDefault
     books[book].isDirty = true
+    books[book].listingChecksum = books[book].listing.hashValue
     recentDot = .none
     if let funding = listing.instrument.funding { books[book].money.follow(funding) }
   }

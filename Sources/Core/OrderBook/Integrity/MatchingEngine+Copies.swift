@@ -4,7 +4,8 @@ import Primitives
 extension MatchingEngine {
   func areCopiesSound(ofBook place: UInt32) -> Bool {
     let book = books[place]
-    guard books.isFound(place), book.hasRules == book.listing.hasRules, book.hasTerms != book.terms.isDefault,
+    guard books.isFound(place), book.listingChecksum == book.listing.hashValue, book.hasRules == book.listing.hasRules,
+      book.hasTerms != book.terms.isDefault,
       BookMoney(book.instrument, in: ledger)?.isIdentical(to: book.money) == true
     else { return false }
     return Queue.allCases.allSatisfy { self[ofStops: $0.waits].isBestSound($0.row(of: place), $0.ladderSide) }

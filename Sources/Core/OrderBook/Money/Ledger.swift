@@ -13,9 +13,16 @@ struct BalanceSlot {
   var mix: UInt64 = 0
   /// Changed since then.
   var isDirty = false
+  /// Follows each change by its difference, so damage stays visible however busy the balance is.
+  var parity: UInt32 = 0
 
   var total: UInt128 { free &+ locked }
   var isEmpty: Bool { free | locked == 0 }
+
+  @inline(__always) var contentParity: UInt32 {
+    let word = UInt64(truncatingIfNeeded: free ^ locked) ^ UInt64(truncatingIfNeeded: (free ^ locked) &>> 64)
+    return UInt32(truncatingIfNeeded: word ^ word &>> 32)
+  }
 
   /// For the self-check, and part of the book hash under rules 4.
   var contentMix: UInt64 {
@@ -117,13 +124,14 @@ struct Ledger: ~Copyable {
     return end - 1
   }
 
-  /// Marks a balance for the next hash.
-  /// - Returns: its address, which is good until the next `open`.
-  @inline(__always) mutating func change(_ slot: UInt32) -> UnsafeMutablePointer<BalanceSlot> {
+  /// Changes a balance, and marks it for the next hash.
+  @inline(__always) mutating func change(_ slot: UInt32, _ body: (inout BalanceSlot) -> Void) {
     if scan != nil { showToScan(slot) }
     let balance = slots.address(slot)
     if !balance.pointee.isDirty { mark(slot) }
-    return balance
+    let before = balance.pointee.contentParity
+    body(&balance.pointee)
+    balance.pointee.parity ^= before ^ balance.pointee.contentParity
   }
 
   @inline(never) private mutating func mark(_ slot: UInt32) {
@@ -136,9 +144,7 @@ struct Ledger: ~Copyable {
 
   /// Moves free money to the locked part, or back if `units` is negated.
   @inline(__always) mutating func lock(_ slot: UInt32, _ units: UInt128) {
-    let balance = change(slot)
-    balance.pointee.free &-= units
-    balance.pointee.locked &+= units
+    change(slot) { ($0.free, $0.locked) = ($0.free &- units, $0.locked &+ units) }
   }
 
   var dirtyCount: Int { dirty.count }

@@ -179,10 +179,9 @@ extension MatchingEngine {
 
   /// Adds to a free balance, or subtracts if `units` is negated. Each word that changes leaves an undo record.
   @inline(__always) mutating func credit(_ slot: UInt32, _ units: UInt128) {
-    let balance = ledger.change(slot)
-    let before = balance.pointee.free
+    let before = ledger[slot].free
     let after = before &+ units
-    balance.pointee.free = after
+    ledger.change(slot) { $0.free = after }
     undoLog.push(UndoRecord(.freeLow, slot: slot, old: UInt64(truncatingIfNeeded: before)))
     if (before ^ after) &>> 64 != 0 {
       undoLog.push(UndoRecord(.freeHigh, slot: slot, old: UInt64(truncatingIfNeeded: before &>> 64)))
@@ -190,9 +189,8 @@ extension MatchingEngine {
   }
 
   mutating func undoCredit(_ slot: UInt32, word: UInt64, isHigh: Bool) {
-    let balance = ledger.change(slot)
     let shift: UInt128 = isHigh ? 64 : 0
-    balance.pointee.free = balance.pointee.free & ~(UInt128(UInt64.max) &<< shift) | UInt128(word) &<< shift
+    ledger.change(slot) { $0.free = $0.free & ~(UInt128(UInt64.max) &<< shift) | UInt128(word) &<< shift }
   }
 
   /// Moves both assets of a fill, its fees and its rebate.

@@ -49,7 +49,6 @@ enum BalancesPart: StatePart {
     engine.ledger.assets.count + Int(engine.ledger.end - 1)
   }
 
-  /// A balance that has changed since the last hash waits for the next pass.
   static func check(_ engine: inout MatchingEngine, _ scrub: inout Scrub) -> Bool {
     scrub.expect(engine.ledger[noSlot].isEmpty, .balances, "the balance of accounts without money")
     let areAssetsDone = scrub.each(stage: 0, engine.ledger.assets.indices) { place in
@@ -67,7 +66,9 @@ enum BalancesPart: StatePart {
 
   private static func isSound(_ slot: UInt32, _ ledger: borrowing Ledger) -> Bool {
     let balance = ledger[slot]
-    guard ledger.find(balance.account, balance.asset) == slot else { return false }
+    guard ledger.find(balance.account, balance.asset) == slot, balance.parity == balance.contentParity else {
+      return false
+    }
     guard balance.asset < ledger.assets.count else { return balance.isEmpty }
     return balance.isDirty || balance.mix == balance.contentMix
   }
@@ -103,7 +104,7 @@ enum BalancesPart: StatePart {
         throw .invalid(field: "balance")
       }
       (account, supply) = (account + step, supply + units)
-      ledger.change(ledger.open(account, asset)).pointee.free = units
+      ledger.change(ledger.open(account, asset)) { $0.free = units }
     }
     ledger.assets[Int(asset)].supply = supply
   }

@@ -65,7 +65,7 @@ enum ClientIDsPart: StatePart {
         continue
       }
       scrub.left -= Int(block.end - block.start)
-      if !isSound(block, &engine) { scrub.damages.append(BookDamage(.names)) }
+      scrub.expect(isSound(block, &engine), .names, "remembered client ids")
     }
     return false
   }
