@@ -81,6 +81,32 @@ import Testing
     }
   }
 
+  /// It has attested its wrong checkpoints itself, and snapshots were due meanwhile.
+  @Test func anOnlyMemberRepairsFromBeforeTheDamage() async throws {
+    try await withCluster(1) { cluster in
+      let node = try cluster.launch("n1", peers: [], more: ["--demo", "--snapshot", "1s", "--retain", "0"])
+      let client = try await node.connect()
+      try await waitForAdminRows(client)
+      let instrument = try await client.openMarket()
+      try await client.done(.transfer(Transfer(.deposit, 5, btc, of: 1, id: "third")))
+      try await client.inject(.pause(milliseconds: 600_000))
+      _ = try await client.flip(.instrument, seed: 1)
+      try await client.settled(.limit(instrument, .buy, 101, 1))
+      let trade = try await client.settled(.limit(instrument, .sell, 101, 1))
+      try await eventually("three more checkpoints") {
+        let next = try await client.settled(.limit(instrument, .buy, 1, 1, timeInForce: .immediateOrCancel))
+        return next.stamp.second > trade.stamp.second + 3
+      }
+      try await client.inject(.pause(milliseconds: 0))
+      let finding = try await eventually("the repair") { try await client.findings().first { $0.state == "repaired" } }
+      #expect(finding.text.contains("fills 1 changed"), "\(finding.text)")
+      try await eventually("a sound file") {
+        try Verification.run(try NodeFile(cluster.directory("n1"), genesis: cluster.genesis)).isSound
+      }
+      node.signal(SIGKILL)
+    }
+  }
+
   /// Admin entries have rows only after the adoption of the rules.
   private func waitForAdminRows(_ client: RialtoClient) async throws {
     try await eventually("the rules are adopted") {

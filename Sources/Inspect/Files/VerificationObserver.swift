@@ -61,6 +61,8 @@ struct VerificationObserver: HistoryObserver {
     done += 1
     if done & 0x3fff == 0 { progress(VerificationProgress(phase: .replay, done: done, total: total)) }
     guard OrderKey(stamp: entry.stamp, origin: dot.origin) <= position else { return }
+    // The tables hold only final entries. Their last one can be final by its key before its whole stamp is.
+    if !isFinal, case .checkpoint(let attestation) = entry.payload { judge(attestation, in: dot) }
     run.append(dot: dot, entry: entry, events: events)
     if run.items.count == Self.runItemsMax { try flush() }
   }
@@ -189,7 +191,12 @@ struct VerificationObserver: HistoryObserver {
         counted.append((one.number, one.hash, [one.origin]))
       }
     }
-    guard let first = counted.first(where: { members($0.origins).count >= majority }) else { return }
+    let first = counted.first { claim in
+      // A member that has repaired its book attests again, and the newest attestation counts.
+      let corrected = members(agreement.filter { $0.value >= claim.number }.map(\.key))
+      return members(claim.origins).count { !corrected.contains($0) } >= majority
+    }
+    guard let first else { return }
     report.isAttested = false
     guard firstDifferent == nil else { return }
     report.add(

@@ -14,7 +14,7 @@ extension Replica {
   /// after a multiple of the interval. That depends on the final log alone, so all nodes make the same snapshots.
   func snapshotRule(for number: UInt64) -> (_ records: Int) -> Bool {
     let configured = configuration.snapshotSeconds
-    guard configured > 0, health.state.serves, let before = audit.checkpoints.list.newest?.number,
+    guard configured > 0, health.state.serves, !snapshotAwaitsScrub, let before = audit.checkpoints.list.newest?.number,
       !snapshots.kept.contains(where: { $0.number == number })
     else { return { _ in false } }
     // While a long log is read back, the newest ones are enough.
@@ -36,13 +36,20 @@ extension Replica {
       bases: making.bases, audit.fills, to: &rest)
     making.writer.append(rest)
     making.sha.begin()
+    if view.members == [me], configuration.scrubMicroseconds > 0, orderedLog.hasRecovered {
+      health.scrubbing.cursor.restart()
+      making.passesMin = health.scrubbing.cursor.passes + 1
+    }
     // One that is not hashed yet is too old already.
     snapshots.making = making
   }
 
+  /// Nobody contradicts an only member, so a snapshot of a damaged book would pass for good.
+  var snapshotAwaitsScrub: Bool { health.scrubbing.cursor.passes < snapshots.making?.passesMin ?? 0 }
+
   /// While it is open who is wrong, older snapshots must stay: a replay from a new one would repeat what is wrong here.
   private mutating func hashSome() {
-    guard !health.disputes.isUndecided else { return }
+    guard !health.disputes.isUndecided, !snapshotAwaitsScrub else { return }
     if let snapshot = snapshots.hashSome() { effects.append(.keepSnapshot(snapshot)) }
   }
 

@@ -33,6 +33,8 @@ struct Snapshots {
     var out: PieceWriter
     var entriesSinceSlice = 0
     var hashed = 0
+    /// It is not kept before the self-check has made so many passes.
+    var passesMin: UInt64 = 0
     let sha = SHA256()
   }
 

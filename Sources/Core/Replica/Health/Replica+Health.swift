@@ -77,7 +77,8 @@ extension Replica {
     guard seam(.scrub, configuration.scrubMicroseconds > 0) else { return }
     let whole = orderedLog.engine.scrubUnits
     let units = health.scrubbing.units(
-      of: UInt64(whole), passMicroseconds: configuration.scrubMicroseconds, isUrgent: health.disputes.mismatch != nil,
+      of: snapshotAwaitsScrub ? Scrubbing.unitsPerIntervalMax : UInt64(whole),
+      passMicroseconds: configuration.scrubMicroseconds, isUrgent: health.disputes.mismatch != nil,
       nowMicroseconds: now.monotonicMicroseconds)
     guard whole > 0 else {
       // Nothing is there to be damaged.
