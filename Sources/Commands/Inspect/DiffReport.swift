@@ -171,7 +171,7 @@ package struct DiffReport {
       return "checkpoint \((pair.left ?? pair.right)?.number ?? 0), which only one of them has"
     }
     var parts: [String] = []
-    if one.logHash != other.logHash { parts.append("log") }
+    if one.logHash != other.logHash { parts.append(divergence.cause == .sameLog ? "outcomes" : "log") }
     if one.fillsHash != other.fillsHash || one.fills != other.fills { parts.append("fills") }
     if one.bookHash != other.bookHash { parts.append("book") }
     let what = parts.isEmpty ? "the history before it" : parts.joined(separator: ", ")
@@ -265,6 +265,9 @@ package struct DiffReport {
     lines += pair(
       difference.roots.left.map { "\($0.description.prefix(16))" },
       difference.roots.right.map { "\($0.description.prefix(16))" })
+    if difference.roots.left == difference.roots.right, difference.point != .tables {
+      lines += section("", "equal so far, because the damaged value has not been hashed")
+    }
     if let other = difference.other { return lines + section("", "what differs: \(other)") }
     guard let level = difference.level else { return lines }
     lines += section("level", text.text(level))

@@ -16,7 +16,8 @@ extension DivergenceSearch {
         divergence.remarks.append("the fill tables have not caught up yet: compare again")
         return false
       }
-      isCertain = true
+      // Fills after that checkpoint may be missing only by lag.
+      if end < max(one.fills, other.fills) { isCertain = true }
       end = min(end, max(one.fills, other.fills))
     } else if !isDeep {
       // Equal checkpoints say that the fills before are the same.
