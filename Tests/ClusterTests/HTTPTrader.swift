@@ -38,6 +38,7 @@ struct HTTPTrader: Sendable {
   }
 
   let address: Address
+  var session = URLSession.shared
 
   /// - Parameter account: nil for a request that needs no key.
   func ask(_ method: String = "GET", _ path: String, _ query: String = "", as account: Int? = nil) async throws -> Reply
@@ -51,7 +52,7 @@ struct HTTPTrader: Sendable {
     var request = URLRequest(url: try #require(URL(string: "http://\(address)\(path)?\(query)")))
     request.httpMethod = method
     if let account { request.setValue("demo-\(account)", forHTTPHeaderField: "X-MBX-APIKEY") }
-    let (data, response) = try await URLSession.shared.data(for: request)
+    let (data, response) = try await session.data(for: request)
     let head = try #require(response as? HTTPURLResponse)
     return Reply(head.statusCode, data, warning: head.value(forHTTPHeaderField: "X-Rialto-Warning"))
   }

@@ -136,12 +136,17 @@ final class RawConnection {
   func text(through part: String) async throws -> String {
     var bytes: [UInt8] = []
     return try await eventually(part) {
-      var chunk = [UInt8](repeating: 0, count: 4_096)
-      let count = recv(descriptor, &chunk, chunk.count, Int32(MSG_DONTWAIT))
-      bytes += chunk.prefix(max(0, count))
+      bytes += bytesNow()
       let text = String(decoding: bytes, as: UTF8.self)
       return text.contains(part) ? text : nil
     }
+  }
+
+  /// Some of the bytes that have come, in place of frames.
+  func bytesNow() -> ArraySlice<UInt8> {
+    var chunk = [UInt8](repeating: 0, count: 4_096)
+    let count = recv(descriptor, &chunk, chunk.count, Int32(MSG_DONTWAIT))
+    return chunk.prefix(max(0, count))
   }
 
   /// Nil if nothing has come.

@@ -10,14 +10,6 @@ import Testing
 
 /// A node's journal syncs slowly, or not at all.
 @Suite(.endsIfItHangs) struct SlowDiskTests {
-  /// Keeps every commit of a node from ending while `body` runs.
-  private func withStalledDisk(_ server: NodeServer, _ body: () async throws -> Void) async throws {
-    let release = DispatchSemaphore(value: 0)
-    server.disk.syncer.thread.start { release.wait() }
-    defer { release.signal() }
-    try await body()
-  }
-
   @Test func aStalledNodeAnswersReadsButAcceptsNothing() async throws {
     try await withCluster(1) { cluster in
       let server = try await cluster.start("n1")
@@ -26,7 +18,7 @@ import Testing
       let first = try await client.accepted(.limit(instrument, .buy, 5, 1))
       try await client.waitUntilFinal(first, timeoutMilliseconds: UInt64(Patience.milliseconds))
       var second: Task<Acceptance, any Error>?
-      try await withStalledDisk(server) {
+      try await server.withStalled(.journal) {
         second = Task { try await client.accepted(.limit(instrument, .buy, 6, 1)) }
         try await eventually("the status shows the commit") { try await reader.status().syncMilliseconds ?? 0 >= 200 }
         #expect(try await reader.order(.dot(first.dot)).status == .open)
@@ -44,7 +36,7 @@ import Testing
       let (server, client) = (try cluster.server("n1"), try await cluster.connect("n1"))
       let order = EngineCommand.limit(instrument, .buy, 5, 1)
       var sent: [Task<Acceptance, any Error>] = []
-      try await withStalledDisk(server) {
+      try await server.withStalled(.journal) {
         sent.append(Task { try await client.accepted(order) })
         try await eventually("a commit lasts") { try await client.status().syncMilliseconds ?? 0 >= 100 }
         let before = try await server.loop.submit { server.orders.waitingCommands }.get()
@@ -66,7 +58,7 @@ import Testing
       let server = try await cluster.start("n4", peers: ["n1"], follows: true)
       let instrument = try await cluster.defineInstrument()
       let (client, slow) = (try await cluster.connect("n1"), try await cluster.connect("n4"))
-      try await withStalledDisk(server) {
+      try await server.withStalled(.journal) {
         let order = try await client.accepted(.limit(instrument, .buy, 5, 1))
         try await eventually("the order is final without this disk") { try await slow.status().orders == 1 }
         #expect(try await slow.order(.dot(order.dot), level: .final).status == .open)
@@ -78,64 +70,24 @@ import Testing
     }
   }
 
-  /// Runs `body` while a buy and a sell are final, and the disk of the observer n4 has only the buy.
-  private func withUnstoredSell(_ body: (TestCluster, _ buy: Dot, _ sell: Acceptance) async throws -> Void) async throws
-  {
+  @Test func theLogWarnsOnlyOfMissingEntriesThatItWouldPrint() async throws {
     try await withCluster(3) { cluster in
       try await cluster.startAll()
       let server = try await cluster.start("n4", peers: ["n1"], follows: true)
       let instrument = try await cluster.defineInstrument()
       let (client, slow) = (try await cluster.connect("n1"), try await cluster.connect("n4"))
-      let buy = try await client.accepted(.limit(instrument, .buy, 5, 1))
-      try await eventually("the tables have the buy") {
-        try await server.loop.submit { server.disk.tables.counts.orders }.get() == 1
+      let buy = try await client.settled(.limit(instrument, .buy, 5, 1)).dot
+      _ = try await [client, slow].quiet()
+      try await server.withStalled(.journal) {
+        let sell = try await cluster.connect("n2").accepted(.limit(instrument, .sell, 5, 1))
+        try await slow.waitUntilFinal(sell, timeoutMilliseconds: UInt64(Patience.milliseconds))
+        let ranges = [("--to", "\(buy)", false), ("--to", "\(sell.stamp)", true), ("--origin", "n1", false)]
+        try await ranges.concurrently { option, value, lacksSell in
+          let log = try await rialto("log", "\(slow.address)", option, value)
+          #expect(log.code == 0 && log.output.contains("buy"), "\(log)")
+          #expect(log.errors.contains("entries from \(sell.dot.origin)-") == lacksSell, "\(option) \(value): \(log)")
+        }
       }
-      try await withStalledDisk(server) {
-        let sell = try await client.accepted(.limit(instrument, .sell, 5, 1))
-        try await eventually("the sell is final without this disk") { try await slow.briefStatus().orders == 2 }
-        try await body(cluster, buy.dot, sell)
-      }
-    }
-  }
-
-  @Test func aFinalOrderIsNotVoidAtAStalledNode() async throws {
-    try await withUnstoredSell { cluster, _, sell in
-      let slow = try await cluster.connect("n4")
-      #expect(try await slow.waitUntilFinal(sell, timeoutMilliseconds: UInt64(Patience.milliseconds)) >= sell.stamp)
-      #expect(try await slow.log(of: sell.dot.origin, from: 1, through: 1).held < sell.dot.sequence)
-    }
-  }
-
-  @Test func theLogOfAStalledNodeSaysWhatItLacks() async throws {
-    try await withUnstoredSell { cluster, _, sell in
-      let log = try await rialto("log", cluster.address("n4").description)
-      #expect(log.code == 0 && log.output.contains("buy") && log.errors.contains("may be incomplete"), "\(log)")
-      let other = try await rialto(
-        "log", cluster.address("n4").description, "--origin", sell.dot.origin.int == 0 ? "1" : "0")
-      #expect(other.code == 0 && !other.errors.contains("from \(sell.dot.origin)-"), "\(other)")
-    }
-  }
-
-  @Test func aStalledNodeExplainsAnOrderWithAWarning() async throws {
-    try await withUnstoredSell { cluster, buy, _ in
-      let story = try await rialto("explain", buy.description, "--to", cluster.address("n4").description)
-      #expect(story.code == 0 && story.errors.contains("the tables of n4 are behind"), "\(story)")
-    }
-  }
-
-  @Test func aStalledNodeDoesNotDiffer() async throws {
-    try await withUnstoredSell { cluster, _, _ in
-      let diff = try await rialto(
-        ["diff", "--deep", "--json"] + ["n1", "n4"].map { try cluster.address($0).description })
-      #expect(try diff.json()["verdict"] as? String == "undetermined", "\(diff)")
-    }
-  }
-
-  @Test func aStalledNodeSendsNoBackupThatLacksFinalEntries() async throws {
-    try await withUnstoredSell { cluster, _, _ in
-      let slow = try await cluster.connect("n4")
-      let error = await #expect(throws: ClientError.self) { try await slow.backup { _ in } }
-      #expect(error?.refusalCode == .storage)
     }
   }
 
@@ -145,7 +97,7 @@ import Testing
       let instrument = try await cluster.defineInstrument()
       let (client, reader) = (try await cluster.connect("n1"), try await cluster.connect("n1"))
       let order = try await client.accepted(.limit(instrument, .buy, 5, 1))
-      try await withStalledDisk(server) {
+      try await server.withStalled(.journal) {
         let unanswered = Task { try await client.submit([.limit(instrument, .buy, 6, 1)]) }
         defer { unanswered.cancel() }
         try await eventually("a commit is under way") { try await reader.status().syncMilliseconds ?? 0 > 0 }
@@ -163,7 +115,7 @@ import Testing
       try await cluster.startAll()
       let instrument = try await cluster.defineInstrument()
       let (client, slow) = (try await cluster.connect("n1"), try await cluster.connect("n3"))
-      try await withStalledDisk(try cluster.server("n3")) {
+      try await cluster.server("n3").withStalled(.journal) {
         _ = try await client.accepted(.limit(instrument, .buy, 5, 1))
         try await eventually("the status shows the commit") { try await slow.status().syncMilliseconds ?? 0 >= 200 }
         try await slow.leaveCluster()

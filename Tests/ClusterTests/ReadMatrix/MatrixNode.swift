@@ -1,0 +1,46 @@
+import Foundation
+import FoundationNetworking
+import Gateway
+import Logging
+import RialtoClient
+import Testing
+
+/// One column of the matrix: a node, and a gateway that knows no other node.
+struct MatrixNode: Sendable {
+  enum Fault: Hashable {
+    case stalled(DiskStage)
+    /// The node still believes that it is current.
+    case freshCut
+    /// The node knows that it is stale.
+    case oldCut
+    case rebuild
+    case joinFromSnapshot
+  }
+
+  private static let session = {
+    let configuration = URLSessionConfiguration.ephemeral
+    configuration.httpMaximumConnectionsPerHost = 32
+    return URLSession(configuration: configuration)
+  }()
+
+  let cluster: TestCluster
+  let name: String
+  let fault: Fault?
+  let gateway: Gateway
+  let http: HTTPTrader
+  /// It logs on before the fault, because a logon needs a majority.
+  let fix: FIXTrader
+
+  init(_ name: String, _ fault: Fault?, in cluster: TestCluster) async throws {
+    let anyPort = Address(host: "127.0.0.1", port: 0)
+    var configuration = GatewayConfiguration(
+      listen: anyPort, nodes: [try cluster.address(name)],
+      logger: Logger(label: "gateway") { _ in SwiftLogNoOpLogHandler() })
+    configuration.fix = anyPort
+    let (gateway, address) = try await Gateway.start(configuration)
+    let http = HTTPTrader(address: address, session: Self.session)
+    (self.cluster, self.name, self.fault, self.gateway, self.http) = (cluster, name, fault, gateway, http)
+    try await eventually("the gateway of \(name) shows the book") { try await http.get("depth").status == 200 }
+    fix = try await FIXTrader.loggedOn(to: try #require(await gateway.fixAddress))
+  }
+}

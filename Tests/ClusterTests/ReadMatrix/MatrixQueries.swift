@@ -1,0 +1,157 @@
+import EventLog
+import RialtoClient
+
+@testable import Inspect
+@testable import Server
+@testable import Storage
+
+/// The rows of the client protocol.
+extension MatrixItems {
+  private static let account = AccountID(1)
+  private static let absent = ClientOrderID("absent")!
+
+  var queries: [Query] {
+    var all: [Query] = [
+      .status, .briefStatus, .progress, .instruments, .freshness(asksMajority: true), .backup(slice: 0),
+      .adminEntries(before: nil, count: 100), .log(market.origin, from: 1, through: 1_000_000),
+    ]
+    for level in [ReadLevel.tentative, .final] {
+      all += [.book(TestCluster.symbol, depth: 20, level), .openOrders(after: .none, level)]
+      all += [.trades(nil, count: 100, level), .trades(TestCluster.symbol, count: 100, level)]
+      all += (orders.flatMap(\.references) + [.client(Self.absent)]).map { .order($0, level) }
+      all += instruments.map { .book(Symbol($0.name)!, depth: 1, level) }
+    }
+    for order in orders {
+      let level = ReadLevel.atLeast(order.entry.stamp, waitMilliseconds: 1_000)
+      all += [.finality(level), .order(.dot(order.dot), level)]
+    }
+    all += historyQuestions.map(Query.history)
+    all += listQuestions.map(Query.lists)
+    all += moneyQuestions.map(Query.money)
+    all += presentQuestions.map(Query.present)
+    all += comparisons.map { .comparison($0.bytes) }
+    all += olderQuestions.map { .olderHistory($0.bytes) }
+    return all + ExportTable.allCases.map { .export(ExportQuestion($0, .csv, after: ExportCursor(number: 0)).bytes) }
+  }
+
+  private var windows: [HistoryWindow] {
+    var byTime = HistoryWindow()
+    byTime.start = Stamp(1)
+    return [HistoryWindow(), byTime]
+  }
+
+  var historyQuestions: [HistoryQuestion] {
+    var all: [HistoryQuestion] = [.holdings, .checkpoints(through: .max), .trades(instrument: market, HistoryWindow())]
+    all += (orders.flatMap(\.references) + [.client(Self.absent)]).map { .order($0) }
+    all += windows.map { .orders(instrument: market, $0) }
+    return all + ([.none] + orders.map(\.dot)).map { .accountTrades(instrument: market, order: $0, HistoryWindow()) }
+  }
+
+  var listQuestions: [ListQuestion] {
+    let references = lists.flatMap(\.references) + [.client(Self.absent)]
+    return references.map(ListQuestion.one) + windows.map(ListQuestion.all) + [.open(after: .none)]
+  }
+
+  var moneyQuestions: [MoneyQuestion] {
+    let (account, point) = (Self.account, LedgerPoint(key: .zero, entries: 0, fills: 0))
+    var all: [MoneyQuestion] = [
+      .transfers(account, before: nil, count: 100), .audit(after: nil), .usage(account), .totals(account),
+      .movements(MovementRange(account: account, after: MovementPlace(.zero), before: .zero, point: point)),
+    ]
+    for level in [ReadLevel.tentative, .final] {
+      all += [.listings(after: .none, level), .funds(account, after: nil, level)]
+      all.append(.conditions(account, instrument: market, level))
+    }
+    all += [true, false].map { .externalTransfers(ExternalTransferSearch(account: account, isDeposit: $0)) }
+    return all + (transfers.map(\.id) + [Self.absent]).map { .transfer($0, owner: nil) }
+  }
+
+  var presentQuestions: [PresentQuestion] {
+    [.candles(instrument: market, .minute, before: .max), .piece(offset: 0), .logs(from: OriginIndex(0))]
+  }
+
+  /// Book 0 stands for one that is captured first.
+  var comparisons: [Question] {
+    let (bids, branch) = (QueueName(market, .bids), LedgerBranch(.balances))
+    let level = LevelName(bids, priceTicks: 99)
+    var all: [Question] = [
+      .overview, .instruments, .checkpoints(after: 0, through: .max), .fork(from: market.origin),
+      .fillHashes(after: 0, at: [1, 5]), .fills(from: 1, count: 100), .book(.now, .kept, levels: []),
+      .queues(book: 0, instrument: market), .levels(book: 0, bids, at: [1_000]), .level(book: 0, level),
+      .orders(book: 0, level, skipping: 0), .ledger(book: 0), .digests(book: 0, branch), .items(book: 0, branch),
+    ]
+    for order in orders {
+      let (dot, stamp) = (order.dot, order.entry.stamp)
+      let second = Checkpoint.number(closing: stamp)
+      all += [
+        .heads(after: .zero, through: stamp, isDeep: false), .places(dot.origin, after: 0, .stored, at: [dot.sequence]),
+        .batch(dot.origin, sequence: dot.sequence), .rowStamps(dot.origin, sequence: dot.sequence), .fate(dot),
+        .effect(dot), .trace(dot, stamp), .past(dot), .checkpoint(second), .checkpointHashes([second]),
+      ]
+    }
+    return all + [.damaged(market.origin, sequence: 1)]
+  }
+
+  private var olderQuestions: [OlderHistoryQuestion] {
+    let mark = HistoryMark(fills: orders.count > 2 ? 7 : 3, stamp: orders[orders.count - 1].entry.stamp)
+    return [.tradesHash(after: nil, through: mark.fills)]
+      + [HistoryPart.orders, .fills].map {
+        .rows(HistoryRequest(part: $0, after: HistoryCursor(), since: .zero, through: mark))
+      }
+  }
+
+  var queryReads: [MatrixRead] {
+    queries.map { query in
+      MatrixRead(.query, query.title, query.denial) { try await $0.cluster.connect($0.name).told(query) }
+    }
+  }
+
+  /// Calls that are more than one query.
+  var streamReads: [MatrixRead] {
+    func read(_ name: String, _ body: @escaping @Sendable (RialtoClient) async throws -> Any?) -> MatrixRead {
+      MatrixRead(.query, name) { .answer(try await body($0.cluster.connect($0.name)) ?? "nothing") }
+    }
+    let waits = orders.map { order in
+      read("waitUntilFinal \(order.name)") {
+        try await $0.waitUntilFinal(order.entry, timeoutMilliseconds: 1_000) >= order.entry.stamp
+      }
+    }
+    return waits + [
+      read("subscribe") {
+        for try await case .snapshot(let book) in try await $0.subscribe(symbol: TestCluster.symbol) {
+          return book.sides
+        }
+        return nil
+      },
+      read("accountUpdates") {
+        for try await case .open(let orders, _, let trades, _) in try await $0.accountUpdates() {
+          return (orders, trades)
+        }
+        return nil
+      },
+      read("tape") { try await $0.tape().first { _ in true } },
+      read("fundsUpdates") { try await $0.fundsUpdates().first { _ in true }?.balances },
+      read("catalogUpdates") { try await $0.catalogUpdates().first { _ in true } },
+    ]
+  }
+}
+
+extension Query {
+  fileprivate var title: String {
+    let inner: Any? =
+      switch self {
+      case .comparison(let bytes): try? Question(bytes: bytes)
+      case .olderHistory(let bytes): try? OlderHistoryQuestion(bytes: bytes)
+      case .export(let bytes): try? ExportQuestion(bytes: bytes).table
+      default: nil
+      }
+    return inner.map { "\("\(self)".prefix { $0 != "(" }) \($0)" } ?? "\(self)"
+  }
+
+  fileprivate var denial: MatrixRead.Denial {
+    switch self {
+    case .order(_, .tentative), .book, .comparison: .needsNothing
+    default: .needsMajority
+    }
+  }
+}

@@ -1,0 +1,67 @@
+import Foundation
+import NIOCore
+import RialtoClient
+import Synchronization
+
+@testable import Server
+
+/// The stages that an entry passes on its way to the tables. A stalled stage also holds up the later ones.
+enum DiskStage: CaseIterable, Sendable { case journal, file, tables }
+
+/// Faults that last while `body` runs.
+extension NodeServer {
+  func withStalled(_ stage: DiskStage, _ body: () async throws -> Void) async throws {
+    let begun = Mutex(false)
+    let release = DispatchSemaphore(value: 0)
+    let block: @Sendable () -> Void = {
+      begun.withLock { $0 = true }
+      release.wait()
+    }
+    defer { if stage == .tables { loop.execute { self.tables.resume() } } else { release.signal() } }
+    switch stage {
+    case .journal: disk.syncer.thread.start(block)
+    case .file:
+      try await eventually("the file takes work") {
+        try await loop.submit { self.disk.offerUpkeep { _ in block() } }.get()
+      }
+    case .tables: try await loop.submit { self.tables.suspend() }.get()
+    }
+    try await eventually("the stall begins") { stage == .tables || begun.withLock { $0 } }
+    try await body()
+  }
+
+  /// Stretches the two seconds after a cut in which the node believes that it is current.
+  func withBeliefHeld(_ body: () async throws -> Void) async throws {
+    let task = loop.scheduleRepeatedTask(initialDelay: .zero, delay: .milliseconds(50)) { [self] _ in
+      let (stamp, time) = (replica.viewStamp, now().monotonicMilliseconds)
+      health[keyPath: (\HealthMonitor.freshness as AnyKeyPath) as! ReferenceWritableKeyPath<HealthMonitor, Freshness>]
+        .observe(final: stamp, time: stamp, writes: false, inStepAt: time, now: time)
+    }
+    defer { task.cancel() }
+    try await body()
+  }
+
+  /// Damages the book, and pauses the repair once the node has noticed.
+  func holdInRebuild(_ client: RialtoClient) async throws {
+    let task = loop.scheduleRepeatedTask(initialDelay: .zero, delay: .microseconds(500)) { [self] task in
+      guard !replica.healthState.serves else { return }
+      input(.inject(.pause(milliseconds: 600_000)))
+      task.cancel()
+    }
+    defer { task.cancel() }
+    try await client.inject(.corrupt(.bitflipBook, seed: 1))
+    try await eventually("the rebuild is paused") {
+      try await loop.submit { self.replica.isPaused(at: self.now()) }.get()
+    }
+  }
+
+  /// From now on, memory keeps only the newest ended order and the newest fill.
+  func shortenMemory() async throws {
+    try await loop.submit { [self] in
+      present.bounds.endedOrders = 1
+      present.bounds.fillsOfInstrument = 1
+      present.bounds.fills = 1
+      present.bounds.ofFollowed = 1
+    }.get()
+  }
+}

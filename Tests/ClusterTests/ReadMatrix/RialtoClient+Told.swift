@@ -1,0 +1,138 @@
+import Inspect
+import Present
+import RialtoClient
+
+@testable import Server
+
+/// Asks any query. A new case needs a line in these switches, and a row in `MatrixItems.queries` if it reads.
+extension RialtoClient {
+  func told(_ query: Query) async throws -> Told {
+    switch query {
+    case .book(let symbol, let depth, let level):
+      return .answer(try await book(symbol: symbol, depth: depth, level: level).sides)
+    case .order(let reference, let level):
+      let detail = try await order(reference, level: level)
+      return .answer(detail, lacking: detail.fillsOmitted > 0 ? "fills are omitted" : nil)
+    case .openOrders(_, let level): return .answer(try await openOrders(level: level))
+    case .trades(let symbol, let count, let level):
+      return .answer(try await trades(symbol: symbol, count: count, level: level))
+    case .status, .briefStatus:
+      let status = try await query == .status ? status() : briefStatus()
+      return .answer((status.orders, status.fills, status.bookHash, status.tradesHash), lacking: status.tablesGap)
+    case .instruments: return .answer(try await instruments())
+    case .finality(let level):
+      guard case .atLeast(let stamp, _) = level else { preconditionFailure("the final stamp follows the clock") }
+      return .answer(try await finalStamp(level: level) >= stamp)
+    case .log(let origin, let from, let through):
+      let (batches, held) = try await log(of: origin, from: from, through: through)
+      let end = try await briefStatus().vector[origin.int]
+      return .answer(batches.map(\.bytes.hex), lacking: held < end ? "stored through \(held)" : nil)
+    case .freshness(let asksMajority):
+      return try await staleness(askingMajority: asksMajority).map { .refused($0) } ?? .answer("current")
+    case .progress: return try await .answer(progress().finalEntries, lacking: briefStatus().bookGap)
+    case .adminEntries(let before, let count):
+      let page = try await adminEntries(before: before, count: count)
+      return .answer(page, lacking: page.next.map { "continues before \($0)" })
+    case .lists(let question):
+      switch question {
+      case .one: return try await lists(question).lists.first.map { .answer($0) } ?? .denied()
+      case .open, .all: return .answer(try await lists(question))
+      }
+    case .history(let question):
+      let answer = try HistoryAnswer(bytes: await record(query))
+      switch question {
+      case .order: return answer == .order(nil, []) ? .denied() : .answer(answer)
+      case .orders, .accountTrades, .trades, .holdings, .checkpoints: return .answer(answer)
+      }
+    case .money(let question): return try await told(question)
+    case .present(.candles): return .answer(try CandlePage(bytes: await record(query)))
+    case .present(.logs): return .answer(try LogExtents(bytes: await record(query)).held)
+    case .present(.piece):
+      let state = try PresentState(bytes: await record(query))
+      return .answer((state.entries, state.fills, state.openLists(of: account, after: .none, count: 100)))
+    case .backup:
+      let summary = try await backup { _ in }
+      return .answer((summary.orders, summary.fills, summary.transfers))
+    case .comparison(let bytes): return try await told(Question(bytes: bytes))
+    case .olderHistory(let bytes):
+      switch try OlderHistoryQuestion(bytes: bytes) {
+      case .rows, .tradesHash: return .answer(try await record(query).hex)
+      }
+    case .export: return try ExportAnswer(bytes: await record(query)).told
+    case .peers, .findings, .candidate, .keys: preconditionFailure("\(query) reads nothing that the log decides")
+    case .fault, .flip, .leave, .damage, .slowSyncs, .paidOut, .members, .unreadable:
+      preconditionFailure("\(query) is no read")
+    }
+  }
+
+  private func told(_ question: MoneyQuestion) async throws -> Told {
+    func ask(_ question: MoneyQuestion) async throws -> MoneyAnswer {
+      try MoneyAnswer(bytes: await record(.money(question)))
+    }
+    var question = question
+    switch question {
+    case .listings, .funds, .conditions, .transfer, .transfers, .audit, .usage, .totals, .externalTransfers: break
+    case .movements(var range):
+      guard case .totals(let totals) = try await ask(.totals(range.account)) else { break }
+      (range.point, range.before) = (totals.point, totals.finalThrough)
+      question = .movements(range)
+    }
+    switch try await ask(question) {
+    case .funds(let funds): return .answer(funds.balances)
+    case .audit(let audit): return .answer(audit.assets)
+    case .totals(let totals): return .answer((totals.point, totals.totals))
+    case .transfer(nil): return .denied()
+    case let answer: return .answer(answer)
+    }
+  }
+
+  /// A comparison shows a node's copy as it is. Its status says where the log begins, and how far the tables are.
+  private func told(_ question: Question) async throws -> Told {
+    func capture(_ levels: LevelName...) async throws -> UInt64 {
+      if case .book(let summary) = try await compare(.book(.now, .raw, levels: levels)) { summary.id } else { 0 }
+    }
+    let status = try await briefStatus()
+    var (question, gap) = (question, status.bookGap)
+    switch question {
+    case .overview, .fillHashes, .fills, .fate, .effect: gap = status.tablesGap
+    case .heads, .places, .batch, .rowStamps: gap = status.logBase.contains { $0 > 0 } ? "the log begins later" : nil
+    case .checkpoints, .checkpoint, .checkpointHashes, .book, .instruments, .trace, .fork, .damaged, .past: break
+    case .queues(_, let instrument): question = .queues(book: try await capture(), instrument: instrument)
+    case .levels(_, let queue, let prices): question = .levels(book: try await capture(), queue, at: prices)
+    case .level(_, let level): question = .level(book: try await capture(), level)
+    case .orders(_, let level, _): question = .orders(book: try await capture(level), level, skipping: 0)
+    case .ledger: question = .ledger(book: try await capture())
+    case .digests(_, let branch): question = .digests(book: try await capture(), branch)
+    case .items(_, let branch): question = .items(book: try await capture(), branch)
+    case .derivedFills: preconditionFailure("only a directory derives fills")
+    }
+    switch try await compare(question) {
+    case .unavailable(let reason): return .refused(reason)
+    case .overview(let overview): return .answer((overview.finalVector, overview.fills, overview.tables), lacking: gap)
+    case .book(let summary): return .answer(summary.root, lacking: gap)
+    case .trace(let trace): return .answer((trace.isHeld, trace.isFinal), lacking: gap)
+    case let answer: return .answer(answer, lacking: gap)
+    }
+  }
+}
+
+extension NodeStatus {
+  fileprivate var bookGap: String? { serves ? nil : "the book is \(self.health)" }
+
+  fileprivate var tablesGap: String? {
+    if self.auditLag > 0 { return "the tables are behind" }
+    return history.historySinceMilliseconds ?? 0 > 0 ? "the tables begin later" : bookGap
+  }
+}
+
+extension ExportAnswer {
+  fileprivate var told: Told {
+    switch self {
+    case .page(let page):
+      let isWhole = page.stall.isEmpty && page.completeThrough >= page.finalStamp
+      return .answer(page.text, lacking: isWhole ? nil : "complete through \(page.completeThrough) \(page.stall)")
+    case .searching, .behind, .begins, .incomplete: return .refused(self)
+    case .beyond, .diverged: return .answer(self)
+    }
+  }
+}
