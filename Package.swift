@@ -223,7 +223,9 @@ let package = Package(
       name: "Convergence",
       dependencies: ["Primitives", "OrderBook", "EventLog", "Membership", "Gossip", "Measuring", "Plots", heap],
       path: "Benchmarks/Convergence", swiftSettings: strict),
-    .target(name: "CBenchmark", path: "Benchmarks/EngineSupport", cSettings: strictC),
+    .target(
+      name: "CBenchmark", path: "Benchmarks/CBenchmark", exclude: ["preload"], cSettings: strictC,
+      linkerSettings: [.linkedLibrary("ssl"), .linkedLibrary("crypto")]),
     .target(name: "ReferenceBook", path: "Benchmarks/ReferenceBook", cxxSettings: strictCXX),
     // The engine as a shared library for flash1-dev/matching-engine-benchmark.
     .target(

@@ -18,14 +18,19 @@ struct SoakCheckerTests {
       priceTicks: 10_000, lots: 1_000, feeUnits: SoakMarket.units(side == .buy ? "0.002" : "-0.0005"))
   }
 
+  private static func state(_ state: SoakHistory.ToldOrder.State, _ lots: Int64) -> SoakHistory.ToldOrder {
+    .init(id: ask, name: "ask", state: state, filledLots: lots)
+  }
+
   /// Account 1 sells three coins to account 2, in three trades, with a rebate and a resubmitted order.
   private static func sound() throws -> SoakHistory {
     var history = SoakHistory()
     let time = "1970-01-01T00:00:0"
     history.followed = [
       "orders": [
-        "number,id,first_id,client_id,account,symbol,side,filled,status", "1,2-1,,bid,2,BTC-USD,buy,3,filled",
-        "2,2-2,,bid,2,BTC-USD,buy,0,rejected", "3,3-1,1-1,ask.7,1,BTC-USD,sell,3,cancelled",
+        "number,id,first_id,client_id,account,symbol,side,filled,status,time",
+        "1,2-1,,bid,2,BTC-USD,buy,3,filled,\(time)3.000Z", "2,2-2,,bid,2,BTC-USD,buy,0,rejected,\(time)4.000Z",
+        "3,3-1,1-1,ask.7,1,BTC-USD,sell,3,cancelled,\(time)6.000Z",
       ],
       "fills": [
         "number,time,base_asset,price,quantity,taker_side,maker_order,maker_account,maker_fee,"
@@ -54,6 +59,8 @@ struct SoakCheckerTests {
     }
     history.orders[.init(id: ask, name: "ask", state: .open, filledLots: 2_000)] = "n1"
     for number in UInt64(1)...3 { for side in [Side.buy, .sell] { history.fills[try fill(number, side)] = "n1" } }
+    history.orderTimes = [state(.open, 0): 500, state(.open, 2_000): 2_010, state(.cancelled, 3_000): 6_010]
+    history.tradeTimes = [(1, 1_010), (2, 2_010), (3, 3_010)]
     history.streams = [.init(account: 1, source: "n1", fills: (1...3).map { .init(number: $0, side: .sell) })]
     history.balances = try [["BTC": "0.0045"], ["BTC": "2.0015", "USD": "300"], ["BTC": "2.994"]].enumerated().map {
       try .init(account: UInt64($0), source: "n1", free: sums($1))
@@ -123,6 +130,72 @@ struct SoakCheckerTests {
 
   @Test func aFrozenAccountTrades() throws {
     try expect([.frozen]) { $0.followed["admin"]?[2].replace("00.300Z", with: "01.001Z") }
+  }
+
+  /// A faulty server answers account 1 at this time.
+  private func expect(
+    _ rules: Set<SoakViolation.Rule>, _ topic: FaultAnswer.Topic, _ reply: FaultAnswer.Reply, time: UInt64,
+    at place: SourceLocation = #_sourceLocation
+  ) throws {
+    let answer = FaultAnswer(
+      account: 1, source: "n2", topic: topic, reply: reply, askedMilliseconds: time, answeredMilliseconds: time + 5)
+    try expect(rules, at: place) { $0.answers = [answer] }
+  }
+
+  @Test func aFinalItemIsDenied() throws {
+    for topic in [FaultAnswer.Topic.order("ask"), .list(["ask"]), .transfer("d1"), .cancel(["ask"])] {
+      try expect([], topic, .refused("stale"), time: 501)
+      try expect([.denied], topic, .denied("unknown"), time: 501)
+      try expect([.denied], topic, .outdated(.denied("unknown")), time: 9_000)
+    }
+  }
+
+  @Test func prunedHistoryExcusesOnlyWhatHadEnded() throws {
+    try expect([], .order("ask"), .denied("its history begins at 1970-01-01T00:00:07Z; n1"), time: 9_000)
+    try expect([.denied], .order("ask"), .denied("its history begins at 1970-01-01T00:00:05Z"), time: 9_000)
+    try expect([.denied], .transfer("d1"), .denied("its history begins at 1970-01-01T00:00:07Z"), time: 9_000)
+  }
+
+  @Test func anOpenOrderIsCalledEnded() throws {
+    for topic in [FaultAnswer.Topic.cancel(["ask"]), .list(["bid", "ask"]), .openOrders("ask")] {
+      try expect([.denied], topic, .notOpen, time: 5_900)
+      try expect([], topic, .notOpen, time: 6_000)
+    }
+    try expect([.denied], .cancel(["ask"]), .notOpen, time: 501)
+    try expect([], .openOrders("ask"), .notOpen, time: 2_500)
+  }
+
+  @Test func aReadMayBeTwoSecondsOld() throws {
+    let cases: [(FaultAnswer.Topic, FaultAnswer.Reply, UInt64)] = try [
+      (.order("ask"), .orders([Self.state(.open, 1_000)]), 4_010),
+      (.openOrders("ask"), .orders([Self.state(.open, 3_000)]), 8_010), (.list(["ask"]), .open, 8_010),
+      (.fills(base: "BTC", sinceMilliseconds: 2_000), .fills([Self.fill(2, .sell)]), 5_010),
+      (.balances, .balances(Self.sums(["BTC": "4.0005", "USD": "100"])), 5_010),
+    ]
+    for (topic, reply, last) in cases {
+      try expect([], topic, reply, time: last)
+      try expect([.stale], topic, reply, time: last + 1)
+      try expect([], topic, .outdated(reply), time: last + 1)
+    }
+  }
+
+  @Test func aResendMayNotBeOld() throws {
+    try expect([], .resend(["ask"]), .orders([Self.state(.open, 2_000)]), time: 2_011)
+    try expect([.stale], .resend(["ask"]), .orders([Self.state(.open, 1_000)]), time: 2_011)
+    try expect([.stale], .resend(["ask"]), .orders([Self.state(.open, 3_000)]), time: 6_011)
+  }
+
+  @Test func aFaultyServerTellsWhatNeverWas() throws {
+    try expect([.changed], .order("ask"), .outdated(.orders([Self.state(.filled, 3_000)])), time: 7_000)
+    try expect([.changed], .order("bid"), .orders([Self.state(.cancelled, 3_000)]), time: 7_000)
+    try expect([], .transfer("d1"), .transfer(["BTC", "5"]), time: 500)
+    try expect([.changed], .transfer("d1"), .transfer(nil), time: 500)
+    try expect([.balance], .balances, .balances(Self.sums(["BTC": "4", "USD": "100"])), time: 1_500)
+    try expect([.balance], .balances, .balances(Self.sums(["BTC": "2.0015", "USD": "300"])), time: 1_500)
+    for (rule, numbers): (SoakViolation.Rule, [UInt64]) in [(.withheld, [1, 3]), (.doubled, [1, 1]), (.changed, [4])] {
+      let fills = try numbers.map { try Self.fill($0, .sell) }
+      try expect([rule], .fills(base: "BTC", sinceMilliseconds: 0), .fills(fills), time: 3_000)
+    }
   }
 
   @Test func aKindOfOrderIsNeverTaken() throws {

@@ -18,5 +18,9 @@ struct SoakGoalTests {
     #expect(verdicts(seconds: seconds) { 10 * min($0, 10) } == [true])
   }
 
+  @Test func theRestartsAtTheEndHideNoGrowth() {
+    #expect(verdicts(seconds: 1_800) { $0 < 20 ? 10 * $0 : 10 } == [false])
+  }
+
   @Test func aShortRunHasNone() { #expect(verdicts(seconds: 1_199) { $0 }.isEmpty) }
 }

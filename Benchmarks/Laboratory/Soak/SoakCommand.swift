@@ -12,10 +12,11 @@ extension BenchCommand {
         Starts secure nodes and a separate gateway. Customers use every order type over the native protocol, HTTP \
         and FIX, and one account is hostile. An operator deposits, withdraws, freezes, changes terms, rotates keys, \
         backs up and exports. The nodes keep \(SoakServers.keepSeconds) s of history. Meanwhile they are killed, \
-        paused, cut off, given full disks, and replaced.
+        paused, cut off in one or both directions, and replaced. Their disks fill up, stall, and lose unsynced \
+        writes. Customers keep asking the faulty node.
 
-        The checker knows only what the clients were told. Nothing final may be lost, changed or doubled. Each \
-        account's own sums must equal its balances and its statements, and all exports must be equal.
+        The checker knows only what the clients were told. Nothing final may be lost, changed, doubled or denied. \
+        Each account's own sums must equal its balances and its statements, and all exports must be equal.
 
         The seed chooses requests and faults, but real processes never repeat their timing. So a failed run keeps \
         its files, and names them.
@@ -78,7 +79,7 @@ extension BenchCommand {
       }
       let directory = Scratch.place(dir)
       try await output.report(seed: seed, isStrict: strict) {
-        let servers = try SoakServers(
+        let servers = try await SoakServers(
           nodes: nodes, program: program ?? Program.rialto.path(), oldProgram: upgradeFrom, directory: directory)
         let run = SoakRun(servers: servers, seconds: seconds, rate: rate, seed: seed, planted: plant)
         do {

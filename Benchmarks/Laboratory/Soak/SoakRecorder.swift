@@ -11,7 +11,7 @@ final class SoakRecorder: Sendable {
     var violations: [SoakViolation] = []
     /// How often each request, task and fault has ended well.
     var counts: [String: Int] = [:]
-    var lastTrade: UInt64 = 0
+    var lastTrade: UInt64 { history.tradeTimes.last?.number ?? 0 }
     /// By fault, the most milliseconds in which no request of any customer took effect.
     var standstills: [String: UInt64] = [:]
     fileprivate var lastEffect = Timing.wallMilliseconds()
@@ -34,8 +34,23 @@ final class SoakRecorder: Sendable {
   func record(_ fill: SoakHistory.ToldFill, from source: SoakHistory.Source) {
     state.withLock { state in
       state.history.fills[fill] = state.history.fills[fill] ?? source
-      state.lastTrade = max(state.lastTrade, fill.id.number)
+      if fill.id.number > state.lastTrade {
+        state.history.tradeTimes.append((fill.id.number, Timing.wallMilliseconds()))
+      }
     }
+  }
+
+  func record(_ answer: FaultAnswer, over protocolName: String) {
+    var verdict = "judged"
+    if case .refused(let text) = answer.reply {
+      verdict = "refused"
+      log("\(answer): \(text)")
+    } else {
+      record { $0.answers.append(answer) }
+    }
+    if case .outdated = answer.reply { count("answers_outdated") }
+    let fault = read(\.fault)
+    for name in ["answers", fault, "\(protocolName) \(answer.topic.kind)"] { count("\(name)_\(verdict)") }
   }
 
   func noteEffect() {

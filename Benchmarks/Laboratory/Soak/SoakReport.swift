@@ -8,6 +8,8 @@ struct SoakReport: BenchReport, Sendable {
   /// A node remembers client order ids for ten minutes, so it grows at least that long.
   private static let fillingSeconds = 600
   static let levelSecondsMin = 2 * fillingSeconds
+  /// The end of a long run, in which faults restart the first node and the gateway too.
+  private static let restartingSeconds = 600
   private static let growthPercentMax: UInt64 = 10
 
   let nodes: Int
@@ -20,6 +22,11 @@ struct SoakReport: BenchReport, Sendable {
   private var violations: [SoakViolation] = []
 
   init(nodes: Int, seconds: Int, seed: UInt64) { (self.nodes, self.seconds, self.seed) = (nodes, seconds, seed) }
+
+  /// For so long from the start of a run, the first node and the gateway keep their processes.
+  static func measuredSeconds(of seconds: Int) -> Int {
+    seconds < levelSecondsMin ? 0 : max(levelSecondsMin, seconds - restartingSeconds)
+  }
 
   mutating func conclude(_ recorded: SoakRecorder.State) throws {
     let checker = try SoakChecker(recorded.history)
@@ -52,6 +59,7 @@ struct SoakReport: BenchReport, Sendable {
   }
 
   var goals: [BenchGoal] {
+    let samples = samples.prefix(Self.measuredSeconds(of: seconds))
     guard samples.count >= Self.levelSecondsMin else { return [] }
     // As far apart as the run allows, so that slow growth adds up.
     let quarter = samples.count / 4
@@ -78,16 +86,26 @@ struct SoakReport: BenchReport, Sendable {
     for (key, title, names) in [
       ("attacks", "The hostile account", HostileAccount.Attack.allCases.map(\.rawValue)),
       ("tasks", "The operator", SoakOperator.Chore.allCases.map(\.rawValue)),
-      ("faults", "The nodes", SoakFaults.Kind.allCases.map(\.rawValue) + ["upgraded"]),
+      ("faults", "The nodes", FaultKind.allCases.map(\.rawValue) + ["upgraded"]),
     ] {
-      fields.list(key, title, of: { report in names.map { ($0, report.counts[$0] ?? 0, report.standstills[$0]) } }) {
-        fields in
+      fields.list(key, title, of: { report in names.map { ($0, report.counts, report.standstills[$0]) } }) { fields in
         fields.add("what", "what", .text) { $0.0 }
-        fields.add("times", "times") { $0.1 }
+        fields.add("times", "times") { $0.1[$0.0] ?? 0 }
         guard key == "faults" else { return }
         fields.add("standstill_ms", "longest standstill", .ms, help: "longest time in which no request took effect") {
           $0.2
         }
+        fields.add("judged", "answers judged") { $0.1["\($0.0)_judged"] ?? 0 }
+        fields.add("refused", "refused") { $0.1["\($0.0)_refused"] ?? 0 }
+      }
+    }
+    fields.list(
+      "questions", "Answers of faulty servers that were judged",
+      of: { report in FaultAnswer.Topic.Kind.allCases.map { ($0, report.counts) } }
+    ) { fields in
+      fields.add("kind", "question", .text) { $0.0.rawValue }
+      for kind in SoakRun.protocols {
+        fields.add(kind.name.lowercased(), kind.name) { $0.1["\(kind.name) \($0.0)_judged"] ?? 0 }
       }
     }
     fields.list(
@@ -99,6 +117,9 @@ struct SoakReport: BenchReport, Sendable {
       ("requests", "requests"), ("refused", "refused or rejected"), ("resent", "sent again"),
       ("unknown", "left without an answer"), ("orders", "orders checked"), ("trades", "trades checked"),
       ("transfers", "transfers checked"), ("statements", "statements checked"), ("rows", "exported rows compared"),
+      ("answers_judged", "answers judged during faults"), ("answers_outdated", "of these, marked as out of date"),
+      ("answers_refused", "questions refused during faults"), ("lost_bytes", "unsynced bytes lost"),
+      ("torn_writes", "writes torn"),
     ] {
       fields.add(key, label) { $0.counts[key] ?? 0 }
     }

@@ -8,6 +8,10 @@ struct SoakRun: Sendable {
     [NativeConnection.self, SpotConnection.self, InitiatorConnection.self]
   }
 
+  static func `protocol`(of account: AccountID) -> any SoakConnection.Type {
+    protocols[(SoakVenue.traders.firstIndex(of: account) ?? 0) % protocols.count]
+  }
+
   let servers: SoakServers
   let seconds: Int
   let rate: Int
@@ -20,10 +24,7 @@ struct SoakRun: Sendable {
     let venue = try await open()
     var manager = SoakOperator(venue, random: random.split())
     try await manager.fundAccounts()
-    let customers = SoakVenue.customers.enumerated().map { place, account in
-      let kind = Self.protocols[SoakVenue.traders.contains(account) ? place % Self.protocols.count : 0]
-      return SoakCustomer(account, over: kind, venue, random: &random)
-    }
+    let customers = SoakVenue.customers.map { SoakCustomer($0, over: Self.protocol(of: $0), venue, random: &random) }
     let maker = customers[SoakVenue.traders.count]
     try await maker.placeWalls()
     let walls = maker.open.known
@@ -52,6 +53,7 @@ struct SoakRun: Sendable {
     }
 
     recorder.announce("closing the market")
+    if planted == nil { try await auditor.withdrawAtEachNode() }
     try await auditor.closeMarket(walls: walls.map(\.id))
     try await servers.waitUntilHealthy()
     try await withThrowingDiscardingTaskGroup { group in
@@ -73,6 +75,9 @@ struct SoakRun: Sendable {
     recorder.announce("starting \(servers.nodes.count) secure nodes and a gateway")
     try servers.nodes.forEach(servers.start)
     try await servers.waitUntilHealthy()
+    guard servers.nodes.allSatisfy({ $0.machine?.isLoaded != false }) else {
+      throw BenchError("the nodes have not loaded \(servers.directory)/faults.so; name a --dir that allows programs")
+    }
     try servers.start(servers.gateway)
     for symbol in SoakMarket.symbols {
       let terms = "--funded --tick 0.01 --lot 0.001 --maker-fee 0.001 --taker-fee 0.002 --min-notional 1"
@@ -95,7 +100,7 @@ struct SoakRun: Sendable {
   private func harm(_ venue: SoakVenue, _ random: SeededGenerator) async throws {
     defer { venue.end() }
     guard let planted else {
-      var faults = SoakFaults(venue: venue, seconds: seconds, random: random)
+      var faults = SoakFaults(venue, seconds: seconds, rate: rate, random: random)
       return try await faults.run()
     }
     try await Task.sleep(for: .seconds(seconds) / 2)

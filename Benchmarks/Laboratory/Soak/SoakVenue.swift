@@ -17,6 +17,7 @@ final class SoakVenue: Sendable {
   let servers: SoakServers
   let market: SoakMarket
   let recorder: SoakRecorder
+  let told = ToldItems()
   private let keys: Mutex<[AccountID: AccountKey]>
   private let removed = Mutex<[AccountKey]>([])
   private let hasEnded = Atomic(false)

@@ -12,7 +12,9 @@ struct ExportedTables {
   /// By account, the times of each freeze and of its end.
   private(set) var freezes: [UInt64: [(from: UInt64, until: UInt64)]] = [:]
   /// A customer knows a resubmitted order by its first id.
-  private var firstIDs: [Dot: Dot] = [:]
+  private(set) var firstIDs: [Dot: Dot] = [:]
+  /// By its first client order id, how and when each order has ended.
+  private(set) var ends: [String: (order: SoakHistory.ToldOrder, milliseconds: UInt64)] = [:]
 
   init(_ tables: [String: [String]]) throws {
     try Row.each(of: tables["orders"]) { if $0["status"] != "rejected" { try addOrder($0) } }
@@ -30,6 +32,7 @@ struct ExportedTables {
       id: row.dot(row["first_id"].isEmpty ? "id" : "first_id"), name: row["client_id"],
       state: row["status"] == "filled" ? .filled : .cancelled, filledLots: SoakMarket.lots(row["filled"]))
     orders.append((order, try row.number("account"), SoakMarket.base(of: row["symbol"]), row.side("side")))
+    ends[order.name] = (order, try row.milliseconds(row["status"] == "expired" ? "expires" : "time"))
     firstIDs[try row.dot("id")] = order.id
   }
 
@@ -72,9 +75,9 @@ struct ExportedTables {
     func dot(_ name: String) throws -> Dot { try need(Dot(self[name]), "\(name) in \(cells)") }
     func side(_ name: String) -> Side { self[name] == "buy" ? .buy : .sell }
 
-    func milliseconds() throws -> UInt64 {
+    func milliseconds(_ name: String = "time") throws -> UInt64 {
       let style = Date.ISO8601FormatStyle(includingFractionalSeconds: true)
-      let date = try need(try? style.parse(self["time"]), "a time in \(cells)")
+      let date = try need(try? style.parse(self[name]), "a time in \(cells)")
       return UInt64((date.timeIntervalSince1970 * 1_000).rounded())
     }
   }

@@ -37,6 +37,30 @@ struct OwnBooks {
     }
   }
 
+  /// Whether the account had each of these amounts at some moment of the period.
+  func hasHeld(_ sums: SoakHistory.Sums, of account: UInt64, in period: ClosedRange<UInt64>) -> Bool {
+    Set(SoakMarket.assets).union(sums.keys).allSatisfy { asset in
+      let (all, units) = (bookings[account]?[asset] ?? [], sums[asset] ?? 0)
+      var end = all.firstPlace { $0.milliseconds > period.upperBound }
+      while (all[..<end].last?.balance ?? 0) != units {
+        guard let time = all[..<end].last?.milliseconds, period.contains(time) else { return false }
+        let start = all.firstPlace { $0.milliseconds >= time }
+        if Self.steps(within: all[start..<end]).contains(units - (all[..<start].last?.balance ?? 0)) { break }
+        end = start
+      }
+      return true
+    }
+  }
+
+  /// What the first bookings of one millisecond may add up to. Trades have numbers; a transfer may be anywhere.
+  private static func steps(within bookings: ArraySlice<Booking>) -> [Int128] {
+    let causes = Dictionary(bookings.map { ($0.cause, $0.units) }, uniquingKeysWith: +)
+    var steps: [Int128] = [0]
+    for trade in causes.keys.compactMap({ UInt64($0) }).sorted() { steps.append(steps.last! + causes["\(trade)"]!) }
+    for (cause, units) in causes where UInt64(cause) == nil { steps += steps.map { $0 + units } }
+    return steps
+  }
+
   func movements(of account: UInt64, in period: Range<UInt64>) -> [String: SoakHistory.Sums] {
     var movements: [String: SoakHistory.Sums] = [:]
     for (asset, all) in bookings[account, default: [:]] {

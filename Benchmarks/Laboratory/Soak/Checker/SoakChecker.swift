@@ -20,7 +20,9 @@ struct SoakChecker {
     checkFills()
     checkStreams()
     checkTransfers()
-    checkMoney()
+    let books = OwnBooks(history, tables)
+    checkMoney(books)
+    violations += FaultAnswerChecker(history, tables, books).violations
   }
 
   private mutating func report(_ rule: SoakViolation.Rule, _ text: String) {
@@ -80,8 +82,7 @@ struct SoakChecker {
         report(.lost, "\(source) told of \(told), which is not exported")
         continue
       }
-      let fits = told.state == .open ? told.name == end.name && told.filledLots <= end.filledLots : told == end
-      if !fits { report(.changed, "\(source) told of \(told), which is exported as \(end)") }
+      if !told.leads(to: end) { report(.changed, "\(source) told of \(told), which is exported as \(end)") }
     }
     var filled: [Dot: Int64] = [:]
     for (fill, _) in tables.fills.values { filled[fill.order, default: 0] += fill.lots }
@@ -147,8 +148,7 @@ struct SoakChecker {
     }
   }
 
-  private mutating func checkMoney() {
-    let books = OwnBooks(history, tables)
+  private mutating func checkMoney(_ books: OwnBooks) {
     for told in history.balances where told.free != books.sums(of: told.account, before: .max) {
       let own = books.sums(of: told.account, before: .max)
       report(.balance, "account \(told.account) counts \(own.text); \(told.source) says \(told.free.text)")

@@ -35,6 +35,11 @@ struct SoakHistory: Sendable {
     init(id: Dot, name: String, state: State, filledLots: Int64) {
       (self.id, self.name, self.state, self.filledLots) = (id, String(name.prefix { $0 != "." }), state, filledLots)
     }
+
+    /// Whether an order in this state can have that end.
+    func leads(to end: ToldOrder) -> Bool {
+      state == .open ? (id, name) == (end.id, end.name) && filledLots <= end.filledLots : self == end
+    }
   }
 
   /// One side of a trade.
@@ -97,6 +102,11 @@ struct SoakHistory: Sendable {
   var transfers: [String: SentTransfer] = [:]
   var orders: [ToldOrder: Source] = [:]
   var fills: [ToldFill: Source] = [:]
+  /// When each state of an order was first told, in milliseconds.
+  var orderTimes: [ToldOrder: UInt64] = [:]
+  /// Each trade that was the newest one told, and since when.
+  var tradeTimes: [(number: UInt64, milliseconds: UInt64)] = []
+  var answers: [FaultAnswer] = []
   var streams: [Stream] = []
   /// By account or symbol, the number of changes of terms that were answered as done.
   var changes: [String: Int] = [:]
@@ -122,7 +132,7 @@ extension SoakHistory.Sums {
 /// A promise that did not hold.
 struct SoakViolation: Hashable, Sendable, CustomStringConvertible {
   enum Rule: String, CaseIterable, Sendable {
-    case lost, changed, doubled, unasked, withheld, balance, statement, export, frozen, access, service
+    case lost, changed, doubled, unasked, withheld, balance, statement, export, frozen, access, service, denied, stale
   }
 
   let rule: Rule

@@ -37,9 +37,9 @@ struct HostileAccount: Sendable {
     let (key, (order, id)) = (venue.key(of: SoakVenue.hostile), random.one(of: targets))
     switch attack {
     case .native: try await node.ask(with: key) { await steal(id, $0, name: name) }
-    case .http: try await onThread { [self] in try steal(order, id, SignedHTTP(node.http, key: key), name: name) }
+    case .http: try await onThread { [self] in try steal(order, id, SignedHTTP(node, key: key), name: name) }
     case .fix:
-      let inbox = SoakInbox(key.account, source: "FIX at \(node.name)", OpenOrders(), venue.recorder)
+      let inbox = SoakInbox(key.account, source: "FIX at \(node.name)", OpenOrders(), venue)
       let session = try await InitiatorConnection(to: node, key: key, inbox, venue)
       forbid("cancel over FIX", try await session.send(.cancel(order, id: id)) == .done)
       forbid("replace over FIX", try await session.send(.reduce(order, id: id)) == .done)
@@ -51,7 +51,10 @@ struct HostileAccount: Sendable {
           try BlockingSocket(host: address.host, port: address.port)
         }
         let start = random.one(of: ["", "8=FIX.4.4\u{1}9=", "POST /api/v3/order HTTP/1.1\r\nContent-Length: 9"])
-        try sockets.last?.write(Array(start.utf8) + (0..<4_096).map { _ in UInt8(random.below(256)) })
+        let garbage = Array(start.utf8) + (0..<4_096).map { _ in UInt8(random.below(256)) }
+        try sockets.last?.write(garbage)
+        guard address != node.address else { continue }
+        try await onThread { try TLSSocket(address, trusting: node.certificate).write(garbage) }
       }
       try await venue.rest(.seconds(1))
       withExtendedLifetime(sockets) {}

@@ -10,7 +10,7 @@ final class InitiatorConnection: SoakConnection, @unchecked Sendable {
   /// A gateway answers a request, or ends the session, within ten seconds.
   private static let patienceMilliseconds: UInt64 = 20_000
 
-  private let socket: BlockingSocket
+  private let socket: TLSSocket
   private let inbox: SoakInbox
   private let market: SoakMarket
   private let compID = "S\(Timing.microseconds())"
@@ -19,13 +19,13 @@ final class InitiatorConnection: SoakConnection, @unchecked Sendable {
 
   init(to server: SoakServer, key: AccountKey, _ inbox: SoakInbox, _ venue: SoakVenue) async throws {
     (self.inbox, market) = (inbox, venue.market)
-    socket = try BlockingSocket(host: server.fix.host, port: server.fix.port)
+    socket = try await onThread { try TLSSocket(server.fix, trusting: server.certificate) }
     let logon = FIXBody(.logon) { body in
       body.add(.encryptMethod, 0)
       body.add(.heartBtInt, 30)
       body.add(.username, key.key)
       body.add(.password, String(decoding: key.secret, as: UTF8.self))
-      body.add(.cancelOrdersOnDisconnect, key.account.value.isMultiple(of: 2))
+      body.add(.cancelOrdersOnDisconnect, inbox.isTrading && key.account.value.isMultiple(of: 2))
     }
     try await onThread { [self] in try ask(logon) { $0.type == .logon ? () : nil } }
   }
@@ -46,7 +46,7 @@ final class InitiatorConnection: SoakConnection, @unchecked Sendable {
     }
   }
 
-  func fetchFills(of listing: Listing, sinceMilliseconds since: UInt64) async throws -> UInt64? {
+  func fetchFills(of listing: Listing, sinceMilliseconds since: UInt64) async throws -> FetchedFills {
     let request = FIXBody(.tradeRequest) { body in
       body.add(.tradeRequestID, lastSent)
       body.add(.tradeRequestType, 1)
@@ -55,18 +55,95 @@ final class InitiatorConnection: SoakConnection, @unchecked Sendable {
       body.add(.transactTime, FIXTime(milliseconds: since))
     }
     return try await onThread { [self] in
+      var fills: [SoakHistory.ToldFill] = []
       var (due, newest): (Int?, UInt64?)
       try ask(request) { message in
         if message.type == .tradeRequestAck {
           guard message.text(.tradeRequestStatus) != "2" else { throw BenchError(message.text(.text) ?? "") }
           due = try need(message.integer(.totNumTradeReports), "the number of trade reports")
         } else if message.type == .tradeReport {
-          inbox.take(try fill(message), isStreamed: false)
+          fills.append(try fill(message))
           (due, newest) = (due.map { $0 - 1 }, message.time(.transactTime)?.milliseconds)
         }
         return due == 0 ? () : nil
       }
-      return newest
+      return (fills, newest)
+    }
+  }
+
+  // MARK: Questions
+
+  func ask(_ question: SoakQuestion) async throws -> FaultAnswer.Reply? {
+    switch question {
+    case .order(let order, let name): try await onThread { [self] in try status(of: order, name) }
+    case .openOrders(let order): try await onThread { [self] in try findAmongOpen(order) }
+    case .fills(let listing, let since): try await .fills(fetchFills(of: listing, sinceMilliseconds: since).fills)
+    case .cancel(let order, let name): try await onThread { [self] in try cancel(order, name) }
+    case .resend(.place(let order)): try await onThread { [self] in try resend(order) }
+    case .finalState, .list, .transfer, .balances, .cancelList, .resend: nil
+    }
+  }
+
+  private func naming(_ order: Order, _ name: OrderReference, in tag: FIXTag, _ type: FIXMessageType) -> FIXBody {
+    FIXBody(type) { body in
+      switch name {
+      case .client(let id): body.add(tag, "\(id)")
+      case .dot(let id):
+        body.add(tag, "\(order.clientOrderID)")
+        body.add(.orderID, "\(id.orderNumber)")
+      }
+      body.add(.symbol, market.symbol(of: order.instrument))
+      body.add(.side, order.side == .buy ? 1 : 2)
+    }
+  }
+
+  private func status(of order: Order, _ name: OrderReference) throws -> FaultAnswer.Reply {
+    var (body, id) = (naming(order, name, in: .clOrdID, .orderStatus), "\(lastSent)")
+    body.add(.ordStatusReqID, id)
+    return try ask(body) { message in
+      guard message.text(.ordStatusReqID) == id else { return nil }
+      return try Self.order(message).map { .orders([$0]) } ?? .denied(message.text(.text) ?? "")
+    }
+  }
+
+  private func findAmongOpen(_ order: Order) throws -> FaultAnswer.Reply {
+    let id = "\(lastSent)"
+    let request = FIXBody(.massStatus) { body in
+      body.add(.massStatusReqID, id)
+      body.add(.massStatusReqType, 1)
+      body.add(.symbol, market.symbol(of: order.instrument))
+    }
+    var reply = FaultAnswer.Reply.notOpen
+    return try ask(request) { message in
+      guard message.text(.massStatusReqID) == id else { return nil }
+      if let open = try Self.order(message), open.name == "\(order.clientOrderID)" { reply = .orders([open]) }
+      return message.text(.lastRptRequested) == "Y" ? reply : nil
+    }
+  }
+
+  private func cancel(_ order: Order, _ name: OrderReference) throws -> FaultAnswer.Reply {
+    var (body, id) = (naming(order, name, in: .origClOrdID, .cancel), "\(order.clientOrderID).\(Timing.microseconds())")
+    body.add(.clOrdID, id)
+    body.add(.transactTime, Self.now)
+    return try ask(body) { message in
+      guard message.text(.clOrdID) == id else { return nil }
+      switch message.integer(.cxlRejReason) {
+      case nil, 0: return .notOpen
+      case 1: return .denied(message.text(.text) ?? "")
+      default: return .refused(message.text(.text) ?? "")
+      }
+    }
+  }
+
+  private func resend(_ order: Order) throws -> FaultAnswer.Reply {
+    while try next(waits: false) != nil {}
+    let (body, id) = message(.place(order))
+    return try ask(body) { message in
+      guard message.text(.clOrdID) == id || message.text(.origClOrdID) == id else { return nil }
+      guard let told = try Self.order(message) else { return .refused(message.text(.text) ?? "") }
+      // A status may still follow, and would pass for the answer to a later question.
+      guard message.text(.execType) == "I" else { throw BenchError("the reports of the first copy have come instead") }
+      return .orders([told])
     }
   }
 
@@ -145,7 +222,7 @@ final class InitiatorConnection: SoakConnection, @unchecked Sendable {
         try take(message)
         return message
       }
-      guard waits || socket.hasInput(waitMilliseconds: 0) else { return nil }
+      guard waits || socket.hasInput else { return nil }
       decoder.append(try socket.readSome())
     }
   }
@@ -154,13 +231,17 @@ final class InitiatorConnection: SoakConnection, @unchecked Sendable {
     let text = message.text(.text) ?? ""
     if message.type == .reject { throw MalformedAnswer(description: "a FIX request was rejected: \(text)") }
     if message.type == .logout || message.type == .businessReject { throw BenchError(text) }
-    guard message.type == .executionReport, let status = message.text(.ordStatus), status != "8" else { return }
-    let order = try SoakHistory.ToldOrder(
-      id: Dot(orderID: message.text(.orderID)), name: message.text(.clOrdID) ?? "",
-      state: ["0": .open, "1": .open, "2": .filled][status] ?? .cancelled,
-      filledLots: SoakMarket.lots(message.text(.cumQty)))
+    guard let order = try Self.order(message) else { return }
     inbox.take(order)
     if message.text(.execType) == "F" { inbox.take(try fill(message), isStreamed: true) }
+  }
+
+  private static func order(_ message: FIXMessage) throws -> SoakHistory.ToldOrder? {
+    guard message.type == .executionReport, let status = message.text(.ordStatus), status != "8" else { return nil }
+    return try SoakHistory.ToldOrder(
+      id: Dot(orderID: message.text(.orderID)), name: message.text(.origClOrdID) ?? message.text(.clOrdID) ?? "",
+      state: ["0": .open, "1": .open, "2": .filled][status] ?? .cancelled,
+      filledLots: SoakMarket.lots(message.text(.cumQty)))
   }
 
   private func fill(_ message: FIXMessage) throws -> SoakHistory.ToldFill {

@@ -13,13 +13,14 @@ final class NativeConnection: SoakConnection {
   private let follower: Task<Void, Never>
 
   init(to server: SoakServer, key: AccountKey, _ inbox: SoakInbox, _ venue: SoakVenue) async throws {
-    let moves = key.account.value.isMultiple(of: 2)
+    let moves = inbox.isTrading && key.account.value.isMultiple(of: 2)
     let nodes = ([server] + venue.servers.nodes.filter { $0 !== server }).map(\.address)
     let client = try await RialtoClient.connect(
       toAny: moves ? nodes : [nodes[0]], account: key.account, timeoutMilliseconds: 2_000, credential: Credential(key),
       reconnect: moves ? ReconnectPolicy() : nil, onUpdates: { _ in })
     (self.client, self.inbox) = (client, inbox)
     follower = Task { [market = venue.market] in
+      guard inbox.isTrading else { return }
       try? await Self.follow(client, market, inbox)
       await client.close()
     }
@@ -34,7 +35,7 @@ final class NativeConnection: SoakConnection {
     let (account, wait) = (client.account, Self.finalMilliseconds)
     do {
       switch request {
-      case .place(let order): return try await place(order)
+      case .place(let order): return try await place(order).answer
       case .placeList(let list): return try await answer(client.execute(list, timeoutMilliseconds: wait).rejectCause)
       case .pay(let transfer): return try await answer(client.transfer(transfer, timeoutMilliseconds: wait).rejectCause)
       case .cancel(_, let id): return try await execute(.cancel(Cancel(account: account, target: .dot(id))))
@@ -58,17 +59,72 @@ final class NativeConnection: SoakConnection {
     }
   }
 
-  func fetchFills(of listing: Listing, sinceMilliseconds since: UInt64) async throws -> UInt64? {
+  func fetchFills(of listing: Listing, sinceMilliseconds since: UInt64) async throws -> FetchedFills {
     if let cause = try await client.staleness() { throw BenchError(cause) }
-    let trades = try await client.finalTrades(
-      of: listing.dot, HistoryWindow(since: since, count: HistoryWindow.countMax))
-    for trade in trades { inbox.take(.init(trade, of: client.account, listing.instrument), isStreamed: false) }
-    return trades.last?.stamp.milliseconds
+    return try await fills(of: listing, since: since)
   }
 
-  private func place(_ order: Order) async throws -> SoakAnswer {
+  private func fills(of listing: Listing, since: UInt64) async throws -> FetchedFills {
+    let trades = try await client.finalTrades(
+      of: listing.dot, HistoryWindow(since: since, count: HistoryWindow.countMax))
+    return (trades.map { .init($0, of: client.account, listing.instrument) }, trades.last?.stamp.milliseconds)
+  }
+
+  /// A node answers reads from the state that it has, and says on request whether that is current.
+  func ask(_ question: SoakQuestion) async throws -> FaultAnswer.Reply? {
+    do {
+      guard let first = try await reply(to: question) else { return nil }
+      if case .denied = first { return first }
+      if [.cancel, .resend, .transfer].contains(question.topic.kind) { return first }
+      return try await client.staleness() == nil ? reply(to: question) : .outdated(first)
+    } catch ClientError.requestRefused(let refusal) {
+      return refusal.cause == .notFound && question.topic.kind != .fills
+        ? .denied(refusal.text) : .refused("\(refusal)")
+    }
+  }
+
+  private func reply(to question: SoakQuestion) async throws -> FaultAnswer.Reply? {
+    func reply(_ record: TransferRecord?) -> FaultAnswer.Reply {
+      guard let record else { return .denied("no such transfer") }
+      return .transfer(record.rejectCause == nil ? ["\(record.transfer.asset)", "\(record.transfer.amount)"] : nil)
+    }
+    func reply(_ details: [OrderDetail]) -> FaultAnswer.Reply {
+      .orders(details.compactMap { SoakHistory.ToldOrder($0, id: $0.dot) })
+    }
+    switch question {
+    case .order(_, let name):
+      return try await client.finalOrder(name).map { reply([$0.order.detail]) } ?? .denied("no such order")
+    case .finalState(_, let name): return try await reply([client.order(name, level: .final)])
+    case .openOrders(let order):
+      let name = "\(order.clientOrderID)"
+      let found = try await client.openOrders(level: .final).filter {
+        "\($0.clientOrderID)".prefix { $0 != "." } == name
+      }
+      return found.isEmpty ? .notOpen : reply(found)
+    case .list(_, let name):
+      return try await client.list(name).map { $0.isDone ? .notOpen : .open } ?? .denied("no such list")
+    case .transfer(let transfer): return try await reply(client.transfer(id: transfer.id, owner: transfer.idOwner))
+    case .fills(let listing, let since): return try await .fills(fills(of: listing, since: since).fills)
+    case .balances:
+      return try await .balances(
+        client.funds().balances.reduce(into: [:]) { $0.add(Int128($1.free.units + $1.locked.units), "\($1.asset)") })
+    case .cancel(_, let name), .cancelList(_, let name):
+      let cancel = EngineCommand.cancel(Cancel(account: client.account, target: name))
+      let cause = try await client.execute(cancel, timeoutMilliseconds: Self.finalMilliseconds).rejectCause
+      guard let cause, ![.unknownOrder, .notOwner, .notOpen].contains(cause) else { return .notOpen }
+      return .refused("\(cause)")
+    case .resend(.place(let order)):
+      let (answer, told) = try await place(order)
+      return told.map { .orders([$0]) } ?? .refused("\(answer)")
+    case .resend(.pay(let payment)):
+      return try await reply(client.transfer(payment, timeoutMilliseconds: Self.finalMilliseconds).record)
+    case .resend: return nil
+    }
+  }
+
+  private func place(_ order: Order) async throws -> (answer: SoakAnswer, told: SoakHistory.ToldOrder?) {
     switch try await client.submit([EngineCommand.order(order)])[0] {
-    case .refused(let refusal): return try answer(refusal)
+    case .refused(let refusal): return (try answer(refusal), nil)
     case .unknown(let error): throw error
     case .accepted(let place):
       do {
@@ -77,10 +133,10 @@ final class NativeConnection: SoakConnection {
         if let copy = found, copy.detail.rejectCause == .repeated {
           found = try await client.finalOrder(.dot(copy.refersTo))?.order
         }
-        if let cause = found?.detail.rejectCause { return answer(cause) }
+        if let cause = found?.detail.rejectCause { return (answer(cause), nil) }
         guard let told = found.flatMap(SoakHistory.ToldOrder.init) else { throw BenchError("it is not found") }
         inbox.take(told)
-        return .done
+        return (.done, told)
       } catch {
         // A refusal of these questions says nothing about the order.
         throw BenchError("\(place.dot) was accepted: \(error)")
@@ -107,7 +163,7 @@ final class NativeConnection: SoakConnection {
         for order in orders.compactMap(SoakHistory.ToldOrder.init) { inbox.take(order) }
       case .entries(let entries):
         for event in entries.flatMap(\.events) {
-          if let order = SoakHistory.ToldOrder(event.order) { inbox.take(order) }
+          if let order = SoakHistory.ToldOrder(event.order) { inbox.take(order, inList: event.order.detail.list) }
           let listing = market.listings.first { $0.instrument.symbol == event.order.detail.symbol }
           guard let trade = event.trade, let listing else { continue }
           inbox.take(.init(trade, of: client.account, listing.instrument), isStreamed: true)
@@ -119,15 +175,17 @@ final class NativeConnection: SoakConnection {
 
 extension SoakHistory.ToldOrder {
   /// - Returns: nil if the book has not taken it.
-  fileprivate init?(_ order: AccountOrder) {
+  fileprivate init?(_ order: AccountOrder) { self.init(order.detail, id: order.dot) }
+
+  fileprivate init?(_ detail: OrderDetail, id: Dot) {
     let state: State
-    switch order.detail.status {
+    switch detail.status {
     case .pending, .rejected: return nil
     case .open, .partiallyFilled: state = .open
     case .filled: state = .filled
     case .cancelled, .expired: state = .cancelled
     }
-    self.init(id: order.dot, name: "\(order.detail.clientOrderID)", state: state, filledLots: order.detail.filledLots)
+    self.init(id: id, name: "\(detail.clientOrderID)", state: state, filledLots: detail.filledLots)
   }
 }
 

@@ -1,23 +1,30 @@
-import Load
 import Measuring
 import RialtoClient
 
-/// Signed requests over one HTTP connection. They block.
+/// Signed requests over one HTTPS connection. They block.
 struct SignedHTTP: Sendable {
   typealias Parameters = [String: String]
 
-  private let sockets: HTTPSockets
+  private let socket: TLSSocket
   private let key: AccountKey
 
-  init(_ address: Address, key: AccountKey) throws { (sockets, self.key) = (try HTTPSockets(address, count: 1), key) }
+  init(_ server: SoakServer, key: AccountKey) throws {
+    (socket, self.key) = (try TLSSocket(server.http, trusting: server.certificate), key)
+  }
 
   /// - Parameter route: method and path.
   func ask(_ route: String, _ parameters: Parameters = [:]) throws -> (status: Int, body: JSONTree) {
     let query = parameters.map { "\($0)=\($1)&" }.joined() + "timestamp=\(Timing.wallMilliseconds())"
     let signature = HMAC().code(of: [Array(query.utf8)[...]], secret: key.secret)
     let head = "Host: localhost\r\nX-MBX-APIKEY: \(key.key)\r\nContent-Length: 0"
-    let answer = try sockets.ask(Array("\(route)?\(query)&signature=\(signature) HTTP/1.1\r\n\(head)\r\n\r\n".utf8))
-    return (answer.status, try need(JSONTree("{\"body\":\(answer.text)}"), "JSON instead of \(answer.text)")["body"])
+    try socket.write(Array("\(route)?\(query)&signature=\(signature) HTTP/1.1\r\n\(head)\r\n\r\n".utf8))
+    let status = try need(Int(socket.readLine().dropFirst("HTTP/1.1 ".count).prefix(3)), "a status")
+    var length = 0
+    while case let line = try socket.readLine(), !line.isEmpty {
+      if line.hasPrefix("Content-Length: ") { length = try need(Int(line.drop { !$0.isNumber }), "a length") }
+    }
+    let text = String(decoding: try socket.read(length), as: UTF8.self)
+    return (status, try need(JSONTree("{\"body\":\(text)}"), "JSON instead of \(text)")["body"])
   }
 
   /// - Throws: `BenchError` unless the status is 200.
@@ -29,11 +36,11 @@ struct SignedHTTP: Sendable {
 }
 
 /// The reading end of a WebSocket. One thread uses it at a time.
-struct EventSocket: @unchecked Sendable {
-  private let socket: BlockingSocket
+struct EventSocket: Sendable {
+  private let socket: TLSSocket
 
-  init(_ address: Address, path: String) throws {
-    socket = try BlockingSocket(host: address.host, port: address.port)
+  init(_ server: SoakServer, path: String) throws {
+    socket = try TLSSocket(server.http, trusting: server.certificate)
     let head = [
       "GET \(path) HTTP/1.1", "Host: localhost", "Upgrade: websocket", "Connection: Upgrade",
       "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==", "Sec-WebSocket-Version: 13", "", "",
@@ -47,7 +54,7 @@ struct EventSocket: @unchecked Sendable {
   /// - Returns: nil if no event waits.
   func next() throws -> JSONTree? {
     let (textFrame, pingFrame, pongFrame, masked): (UInt8, UInt8, UInt8, UInt8) = (0x81, 0x89, 0x8A, 0x80)
-    while socket.hasInput(waitMilliseconds: 0) {
+    while socket.hasInput {
       let head = Array(try socket.read(2))
       let length = head[1] < 126 ? [head[1]] : try socket.read(head[1] == 126 ? 2 : 8)
       let payload = try socket.read(length.reduce(0) { $0 << 8 | Int($1) })

@@ -1,3 +1,4 @@
+import Measuring
 import RialtoClient
 import Synchronization
 
@@ -11,11 +12,14 @@ protocol SoakConnection: AnyObject, Sendable {
   init(to server: SoakServer, key: AccountKey, _ inbox: SoakInbox, _ venue: SoakVenue) async throws
   /// - Throws: if the outcome is unknown.
   func send(_ request: SoakRequest) async throws -> SoakAnswer
-  /// Puts the account's fills in an instrument into the inbox.
-  /// - Returns: the time of the newest one.
-  func fetchFills(of listing: Listing, sinceMilliseconds: UInt64) async throws -> UInt64?
+  /// - Returns: the account's fills in an instrument, and the time of the newest one.
+  func fetchFills(of listing: Listing, sinceMilliseconds: UInt64) async throws -> FetchedFills
+  /// - Returns: nil if the protocol lacks the question.
+  func ask(_ question: SoakQuestion) async throws -> FaultAnswer.Reply?
   func close() async
 }
+
+typealias FetchedFills = (fills: [SoakHistory.ToldFill], newest: UInt64?)
 
 enum SoakAnswer: Equatable, Sendable {
   case done
@@ -30,19 +34,31 @@ final class SoakInbox: Sendable {
   let account: AccountID
   let source: SoakHistory.Source
   private let recorder: SoakRecorder
-  private let open: OpenOrders
+  private let told: ToldItems
+  private let open: OpenOrders?
   private let stream: Mutex<[SoakHistory.FillID]> = Mutex([])
 
-  init(_ account: AccountID, source: SoakHistory.Source, _ open: OpenOrders, _ recorder: SoakRecorder) {
-    (self.account, self.source, self.open, self.recorder) = (account, source, open, recorder)
+  /// - Parameter open: nil unless the account trades over this connection.
+  init(_ account: AccountID, source: SoakHistory.Source, _ open: OpenOrders?, _ venue: SoakVenue) {
+    (self.account, self.source, self.open, recorder, told) = (account, source, open, venue.recorder, venue.told)
   }
 
-  func take(_ order: SoakHistory.ToldOrder) {
-    recorder.record { $0.orders[order] = $0.orders[order] ?? source }
-    open.update(order)
+  /// Any other connection stays at its server, follows no stream, and cancels nothing when it ends.
+  var isTrading: Bool { open != nil }
+
+  func take(_ order: SoakHistory.ToldOrder, inList list: Dot? = nil) {
+    recorder.record { history in
+      guard history.orders[order] == nil else { return }
+      history.orders[order] = source
+      history.orderTimes[order] = Timing.wallMilliseconds()
+    }
+    open?.update(order)
+    told.take(order, inList: list, of: account)
   }
 
   func take(_ fill: SoakHistory.ToldFill, isStreamed: Bool) {
+    // A trader must learn of all its fills without the help of other connections.
+    guard isTrading else { return }
     recorder.record(fill, from: source)
     if isStreamed { stream.withLock { $0.append(fill.id) } }
   }

@@ -61,6 +61,7 @@ actor SoakCustomer {
     let label = "\(kind.name) \(requestKind.rawValue)"
     let names = request.newOrders.map { " \($0.clientOrderID)" }.joined()
     request.newOrders.forEach(open.add)
+    venue.told.willSend(request, of: account)
     var fate = SoakHistory.Fate.refused
     for _ in 0..<Self.attemptsMax {
       guard let (connection, source) = try await connect() else { continue }
@@ -87,6 +88,9 @@ actor SoakCustomer {
     if fate == .done { venue.recorder.noteEffect() }
     for order in request.newOrders { venue.record(order, label: label, fate) }
     if case .pay(let transfer) = request { venue.record(transfer, fate) }
+    guard fate == .done else { return }
+    if case .pay(let transfer) = request { venue.told.take(transfer) }
+    if case .move(let order, _, _, let name) = request { venue.told.take(newName: name, of: order) }
   }
 
   @discardableResult private func fetchFills() async throws -> Bool {
@@ -96,8 +100,9 @@ actor SoakCustomer {
       // Without a fill for so long, an older time would soon be pruned.
       let recent = start - SoakServers.keepSeconds * 400
       let since = fetched[listing.dot] ?? recent
-      let newest = try await attempt("fills") { try await connection.fetchFills(of: listing, sinceMilliseconds: since) }
-      guard let newest else { return false }
+      let page = try await attempt("fills") { try await connection.fetchFills(of: listing, sinceMilliseconds: since) }
+      guard let (fills, newest) = page else { return false }
+      for fill in fills { link?.inbox.take(fill, isStreamed: false) }
       fetched[listing.dot] = max(newest ?? since, recent)
     }
     lastFetch = start
@@ -113,7 +118,7 @@ actor SoakCustomer {
     if link == nil, !servers.isEmpty {
       let server = random.one(of: servers.filter { $0 !== lastServer || servers.count == 1 })
       lastServer = server
-      let inbox = SoakInbox(account, source: "\(kind.name) at \(server.name)", open, venue.recorder)
+      let inbox = SoakInbox(account, source: "\(kind.name) at \(server.name)", open, venue)
       let connection = try await attempt("connecting") { try await kind.init(to: server, key: key, inbox, venue) }
       link = connection.map { ($0, inbox, key.key) }
     }

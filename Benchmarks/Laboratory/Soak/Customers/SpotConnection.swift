@@ -8,16 +8,17 @@ final class SpotConnection: SoakConnection, @unchecked Sendable {
   static func serves(_ server: SoakServer) -> Bool { true }
 
   private let http: SignedHTTP
-  private let events: EventSocket
+  private let events: EventSocket?
   private let inbox: SoakInbox
   private let market: SoakMarket
 
   init(to server: SoakServer, key: AccountKey, _ inbox: SoakInbox, _ venue: SoakVenue) async throws {
     (self.inbox, market) = (inbox, venue.market)
-    (http, events) = try await onThread {
-      let http = try SignedHTTP(server.http, key: key)
+    (http, events) = try await onThread { () -> (SignedHTTP, EventSocket?) in
+      let http = try SignedHTTP(server, key: key)
+      guard inbox.isTrading else { return (http, nil) }
       let listenKey = try http.value(of: "POST /api/v3/userDataStream")["listenKey"].literal
-      return (http, try EventSocket(server.http, path: "/ws/" + listenKey))
+      return (http, try EventSocket(server, path: "/ws/" + listenKey))
     }
   }
 
@@ -40,15 +41,92 @@ final class SpotConnection: SoakConnection, @unchecked Sendable {
     }
   }
 
-  func fetchFills(of listing: Listing, sinceMilliseconds since: UInt64) async throws -> UInt64? {
+  func fetchFills(of listing: Listing, sinceMilliseconds since: UInt64) async throws -> FetchedFills {
     try await onThread { [self] in
       let window = ["symbol": "\(listing.instrument.symbol)", "startTime": "\(since)", "limit": "1000"]
       let rows = try http.value(of: "GET /api/v3/myTrades", window).items
-      for row in rows {
-        let names = ["id", "orderId", "symbol", "price", "qty", "commission"]
-        inbox.take(try fill(row, isBuy: row["isBuyer"].integer == 1, names), isStreamed: false)
+      let names = ["id", "orderId", "symbol", "price", "qty", "commission"]
+      return (try rows.map { try fill($0, isBuy: $0["isBuyer"].integer == 1, names) }, rows.last?["time"].unsigned)
+    }
+  }
+
+  // MARK: Questions
+
+  func ask(_ question: SoakQuestion) async throws -> FaultAnswer.Reply? {
+    if case .fills(let listing, let since) = question {
+      return try await .fills(fetchFills(of: listing, sinceMilliseconds: since).fills)
+    }
+    guard let (route, parameters) = call(question) else { return nil }
+    return try await onThread { [self] in
+      let (status, body) = try http.ask(route, parameters)
+      let text = "\(status) \(body["code"].literal) \(body["msg"].literal)"
+      switch (status, body["code"].integer) {
+      case (200, _): return try reply(to: question, body)
+      case (_, -2011): return .notOpen
+      case (404, _), (_, -2013), (_, -2018): return .denied(text)
+      case (400..<500, _), (503, _), (504, _): return .refused(text)
+      default: throw MalformedAnswer(description: "\(route): \(text)")
       }
-      return rows.last?["time"].unsigned
+    }
+  }
+
+  private func call(_ question: SoakQuestion) -> (route: String, parameters: SignedHTTP.Parameters)? {
+    func naming(
+      _ reference: OrderReference, of order: Order?, _ number: String = "orderId", _ name: String = "origClientOrderId"
+    ) -> SignedHTTP.Parameters {
+      var parameters = order.map { ["symbol": market.symbol(of: $0.instrument)] } ?? [:]
+      switch reference {
+      case .dot(let id): parameters[number] = "\(id.orderNumber)"
+      case .client(let id): parameters[name] = "\(id)"
+      }
+      return parameters
+    }
+    switch question {
+    case .order(let order, let name): return ("GET /api/v3/order", naming(name, of: order))
+    case .finalState(_, .dot(let id)): return ("GET /rialto/v1/orders/\(id)", [:])
+    case .openOrders(let order): return ("GET /api/v3/openOrders", ["symbol": market.symbol(of: order.instrument)])
+    case .list(_, let name): return ("GET /api/v3/orderList", naming(name, of: nil, "orderListId"))
+    case .transfer(let transfer):
+      let type = transfer.kind == .deposit ? "DEPOSIT" : transfer.kind == .withdrawal ? "WITHDRAWAL" : "PAYMENT"
+      return ("GET /rialto/v1/transfers", ["type": type, "id": "\(transfer.id)"])
+    case .balances: return ("GET /api/v3/account", [:])
+    case .cancel(let order, let name): return ("DELETE /api/v3/order", naming(name, of: order))
+    case .cancelList(let list, let name):
+      return ("DELETE /api/v3/orderList", naming(name, of: list.orders[0], "orderListId", "listClientOrderId"))
+    case .resend(let request):
+      var (route, parameters) = call(request)
+      if !request.newOrders.isEmpty { parameters["finalWithin"] = "10000" }
+      return (route, parameters)
+    case .finalState, .fills: return nil
+    }
+  }
+
+  private func reply(to question: SoakQuestion, _ body: JSONTree) throws -> FaultAnswer.Reply {
+    func found(_ row: JSONTree) throws -> FaultAnswer.Reply {
+      let isFinal = (row["rialto"]["final"].integer ?? row["final"].integer) != 0 && row["status"].text != nil
+      return isFinal ? .orders(try [row].compactMap(Self.order)) : .refused("the order is shown as tentative")
+    }
+    switch question {
+    case .order: return try found(body)
+    case .finalState: return try found(body["final"])
+    case .openOrders(let order):
+      let name = "\(order.clientOrderID)"
+      return try body.items.first { $0["clientOrderId"].literal.prefix { $0 != "." } == name }.map(found) ?? .notOpen
+    case .list: return body["listOrderStatus"].text == "ALL_DONE" ? .notOpen : .open
+    case .transfer, .resend(.pay):
+      return .transfer(body["status"].text == "DONE" ? [body["asset"].literal, body["amount"].literal] : nil)
+    case .balances:
+      return try .balances(
+        body["balances"].items.reduce(into: [:]) { sums, row in
+          for part in ["free", "locked"] { sums.add(try SoakMarket.units(row[part].text), row["asset"].literal) }
+        })
+    case .cancel, .cancelList:
+      try takeOrders(in: body)
+      return .notOpen
+    // It has asked for finality, so a tentative state is judged too.
+    case .resend(.placeList): return .orders(try body["orderReports"].items.compactMap(Self.order))
+    case .resend: return .orders(try [body].compactMap(Self.order))
+    case .fills: preconditionFailure("fills have their own request")
     }
   }
 
@@ -135,33 +213,42 @@ final class SpotConnection: SoakConnection, @unchecked Sendable {
     // Version 0.3.0 answers a late order before it is final.
     if body["rialto"]["final"].integer == 0 { throw BenchError("the answer is tentative") }
     if body["executedQty"].text != nil {
-      let name = body["origClientOrderId"].text ?? body["clientOrderId"].literal
-      return try take(order: body["orderId"], name: name, status: body["status"], filled: body["executedQty"])
+      return take(try Self.order(body), inList: body["orderListId"])
     }
     let halves = body["cancelResult"].text == nil ? [] : [body["cancelResponse"], body["newOrderResponse"]]
     for part in body.items + body["orderReports"].items + halves { try takeOrders(in: part) }
   }
 
   private func readEvents() throws {
-    while let event = try events.next() {
+    while let event = try events?.next() {
       guard event["e"].text == "executionReport" else { continue }
       let name = event["C"].literal.isEmpty ? event["c"].literal : event["C"].literal
-      try take(order: event["i"], name: name, status: event["X"], filled: event["z"])
+      take(try Self.order(event["i"], name: name, status: event["X"], filled: event["z"]), inList: event["g"])
       guard event["x"].text == "TRADE" else { continue }
       inbox.take(try fill(event, isBuy: event["S"].text == "BUY", ["t", "i", "s", "L", "l", "n"]), isStreamed: true)
     }
   }
 
-  private func take(order: JSONTree, name: String, status: JSONTree, filled: JSONTree) throws {
+  private func take(_ order: SoakHistory.ToldOrder?, inList list: JSONTree) {
+    if let order { inbox.take(order, inList: try? Dot(orderID: list.literal)) }
+  }
+
+  private static func order(_ row: JSONTree) throws -> SoakHistory.ToldOrder? {
+    let name = row["origClientOrderId"].text ?? row["clientOrderId"].literal
+    return try order(row["orderId"], name: name, status: row["status"], filled: row["executedQty"])
+  }
+
+  private static func order(
+    _ id: JSONTree, name: String, status: JSONTree, filled: JSONTree
+  ) throws -> SoakHistory.ToldOrder? {
     let state: SoakHistory.ToldOrder.State
     switch status.literal {
-    case "REJECTED": return
+    case "REJECTED": return nil
     case "NEW", "PENDING_NEW", "PARTIALLY_FILLED": state = .open
     case "FILLED": state = .filled
     default: state = .cancelled
     }
-    inbox.take(
-      try .init(id: Dot(orderID: order.literal), name: name, state: state, filledLots: SoakMarket.lots(filled.text)))
+    return try .init(id: Dot(orderID: id.literal), name: name, state: state, filledLots: SoakMarket.lots(filled.text))
   }
 
   /// - Parameter names: those of the trade, the order, the symbol, the price, the quantity and the fee.

@@ -16,6 +16,22 @@ struct SoakAuditor: Sendable {
     }
   }
 
+  /// No fault of a soak sets a disk back, so none may have locked withdrawals.
+  func withdrawAtEachNode() async throws {
+    try await withThrowingDiscardingTaskGroup { group in
+      for node in venue.servers.nodes {
+        let withdrawal = Transfer(
+          .withdrawal, Amount(units: 1), Asset(SoakMarket.quote)!, account: SoakVenue.maker, id: .text(node.name))
+        group.addTask {
+          let outcome = try await ask(SoakVenue.house, "a withdrawal", at: [node]) { try await $0.transfer(withdrawal) }
+          venue.record(withdrawal, outcome.map { $0.rejectCause == nil ? .done : .refused } ?? .unknown)
+          guard let cause = outcome?.rejectCause else { return }
+          venue.recorder.report(.service, "\(node.name) rejects a withdrawal: \(cause)")
+        }
+      }
+    }
+  }
+
   /// Cancels all orders, so that the export has them and no money is locked.
   /// - Parameter walls: the market maker's orders, which must have outlasted everything.
   func closeMarket(walls: [Dot]) async throws {
@@ -50,7 +66,7 @@ struct SoakAuditor: Sendable {
   func checkRemovedKeys() async throws {
     for server in venue.servers.all {
       for key in venue.removedKeys {
-        let status = try await onThread { try SignedHTTP(server.http, key: key).ask("GET /api/v3/account").status }
+        let status = try await onThread { try SignedHTTP(server, key: key).ask("GET /api/v3/account").status }
         let connects = server.isNode ? try? await server.ask(with: key) { _ in true } : nil
         guard status == 200 || connects == true else { continue }
         venue.recorder.report(.access, "\(server.name) admits a removed key of account \(key.account)")
@@ -61,7 +77,7 @@ struct SoakAuditor: Sendable {
   private func takeBalancesOverHTTP(of account: AccountID, at server: SoakServer) async throws {
     let free = try await venue.servers.insist(on: "balances over HTTP", at: [server]) { server in
       try await onThread {
-        try SignedHTTP(server.http, key: venue.key(of: account)).value(of: "GET /api/v3/account")["balances"].items
+        try SignedHTTP(server, key: venue.key(of: account)).value(of: "GET /api/v3/account")["balances"].items
           .reduce(into: SoakHistory.Sums()) { $0.add(try SoakMarket.units($1["free"].text), $1["asset"].literal) }
       }
     }

@@ -54,7 +54,7 @@ actor SoakExports {
   func follow() async throws {
     let servers = venue.servers
     for table in tables where followers[table] == nil {
-      // The last node comes first, because the first one has the fewest faults.
+      // The last node comes first, because a long run spares the first one.
       let arguments = ["export", table, "--format", "csv", "--follow"] + servers.options(for: servers.nodes.reversed())
       let follower = try RunningCommand(
         servers.program, arguments, outputPath: path(of: table), messagesPath: "\(servers.directory)/logs/\(table).log")

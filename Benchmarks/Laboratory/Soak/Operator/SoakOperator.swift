@@ -98,6 +98,7 @@ struct SoakOperator: Sendable {
       let outcome = try await insist(on: "transfer \(transfer.id)") { node in
         try await node.ask(with: key) { try await $0.transfer(transfer) }
       }
+      if let outcome, outcome.rejectCause == nil, fates.isEmpty { venue.told.take(transfer) }
       if let outcome { fates.insert(outcome.rejectCause == nil ? .done : .refused) }
     }
     if fates.count > 1 { venue.recorder.report(.changed, "transfer \(transfer.id) was both done and rejected") }

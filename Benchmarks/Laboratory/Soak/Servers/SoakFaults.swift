@@ -6,53 +6,45 @@ import Server
 import Synchronization
 
 /// Harms the nodes of a soak, heals them, and upgrades them.
-///
-/// The first node and the gateway are never restarted for a fault, so that a leak has the whole run to show.
 struct SoakFaults: Sendable {
-  enum Kind: String, CaseIterable {
-    case kill = "killed"
-    case pause = "paused"
-    case cut = "cut off"
-    case fullDisk = "disk full"
-    case replace = "replaced"
-    case restart = "restarted"
-    case deaf = "hears nothing"
-    case outage = "majority killed"
-    case absence = "down for longer than --keep"
-    case flip = "bit flipped"
-
-    /// The first round has only these, so that a minute covers them.
-    static let basic = Array(allCases.prefix(5))
-    var keepsProcess: Bool { [.pause, .cut, .deaf].contains(self) }
-  }
-
   /// The kinds of `cluster corrupt` from which a flip is drawn. If the book has no such item, a balance is hit.
   private static let flips: [CorruptionKind] =
     [.one(.bitflipBook), .one(.bitflipBalance)] + StateFlip.allCases.map { .state($0) }
   /// A node checks its whole book in ten seconds.
   private static let selfCheckSeconds = 15
 
-  let venue: SoakVenue
-  let seconds: Int
-  var random: SeededGenerator
+  private let venue: SoakVenue
+  private let seconds: Int
+  private let rate: Int
+  private let start = ContinuousClock.now
+  private var random: SeededGenerator
   private var servers: SoakServers { venue.servers }
+
+  init(_ venue: SoakVenue, seconds: Int, rate: Int, random: SeededGenerator) {
+    (self.venue, self.seconds, self.rate, self.random) = (venue, seconds, rate, random)
+  }
+
+  /// The first node and the gateway keep their processes for now, so that a leak has time to show.
+  private var isMeasuring: Bool { .now < start + .seconds(SoakReport.measuredSeconds(of: seconds)) }
 
   /// Returns when the time is over, and all servers are healthy and upgraded.
   mutating func run() async throws {
-    let start = ContinuousClock.now
-    var due = Kind.basic.shuffled(using: &random)
+    var due = FaultKind.basic.shuffled(using: &random)
+    due += FaultKind.allCases.filter { !due.contains($0) }.shuffled(using: &random)
     while .now < start + .seconds(seconds) || !servers.isUpgraded {
-      try await Task.sleep(for: .milliseconds(random.pick(1_000...5_000)))
+      try await Task.sleep(for: .milliseconds(random.pick(500...2_500)))
       if .now > start + .seconds(seconds) / 4, let old = servers.all.first(where: \.isOld) { try await upgrade(old) }
-      if due.isEmpty { due = Kind.allCases.shuffled(using: &random) }
-      let kind = due.removeLast()
-      if kind == .flip, !servers.isUpgraded { continue }
-      if .now + Self.leastTime(of: kind) < start + .seconds(seconds) { try await strike(kind) }
+      // A fault that cannot happen yet keeps its place.
+      if !due.contains(where: isPossible) {
+        due += FaultKind.allCases.filter { !due.contains($0) }.shuffled(using: &random)
+      }
+      if let place = due.firstIndex(where: isPossible) { try await strike(due.remove(at: place)) }
     }
   }
 
-  private static func leastTime(of kind: Kind) -> Duration {
-    .seconds(kind == .absence ? SoakServers.keepSeconds + 15 : 0)
+  private func isPossible(_ kind: FaultKind) -> Bool {
+    .now + kind.leastTime < start + .seconds(seconds) && (servers.isUpgraded || !kind.needsUpgrade)
+      && (servers.nodes[0].machine != nil || !kind.needsMachine) && !(isMeasuring && kind.endsMeasuredProcess)
   }
 
   private func upgrade(_ server: SoakServer) async throws {
@@ -65,34 +57,58 @@ struct SoakFaults: Sendable {
     venue.recorder.count("upgraded")
   }
 
-  /// Further nodes get other faults at the same time, as long as a majority stays healthy.
-  private mutating func strike(_ first: Kind) async throws {
-    let others = random.pick(0...(servers.nodes.count - 3) / 2)
-    var kinds = [first] + (0..<others).map { _ in random.one(of: Kind.basic) }
-    if first == .outage { kinds = servers.nodes.dropFirst().map { _ in .outage } }
-    venue.recorder.begin(fault: first.rawValue)
+  private mutating func victims(of first: FaultKind) -> [(server: SoakServer, kind: FaultKind)] {
+    var kinds = [first]
+    switch first {
+    case .gatewayKill: return [(servers.gateway, first)]
+    case .rollingRestart: return servers.all.map { ($0, first) }
+    case .blackout: return servers.nodes.map { ($0, first) }
+    case .outage, .majorityPowerCut: kinds = servers.nodes.dropFirst().map { _ in first }
+    default:
+      // Further nodes get other faults at the same time, as long as a majority stays healthy.
+      let others = random.pick(0...(servers.nodes.count - 3) / 2)
+      kinds += FaultKind.companions.filter(isPossible).shuffled(using: &random).prefix(others)
+    }
     var healthy = servers.nodes
+    let spared = isMeasuring ? servers.nodes[0] : nil
+    return kinds.map { kind in
+      let node = random.one(of: healthy.filter { kind.keepsProcess || $0 !== spared })
+      healthy.removeAll { $0 === node }
+      return (node, kind)
+    }
+  }
+
+  private mutating func strike(_ first: FaultKind) async throws {
+    let victims = victims(of: first)
+    let asked = victims.filter { $0.kind != .flip && servers.isUpgraded }.map(\.server)
+    try await SoakAsker.ask(asked, of: venue, rate: rate, random: random.split()) {
+      venue.recorder.begin(fault: first.rawValue)
+      for together in first == .rollingRestart ? victims.map({ [$0] }) : [victims] { try await inflict(together) }
+    }
+    for kind in Set(victims.map(\.kind)) { venue.recorder.count(kind.rawValue) }
+  }
+
+  private mutating func inflict(_ victims: [(server: SoakServer, kind: FaultKind)]) async throws {
     try await withThrowingDiscardingTaskGroup { group in
-      for kind in kinds {
-        let node = random.one(of: healthy.filter { kind.keepsProcess || $0 !== servers.nodes[0] })
-        healthy.removeAll { $0 === node }
-        let milliseconds = random.chance(1, of: 4) ? random.pick(50...500) : random.pick(1_000...7_000)
-        let time = Self.leastTime(of: kind) + .milliseconds(milliseconds)
+      for (server, kind) in victims {
+        let isShort = kind == .rollingRestart || random.chance(1, of: 4)
+        let time = kind.leastTime + .milliseconds(isShort ? random.pick(50...500) : random.pick(1_000...7_000))
         venue.recorder.announce(
-          "\(node.name): \(kind.rawValue), \(DisplayUnit.usAsMs.format(time / .milliseconds(1))) s")
-        let seed = kind == .flip ? random.next() : 0
-        group.addTask { [self] in try await inflict(kind, on: node, for: time, seed: seed) }
+          "\(server.name): \(kind.rawValue), \(DisplayUnit.usAsMs.format(time / .milliseconds(1))) s")
+        let seed = random.next()
+        group.addTask { [self] in try await inflict(kind, on: server, for: time, seed: seed) }
       }
     }
     try await servers.waitUntilHealthy()
     venue.recorder.log("all nodes are healthy")
-    for kind in first == .outage ? [first] : kinds { venue.recorder.count(kind.rawValue) }
   }
 
-  private func inflict(_ kind: Kind, on node: SoakServer, for time: Duration, seed: UInt64) async throws {
+  private func inflict(_ kind: FaultKind, on node: SoakServer, for time: Duration, seed: UInt64) async throws {
+    var random = SeededGenerator(seed: seed)
+    let (own, others) = ([node].compactMap(\.machine), servers.nodes.filter { $0 !== node }.compactMap(\.machine))
     switch kind {
-    case .kill, .outage, .absence, .replace, .restart:
-      try await node.stop(kind == .restart ? SIGTERM : SIGKILL)
+    case .kill, .outage, .absence, .replace, .restart, .gatewayKill, .rollingRestart:
+      try await node.stop([.restart, .rollingRestart].contains(kind) ? SIGTERM : SIGKILL)
       try await Task.sleep(for: time)
       if kind == .replace {
         try FileManager.default.removeItem(atPath: node.dataPath)
@@ -103,8 +119,22 @@ struct SoakFaults: Sendable {
       node.signal(SIGSTOP)
       try await Task.sleep(for: time)
       node.signal(SIGCONT)
-    case .cut, .deaf:
-      try await cut(node, links(of: node, isBothWays: kind == .cut))
+    case .deaf: try await cut(from: others, towards: own, for: time)
+    case .mute: try await cut(from: own, towards: others, for: time)
+    case .oneWayLink: try await cut(from: own, towards: [random.one(of: others)], for: time)
+    case .slowDisk:
+      try node.machine?.delaySyncs(milliseconds: random.one(of: [10, 50, 200, 800]))
+      try await Task.sleep(for: time)
+      try node.machine?.delaySyncs(milliseconds: 0)
+    case .stalledDisk: try await stall([.journal, .database, .syncs], of: node, for: time)
+    case .stalledJournal: try await stall(.journal, of: node, for: time)
+    case .stalledDatabase: try await stall(.database, of: node, for: time)
+    case .powerCut, .majorityPowerCut, .blackout:
+      try await cutPower(of: node, &random)
+      try await Task.sleep(for: time)
+      try servers.start(node)
+    case .cut:
+      try await cut(node, links(of: node))
       try await Task.sleep(for: time)
       try await cut(node, [])
     case .flip: try await flipBit(of: node, after: time, seed: seed)
@@ -120,10 +150,34 @@ struct SoakFaults: Sendable {
     }
   }
 
+  private func cut(from senders: [SoakMachine], towards receivers: [SoakMachine], for time: Duration) async throws {
+    for sender in senders { try sender.cut(towards: receivers) }
+    try await Task.sleep(for: time)
+    for sender in senders { try sender.cut(towards: []) }
+  }
+
+  private func stall(_ parts: SoakMachine.Stall, of node: SoakServer, for time: Duration) async throws {
+    try node.machine?.stall(parts)
+    try await Task.sleep(for: time)
+    try node.machine?.stall([])
+  }
+
+  /// A sync takes a millisecond, so a cut at a random moment would seldom find one. The disk therefore fails first.
+  private func cutPower(of node: SoakServer, _ random: inout SeededGenerator) async throws {
+    try node.machine?.stall(.syncs)
+    try await Task.sleep(for: .milliseconds(250))
+    try await node.stop(SIGKILL)
+    for (file, loss) in try node.machine?.loseUnsyncedWrites(&random) ?? [] where loss.bytes > 0 {
+      venue.recorder.log("\(node.name): \(file) has lost \(loss.bytes) bytes; torn writes: \(loss.tornWrites)")
+      venue.recorder.count("lost_bytes", loss.bytes)
+      venue.recorder.count("torn_writes", loss.tornWrites)
+    }
+  }
+
   /// A damaged book may give false answers until the node notices. So the node is cut off from finality for that long,
   /// and the checker has no answer to excuse.
   private func flipBit(of node: SoakServer, after time: Duration, seed: UInt64) async throws {
-    try await cut(node, links(of: node, isBothWays: true))
+    try await cut(node, links(of: node))
     try await Task.sleep(for: max(time, .seconds(1)))
     let kind = Self.flips[Int(seed % UInt64(Self.flips.count))]
     let known = node.expectedFindings.add(1, ordering: .relaxed).oldValue
@@ -155,9 +209,9 @@ struct SoakFaults: Sendable {
     try await servers.insist(on: what, at: [node]) { try await servers.askAsAdmin($0, work) }
   }
 
-  private func links(of node: SoakServer, isBothWays: Bool) -> [CutLink] {
+  private func links(of node: SoakServer) -> [CutLink] {
     let others = servers.nodes.filter { $0 !== node }.compactMap { try? KeyFile.load($0.dataPath + "/key").publicKey }
-    return others.map { CutLink(node: $0.nodeID, direction: isBothWays ? .both : .inbound) }
+    return others.map { CutLink(node: $0.nodeID, direction: .both) }
   }
 
   private func cut(_ node: SoakServer, _ links: [CutLink]) async throws {

@@ -13,18 +13,25 @@ final class SoakServer: Sendable {
   let address: Address
   let http: Address
   let fix: Address
+  let certificate: SoakCertificate
+  /// Nil for the gateway, and without a C compiler.
+  let machine: SoakMachine?
   /// One for each bit that the soak has flipped here.
   let expectedFindings = Atomic<UInt64>(0)
   private let logPrefix: String
   /// The process is nil while the soak wants none.
   private let state: Mutex<(process: StartedNode?, starts: Int, isOld: Bool)>
 
-  init(_ name: String, number: Int, isNode: Bool, isOld: Bool, in directory: String) throws {
+  init(
+    _ name: String, number: Int, isNode: Bool, isOld: Bool, in directory: String, library: FileHandle? = nil
+  ) throws {
     (self.name, self.isNode) = (name, isNode)
+    machine = try library.map { try SoakMachine(name, number: number, in: directory, library: $0) }
     (dataPath, logPrefix) = ("\(directory)/\(name)", "\(directory)/logs/\(name)")
     // Outgoing connections take ports of 127.0.0.1, so they cannot take these while the server is down.
     let addresses = try PeerPrograms.freePorts(3).map { Address(host: "127.0.1.\(number)", port: $0) }
     (address, http, fix) = (addresses[0], addresses[1], addresses[2])
+    certificate = try SoakCertificate(host: address.host, path: dataPath + ".pem")
     state = Mutex((nil, 0, isOld))
   }
 
@@ -40,7 +47,8 @@ final class SoakServer: Sendable {
 
   func start(_ program: String, _ arguments: [String]) throws {
     state.withLock { $0.starts += 1 }
-    let process = try StartedNode(program, arguments: arguments, logPath: logPath, attached: isNode)
+    let words = try (machine?.boot() ?? []) + [URL(fileURLWithPath: program).path] + arguments
+    let process = try StartedNode("/usr/bin/env", arguments: words, logPath: logPath, attached: isNode)
     state.withLock { $0.process = process }
   }
 

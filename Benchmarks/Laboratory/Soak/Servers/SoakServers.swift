@@ -18,7 +18,7 @@ final class SoakServers: Sendable {
   private let oldProgram: String?
   private let lastCommand = Atomic(0)
 
-  init(nodes count: Int, program: String, oldProgram: String?, directory: String) throws {
+  init(nodes count: Int, program: String, oldProgram: String?, directory: String) async throws {
     (self.program, self.oldProgram, self.directory) = (program, oldProgram, directory)
     do {
       try FileManager.default.createDirectory(
@@ -27,8 +27,14 @@ final class SoakServers: Sendable {
       throw CommandError("\(directory) cannot be created", advice: "Name another --dir.")
     }
     recorder = try SoakRecorder(eventsPath: directory + "/logs/clients.log")
+    let library = try await SoakMachine.compileLibrary(in: directory)
+    if library == nil {
+      recorder.announce("without a C compiler, this run has no slow disks, stalled disks, power cuts or one-way cuts")
+    }
     let isOld = oldProgram != nil
-    nodes = try (1...count).map { try SoakServer("n\($0)", number: $0, isNode: true, isOld: isOld, in: directory) }
+    nodes = try (1...count).map {
+      try SoakServer("n\($0)", number: $0, isNode: true, isOld: isOld, in: directory, library: library)
+    }
     gateway = try SoakServer("gateway", number: count + 1, isNode: false, isOld: isOld, in: directory)
     try write(secrets: [Self.newSecret()])
   }
@@ -50,6 +56,7 @@ final class SoakServers: Sendable {
       arguments += nodes.flatMap { ["--peer", "\($0.address)"] }
     }
     arguments += ["--http", "\(server.http)"] + (server.isOld ? [] : ["--fix", "\(server.fix)"])
+    arguments += ["--tls-cert", server.certificate.path, "--tls-key", server.certificate.path]
     try server.start(server.isOld ? oldProgram ?? program : program, arguments)
   }
 
