@@ -86,7 +86,7 @@ struct SoakReport: BenchReport, Sendable {
     for (key, title, names) in [
       ("attacks", "The hostile account", HostileAccount.Attack.allCases.map(\.rawValue)),
       ("tasks", "The operator", SoakOperator.Chore.allCases.map(\.rawValue)),
-      ("faults", "The nodes", FaultKind.allCases.map(\.rawValue) + ["upgraded"]),
+      ("faults", "The nodes", SoakFault.allCases.map(\.rawValue) + ["upgraded"]),
     ] {
       fields.list(key, title, of: { report in names.map { ($0, report.counts, report.standstills[$0]) } }) { fields in
         fields.add("what", "what", .text) { $0.0 }

@@ -29,20 +29,20 @@ struct SoakFaults: Sendable {
 
   /// Returns when the time is over, and all servers are healthy and upgraded.
   mutating func run() async throws {
-    var due = FaultKind.basic.shuffled(using: &random)
-    due += FaultKind.allCases.filter { !due.contains($0) }.shuffled(using: &random)
+    var due = SoakFault.basic.shuffled(using: &random)
+    due += SoakFault.allCases.filter { !due.contains($0) }.shuffled(using: &random)
     while .now < start + .seconds(seconds) || !servers.isUpgraded {
       try await Task.sleep(for: .milliseconds(random.pick(500...2_500)))
       if .now > start + .seconds(seconds) / 4, let old = servers.all.first(where: \.isOld) { try await upgrade(old) }
       // A fault that cannot happen yet keeps its place.
       if !due.contains(where: isPossible) {
-        due += FaultKind.allCases.filter { !due.contains($0) }.shuffled(using: &random)
+        due += SoakFault.allCases.filter { !due.contains($0) }.shuffled(using: &random)
       }
       if let place = due.firstIndex(where: isPossible) { try await strike(due.remove(at: place)) }
     }
   }
 
-  private func isPossible(_ kind: FaultKind) -> Bool {
+  private func isPossible(_ kind: SoakFault) -> Bool {
     .now + kind.leastTime < start + .seconds(seconds) && (servers.isUpgraded || !kind.needsUpgrade)
       && (servers.nodes[0].machine != nil || !kind.needsMachine) && !(isMeasuring && kind.endsMeasuredProcess)
   }
@@ -57,7 +57,7 @@ struct SoakFaults: Sendable {
     venue.recorder.count("upgraded")
   }
 
-  private mutating func victims(of first: FaultKind) -> [(server: SoakServer, kind: FaultKind)] {
+  private mutating func victims(of first: SoakFault) -> [(server: SoakServer, kind: SoakFault)] {
     var kinds = [first]
     switch first {
     case .gatewayKill: return [(servers.gateway, first)]
@@ -67,7 +67,7 @@ struct SoakFaults: Sendable {
     default:
       // Further nodes get other faults at the same time, as long as a majority stays healthy.
       let others = random.pick(0...(servers.nodes.count - 3) / 2)
-      kinds += FaultKind.companions.filter(isPossible).shuffled(using: &random).prefix(others)
+      kinds += SoakFault.companions.filter(isPossible).shuffled(using: &random).prefix(others)
     }
     var healthy = servers.nodes
     let spared = isMeasuring ? servers.nodes[0] : nil
@@ -78,7 +78,7 @@ struct SoakFaults: Sendable {
     }
   }
 
-  private mutating func strike(_ first: FaultKind) async throws {
+  private mutating func strike(_ first: SoakFault) async throws {
     let victims = victims(of: first)
     let asked = victims.filter { $0.kind != .flip && servers.isUpgraded }.map(\.server)
     try await SoakAsker.ask(asked, of: venue, rate: rate, random: random.split()) {
@@ -88,7 +88,7 @@ struct SoakFaults: Sendable {
     for kind in Set(victims.map(\.kind)) { venue.recorder.count(kind.rawValue) }
   }
 
-  private mutating func inflict(_ victims: [(server: SoakServer, kind: FaultKind)]) async throws {
+  private mutating func inflict(_ victims: [(server: SoakServer, kind: SoakFault)]) async throws {
     try await withThrowingDiscardingTaskGroup { group in
       for (server, kind) in victims {
         let isShort = kind == .rollingRestart || random.chance(1, of: 4)
@@ -103,7 +103,7 @@ struct SoakFaults: Sendable {
     venue.recorder.log("all nodes are healthy")
   }
 
-  private func inflict(_ kind: FaultKind, on node: SoakServer, for time: Duration, seed: UInt64) async throws {
+  private func inflict(_ kind: SoakFault, on node: SoakServer, for time: Duration, seed: UInt64) async throws {
     var random = SeededGenerator(seed: seed)
     let (own, others) = ([node].compactMap(\.machine), servers.nodes.filter { $0 !== node }.compactMap(\.machine))
     switch kind {

@@ -1,5 +1,5 @@
 /// What a soak does to its servers.
-enum FaultKind: String, CaseIterable, Sendable {
+enum SoakFault: String, CaseIterable, Sendable {
   case kill = "killed"
   case pause = "paused"
   case cut = "cut off"
