@@ -76,12 +76,13 @@ import Testing
       let server = try await cluster.start("n4", peers: ["n1"], follows: true)
       let instrument = try await cluster.defineInstrument()
       let (client, slow) = (try await cluster.connect("n1"), try await cluster.connect("n4"))
-      let buy = try await client.settled(.limit(instrument, .buy, 5, 1)).dot
-      _ = try await [client, slow].quiet()
+      try await client.settled(.limit(instrument, .buy, 5, 1))
+      _ = try await [client, slow].rested()
+      let stored = try await server.loop.submit { server.disk.tables.auditPosition }.get()
       try await server.withStalled(.journal) {
         let sell = try await cluster.connect("n2").accepted(.limit(instrument, .sell, 5, 1))
         try await slow.waitUntilFinal(sell, timeoutMilliseconds: UInt64(Patience.milliseconds))
-        let ranges = [("--to", "\(buy)", false), ("--to", "\(sell.stamp)", true), ("--origin", "n1", false)]
+        let ranges = [("--to", "\(stored)", false), ("--to", "\(sell.stamp)", true), ("--origin", "n1", false)]
         try await ranges.concurrently { option, value, lacksSell in
           let log = try await rialto("log", "\(slow.address)", option, value)
           #expect(log.code == 0 && log.output.contains("buy"), "\(log)")

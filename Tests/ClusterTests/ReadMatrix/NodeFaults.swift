@@ -3,6 +3,7 @@ import NIOCore
 import RialtoClient
 import Synchronization
 
+@testable import Replica
 @testable import Server
 
 /// The stages that an entry passes on its way to the tables. A stalled stage also holds up the later ones.
@@ -41,18 +42,14 @@ extension NodeServer {
     try await body()
   }
 
-  /// Damages the book, and pauses the repair once the node has noticed.
-  func holdInRebuild(_ client: RialtoClient) async throws {
-    let task = loop.scheduleRepeatedTask(initialDelay: .zero, delay: .microseconds(500)) { [self] task in
-      guard !replica.healthState.serves else { return }
-      input(.inject(.pause(milliseconds: 600_000)))
-      task.cancel()
-    }
-    defer { task.cancel() }
-    try await client.inject(.corrupt(.bitflipBook, seed: 1))
-    try await eventually("the rebuild is paused") {
-      try await loop.submit { self.replica.isPaused(at: self.now()) }.get()
-    }
+  /// Damages the book, and lets the node notice that but never finish the repair.
+  func holdInRebuild() async throws {
+    try await loop.submit { [self] in
+      replica.inject(.pause(milliseconds: 600_000))
+      replica.inject(.flipBookBit(seed: 1))
+      replica.becomeUnsound(.bookDamage) { _ in }
+      scheduleTurn()
+    }.get()
   }
 
   /// From now on, memory keeps only the newest ended order and the newest fill.

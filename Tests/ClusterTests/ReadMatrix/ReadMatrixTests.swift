@@ -59,7 +59,7 @@ import Testing
           for (name, told) in right { #expect(told.isDenial == name.contains("absent"), "\(name): \(told)") }
           try await check(items.reads, at: Array(nodes[1...]), right: right, before: before)
           print("T checked", Date())
-          try await expectFaultsHaveLasted(cluster, items)
+          do { try await expectFaultsHaveLasted(cluster, items) } catch { Issue.record(error) }
           // No node with a fault can make a change final, so each finds the targets open.
           try await check(changes, at: Array(nodes[2...]), right: [:], before: [:])
           for (name, told) in try await changes.ask(nodes[1]) {
@@ -96,8 +96,7 @@ import Testing
       let server = try await cluster.start(
         name, peers: name == "n1" ? [] : ["n1"], follows: !cluster.names.contains(name), snapshotSeconds: 1,
         configure: {
-          if fault == .rebuild { $0.scrubMicroseconds = 200_000 }
-          if fault == .joinFromSnapshot { $0.fetchesHistory = false }
+          if fault == .joinFromSnapshot { ($0.fetchesHistory, $0.retainedEntries) = (false, 0) }
         })
       if name != "n1" { try await server.shortenMemory() }
     }
@@ -140,7 +139,7 @@ import Testing
         let client = try await cluster.connect(name)
         try await eventually("\(name) is in the new view") { try await client.briefStatus().writers?.count == 2 }
       }
-      try await cluster.server("n7").holdInRebuild(cluster.connect("n7"))
+      try await cluster.server("n7").holdInRebuild()
       try await cluster.server("n4").withStalled(.journal) {
         try await cluster.server("n5").withStalled(.file) { try await cluster.server("n6").withStalled(.tables, body) }
       }
