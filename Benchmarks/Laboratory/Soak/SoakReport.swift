@@ -19,7 +19,7 @@ struct SoakReport: BenchReport, Sendable {
   var hasPruned = false
   private var counts: [String: Int] = [:]
   private var standstills: [String: UInt64] = [:]
-  private var violations: [SoakViolation] = []
+  private(set) var violations: [SoakViolation] = []
 
   init(nodes: Int, seconds: Int, seed: UInt64) { (self.nodes, self.seconds, self.seed) = (nodes, seconds, seed) }
 

@@ -68,6 +68,7 @@ struct SoakRun: Sendable {
     try await stopAndVerify()
     recorder.announce("checking the answers")
     try report.conclude(recorder.read { $0 })
+    for violation in report.violations { recorder.log("checked: \(violation)") }
     return report
   }
 
