@@ -38,23 +38,42 @@ struct HTTPTrader: Sendable {
   }
 
   let address: Address
-  var session = URLSession.shared
 
   /// - Parameter account: nil for a request that needs no key.
   func ask(_ method: String = "GET", _ path: String, _ query: String = "", as account: Int? = nil) async throws -> Reply
   {
+    let query = Self.signed(query, by: account)
+    let path = path.hasPrefix("/") ? path : "/api/v3/" + path
+    var request = URLRequest(url: try #require(URL(string: "http://\(address)\(path)?\(query)")))
+    request.httpMethod = method
+    if let account { request.setValue("demo-\(account)", forHTTPHeaderField: "X-MBX-APIKEY") }
+    let (data, response) = try await URLSession.shared.data(for: request)
+    let head = try #require(response as? HTTPURLResponse)
+    return Reply(head.statusCode, data, warning: head.value(forHTTPHeaderField: "X-Rialto-Warning"))
+  }
+
+  private static func signed(_ query: String, by account: Int?) -> String {
     var query = query
     if let account {
       query += (query.isEmpty ? "" : "&") + "recvWindow=60000&timestamp=\(nowMilliseconds())"
       query += "&signature=\(HMAC().code(of: [Array(query.utf8)[...]], secret: Array("demo-\(account)".utf8)))"
     }
-    let path = path.hasPrefix("/") ? path : "/api/v3/" + path
-    var request = URLRequest(url: try #require(URL(string: "http://\(address)\(path)?\(query)")))
-    request.httpMethod = method
-    if let account { request.setValue("demo-\(account)", forHTTPHeaderField: "X-MBX-APIKEY") }
-    let (data, response) = try await session.data(for: request)
-    let head = try #require(response as? HTTPURLResponse)
-    return Reply(head.statusCode, data, warning: head.value(forHTTPHeaderField: "X-Rialto-Warning"))
+    return query
+  }
+
+  /// As `ask`, for many slow requests at once: `URLSession` keeps a processor busy while it waits.
+  func askOnOwnConnection(_ request: String, _ query: String, as account: Int?) async throws -> Reply {
+    let connection = try RawConnection(to: address)
+    let key = account.map { "X-MBX-APIKEY: demo-\($0)\r\n" } ?? ""
+    let head = "\(request)?\(Self.signed(query, by: account)) HTTP/1.1\r\nHost: \(address)\r\n\(key)"
+    connection.send(Array("\(head)Connection: close\r\nContent-Length: 0\r\n\r\n".utf8))
+    var bytes: [UInt8] = []
+    try await eventually("the answer to \(request)") { connection.bytesNow().map { bytes += $0 } == nil }
+    let text = String(decoding: bytes, as: UTF8.self)
+    let body = text.range(of: "\r\n\r\n").map { text[$0.upperBound...] } ?? ""
+    // A download that breaks off lacks its last chunk.
+    let isBroken = text.contains("chunked") && !text.hasSuffix("0\r\n\r\n")
+    return Reply(isBroken ? 0 : Int(text.dropFirst("HTTP/1.1 ".count).prefix(3)) ?? 0, Data(body.utf8))
   }
 
   /// About the test cluster's instrument.

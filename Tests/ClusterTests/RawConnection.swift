@@ -136,17 +136,17 @@ final class RawConnection {
   func text(through part: String) async throws -> String {
     var bytes: [UInt8] = []
     return try await eventually(part) {
-      bytes += bytesNow()
+      bytes += bytesNow() ?? []
       let text = String(decoding: bytes, as: UTF8.self)
       return text.contains(part) ? text : nil
     }
   }
 
-  /// Some of the bytes that have come, in place of frames.
-  func bytesNow() -> ArraySlice<UInt8> {
+  /// Some of the bytes that have come, in place of frames; nil once the other side has closed.
+  func bytesNow() -> ArraySlice<UInt8>? {
     var chunk = [UInt8](repeating: 0, count: 4_096)
     let count = recv(descriptor, &chunk, chunk.count, Int32(MSG_DONTWAIT))
-    return chunk.prefix(max(0, count))
+    return count > 0 || count < 0 && errno == EAGAIN ? chunk.prefix(max(0, count)) : nil
   }
 
   /// Nil if nothing has come.

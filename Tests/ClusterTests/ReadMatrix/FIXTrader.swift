@@ -32,8 +32,11 @@ actor FIXTrader {
   nonisolated func ask(_ type: String, _ fields: String) async throws -> [Message] {
     let number = await send(type, fields)
     let id = "request-\(number)"
-    let answers = try await eventually("the answer to \(fields)", seconds: 30) { () -> [Message]? in
-      let own = await messages().filter { $0.values.contains(id) || $0[45] == "\(number)" || $0[35] == "5" }
+    var (seen, own) = (0, [Message]())
+let answers = try await eventually("the answer to \(fields)", seconds: 30) { () -> [Message]? in
+      let new = await messages().dropFirst(seen)
+seen += new.count
+own += new.filter { $0.values.contains(id) || $0[45] == "\(number)" || $0[35] == "5" }
       guard let last = own.last else { return nil }
       let hasMore = last[911] ?? last[748] ?? "0" != "0" && last[912] != "Y"
       return hasMore ? nil : own
@@ -52,7 +55,7 @@ actor FIXTrader {
   }
 
   private func messages() -> [Message] {
-    var fields = (unread + String(decoding: connection.bytesNow(), as: UTF8.self)).components(separatedBy: "\u{1}")
+    var fields = (unread + String(decoding: connection.bytesNow() ?? [], as: UTF8.self)).components(separatedBy: "\u{1}")
     unread = fields.removeLast()
     for field in fields {
       let tag = field.prefix { $0 != "=" }

@@ -1,5 +1,3 @@
-import Foundation
-import FoundationNetworking
 import Gateway
 import Logging
 import RialtoClient
@@ -17,12 +15,6 @@ struct MatrixNode: Sendable {
     case joinFromSnapshot
   }
 
-  private static let session = {
-    let configuration = URLSessionConfiguration.ephemeral
-    configuration.httpMaximumConnectionsPerHost = 32
-    return URLSession(configuration: configuration)
-  }()
-
   let cluster: TestCluster
   let name: String
   let fault: Fault?
@@ -38,9 +30,14 @@ struct MatrixNode: Sendable {
       logger: Logger(label: "gateway") { _ in SwiftLogNoOpLogHandler() })
     configuration.fix = anyPort
     let (gateway, address) = try await Gateway.start(configuration)
-    let http = HTTPTrader(address: address, session: Self.session)
+    let http = HTTPTrader(address: address)
     (self.cluster, self.name, self.fault, self.gateway, self.http) = (cluster, name, fault, gateway, http)
     try await eventually("the gateway of \(name) shows the book") { try await http.get("depth").status == 200 }
     fix = try await FIXTrader.loggedOn(to: try #require(await gateway.fixAddress))
   }
+
+/// `TestCluster.connect` searches the whole log each time, which is too slow for every cell.
+func connect() async throws -> RialtoClient {
+try await RialtoClient.connect(to: cluster.address(name), account: AccountID(1), timeoutMilliseconds: Patience.milliseconds, requestTimeoutMilliseconds: Patience.milliseconds)
+}
 }

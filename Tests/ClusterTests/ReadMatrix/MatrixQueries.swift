@@ -102,14 +102,14 @@ extension MatrixItems {
 
   var queryReads: [MatrixRead] {
     queries.map { query in
-      MatrixRead(.query, query.title, query.denial) { try await $0.cluster.connect($0.name).told(query) }
+      MatrixRead(.query, query.title, query.denial) { try await $0.connect().told(query) }
     }
   }
 
   /// Calls that are more than one query.
   var streamReads: [MatrixRead] {
     func read(_ name: String, _ body: @escaping @Sendable (RialtoClient) async throws -> Any?) -> MatrixRead {
-      MatrixRead(.query, name) { .answer(try await body($0.cluster.connect($0.name)) ?? "nothing") }
+      MatrixRead(.query, name) { .answer(try await body($0.connect()) ?? "nothing") }
     }
     let waits = orders.map { order in
       read("waitUntilFinal \(order.name)") {

@@ -100,14 +100,13 @@ extension Operation {
 
 extension MatrixRead {
   fileprivate static func route(_ request: String, _ query: String, as account: Int?) -> MatrixRead {
-    let parts = request.split(separator: " ").map(String.init)
     var clocks: Set = ["serverTime", "lastUpdateId", "openTime", "closeTime", "timestamp", "node"]
     if request.hasSuffix("/audit") { clocks.insert("time") }
     if request.hasSuffix("/account") { clocks.insert("updateTime") }
     return MatrixRead(.route, "\(request)?\(query)") { [clocks] node in
-      let isRead = parts[0] == "GET"
+      let isRead = request.hasPrefix("GET")
       let wait = isRead ? "" : "&finalWithin=\(node.fault == nil ? 10_000 : 500)"
-      let reply = try await node.http.ask(parts[0], parts[1], query + wait, as: account)
+      let reply = try await node.http.askOnOwnConnection(request, query + wait, as: account)
       if reply.status == 200 {
         var told = Told.json(reply.description) { isRead && !clocks.contains($0) }
         if reply.description.contains(/"fillsOmitted":[1-9]/) { told.caveat = "fills are omitted" }
