@@ -158,7 +158,7 @@ struct SoakCheckerTests {
 
   @Test func anOpenOrderIsCalledEnded() throws {
     for topic in [FaultAnswer.Topic.cancel(["ask"]), .list(["bid", "ask"]), .openOrders("ask")] {
-      try expect([.denied], topic, .notOpen, time: 5_900)
+      try expect([.denied], topic, .notOpen, time: 5_400)
       try expect([], topic, .notOpen, time: 6_000)
     }
     try expect([.denied], .cancel(["ask"]), .notOpen, time: 501)

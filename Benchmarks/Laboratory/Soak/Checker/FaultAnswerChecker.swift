@@ -5,8 +5,8 @@ import RialtoClient
 struct FaultAnswerChecker {
   /// A read may lack what has become final within this time.
   private static let ageMillisecondsMax: UInt64 = 2_000
-  /// How far a stamp may be ahead of this machine's clock.
-  private static let stampLeadMilliseconds: UInt64 = 20
+  /// A change of view moves stamps ahead of the clock. A node applies none that is further ahead than this.
+  private static let stampLeadMilliseconds: UInt64 = 500
 
   private typealias Flaw = (rule: SoakViolation.Rule, text: String)
 
