@@ -84,7 +84,7 @@ extension ExplainCommand.Lifecycle {
       guard case .command(.order(let order))? = batch.entry(at: id.sequence)?.payload, order.protection.role == role
       else { continue }
       var member = ExplainCommand.ListHistory.Member(dot: id, role: role, order: order)
-      if case .fate(let outcome) = try await source.ask(.fate(id)) { member.outcome = outcome }
+      if case .fate(let outcome) = try await source.require(.fate(id)) { member.outcome = outcome }
       found.members.append(member)
     }
     list = found

@@ -49,7 +49,7 @@ extension ExplainCommand {
   /// Asks one node, then its peers for the rest: only the author may have had the entry.
   /// - Returns: nil if no log was ended before it.
   func past(of dot: Dot, _ source: NodeSource, _ overview: Overview) async throws -> VoidHistory? {
-    guard case .past(let told?) = try await source.ask(.past(dot)) else { return nil }
+    guard case .past(let told?) = try await source.require(.past(dot)) else { return nil }
     var past = VoidHistory(dot: dot, end: told.end, now: overview.finalStamp)
     past.note(told, overview.cluster)
     if case .fork(let log?) = try await source.ask(.fork(from: dot.origin)), log.origin == dot.origin {

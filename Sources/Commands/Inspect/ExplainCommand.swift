@@ -22,7 +22,7 @@ struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
         rialto explain 2-1234 --to 127.0.0.1:7001
         rialto explain my-order-7 --account 3 --to 127.0.0.1:7001 --json
 
-      Exit codes: 0 shown; 1 no such order; 2 error (no node answered).
+      Exit codes: 0 shown; 1 no such order; 2 error (no node answered, or it cannot tell).
       """)
 
   @Argument(help: "Order id, or client order id.") var order: String
@@ -63,11 +63,10 @@ struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
     guard let dot = try await find(client) else {
       throw ExitCode.notGood("there is no order \(order) of account \(nodes.account)")
     }
-    let state = try await source.ask(.overview)
-    let place = try await source.ask(.batch(dot.origin, sequence: dot.sequence))
-    if case .unavailable(let reason) = place { throw CommandError(reason) }
-    guard case .overview(let overview) = state, case .batch(var stored) = place
-    else { throw CommandError("\(client.welcome.nodeName) did not return the order's batch") }
+    guard case .overview(let overview) = try await source.require(.overview) else {
+      throw CommandError("\(client.welcome.nodeName) did not return its overview")
+    }
+    var stored = try await self.batch(with: dot, source)
     let fork = try await fork(source, dot, overview.cluster)
     var text = EntryText([])
     if case .instruments(let named) = try await source.ask(.instruments) { text = EntryText(named) }
@@ -77,13 +76,12 @@ struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
       guard let again = found.again else { return tell(found, text) }
       past = found
       now = again
-      if case .batch(let batch) = try await source.ask(.batch(again.origin, sequence: again.sequence)) {
-        stored = batch
-      }
+      stored = try await self.batch(with: again, source)
     }
     guard let stored else {
       if let fork { return tellVoid(dot, fork, text) }
       let dropped = try await client.briefStatus().history.logBase.dropFirst(now.origin.int).first ?? 0
+      if now.sequence > dropped { try await client.confirmAbsence(of: now) }
       let cause =
         now.sequence <= dropped
         ? "its log begins later, because of --keep, --retain or a start from a snapshot" : "it may be on its way"
@@ -97,9 +95,9 @@ struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
     guard let entry = batch.entry(at: now.sequence) else {
       throw CommandError("the batch of \(now) at \(client.welcome.nodeName) is damaged", advice: "rialto verify")
     }
-    try await warnIfTablesLag(behind: overview, at: client)
+    try await warnIfTablesLack(entry, overview, at: client)
     var lifecycle = Lifecycle(dot: now, batch: batch, entry: entry)
-    if case .fate(let outcome) = try await source.ask(.fate(now)) { lifecycle.outcome = outcome }
+    if case .fate(let outcome) = try await source.require(.fate(now)) { lifecycle.outcome = outcome }
     if case .effect(let effect) = try await source.ask(.effect(now)) { lifecycle.effect = effect }
     lifecycle.traces = try await traces(source, now, entry.stamp)
     lifecycle.fork = fork
@@ -114,9 +112,21 @@ struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
     Output.result(asJSON: json, Self.json(lifecycle, text), Self.lines(lifecycle, text))
   }
 
+  /// Nil also for a void entry that the node's disk has not set aside yet.
+  private func batch(with dot: Dot, _ source: NodeSource) async throws -> StoredBatch? {
+    guard case .batch(let batch?) = try await source.require(.batch(dot.origin, sequence: dot.sequence)) else {
+      return nil
+    }
+    return try await source.client.holds(dot) ? batch : nil
+  }
+
   /// The status and the fills come from the tables, for which an overview waits only briefly.
-  private func warnIfTablesLag(behind overview: Overview, at client: RialtoClient) async throws {
+  private func warnIfTablesLack(_ entry: Entry, _ overview: Overview, at client: RialtoClient) async throws {
     let status = try await client.briefStatus()
+    if let since = status.history.historySinceMilliseconds, entry.stamp.milliseconds <= since {
+      Output.warning(
+        "the history of \(overview.name) begins later, so the status and the fills may be incomplete; ask another node")
+    }
     guard status.entries < overview.finalEntries + status.tentative + status.auditLag else { return }
     Output.warning(
       "the tables of \(overview.name) are behind, so the status and the fills may be out of date. "
@@ -181,7 +191,10 @@ struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
         "'\(order)' is neither an order id nor a client order id",
         advice: "an order id is origin-sequence; a client order id has at most \(Limits.clientOrderIDBytesMax) bytes")
     }
-    return try await askForOrderOrList(.client(id), at: client).dot
+    var answer = try await askForOrderOrList(.client(id), at: client)
+    try await answer.confirm(.client(id), at: client)
+    if answer.doubt != nil { throw answer.explained() }
+    return answer.dot
   }
 
   private func traces(_ source: NodeSource, _ dot: Dot, _ stamp: Stamp) async throws -> [EntryTrace] {

@@ -2,6 +2,7 @@ import ArgumentParser
 import EventLog
 import Inspect
 import RialtoClient
+import Server
 import Storage
 
 struct LogCommand: AsyncParsableCommand, ReviewsOptions {
@@ -107,9 +108,14 @@ struct LogCommand: AsyncParsableCommand, ReviewsOptions {
     var logs = status.vector.indices.map { place in
       RemoteLog(
         origin: OriginIndex(UInt32(place)), next: (place < status.logBase.count ? status.logBase[place] : 0) + 1,
-        through: status.vector[place], deadline: chosen == nil || chosen?.int == place ? deadline : nil)
+        through: status.vector[place], lastWanted: printer.to,
+        deadline: chosen == nil || chosen?.int == place ? deadline : nil)
     }
+    let shortened = logs.indices.filter { logs[$0].next > 1 && logs[$0].deadline != nil }
     for index in logs.indices { try await logs[index].fill(client) }
+    if shortened.contains(where: { logs[$0].batches.first.map { printer.from ?? .zero < $0.firstKey } ?? true }) {
+      Output.note("the log of \(status.name) begins later than its cluster's: the oldest entries are not kept there")
+    }
     // The log whose turn it is comes last.
     logs = logs.filter { !$0.batches.isEmpty }.sorted { $0.batches[0].firstKey > $1.batches[0].firstKey }
     var wantsMore = true
@@ -156,6 +162,7 @@ struct LogCommand: AsyncParsableCommand, ReviewsOptions {
     case .entry(let dot)?:
       let found = try await client.log(of: dot.origin, from: dot.sequence, through: dot.sequence).batches.first
       guard let entry = try found?.decoded().entry(at: dot.sequence) else {
+        try await client.confirmAbsence(of: dot)
         throw CommandError("entry \(dot) is not in this log")
       }
       return OrderKey(stamp: entry.stamp, origin: dot.origin)
@@ -171,12 +178,14 @@ private struct RemoteLog {
   let origin: OriginIndex
   var next: UInt64
   let through: UInt64
+  let lastWanted: OrderKey?
   /// When the wait for the disk ends; nil if this log is not printed.
   let deadline: ContinuousClock.Instant?
   var batches: [Batch] = []
+  var lastRead = OrderKey.zero
 
   mutating func fill(_ client: RialtoClient) async throws {
-    guard batches.isEmpty, next <= through else { return }
+    guard batches.isEmpty, next <= through, lastWanted.map({ lastRead < $0 }) ?? true else { return }
     var stored = try await client.log(of: origin, from: next, through: through)
     while stored.held < next, let deadline, .now < deadline {
       try await Task.sleep(for: .milliseconds(10))
@@ -185,12 +194,22 @@ private struct RemoteLog {
     for logged in stored.batches {
       let batch = try logged.decoded()
       guard batch.origin == origin, batch.lastSequence >= next else { continue }
-      next = batch.lastSequence + 1
+      (next, lastRead) = (batch.lastSequence + 1, batch.lastKey)
       batches.append(batch)
     }
-    guard batches.isEmpty, deadline != nil else { return }
+    guard batches.isEmpty, deadline != nil, try await !hasStoredAllWanted(client) else { return }
     Output.warning(
       "the output may be incomplete: the disk of \(client.welcome.nodeName) lacks the entries from "
         + "\(origin)-\(next) to \(origin)-\(through). Retry, or ask another node")
+  }
+
+  /// Whether the missing entries come after `lastWanted`. The tables are never ahead of the stored log.
+  private func hasStoredAllWanted(_ client: RialtoClient) async throws -> Bool {
+    guard let lastWanted, case .overview(let overview) = try await client.compare(.overview) else { return false }
+    let hasAllFinal = try await client.progress().writtenEntries >= overview.finalEntries
+    guard lastWanted <= overview.tables || hasAllFinal && lastWanted.stamp <= overview.finalStamp else { return false }
+    // The disk may have caught up meanwhile.
+    let stored = try await client.log(of: origin, from: next, through: through)
+    return try stored.batches.first.map { try $0.decoded().firstKey > lastWanted } ?? (stored.held < next)
   }
 }

@@ -29,6 +29,13 @@ package struct NodeSource: ReplicaSource {
     }
   }
 
+  /// As `ask`, for an answer that a command cannot do without.
+  func require(_ question: Question) async throws -> Answer {
+    let answer = try await ask(question)
+    if case .unavailable(let reason) = answer { throw CommandError(reason) }
+    return answer
+  }
+
   /// Longest part of a log that is fetched for a comparison with a directory that lacks it.
   private static let laterBytesMax = 256 << 20
 
@@ -87,6 +94,21 @@ func openReplica(_ name: String, genesis: String?) async throws -> any ReplicaSo
 }
 
 extension RialtoClient {
+  /// Whether an entry is in the node's log. Its disk may still lack the entry, or have a void one.
+  func holds(_ dot: Dot) async throws -> Bool {
+    try await log(of: dot.origin, from: Query.endOfLog, through: Query.endOfLog).held >= dot.sequence
+  }
+
+  /// Throws unless a majority confirms that no final entry has this id.
+  func confirmAbsence(of dot: Dot) async throws {
+    if try await !holds(dot), let cause = try await doubt(askingMajority: true) {
+      throw CommandError.unconfirmedAbsence(of: "entry \(dot)", because: cause)
+    }
+    guard try await holds(dot) else { return }
+    throw CommandError(
+      "the disk of \(welcome.nodeName) does not have entry \(dot) yet", advice: "retry, or ask another node")
+  }
+
   /// Reads a part of a log, as far as the node has it.
   func eachBatch(
     of origin: OriginIndex, from first: UInt64, through last: UInt64, _ body: (SealedBatch) throws -> Void

@@ -40,7 +40,8 @@ struct OrderAmendCommand: AsyncParsableCommand, ReviewsOptions {
     let reference = try target.required()
     let newID = try newClientID.map(parseClientID) ?? .none
     let client = try await submission.nodes.connectToAny()
-    let answer = try await askForOrderOrList(reference, at: client)
+    var answer = try await askForOrderOrList(reference, at: client)
+    try await answer.confirm(reference, at: client)
     guard let order = answer.order else { throw answer.explained() }
     if answer.isList, let kind = order.protection.listKind {
       let orders = kind.orders(of: order.list).map(\.description)

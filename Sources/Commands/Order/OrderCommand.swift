@@ -115,16 +115,18 @@ struct OrderCancelCommand: AsyncParsableCommand, ReviewsOptions {
     // Only the book can tell whether the id is a list's. With a stamp, it rejects an unknown one.
     let isBlind = answer.mayBeList && !inAdvance
     if answer.order == nil, !inAdvance, !isBlind, case .client = reference {
-      try await client.warnIfStale()
+      try await answer.confirm(reference, at: client)
       // A later order may reuse the id, so leave no cancel waiting for it.
-      throw answer.explained()
+      if answer.order == nil { throw answer.explained() }
     }
     // With its stamp, so that the cancel comes after the order everywhere. A node that knows an order knows its list.
     let stamp = answer.order?.stamp ?? (isBlind ? max(client.welcome.stamp, Stamp(1)) : .zero)
     let cancel = Cancel(account: client.account, target: reference, targetStamp: stamp)
     try await submission.submit(.cancel(cancel), to: client) { told in
       // Meanwhile it may have come.
-      if answer.order == nil { answer = try await askForOrderOrList(reference, at: client) }
+      if answer.order == nil, try await !client.warnIfStale(askingMajority: true) {
+        answer = try await askForOrderOrList(reference, at: client)
+      }
       let name = answer.dot?.description ?? target.order ?? target.clientID ?? ""
       let list = answer.order.flatMap(ShownList.init(of:))
       guard submission.json else {

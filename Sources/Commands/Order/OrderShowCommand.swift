@@ -34,9 +34,9 @@ struct OrderShowCommand: AsyncParsableCommand, ReviewsOptions {
     let isStale = try await client.warnIfStale()
     if let reference {
       var answer = try await askForOrderOrList(reference, at: client, level)
-      if answer.order == nil, !isStale, try await !client.warnIfStale(askingMajority: true) {
-        answer = try await askForOrderOrList(reference, at: client, level)
-      }
+      try await answer.confirm(reference, at: client, level)
+      // A tentative answer promises only the node's own state.
+      if level == .tentative, let cause = answer.doubt.take(), !isStale { client.warnOfStaleness(cause) }
       guard let detail = answer.order else { throw answer.explained() }
       try await show(detail, isList: answer.isList, at: client, level)
     } else {

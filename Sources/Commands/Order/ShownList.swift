@@ -65,14 +65,26 @@ struct OrderAnswer {
   var mayBeList = false
   /// No list that the book has taken has this client id. A rejected one may.
   var isListUnseen = false
+  /// Why the order or list may exist although nothing was found.
+  var doubt: String?
   var text = ""
 
   /// The id of what was asked for.
   var dot: Dot? { order.map { isList ? $0.list : $0.dot } }
 
-  func explained() -> ExitCode {
+  /// If nothing was found, asks again once a majority has confirmed that the node is current, or else sets `doubt`.
+  mutating func confirm(
+    _ reference: OrderReference, at client: RialtoClient, _ level: ReadLevel = .tentative
+  ) async throws {
+    guard order == nil, doubt == nil else { return }
+    doubt = try await client.doubt(askingMajority: true)
+    if doubt == nil { self = try await askForOrderOrList(reference, at: client, level) }
+  }
+
+  func explained() -> any Error {
+    if let doubt { return CommandError.unconfirmedAbsence(because: doubt) }
     let lists = isListUnseen ? ". A list that was rejected or void is found only by its id" : ""
-    return .notGood("\(text); check --account, or ask the node that accepted it\(lists)")
+    return ExitCode.notGood("\(text); check --account, or ask the node that accepted it\(lists)")
   }
 }
 
@@ -109,8 +121,14 @@ func askForOrderOrList(
       answer.mayBeList = true
       return answer
     }
-    // A node whose history is too short may refuse this; the first answer then stands.
-    if member == nil, let last = try? await client.list(reference)?.orders.last {
+    var ended: ListDetail?
+    do throws(ClientError) {
+      if member == nil { ended = try await client.list(reference) }
+    } catch {
+      // A node whose history is too short has said so in the first answer.
+      if error.refusalCode != .notFound { answer.doubt = error.cause }
+    }
+    if let last = ended?.orders.last {
       member = try await ask(for: .dot(last.dot), at: client, level).order
       member?.listClientID = id
     }

@@ -10,17 +10,30 @@ extension NodeOptions {
 }
 
 extension RialtoClient {
+  /// As `staleness`, but a refusal is a cause too.
+  func doubt(askingMajority: Bool) async throws -> String? {
+    do throws(ClientError) {
+      return try await staleness(askingMajority: askingMajority)
+    } catch .requestRefused(let refusal) {
+      return refusal.text
+    }
+  }
+
   /// - Returns: whether it has warned.
   @discardableResult
   func warnIfStale(askingMajority: Bool = false) async throws -> Bool {
-    var cause: String?
-    do throws(ClientError) {
-      cause = try await staleness(askingMajority: askingMajority)
-    } catch .requestRefused(let refusal) {
-      cause = refusal.text
-    }
-    guard let cause else { return false }
-    Output.warning("the answer of \(welcome.nodeName) may be out of date (\(cause)); ask another node with --to")
+    guard let cause = try await doubt(askingMajority: askingMajority) else { return false }
+    warnOfStaleness(cause)
     return true
+  }
+
+  func warnOfStaleness(_ cause: String) {
+    Output.warning("the answer of \(welcome.nodeName) may be out of date (\(cause)); ask another node with --to")
+  }
+}
+
+extension CommandError {
+  static func unconfirmedAbsence(of item: String = "the order", because cause: String) -> CommandError {
+    CommandError("this node cannot tell whether \(item) exists (\(cause))", advice: "retry, or ask another node")
   }
 }
