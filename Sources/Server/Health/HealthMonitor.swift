@@ -22,7 +22,7 @@ final class HealthMonitor {
   /// Whether a probe has become final, which shows that other nodes relay for the silent members.
   private var isRelayed = false
   private(set) var isFinalityStopped = false
-  private(set) var freshness = Freshness()
+  var freshness = Freshness()
   /// Since when the node is between two views.
   private var wedgedSince: NIODeadline?
   private var clock = ClockWatch()

@@ -6,6 +6,7 @@ actor FIXTrader {
   typealias Message = [Int: String]
 
   private let connection: RawConnection
+  private let name = UUID().uuidString.prefix(8)
   private var sent = 0
   private var unread = ""
   private var partial: Message = [:]
@@ -33,10 +34,10 @@ actor FIXTrader {
     let number = await send(type, fields)
     let id = "request-\(number)"
     var (seen, own) = (0, [Message]())
-let answers = try await eventually("the answer to \(fields)", seconds: 30) { () -> [Message]? in
+    let answers = try await eventually("the answer to \(fields)") { () -> [Message]? in
       let new = await messages().dropFirst(seen)
-seen += new.count
-own += new.filter { $0.values.contains(id) || $0[45] == "\(number)" || $0[35] == "5" }
+      seen += new.count
+      own += new.filter { $0.values.contains(id) || $0[45] == "\(number)" || $0[35] == "5" }
       guard let last = own.last else { return nil }
       let hasMore = last[911] ?? last[748] ?? "0" != "0" && last[912] != "Y"
       return hasMore ? nil : own
@@ -48,14 +49,15 @@ own += new.filter { $0.values.contains(id) || $0[45] == "\(number)" || $0[35] ==
   private func send(_ type: String, _ fields: String) -> Int {
     sent += 1
     let named = fields.replacingOccurrences(of: "=ID", with: "=request-\(sent)")
-    let body = "35=\(type)|49=TEST|56=RIALTO|34=\(sent)|52=\(Self.now)|\(named)|"
+    let body = "35=\(type)|49=\(name)|56=RIALTO|34=\(sent)|52=\(Self.now)|\(named)|"
     let bytes = "8=FIX.4.4|9=\(body.utf8.count)|\(body)".utf8.map { $0 == UInt8(ascii: "|") ? 1 : $0 }
     connection.send(bytes + String(format: "10=%03d\u{1}", Int(bytes.reduce(0, &+))).utf8)
     return sent
   }
 
   private func messages() -> [Message] {
-    var fields = (unread + String(decoding: connection.bytesNow() ?? [], as: UTF8.self)).components(separatedBy: "\u{1}")
+    var fields = (unread + String(decoding: connection.bytesNow() ?? [], as: UTF8.self)).components(
+      separatedBy: "\u{1}")
     unread = fields.removeLast()
     for field in fields {
       let tag = field.prefix { $0 != "=" }

@@ -77,23 +77,25 @@ extension CommandOutcome {
   private static let denials = ["no such", "there is no", "has no entry", "no final transfer", "is not in this log"]
   private static let gaps = [
     "are behind", "is behind", "may be incomplete", "may lack", "begins later", "cannot rule out",
-    "rebuilding", "refused",
+
   ]
 
   fileprivate func told(keeping isKept: (String) -> Bool) -> Told {
-    let (stale, all) = ("the answer of", output + errors)
-    var told = Told.json(output + "\nexit \(code)", keeping: isKept)
+    let stale = "the answer of"
+    var told = Told.json(output, keeping: isKept)
     if Self.denials.contains(where: errors.contains) || output.contains(#""known":false"#) {
       told = .denied(errors)
-    } else if code == 2 {
-      told = .refused(all)
+    } else if !(0...2).contains(code) {
+      told = .answer(self)
+    } else if code == 2 || code == 1 && errors.contains("refused") {
+      told = .refused(output + errors)
     } else {
-      let notes = (code == 0 ? errors : all).components(separatedBy: "\n")
+      let notes = errors.components(separatedBy: "\n")
       told.caveat =
-        output.contains("more fill")
+        ["more fill", "rebuilding"].contains(where: output.contains)
         ? output : notes.first { !$0.contains(stale) && Self.gaps.contains(where: $0.contains) }
     }
-    told.isStale = errors.contains(stale)
+    told.isStale = errors.contains(stale) || output.contains(#""stale":""#)
     return told
   }
 }

@@ -20,8 +20,8 @@ struct MatrixNode: Sendable {
   let fault: Fault?
   let gateway: Gateway
   let http: HTTPTrader
-  /// It logs on before the fault, because a logon needs a majority.
-  let fix: FIXTrader
+  /// A session answers one request at a time. They log on before the fault, because a logon needs a majority.
+  let fix: [FIXTrader]
 
   init(_ name: String, _ fault: Fault?, in cluster: TestCluster) async throws {
     let anyPort = Address(host: "127.0.0.1", port: 0)
@@ -33,11 +33,14 @@ struct MatrixNode: Sendable {
     let http = HTTPTrader(address: address)
     (self.cluster, self.name, self.fault, self.gateway, self.http) = (cluster, name, fault, gateway, http)
     try await eventually("the gateway of \(name) shows the book") { try await http.get("depth").status == 200 }
-    fix = try await FIXTrader.loggedOn(to: try #require(await gateway.fixAddress))
+    let fixAddress = try #require(await gateway.fixAddress)
+    fix = try await Array(0..<6).concurrently { _ in try await FIXTrader.loggedOn(to: fixAddress) }
   }
 
-/// `TestCluster.connect` searches the whole log each time, which is too slow for every cell.
-func connect() async throws -> RialtoClient {
-try await RialtoClient.connect(to: cluster.address(name), account: AccountID(1), timeoutMilliseconds: Patience.milliseconds, requestTimeoutMilliseconds: Patience.milliseconds)
-}
+  /// `TestCluster.connect` searches the whole log each time, which is too slow for every cell.
+  func connect() async throws -> RialtoClient {
+    try await RialtoClient.connect(
+      to: cluster.address(name), account: AccountID(1), timeoutMilliseconds: Patience.milliseconds,
+      requestTimeoutMilliseconds: Patience.milliseconds)
+  }
 }

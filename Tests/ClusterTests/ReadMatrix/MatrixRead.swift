@@ -64,7 +64,7 @@ struct MatrixRead: Sendable {
 
   /// A node without a fault is asked until it answers, because it may refuse on a busy machine.
   func ask(_ node: MatrixNode) async throws -> Told {
-    let deadline = ContinuousClock.now + .seconds(6)
+    let deadline = ContinuousClock.now + .seconds(30)
     while true {
       let told = await askOnce(node)
       let isPassing = told.isCrowded || node.fault == nil && (told.caveat != nil || told.isStale)

@@ -55,7 +55,9 @@ extension MatrixItems {
 
   var fixReads: [MatrixRead] {
     let names = orders.flatMap { ["11=\($0.name)", "11=none|37=\($0.dot.orderNumber)"] }
-    return names.map { .fix(.orderStatus, "\($0)|790=ID|55=\(TestCluster.symbol)|54=1") } + [
+    return names.enumerated().map {
+      .fix(.orderStatus, "\($1)|790=ID|55=\(TestCluster.symbol)|54=1", session: 1 + $0 % 5)
+    } + [
       .fix(.massStatus, "584=ID|585=7"), .fix(.trades, "568=ID|569=0"),
       .fix(.marketData, "262=ID|263=0|264=1|267=1|269=0|146=1|55=\(TestCluster.symbol)"),
     ]
@@ -109,7 +111,7 @@ extension MatrixRead {
       let reply = try await node.http.askOnOwnConnection(request, query + wait, as: account)
       if reply.status == 200 {
         var told = Told.json(reply.description) { isRead && !clocks.contains($0) }
-        if reply.description.contains(/"fillsOmitted":[1-9]/) { told.caveat = "fills are omitted" }
+        told.caveat = reply.description.firstMatch(of: /"(?:fillsOmitted|next)":[1-9]/).map { String($0.output) }
         return told
       }
       let isDenial = [-2011, -2013, -2018, -2038].contains { reply.description.contains(#""code":\#($0)"#) }
@@ -117,7 +119,7 @@ extension MatrixRead {
     }
   }
 
-  fileprivate static func fix(_ kind: FIXRequest.Kind, _ fields: String) -> MatrixRead {
+  fileprivate static func fix(_ kind: FIXRequest.Kind, _ fields: String, session: Int = 0) -> MatrixRead {
     let type =
       switch kind {
       case .orderStatus: "H"
@@ -129,7 +131,7 @@ extension MatrixRead {
       case .newOrder, .massCancel: preconditionFailure("\(kind) looks up no order")
       }
     return MatrixRead(.route, "FIX \(kind) \(fields)") { node in
-      let messages = try await node.fix.ask(type, fields)
+      let messages = try await node.fix[session].ask(type, fields)
       let last = messages[messages.count - 1]
       if last[103] == "5" || ["0", "1"].contains(last[102]) { return .denied(last[58] ?? "") }
       if ["3", "5", "9", "j", "Y"].contains(last[35]) || last[749] ?? "0" != "0" { return .refused(last[58] ?? "") }

@@ -35,8 +35,7 @@ extension NodeServer {
   func withBeliefHeld(_ body: () async throws -> Void) async throws {
     let task = loop.scheduleRepeatedTask(initialDelay: .zero, delay: .milliseconds(50)) { [self] _ in
       let (stamp, time) = (replica.viewStamp, now().monotonicMilliseconds)
-      health[keyPath: (\HealthMonitor.freshness as AnyKeyPath) as! ReferenceWritableKeyPath<HealthMonitor, Freshness>]
-        .observe(final: stamp, time: stamp, writes: false, inStepAt: time, now: time)
+      health.freshness.observe(final: stamp, time: stamp, writes: false, inStepAt: time, now: time)
     }
     defer { task.cancel() }
     try await body()

@@ -57,11 +57,13 @@ import Testing
           let right = try await items.reads.ask(nodes[0])
           print("T right", Date())
           for (name, told) in right { #expect(told.isDenial == name.contains("absent"), "\(name): \(told)") }
+          // An observer takes no command, so its targets stay open.
+          async let observed: Void = check(changes, at: Array(nodes[3...]))
           try await check(items.reads, at: Array(nodes[1...]), right: right, before: before)
+          try await observed
           print("T checked", Date())
-          do { try await expectFaultsHaveLasted(cluster, items) } catch { Issue.record(error) }
-          // No node with a fault can make a change final, so each finds the targets open.
-          try await check(changes, at: Array(nodes[2...]), right: [:], before: [:])
+          try await expectFaultsHaveLasted(cluster, items)
+          try await check(changes, at: [nodes[2]])
           for (name, told) in try await changes.ask(nodes[1]) {
             #expect(told.caveat == nil && !told.isDenial, "\(name): \(told)")
           }
@@ -73,7 +75,7 @@ import Testing
   }
 
   private func check(
-    _ reads: [MatrixRead], at nodes: [MatrixNode], right: [String: Told], before: [String: Told]
+    _ reads: [MatrixRead], at nodes: [MatrixNode], right: [String: Told] = [:], before: [String: Told] = [:]
   ) async throws {
     try await nodes.concurrently { node in
       // At a stale node, queries and market data answer from the old state. Commands must warn of that.
@@ -108,12 +110,12 @@ import Testing
     try await items.addRound("before", cluster)
     let (client, second) = (try await cluster.connect("n1"), Checkpoint.number(closing: items.orders[1].entry.stamp))
     _ = try await [client].rested()
-    try? await eventually("a snapshot has the items", seconds: 20) {
+    try await eventually("a snapshot has the items", seconds: 20) {
       try await client.briefStatus().snapshotNumber >= second
     }
     // The others keep their whole logs, so n9 must be told to take a snapshot. Its tables are still empty.
     try await joiner.loop.submit { joiner.replica.snapshots.isWanted = true }.get()
-    try? await eventually("n9 has joined", seconds: 20) { cluster.log.contains("have come from another member") }
+    try await eventually("n9 has joined", seconds: 20) { cluster.log.contains("have come from another member") }
     try await joiner.shortenMemory()
     return items
   }
@@ -123,7 +125,7 @@ import Testing
     let entries = try await [cluster.connect("n1"), cluster.connect("n2")].rested()[0].entries
     for node in nodes {
       let client = try await cluster.connect(node.name)
-      try? await eventually("all is final at \(node.name)", seconds: 20) {
+      try await eventually("all is final at \(node.name)", seconds: 20) {
         try await client.progress().finalEntries == entries
       }
     }

@@ -3,6 +3,7 @@ import Present
 import RialtoClient
 
 @testable import Server
+@testable import Storage
 
 /// Asks any query. A new case needs a line in these switches, and a row in `MatrixItems.queries` if it reads.
 extension RialtoClient {
@@ -55,8 +56,14 @@ extension RialtoClient {
       return .answer((summary.orders, summary.fills, summary.transfers))
     case .comparison(let bytes): return try await told(Question(bytes: bytes))
     case .olderHistory(let bytes):
+      let answer = try await record(query)
       switch try OlderHistoryQuestion(bytes: bytes) {
-      case .rows, .tradesHash: return .answer(try await record(query).hex)
+      case .rows:
+        let begins = try HistoryPage(bytes: answer).begins
+        return .answer(answer.hex, lacking: begins == .start ? nil : "begins at \(begins)")
+      case .tradesHash(_, let last):
+        let reached = try TradesHashState(bytes: answer).number
+        return .answer(answer.hex, lacking: reached < last ? "through fill \(reached)" : nil)
       }
     case .export: return try ExportAnswer(bytes: await record(query)).told
     case .peers, .findings, .candidate, .keys: preconditionFailure("\(query) reads nothing that the log decides")
@@ -95,7 +102,7 @@ extension RialtoClient {
     var (question, gap) = (question, status.bookGap)
     switch question {
     case .overview, .fillHashes, .fills, .fate, .effect: gap = status.tablesGap
-    case .heads, .places, .batch, .rowStamps: gap = status.logBase.contains { $0 > 0 } ? "the log begins later" : nil
+    case .heads, .places, .batch, .rowStamps: gap = status.logBase.contains { $0 > 0 } ? "the log begins later" : gap
     case .checkpoints, .checkpoint, .checkpointHashes, .book, .instruments, .trace, .fork, .damaged, .past: break
     case .queues(_, let instrument): question = .queues(book: try await capture(), instrument: instrument)
     case .levels(_, let queue, let prices): question = .levels(book: try await capture(), queue, at: prices)
@@ -110,6 +117,7 @@ extension RialtoClient {
     case .unavailable(let reason): return .refused(reason)
     case .overview(let overview): return .answer((overview.finalVector, overview.fills, overview.tables), lacking: gap)
     case .book(let summary): return .answer(summary.root, lacking: gap)
+    case .items(let items): return .answer(items.sorted { $0.key < $1.key }, lacking: gap)
     case .trace(let trace): return .answer((trace.isHeld, trace.isFinal), lacking: gap)
     case let answer: return .answer(answer, lacking: gap)
     }
