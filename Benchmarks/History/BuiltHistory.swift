@@ -111,16 +111,16 @@ public struct BuiltHistory: Sendable {
       directory: directory, identity: StoreIdentity(cluster: genesis.clusterID, node: key.publicKey.nodeID))
     defer { store.close(checkpointingWAL: true) }
     let records: [ViewRecord] = [.store(token(of: key, genesis)), .view(Decision(genesis: genesis))]
-    try store.commit(batches: [], records: records.map { ($0.key.rawValue, $0.bytes) })
+    try store.log.commit(batches: [], records: records.map { ($0.key.rawValue, $0.bytes) })
     for first in stride(from: 0, to: batches.count, by: 64) {
-      try store.commit(batches: Array(batches[first..<min(first + 64, batches.count)]))
+      try store.log.commit(batches: Array(batches[first..<min(first + 64, batches.count)]))
     }
     let last = batches[batches.count - 1].lastStamp.second
     // The newest second but one that is over ends what is final.
     let finalThrough = Checkpoint.lastStamp(last)
     let interval = shape.snapshotSeconds
     let newest = try read(batches, genesis, key, finalThrough, interval, skipped) { run in
-      try store.writeAudit(run)
+      try store.tables.writeAudit(run)
     }
     let earlier = Checkpoint.lastStamp(max(1, (last / interval) * interval - 1))
     if interval > 0 {
@@ -128,13 +128,13 @@ public struct BuiltHistory: Sendable {
       }
       for snapshot in [older.snapshot, newest.snapshot] {
         guard let snapshot else { continue }
-        try store.write(snapshot, pieces: snapshot.pieces.indices)
-        try store.finish(snapshot)
+        try store.log.write(snapshot, pieces: snapshot.pieces.indices)
+        try store.log.finish(snapshot)
       }
     }
-    try store.rewrite(newest.checkpoints)
-    while shape.isCompacted, try store.compact(retaining: 0, batchesMax: 1_000) > 0 {}
-    return Kept(checkpoints: newest.checkpoints, fills: store.counts().fills, leftOut: newest.leftOut)
+    try store.log.rewrite(newest.checkpoints)
+    while shape.isCompacted, try store.log.compact(retaining: 0, batchesMax: 1_000) > 0 {}
+    return Kept(checkpoints: newest.checkpoints, fills: store.reader.counts().fills, leftOut: newest.leftOut)
   }
 
   private static func token(of key: Ed25519, _ genesis: Genesis) -> StoreToken {

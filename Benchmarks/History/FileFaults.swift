@@ -25,7 +25,7 @@ public struct FileFaults {
       let file = try NodeFile(directory, genesis: genesis, holdingStill: false)
       let store = try Store.open(directory: directory, identity: file.store.identity)
       defer { store.close(checkpointingWAL: true) }
-      store.setChainStarts(file.chainStarts())
+      store.reader.setChainStarts(file.chainStarts())
       var faults = FileFaults(store: store, file: file, generator: SeededGenerator(seed: seed))
       return try faults.put(kind, key)
     } catch {
@@ -57,15 +57,15 @@ public struct FileFaults {
     _ accepts: (OriginIndex, _ isLast: Bool) -> Bool = { _, _ in true }
   ) throws -> LogRow {
     // A batch that is not final may exist in two versions for a while, and no file can tell which is right.
-    let final = Checkpoint.lastStamp(max(1, try store.checkpoints().last?.number ?? 1))
-    let places = try store.batchPlaces()
+    let final = Checkpoint.lastStamp(max(1, try store.reader.checkpoints().last?.number ?? 1))
+    let places = try store.reader.batchPlaces()
     let fitting = places.indices.filter { index in
       places[index].place.firstStamp <= final
         && accepts(places[index].origin, index + 1 == places.count || places[index + 1].origin != places[index].origin)
     }
     guard !fitting.isEmpty else { throw Inconclusive("there is no batch to damage") }
     let place = places[fitting[Int(generator.below(UInt64(fitting.count)))]].place
-    guard let row = try store.row(place) else { throw Inconclusive("the log has changed meanwhile") }
+    guard let row = try store.reader.row(place) else { throw Inconclusive("the log has changed meanwhile") }
     return row
   }
 
@@ -86,7 +86,7 @@ public struct FileFaults {
   private mutating func flipLog() throws -> FileFault {
     var row = try choose()
     let bit = flipBit(of: &row.bytes)
-    try store.replaceRows([row])
+    try store.faults.replaceRows([row])
     return fault(.bitflipLog, row, "\(bit) of origin \(row.origin)'s batch \(row.firstSequence)–\(row.lastSequence)")
   }
 
@@ -103,14 +103,14 @@ public struct FileFaults {
     case "first_stamp": row.firstStamp = Stamp(row.firstStamp.value ^ 1 << generator.below(48))
     default: row.lastSequence ^= 1 << generator.below(40)
     }
-    try store.replaceRows([row])
+    try store.faults.replaceRows([row])
     return fault(.bitflipColumn, original, "a bit of \(column) of origin \(row.origin)'s batch at \(row.firstSequence)")
   }
 
   /// Not the last batch of an origin: that it is missing, no file alone can say.
   private mutating func drop() throws -> FileFault {
     let row = try choose { _, isLast in !isLast }
-    try store.removeRow(row)
+    try store.faults.removeRow(row)
     return fault(
       .dropEntry, row, "origin \(row.origin)'s batch \(row.firstSequence)–\(row.lastSequence) is gone")
   }
@@ -121,17 +121,17 @@ public struct FileFaults {
       let first = try choose { _, isLast in !isLast }
       let origin = first.originIndex
       let count = 2 + Int(generator.below(11))
-      let rows = try store.logRows(of: origin, after: first.firstSequence - 1, max: count + 1).dropLast()
+      let rows = try store.reader.logRows(of: origin, after: first.firstSequence - 1, max: count + 1).dropLast()
       guard rows.count > 1, let last = rows.last else { continue }
       var gone = 0
       for (place, row) in rows.enumerated() {
         if kind == .dropRun || kind == .mixedRun && place > 0 && generator.chance(1, of: 2) {
-          try store.removeRow(row)
+          try store.faults.removeRow(row)
           gone += 1
         } else {
           var row = row
           _ = flipBit(of: &row.bytes)
-          try store.replaceRows([row])
+          try store.faults.replaceRows([row])
         }
       }
       var fault = fault(
@@ -158,13 +158,14 @@ public struct FileFaults {
     for _ in 0..<1_000 {
       let row = try choose { origin, _ in owner.map { $0 == origin } ?? true }
       let origin = row.originIndex
-      guard let before = try store.storedBatch(of: origin, at: row.firstSequence)?.previous, before != .zero else {
+      guard let before = try store.reader.storedBatch(of: origin, at: row.firstSequence)?.previous, before != .zero
+      else {
         throw Inconclusive("the log before \(row.firstSequence) is missing")
       }
       guard let sealed = row.sealed, let batch = try? Batch.decode(sealed, previous: before, sha),
         let (altered, place, was, now) = batch.withAlteredOrder({ Int(generator.below(UInt64($0))) })
       else { continue }
-      var rows = [row] + (try store.logRows(of: origin, after: row.firstSequence, max: .max))
+      var rows = [row] + (try store.reader.logRows(of: origin, after: row.firstSequence, max: .max))
       rows[0].bytes = altered
       var previous = before
       for index in rows.indices {
@@ -176,7 +177,7 @@ public struct FileFaults {
             cluster: file.cluster, origin: file.origins[origin.int].origin, view: rows[index].view,
             head: rows[index].head))
       }
-      try store.replaceRows(rows)
+      try store.faults.replaceRows(rows)
       let dot = Dot(origin: origin, sequence: batch.firstSequence + UInt64(place))
       var fault = fault(
         kind, row,
@@ -191,8 +192,8 @@ public struct FileFaults {
   // MARK: Derived data
 
   private mutating func flipBook() throws -> FileFault {
-    guard let info = store.snapshots.last else { throw Inconclusive("there is no snapshot to damage") }
-    let snapshot = try store.snapshot(info)
+    guard let info = store.reader.snapshots.last else { throw Inconclusive("there is no snapshot to damage") }
+    let snapshot = try store.reader.snapshot(info)
     let bytes = snapshot.bytes
     guard let orders = SnapshotComparison.orders(bytes), !orders.isEmpty else {
       throw Inconclusive("the newest snapshot has no order to damage")
@@ -210,7 +211,7 @@ public struct FileFaults {
       let start = place * Limits.snapshotPieceBytes
       let end = min(flipped.count, start + Limits.snapshotPieceBytes)
       let piece = Array(flipped[start..<end]).hex
-      try store.edit(
+      try store.faults.edit(
         "UPDATE snapshot_pieces SET bytes = x'\(piece)' WHERE number = \(info.number) AND place = \(place)")
       return FileFault(
         kind: .bitflipBook, order: order.dot, number: info.number, before: "\(order.openLots)",
@@ -252,7 +253,7 @@ public struct FileFaults {
   }
 
   private mutating func flipOrders() throws -> FileFault {
-    let open = try store.openOrders().filter { $0.status != .pending }.sorted { $0.dot < $1.dot }
+    let open = try store.reader.openOrders().filter { $0.status != .pending }.sorted { $0.dot < $1.dot }
     guard !open.isEmpty else { throw Inconclusive("no open order is in the derived tables") }
     let state = open[Int(generator.below(UInt64(open.count)))]
     let columns = [
@@ -261,7 +262,7 @@ public struct FileFaults {
     ]
     let (column, before) = columns[Int(generator.below(UInt64(columns.count)))]
     let (dot, after) = (state.dot, before ^ Int64(1) << generator.below(20))
-    try store.edit(
+    try store.faults.edit(
       "UPDATE orders SET \(column) = \(after) WHERE origin = \(dot.origin.value) AND sequence = \(dot.sequence)")
     return FileFault(
       kind: .bitflipOrders, order: dot, before: "\(column)=\(before)", after: "\(column)=\(after)",
@@ -270,12 +271,14 @@ public struct FileFaults {
 
   /// Stamped before or after the newest entry that the tables know.
   private mutating func add() throws -> FileFault {
-    let count = store.counts().fills
-    guard var fill = try store.fill(count) else { throw Inconclusive("there is no fill to repeat") }
+    let count = store.reader.counts().fills
+    guard var fill = try store.reader.fill(count) else { throw Inconclusive("there is no fill to repeat") }
     fill.number = count + 1
     fill.quantityLots += 1 + Int64(generator.below(9))
-    if generator.chance(1, of: 2) { fill.stamp = Stamp(store.auditPosition.stamp.value + generator.below(1_000)) }
-    try store.edit(
+    if generator.chance(1, of: 2) {
+      fill.stamp = Stamp(store.reader.auditPosition.stamp.value + generator.below(1_000))
+    }
+    try store.faults.edit(
       """
       INSERT INTO fills (number, instrument, maker, taker, taker_side, price, quantity, stamp)
       SELECT number + 1, instrument, maker, taker, taker_side, price, \(fill.quantityLots), \(fill.stamp.value)
@@ -288,15 +291,15 @@ public struct FileFaults {
 
   private mutating func swap() throws -> FileFault {
     let first = try firstDerivedFill()
-    let count = store.counts().fills
+    let count = store.reader.counts().fills
     guard first < count else { throw Inconclusive("no two fills lie in the retained history") }
     for _ in 0..<1_000 {
       let number = first + generator.below(count - first)
-      guard let one = try store.fill(number), var other = try store.fill(number + 1) else { continue }
+      guard let one = try store.reader.fill(number), var other = try store.reader.fill(number + 1) else { continue }
       other.number = number
       // Where they are alike nothing would be different.
       if one == other { continue }
-      try store.edit(
+      try store.faults.edit(
         """
         UPDATE fills SET number = number - \(2 * number + 1) WHERE number IN (\(number), \(number + 1));
         UPDATE fills SET number = -number WHERE number < 0;
@@ -310,27 +313,29 @@ public struct FileFaults {
 
   /// The first that follows from what is kept of the log.
   private func firstDerivedFill() throws -> UInt64 {
-    guard !store.logBase.isEmpty, let oldest = store.snapshots.first else { return 1 }
-    return try store.contents(of: store.snapshot(oldest)).finalFills + 1
+    guard !store.reader.logBase.isEmpty, let oldest = store.reader.snapshots.first else { return 1 }
+    return try store.reader.contents(of: store.reader.snapshot(oldest)).finalFills + 1
   }
 
   private mutating func skip() throws -> FileFault {
-    let count = store.counts().fills
+    let count = store.reader.counts().fills
     guard count > 0 else { throw Inconclusive("there is no fill to skip") }
     let first = try firstDerivedFill()
     guard first <= count else { throw Inconclusive("no fill lies in the retained history") }
     let number = first + generator.below(count - first + 1)
-    guard let fill = try store.fill(number) else { throw Inconclusive("fill \(number) is not in the derived tables") }
+    guard let fill = try store.reader.fill(number) else {
+      throw Inconclusive("fill \(number) is not in the derived tables")
+    }
     let checkpoints = try checkpoints(omitting: number)
     // Renumber the later fills, as if this one had never been derived.
-    try store.edit(
+    try store.faults.edit(
       """
       DELETE FROM fills WHERE number = \(number);
       UPDATE fills SET number = 1 - number WHERE number > \(number);
       UPDATE fills SET number = -number WHERE number < 0;
       UPDATE audit_state SET fills = fills - 1;
       """)
-    try store.rewrite(checkpoints)
+    try store.log.rewrite(checkpoints)
     return FileFault(
       kind: .skipFill, stamp: fill.stamp, fill: number,
       before: fill.summary,
@@ -339,7 +344,7 @@ public struct FileFaults {
 
   /// The checkpoints that a replica would have that has left out a fill.
   private func checkpoints(omitting fill: UInt64) throws -> CheckpointList {
-    let newest = try store.checkpoints().last?.number ?? 0
+    let newest = try store.reader.checkpoints().last?.number ?? 0
     guard newest > 0 else { return CheckpointList() }
     let final = Checkpoint.lastStamp(newest)
     var replay = try file.replay(

@@ -3,12 +3,16 @@ import OrderBook
 import Primitives
 import Storage
 
-extension Store {
+extension StoreReader {
   /// The index entry of every stored batch, by origin and first sequence.
   package func batchPlaces() throws -> [(origin: OriginIndex, place: LogPlace)] {
     try origins().flatMap { origin in try places(of: origin, after: 0, max: .max).map { (origin, $0) } }
   }
 
+  func fill(_ number: UInt64) throws -> StoredFill? { try fills(from: number, count: 1).first { $0.number == number } }
+}
+
+extension FaultInjector {
   /// Replaces the rows of the same origin and first sequence.
   package func replaceRows(_ rows: [LogRow]) throws { try edit(rows.map(Self.deletion).joined(), inserting: rows) }
 
@@ -17,6 +21,4 @@ extension Store {
   private static func deletion(of row: LogRow) -> String {
     "DELETE FROM log WHERE origin = \(row.origin) AND first_sequence = \(row.firstSequence);"
   }
-
-  func fill(_ number: UInt64) throws -> StoredFill? { try fills(from: number, count: 1).first { $0.number == number } }
 }

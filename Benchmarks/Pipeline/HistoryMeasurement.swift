@@ -37,7 +37,7 @@ struct HistoryMeasurement {
       let stepped = CPUTime.now()
       let committing = CPUTime.ofProcess()
       if pending.count >= CostReport.commitBatches {
-        try store.commit(batches: pending)
+        try store.log.commit(batches: pending)
         pending.removeAll(keepingCapacity: true)
       }
       costs.append((stepped - start, CPUTime.ofProcess() - committing))

@@ -19,14 +19,14 @@ struct StageDisk {
     defer { Self.remove(path) }
     let store = try Self.open(path)
     defer { store.close() }
-    let journal = try store.beginJournal(reserves: true)
+    let journal = try store.log.beginJournal(reserves: true)
     var places: [JournalPlace] = []
     let start = CPUTime.ofProcess()
     for first in stride(from: 0, to: batches.count, by: CostReport.commitBatches) {
       let some = Array(batches.dropFirst(first).prefix(CostReport.commitBatches))
       places.append(try journal.append(JournalCommit(batches: some)))
     }
-    try store.file(places)
+    try store.log.file(places)
     return CPUTime.ofProcess() - start
   }
 

@@ -20,7 +20,7 @@ public struct StoreIdentity: Hashable, Sendable {
 /// One node's SQLite file: its log, its protocol records, and the audit tables derived from final entries.
 ///
 /// While a node runs, commits go into its journal first and are copied ("filed") from there. Anyone may read the file
-/// with `sqlite3` meanwhile; only one `Store` may write.
+/// with `sqlite3` meanwhile; only one `Store` may write. It opens the file and hands out its parts.
 /// - Important: used from one thread at a time.
 public final class Store {
   public static let fileName = "node.sqlite"
@@ -47,63 +47,20 @@ public final class Store {
   static let pageBytes = 8_192
   static let cacheKilobytes = ControlGroup.own.fit(65_536, unitBytes: 1_024, parts: 32)
 
-  public let path: String
-  package var directory: String { String(path.dropLast(Self.fileName.count + 1)) }
-  public let isReadOnly: Bool
-  public let identity: StoreIdentity
-  /// Last sequence and chain hash of every origin that has a batch here.
-  public internal(set) var heads: [OriginIndex: Head] = [:]
-  /// The lowest possible head of each log: the end of the snapshot that the replica started from.
-  var covered: [OriginIndex: Head] = [:]
-  /// Complete snapshots, oldest first.
-  public internal(set) var snapshots: [SnapshotInfo] = []
-  /// Tables that are derived again for comparison. Only a store opened with `holdingStill` has them.
-  private(set) var scratch: ScratchTables?
-  /// The first error that reported damaged pages; nil if there was none.
-  public var pageDamage: StoreError? { database.damage }
-  /// Number and hash of the rows in `checkpoints`, ascending. A damaged row has a hash of zeros.
-  var checkpointRows: [(number: UInt64, hash: Hash256)] = []
-  /// Where each compacted log begins.
-  var logBases: [OriginIndex: LogBase] = [:]
-  /// Newest final key whose orders and fills are in the audit tables.
-  public var auditPosition: OrderKey { audit.position }
+  public let file: StoreFile
+  /// Shares the writers' connection, so it sees each of their commits at once.
+  public let reader: StoreReader
+  public let log: StoreLog
+  public let tables: TableWriter
+  public var faults: FaultInjector { FaultInjector(file: file, reader: reader, log: log) }
 
-  let database: SQLiteConnection
-  let checkpointer: WALCheckpointer?
-  private let lock: StoreLock?
-  /// Set by a failed write, after which the state of the disk is unknown.
-  var isStopped = false
-  /// The journal that this store files.
-  var journal: JournalFiler?
-  /// Why commits may be missing that were in the journal when the store was opened.
-  public internal(set) var journalFault: StoreError?
-  /// SQLite's change counter when a read-only store last checked it.
-  var dataVersion: Int64?
-  /// Whether a write waits some seconds while another program holds the lock.
-  package var waitsForLock = true {
-    didSet { database.wait(milliseconds: waitsForLock ? SQLiteConnection.busyMilliseconds : 0) }
+  private init(_ file: StoreFile, identity: StoreIdentity) {
+    self.file = file
+    reader = StoreReader(file.database, identity: identity, lender: file)
+    let index = IndexWriter(reader)
+    log = StoreLog(file, reader, index)
+    tables = TableWriter(file, reader, index, log)
   }
-  var audit = AuditState()
-  /// Whether `extendIndex` has work to do.
-  var isIndexing = false
-  var indexSizes = IndexSizes()
-  var tape = TradesHasher()
-  /// False for a read-only file that only earlier versions have written.
-  private(set) var countsPrevented = true
-  let sha = SHA256()
-  /// Chain starts from recovery. They allow checking the first batch of an origin, too.
-  var chainStarts: [OriginIndex: Hash256] = [:]
-
-  private init(_ database: SQLiteConnection, isReadOnly: Bool, identity: StoreIdentity, lock: StoreLock?) {
-    self.database = database
-    path = database.path
-    self.isReadOnly = isReadOnly
-    self.identity = identity
-    self.lock = lock
-    checkpointer = isReadOnly ? nil : WALCheckpointer(database)
-  }
-
-  deinit { close() }
 
   /// Runs once, before the first connection; later it would have no effect.
   static let settings: Void = {
@@ -146,16 +103,17 @@ public final class Store {
     try StoreSchema.refreshViews(database)
     // A new file is durable only once its directories are synced.
     for place in [directory, directory + "/.."] { try syncDirectory(place) }
-    let store = Store(database, isReadOnly: false, identity: identity, lock: lock)
+    let store = Store(StoreFile(database, lock: lock), identity: identity)
     do throws(StoreError) {
-      try store.load()
-      try store.write { try store.accountFills?.catchUp(through: store.audit.counts.fills) }
-      try store.noteIndexState()
-      try store.settleHistoryStart()
-      try store.settleJournal(in: directory)
+      try store.reader.load()
+      try store.log.load()
+      try store.file.write { try database.accountFills?.catchUp(through: store.reader.counts().fills) }
+      try store.tables.index.noteState()
+      try store.tables.settleHistoryStart()
+      try store.log.settleJournal(in: directory)
     } catch {
       store.close()
-      throw store.pageDamage ?? error
+      throw database.damage ?? error
     }
     return store
   }
@@ -164,7 +122,7 @@ public final class Store {
   /// a stopped node it also sees the journal.
   /// - Parameter holdingStill: sees only what is committed now and ignores later writes. A running node cannot truncate
   ///   its write-ahead log meanwhile.
-  public static func openReadOnly(directory: String, holdingStill: Bool = false) throws(StoreError) -> Store {
+  public static func openReadOnly(directory: String, holdingStill: Bool = false) throws(StoreError) -> StoreReader {
     let path = directory + "/" + fileName
     guard access(path, F_OK) == 0 else {
       throw errno == EACCES ? .notReadable(path: directory) : .missing(path: path)
@@ -173,82 +131,97 @@ public final class Store {
       throw .notReadable(path: part)
     }
     let database = try openForReading(path)
-    let store = Store(database, isReadOnly: true, identity: try StoreSchema.readIdentity(database), lock: nil)
     // Must come before `holdStill`: a query for a table's columns also reads attached files, and would freeze them in
     // their current state.
-    store.countsPrevented = try StoreSchema.countsPrevented(database)
+    let reader = try StoreReader(
+      database, identity: StoreSchema.readIdentity(database), lender: nil,
+      countsPrevented: StoreSchema.countsPrevented(database))
     try StoreSchema.shadowMissingTables(database)
-    if holdingStill { try store.holdStill() }
-    try store.load()
-    if !isInUse(directory: directory) { try store.shadowJournal() }
-    return store
+    if holdingStill { try reader.holdStill() }
+    try reader.load()
+    let shadow = StoreLog(StoreFile(database, lock: nil), reader, IndexWriter(reader))
+    try shadow.loadCheckpoints()
+    if !isInUse(directory: directory) { try shadow.shadowJournal() }
+    return reader
   }
 
   /// Whether a store has the directory open for writing.
   package static func isInUse(directory: String) -> Bool { StoreLock.isHeld(directory + "/" + lockFileName) }
 
-  private func holdStill() throws(StoreError) {
-    let scratch = try ScratchTables()
-    // Before the transaction, in which nothing can be attached. It sees the file as it is when it first reads.
-    try database.run("ATTACH DATABASE ? AS derived", [scratch.store.path])
-    try database.run("BEGIN")
-    self.scratch = scratch
-  }
-
   /// Ends the use of the file. Every later call throws `closed`.
   ///
   /// Fast: the write-ahead log stays where it is and is read at the next opening.
   /// - Parameter checkpointingWAL: first moves the write-ahead log into the main file, which may take seconds.
-  public func close(checkpointingWAL: Bool = false) {
-    guard database.isOpen else { return }
-    if checkpointingWAL, checkpointer?.failure == nil { try? database.checkpointWAL() }
-    database.close()
-    scratch = nil
-    lock?.release()
-  }
+  public func close(checkpointingWAL: Bool = false) { file.close(checkpointingWAL: checkpointingWAL) }
 
-  // MARK: Transactions
+  // MARK: Changes to several parts
 
-  /// Runs `body` in one transaction. A failure within it rolls back and stops all writing.
-  func write(_ body: () throws -> Void) throws(StoreError) {
-    try checkWritable()
-    var hasBegun = false
-    do throws(StoreError) {
-      try database.run("BEGIN IMMEDIATE")
-      hasBegun = true
-      try database.commit(after: body)
-    } catch {
-      // Another program may hold the lock for longer than this waits: then nothing has been written.
-      if hasBegun || !error.isLocked { isStopped = true }
-      throw error
+  /// Installs a snapshot that was fetched from peers, in one synced transaction.
+  ///
+  /// A log that reaches the end of the snapshot stays. Any other log is deleted and restarts where the snapshot ends.
+  /// Rows beyond the end of a sealed log move into `void_log`. The audit tables continue from `seed`, and keep
+  /// their older rows as a `HistorySpan`.
+  /// - Parameters:
+  ///   - ends: after which sequence an origin's log ends for ever.
+  ///   - checkpoints: the snapshot's; they replace the stored ones.
+  /// - Throws: `io` stops all writing.
+  public func install(
+    _ snapshot: Snapshot, ends: [(origin: OriginIndex, sequence: UInt64)],
+    records: [(key: String, value: [UInt8])], seed: AuditSeed, checkpoints: CheckpointList, isBookWrong: Bool = false
+  ) throws(StoreError) {
+    try file.write {
+      try log.skip(to: snapshot, ends: ends)
+      for record in records { try log.put(record.key, record.value) }
+      try tables.skipTables(to: seed, checkpoints, isBookWrong: isBookWrong)
+      try log.replace(with: checkpoints)
     }
+    reader.restartAudit(at: seed.state)
+    try log.beginAgain(with: [snapshot.info], checkpoints)
   }
 
-  private func checkWritable() throws(StoreError) {
-    guard database.isOpen else { throw .closed }
-    guard !isStopped, !isReadOnly else { throw .stopped }
-    guard let failure = checkpointer?.failure else { return }
-    isStopped = true
-    throw failure
+  /// Moves the whole log into `void_log` and empties the audit tables. A compacted log is useless without its snapshot.
+  /// - Throws: `io` stops all writing.
+  public func forgetLog() throws(StoreError) {
+    try file.write {
+      try log.setAllAside()
+      try tables.deleteAuditRows()
+      try log.replace(with: CheckpointList())
+    }
+    reader.restartAudit(at: AuditState())
+    try log.beginAgain(with: [], CheckpointList())
   }
 
-  // MARK: The write lock
-
-  /// Runs a write that does not wait for another program's lock: it throws `locked` at once, and nothing is written.
-  public func withoutWaiting<Value>(_ body: () throws(StoreError) -> Value) throws(StoreError) -> Value {
-    let before = waitsForLock
-    waitsForLock = false
-    defer { waitsForLock = before }
-    return try body()
+  /// Gives the file to another node, and closes the store.
+  /// - Parameters:
+  ///   - records: are written after `removing` is deleted.
+  package func handOver(
+    to node: NodeID, removing keys: [String], records: [(key: String, value: [UInt8])]
+  ) throws(StoreError) {
+    try file.write {
+      for key in keys { try file.database.run("DELETE FROM records WHERE key = ?", [key]) }
+      for record in records { try log.put(record.key, record.value) }
+      try file.database.run("UPDATE identity SET value = ? WHERE name = 'node'", [node.description])
+    }
+    try file.database.checkpointWAL()
+    close()
   }
-
-  /// Drops SQLite's page cache, so that the next reads come from the file.
-  public func forgetPages() throws(StoreError) { try database.execute("PRAGMA shrink_memory") }
-
-  /// - Throws: `locked` if another program has the write lock.
-  package func checkUnlocked() throws(StoreError) { try withoutWaiting { () throws(StoreError) in try write {} } }
 
   // MARK: Opening
+
+  /// Whose file a directory has, if its first pages can be read.
+  public static func identity(of directory: String) throws(StoreError) -> StoreIdentity {
+    try StoreSchema.readIdentity(openForReading(directory + "/" + fileName))
+  }
+
+  /// Runs `body` while SQLite keeps its temporary files in a directory, in the whole process. They grow as large as a
+  /// table, and a container may have no other place for them.
+  package static func withTemporaryFiles<Value>(in directory: String, _ body: () throws -> Value) throws -> Value {
+    settings
+    let database = try SQLiteConnection(":memory:")
+    try? database.execute("PRAGMA temp_store_directory = '\(directory.replacing("'", with: "''"))'")
+    defer { try? database.execute("PRAGMA temp_store_directory = ''") }
+    return try body()
+  }
 
   package static func syncDirectory(_ path: String) throws(StoreError) {
     let descriptor = Foundation.open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
@@ -286,12 +259,5 @@ public final class Store {
     try database.set("secure_delete", "OFF", reads: "0")
     try database.set("cell_size_check", "ON", reads: "1")
     try database.set("journal_size_limit", "67108864", reads: "67108864")
-  }
-
-  func load() throws(StoreError) {
-    try loadSnapshots()
-    try loadHeads()
-    try loadAuditState()
-    try loadCheckpoints()
   }
 }

@@ -68,7 +68,7 @@ public enum StoreError: Error, Equatable, Sendable {
 }
 
 extension StoreError {
-  /// The disk has lost a part of the file or of the journal: see `Store.salvage`.
+  /// The disk has lost a part of the file or of the journal: see `Salvager.salvage`.
   public var needsSalvage: Bool {
     switch self {
     case .corrupt, .damagedJournal: true

@@ -18,30 +18,19 @@ package struct StoreProgress: Sendable {
   /// Length of the write-ahead log after the last commit, and how much of it a reader keeps there.
   package internal(set) var walBytes: UInt64 = 0
   package internal(set) var walHeldBytes: UInt64 = 0
-  /// Whether `Store.extendIndex` has work to do.
+  /// Whether `TableWriter.extendIndex` has work to do.
   package internal(set) var isIndexing = false
 }
 
-extension Store {
-  package func progress() -> StoreProgress {
-    StoreProgress(
-      filed: journal?.mark.filed ?? 0, synced: journal?.synced ?? 0, heads: heads, snapshots: snapshots,
-      auditPosition: auditPosition, counts: counts(), tradesEdition: tape.edition, pageDamage: pageDamage,
-      chainStarts: chainStarts, walBytes: UInt64(checkpointer?.pages ?? 0) * UInt64(Self.pageBytes),
-      walHeldBytes: UInt64(checkpointer?.heldPages ?? 0) * UInt64(Self.pageBytes), isIndexing: isIndexing)
-  }
+extension StoreProgress {
+  package init(_ store: Store) { self.init(store.file, store.reader, store.log.journal, store.tables.index) }
 
-  /// Makes a store that only reads see the file as it is now, until `endReading`.
-  /// - Parameter writer: the writing store's progress, taken before this call.
-  package func beginReading(behind writer: StoreProgress) throws(StoreError) {
-    try database.run("BEGIN")
-    chainStarts = writer.chainStarts
-    let version = try database.integer("PRAGMA data_version")
-    guard version != dataVersion else { return }
-    try loadSnapshots()
-    try loadAuditState()
-    dataVersion = version
+  init(_ file: StoreFile, _ reader: StoreReader, _ journal: StoreLog.JournalFiler?, _ index: IndexWriter) {
+    self.init(
+      filed: journal?.mark.filed ?? 0, synced: journal?.synced ?? 0, heads: reader.heads, snapshots: reader.snapshots,
+      auditPosition: reader.auditPosition, counts: reader.counts(), tradesEdition: reader.tape.edition,
+      pageDamage: reader.pageDamage, chainStarts: reader.chainStarts,
+      walBytes: UInt64(file.checkpointer?.pages ?? 0) * UInt64(Store.pageBytes),
+      walHeldBytes: UInt64(file.checkpointer?.heldPages ?? 0) * UInt64(Store.pageBytes), isIndexing: index.isIndexing)
   }
-
-  package func endReading() { if database.isInTransaction { try? database.run("ROLLBACK") } }
 }

@@ -391,7 +391,7 @@ import Testing
     for seed: UInt64 in [17, 18] {
       try store.eraseAudit()
       try store.writeAudit(History.runs(seed: seed, entries: 400).0)
-      let (whole, edition) = (try store.tradesHash(), store.progress().tradesEdition)
+      let (whole, edition) = (try store.tradesHash(), StoreProgress(store).tradesEdition)
       let steps = try (0..<(whole.fills + 6) / 7).map { _ in
         try reader.withTables { try reader.tradesHash(edition: edition, fillsMax: 7) }
       }

@@ -253,12 +253,12 @@ import Testing
       with: [UInt8](repeating: 0, count: 2 * Store.pageBytes))
     try write(bytes, to: directory.database)
     var isPrepared = false
-    let salvage = try Store.salvage(directory: directory.path, identity: .ours) { new, _ in
+    let salvage = try Salvager.salvage(directory: directory.path, identity: .ours) { new, _ in
       isPrepared = true
       try new.commit(batches: [], records: [("more", [1])])
     }
     #expect(isPrepared)
-    #expect(try fileBytes(directory.path + "/" + Store.damagedFileName) == bytes)
+    #expect(try fileBytes(directory.path + "/" + Salvager.damagedFileName) == bytes)
     store = try directory.open()
     #expect(try store.record("newest") == batches[599].hash.bytes && store.record("more") == [1])
     let (recovered, report) = try store.recovered()
@@ -290,8 +290,8 @@ import Testing
 
   /// Each kind of damage that a demonstration does is found by the scrubber, at one place, and filled by what was
   /// there; an altered order looks right but for its signature.
-  @Test(arguments: [Store.LogDamageKind.flippedBit, .droppedRow, .alteredOrder], [1, 2, 4])
-  func demonstratedDamageIsFoundAndRepaired(kind: Store.LogDamageKind, run: Int) throws {
+  @Test(arguments: [FaultInjector.LogDamageKind.flippedBit, .droppedRow, .alteredOrder], [1, 2, 4])
+  func demonstratedDamageIsFoundAndRepaired(kind: FaultInjector.LogDamageKind, run: Int) throws {
     for seed in 1...6 as ClosedRange<UInt64> {
       let (directory, batches) = try fixture()
       let store = try directory.open()

@@ -78,7 +78,7 @@ import Testing
         try directory.tamper("DELETE FROM index_chunks WHERE id % 2 = 0")
       case .salvage:
         store.close()
-        _ = try Store.salvage(directory: directory.path, identity: .ours) { new, _ in new.indexSizes = .tiny }
+        _ = try Salvager.salvage(directory: directory.path, identity: .ours) { new, _ in new.indexSizes = .tiny }
         try open(directory)
       case .restore:
         let (target, dump) = (try TemporaryDirectory(), try TableDump(store, logThrough: nil))

@@ -35,7 +35,7 @@ private final class RunningStore {
 
   func file(through count: Int = .max) throws {
     try store.file(Array(places.prefix(count)))
-    journal.advance(to: store.progress())
+    journal.advance(to: StoreProgress(store))
   }
 }
 
@@ -123,7 +123,7 @@ private final class RunningStore {
       try check(reader, node.batches.prefix(2), "what comes before it can be read")
       reader.close()
       #expect(storeError { _ = try copy.open() } == expected)
-      #expect(try Store.salvage(directory: copy.path, identity: .ours) { _, _ in }.isJournalDamaged)
+      #expect(try Salvager.salvage(directory: copy.path, identity: .ours) { _, _ in }.isJournalDamaged)
       try check(try copy.open(), node.batches.prefix(2), "what comes before it is kept")
     }
   }
@@ -158,7 +158,7 @@ private final class RunningStore {
     try node.commit(6)
     try node.file(through: 2)
     let copy = try node.directory.copyLive()
-    #expect(try !Store.salvage(directory: copy.path, identity: .ours) { _, _ in }.isJournalDamaged)
+    #expect(try !Salvager.salvage(directory: copy.path, identity: .ours) { _, _ in }.isJournalDamaged)
     try check(try copy.open(), node.batches, "all")
   }
 

@@ -237,7 +237,7 @@ import Testing
     try seeded.resumeAudit(from: AuditSeed(bases: [base], counts: store.counts(), book: market.engine))
     try check(seeded)
     store.close()
-    _ = try Store.salvage(directory: directory.path, identity: .ours) { _, _ in }
+    _ = try Salvager.salvage(directory: directory.path, identity: .ours) { _, _ in }
     try check(directory.open())
   }
 
@@ -306,7 +306,7 @@ import Testing
     try store.endJournal()
     #expect(try store.database.setting("user_version") == version)
     store.close()
-    _ = try Store.salvage(directory: directory.path, identity: .ours) { _, _ in }
+    _ = try Salvager.salvage(directory: directory.path, identity: .ours) { _, _ in }
     let salvaged = try directory.open()
     #expect(try salvaged.database.setting("user_version") == version)
     #expect(try salvaged.auditDump() == before)

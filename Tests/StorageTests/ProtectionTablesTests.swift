@@ -98,7 +98,7 @@ import Testing
     try directory.tamper("UPDATE order_protection SET trail = 1; DELETE FROM order_lists")
     #expect(try store.restoreChangedRows() == 7 && store.auditDump() == before)
     store.close()
-    _ = try Store.salvage(directory: directory.path, identity: .ours) { _, _ in }
+    _ = try Salvager.salvage(directory: directory.path, identity: .ours) { _, _ in }
     #expect(try directory.open().auditDump() == before)
   }
 

@@ -124,7 +124,7 @@ import Testing
   @Test func aFileWithoutTheLaterTablesCanBeSalvaged() throws {
     let directory = try unpacked()
     let identity = try Store.identity(of: directory.path)
-    _ = try Store.salvage(directory: directory.path, identity: identity) { _, _ in }
+    _ = try Salvager.salvage(directory: directory.path, identity: identity) { _, _ in }
     #expect(try !Store.open(directory: directory.path, identity: identity).openOrders().isEmpty)
   }
 

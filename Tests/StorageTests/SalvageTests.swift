@@ -34,7 +34,7 @@ import Testing
   }
 
   private func salvage(_ directory: TemporaryDirectory) throws -> Salvage {
-    try Store.salvage(directory: directory.path, identity: .ours) { _, _ in }
+    try Salvager.salvage(directory: directory.path, identity: .ours) { _, _ in }
   }
 
   @Test(arguments: [1, 3]) func whicheverPageIsLostTheRestIsKept(count: Int) throws {
@@ -67,7 +67,7 @@ import Testing
       let directory = try directory(file, without: pages)
       let before = try fileBytes(directory.database)
       #expect(throws: StoreError.self) {
-        _ = try Store.salvage(directory: directory.path, identity: identity) { _, _ in }
+        _ = try Salvager.salvage(directory: directory.path, identity: identity) { _, _ in }
       }
       #expect(try fileBytes(directory.database) == before)
     }

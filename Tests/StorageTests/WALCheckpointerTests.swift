@@ -90,7 +90,7 @@ import Testing
     func renewOlderReader() {
       readers.reverse()
       readers[0].endReading()
-      #expect(throws: Never.self) { try readers[0].beginReading(behind: store.progress()) }
+      #expect(throws: Never.self) { try readers[0].beginReading(behind: StoreProgress(store)) }
     }
     func grow(to pages: Int32) throws {
       while checkpointer.pages < pages {

@@ -155,7 +155,7 @@ struct ClusterRun {
 
   /// Looks up acknowledged orders in every node's file: each must be there, under its dot or, sent again by a node that
   /// had been sealed, under another; or its author must have kept it aside as void.
-  private func lookUp(_ acknowledged: Acknowledged, _ stores: [Store], _ summary: inout ClusterSummary) throws {
+  private func lookUp(_ acknowledged: Acknowledged, _ stores: [StoreReader], _ summary: inout ClusterSummary) throws {
     let all = acknowledged.all
     let step = max(1, all.count / Self.lookedUpMax)
     for order in stride(from: 0, to: all.count, by: step).lazy.map({ all[$0] }) {

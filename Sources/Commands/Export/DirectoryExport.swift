@@ -13,7 +13,7 @@ struct DirectoryExport {
 
   private let directory: String
   private let sink: ExportSink
-  private let store: Store
+  private let store: StoreReader
   private let lineage: ExportLineage
 
   init(_ directory: String, _ sink: ExportSink) throws {

@@ -73,7 +73,7 @@ struct VerifyCommand: AsyncParsableCommand, ReviewsOptions {
       if let damaged = report.damagedPages {
         let genesis = try DataDirectory.genesis(genesis, near: directory)
         _ = try FileSalvage.run(directory, identity: owner(genesis), genesis: genesis, after: damaged, isAsked: true)
-        done.append("file: rewritten from what can be read; the old one is \(Store.damagedFileName) beside it")
+        done.append("file: rewritten from what can be read; the old one is \(Salvager.damagedFileName) beside it")
         (file, report) = try look(options)
         file?.store.close()
       }

@@ -4,7 +4,7 @@ import Storage
 
 extension EntryEffect {
   /// Reads an entry's effect from the tables.
-  init(of dot: Dot, in store: Store) throws(StoreError) {
+  init(of dot: Dot, in store: StoreReader) throws(StoreError) {
     self.init()
     var found = Controls()
     if let state = try store.order(dot) {
@@ -28,7 +28,7 @@ extension EntryEffect {
   }
 
   /// - Returns: the sum of the order's rebates; nil if it has none.
-  private mutating func addMoney(of state: OrderState, _ store: Store) throws(StoreError) -> Amount? {
+  private mutating func addMoney(of state: OrderState, _ store: StoreReader) throws(StoreError) -> Amount? {
     guard let instrument = listing?.instrument, instrument.funding != nil else { return nil }
     let side = state.order.side
     locked = instrument.lock(side, priceTicks: state.order.priceTicks, lots: state.isHeld ? 0 : state.openLots)
@@ -86,11 +86,11 @@ extension EntryEffect.Controls {
   /// Finds the changes that were in force at a key.
   /// - Parameter state: the order concerned, if any.
   fileprivate mutating func trace(
-    _ control: Control, _ account: AccountID, _ state: OrderState?, at key: OrderKey, _ store: Store
+    _ control: Control, _ account: AccountID, _ state: OrderState?, at key: OrderKey, _ store: StoreReader
   ) throws(StoreError) {
     let symbol = try store.listing(state?.order.instrument ?? .none)?.instrument.symbol
-    let instrument = symbol.map(Store.TermsOwner.instrument)
-    func add(_ names: [String], of owner: Store.TermsOwner?) throws(StoreError) {
+    let instrument = symbol.map(StoreReader.TermsOwner.instrument)
+    func add(_ names: [String], of owner: StoreReader.TermsOwner?) throws(StoreError) {
       guard let owner, let change = try store.lastChange(of: owner, naming: names, through: key) else { return }
       if !changes.contains(change) { changes.append(change) }
     }

@@ -20,16 +20,16 @@ public enum FileSalvage {
     let identity = try identity ?? Store.identity(of: directory)
     // Only the process that wrote the newest commit knows whether it was complete.
     let isJournalDamaged = if case .damagedJournal = error { true } else { false }
-    var salvage = try Store.salvage(directory: directory, identity: identity) { store, salvage in
+    var salvage = try Salvager.salvage(directory: directory, identity: identity) { store, salvage in
       if salvage.needsSnapshot { try resumeTables(of: store) }
       let arePromisesLost = isJournalDamaged || salvage.isJournalDamaged || salvage.areRecordsDamaged
       guard salvage.isLogDamaged || arePromisesLost else { return }
       var value = genesis.map { Decision(genesis: $0).value }
       do {
-        value = try Decision.stored(store.record)?.value ?? value
+        value = try Decision.stored(store.reader.record)?.value ?? value
       } catch is CodecError where salvage.areRecordsDamaged {
         // A view that has lost a page of its archive is fetched again, as one that has lost its own record.
-        try store.removeRecord(ViewRecord.Key.view.rawValue)
+        try store.log.removeRecord(ViewRecord.Key.view.rawValue)
       }
       if let value {
         // Nobody else has what is lost: a person has to decide.
@@ -40,10 +40,10 @@ public enum FileSalvage {
         guard arePromisesLost || mayBeShort(store, salvage, value) else { return }
       }
       // Entries that are gone may have been final: others say again what is.
-      try store.removeRecord(RecordKey.checkpoint)
+      try store.log.removeRecord(RecordKey.checkpoint)
       var generator = SystemRandomNumberGenerator()
       let token = ViewRecord.store(StoreToken(UInt64.random(in: 1 ... .max, using: &generator)))
-      try store.commit(batches: [], records: [(token.key.rawValue, token.bytes)])
+      try store.log.commit(batches: [], records: [(token.key.rawValue, token.bytes)])
     }
     if isJournalDamaged { salvage.isJournalDamaged = true }
     return salvage
@@ -54,7 +54,7 @@ public enum FileSalvage {
   private static func mayBeShort(_ store: Store, _ salvage: Salvage, _ value: ViewValue) -> Bool {
     value.origins.indices.contains { place in
       let origin = OriginIndex(UInt32(place))
-      let held = store.heads[origin]?.sequence ?? 0
+      let held = store.reader.heads[origin]?.sequence ?? 0
       if let end = value.cut(of: origin) { return held < end }
       return held == 0 || salvage.shortenedLogs.contains(origin)
     }
@@ -63,11 +63,11 @@ public enum FileSalvage {
   /// The compacted log cannot rebuild the tables alone, so they resume from the oldest snapshot that covers the dropped
   /// entries. Without one they are emptied, and everything is fetched.
   private static func resumeTables(of store: Store) throws {
-    for info in store.snapshots {
-      let snapshot = try store.snapshot(info)
-      guard store.isCovered(by: snapshot), let state = try? store.contents(of: snapshot) else { continue }
-      return try store.resumeAudit(from: state.auditSeed)
+    for info in store.reader.snapshots {
+      let snapshot = try store.reader.snapshot(info)
+      guard store.reader.isCovered(by: snapshot), let state = try? store.reader.contents(of: snapshot) else { continue }
+      return try store.tables.resumeAudit(from: state.auditSeed)
     }
-    try store.eraseAudit()
+    try store.tables.eraseAudit()
   }
 }

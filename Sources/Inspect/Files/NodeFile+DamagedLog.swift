@@ -14,8 +14,10 @@ extension NodeFile {
     guard let base = sound.last(where: { $0.entries <= entries }) else { return nil }
     let writer = try Store.open(directory: directory, identity: store.identity)
     defer { writer.close(checkpointingWAL: true) }
-    for info in writer.snapshots where info.number < base.number || !sound.contains(info) { try writer.drop(info) }
-    try writer.beginLogs(at: base)
+    for info in writer.reader.snapshots where info.number < base.number || !sound.contains(info) {
+      try writer.log.drop(info)
+    }
+    try writer.log.beginLogs(at: base)
     return base
   }
 

@@ -27,7 +27,7 @@ public struct Inconclusive: Error, Equatable, Sendable, CustomStringConvertible 
 ///
 /// It shows one moment, whether the node runs or not, and changes nothing.
 public final class NodeFile {
-  public let store: Store
+  public let store: StoreReader
   /// The newest view that the file knows; nil if it knows none and no member list was given.
   public let decision: Decision?
   let genesis: Genesis?

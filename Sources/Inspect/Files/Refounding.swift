@@ -71,12 +71,12 @@ package struct Refounding {
     else { throw Inconclusive("the old cluster has used up the numbers of its views") }
     let store = try Store.open(directory: directory, identity: identity)
     defer { store.close() }
-    let ends = store.heads.compactMap { origin, head -> (origin: OriginIndex, sequence: UInt64)? in
+    let ends = store.reader.heads.compactMap { origin, head -> (origin: OriginIndex, sequence: UInt64)? in
       let end = (heads[origin] ?? none).sequence
       return head.sequence > end ? (origin, end) : nil
     }
-    try store.raiseMark(to: FileMark(last.rules))
-    try store.commit(batches: [], ends: ends)
+    try store.log.raiseMark(to: FileMark(last.rules))
+    try store.log.commit(batches: [], ends: ends)
     let records: [ViewRecord] = [
       .store(token), .identity(ViewMember(origin: restore.origin, token: token)), .view(decision),
       .ceiling(restore.floor),

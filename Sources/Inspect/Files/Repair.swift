@@ -53,7 +53,7 @@ public struct Repair {
         continue
       }
       if !filler.batches.isEmpty, let part = filler.filledPart(sha) {
-        guard try store.repair(part, filler.batches) else {
+        guard try store.log.repair(part, filler.batches) else {
           throw Inconclusive("\(name) has changed since it was checked; try again")
         }
         done.append(
@@ -69,17 +69,17 @@ public struct Repair {
   /// Finds holes with the scrubber, as a running node does.
   private func holes(_ report: VerificationReport) throws -> [LogHole] {
     let damaged = report.damages.filter { $0.kind == .snapshot }.map(\.number)
-    let snapshot = store.snapshots.last { !damaged.contains($0.number) }
-    let bases = try snapshot.map { try store.bases(of: $0) } ?? []
-    try store.cover(bases)
+    let snapshot = store.reader.snapshots.last { !damaged.contains($0.number) }
+    let bases = try snapshot.map { try store.reader.bases(of: $0) } ?? []
+    try store.reader.cover(bases)
     let starts = file.chainStarts()
     var scrubber = LogScrubber(checksAll: true)
     var holes: [LogHole] = []
-    while scrubber.passes == 0, !store.heads.isEmpty {
-      holes += try store.scrub(
+    while scrubber.passes == 0, !store.reader.heads.isEmpty {
+      holes += try store.reader.scrub(
         &scrubber,
         start: { origin in
-          store.base(of: origin)?.head
+          store.reader.base(of: origin)?.head
             ?? Head(sequence: 0, hash: origin.int < starts.count ? starts[origin.int] : .zero)
         }, isSigned: { file.isSigned($1, by: $0) }, bytesMax: Self.scrubBytes)
     }
@@ -119,13 +119,13 @@ public struct Repair {
     let report = try Verification.run(now, options)
     do {
       for damage in report.damages where damage.kind == .snapshot {
-        guard let info = store.snapshots.first(where: { $0.number == damage.number }) else { continue }
-        guard store.logBase.isEmpty || store.snapshots.count > 1 else {
+        guard let info = store.reader.snapshots.first(where: { $0.number == damage.number }) else { continue }
+        guard store.reader.logBase.isEmpty || store.reader.snapshots.count > 1 else {
           done.append(
             "snapshot \(info.number): not repaired: it is the only one; the node will fetch one from its peers")
           continue
         }
-        try store.drop(info)
+        try store.log.drop(info)
         done.append("snapshot \(info.number): dropped")
       }
       let isLogSound = !report.damages.contains { Self.isOfLog($0.kind) }
@@ -139,7 +139,7 @@ public struct Repair {
       }
       if report.count(.derivedRow) + report.count(.derivedCounts) > 0 {
         if isLogSound, let derived = now.store.derived {
-          let rows = try store.replaceTables(with: derived)
+          let rows = try store.tables.replaceTables(with: derived)
           done.append("derived tables: rewritten, \(rows.counted("row"))")
         } else {
           done.append("derived tables: not repaired: repair the log first")
@@ -177,7 +177,7 @@ public struct Repair {
           + "signed two versions of its log: keep this file, and compare it with another node using `rialto diff`")
     }
     guard let checkpoints = report.derivedCheckpoints, checkpoints.newest != nil else { return }
-    try store.rewrite(checkpoints)
+    try store.log.rewrite(checkpoints)
     done.append("checkpoints: rewritten, \(checkpoints.kept.count.counted("row"))")
   }
 

@@ -4,16 +4,10 @@ import Replica
 import Storage
 
 /// Store operations that need the replica's types, which the store does not know.
-extension Store {
+extension StoreReader {
   /// Decodes and verifies a snapshot of this store's cluster.
   package func contents(of snapshot: Snapshot) throws(CodecError) -> SnapshotContents {
     try SnapshotContents(snapshot.info, snapshot.bytes, cluster: identity.cluster, origins: Limits.originsMax)
-  }
-
-  /// Replaces the table of checkpoints and the record of the newest one.
-  package func rewrite(_ checkpoints: CheckpointList) throws(StoreError) {
-    let records = checkpoints.newest.map { [(key: RecordKey.checkpoint, value: $0.bytes)] } ?? []
-    try commit(batches: [], records: records, checkpoints: checkpoints)
   }
 
   /// Whether a repair of the book has not ended, so that the tables may hold false rows.
@@ -24,6 +18,14 @@ extension Store {
     logBase.enumerated().allSatisfy { place, dropped in
       dropped == 0 || place < snapshot.bases.count && snapshot.bases[place].head.sequence >= dropped
     }
+  }
+}
+
+extension StoreLog {
+  /// Replaces the table of checkpoints and the record of the newest one.
+  package func rewrite(_ checkpoints: CheckpointList) throws(StoreError) {
+    let records = checkpoints.newest.map { [(key: RecordKey.checkpoint, value: $0.bytes)] } ?? []
+    try commit(batches: [], records: records, checkpoints: checkpoints)
   }
 }
 

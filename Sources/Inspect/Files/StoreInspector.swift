@@ -6,11 +6,11 @@ import Storage
 
 /// Answers what a node's file alone can answer about its history.
 public struct StoreInspector {
-  let store: Store
+  let store: StoreReader
   /// The authors of the logs.
   let register: Register
 
-  public init(_ store: Store, register: Register, cluster: Hash256) {
+  public init(_ store: StoreReader, register: Register, cluster: Hash256) {
     self.store = store
     self.register = register
     let sha = SHA256()

@@ -17,7 +17,7 @@ package final class BackupSource {
     case done
   }
 
-  private let store: Store
+  private let store: StoreReader
   private let view: ViewValue
   private let accounts: Data?
   /// Complete after the last slice.

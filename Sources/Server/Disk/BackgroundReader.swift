@@ -60,7 +60,7 @@ final class BackgroundReader {
   /// - Returns: false, and never calls `then`, if too many reads of the account wait.
   func read<Value: Sendable>(
     _ kind: Kind, for account: AccountID?, isWanted: @escaping () -> Bool = { true },
-    _ body: @escaping @Sendable (Store) throws -> Value, then: @escaping (Result<Value, any Error>) -> Void
+    _ body: @escaping @Sendable (StoreReader) throws -> Value, then: @escaping (Result<Value, any Error>) -> Void
   ) -> Bool {
     guard places[kind, default: kind.places].take(for: account) else { return false }
     let line = Line(kind: kind, account: account)
@@ -105,7 +105,7 @@ private final class ReadingThread: @unchecked Sendable {
   private let pool = NIOThreadPool(numberOfThreads: 1)
   private let isClosed = Mutex(false)
   /// On the thread only.
-  private var store: Store?
+  private var store: StoreReader?
 
   init(directory: String, niceness: Int32) {
     self.directory = directory
@@ -116,7 +116,7 @@ private final class ReadingThread: @unchecked Sendable {
 
   /// - Parameter then: called on the loop, unless the read ends after `close`: the loop may be gone by then.
   func run<Value: Sendable>(
-    on loop: any EventLoop, _ body: @escaping @Sendable (Store) throws -> Value,
+    on loop: any EventLoop, _ body: @escaping @Sendable (StoreReader) throws -> Value,
     then: @escaping (Result<Value, any Error>) -> Void
   ) {
     pool.submit { [self, then = NIOLoopBound(then, eventLoop: loop)] state in

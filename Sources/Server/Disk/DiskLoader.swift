@@ -29,7 +29,7 @@ struct DiskLoader {
   func open(on loop: any EventLoop) throws -> (NodeDisk, ReplicaConfiguration) {
     var opened: Store?
     func begin(_ store: Store) throws -> (NodeDisk, ReplicaConfiguration) {
-      try store.mark(isSecure: configuration.isSecure)
+      try store.file.mark(isSecure: configuration.isSecure)
       let disk = try NodeDisk(store, configuration, loop: loop)
       do {
         return (disk, try settings(from: disk))
@@ -41,12 +41,12 @@ struct DiskLoader {
     do {
       let store = try Store.open(directory: configuration.dataDirectory, identity: identity)
       opened = store
-      if let fault = store.journalFault { configuration.logger.warning("\(fault)") }
-      try store.checkPages(bytesMax: Self.checkedBytesMax)
+      if let fault = store.reader.journalFault { configuration.logger.warning("\(fault)") }
+      try store.reader.checkPages(bytesMax: Self.checkedBytesMax)
       return try begin(store)
     } catch {
       opened?.close()
-      guard let damage = Self.damage(error) ?? opened?.pageDamage else { throw error }
+      guard let damage = Self.damage(error) ?? opened?.reader.pageDamage else { throw error }
       return try begin(try salvage(after: damage))
     }
   }
@@ -111,7 +111,7 @@ struct DiskLoader {
         "records": salvage.areRecordsDamaged || salvage.isJournalDamaged
           ? "partly lost; rejoining as a new origin" : "intact",
         "emptied": "\(salvage.emptied.joined(separator: " "))",
-        "damaged file": "\(directory)/\(Store.damagedFileName)",
+        "damaged file": "\(directory)/\(Salvager.damagedFileName)",
       ])
     return try Store.open(directory: directory, identity: identity)
   }

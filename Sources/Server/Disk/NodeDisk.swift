@@ -30,7 +30,7 @@ package final class NodeDisk {
   /// The thread's progress at the last `poll`.
   private(set) var report: TableThread.Report
   private var replayFailure: String?
-  private var reader: Store
+  private var reader: StoreReader
   /// Whether `reader` has a read transaction open.
   private var isReading = false
   private let configuration: NodeConfiguration
@@ -61,8 +61,8 @@ package final class NodeDisk {
 
   private static func begin(
     _ store: Store, _ configuration: NodeConfiguration
-  ) throws(StoreError) -> (OpenJournal, Store, TableThread) {
-    let journal = try store.beginJournal(reserves: configuration.reservesJournal)
+  ) throws(StoreError) -> (OpenJournal, StoreReader, TableThread) {
+    let journal = try store.log.beginJournal(reserves: configuration.reservesJournal)
     return (journal, try Store.openReadOnly(directory: configuration.dataDirectory), TableThread(store))
   }
 
@@ -171,7 +171,7 @@ package final class NodeDisk {
   }
 
   /// The file, for reading. It shows one consistent state until the loop's current task ends.
-  var store: Store {
+  var store: StoreReader {
     guard !isReading else { return reader }
     poll()
     isReading = true
@@ -208,7 +208,7 @@ package final class NodeDisk {
     guard !syncer.thread.isStalled else { return nil }
     do {
       return try withFile(filing: false) { store in
-        try store.withoutWaiting { () throws(StoreError) in try body(store) }
+        try store.file.withoutWaiting { () throws(StoreError) in try body(store) }
       }
     } catch {
       if (error as? StoreError)?.isLocked != true { onFailure(failure, error) }
@@ -224,19 +224,19 @@ package final class NodeDisk {
     thread.require(wanted)
     poll()
     guard !report.isAwake else { return }
-    _ = ifUnlocked("cannot write the log") { (store) throws(StoreError) in try store.raiseMark(to: wanted) }
+    _ = ifUnlocked("cannot write the log") { (store) throws(StoreError) in try store.log.raiseMark(to: wanted) }
   }
 
   /// Whether the tables have every commit, and no other program holds the write lock.
   func isUnlocked() -> Bool {
     finishCommit(waiting: 0) == .durable && isFiled && report.lock == nil
-      && ifUnlocked("cannot write the log") { (store) throws(StoreError) in try store.checkUnlocked() } != nil
+      && ifUnlocked("cannot write the log") { (store) throws(StoreError) in try store.file.checkUnlocked() } != nil
   }
 
   /// Drops the saved present, if that is possible at once.
   func forgetPresent() {
     heldSave = nil
-    _ = ifUnlocked("cannot drop the saved present") { (store) throws(StoreError) in try store.forgetPresent() }
+    _ = ifUnlocked("cannot drop the saved present") { (store) throws(StoreError) in try store.tables.forgetPresent() }
   }
 
   func forgetAudit() {
@@ -271,18 +271,18 @@ package struct NodeLogReader: LogReader {
 extension NodeDisk: Disk {
   // MARK: At a start
 
-  package func record(_ key: String) throws -> [UInt8]? { try withFile { try $0.record(key) } }
+  package func record(_ key: String) throws -> [UInt8]? { try withFile { try $0.reader.record(key) } }
 
   package func keep(_ records: [(key: String, value: [UInt8])], removing keys: [String]) throws {
     try withFile { store in
-      try store.commit(batches: [], records: records)
-      for key in keys { try store.removeRecord(key) }
+      try store.log.commit(batches: [], records: records)
+      for key in keys { try store.log.removeRecord(key) }
     }
   }
 
   package var snapshots: [SnapshotInfo] { tables.snapshots }
   package func snapshot(_ info: SnapshotInfo) throws -> Snapshot { try store.snapshot(info) }
-  package func drop(_ info: SnapshotInfo) throws { try withFile { try $0.drop(info) } }
+  package func drop(_ info: SnapshotInfo) throws { try withFile { try $0.log.drop(info) } }
   package var isCompacted: Bool { !store.logBase.isEmpty }
   package func forgetLog() throws { try withFile { try $0.forgetLog() } }
   package var historyKey: OrderKey { tables.auditPosition }
@@ -293,7 +293,7 @@ extension NodeDisk: Disk {
     willCut: ([LogDamage]) throws -> Void, _ body: (Batch) throws -> Void
   ) throws -> RecoveryReport {
     try withFile { store in
-      try store.recover(
+      try store.log.recover(
         own: own,
         willCut: { damages throws(StoreError) in
           do { try willCut(damages) } catch { throw error as? StoreError ?? .endedByCaller(message: "\(error)") }
@@ -304,7 +304,7 @@ extension NodeDisk: Disk {
   package func voidBatches(
     of origin: OriginIndex, from first: UInt64, through last: UInt64, chainStart: Hash256
   ) throws -> [Batch] {
-    try withFile { try $0.voidBatches(of: origin, from: first, through: last) }
+    try withFile { try $0.reader.voidBatches(of: origin, from: first, through: last) }
   }
 
   /// The tables know each origin's newest order. For other kinds of entries they know only the very last one.
@@ -325,7 +325,7 @@ extension NodeDisk: Disk {
   }
 
   package func restoreCheckpoints(_ list: CheckpointList) throws {
-    try withFile { if try $0.checkpoints().isEmpty { try $0.commit(batches: [], checkpoints: list) } }
+    try withFile { if try $0.reader.checkpoints().isEmpty { try $0.log.commit(batches: [], checkpoints: list) } }
   }
 
   // MARK: While the node runs
@@ -378,8 +378,8 @@ extension NodeDisk: Disk {
     }
   }
 
-  package func repair(_ hole: LogHole, _ batches: [Batch]) -> Bool? { attempt { try $0.repair(hole, batches) } }
-  package func beginLog(after hole: LogHole) -> Bool? { attempt { try $0.beginLog(after: hole) } }
+  package func repair(_ hole: LogHole, _ batches: [Batch]) -> Bool? { attempt { try $0.log.repair(hole, batches) } }
+  package func beginLog(after hole: LogHole) -> Bool? { attempt { try $0.log.beginLog(after: hole) } }
 
   // MARK: Snapshots
 
@@ -393,7 +393,7 @@ extension NodeDisk: Disk {
   }
 
   package func write(_ snapshot: Snapshot, pieces: Range<Int>) -> Bool {
-    thread.offer { (store) throws(StoreError) in try store.write(snapshot, pieces: pieces) }
+    thread.offer { (store) throws(StoreError) in try store.log.write(snapshot, pieces: pieces) }
   }
 
   /// False until the thread has done it.
@@ -402,10 +402,10 @@ extension NodeDisk: Disk {
     if snapshots.contains(snapshot.info) { return true }
     guard heldSave == nil, !report.hasChore, let present = present() else { return false }
     hold(present) { (store) throws(StoreError) in
-      guard !store.snapshots.contains(snapshot.info) else { return }
+      guard !store.reader.snapshots.contains(snapshot.info) else { return }
       // A restart begins with both, and needs a present that is not older than the snapshot.
-      try store.savePresent(present.bytes)
-      try store.finish(snapshot)
+      try store.tables.savePresent(present.bytes)
+      try store.log.finish(snapshot)
     }
     return false
   }
@@ -413,7 +413,7 @@ extension NodeDisk: Disk {
   /// - Returns: false if another present waits, or this one is still being copied; then the caller tries again.
   func savePresent() -> Bool {
     guard heldSave == nil, let present = present() else { return false }
-    hold(present) { (store) throws(StoreError) in try store.savePresent(present.bytes) }
+    hold(present) { (store) throws(StoreError) in try store.tables.savePresent(present.bytes) }
     return true
   }
 
@@ -431,7 +431,7 @@ extension NodeDisk: Disk {
   package func dropSnapshots(after number: UInt64) -> Bool {
     heldSave = nil
     return attempt { store -> Void in
-      for info in store.snapshots where info.number > number { try store.drop(info) }
+      for info in store.reader.snapshots where info.number > number { try store.log.drop(info) }
     } != nil
   }
 
@@ -442,16 +442,17 @@ extension NodeDisk: Disk {
     let (seed, checkpoints) = (contents.auditSeed, contents.checkpoints)
     let mark = FileMark(contents.engine)
     return attempt { store -> Void in
-      try store.raiseMark(to: mark)
+      try store.log.raiseMark(to: mark)
       thread.forgetAudit()
       try store.install(
-        snapshot, ends: ends, records: records, seed: seed, checkpoints: checkpoints, isBookWrong: store.isUnderRepair)
+        snapshot, ends: ends, records: records, seed: seed, checkpoints: checkpoints,
+        isBookWrong: store.reader.isUnderRepair)
     } != nil
   }
 
   package func compact(retaining entries: UInt64, of unneeded: [UInt64]) {
     _ = thread.offer { [logger] (store) throws(StoreError) in
-      let dropped = try store.compact(retaining: entries, of: unneeded, batchesMax: Self.compactionBatches)
+      let dropped = try store.log.compact(retaining: entries, of: unneeded, batchesMax: Self.compactionBatches)
       if dropped > 0 { logger.debug("log compacted", metadata: ["batches": "\(dropped)"]) }
     }
   }

@@ -12,7 +12,7 @@ package struct ExportReader: Sendable {
   var rowsMax = 512
   var stepsMax: UInt64 = 500_000
 
-  /// Spares each page the search for `Store.historyBeginning`, which reads all orders of an earlier version's file.
+  /// Spares each page the search for `StoreReader.historyBeginning`, which reads all orders of an earlier version's file.
   package var knownBeginning: (fills: UInt64, stamp: Stamp)?
 
   private var lineage: ExportLineage
@@ -31,9 +31,9 @@ package struct ExportReader: Sendable {
     init(_ answer: ExportAnswer) { self.answer = answer }
   }
 
-  /// - Precondition: within `Store.withTables`.
+  /// - Precondition: within `StoreReader.withTables`.
   /// - Throws: `StoreError`.
-  package func answer(_ question: ExportQuestion, from store: Store) throws -> ExportAnswer {
+  package func answer(_ question: ExportQuestion, from store: StoreReader) throws -> ExportAnswer {
     var reader = self
     reader.lineage.nameFirstCluster(store.identity.cluster, after: try store.sharesSince())
     if question.after.number > 0, reader.lineage.isStranger(question.after) { return .diverged(nil) }
@@ -51,7 +51,7 @@ package struct ExportReader: Sendable {
 
   // MARK: Tables
 
-  private func fills(_ question: ExportQuestion, _ store: Store) throws -> ExportPage {
+  private func fills(_ question: ExportQuestion, _ store: StoreReader) throws -> ExportPage {
     let (after, total) = (question.after.number, store.counts().fills)
     try checkEnd(question.after, total: total, store)
     let span = try store.historySpans().first { $0.last.fills > max(after, $0.first.fills) }
@@ -74,7 +74,7 @@ package struct ExportReader: Sendable {
     }
   }
 
-  private func orders(_ question: ExportQuestion, _ store: Store) throws -> ExportPage {
+  private func orders(_ question: ExportQuestion, _ store: StoreReader) throws -> ExportPage {
     let span = try store.historySpans().first { !$0.isEmpty && $0.endedOrders > question.after.number }
     let floor = try span?.first.stamp ?? beginning(of: store).stamp
     let mark = try find(question, in: .endedOrders, floor: floor, span: span, store)
@@ -94,7 +94,7 @@ package struct ExportReader: Sendable {
     }
   }
 
-  private func transfers(_ question: ExportQuestion, _ store: Store) throws -> ExportPage {
+  private func transfers(_ question: ExportQuestion, _ store: StoreReader) throws -> ExportPage {
     let mark = try find(question, in: .transfers, floor: .zero, store)
     let rows = try store.transfers(after: mark.key, count: rowsMax)
     return try page(of: rows, question, mark: mark, store, stamp: \.stamp) { text, row, cursor in
@@ -103,7 +103,7 @@ package struct ExportReader: Sendable {
     }
   }
 
-  private func adminEntries(_ question: ExportQuestion, _ store: Store) throws -> ExportPage {
+  private func adminEntries(_ question: ExportQuestion, _ store: StoreReader) throws -> ExportPage {
     let (after, total) = (question.after.number, try store.adminCount())
     try checkEnd(question.after, total: total, store)
     let found = try store.adminEntries(from: after + 1, count: rowsMax)
@@ -127,7 +127,7 @@ package struct ExportReader: Sendable {
     return page
   }
 
-  private func omittedAdminEntries(_ store: Store) throws -> String {
+  private func omittedAdminEntries(_ store: StoreReader) throws -> String {
     guard let adoption = try store.sharesSince() else {
       return isComplete(store) ? RequestRefusal.listsNoAdminEntries.text : ""
     }
@@ -138,7 +138,7 @@ package struct ExportReader: Sendable {
 
   /// - Parameter add: writes a row, and returns its key if it has one. A `Detour` ends the page before that row.
   private func page<Row>(
-    of rows: [Row], _ question: ExportQuestion, mark: ExportMark?, span: HistorySpan? = nil, _ store: Store,
+    of rows: [Row], _ question: ExportQuestion, mark: ExportMark?, span: HistorySpan? = nil, _ store: StoreReader,
     stamp: (Row) -> Stamp, add: (inout ExportText, Row, ExportCursor) throws -> RowKey?
   ) throws -> ExportPage {
     var page = ExportPage(last: question.after, mark: mark)
@@ -174,7 +174,7 @@ package struct ExportReader: Sendable {
   /// The mark of the question's cursor.
   /// - Parameter floor: the tables have all rows with later stamps, or those up to the end of `span`.
   private func find(
-    _ question: ExportQuestion, in rows: KeyedRows, floor: Stamp, span: HistorySpan? = nil, _ store: Store
+    _ question: ExportQuestion, in rows: KeyedRows, floor: Stamp, span: HistorySpan? = nil, _ store: StoreReader
   ) throws -> ExportMark {
     let (after, bottom) = (question.after.number, RowKey(endOf: floor))
     if after == 0, floor == .zero { return ExportMark(0, bottom) }
@@ -194,7 +194,7 @@ package struct ExportReader: Sendable {
     return mark
   }
 
-  private func checkEnd(_ cursor: ExportCursor, total: UInt64, _ store: Store) throws {
+  private func checkEnd(_ cursor: ExportCursor, total: UInt64, _ store: StoreReader) throws {
     guard cursor.number > total else { return }
     throw Detour(isComplete(store) ? lineage.divergence(ofFuture: cursor) ?? .beyond(rows: total) : .behind)
   }
@@ -209,17 +209,17 @@ package struct ExportReader: Sendable {
     throw Detour(.page(page))
   }
 
-  package func beginning(of store: Store) throws(StoreError) -> (fills: UInt64, stamp: Stamp) {
+  package func beginning(of store: StoreReader) throws(StoreError) -> (fills: UInt64, stamp: Stamp) {
     if let knownBeginning { return knownBeginning }
     return try store.historyBeginning() ?? (0, .zero)
   }
 
-  private func isComplete(_ store: Store) -> Bool { store.counts().entries >= final.entries }
+  private func isComplete(_ store: StoreReader) -> Bool { store.counts().entries >= final.entries }
 }
 
 /// Reads each instrument of a page once. Only terms that never change are used.
 private struct Instruments {
-  let store: Store
+  let store: StoreReader
   var read: [Dot: Instrument] = [:]
 
   mutating func known(_ dot: Dot) throws(StoreError) -> Instrument {

@@ -71,10 +71,10 @@ final class AdminFetcher {
   private func store(_ rows: [AdminEntry], of gap: Gap?) {
     let job = TableJob<Step>(on: disk) { (store) throws(StoreError) in
       if let oldest = rows.last, let gap {
-        guard try store.adopt(rows) else { return .rejected }
+        guard try store.tables.adopt(rows) else { return .rejected }
         if oldest.number > gap.lowerBound { return .lacks(gap.lowerBound...oldest.number - 1) }
       }
-      return .lacks(try store.lackedAdminEntries())
+      return .lacks(try store.reader.lackedAdminEntries())
     }
     if let job { state = .storing(job) }
   }

@@ -126,7 +126,7 @@ final class HistoryFetcher {
   // MARK: Steps
 
   private func store(_ answer: Answer?) {
-    state = .toStore { [since] (store) throws(StoreError) in try store.fetchHistory(answer, since: since) }
+    state = .toStore { [since] (store) throws(StoreError) in try store.tables.fetchHistory(answer, since: since) }
   }
 
   private func follow(_ step: HistoryFetchStep) {
@@ -181,7 +181,7 @@ final class HistoryFetcher {
       guard hash.number >= lackedFills else {
         return state = .toAsk(.tradesHash(after: hash, through: disk.tables.counts.fills))
       }
-      state = .toStore { (store) throws(StoreError) in try store.adopt(hash) ? .done : .tooEarly }
+      state = .toStore { (store) throws(StoreError) in try store.tables.adopt(hash) ? .done : .tooEarly }
     }
   }
 }

@@ -44,12 +44,13 @@ final class HistoryPruner {
     guard now >= nextStep else { return }
     let unneeded = unneeded() ?? []
     job = TableJob(on: disk) { (store) throws(StoreError) in
-      try store.prune(through: cutoff, unneeded: unneeded, keepsVoid: store.isResubmitting, rowsMax: Self.rowsAtOnce)
+      try store.tables.prune(
+        through: cutoff, unneeded: unneeded, keepsVoid: store.reader.isResubmitting, rowsMax: Self.rowsAtOnce)
     }
   }
 }
 
-extension Store {
+extension StoreReader {
   /// Whether a restart would read void batches, to send their orders again. True also if that cannot be read.
   fileprivate var isResubmitting: Bool {
     do {

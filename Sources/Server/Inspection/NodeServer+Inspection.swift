@@ -182,11 +182,11 @@ extension NodeServer {
     do {
       done = try disk.withFile { store in
         switch fault.kind {
-        case .bitflipLog: try store.damageLog(.flippedBit, seed: fault.seed, run: fault.run)
-        case .dropEntry: try store.damageLog(.droppedRow, seed: fault.seed, run: fault.run)
-        case .alterEntry: try store.damageLog(.alteredOrder, seed: fault.seed, run: fault.run)
-        case .badSector: try store.damageSector(seed: fault.seed, run: fault.run)
-        case .lostPage: try store.losePages(seed: fault.seed, count: fault.run)
+        case .bitflipLog: try store.faults.damageLog(.flippedBit, seed: fault.seed, run: fault.run)
+        case .dropEntry: try store.faults.damageLog(.droppedRow, seed: fault.seed, run: fault.run)
+        case .alterEntry: try store.faults.damageLog(.alteredOrder, seed: fault.seed, run: fault.run)
+        case .badSector: try store.faults.damageSector(seed: fault.seed, run: fault.run)
+        case .lostPage: try store.faults.losePages(seed: fault.seed, count: fault.run)
         }
       }
     } catch {

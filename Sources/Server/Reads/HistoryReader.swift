@@ -49,7 +49,7 @@ struct RecentRows<Row: Sendable>: Sendable {
 ///
 /// It holds no reference to the node, so that long lists can be read in another thread.
 struct HistoryReader {
-  let store: Store
+  let store: StoreReader
   /// Nil if nothing that is asked about can be older than the tables.
   let beginning: HistoryBeginning?
 
@@ -176,7 +176,7 @@ extension FinalOrder {
   }
 }
 
-extension Store {
+extension StoreReader {
   /// Where the tables begin; nil if that is before `earliest`, so that they have all that is asked about.
   func historyBeginning(asking earliest: Stamp) throws -> HistoryBeginning? {
     try historyBeginning().flatMap { earliest > $0.stamp ? nil : $0 }

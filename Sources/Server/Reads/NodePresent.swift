@@ -165,7 +165,7 @@ extension PresentState {
 
   /// As of where the tables end.
   /// - Complexity: O(orders + fills).
-  convenience init(tables store: Store, beginning: HistoryBeginning?) throws {
+  convenience init(tables store: StoreReader, beginning: HistoryBeginning?) throws {
     let instruments = try store.instruments().compactMap { dot, entry -> (Dot, Instrument)? in
       if case .command(.instrument(let instrument)) = entry.payload { (dot, instrument) } else { nil }
     }

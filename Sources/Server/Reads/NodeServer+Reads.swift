@@ -204,7 +204,7 @@ extension NodeServer {
   ///   - then: called on the loop, unless the client has gone.
   func readInBackground<Value: Sendable>(
     _ kind: BackgroundReader.Kind, _ call: ClientCall, showsDamage: Bool = false,
-    _ body: @escaping @Sendable (Store) throws -> Value, then: @escaping (Value) -> Void
+    _ body: @escaping @Sendable (StoreReader) throws -> Value, then: @escaping (Value) -> Void
   ) {
     guard showsDamage || replica.healthState.serves else { return call.refuse(.rebuilding) }
     let isTaken = backgroundReader.read(kind, for: call.session.holder, isWanted: { call.isOpen }, body) {
@@ -288,7 +288,7 @@ extension NodeServer {
 
   func readTables<Value: Sendable>(
     _ kind: BackgroundReader.Kind, _ read: HistoryRead, mayWait: Bool = true,
-    _ body: @escaping @Sendable (Store) throws -> Value, then: @escaping (Value) -> Void
+    _ body: @escaping @Sendable (StoreReader) throws -> Value, then: @escaping (Value) -> Void
   ) {
     tableReader.restoreChangedRows()
     readInBackground(kind, read.call) { store -> Result<Value, HistoryGap> in

@@ -28,7 +28,7 @@ enum ReadPlan {
 
 /// A lookup needs rows whose search may take long. The search runs on another thread, and then the lookup runs again.
 struct TableSearch: Error {
-  let run: @Sendable (Store, inout SearchedRows) throws -> Void
+  let run: @Sendable (StoreReader, inout SearchedRows) throws -> Void
 }
 
 /// The results of one lookup's searches.
@@ -42,7 +42,7 @@ struct SearchedRows: Sendable {
     let held: UInt64
     let stamp: Stamp
 
-    init(of order: Dot, in store: Store) throws {
+    init(of order: Dot, in store: StoreReader) throws {
       (all, owned) = try (store.fills(of: order), store.ownedFills(of: order))
       (held, stamp) = (store.counts().fills, store.auditPosition.stamp)
     }

@@ -18,7 +18,7 @@ struct MovementReader {
     (.deposits, .deposit), (.paymentsIn, .paymentIn), (.paymentsOut, .paymentOut), (.withdrawals, .withdrawal),
   ]
 
-  let store: Store
+  let store: StoreReader
   let range: MovementRange
   /// The rows of one list that a page reads.
   var rowsMax = 600

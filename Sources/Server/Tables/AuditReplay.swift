@@ -32,7 +32,7 @@ struct AuditReplay: ~Copyable {
   /// - Returns: what entries after `position` did, in order; and whether the log has no more through `final`.
   /// - Throws: what the store says; `Inconclusive` if the log is damaged. The replay is unusable afterwards.
   mutating func advance(
-    _ store: Store, chainStart: (OriginIndex) -> Hash256, through final: OrderKey, after position: OrderKey,
+    _ store: StoreReader, chainStart: (OriginIndex) -> Hash256, through final: OrderKey, after position: OrderKey,
     atMost count: Int
   ) throws -> (run: AppliedRun, isAtEnd: Bool) {
     var recorder = Recorder(position: position)

@@ -23,21 +23,21 @@ struct AuditWriter: ~Copyable {
   mutating func writeRun(
     of backlog: AuditBacklog, to store: Store, chainStarts: [Hash256], atMost count: Int = runItems
   ) throws -> Bool {
-    let position = store.auditPosition
+    let position = store.reader.auditPosition
     guard let gap = backlog.gap, position < gap else {
       guard backlog.isKeeping else { return false }
       self = AuditWriter()
       let (all, fitting) = (backlog.count(after: position), backlog.count(after: position, wordsMax: Self.runWords))
-      try store.writeAudit(backlog.runs, atMost: min(count, fitting))
+      try store.tables.writeAudit(backlog.runs, atMost: min(count, fitting))
       // A short rest waits for more.
-      return fitting < min(count, all) || backlog.count(after: store.auditPosition) >= count
+      return fitting < min(count, all) || backlog.count(after: store.reader.auditPosition) >= count
     }
     _ = rest.forget(through: position)
     if rest.count(after: position) == 0 {
       do {
         if replay == nil { replay = try Self.begin(store) }
         let step = try replay?.advance(
-          store, chainStart: { $0.int < chainStarts.count ? chainStarts[$0.int] : .zero }, through: gap,
+          store.reader, chainStart: { $0.int < chainStarts.count ? chainStarts[$0.int] : .zero }, through: gap,
           after: position, atMost: count)
         guard let step, !step.run.isEmpty else { return step?.isAtEnd == false }
         rest.append(step.run)
@@ -46,17 +46,19 @@ struct AuditWriter: ~Copyable {
         throw error
       }
     }
-    try store.writeAudit(rest.runs, atMost: count)
+    try store.tables.writeAudit(rest.runs, atMost: count)
     return true
   }
 
   /// From the newest sound snapshot of which the tables have everything, or from the beginning of the log.
   private static func begin(_ store: Store) throws -> AuditReplay {
-    for info in store.snapshots.reversed() where info.entries <= store.counts().entries {
-      let snapshot = try store.snapshot(info)
-      if let state = try? store.contents(of: snapshot) { return AuditReplay(from: state) }
+    for info in store.reader.snapshots.reversed() where info.entries <= store.reader.counts().entries {
+      let snapshot = try store.reader.snapshot(info)
+      if let state = try? store.reader.contents(of: snapshot) { return AuditReplay(from: state) }
     }
-    guard store.logBase.isEmpty else { throw Inconclusive("the log does not reach back to the end of the tables") }
+    guard store.reader.logBase.isEmpty else {
+      throw Inconclusive("the log does not reach back to the end of the tables")
+    }
     return AuditReplay(from: nil)
   }
 }

@@ -239,7 +239,7 @@ struct TableReader {
 
   var disk: NodeDisk { keeper.disk }
 
-  var store: Store {
+  var store: StoreReader {
     restoreChangedRows()
     return disk.store
   }
@@ -248,7 +248,7 @@ struct TableReader {
   func restoreChangedRows() {
     guard !isReadOnly, (try? disk.store.hasChangedRows()) == true else { return }
     let rows = disk.ifUnlocked("cannot write the audit tables") { (store) throws(StoreError) in
-      try store.restoreChangedRows()
+      try store.tables.restoreChangedRows()
     }
     guard let rows, rows > 0 else { return }
     keeper.logger.warning("another program had changed \(rows.counted("row")) of the audit tables; all are restored")

@@ -120,15 +120,17 @@ final class TableRepair {
       guard disk.tables.counts.entries >= entries else { return tables.prioritize() }
       guard base > 0 else { return state = .due(.compare) }
       write { (store) throws(StoreError) in
-        try store.requestsForEstimatedOrders(at: end)
+        try store.tables.requestsForEstimatedOrders(at: end)
       } then: {
         .due($0.isEmpty ? .compare : .ask($0, round: 0, at: .now()))
       }
     case .ask(let requests, let round, let time): if .now() >= time { ask(peers, requests, round: round) }
     case .replaceEstimates(let pages):
-      write({ (store) throws(StoreError) in try store.replaceEstimates(at: end, with: pages) }) { .due(.compare) }
+      write({ (store) throws(StoreError) in try store.tables.replaceEstimates(at: end, with: pages) }) {
+        .due(.compare)
+      }
     case .compare: read("the changed rows", { try $0.correctedRows() }) { .corrected($0 ?? CorrectedRows()) }
-    case .cleanUp: write({ (store) throws(StoreError) in try store.endRewind() }) { .due(.readPresent) }
+    case .cleanUp: write({ (store) throws(StoreError) in try store.tables.endRewind() }) { .due(.readPresent) }
     case .readPresent:
       guard kept.isKeeping, peers == nil || disk.tables.counts.orders <= Self.readOrdersMax else {
         return state = .reporting(.finished(nil))
@@ -144,11 +146,11 @@ final class TableRepair {
   private func rewind(finalEntries: UInt64) {
     kept = AuditBacklog()
     write { [base] (store) throws(StoreError) -> UInt64? in
-      guard base > 0 else { return store.logBase.isEmpty ? try store.rewindTables(to: nil) : nil }
-      guard let info = store.snapshots.first(where: { $0.number == base }) else { return nil }
-      let snapshot = try store.snapshot(info)
-      guard let contents = try? store.contents(of: snapshot) else { return nil }
-      return try store.rewindTables(to: contents.auditSeed)
+      guard base > 0 else { return store.reader.logBase.isEmpty ? try store.tables.rewindTables(to: nil) : nil }
+      guard let info = store.reader.snapshots.first(where: { $0.number == base }) else { return nil }
+      let snapshot = try store.reader.snapshot(info)
+      guard let contents = try? store.reader.contents(of: snapshot) else { return nil }
+      return try store.tables.rewindTables(to: contents.auditSeed)
     } then: { [self] entries in
       guard let entries else { return .reporting(.lostSnapshot) }
       logger.notice("deriving the tables again from \(base == 0 ? "the start of the log" : "snapshot \(base)")")
@@ -192,7 +194,7 @@ final class TableRepair {
   }
 
   private func read<Value: Sendable>(
-    _ what: String, _ body: @escaping @Sendable (Store) throws -> Value, then: @escaping (Value?) -> Event
+    _ what: String, _ body: @escaping @Sendable (StoreReader) throws -> Value, then: @escaping (Value?) -> Event
   ) {
     let isTaken = reader.read(.bulk, for: nil) { store in
       try store.withTables { try body(store) }

@@ -60,7 +60,7 @@ final class TableThread: @unchecked Sendable {
 
   init(_ store: Store) {
     self.store = store
-    report = Report(tables: store.progress())
+    report = Report(tables: StoreProgress(store))
     Thread { [self] in run() }.start()
   }
 
@@ -109,7 +109,7 @@ final class TableThread: @unchecked Sendable {
       while isWorking { condition.wait() }
     }
     defer {
-      let progress = store.progress()
+      let progress = StoreProgress(store)
       condition.withLock {
         report.tables = progress
         loans -= 1
@@ -137,9 +137,9 @@ final class TableThread: @unchecked Sendable {
         chore = nil
       }
       defer { store.close() }
-      return try store.withoutWaiting { () throws(StoreError) -> Bool in
+      return try store.file.withoutWaiting { () throws(StoreError) -> Bool in
         guard hasAllCommits, try file(parts: Self.partsAtTheEnd) else { return false }
-        try store.endJournal()
+        try store.log.endJournal()
         return true
       }
     }
@@ -159,17 +159,17 @@ final class TableThread: @unchecked Sendable {
       left = commits.count
       return (self.mark, self.chore)
     }
-    try store.raiseMark(to: mark)
+    try store.log.raiseMark(to: mark)
     for _ in 0..<parts {
       guard left > 0 else { break }
-      let places = condition.withLock { Array(commits.prefix(left).prefix(bytes: Store.filedBytesMax)) }
-      try store.file(places)
+      let places = condition.withLock { Array(commits.prefix(left).prefix(bytes: StoreLog.filedBytesMax)) }
+      try store.log.file(places)
       condition.withLock { commits.removeFirst(places.count) }
       left -= places.count
     }
     guard left == 0, let chore else { return left == 0 }
     try chore(store)
-    let progress = store.progress()
+    let progress = StoreProgress(store)
     condition.withLock {
       report.tables = progress
       self.chore = nil
@@ -192,7 +192,7 @@ final class TableThread: @unchecked Sendable {
       isWorking = true
       condition.unlock()
       let step = step(task)
-      let progress = store.progress()
+      let progress = StoreProgress(store)
       condition.lock()
       isWorking = false
       report.tables = progress
@@ -215,12 +215,12 @@ final class TableThread: @unchecked Sendable {
   private func step(_ task: Audit) -> Step {
     var step = Step()
     // So that the node hears of another program's lock, and can borrow the store meanwhile.
-    store.waitsForLock = false
-    defer { store.waitsForLock = true }
-    store.restartLongWAL()
+    store.file.waitsForLock = false
+    defer { store.file.waitsForLock = true }
+    store.file.restartLongWAL()
     do {
       step.hasCommits = try !file(parts: 1)
-      if !step.hasCommits { try store.extendIndex() }
+      if !step.hasCommits { try store.tables.extendIndex() }
       guard !step.hasCommits, task.time > .zero else { return step }
       let before = ProcessorTimes.used(by: CLOCK_THREAD_CPUTIME_ID)
       defer { step.auditTime = ProcessorTimes.used(by: CLOCK_THREAD_CPUTIME_ID) - before }

@@ -65,13 +65,13 @@ extension StoreSchema {
   }
 }
 
-extension Store {
-  func hasOlderIndexes() throws(StoreError) -> Bool { try StoreSchema.nextRemoval(database) != nil }
+extension SQLiteConnection {
+  func hasOlderIndexes() throws(StoreError) -> Bool { try StoreSchema.nextRemoval(self) != nil }
 
   /// Nil if the file lacks that table.
   var accountFills: AccountFills? {
     get throws(StoreError) {
-      try StoreSchema.hasTable("account_fills", database) ? AccountFills(database: database) : nil
+      try StoreSchema.hasTable("account_fills", self) ? AccountFills(database: self) : nil
     }
   }
 }

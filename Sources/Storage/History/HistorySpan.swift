@@ -37,7 +37,7 @@ extension StoreSchema {
     """
 }
 
-extension Store {
+extension StoreReader {
   /// Oldest first. Read them in the same transaction as the rows.
   package func historySpans() throws(StoreError) -> [HistorySpan] {
     if isReadOnly, try !StoreSchema.hasTable(StoreSchema.spansTable, database) { return [] }
@@ -49,7 +49,9 @@ extension Store {
         last: HistoryMark(fills: row.bits(2), stamp: row.stamp(3)), endedOrders: row.bits(4))
     }
   }
+}
 
+extension TableWriter {
   /// - Precondition: in a transaction, as for the following.
   func save(spans: [HistorySpan]) throws(StoreError) {
     try database.run("DELETE FROM history_spans")
@@ -73,18 +75,18 @@ extension Store {
     try dropFormerRows()
     let agreed = agreement(with: checkpoints, isBookWrong: isBookWrong)
     var start = seed.historyStart
-    let isAhead = audit.counts.entries >= seed.counts.entries
+    let isAhead = reader.audit.counts.entries >= seed.counts.entries
     // Further entries may share the stamp of the tables' position.
-    let reached = isAhead ? seed.state.position.stamp : Stamp(max(audit.position.stamp.value, 1) - 1)
+    let reached = isAhead ? seed.state.position.stamp : Stamp(max(reader.audit.position.stamp.value, 1) - 1)
     let end = min(reached, agreed)
-    let own = try historyStart()
+    let own = try reader.historyStart()
     var spans = try spans(from: own.mark, through: end)
-    guard audit.counts.orders > 0, seed.counts.orders > 0, let newest = spans.last else {
+    guard reader.audit.counts.orders > 0, seed.counts.orders > 0, let newest = spans.last else {
       try deleteAuditRows(keepingAdminEntriesThrough: min(seed.state.position.stamp, agreed))
       try insert(seed)
       return try save(start)
     }
-    try accountFills?.catchUp(through: audit.counts.fills)
+    try database.accountFills?.catchUp(through: reader.audit.counts.fills)
     if isAhead || end < reached { try deleteRows(after: end) }
     try setOrdersAside(where: StoreSchema.isOpenSQL)
     for dot in seed.orderDots { try database.run("DELETE FROM orders WHERE dot = ?", [dot]) }
@@ -93,7 +95,7 @@ extension Store {
     }
     try dropPresent()
     try insert(seed)
-    try accountFills?.skip(through: seed.counts.fills)
+    try database.accountFills?.skip(through: seed.counts.fills)
     if newest.last == start.mark { start.mark = spans.removeLast().first }
     start.lacksStamps = start.lacksStamps || own.lacksStamps || own.fetch?.part == .seededOrders
     try save(spans: spans)
@@ -104,8 +106,8 @@ extension Store {
   private func agreement(with checkpoints: CheckpointList, isBookWrong: Bool) -> Stamp {
     var agreed = Stamp.zero
     // A repair corrects the stored checkpoints before the rows.
-    let trusted = isBookWrong ? snapshots.first?.lastStamp ?? logBegins : Stamp(.max)
-    for row in checkpointRows where row.hash != .zero {
+    let trusted = isBookWrong ? reader.snapshots.first?.lastStamp ?? reader.logBegins : Stamp(.max)
+    for row in log.checkpointRows where row.hash != .zero {
       guard let theirs = checkpoints.kept.first(where: { $0.number == row.number }) else { continue }
       guard theirs.hash == row.hash else { return min(agreed, trusted) }
       agreed = Checkpoint.lastStamp(row.number)
@@ -116,9 +118,9 @@ extension Store {
   /// The stored spans and the rest of the tables, cut off after a stamp.
   private func spans(from start: HistoryMark, through end: Stamp) throws(StoreError) -> [HistorySpan] {
     let rest = HistorySpan(
-      first: start, last: HistoryMark(fills: audit.counts.fills, stamp: audit.position.stamp),
-      endedOrders: try total(of: .endedOrders))
-    var spans = try historySpans()
+      first: start, last: HistoryMark(fills: reader.audit.counts.fills, stamp: reader.audit.position.stamp),
+      endedOrders: try reader.total(of: .endedOrders))
+    var spans = try reader.historySpans()
     spans.append(rest)
     spans.removeAll { $0.isEmpty || $0.first.stamp >= end }
     guard var cut = spans.popLast() else { return [] }
@@ -127,13 +129,13 @@ extension Store {
         "SELECT count(*) FROM orders WHERE status > 2 AND changed_stamp > ? AND changed_stamp <= ?",
         [end, cut.last.stamp])
       cut.endedOrders -= min(cut.endedOrders, UInt64(clamping: later ?? 0))
-      cut.last = HistoryMark(fills: min(cut.last.fills, try mark(at: end).fills), stamp: end)
+      cut.last = HistoryMark(fills: min(cut.last.fills, try reader.mark(at: end).fills), stamp: end)
     }
     return spans + [cut]
   }
 
   private func deleteRows(after end: Stamp) throws(StoreError) {
-    try deleteFills(Int64(clamping: try firstFill(notBefore: Stamp(end.value + 1)))...Int64.max)
+    try deleteFills(Int64(clamping: try reader.firstFill(notBefore: Stamp(end.value + 1)))...Int64.max)
     try setOrdersAside(where: "status > 2 AND changed_stamp > \(end.stored)")
     for table in DerivedTable.all where table.scope == .entries && table.name != "orders" {
       try database.run("DELETE FROM \(table.name) WHERE stamp > ?", [end])
@@ -153,9 +155,9 @@ extension Store {
 
   /// - Returns: where history begins, now that the tables are whole after `mark`.
   func joinSpan(endingAt mark: HistoryMark) throws(StoreError) -> HistoryMark {
-    var spans = try historySpans()
+    var spans = try reader.historySpans()
     guard let newest = spans.popLast(), newest.last == mark else { return mark }
-    try accountFills?.addSpanOrders()
+    try database.accountFills?.addSpanOrders()
     try save(spans: spans)
     return newest.first
   }
@@ -163,12 +165,12 @@ extension Store {
   /// Gives up the spans' rows through a stamp before the start of history.
   /// - Returns: through which point rows may be dropped; nil if none. Those of the last gap stay for their fetch.
   func shortenSpans(through stamp: Stamp) throws(StoreError) -> HistoryMark? {
-    let before = try historySpans()
+    let before = try reader.historySpans()
     guard let newest = before.last else { return nil }
     let end = min(stamp, newest.last.stamp)
     var spans = before.filter { $0.last.stamp >= end }
     guard end >= spans[0].first.stamp else { return HistoryMark(fills: spans[0].first.fills, stamp: end) }
-    let first = HistoryMark(fills: min(spans[0].last.fills, try mark(at: end).fills), stamp: end)
+    let first = HistoryMark(fills: min(spans[0].last.fills, try reader.mark(at: end).fills), stamp: end)
     spans[0].first = first
     if spans != before { try save(spans: spans) }
     return first

@@ -42,7 +42,7 @@ extension StoreSchema {
     """
 }
 
-extension Store {
+extension StoreReader {
   /// Where the tables begin: they may lack the fills through `fills`, and the orders that had ended by `stamp`. Nil if
   /// they have the whole history.
   ///
@@ -58,7 +58,7 @@ extension Store {
     return try inferredStart()
   }
 
-  private func storedStart() throws(StoreError) -> HistoryStart? {
+  fileprivate func storedStart() throws(StoreError) -> HistoryStart? {
     if isReadOnly, try !StoreSchema.hasTable(StoreSchema.historyTable, database) { return nil }
     return try database.first("SELECT fills, stamp, lacks_stamps, trades_hash, fetch FROM history_start") { row in
       HistoryStart(
@@ -68,7 +68,7 @@ extension Store {
   }
 
   /// For tables without the row: an earlier version has written them, or a salvage has seeded them again.
-  private func inferredStart() throws(StoreError) -> HistoryStart {
+  fileprivate func inferredStart() throws(StoreError) -> HistoryStart {
     guard !logBases.isEmpty,
       try database.integer("SELECT count(*) FROM orders WHERE stamp <> 0") ?? 0 < audit.counts.orders
     else { return HistoryStart() }
@@ -84,13 +84,13 @@ extension Store {
     let first = try database.integer("SELECT min(number) FROM fills WHERE number >= ?", [bound])
     return HistoryMark(fills: first.map { UInt64(clamping: $0 - 1) } ?? audit.counts.fills, stamp: stamp)
   }
+}
 
-  // MARK: Writing
-
+extension TableWriter {
   /// Gives a compacted file its row, so that nobody has to infer it again.
   func settleHistoryStart() throws(StoreError) {
-    guard !logBases.isEmpty, try storedStart() == nil else { return }
-    try write { try save(inferredStart()) }
+    guard !reader.logBases.isEmpty, try reader.storedStart() == nil else { return }
+    try file.write { try save(reader.inferredStart()) }
   }
 
   /// - Precondition: in a transaction, as for the following.
@@ -99,9 +99,6 @@ extension Store {
       "INSERT OR REPLACE INTO history_start VALUES (1, ?, ?, ?, ?, ?)",
       [start.mark.stamp, start.mark.fills, start.lacksStamps ? 1 : 0, start.savedHash?.bytes, start.fetch?.bytes])
   }
-
-  /// The log is about to lose entries. Tables without a row are whole until then.
-  func keepHistoryStart() throws(StoreError) { try database.run("INSERT OR IGNORE INTO history_start (id) VALUES (1)") }
 
   func forgetHistoryStart() throws(StoreError) {
     try database.run("DELETE FROM history_start")

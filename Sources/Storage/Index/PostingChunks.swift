@@ -23,7 +23,8 @@ struct IndexSizes {
 /// - Source: `docs/internals/account-index.md`.
 struct PostingChunks {
   let list: PostingList
-  let sizes: IndexSizes
+  /// Only writing needs them.
+  var sizes = IndexSizes(chunk: .max)
   let database: SQLiteConnection
 
   /// A row of `index_chunks`: a closed chunk, or one block of the open chunk.

@@ -148,11 +148,11 @@ package struct JournalWrite: Sendable {
 package struct WholeLog: LogSource {
   package typealias Failure = StoreError
 
-  private let store: Store
+  private let store: StoreReader
   private let journal: OpenJournal
 
   /// - Parameter store: sees at least the progress that the journal has recorded.
-  package init(_ store: Store, _ journal: OpenJournal) {
+  package init(_ store: StoreReader, _ journal: OpenJournal) {
     self.store = store
     self.journal = journal
   }
@@ -187,7 +187,7 @@ package struct WholeLog: LogSource {
     return (filed.batches + more.count, last.head.sequence - sequence + 1)
   }
 
-  /// As `Store.soundBatches`.
+  /// As `StoreReader.soundBatches`.
   package func soundBatches(
     of origin: OriginIndex, from sequence: UInt64, through last: UInt64, bytesMax: Int
   ) throws(StoreError) -> [SealedBatch] {
@@ -211,7 +211,7 @@ package struct WholeLog: LogSource {
     return batches
   }
 
-  /// As `Store.scrub`.
+  /// As `StoreReader.scrub`.
   package func scrub(
     _ scrubber: inout LogScrubber, start: (OriginIndex) -> Head, isSigned: (OriginIndex, LogRow) -> Bool, bytesMax: Int
   ) throws(StoreError) -> [LogHole] {

@@ -78,7 +78,7 @@ final class WALCheckpointer {
   }
 }
 
-extension Store {
+extension StoreFile {
   /// Waits up to a quarter of a second for readers that keep a long write-ahead log from restarting.
   /// - Precondition: `waitsForLock` is false.
   package func restartLongWAL() {

@@ -46,28 +46,24 @@ enum RowChanges {
   }
 }
 
-extension Store {
+extension TableWriter {
   /// Puts back what other programs have changed in the derived tables since the last call.
   /// - Returns: how many rows they had changed.
   /// - Throws: `locked` if another program is writing; then they are put back before the next write.
   /// - Complexity: one search if there is nothing.
   public func restoreChangedRows() throws(StoreError) -> Int {
-    guard !isReadOnly, try hasChangedRows() else { return 0 }
+    guard try reader.hasChangedRows() else { return 0 }
     var rows = 0
-    try write { rows = try putBackChangedRows() }
-    try loadAuditState()
-    tape = TradesHasher()
+    try file.write { rows = try putBackChangedRows() }
+    try reader.loadAuditState()
+    reader.forgetTradesHash()
     return rows
-  }
-
-  package func hasChangedRows() throws(StoreError) -> Bool {
-    try database.integer("SELECT 1 FROM \(RowChanges.table) LIMIT 1") != nil
   }
 
   /// In a transaction that writes to the tables: what is written next stands on what they were.
   @discardableResult
   func putBackChangedRows() throws(StoreError) -> Int {
-    guard try hasChangedRows() else { return 0 }
+    guard try reader.hasChangedRows() else { return 0 }
     let changes = try database.rows("SELECT name, key, row FROM \(RowChanges.table) ORDER BY id DESC") {
       // A balance's key is text.
       let key: any SQLiteValue = $0.isInteger(1) ? $0.int(1) as any SQLiteValue : $0.string(1)
@@ -82,8 +78,14 @@ extension Store {
       try database.run("INSERT INTO \(name) (\(columns.joined(separator: ", "))) VALUES (\(values))", [row])
     }
     try database.run("DELETE FROM \(RowChanges.table)")
-    try accountFills?.catchUp(through: audit.counts.fills)
-    try noteIndexState()
+    try database.accountFills?.catchUp(through: reader.audit.counts.fills)
+    try index.noteState()
     return Set(changes.map { "\($0.name) \($0.key)" }).count
+  }
+}
+
+extension StoreReader {
+  package func hasChangedRows() throws(StoreError) -> Bool {
+    try database.integer("SELECT 1 FROM \(RowChanges.table) LIMIT 1") != nil
   }
 }

@@ -1,0 +1,182 @@
+import OrderBook
+import Primitives
+
+/// Keeps the index by account: adds the postings of new rows, and builds it in steps for rows that lack them.
+/// - Source: `docs/internals/account-index.md`.
+final class IndexWriter {
+  private let reader: StoreReader
+  private var database: SQLiteConnection { reader.database }
+  /// Whether `buildStep` has work to do.
+  private(set) var isIndexing = false
+  var sizes = IndexSizes()
+
+  init(_ reader: StoreReader) { self.reader = reader }
+
+  func chunks(_ list: PostingList) -> PostingChunks { PostingChunks(list: list, sizes: sizes, database: database) }
+
+  // MARK: New rows. Call these in the transaction that writes them.
+
+  func add(_ tally: AuditTally, afterFill last: UInt64) throws(StoreError) {
+    if !tally.fills.isEmpty { try database.accountFills?.catchUp(through: last + UInt64(tally.fills.count)) }
+    guard tally.placed > 0 || !tally.fills.isEmpty || !tally.formerlyPending.isEmpty else { return }
+    try post { new in
+      new.reserve(orders: Int(tally.placed), fills: tally.fills.count)
+      for place in tally.orders.indices where tally.orders[place].isNew { new.add(tally.orders[place].state) }
+      for place in tally.formerlyPending { new.add(tally.orders[place].state) }
+      for (place, (fill, stamp)) in tally.fills.enumerated() {
+        new.add(
+          fill: last + UInt64(place) + 1, in: fill.instrument, at: stamp, maker: tally.account(of: fill.maker),
+          taker: tally.account(of: fill.taker))
+      }
+    }
+  }
+
+  func add(orders: some Sequence<OrderState>) throws(StoreError) {
+    try post { new in for order in orders { new.add(order) } }
+  }
+
+  func add(idsOf renamed: [OrderState]) throws(StoreError) {
+    try post { new in for order in renamed { new.add(idOf: order) } }
+  }
+
+  func addFills(after number: Int64, through last: Int64) throws(StoreError) {
+    try post { new in
+      // Orders that are set aside return when a fetch has filled the gap.
+      _ = try database.rows(
+        """
+        SELECT number, instrument, stamp, \(Self.accountSQL("maker")), \(Self.accountSQL("taker"))
+        FROM fills WHERE number > ? AND number <= ?
+        """, [number, last]
+      ) { row in
+        new.add(
+          fill: row.bits(0), in: AuditDot.decode(row.int(1)) ?? .none, at: row.stamp(2),
+          maker: row.isNull(3) ? nil : AccountID(row.bits(3)), taker: row.isNull(4) ? nil : AccountID(row.bits(4)))
+      }
+    }
+  }
+
+  private static func accountSQL(_ side: String) -> String {
+    "coalesce((SELECT account FROM orders WHERE dot = \(side)), (SELECT account FROM span_orders WHERE dot = \(side)))"
+  }
+
+  /// It accepts any value: a damaged row must not stop the node.
+  private func addOrders(after dot: Int64, through last: Int64) throws(StoreError) {
+    try post { new in
+      _ = try database.rows(
+        """
+        SELECT dot, stamp, account, instrument, first_dot, client_order_id, status, reason
+        FROM orders WHERE dot > ? AND dot <= ?
+        """, [dot, last]
+      ) { row in
+        func dot(_ column: CInt) -> Dot { AuditDot.decode(row.int(column)) ?? .none }
+        var state = OrderState(blank: dot(0), openLots: 0, filledLots: 0)
+        (state.stamp, state.order.account, state.order.instrument) = (row.stamp(1), AccountID(row.bits(2)), dot(3))
+        state.order.firstDot = (try? row.firstDot(4)) ?? .none
+        state.order.clientOrderID = (try? row.clientOrderID(5, "orders.client_order_id")) ?? .none
+        if row.int(6) == OrderStatus.pending.rawValue { state.status = .pending }
+        if row.int(6) == OrderStatus.rejected.rawValue {
+          state.rejectCause = try? row.value(7, "orders.reason") as RejectCause
+        }
+        new.add(state)
+      }
+    }
+  }
+
+  private func post(_ collect: (inout NewPostings) throws -> Void) throws(StoreError) {
+    try changeIndex { state in
+      var new = NewPostings(state)
+      try collect(&new)
+      try chunks(.orders).append(new.orders)
+      try chunks(.fills).append(new.fills)
+      try chunks(.clientIDs).append(new.clientIDs)
+    }
+  }
+
+  /// Call once the rows through the stamp are dropped.
+  /// - Returns: whether another step may find more.
+  func prune(before stamp: Stamp, postingsMax: Int) throws(StoreError) -> Bool {
+    var hasMore = false
+    try changeIndex { _ in
+      hasMore = try PostingList.allCases.contains {
+        try chunks($0).prune(before: stamp, now: reader.audit.position.stamp, postingsMax: postingsMax)
+      }
+    }
+    return hasMore
+  }
+
+  /// Runs `body` if the file has an index. Damage voids the index, and not the transaction.
+  private func changeIndex(_ body: (IndexState) throws -> Void) throws(StoreError) {
+    guard let state = try IndexState.read(from: database) else { return try noteState() }
+    do {
+      try body(state)
+    } catch {
+      guard StoreError(error) == .damagedIndex else { throw StoreError(error) }
+      try database.run("DELETE FROM index_state")
+      isIndexing = true
+    }
+  }
+
+  // MARK: Building
+
+  func noteState() throws(StoreError) {
+    guard try reader.mark() >= .shares else { return }
+    isIndexing = try IndexState.read(from: database)?.isComplete == true ? database.hasOlderIndexes() : true
+  }
+
+  /// The file has just reached version 12 or later. Without rows it changes to the index by chunks at once.
+  /// - Precondition: in a transaction, as for the following.
+  func adopt() throws(StoreError) {
+    if try !hasRowsToIndex() { while try StoreSchema.dropOlderIndex(database) {} }
+    try restart()
+  }
+
+  /// Empties the index, for rows that have come without their postings.
+  func restart() throws(StoreError) {
+    guard try reader.mark() >= .shares else { return }
+    try database.execute(StoreSchema.emptyIndexSQL)
+    let last: Int64 = try hasRowsToIndex() ? 0 : .max
+    try IndexState(lastOrder: last, lastFill: last).write(to: database)
+    try noteState()
+  }
+
+  private func hasRowsToIndex() throws(StoreError) -> Bool {
+    try database.integer("SELECT EXISTS (SELECT 1 FROM orders) OR EXISTS (SELECT 1 FROM fills)") == 1
+  }
+
+  func buildStep() throws(StoreError) {
+    guard let before = try IndexState.read(from: database) else { return try restart() }
+    var state = before
+    if state.lastOrder < .max {
+      state.lastOrder = try endOfStep(in: "orders", after: before.lastOrder)
+      try state.write(to: database)
+      try addOrders(after: before.lastOrder, through: state.lastOrder)
+    } else if state.lastFill < .max {
+      state.lastFill = try endOfStep(in: "fills", after: before.lastFill)
+      try state.write(to: database)
+      try addFills(after: before.lastFill, through: state.lastFill)
+    } else {
+      isIndexing = try StoreSchema.dropOlderIndex(database)
+    }
+  }
+
+  private func endOfStep(in table: String, after key: Int64) throws(StoreError) -> Int64 {
+    try database.integer(
+      "SELECT rowid FROM \(table) WHERE rowid > ? ORDER BY rowid LIMIT 1 OFFSET ?", [key, sizes.stepRows - 1])
+      ?? .max
+  }
+}
+
+extension TableWriter {
+  /// Does one step of the build in a transaction of its own, if one is left.
+  /// - Throws: `locked` if another program is writing; `io` stops all writing.
+  package func extendIndex() throws(StoreError) {
+    guard index.isIndexing else { return }
+    try file.writeUnsynced {
+      if try putBackChangedRows() > 0 { reader.forgetTradesHash() }
+      try index.buildStep()
+    }
+  }
+
+  /// For work that reads the whole file anyway.
+  func completeIndex() throws(StoreError) { while index.isIndexing { try extendIndex() } }
+}

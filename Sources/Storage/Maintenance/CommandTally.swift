@@ -1,0 +1,40 @@
+import EventLog
+import Primitives
+
+/// Counts a file's orders and transfers: those in its tables, and in small steps those that only its log has.
+package struct CommandTally {
+  private static let batchesAtOnce = 64
+
+  package private(set) var orders: UInt64
+  /// A repeated transfer counts again while the tables lack it.
+  package private(set) var transfers: UInt64
+  private let store: StoreReader
+  private let logEnd: Stamp
+  /// For each log that is left, the sequence after which its next batch begins.
+  private var places: [(origin: OriginIndex, after: UInt64)] = []
+
+  package init(_ store: StoreReader, logThrough logEnd: Stamp) throws(StoreError) {
+    (self.store, self.logEnd) = (store, logEnd)
+    orders = store.counts().orders
+    transfers = UInt64(try store.database.integer("SELECT count(*) FROM transfers") ?? 0)
+    for origin in store.origins() {
+      places.append((origin, max(try store.lastBatch(of: origin, through: store.auditPosition.stamp).first, 1) - 1))
+    }
+  }
+
+  /// - Returns: false if everything is counted.
+  package mutating func step() throws(StoreError) -> Bool {
+    guard let (origin, after) = places.popLast() else { return false }
+    let rows = try store.logRows(of: origin, after: after, max: Self.batchesAtOnce).prefix { $0.firstStamp <= logEnd }
+    if rows.count == Self.batchesAtOnce, let last = rows.last { places.append((origin, last.firstSequence)) }
+    for row in rows {
+      // Damage is a matter for verification.
+      guard let sealed = row.sealed, let batch = try? Batch.decode(sealed, previous: .zero, store.sha) else { continue }
+      for entry in batch.entries where OrderKey(stamp: entry.stamp, origin: origin) > store.auditPosition {
+        if case .command(.order) = entry.payload { orders += 1 }
+        if case .command(.transfer) = entry.payload { transfers += 1 }
+      }
+    }
+    return true
+  }
+}

@@ -1,0 +1,156 @@
+import CSQLite
+import Primitives
+
+/// Reads history for a member that lacks it. Each answer takes bounded work, and the store keeps nothing in between.
+/// - Precondition: in `withTables`.
+extension StoreReader {
+  /// The most rows that one answer reads, whether it sends them or not.
+  private static let servedRowsMax = 20_000
+
+  /// - Returns: nil if these tables have nothing that the member lacks, or have not reached its history yet.
+  package func historyPage(_ request: HistoryRequest) throws(StoreError) -> HistoryPage? {
+    let start = try historyStart()
+    let hasStamps = !start.lacksStamps && start.fetch?.part != .seededOrders
+    guard let table = request.part.table, audit.position.stamp >= request.through.stamp,
+      audit.counts.fills >= request.through.fills,
+      start.mark.stamp < request.through.stamp || request.part == .seededOrders && hasStamps
+    else { return nil }
+    let since = min(request.since, request.through.stamp)
+    var page = HistoryPage(
+      begins: since > start.mark.stamp ? try mark(at: since) : start.mark, position: audit.position.stamp)
+    let select = table.selectSQL
+    let (after, first, last) = (request.after, page.begins.stamp.stored, request.through.stamp.stored)
+    switch request.part {
+    case .seededOrders:
+      var bytes = 0
+      for dot in request.dots where bytes < HistoryPage.bytesTarget {
+        page.next = HistoryCursor(key: dot)
+        let own = try database.first("\(select) WHERE dot = ? AND stamp <> 0", [dot]) { table.values($0) }
+        guard let own else { continue }
+        let row = try attachingRows(to: own)
+        page.rows.append(row)
+        bytes += Self.byteCount(row)
+      }
+    case .orders:
+      let from = max(after, HistoryCursor(stamp: first + 1))
+      try fill(
+        &page, table,
+        """
+        \(select) WHERE status > 2 AND (changed_stamp, changed_by, dot) > (?, ?, ?) AND changed_stamp <= ?
+        ORDER BY changed_stamp, changed_by, dot
+        """, [from.stamp, from.entry, from.key, last], request.part)
+    case .fills, .fillFees:
+      try fill(
+        &page, table, "\(select) WHERE number > ? AND number <= ? ORDER BY number",
+        [max(after.key, page.begins.fills.stored), request.through.fills], request.part)
+    case .quoteOrders, .rejections, .instrumentChanges, .cancelAfters:
+      // These have no index of stamps.
+      let stamp = table.place(of: "stamp")
+      try fill(&page, table, "\(select) WHERE dot > ? ORDER BY dot", [after.key], request.part) { row in
+        row[stamp].integer.map { $0 > first && $0 <= last } ?? false
+      }
+    case .checks: return nil
+    }
+    return page
+  }
+
+  private func fill(
+    _ page: inout HistoryPage, _ table: DerivedTable, _ sql: String, _ values: [any SQLiteValue], _ part: HistoryPart,
+    isWanted: ([HistoryPage.Value]) -> Bool = { _ in true }
+  ) throws(StoreError) {
+    let select = try database.statement(sql, values)
+    defer { select.reset() }
+    var (count, bytes) = (0, 0)
+    let attaches = try part == .orders ? [hasProtection(), hasRenamedOrders()].contains(true) : false
+    while try select.step() {
+      let row = attaches ? try attachingRows(to: table.values(select)) : table.values(select)
+      count += 1
+      if isWanted(row) {
+        page.rows.append(row)
+        bytes += Self.byteCount(row)
+      }
+      if count == Self.servedRowsMax || bytes >= HistoryPage.bytesTarget {
+        return page.next = table.cursor(of: row, in: part)
+      }
+    }
+  }
+
+  private static func byteCount(_ row: [HistoryPage.Value]) -> Int { row.reduce(1) { $0 + $1.byteCount } }
+
+  /// Continues the hash of all trades for a member that lacks the first ones.
+  /// - Parameters:
+  ///   - given: the previous answer, if any.
+  ///   - last: the hash takes no later fill, unless these tables begin after it.
+  /// - Returns: nil if these tables cannot tell either.
+  package func tradesHash(
+    continuing given: TradesHashState?, through last: UInt64
+  ) throws(StoreError)
+    -> TradesHashState?
+  {
+    guard var state = try historyStart().hash else { return nil }
+    if let given, given.number > state.number { state = given }
+    try hashTrades(into: &state, through: min(last, state.number + UInt64(Self.servedRowsMax)))
+    return state
+  }
+}
+
+extension DerivedTable {
+  /// The place of a column in a row of a page.
+  func place(of column: String) -> Int { (columns.firstIndex(of: column) ?? -1) + 1 }
+
+  func values(_ row: SQLiteStatement) -> [HistoryPage.Value] {
+    (0...columns.count).map { HistoryPage.Value(row, CInt($0)) }
+  }
+
+  /// - Precondition: the row has every column.
+  func cursor(of row: [HistoryPage.Value], in part: HistoryPart) -> HistoryCursor {
+    var cursor = HistoryCursor(key: row[0].integer ?? 0)
+    if part == .orders {
+      cursor.stamp = row[place(of: "changed_stamp")].integer ?? 0
+      cursor.entry = row[place(of: "changed_by")].integer ?? 0
+    }
+    return cursor
+  }
+}
+
+extension HistoryPart {
+  var table: DerivedTable? {
+    let name =
+      switch self {
+      case .seededOrders, .orders: "orders"
+      case .quoteOrders: "quote_orders"
+      case .fills: "fills"
+      case .fillFees: "fill_fees"
+      case .rejections: "rejections"
+      case .instrumentChanges: "instrument_changes"
+      case .cancelAfters: "cancel_afters"
+      case .checks: ""
+      }
+    return DerivedTable.all.first { $0.name == name }
+  }
+}
+
+extension HistoryPage.Value: SQLiteValue {
+  init(_ row: SQLiteStatement, _ column: CInt) {
+    self = row.isNull(column) ? .null : row.isInteger(column) ? .integer(row.int(column)) : .text(row.bytes(column))
+  }
+
+  var integer: Int64? { if case .integer(let value) = self { value } else { nil } }
+
+  /// At least as many as it takes in a page.
+  var byteCount: Int {
+    switch self {
+    case .null: 1
+    case .integer(let value): 2 + (65 - value.magnitude.leadingZeroBitCount) / 7
+    case .text(let text): 3 + text.count
+    }
+  }
+
+  func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
+    switch self {
+    case .null: sqlite3_bind_null(statement, place)
+    case .integer(let value): value.bind(to: statement, at: place)
+    case .text(let text): bindText(text, to: statement, at: place)
+    }
+  }
+}

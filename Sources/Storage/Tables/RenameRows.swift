@@ -1,0 +1,51 @@
+import OrderBook
+import Primitives
+
+extension StoreSchema {
+  static let renamedOrdersSQL = """
+    CREATE TABLE renamed_orders (       -- each order that an amend gave a new client order id; `orders` has the newest
+      \(dotSQL),
+      stamp INTEGER NOT NULL,           -- of the first such amend; 0 if a snapshot gave the row
+      placed_id                         -- the id with which it was placed: integer, text or nothing
+    )
+    """
+}
+
+extension DerivedTable {
+  /// The hash of all trades needs a name that never changes, because nodes hash a fill at different times.
+  static let renamedOrders = DerivedTable(
+    name: "renamed_orders", key: "dot", columns: ["stamp", "placed_id"], seededColumns: ["placed_id"])
+}
+
+/// Writes the new client order ids of orders. Call each function in a transaction.
+extension TableWriter {
+  /// - Precondition: the run's orders are written, with their former ids.
+  func writeRenames(_ tally: AuditTally) throws(StoreError) {
+    guard !tally.renames.isEmpty else { return }
+    var renamed: [OrderState] = []
+    for rename in tally.renames {
+      try database.run(
+        """
+        INSERT OR IGNORE INTO renamed_orders (dot, stamp, placed_id)
+        SELECT dot, ?, client_order_id FROM orders WHERE dot = ?
+        """, [rename.firstStamp, rename.order])
+      try database.run("UPDATE orders SET client_order_id = ? WHERE dot = ?", [rename.lastID, rename.order])
+      if let state = try soundOrder(rename.order) { renamed.append(state) }
+    }
+    try index.add(idsOf: renamed)
+  }
+
+  /// Takes the renamed orders of a snapshot. A row stays as it is if the tables have it.
+  func insert(placedIDs: [(order: Dot, id: ClientOrderID)]) throws(StoreError) {
+    for (order, id) in placedIDs {
+      try database.run(DerivedTable.renamedOrders.insertSQL("OR IGNORE"), [order, Stamp.zero, id])
+    }
+  }
+}
+
+extension StoreReader {
+  /// Whether any order has a row. If none has, a caller spares the searches.
+  func hasRenamedOrders() throws(StoreError) -> Bool {
+    try database.integer("SELECT 1 FROM renamed_orders LIMIT 1") != nil
+  }
+}

@@ -1,0 +1,357 @@
+import EventLog
+import OrderBook
+import Primitives
+
+/// Writes the tables of money.
+///
+/// Balances are not copied from the book. They follow from transfers, fills and open orders, so they stay in step with
+/// the other tables, and `verify` can hold them against the book's own ledger.
+extension TableWriter {
+  /// - Parameter lastFill: the number of the last fill before the run.
+  /// - Precondition: in a transaction that has written the run's instruments.
+  func writeMoney(_ tally: AuditTally, after lastFill: UInt64) throws(StoreError) {
+    var changes = BalanceChanges()
+    for (dot, instrument, _) in tally.instruments where instrument.funding != nil {
+      try put(Listing(dot: dot, instrument: instrument))
+    }
+    for item in tally.done { try writeDone(item, &changes) }
+    for (item, reason, _) in tally.rejections {
+      if case .command(.account) = item.entry.payload { try insert(sharesSince: item.entry.stamp) }
+      guard case .command(.transfer(let transfer)) = item.entry.payload, transfer.takesID(rejectedAs: reason) else {
+        continue
+      }
+      try insert(TransferRecord(transfer, entry: item.dot, stamp: item.entry.stamp, rejection: reason))
+    }
+    for place in tally.quoteOrders { try insert(quoteOrder: tally.orders[place].state) }
+    if try database.integer("SELECT 1 FROM listings WHERE base NOT NULL LIMIT 1") != nil {
+      var funded = FundedInstruments(tables: self)
+      try writeFees(tally, after: lastFill, &funded, &changes)
+      try noteLocks(tally, &funded, &changes)
+    }
+    try apply(changes)
+  }
+
+  /// - Precondition: in a transaction; the tables that a snapshot holds whole are empty.
+  func insert(_ money: AuditSeed.Money) throws(StoreError) {
+    if money.isEmpty { return }
+    try file.setFormat(Store.moneyFormat)
+    for listing in money.listings { try put(listing) }
+    for record in money.transfers { try insert(record) }
+    try put(money.balances.map { (Self.name($0.account, $0.asset), $0) })
+    for deadline in money.deadlines {
+      try insertCancelAfter(deadline.entry, .zero, deadline.account, deadline: deadline.stamp)
+    }
+  }
+
+  // MARK: Entries
+
+  private func writeDone(_ item: AppliedRun.Item, _ changes: inout BalanceChanges) throws(StoreError) {
+    guard case .command(let command) = item.entry.payload else { return }
+    let stamp = item.entry.stamp
+    switch command {
+    case .transfer(let transfer):
+      try insert(TransferRecord(transfer, entry: item.dot, stamp: stamp, rejection: nil))
+      if let from = transfer.from { changes[from, transfer.asset].total &-= transfer.amount.units }
+      if let to = transfer.to { changes[to, transfer.asset].total &+= transfer.amount.units }
+    case .change(let change): try write(change, item.dot, stamp)
+    case .cancelAfter(let after):
+      let deadline = after.milliseconds == 0 ? 0 : stamp.value &+ Stamp(milliseconds: after.milliseconds).value
+      try insertCancelAfter(item.dot, stamp, after.account, deadline: Stamp(deadline))
+    case .adoptRules: try insert(sharesSince: stamp)
+    case .account(let change):
+      try insert(sharesSince: stamp)
+      try writeTerms(change)
+    case .instrument, .order, .cancel, .amend, .cancelAll, .tick, .rememberIDs, .list: break
+    }
+  }
+
+  private func write(_ change: InstrumentChange, _ dot: Dot, _ stamp: Stamp) throws(StoreError) {
+    var listing = try soundListing(change.instrument)
+    listing?.apply(change)
+    // Exact fees change both rates, since a rate carries its rounding.
+    let exact = change.makesFeesExact ? listing?.instrument.funding : nil
+    let maker = exact?.makerFee ?? change.makerFee?.exact(false)
+    let taker = exact?.takerFee ?? change.takerFee?.exact(false)
+    try database.run(
+      """
+      INSERT OR REPLACE INTO instrument_changes (dot, stamp, instrument, status, maker_rate, taker_rate, min_notional)
+      VALUES (?, ?, ?, ?, ?, ?, ?)
+      """, [dot, stamp, change.instrument, change.tradingStatus?.rawValue, maker, taker, change.minNotional])
+    if let listing { try put(listing) }
+  }
+
+  private func put(_ listing: Listing) throws(StoreError) {
+    try put(listing.terms, of: listing.dot)
+    let funding = listing.instrument.funding
+    guard funding != nil || listing.tradingStatus != .trading else {
+      return try database.run("DELETE FROM listings WHERE dot = ?", [listing.dot])
+    }
+    try database.run(
+      "INSERT OR REPLACE INTO listings VALUES (?, ?, ?, ?, ?, ?, ?)",
+      [
+        listing.dot, listing.tradingStatus.rawValue, funding?.base, funding?.quote, funding?.makerFee,
+        funding?.takerFee,
+        funding?.minNotional,
+      ])
+  }
+
+  private func insert(_ record: TransferRecord) throws(StoreError) {
+    let transfer = record.transfer
+    let reason: UInt8 = record.rejectCause?.rawValue ?? 0
+    try database.run(
+      "INSERT OR REPLACE INTO transfers VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
+      [record.entry, record.stamp, transfer.id, transfer.from, transfer.to, transfer.asset, transfer.amount, reason])
+  }
+
+  private func insertCancelAfter(_ dot: Dot, _ stamp: Stamp, _ account: AccountID, deadline: Stamp) throws(StoreError) {
+    try database.run(
+      "INSERT OR IGNORE INTO cancel_afters (dot, stamp, account, deadline) VALUES (?, ?, ?, ?)",
+      [dot, stamp, account, deadline])
+  }
+
+  private func insert(quoteOrder state: OrderState) throws(StoreError) {
+    // A later entry of the same run may define the instrument.
+    let listing = state.rejectCause == .unknownInstrument ? nil : try soundListing(state.order.instrument)
+    let amount = UInt128(exactly: state.order.quoteValue).flatMap { listing?.instrument.amount(ofValue: $0) }
+    try database.run(
+      "INSERT OR REPLACE INTO quote_orders (dot, stamp, value, amount) VALUES (?, ?, ?, ?)",
+      [state.dot, state.stamp, state.order.quoteValue, amount])
+  }
+
+  /// Nil also for a damaged row: the node keeps running, and `verify` reports the consequences.
+  func soundListing(_ dot: Dot) throws(StoreError) -> Listing? {
+    do {
+      return try reader.listing(dot)
+    } catch {
+      guard case .damagedAudit = error else { throw error }
+      return nil
+    }
+  }
+
+  // MARK: Fills and locks
+
+  private func writeFees(
+    _ tally: AuditTally, after lastFill: UInt64, _ funded: inout FundedInstruments, _ changes: inout BalanceChanges
+  ) throws(StoreError) {
+    var fees: [(place: Int, maker: Amount, taker: Amount)] = []
+    for place in tally.fills.indices {
+      let fill = tally.fills[place].fill
+      guard let terms = try funded.terms(of: fill.instrument) else { continue }
+      func steps(_ side: Side) -> UInt128 {
+        side.stepsReceived(priceTicks: fill.priceTicks, quantityLots: fill.quantityLots)
+      }
+      // It lowers what the maker pays, and what account 0 keeps of the taker's fee.
+      let rebate = fill.fees.maker.rebateUnits(onSteps: steps(fill.takerSide), of: terms.step(fill.takerSide))
+      func settle(_ order: Dot, _ side: Side, _ rate: FeeRate) -> Amount {
+        let isTaker = side == fill.takerSide
+        let fee = rate.units(onSteps: steps(side), of: terms.step(side))
+        let paid = terms.cost(side, fill.priceTicks, fill.quantityLots)
+        let received = terms.cost(side.opposite, fill.priceTicks, fill.quantityLots)
+        if let account = tally.account(of: order) {
+          changes[account, terms.asset(paidBy: side)].total &-= isTaker ? paid : paid &- rebate
+          changes[account, terms.asset(paidBy: side.opposite)].total &+= received &- fee
+        }
+        changes[.fees, terms.asset(paidBy: side.opposite)].total &+= isTaker ? fee &- rebate : fee
+        return Amount(units: fee)
+      }
+      let makerFee = settle(fill.maker, fill.takerSide.opposite, fill.fees.maker)
+      let takerFee = settle(fill.taker, fill.takerSide, fill.fees.taker)
+      fees.append((place, makerFee, takerFee))
+    }
+    try Self.newFees.run(fees.count, in: database) { index, row in
+      let (place, makerFee, takerFee) = fees[index]
+      row.put((lastFill + UInt64(place) + 1).stored)
+      row.put(tally.fills[place].fill.fees.maker.stored)
+      row.put(tally.fills[place].fill.fees.taker.stored)
+      row.put(value: makerFee)
+      row.put(value: takerFee)
+    }
+  }
+
+  private static let newFees = BulkInsert(
+    into: "fill_fees", "number, maker_rate, taker_rate, maker_fee, taker_fee", onConflict: "REPLACE")
+
+  private func noteLocks(
+    _ tally: AuditTally, _ funded: inout FundedInstruments, _ changes: inout BalanceChanges
+  ) throws(StoreError) {
+    // The legs of an OCO share the larger lock.
+    var legs: [Dot: UInt128] = [:]
+    func lock(_ state: OrderState, ticks: Int64, lots: Int64, isReleased: Bool) throws(StoreError) {
+      let order = state.order
+      guard lots != 0, let terms = try funded.terms(of: order.instrument) else { return }
+      var units = terms.cost(order.side, ticks, lots)
+      if let role = order.protection.role, role.isLeg {
+        var shared = legs.updateValue(units, forKey: state.list) ?? 0
+        // A leg that is triggered and queued has no event, so the run may have changed only one of them.
+        let otherDot = role.otherLeg(of: state.dot)
+        if tally.state(of: otherDot) == nil, let other = try soundOrder(otherDot) {
+          shared = terms.cost(order.side, other.order.priceTicks, other.activeLots)
+        }
+        units -= min(units, shared)
+      }
+      changes[order.account, terms.asset(paidBy: order.side)].locked &+= isReleased ? 0 &- units : units
+    }
+    for (place, ticks, lots) in tally.former {
+      try lock(tally.orders[place].state, ticks: ticks, lots: lots, isReleased: true)
+    }
+    legs = [:]
+    for place in tally.orders.indices where tally.orders[place].state.openLots != 0 {
+      let state = tally.orders[place].state
+      try lock(state, ticks: state.order.priceTicks, lots: state.activeLots, isReleased: false)
+    }
+  }
+
+  // MARK: Balances
+
+  /// Sums wrap, and a text that is no amount counts as 0: a wrong book must not stop the node that is to find it.
+  private func apply(_ changes: BalanceChanges) throws(StoreError) {
+    let row = try database.statement("SELECT total, locked FROM balances WHERE name = ?")
+    var balances: [(name: String, balance: Balance)] = []
+    for (name, key, change) in changes.sortedByName() {
+      var (total, locked) = (change.total, change.locked)
+      _ = name.bind(to: row.handle, at: 1)
+      if try row.step() {
+        total &+= row.amount(0)?.units ?? 0
+        locked &+= row.amount(1)?.units ?? 0
+      }
+      row.reset()
+      guard total | locked != 0 else {
+        try database.run("DELETE FROM balances WHERE name = ?", [name])
+        continue
+      }
+      let free = Amount(units: total &- locked)
+      let balance = Balance(account: key.account, asset: key.asset, free: free, locked: Amount(units: locked))
+      balances.append((name, balance))
+    }
+    try put(balances)
+  }
+
+  private func put(_ balances: [(name: String, balance: Balance)]) throws(StoreError) {
+    try Self.newBalances.run(balances.count, in: database) { place, row in
+      let (name, balance) = balances[place]
+      row.put(value: name)
+      row.put(balance.account.stored)
+      row.put(value: balance.asset)
+      row.put(value: balance.free)
+      row.put(value: balance.locked)
+      row.put(value: Amount(units: balance.free.units &+ balance.locked.units))
+    }
+  }
+
+  private static let newBalances = BulkInsert(
+    into: "balances", "name, account, asset, free, locked, total", onConflict: "REPLACE")
+
+  fileprivate static func name(_ account: AccountID, _ asset: Asset) -> String {
+    asset.description + ":" + String(account.value)
+  }
+}
+
+/// The net effect of a run on each balance, in units of 10^-18. A loss is negated.
+private struct BalanceChanges {
+  struct Key: Hashable {
+    let account: AccountID
+    let asset: Asset
+  }
+
+  struct Change {
+    var total: UInt128 = 0
+    var locked: UInt128 = 0
+  }
+
+  private var all: [Key: Change] = [:]
+
+  subscript(account: AccountID, asset: Asset) -> Change {
+    get { all[Key(account: account, asset: asset)] ?? Change() }
+    _modify { yield &all[Key(account: account, asset: asset), default: Change()] }
+  }
+
+  /// The balances that changed, in the order of the table. A large table then loads and writes each page once.
+  func sortedByName() -> [(name: String, key: Key, change: Change)] {
+    var changed: [(name: String, key: Key, change: Change)] = []
+    for (key, change) in all where change.total | change.locked != 0 {
+      changed.append((TableWriter.name(key.account, key.asset), key, change))
+    }
+    return changed.indices.sorted { changed[$0].name < changed[$1].name }.map { changed[$0] }
+  }
+}
+
+/// Reads each instrument of a run once.
+private struct FundedInstruments {
+  struct Terms {
+    let funding: Funding
+    let lotUnits: UInt128
+    let valueUnits: UInt128
+
+    func asset(paidBy side: Side) -> Asset { side == .buy ? funding.quote : funding.base }
+
+    /// The units in one of `Side.stepsReceived`.
+    func step(_ side: Side) -> UInt128 { side == .buy ? lotUnits : valueUnits }
+
+    func cost(_ side: Side, _ ticks: Int64, _ lots: Int64) -> UInt128 {
+      UInt128(lots.magnitude) &* (side == .buy ? UInt128(ticks.magnitude) &* valueUnits : lotUnits)
+    }
+  }
+
+  let tables: TableWriter
+  var known: [Dot: Terms?] = [:]
+
+  /// Nil if it is not funded.
+  mutating func terms(of dot: Dot) throws(StoreError) -> Terms? {
+    if let terms = known[dot] { return terms }
+    var terms: Terms?
+    if let instrument = try tables.soundListing(dot)?.instrument, let funding = instrument.funding,
+      let valueUnits = instrument.valueUnits
+    {
+      terms = Terms(funding: funding, lotUnits: instrument.lot.units, valueUnits: valueUnits)
+    }
+    known[dot] = .some(terms)
+    return terms
+  }
+}
+
+extension Transfer {
+  /// Whether the ledger records this refusal as the first outcome of the id.
+  fileprivate func takesID(rejectedAs reason: RejectCause) -> Bool {
+    !id.isNone && ![.repeated, .duplicateID, .tooManyTransfers].contains(reason)
+  }
+}
+
+extension FeeRate: SQLiteInteger { var stored: Int64 { Int64(word) } }
+
+extension Amount: SQLiteValue {
+  private static let unitsInOne: UInt128 = 1_000_000_000_000_000_000
+  /// 20 digits, the point and the decimals.
+  private static let textBytesMax = 21 + decimals
+
+  /// Binds `description`, without a `String` between: this runs twice a fill and three times a balance.
+  func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
+    let (quotient, remainder) = units.quotientAndRemainder(dividingBy: Self.unitsInOne)
+    guard var whole = UInt64(exactly: quotient) else { return description.bind(to: statement, at: place) }
+    return withUnsafeTemporaryAllocation(of: UInt8.self, capacity: Self.textBytesMax) { text in
+      var first = Self.textBytesMax
+      func prepend(_ byte: UInt8) {
+        first -= 1
+        text[first] = byte
+      }
+      var fraction = UInt64(remainder)
+      if fraction != 0 {
+        for _ in 0..<Self.decimals {
+          if first < Self.textBytesMax || fraction % 10 != 0 { prepend(UInt8(ascii: "0") + UInt8(fraction % 10)) }
+          fraction /= 10
+        }
+        prepend(UInt8(ascii: "."))
+      }
+      repeat {
+        prepend(UInt8(ascii: "0") + UInt8(whole % 10))
+        whole /= 10
+      } while whole != 0
+      return bindText(
+        UnsafeRawBufferPointer(UnsafeBufferPointer(rebasing: text[first..<Self.textBytesMax])), to: statement, at: place
+      )
+    }
+  }
+}
+
+extension Asset: SQLiteValue {
+  func bind(to statement: OpaquePointer, at place: CInt) -> CInt { description.bind(to: statement, at: place) }
+}

@@ -1,0 +1,323 @@
+import EventLog
+import OrderBook
+import Primitives
+
+/// Writes the tables that follow from the log. It also prunes them, rewinds them, and completes them from peers.
+public final class TableWriter {
+  let file: StoreFile
+  let reader: StoreReader
+  let index: IndexWriter
+  let log: StoreLog
+  var database: SQLiteConnection { file.database }
+
+  init(_ file: StoreFile, _ reader: StoreReader, _ index: IndexWriter, _ log: StoreLog) {
+    (self.file, self.reader, self.index, self.log) = (file, reader, index, log)
+  }
+
+  /// Writes what final entries did into the audit tables, in one transaction together with the new position.
+  ///
+  /// It is idempotent: items at or below `auditPosition` are skipped, so a run may be repeated after a restart. The
+  /// tables can be derived from the log again, so this transaction is not synced. A power cut may roll back the newest
+  /// runs together with the position. The next synced transaction syncs them too.
+  /// - Parameter run: final entries in ascending key order. Longer runs are cheaper, because an order that changes
+  ///   several times is written once. About 50,000 entries work well.
+  /// - Throws: `disorder`, `sequenceTooLarge` before anything is written; `io` stops all writing.
+  /// - Complexity: O(events log rows).
+  public func writeAudit(_ run: AppliedRun) throws(StoreError) { try writeAudit([run], atMost: .max) }
+
+  /// The same for runs that follow each other.
+  /// - Parameter count: the most entries that are written; the oldest go first.
+  package func writeAudit(_ runs: [AppliedRun], atMost count: Int) throws(StoreError) {
+    let (parts, last) = try newParts(of: runs, atMost: count)
+    if parts.isEmpty { return }
+    var next = reader.audit
+    var restored = 0
+    try file.writeUnsynced {
+      restored = try putBackChangedRows()
+      let tally = try AuditTally(parts, stored: try storedOrders())
+      next.position = last
+      next.counts.entries += UInt64(parts.entryCount)
+      next.counts.orders += tally.placed
+      next.counts.fills += UInt64(tally.fills.count)
+      for (dot, instrument, stamp) in tally.instruments { try writeInstrument(dot, instrument, stamp) }
+      try writeOrders(tally)
+      try writeProtection(tally)
+      try writeFills(tally, after: reader.audit.counts.fills)
+      try index.add(tally, afterFill: reader.audit.counts.fills)
+      try writeRenames(tally)
+      try writeRejections(tally)
+      try writeMoney(tally, after: reader.audit.counts.fills)
+      try writeAdminEntries(tally)
+      try writeState(next)
+    }
+    reader.advanceAudit(to: next)
+    if restored > 0 { reader.forgetTradesHash() }
+  }
+
+  /// Empties the audit tables, so that they can be written again from the log.
+  public func eraseAudit() throws(StoreError) {
+    try file.writeUnsynced { try deleteAuditRows() }
+    reader.restartAudit(at: AuditState())
+  }
+
+  /// - Precondition: in a transaction.
+  func deleteAuditRows(keepingAdminEntriesThrough kept: Stamp? = nil) throws(StoreError) {
+    for table in DerivedTable.all.map(\.name) + [RowChanges.table] {
+      if let kept, table == DerivedTable.adminEntries.name {
+        try database.run("DELETE FROM \(table) WHERE stamp > ?", [kept])
+      } else {
+        try database.run("DELETE FROM \(table)")
+      }
+    }
+    try database.accountFills?.forget()
+    try index.restart()
+    try forgetHistoryStart()
+    try dropPresent()
+    try writeState(AuditState())
+  }
+
+  /// Writes a snapshot's instruments, open orders and money, and moves the position to its end. A snapshot does not
+  /// know when an order arrived or what amends took off, so these orders have no stamp.
+  /// - Precondition: in a transaction.
+  func insert(_ seed: AuditSeed) throws(StoreError) {
+    let stamp = seed.state.position.stamp
+    for (dot, instrument) in seed.instruments { try writeInstrument(dot, instrument, stamp) }
+    try Self.newOrders.run(seed.open.count, in: database) { $1.put(OrderState(seed.open[$0], at: stamp)) }
+    try index.add(orders: seed.open.lazy.map { OrderState($0, at: stamp) })
+    try Self.newOrders.run(seed.pending.count, in: database) { $1.put(seed.pending[$0]) }
+    let protected = seed.open.filter { !$0.protection.isNone }
+    try insertProtection(of: protected.map { OrderState($0, at: stamp) } + seed.pending, ListState.all(of: protected))
+    try insert(placedIDs: seed.placedIDs)
+    try insertState(of: seed)
+  }
+
+  /// Writes the tables that a snapshot holds whole, and the position.
+  func insertState(of seed: AuditSeed) throws(StoreError) {
+    try insert(seed.money)
+    for (account, terms) in seed.accounts { try put(terms, of: account) }
+    if let stamp = seed.sharesSince { try insert(sharesSince: stamp) }
+    try save(adminCount: seed.adminEntries)
+    try writeState(seed.state)
+  }
+
+  /// Rolls tables that have lost rows back to a snapshot; the log supplies the rest. Older rows stay.
+  /// - Throws: `io` stops all writing.
+  package func resumeAudit(from seed: AuditSeed) throws(StoreError) {
+    try file.write {
+      // The snapshot replaces these rows.
+      for table in DerivedTable.all where table.scope == .state || table.name == "instruments" {
+        try database.run("DELETE FROM \(table.name)")
+      }
+      for dot in seed.orderDots { try database.run("DELETE FROM orders WHERE dot = ?", [dot]) }
+      try deleteEntryRows(after: seed.bases)
+      for table in DerivedTable.all where table.scope == .fills {
+        try database.run("DELETE FROM \(table.name) WHERE number > ?", [Int64(clamping: seed.counts.fills)])
+      }
+      try database.accountFills?.forget()
+      try forgetHistoryStart()
+      try insert(seed)
+    }
+    reader.restartAudit(at: seed.state)
+  }
+
+  /// Deletes the rows of the entries that a snapshot does not cover.
+  func deleteEntryRows(after bases: [LogBase]) throws(StoreError) {
+    for table in DerivedTable.all where table.scope == .entries {
+      var next: Int64 = 0
+      for (place, base) in bases.enumerated() {
+        let origin = OriginIndex(UInt32(place))
+        // Delete from the end of the previous origin's covered part to the start of this origin.
+        try database.run(
+          "DELETE FROM \(table.name) WHERE dot >= ? AND dot < ?", [next, Dot(origin: origin, sequence: 0)])
+        next = AuditDot.encode(Dot(origin: origin, sequence: base.head.sequence)) + 1
+      }
+      try database.run("DELETE FROM \(table.name) WHERE dot >= ?", [next])
+    }
+  }
+
+  // MARK: One transaction
+
+  /// The first items that the tables lack, and the key of the last of them.
+  private func newParts(of runs: [AppliedRun], atMost count: Int) throws(StoreError) -> ([RunPart], last: OrderKey) {
+    var (parts, key, left) = ([RunPart](), reader.audit.position, count)
+    for run in runs where left > 0 {
+      guard let first = parts.isEmpty ? run.items.firstIndex(where: { $0.key > key }) : 0 else { continue }
+      let items = (first..<run.items.count).prefix(left)
+      for index in items {
+        let (dot, found) = (run.items[index].dot, run.items[index].key)
+        guard key < found else { throw .disorder(after: key, found: found) }
+        guard AuditDot.canEncode(dot) else { throw .sequenceTooLarge(dot) }
+        key = found
+      }
+      parts.append(RunPart(run: run, items: items))
+      left -= items.count
+    }
+    return (parts, key)
+  }
+
+  private func writeState(_ state: AuditState) throws(StoreError) {
+    try database.run(
+      "UPDATE audit_state SET stamp = ?, origin = ?, entries = ?, orders = ?, fills = ? WHERE id = 1",
+      [state.position.stamp, state.position.origin, state.counts.entries, state.counts.orders, state.counts.fills])
+  }
+
+  // MARK: Rows
+
+  private func writeInstrument(_ dot: Dot, _ instrument: Instrument, _ stamp: Stamp) throws(StoreError) {
+    let (tick, lot) = (instrument.tick, instrument.lot)
+    try database.run(
+      """
+      INSERT INTO instruments (dot, symbol, tick_mantissa, tick_scale, lot_mantissa, lot_scale, stamp)
+      VALUES (?, ?, ?, ?, ?, ?, ?)
+      """, [dot, instrument.symbol.description, tick.mantissa, tick.scale, lot.mantissa, lot.scale, stamp])
+  }
+
+  /// Reads open orders with the columns that events change, and those that say whose they are. The rest is blank,
+  /// except in protective orders. An ended order stays as it is, even if a damaged book names it.
+  private func storedOrders() throws(StoreError) -> AuditTally.StoredOrder {
+    let row = try database.statement(
+      """
+      SELECT price, quantity, open, filled, reduced, prevented, triggered, account, instrument, side
+      FROM orders WHERE dot = ? AND status < 3
+      """)
+    let protected =
+      try reader.hasProtection() ? database.statement("SELECT 1 FROM order_protection WHERE dot = ?") : nil
+    return { [self] (dot) throws(StoreError) in
+      if let protected {
+        defer { protected.reset() }
+        _ = dot.bind(to: protected.handle, at: 1)
+        if try protected.step(), let whole = try soundOrder(dot) { return whole.status.isTerminal ? nil : whole }
+      }
+      defer { row.reset() }
+      _ = dot.bind(to: row.handle, at: 1)
+      guard try row.step() else { return nil }
+      var state = OrderState(blank: dot, openLots: row.int(2), filledLots: row.int(3))
+      (state.order.priceTicks, state.order.quantityLots) = (row.int(0), row.int(1))
+      (state.reducedLots, state.preventedLots, state.triggeredStamp) = (row.int(4), row.int(5), row.stamp(6))
+      (state.order.account, state.order.side) = (AccountID(row.bits(7)), row.int(9) == 0 ? .buy : .sell)
+      state.order.instrument = AuditDot.decode(row.int(8)) ?? .none
+      return state
+    }
+  }
+
+  /// Nil also for a damaged row: the node keeps running, and `verify` reports the consequences.
+  func soundOrder(_ dot: Dot) throws(StoreError) -> OrderState? {
+    do {
+      return try reader.order(dot)
+    } catch {
+      guard case .damagedAudit = error else { throw error }
+      return nil
+    }
+  }
+
+  /// Writes in the order of the table, so consecutive rows share their page.
+  private func writeOrders(_ tally: AuditTally) throws(StoreError) {
+    var new: [(dot: Int64, place: Int)] = []
+    var older = new
+    new.reserveCapacity(Int(tally.placed))
+    for place in tally.orders.indices {
+      let key = (tally.orders[place].state.dot.stored, place)
+      if tally.orders[place].isNew { new.append(key) } else { older.append(key) }
+    }
+    new.sort { $0.dot < $1.dot }
+    older.sort { $0.dot < $1.dot }
+    let update = try database.statement(
+      """
+      UPDATE orders SET
+        price = ?2, quantity = ?3, open = ?4, filled = ?5, unfilled = ?6, reduced = ?7, prevented = ?8, status = ?9,
+        reason = ?10, refers_to = ?11, changed_by = ?12, changed_stamp = ?13, triggered = ?14
+      WHERE dot = ?1
+      """)
+    for (_, place) in older {
+      let state = tally.orders[place].state
+      try update.run(integers: [
+        state.dot.stored, state.order.priceTicks, state.order.quantityLots, state.openLots, state.filledLots,
+        state.unfilledLots, state.reducedLots, state.preventedLots, state.status.rawValue.stored, state.reason.stored,
+        state.refersTo.stored, state.changedBy.stored, state.changedStamp.stored, state.triggeredStamp.stored,
+      ])
+    }
+    try Self.newOrders.run(new.count, in: database) { $1.put(tally.orders[new[$0].place].state) }
+  }
+
+  private static let newOrders = BulkInsert(
+    into: "orders",
+    """
+    dot, stamp, account, instrument, side, type, time_in_force, self_trade, post_only, price, stop_price, quantity,
+    display, expiry, open, filled, unfilled, reduced, status, reason, refers_to, changed_by, changed_stamp, triggered,
+    first_dot, prevented, client_order_id
+    """)
+  private static let newFills = BulkInsert(into: "fills", StoredFill.columns)
+  private static let newRejections = BulkInsert(
+    into: "rejections", "dot, stamp, kind, account, reason, target, target_client_order_id", onConflict: "REPLACE")
+
+  private func writeFills(_ tally: AuditTally, after last: UInt64) throws(StoreError) {
+    try Self.newFills.run(tally.fills.count, in: database) { place, row in
+      row.put(StoredFill(tally.fills[place].fill, number: last + UInt64(place) + 1, stamp: tally.fills[place].stamp))
+    }
+  }
+
+  private func writeRejections(_ tally: AuditTally) throws(StoreError) {
+    try Self.newRejections.run(tally.rejections.count, in: database) { place, row in
+      let (item, reason, target) = tally.rejections[place]
+      let (kind, account, reference) = Self.named(item.entry.payload)
+      var (dot, clientOrderID) = (target, ClientOrderID.none)
+      switch reference {
+      case .dot(let named): if dot.isNone { dot = named }
+      case .client(let named): clientOrderID = named
+      }
+      row.put(item.dot.stored, item.entry.stamp.stored, kind.rawValue.stored, account.stored)
+      row.put(reason.rawValue.stored)
+      row.put(dot.stored)
+      row.put(value: clientOrderID)
+    }
+  }
+
+  /// The kind, account and target of a rejected command. Other payloads are never rejected.
+  private static func named(_ payload: Payload) -> (kind: EntryKind, account: AccountID, target: OrderReference) {
+    switch payload {
+    case .command(.cancel(let cancel)): (.cancel, cancel.account, cancel.target)
+    case .command(.amend(let amend)): (.amend, amend.account, amend.target)
+    case .command(.cancelAll(let cancelAll)): (.cancelAll, cancelAll.account, .dot(cancelAll.instrument))
+    case .command(.transfer(let transfer)): (.transfer, transfer.account, .client(transfer.id))
+    case .command(.change(let change)): (.change, AccountID(0), .dot(change.instrument))
+    // Version 0.3.0 stores this kind, and every node must have the same rows.
+    case .command(.rememberIDs): (.change, AccountID(0), .dot(.none))
+    case .command(.account(let change)): (.change, change.account, .dot(.none))
+    case .command(.cancelAfter(let after)): (.cancelAfter, after.account, .dot(.none))
+    case .command(.list(let list)): (.list, list.account, .client(list.clientID))
+    case .command(.instrument), .command(.order), .command(.tick), .command(.adoptRules), .fill, .checkpoint:
+      (.instrument, AccountID(0), .dot(.none))
+    }
+  }
+}
+
+extension BulkInsert.Row {
+  /// As `DerivedTable.orders` has the columns.
+  fileprivate mutating func put(_ state: OrderState) {
+    let order = state.order
+    put(state.dot.stored, state.stamp.stored, order.account.stored, order.instrument.stored)
+    put(
+      order.side.rawValue.stored, order.type.rawValue.stored, order.timeInForce.rawValue.stored,
+      order.selfTradePrevention.rawValue.stored)
+    put(order.postOnly ? 1 : 0, order.priceTicks, order.stopPriceTicks, order.quantityLots)
+    put(order.displayLots, order.expiry.stored, state.openLots, state.filledLots)
+    put(state.unfilledLots, state.reducedLots, state.status.rawValue.stored, state.reason.stored)
+    put(state.refersTo.stored, state.changedBy.stored, state.changedStamp.stored, state.triggeredStamp.stored)
+    put(order.firstDot.stored)
+    put(state.preventedLots)
+    put(value: order.clientOrderID)
+  }
+
+  /// As `StoredFill.columns`.
+  mutating func put(_ fill: StoredFill) {
+    put(fill.number.stored, fill.instrument.stored, fill.maker.stored, fill.taker.stored)
+    put(fill.takerSide.rawValue.stored, fill.priceTicks, fill.quantityLots, fill.stamp.stored)
+  }
+
+  @inline(__always) mutating func put(_ first: Int64, _ second: Int64, _ third: Int64, _ fourth: Int64) {
+    put(first)
+    put(second)
+    put(third)
+    put(fourth)
+  }
+}
