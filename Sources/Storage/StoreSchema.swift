@@ -64,6 +64,19 @@ enum StoreSchema {
     (DerivedTable.renamedOrders.name, renamedOrdersSQL),
   ]
 
+  // `DerivedTable` has the tables that follow from the log.
+  static let log = TableSQL("log", in: logSQL)
+  static let records = TableSQL("records", in: logSQL)
+  static let voidLog = TableSQL("void_log", in: voidSQL)
+  static let voidOrders = TableSQL("void_orders", in: voidSQL)
+  static let snapshots = TableSQL("snapshots", in: snapshotSQL)
+  static let snapshotPieces = TableSQL("snapshot_pieces", in: snapshotSQL)
+  static let snapshotBases = TableSQL("snapshot_bases", in: snapshotSQL)
+  static let logBase = TableSQL("log_base", in: snapshotSQL)
+  static let checkpoints = TableSQL("checkpoints", in: checkpointsSQL)
+  static let presentPieces = TableSQL("present_pieces", in: presentSQL)
+  static let historySpans = TableSQL("history_spans", in: spansSQL)
+
   static let preventedSQL = "prevented INTEGER NOT NULL DEFAULT 0"
 
   private static func makeTables(_ database: SQLiteConnection, identity: StoreIdentity) throws(StoreError) {
@@ -221,7 +234,7 @@ enum StoreSchema {
 
   /// The effects of final entries. A dot is one integer, origin × 10^14 + sequence, which is readable and serves as the
   /// rowid.
-  private static let auditSQL = """
+  static let auditSQL = """
     CREATE TABLE audit_state (
       id INTEGER PRIMARY KEY CHECK (id = 1),
       stamp INTEGER NOT NULL,           -- (stamp, origin): newest entry whose consequences are in these tables

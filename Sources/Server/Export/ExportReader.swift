@@ -12,7 +12,7 @@ package struct ExportReader: Sendable {
   var rowsMax = 512
   var stepsMax: UInt64 = 500_000
 
-  /// Spares each page the search for `StoreReader.historyBeginning`, which reads all orders of an earlier version's file.
+  /// Spares each page the search for `historyBeginning`, which reads all orders of an earlier version's file.
   package var knownBeginning: (fills: UInt64, stamp: Stamp)?
 
   private var lineage: ExportLineage

@@ -50,5 +50,5 @@ extension StoreSchema {
     DROP TABLE kept_instruments
     """
 
-  private static let instrumentColumns = "dot, symbol, tick_mantissa, tick_scale, lot_mantissa, lot_scale, stamp"
+  private static let instrumentColumns = DerivedTable.instruments.sql.columnList
 }

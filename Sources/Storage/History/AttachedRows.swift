@@ -42,7 +42,7 @@ extension StoreReader {
   }
 
   fileprivate func row(_ key: HistoryPage.Value, of table: DerivedTable) throws(StoreError) -> [HistoryPage.Value]? {
-    try database.first("\(table.selectSQL) WHERE dot = ?", [key]) { table.values($0) }
+    try database.first("\(table.sql.select) WHERE dot = ?", [key]) { table.values($0) }
   }
 }
 
@@ -58,7 +58,7 @@ extension TableWriter {
     if let key = rows.rename.first {
       guard key == .integer(dot.stored) else { return false }
       if try reader.row(key, of: .renamedOrders) != nil || !isSeeded {
-        try database.run(DerivedTable.renamedOrders.insertSQL("OR REPLACE"), rows.rename)
+        try database.run(DerivedTable.renamedOrders.sql.insertOrReplace, rows.rename)
       }
     }
     if rows.protection.isEmpty { return true }
@@ -72,7 +72,7 @@ extension TableWriter {
         protection[tracking] = .integer(own.trackingStamp.stored)
       }
     }
-    try database.run(table.insertSQL("OR REPLACE"), protection)
+    try database.run(table.sql.insertOrReplace, protection)
     guard let state = try reader.order(dot), protection[table.place(of: "list")] == .integer(state.list.stored) else {
       return false
     }
@@ -81,7 +81,7 @@ extension TableWriter {
     guard let stamp = rows.list[DerivedTable.lists.place(of: "stamp")].integer, stamp > 0, stamp <= reached else {
       return true
     }
-    try database.run(DerivedTable.lists.insertSQL("OR REPLACE"), rows.list)
+    try database.run(DerivedTable.lists.sql.insertOrReplace, rows.list)
     guard let list = try reader.list(state.list) else { return false }
     return (list.account, list.instrument, list.kind)
       == (state.order.account, state.order.instrument, state.order.protection.listKind)

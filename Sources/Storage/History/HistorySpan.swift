@@ -41,12 +41,10 @@ extension StoreReader {
   /// Oldest first. Read them in the same transaction as the rows.
   package func historySpans() throws(StoreError) -> [HistorySpan] {
     if isReadOnly, try !StoreSchema.hasTable(StoreSchema.spansTable, database) { return [] }
-    return try database.rows(
-      "SELECT after_fills, after_stamp, fills, stamp, ended_orders FROM history_spans ORDER BY stamp"
-    ) { row in
+    return try database.rows("\(StoreSchema.historySpans.select) ORDER BY stamp") { row in
       HistorySpan(
-        first: HistoryMark(fills: row.bits(0), stamp: row.stamp(1)),
-        last: HistoryMark(fills: row.bits(2), stamp: row.stamp(3)), endedOrders: row.bits(4))
+        first: HistoryMark(fills: row.bits(1), stamp: row.stamp(0)),
+        last: HistoryMark(fills: row.bits(3), stamp: row.stamp(2)), endedOrders: row.bits(4))
     }
   }
 }
@@ -58,7 +56,7 @@ extension TableWriter {
     if spans.isEmpty { try database.run("DELETE FROM span_orders") }
     for span in spans {
       try database.run(
-        "INSERT INTO history_spans VALUES (?, ?, ?, ?, ?)",
+        StoreSchema.historySpans.insert,
         [span.first.stamp, span.first.fills, span.last.stamp, span.last.fills, span.endedOrders])
     }
   }

@@ -13,11 +13,6 @@ private enum PageFault: Error {
 extension TableWriter {
   /// The count of all orders is one long read, so it is left out for more.
   private static let countedOrdersMax: UInt64 = 20_000_000
-  /// The columns that may hold something else than an integer.
-  private static let looseColumns: Set = [
-    "client_order_id", "target_client_order_id", "amount", "maker_fee", "taker_fee", "client_id", "first_id",
-    "second_id", "third_id", "placed_id",
-  ]
 
   /// - Returns: nil if the page is stored.
   /// - Precondition: in a transaction.
@@ -64,7 +59,7 @@ extension TableWriter {
     case .fills: try insert(fills: page, request, table)
     case .fillFees:
       guard last.key <= request.through.fills else { throw PageFault.wrong("a fee is of a later fill") }
-      let insert = try database.statement(table.insertSQL("OR REPLACE"))
+      let insert = try database.statement(table.sql.insertOrReplace)
       for row in page.rows { try insert.run(row: row) }
     case .orders, .quoteOrders, .rejections, .instrumentChanges, .cancelAfters:
       try insert(entries: page.rows, table, attached, through: request.through.stamp)
@@ -98,7 +93,7 @@ extension TableWriter {
     for (place, value) in row.enumerated() where value.integer == nil {
       // A change leaves out the terms that it keeps.
       let isLoose =
-        place > 0 && (Self.looseColumns.contains(table.columns[place - 1]) || table.name == "instrument_changes")
+        place > 0 && (table.sql.looseColumns.contains(table.columns[place - 1]) || table.name == "instrument_changes")
       guard isLoose else { throw PageFault.wrong("a row of \(table.name) lacks a number") }
     }
   }
@@ -113,7 +108,7 @@ extension TableWriter {
     let (isOrder, changed) = (table.name == "orders", table.changed ?? "stamp")
     let delete = try database.statement(
       "DELETE FROM \(table.name) WHERE dot = ? AND \(changed) <= ?\(isOrder ? " AND status > 2" : "")")
-    let (insert, stampPlace) = (try database.statement(table.insertSQL()), table.place(of: changed))
+    let (insert, stampPlace) = (try database.statement(table.sql.insert), table.place(of: changed))
     var orders: [OrderState] = []
     for row in rows {
       guard let dot = row[0].integer.flatMap(AuditDot.decode), let stamp = row[stampPlace].integer,
@@ -140,7 +135,7 @@ extension TableWriter {
     else { throw PageFault.wrong("a fill after number \(before) is missing") }
     guard last > before else { return }
     try deleteFills(before + 1...last)
-    let insert = try database.statement(table.insertSQL())
+    let insert = try database.statement(table.sql.insert)
     for row in page.rows { try insert.run(row: row) }
     let sound = try database.integer(
       """

@@ -17,9 +17,7 @@ extension StoreReader {
   /// All rows, by rising number, whether or not they are what was written.
   /// - Complexity: O(rows), a few hundred at most in a file that a node wrote.
   public func checkpoints() throws(StoreError) -> [CheckpointRow] {
-    try database.rows(
-      "SELECT number, hash, previous, book_hash, log_hash, fills_hash, fills FROM checkpoints ORDER BY number"
-    ) { select in
+    try database.rows("\(StoreSchema.checkpoints.select) ORDER BY number") { select in
       var row = CheckpointRow(number: select.bits(0), hash: select.hash(1), checkpoint: nil)
       if row.number > 0, let previous = select.hash(2), let book = select.hash(3), let log = select.hash(4),
         let fills = select.hash(5)
@@ -51,10 +49,7 @@ extension StoreLog {
     let stored = Set(checkpointRows.map(\.hash))
     for checkpoint in list.kept where !stored.contains(checkpoint.hash) {
       try database.run(
-        """
-        INSERT OR REPLACE INTO checkpoints (number, hash, previous, book_hash, log_hash, fills_hash, fills)
-        VALUES (?, ?, ?, ?, ?, ?, ?)
-        """,
+        StoreSchema.checkpoints.insertOrReplace,
         [
           checkpoint.number, checkpoint.hash, checkpoint.previous, checkpoint.bookHash, checkpoint.logHash,
           checkpoint.fillsHash, checkpoint.fills,

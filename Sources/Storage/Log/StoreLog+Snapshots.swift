@@ -151,19 +151,18 @@ extension StoreLog {
   // MARK: Rows
 
   private func insert(_ snapshot: Snapshot, _ places: Range<Int>) throws(StoreError) {
-    let insert = try database.statement(
-      "INSERT OR REPLACE INTO snapshot_pieces (number, place, bytes) VALUES (?, ?, ?)")
+    let insert = try database.statement(StoreSchema.snapshotPieces.insertOrReplace)
     for place in places { try insert.run([snapshot.info.number, place], blob: snapshot.pieces[place]) }
   }
 
   private func insertRow(_ snapshot: Snapshot) throws(StoreError) {
     let info = snapshot.info
     try database.run(
-      "INSERT OR REPLACE INTO snapshots (number, checkpoint_hash, entries, bytes, hash) VALUES (?, ?, ?, ?, ?)",
+      StoreSchema.snapshots.insertOrReplace,
       [info.number, info.checkpointHash, info.entries, info.byteCount, info.hash])
     for (place, base) in snapshot.bases.enumerated() where base.head.sequence > 0 {
       try database.run(
-        "INSERT OR REPLACE INTO snapshot_bases (number, origin, sequence, hash, stamp) VALUES (?, ?, ?, ?, ?)",
+        StoreSchema.snapshotBases.insertOrReplace,
         [info.number, place, base.head.sequence, base.head.hash, base.stamp])
     }
   }
@@ -192,7 +191,7 @@ extension StoreLog {
       "DELETE FROM log WHERE origin = ? AND first_sequence <= ?",
       [origin, Int64(clamping: last ?? base.head.sequence)])
     try database.run(
-      "INSERT OR REPLACE INTO log_base (origin, sequence, hash, stamp) VALUES (?, ?, ?, ?)",
+      StoreSchema.logBase.insertOrReplace,
       [origin, base.head.sequence, base.head.hash, base.stamp])
   }
 }

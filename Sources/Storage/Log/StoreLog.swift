@@ -68,8 +68,7 @@ public final class StoreLog {
   }
 
   func put(_ key: String, _ value: [UInt8]) throws(StoreError) {
-    try database.run(
-      "INSERT OR REPLACE INTO records (key, value, hash) VALUES (?, ?, ?)", [key, value, reader.recordHash(key, value)])
+    try database.run(StoreSchema.records.insertOrReplace, [key, value, reader.recordHash(key, value)])
   }
 
   /// Deletes a protocol record.
@@ -77,11 +76,9 @@ public final class StoreLog {
     try file.write { try database.run("DELETE FROM records WHERE key = ?", [key]) }
   }
 
-  private static let insertRowSQL = "INSERT INTO log (\(LogRow.columns)) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)"
-
   func insert(_ rows: [LogRow]) throws(StoreError) {
     if rows.isEmpty { return }
-    let insert = try database.statement(Self.insertRowSQL)
+    let insert = try database.statement(StoreSchema.log.insert)
     for row in rows {
       try insert.run(
         [
@@ -110,8 +107,7 @@ public final class StoreLog {
       for (place, entry) in batch.entries.enumerated() {
         guard case .command(.order(let order)) = entry.payload, !order.clientOrderID.isNone else { continue }
         let dot = Dot(origin: batch.origin, sequence: batch.firstSequence + UInt64(place))
-        try database.run(
-          "INSERT OR REPLACE INTO void_orders VALUES (?, ?, ?)", [order.account, order.clientOrderID, dot])
+        try database.run(StoreSchema.voidOrders.insertOrReplace, [order.account, order.clientOrderID, dot])
       }
     }
   }
@@ -150,7 +146,7 @@ extension JournalCommit {
 
 extension LogRow {
   /// The columns of `log` and `void_log`, in the order in which rows are read and inserted.
-  static let columns = "origin, first_sequence, last_sequence, first_stamp, last_stamp, view, hash, signature, bytes"
+  static let columns = StoreSchema.log.columnList
 
   init(_ row: SQLiteStatement) {
     self.init(

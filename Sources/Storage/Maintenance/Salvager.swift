@@ -158,7 +158,7 @@ public struct Salvager {
         "SELECT origin FROM main.log GROUP BY origin HAVING max(rowid) < ? ORDER BY origin", [end]
       ) { OriginIndex(UInt32(clamping: $0.int(0))) }
     }
-    _ = try copyRows(of: "void_log", LogRow.columns + ", reason")
+    _ = try copyRows(of: "void_log", StoreSchema.voidLog.columnList)
     guard try !copy("void_orders") else { return }
     let origins = try database.rows("SELECT DISTINCT origin FROM main.void_log") {
       OriginIndex(UInt32(clamping: $0.int(0)))
@@ -173,7 +173,7 @@ public struct Salvager {
     """
 
   private func copySnapshots(_ salvage: inout Salvage) throws(StoreError) {
-    _ = try copyRows(of: "snapshot_pieces", "number, place, bytes")
+    _ = try copyRows(of: "snapshot_pieces", StoreSchema.snapshotPieces.columnList)
     for table in ["snapshot_bases", "snapshots", "checkpoints"] where !(try copy(table)) {
       salvage.emptied.append(table)
     }

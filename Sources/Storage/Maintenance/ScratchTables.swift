@@ -170,7 +170,7 @@ extension TableWriter {
     try file.write {
       try putBackChangedRows()
       for table in DerivedTable.all {
-        let columns = ([table.key] + table.columns).joined(separator: ", ")
+        let columns = table.sql.columnList
         let isNew = table.isDerived("t", afterFill: first)
         try database.run("DELETE FROM main.\(table.name) AS t WHERE \(isNew)")
         try database.run(

@@ -143,7 +143,7 @@ extension StoreReader {
   }
 
   private static let feeColumns =
-    StoredFill.columns.split(separator: ", ").map { "f.\($0), " }.joined() + "r.maker_rate, r.taker_rate"
+    DerivedTable.fills.sql.columns.map { "f.\($0), " }.joined() + "r.maker_rate, r.taker_rate"
   static let ownedColumns = feeColumns + ", m.account, m.first_dot, t.account, t.first_dot, " + roleColumns
   private static let roleColumns = ["maker", "taker"].map { "(SELECT role FROM order_protection WHERE dot = f.\($0))" }
     .joined(separator: ", ")

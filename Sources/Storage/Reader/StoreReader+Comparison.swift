@@ -165,7 +165,9 @@ extension StoreReader {
     while try row.step() {
       writer.bytes.removeAll(keepingCapacity: true)
       writer.write(running)
-      for column in 1...7 { writer.writeFixed(row.int(CInt(column))) }
+      // Every version hashes the instrument first.
+      writer.writeFixed(row.int(7))
+      for column in 1...6 { writer.writeFixed(row.int(CInt(column))) }
       running = sha.hash(writer.bytes)
       while next < numbers.count, numbers[next] <= row.bits(0) {
         if numbers[next] == row.bits(0) { hashes[next] = running }

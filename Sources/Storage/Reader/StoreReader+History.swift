@@ -18,7 +18,7 @@ extension StoreReader {
     let since = min(request.since, request.through.stamp)
     var page = HistoryPage(
       begins: since > start.mark.stamp ? try mark(at: since) : start.mark, position: audit.position.stamp)
-    let select = table.selectSQL
+    let select = table.sql.select
     let (after, first, last) = (request.after, page.begins.stamp.stored, request.through.stamp.stored)
     switch request.part {
     case .seededOrders:
@@ -115,18 +115,16 @@ extension DerivedTable {
 
 extension HistoryPart {
   var table: DerivedTable? {
-    let name =
-      switch self {
-      case .seededOrders, .orders: "orders"
-      case .quoteOrders: "quote_orders"
-      case .fills: "fills"
-      case .fillFees: "fill_fees"
-      case .rejections: "rejections"
-      case .instrumentChanges: "instrument_changes"
-      case .cancelAfters: "cancel_afters"
-      case .checks: ""
-      }
-    return DerivedTable.all.first { $0.name == name }
+    switch self {
+    case .seededOrders, .orders: .orders
+    case .quoteOrders: .quoteOrders
+    case .fills: .fills
+    case .fillFees: .fillFees
+    case .rejections: .rejections
+    case .instrumentChanges: .instrumentChanges
+    case .cancelAfters: .cancelAfters
+    case .checks: nil
+    }
   }
 }
 

@@ -20,13 +20,12 @@ extension StoreReader {
   public func instruments() throws(StoreError) -> [(dot: Dot, entry: Entry)] {
     try database.rows("\(Self.listingsSQL) ORDER BY dot") { row in
       let listing = try Listing(row)
-      return (listing.dot, Entry(stamp: row.stamp(12), payload: .command(.instrument(listing.instrument))))
+      return (listing.dot, Entry(stamp: row.stamp(6), payload: .command(.instrument(listing.instrument))))
     }
   }
 
   private static let listingsSQL = """
-    SELECT dot, symbol, tick_mantissa, tick_scale, lot_mantissa, lot_scale, status, base, quote, maker_rate, taker_rate,
-      min_notional, stamp, \(DerivedTable.instrumentTerms.columns.joined(separator: ", "))
+    SELECT dot, \([DerivedTable.instruments, .listings, .instrumentTerms].flatMap(\.columns).joined(separator: ", "))
     FROM instruments i LEFT JOIN listings USING (dot) LEFT JOIN instrument_terms USING (dot)
     """
 
@@ -46,9 +45,7 @@ extension StoreReader {
   public func transfers() throws(StoreError) -> [TransferRecord] { try transfers("ORDER BY stamp, dot", []) }
 
   func transfers(_ rest: String, _ values: [any SQLiteValue]) throws(StoreError) -> [TransferRecord] {
-    try database.rows(
-      "SELECT dot, stamp, id, from_account, to_account, asset, amount, reason FROM transfers \(rest)", values
-    ) { try TransferRecord($0) }
+    try database.rows("\(DerivedTable.transfers.sql.select) \(rest)", values) { try TransferRecord($0) }
   }
 
   /// Whether a definition, transfer, change or cancel-after took effect. False also if the tables do not reach it.
@@ -77,15 +74,15 @@ extension Instrument {
 extension Listing {
   fileprivate init(_ row: SQLiteStatement) throws(StoreError) {
     try self.init(
-      dot: row.dot(0, "instruments.dot"), instrument: Instrument(row), status: row.value(6, "listings.status"))
+      dot: row.dot(0, "instruments.dot"), instrument: Instrument(row), status: row.value(7, "listings.status"))
     terms = try TradingTerms(row, from: 13)
-    if row.isNull(7) { return }
-    guard let base = Asset(row.string(7)), let quote = Asset(row.string(8)), let minimum = row.amount(11) else {
+    if row.isNull(8) { return }
+    guard let base = Asset(row.string(8)), let quote = Asset(row.string(9)), let minimum = row.amount(12) else {
       throw .damagedAudit(table: "listings", column: "base")
     }
     instrument.funding = try Funding(
-      base: base, quote: quote, makerFee: row.rate(9, "listings.maker_rate"),
-      takerFee: row.rate(10, "listings.taker_rate"), minNotional: minimum)
+      base: base, quote: quote, makerFee: row.rate(10, "listings.maker_rate"),
+      takerFee: row.rate(11, "listings.taker_rate"), minNotional: minimum)
   }
 }
 

@@ -74,15 +74,16 @@ extension StoreReader {
     try database.rows("\(Self.fillsSQL) \(rest)", values) { try StoredFill($0) }
   }
 
+  /// All but `prevented`.
+  private static let firstOrderColumns = DerivedTable.orders.sql.columns.dropLast().joined(separator: ", ")
+
   /// - Parameter values: from `?2` on; `?1` is the count.
   func orders(
     _ rest: String, max count: Int, _ values: [any SQLiteValue] = []
   ) throws(StoreError) -> [OrderState] {
     var found = try database.rows(
       """
-      SELECT dot, stamp, account, client_order_id, instrument, side, type, time_in_force, self_trade, post_only,
-        price, stop_price, quantity, display, expiry, open, filled, unfilled, reduced, status, reason, refers_to,
-        changed_by, changed_stamp, triggered, first_dot, \(countsPrevented ? "prevented" : "0"),
+      SELECT \(Self.firstOrderColumns), \(countsPrevented ? "prevented" : "0"),
         CASE type WHEN \(OrderType.market.rawValue) THEN (SELECT value FROM quote_orders q WHERE q.dot = orders.dot) END
       FROM orders \(rest)
       """, [count] + values
@@ -114,7 +115,7 @@ extension OrderState {
       timeInForce: try row.value(7, "orders.time_in_force"), priceTicks: row.int(10), quantityLots: row.int(12),
       selfTradePrevention: try row.value(8, "orders.self_trade"), postOnly: row.int(9) != 0,
       stopPriceTicks: row.int(11), displayLots: row.int(13), expiry: row.stamp(14),
-      clientOrderID: try row.clientOrderID(3, "orders.client_order_id"), firstDot: try row.firstDot(25))
+      clientOrderID: try row.clientOrderID(3, "orders.client_order_id"), firstDot: try row.firstDot(23))
     order.quoteValue = row.int(27)
     self.init(order, try row.dot(0, "orders.dot"), row.stamp(1))
     status = try row.value(19, "orders.status")
@@ -123,20 +124,20 @@ extension OrderState {
     if status == .cancelled { cancelCause = try row.value(20, "orders.reason") as CancelCause }
     if status == .rejected { rejectCause = try row.value(20, "orders.reason") as RejectCause }
     refersTo = try row.dot(21, "orders.refers_to")
-    triggeredStamp = row.stamp(24)
-    (changedBy, changedStamp) = (try row.dot(22, "orders.changed_by"), row.stamp(23))
+    triggeredStamp = row.stamp(22)
+    (changedBy, changedStamp) = (try row.dot(24, "orders.changed_by"), row.stamp(25))
   }
 }
 
 extension StoredFill {
   /// In the order in which a row is inserted. A read has the two fee rates after them.
-  static let columns = "number, instrument, maker, taker, taker_side, price, quantity, stamp"
+  static let columns = DerivedTable.fills.sql.columnList
 
   init(_ row: SQLiteStatement) throws(StoreError) {
     self.init(
-      number: row.bits(0), instrument: try row.dot(1, "fills.instrument"), maker: try row.dot(2, "fills.maker"),
-      taker: try row.dot(3, "fills.taker"), priceTicks: row.int(5), quantityLots: row.int(6),
-      takerSide: try row.value(4, "fills.taker_side"), stamp: row.stamp(7))
+      number: row.bits(0), instrument: try row.dot(7, "fills.instrument"), maker: try row.dot(1, "fills.maker"),
+      taker: try row.dot(2, "fills.taker"), priceTicks: row.int(4), quantityLots: row.int(5),
+      takerSide: try row.value(3, "fills.taker_side"), stamp: row.stamp(6))
     fees = try FillFees(maker: row.rate(8, "fill_fees.maker_rate"), taker: row.rate(9, "fill_fees.taker_rate"))
   }
 }

@@ -136,9 +136,7 @@ public final class StoreReader {
 
   /// Loads the list of snapshots and the bases of the logs.
   func loadSnapshots() throws(StoreError) {
-    snapshots = try database.rows(
-      "SELECT number, checkpoint_hash, entries, bytes, hash FROM snapshots ORDER BY number"
-    ) { row in
+    snapshots = try database.rows("\(StoreSchema.snapshots.select) ORDER BY number") { row in
       guard let checkpoint = row.hash(1), let hash = row.hash(4) else { return nil }
       return SnapshotInfo(
         number: row.bits(0), checkpointHash: checkpoint, entries: row.bits(2), byteCount: row.bits(3), hash: hash)
@@ -148,7 +146,7 @@ public final class StoreReader {
 
   func loadBases() throws(StoreError) {
     var bases: [OriginIndex: LogBase] = [:]
-    for (origin, base) in try database.rows("SELECT origin, sequence, hash, stamp FROM log_base", [], Self.base) {
+    for (origin, base) in try database.rows(StoreSchema.logBase.select, [], Self.base) {
       guard let origin = UInt32(exactly: origin), let base else {
         throw database.corrupt("a row of table log_base is unreadable")
       }

@@ -4,7 +4,7 @@ import Primitives
 
 /// Writes and reads admin entries. A snapshot has only their count, so other members supply the rows before it.
 extension StoreReader {
-  private static let adminRowsSQL = DerivedTable.adminEntries.selectSQL
+  private static let adminRowsSQL = DerivedTable.adminEntries.sql.select
 
   /// The number of the last admin entry up to `auditPosition`, whether or not this file has its row.
   package func adminCount() throws(StoreError) -> UInt64 {

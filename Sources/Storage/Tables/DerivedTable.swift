@@ -10,86 +10,67 @@ struct DerivedTable {
     case state
   }
 
-  var name: String
-  var key: String
+  let name: String
+  let sql: TableSQL
+  /// The first column.
+  let key: String
   /// All others.
-  var columns: [String]
+  let columns: [String]
   /// Those of them that files of earlier versions lacked. Rows from then have the default, whatever the log leads to:
   /// so these are not compared.
-  var laterColumns: [String] = []
+  let laterColumns: [String]
   /// The columns that a snapshot supplies for the rows that it seeds.
-  var seededColumns: [String] = []
-  var scope = Scope.entries
+  let seededColumns: [String]
+  let scope: Scope
   /// The column that says when a row changed last. Without one, the table is compared only with a whole replay.
-  var changed: String? = "stamp"
+  let changed: String?
 
-  private var columnList: String { ([key] + columns).joined(separator: ", ") }
-
-  var selectSQL: String { "SELECT \(columnList) FROM \(name)" }
-
-  func insertSQL(_ onConflict: String = "") -> String {
-    "INSERT \(onConflict) INTO \(name) (\(columnList)) VALUES (?\(String(repeating: ", ?", count: columns.count)))"
+  private init(
+    _ name: String, in schema: String, scope: Scope = .entries, endingWith last: [String] = [], later: [String] = [],
+    seeded: [String] = []
+  ) {
+    let sql = TableSQL(name, in: schema, endingWith: last + later)
+    (self.name, self.sql, key, columns) = (name, sql, sql.columns[0], Array(sql.columns.dropFirst()))
+    (self.scope, laterColumns, seededColumns) = (scope, later, seeded)
+    changed = ["changed_stamp", "stamp"].first { sql.columns.contains($0) }
   }
 
-  func bulkInsert(onConflict: String) -> BulkInsert { BulkInsert(into: name, columnList, onConflict: onConflict) }
+  func bulkInsert(onConflict: String) -> BulkInsert { BulkInsert(into: name, sql.columnList, onConflict: onConflict) }
 
   static let all =
-    ofOrders + ofMoney + [
+    [instruments, orders, fills, rejections] + ofMoney + [
       accountTerms, instrumentTerms, adminEntries, adminCount, adoptions, protection, lists, renamedOrders,
     ]
+  static let ofMoney = [listings, instrumentChanges, quoteOrders, fillFees, transfers, cancelAfters, balances]
 
-  private static let adoptions = DerivedTable(
-    name: StoreSchema.adoptionsTable, key: "name", columns: ["stamp"], scope: .state)
-
-  static let ofMoney = [
-    DerivedTable(
-      name: "listings", key: "dot", columns: ["status", "base", "quote", "maker_rate", "taker_rate", "min_notional"],
-      scope: .state, changed: nil),
-    DerivedTable(
-      name: "instrument_changes", key: "dot",
-      columns: ["stamp", "instrument", "status", "maker_rate", "taker_rate", "min_notional"]),
-    DerivedTable(name: "quote_orders", key: "dot", columns: ["stamp", "value", "amount"]),
-    DerivedTable(
-      name: "fill_fees", key: "number", columns: ["maker_rate", "taker_rate", "maker_fee", "taker_fee"], scope: .fills,
-      changed: nil),
-    DerivedTable(
-      name: "transfers", key: "dot",
-      columns: ["stamp", "id", "from_account", "to_account", "asset", "amount", "reason"],
-      scope: .state),
-    DerivedTable(
-      name: "cancel_afters", key: "dot", columns: ["stamp", "account", "deadline"],
-      seededColumns: ["account", "deadline"]),
-    DerivedTable(
-      name: "balances", key: "name", columns: ["account", "asset", "free", "locked", "total"],
-      scope: .state, changed: nil),
-  ]
-
-  static let orders = DerivedTable(
-    name: "orders", key: "dot",
-    columns: [
-      "stamp", "account", "client_order_id", "instrument", "side", "type", "time_in_force", "self_trade", "post_only",
-      "price", "stop_price", "quantity", "display", "expiry", "open", "filled", "unfilled", "reduced", "status",
-      "reason", "refers_to", "triggered", "first_dot", "changed_by", "changed_stamp",
-      "prevented",
-    ],
-    laterColumns: ["prevented"],
-    seededColumns: [
+  static let instruments = Self(
+    "instruments", in: StoreSchema.instrumentsSQL,
+    seeded: ["symbol", "tick_mantissa", "tick_scale", "lot_mantissa", "lot_scale"])
+  /// Pages of history and `changed_rows` have its columns in this order, which is not the table's.
+  static let orders = Self(
+    "orders", in: StoreSchema.auditSQL, endingWith: ["changed_by", "changed_stamp"], later: ["prevented"],
+    seeded: [
       "account", "instrument", "side", "price", "quantity", "open", "filled", "unfilled", "status", "reason",
       "client_order_id",
-    ], changed: "changed_stamp")
-
-  private static let ofOrders = [
-    DerivedTable(
-      name: "instruments", key: "dot",
-      columns: ["symbol", "tick_mantissa", "tick_scale", "lot_mantissa", "lot_scale", "stamp"],
-      seededColumns: ["symbol", "tick_mantissa", "tick_scale", "lot_mantissa", "lot_scale"]),
-    orders,
-    DerivedTable(
-      name: "fills", key: "number",
-      columns: ["maker", "taker", "taker_side", "price", "quantity", "stamp", "instrument"],
-      scope: .fills),
-    DerivedTable(
-      name: "rejections", key: "dot",
-      columns: ["stamp", "kind", "account", "reason", "target", "target_client_order_id"]),
-  ]
+    ])
+  static let fills = Self("fills", in: StoreSchema.auditSQL, scope: .fills)
+  static let rejections = Self("rejections", in: StoreSchema.auditSQL)
+  static let listings = Self("listings", in: StoreSchema.moneySQL, scope: .state)
+  static let instrumentChanges = Self("instrument_changes", in: StoreSchema.moneySQL)
+  static let quoteOrders = Self("quote_orders", in: StoreSchema.moneySQL)
+  static let fillFees = Self("fill_fees", in: StoreSchema.moneySQL, scope: .fills)
+  static let transfers = Self("transfers", in: StoreSchema.moneySQL, scope: .state)
+  static let cancelAfters = Self("cancel_afters", in: StoreSchema.moneySQL, seeded: ["account", "deadline"])
+  static let balances = Self("balances", in: StoreSchema.moneySQL, scope: .state)
+  static let accountTerms = Self("account_terms", in: StoreSchema.accountTermsSQL, scope: .state)
+  static let instrumentTerms = Self("instrument_terms", in: StoreSchema.instrumentTermsSQL, scope: .state)
+  static let adminEntries = Self("admin_entries", in: StoreSchema.adminEntriesSQL)
+  static let adminCount = Self("admin_count", in: StoreSchema.adminCountSQL, scope: .state)
+  static let adoptions = Self(StoreSchema.adoptionsTable, in: StoreSchema.adoptionsSQL, scope: .state)
+  static let protection = Self(
+    "order_protection", in: StoreSchema.protectionSQL, seeded: ["take_profit", "trail", "list", "role", "held"])
+  static let lists = Self(
+    "order_lists", in: StoreSchema.listsSQL, seeded: ["account", "instrument", "kind", "client_id"])
+  /// The hash of all trades needs a name that never changes, because nodes hash a fill at different times.
+  static let renamedOrders = Self("renamed_orders", in: StoreSchema.renamedOrdersSQL, seeded: ["placed_id"])
 }

@@ -11,12 +11,6 @@ extension StoreSchema {
     """
 }
 
-extension DerivedTable {
-  /// The hash of all trades needs a name that never changes, because nodes hash a fill at different times.
-  static let renamedOrders = DerivedTable(
-    name: "renamed_orders", key: "dot", columns: ["stamp", "placed_id"], seededColumns: ["placed_id"])
-}
-
 /// Writes the new client order ids of orders. Call each function in a transaction.
 extension TableWriter {
   /// - Precondition: the run's orders are written, with their former ids.
@@ -26,7 +20,7 @@ extension TableWriter {
     for rename in tally.renames {
       try database.run(
         """
-        INSERT OR IGNORE INTO renamed_orders (dot, stamp, placed_id)
+        INSERT OR IGNORE INTO renamed_orders (\(DerivedTable.renamedOrders.sql.columnList))
         SELECT dot, ?, client_order_id FROM orders WHERE dot = ?
         """, [rename.firstStamp, rename.order])
       try database.run("UPDATE orders SET client_order_id = ? WHERE dot = ?", [rename.lastID, rename.order])
@@ -38,7 +32,7 @@ extension TableWriter {
   /// Takes the renamed orders of a snapshot. A row stays as it is if the tables have it.
   func insert(placedIDs: [(order: Dot, id: ClientOrderID)]) throws(StoreError) {
     for (order, id) in placedIDs {
-      try database.run(DerivedTable.renamedOrders.insertSQL("OR IGNORE"), [order, Stamp.zero, id])
+      try database.run(DerivedTable.renamedOrders.sql.insertOrIgnore, [order, Stamp.zero, id])
     }
   }
 }

@@ -22,7 +22,7 @@ enum RowChanges {
   private static func triggers(_ derived: DerivedTable) -> String {
     let (name, key) = (derived.name, derived.key)
     func row(_ source: String) -> String {
-      "json_array(" + ([key] + derived.columns).map { "\(source).\($0)" }.joined(separator: ", ") + ")"
+      "json_array(" + derived.sql.columns.map { "\(source).\($0)" }.joined(separator: ", ") + ")"
     }
     let columns = "INSERT INTO \(table) (name, key, row)"
     // Undone from the last to the first: what an insert or a new key has displaced comes back after its own row is
@@ -73,9 +73,8 @@ extension TableWriter {
       guard let derived = DerivedTable.all.first(where: { $0.name == name }) else { continue }
       try database.run("DELETE FROM \(name) WHERE \(derived.key) = ?", [key])
       guard let row else { continue }
-      let columns = [derived.key] + derived.columns
-      let values = columns.indices.map { "json_extract(?1, '$[\($0)]')" }.joined(separator: ", ")
-      try database.run("INSERT INTO \(name) (\(columns.joined(separator: ", "))) VALUES (\(values))", [row])
+      let values = derived.sql.columns.indices.map { "json_extract(?1, '$[\($0)]')" }.joined(separator: ", ")
+      try database.run("INSERT INTO \(name) (\(derived.sql.columnList)) VALUES (\(values))", [row])
     }
     try database.run("DELETE FROM \(RowChanges.table)")
     try database.accountFills?.catchUp(through: reader.audit.counts.fills)

@@ -10,7 +10,7 @@ extension TableWriter {
   package func savePresent(_ bytes: [UInt8]) throws(StoreError) {
     try file.writeUnsynced {
       try dropPresent()
-      let insert = try database.statement("INSERT INTO present_pieces (place, bytes) VALUES (?, ?)")
+      let insert = try database.statement(StoreSchema.presentPieces.insert)
       for (place, start) in stride(from: 0, to: bytes.count, by: Limits.snapshotPieceBytes).enumerated() {
         try insert.run([place], blob: Array(bytes[start...].prefix(Limits.snapshotPieceBytes)))
       }

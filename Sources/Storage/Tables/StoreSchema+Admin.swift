@@ -33,15 +33,3 @@ extension StoreSchema {
     FROM admin_entries ORDER BY number
     """
 }
-
-extension DerivedTable {
-  static let adminEntries = DerivedTable(
-    name: "admin_entries", key: "dot",
-    columns: [
-      "number", "stamp", "author", "author_fingerprint", "via", "via_fingerprint", "action", "account", "to_account",
-      "symbol", "asset", "amount", "id", "terms", "reason",
-    ])
-
-  static let adminCount = DerivedTable(
-    name: "admin_count", key: "name", columns: ["entries"], scope: .state, changed: nil)
-}

@@ -68,18 +68,6 @@ extension StoreSchema {
     """
 }
 
-extension DerivedTable {
-  static let protection = DerivedTable(
-    name: "order_protection", key: "dot",
-    columns: ["stamp", "take_profit", "trail", "list", "role", "held", "tracking", "changed_stamp"],
-    seededColumns: ["take_profit", "trail", "list", "role", "held"], changed: "changed_stamp")
-
-  static let lists = DerivedTable(
-    name: "order_lists", key: "dot",
-    columns: ["stamp", "account", "instrument", "kind", "client_id", "first_id", "second_id", "third_id"],
-    seededColumns: ["account", "instrument", "kind", "client_id"])
-}
-
 extension ListRole {
   /// Its name in SQL views and exports.
   package var word: String { isWorking ? "working" : isLeg ? "leg" : "follower" }

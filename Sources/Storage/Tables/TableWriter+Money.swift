@@ -73,10 +73,8 @@ extension TableWriter {
     let maker = exact?.makerFee ?? change.makerFee?.exact(false)
     let taker = exact?.takerFee ?? change.takerFee?.exact(false)
     try database.run(
-      """
-      INSERT OR REPLACE INTO instrument_changes (dot, stamp, instrument, status, maker_rate, taker_rate, min_notional)
-      VALUES (?, ?, ?, ?, ?, ?, ?)
-      """, [dot, stamp, change.instrument, change.tradingStatus?.rawValue, maker, taker, change.minNotional])
+      DerivedTable.instrumentChanges.sql.insertOrReplace,
+      [dot, stamp, change.instrument, change.tradingStatus?.rawValue, maker, taker, change.minNotional])
     if let listing { try put(listing) }
   }
 
@@ -87,7 +85,7 @@ extension TableWriter {
       return try database.run("DELETE FROM listings WHERE dot = ?", [listing.dot])
     }
     try database.run(
-      "INSERT OR REPLACE INTO listings VALUES (?, ?, ?, ?, ?, ?, ?)",
+      DerivedTable.listings.sql.insertOrReplace,
       [
         listing.dot, listing.tradingStatus.rawValue, funding?.base, funding?.quote, funding?.makerFee,
         funding?.takerFee,
@@ -99,14 +97,12 @@ extension TableWriter {
     let transfer = record.transfer
     let reason: UInt8 = record.rejectCause?.rawValue ?? 0
     try database.run(
-      "INSERT OR REPLACE INTO transfers VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
+      DerivedTable.transfers.sql.insertOrReplace,
       [record.entry, record.stamp, transfer.id, transfer.from, transfer.to, transfer.asset, transfer.amount, reason])
   }
 
   private func insertCancelAfter(_ dot: Dot, _ stamp: Stamp, _ account: AccountID, deadline: Stamp) throws(StoreError) {
-    try database.run(
-      "INSERT OR IGNORE INTO cancel_afters (dot, stamp, account, deadline) VALUES (?, ?, ?, ?)",
-      [dot, stamp, account, deadline])
+    try database.run(DerivedTable.cancelAfters.sql.insertOrIgnore, [dot, stamp, account, deadline])
   }
 
   private func insert(quoteOrder state: OrderState) throws(StoreError) {
@@ -114,7 +110,7 @@ extension TableWriter {
     let listing = state.rejectCause == .unknownInstrument ? nil : try soundListing(state.order.instrument)
     let amount = UInt128(exactly: state.order.quoteValue).flatMap { listing?.instrument.amount(ofValue: $0) }
     try database.run(
-      "INSERT OR REPLACE INTO quote_orders (dot, stamp, value, amount) VALUES (?, ?, ?, ?)",
+      DerivedTable.quoteOrders.sql.insertOrReplace,
       [state.dot, state.stamp, state.order.quoteValue, amount])
   }
 
@@ -168,8 +164,7 @@ extension TableWriter {
     }
   }
 
-  private static let newFees = BulkInsert(
-    into: "fill_fees", "number, maker_rate, taker_rate, maker_fee, taker_fee", onConflict: "REPLACE")
+  private static let newFees = DerivedTable.fillFees.bulkInsert(onConflict: "REPLACE")
 
   private func noteLocks(
     _ tally: AuditTally, _ funded: inout FundedInstruments, _ changes: inout BalanceChanges
@@ -238,8 +233,7 @@ extension TableWriter {
     }
   }
 
-  private static let newBalances = BulkInsert(
-    into: "balances", "name, account, asset, free, locked, total", onConflict: "REPLACE")
+  private static let newBalances = DerivedTable.balances.bulkInsert(onConflict: "REPLACE")
 
   fileprivate static func name(_ account: AccountID, _ asset: Asset) -> String {
     asset.description + ":" + String(account.value)

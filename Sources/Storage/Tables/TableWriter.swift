@@ -166,10 +166,8 @@ public final class TableWriter {
   private func writeInstrument(_ dot: Dot, _ instrument: Instrument, _ stamp: Stamp) throws(StoreError) {
     let (tick, lot) = (instrument.tick, instrument.lot)
     try database.run(
-      """
-      INSERT INTO instruments (dot, symbol, tick_mantissa, tick_scale, lot_mantissa, lot_scale, stamp)
-      VALUES (?, ?, ?, ?, ?, ?, ?)
-      """, [dot, instrument.symbol.description, tick.mantissa, tick.scale, lot.mantissa, lot.scale, stamp])
+      DerivedTable.instruments.sql.insert,
+      [dot, instrument.symbol.description, tick.mantissa, tick.scale, lot.mantissa, lot.scale, stamp])
   }
 
   /// Reads open orders with the columns that events change, and those that say whose they are. The rest is blank,
@@ -239,16 +237,9 @@ public final class TableWriter {
     try Self.newOrders.run(new.count, in: database) { $1.put(tally.orders[new[$0].place].state) }
   }
 
-  private static let newOrders = BulkInsert(
-    into: "orders",
-    """
-    dot, stamp, account, instrument, side, type, time_in_force, self_trade, post_only, price, stop_price, quantity,
-    display, expiry, open, filled, unfilled, reduced, status, reason, refers_to, changed_by, changed_stamp, triggered,
-    first_dot, prevented, client_order_id
-    """)
-  private static let newFills = BulkInsert(into: "fills", StoredFill.columns)
-  private static let newRejections = BulkInsert(
-    into: "rejections", "dot, stamp, kind, account, reason, target, target_client_order_id", onConflict: "REPLACE")
+  private static let newOrders = DerivedTable.orders.bulkInsert(onConflict: "FAIL")
+  private static let newFills = DerivedTable.fills.bulkInsert(onConflict: "FAIL")
+  private static let newRejections = DerivedTable.rejections.bulkInsert(onConflict: "REPLACE")
 
   private func writeFills(_ tally: AuditTally, after last: UInt64) throws(StoreError) {
     try Self.newFills.run(tally.fills.count, in: database) { place, row in
@@ -295,23 +286,26 @@ extension BulkInsert.Row {
   /// As `DerivedTable.orders` has the columns.
   fileprivate mutating func put(_ state: OrderState) {
     let order = state.order
-    put(state.dot.stored, state.stamp.stored, order.account.stored, order.instrument.stored)
+    put(state.dot.stored)
+    put(state.stamp.stored)
+    put(order.account.stored)
+    put(value: order.clientOrderID)
+    put(order.instrument.stored)
     put(
       order.side.rawValue.stored, order.type.rawValue.stored, order.timeInForce.rawValue.stored,
       order.selfTradePrevention.rawValue.stored)
     put(order.postOnly ? 1 : 0, order.priceTicks, order.stopPriceTicks, order.quantityLots)
     put(order.displayLots, order.expiry.stored, state.openLots, state.filledLots)
     put(state.unfilledLots, state.reducedLots, state.status.rawValue.stored, state.reason.stored)
-    put(state.refersTo.stored, state.changedBy.stored, state.changedStamp.stored, state.triggeredStamp.stored)
-    put(order.firstDot.stored)
+    put(state.refersTo.stored, state.triggeredStamp.stored, order.firstDot.stored, state.changedBy.stored)
+    put(state.changedStamp.stored)
     put(state.preventedLots)
-    put(value: order.clientOrderID)
   }
 
   /// As `StoredFill.columns`.
   mutating func put(_ fill: StoredFill) {
-    put(fill.number.stored, fill.instrument.stored, fill.maker.stored, fill.taker.stored)
-    put(fill.takerSide.rawValue.stored, fill.priceTicks, fill.quantityLots, fill.stamp.stored)
+    put(fill.number.stored, fill.maker.stored, fill.taker.stored, fill.takerSide.rawValue.stored)
+    put(fill.priceTicks, fill.quantityLots, fill.stamp.stored, fill.instrument.stored)
   }
 
   @inline(__always) mutating func put(_ first: Int64, _ second: Int64, _ third: Int64, _ fourth: Int64) {

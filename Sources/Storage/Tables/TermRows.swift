@@ -27,19 +27,6 @@ extension StoreSchema {
     """
 }
 
-extension DerivedTable {
-  static let accountTerms = DerivedTable(
-    name: "account_terms", key: "account",
-    columns: [
-      "frozen", "maker_rate", "taker_rate", "open_orders_max", "unbacked_orders_max", "payments_max",
-      "refused_payments_max",
-    ], scope: .state, changed: nil)
-
-  static let instrumentTerms = DerivedTable(
-    name: "instrument_terms", key: "dot", columns: ["price_step", "quantity_step"] + PriceBound.allCases.map(\.column),
-    scope: .state, changed: nil)
-}
-
 extension PriceBound {
   /// Its name in SQL and JSON.
   package var column: String { word.replacing("-", with: "_") }
@@ -48,7 +35,7 @@ extension PriceBound {
 extension StoreReader {
   /// As `MatchingEngine.allAccountTerms` at the position of the tables, in no particular order.
   package func accountTerms() throws(StoreError) -> [(account: AccountID, terms: AccountTerms)] {
-    try database.rows(DerivedTable.accountTerms.selectSQL) { (AccountID($0.bits(0)), try AccountTerms($0)) }
+    try database.rows(DerivedTable.accountTerms.sql.select) { (AccountID($0.bits(0)), try AccountTerms($0)) }
   }
 }
 
@@ -58,7 +45,7 @@ extension TableWriter {
   /// A damaged row counts as none: the node keeps running, and `verify` reports the consequences.
   func writeTerms(_ change: AccountChange) throws(StoreError) {
     let before: AccountTerms? = try database.first(
-      "\(DerivedTable.accountTerms.selectSQL) WHERE account = ?", [change.account]
+      "\(DerivedTable.accountTerms.sql.select) WHERE account = ?", [change.account]
     ) {
       try? AccountTerms($0)
     }
@@ -67,7 +54,7 @@ extension TableWriter {
 
   func put(_ terms: AccountTerms, of account: AccountID) throws(StoreError) {
     try database.run(
-      DerivedTable.accountTerms.insertSQL("OR REPLACE"),
+      DerivedTable.accountTerms.sql.insertOrReplace,
       [
         account, terms.isFrozen ? 1 : 0, terms.makerFee, terms.takerFee, terms.openOrdersMax, terms.unbackedOrdersMax,
         terms.paymentsMax, terms.refusedPaymentsMax,
@@ -78,7 +65,7 @@ extension TableWriter {
     if terms.isDefault { return try database.run("DELETE FROM instrument_terms WHERE dot = ?", [instrument]) }
     var values: [any SQLiteValue] = [instrument, terms.priceStepTicks, terms.quantityStepLots]
     for bound in PriceBound.allCases { values.append(terms.bands[bound]) }
-    try database.run(DerivedTable.instrumentTerms.insertSQL("OR REPLACE"), values)
+    try database.run(DerivedTable.instrumentTerms.sql.insertOrReplace, values)
   }
 }
 
