@@ -93,9 +93,9 @@ import Testing
       let identity = try Store.openReadOnly(directory: cluster.directory("n1")).identity
       let store = try Store.open(directory: cluster.directory("n1"), identity: identity)
       defer { store.close() }
-      let (whole, hash, final) = (store.counts(), try store.tradesHash().hash, store.auditPosition)
+      let (whole, hash, final) = (store.reader.counts(), try store.reader.tradesHash().hash, store.reader.auditPosition)
       #expect(whole.orders == 2_000)
-      try store.eraseAudit()
+      try store.tables.eraseAudit()
       let start = HashChain.start(
         cluster: cluster.genesis.clusterID, origin: Origin(node: identity.node, incarnation: 0), SHA256())
       var backlog = AuditBacklog()
@@ -104,11 +104,11 @@ import Testing
       var writer = AuditWriter()
       var (runs, written): (UInt64, UInt64) = (0, 0)
       while try writer.writeRun(of: backlog, to: store, chainStarts: [start], atMost: 100) {
-        #expect(store.counts().entries <= written + 100)
-        (runs, written) = (runs + 1, store.counts().entries)
+        #expect(store.reader.counts().entries <= written + 100)
+        (runs, written) = (runs + 1, store.reader.counts().entries)
       }
-      #expect(runs >= whole.entries / 100 && store.counts() == whole)
-      #expect(try store.tradesHash().hash == hash && store.auditPosition == final)
+      #expect(runs >= whole.entries / 100 && store.reader.counts() == whole)
+      #expect(try store.reader.tradesHash().hash == hash && store.reader.auditPosition == final)
     }
   }
 }

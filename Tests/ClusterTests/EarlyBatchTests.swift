@@ -23,7 +23,7 @@ import Testing
       directory: cluster.directory("n1"),
       identity: StoreIdentity(cluster: cluster.genesis.clusterID, node: key.publicKey.nodeID))
     defer { store.close() }
-    try store.commit(batches: [
+    try store.log.commit(batches: [
       Batch(
         origin: builder.origin, firstSequence: 1, entries: builder.entries, bytes: bytes, hash: hash, view: 1,
         signature: key.sign(hash.bytes))

@@ -77,7 +77,7 @@ import Testing
     init(_ runs: some Sequence<AppliedRun>) throws {
       folder = try TemporaryDirectory()
       store = try Store.open(directory: folder.path, identity: StoreIdentity(cluster: .zero, node: NodeID(.zero)))
-      for run in runs { try store.writeAudit(run) }
+      for run in runs { try store.tables.writeAudit(run) }
     }
 
     /// Asks until there are no further rows, in small steps, and moves the question on.
@@ -88,7 +88,8 @@ import Testing
       var lines: [String] = []
       while true {
         let asked = try ExportQuestion(bytes: question.bytes)
-        let answer = try ExportAnswer(bytes: store.withTables { try reader.answer(asked, from: store) }.bytes)
+        let answer = try ExportAnswer(
+          bytes: store.reader.withTables { try reader.answer(asked, from: store.reader) }.bytes)
         if case .searching(let mark) = answer {
           question.mark = mark
           continue
@@ -155,7 +156,7 @@ import Testing
     var question = ExportQuestion(table, .csv, after: ExportCursor(number: 0))
     var followed: [String] = []
     for run in runs {
-      try growing.store.writeAudit(run)
+      try growing.store.tables.writeAudit(run)
       followed += try growing.read(&question).lines
     }
     let all = try growing.read(table).lines
@@ -167,7 +168,7 @@ import Testing
     }
     #expect(try growing.read(table, after: "\(all.count + 1)").last == .beyond(rows: UInt64(all.count)))
     // As a file of an earlier version.
-    try growing.store.database.execute("DROP INDEX orders_by_end; DROP INDEX transfers_by_stamp")
+    try growing.store.file.database.execute("DROP INDEX orders_by_end; DROP INDEX transfers_by_stamp")
     #expect(try growing.read(table, after: "2").lines == Array(all.dropFirst(2)))
   }
 
@@ -176,10 +177,10 @@ import Testing
   ) throws {
     let (runs, _) = Self.runs(seed: 6)
     let (old, stamp) = (try Tables(runs.prefix(62)), runs[60].items[0].entry.stamp)
-    let (tables, lacking, fills) = (try Tables(runs), try old.read(table).lines.count, old.store.counts().fills)
+    let (tables, lacking, fills) = (try Tables(runs), try old.read(table).lines.count, old.store.reader.counts().fills)
     let all = try tables.read(table).lines
     // Some older rows are still there, as while they are being dropped.
-    try tables.store.database.execute(
+    try tables.store.file.database.execute(
       """
       DELETE FROM fills WHERE number <= \(fills) AND number % 2 = 0;
       DELETE FROM orders WHERE status > 2 AND changed_stamp <= \(stamp.value) AND dot % 2 = 0;
@@ -194,7 +195,7 @@ import Testing
   @Test func anOrderFromASnapshotLeavesOnlyIfAskedFor() throws {
     let (runs, ended) = Self.runs(seed: 7)
     let tables = try Tables(runs)
-    try tables.store.database.run("UPDATE orders SET stamp = 0 WHERE dot = ?", [ended[9]])
+    try tables.store.file.database.run("UPDATE orders SET stamp = 0 WHERE dot = ?", [ended[9]])
     var question = ExportQuestion(.orders, .csv, after: ExportCursor(number: 0))
     let (before, last) = try tables.read(&question)
     #expect(before.count == 9 && last == .incomplete(ended[9]))
@@ -210,7 +211,7 @@ import Testing
     let (early, last) = try tables.read(&question)
     #expect(try early == Tables(runs.prefix(62)).read(.fills).lines)
     guard case .page(let page) = last else { throw CodecError.invalid(field: "page") }
-    #expect(page.completeThrough < tables.store.auditPosition.stamp)
+    #expect(page.completeThrough < tables.store.reader.auditPosition.stamp)
     tables.releasedThrough = Stamp(.max)
     #expect(try early + tables.read(&question).lines == tables.read(.fills).lines)
   }
@@ -236,7 +237,7 @@ import Testing
     let (runs, _) = Self.runs(seed: 5)
     let (tables, stamp) = (try Tables(runs), runs[60].items[0].entry.stamp)
     let old = try Tables(runs.prefix(62)).read(table).lines
-    try tables.store.write { try tables.store.insert(sharesSince: stamp) }
+    try tables.store.file.write { try tables.store.tables.insert(sharesSince: stamp) }
     let (all, next) = (try tables.read(table).lines, old.count + 1)
     #expect(all.starts(with: old) && all[old.count].hasPrefix("\(next),\(next)@00000000,"))
     #expect(try tables.read(table, after: "\(old.count)").lines == Array(all.dropFirst(old.count)))

@@ -28,7 +28,7 @@ final class HistoryTables {
   func skip(
     to flow: borrowing CommandFlow, _ whole: HistoryTables, checkpoints: CheckpointList = CheckpointList()
   ) throws {
-    let counts = whole.store.counts()
+    let counts = whole.store.reader.counts()
     let info = SnapshotInfo(number: 1, checkpointHash: .zero, entries: counts.entries, byteCount: 0, hash: .zero)
     try store.install(
       Snapshot(info: info, bases: flow.bases, pieces: []), ends: [], records: [], seed: flow.auditSeed(counts),
@@ -45,7 +45,7 @@ final class HistoryTables {
     question.addsProtection = addsProtection
     var lines: [Substring] = []
     while true {
-      let answer = try store.withTables { try reader.answer(question, from: store) }
+      let answer = try store.reader.withTables { try reader.answer(question, from: store.reader) }
       if case .begins(let cursor, _) = answer { return (lines, cursor.number) }
       guard case .page(let page) = answer else { return (lines, nil) }
       lines += page.text.split(separator: "\n")
@@ -61,8 +61,8 @@ final class HistoryTables {
 
   /// One step, as if the log were compacted through the stamp.
   func prune(through stamp: Stamp) throws -> Bool {
-    store.logBases[OriginIndex(9)] = LogBase(head: Head(sequence: 1, hash: .zero), stamp: stamp)
-    return try store.prune(through: stamp, unneeded: [], keepsVoid: false, rowsMax: 40)
+    store.reader.note(base: LogBase(head: Head(sequence: 1, hash: .zero), stamp: stamp), of: OriginIndex(9))
+    return try store.tables.prune(through: stamp, unneeded: [], keepsVoid: false, rowsMax: 40)
   }
 
   /// The rows that history after a stamp consists of.
@@ -78,7 +78,7 @@ final class HistoryTables {
       "account_fills WHERE number IN (SELECT number FROM fills WHERE stamp > ?1) ORDER BY 1, 2, 3",
     ]
     return try selects.flatMap { select in
-      try store.database.rows("SELECT * FROM \(select)", [stamp]) { row in
+      try store.file.database.rows("SELECT * FROM \(select)", [stamp]) { row in
         (0..<sqlite3_column_count(row.handle)).map { HistoryPage.Value(row, $0) }
       }
     }
@@ -94,10 +94,10 @@ final class HistoryTables {
     var step = HistoryFetchStep.resume
     while true {
       switch step {
-      case .resume: step = try store.fetchHistory(nil, since: since)
+      case .resume: step = try store.tables.fetchHistory(nil, since: since)
       case .ask(let request):
         #expect(try OlderHistoryQuestion(bytes: OlderHistoryQuestion.rows(request).bytes) == .rows(request))
-        guard let served = try other.store.historyPage(request) else { return step }
+        guard let served = try other.store.reader.historyPage(request) else { return step }
         var page = try HistoryPage(bytes: served.bytes)
         #expect(page == served)
         // Short pages, so that each part takes several.
@@ -106,7 +106,7 @@ final class HistoryTables {
           page.next = table.cursor(of: page.rows[149], in: request.part)
         }
         try between(request, &page)
-        step = try store.fetchHistory((request, page), since: since)
+        step = try store.tables.fetchHistory((request, page), since: since)
       case .tooEarly, .rejected, .done: return step
       }
     }

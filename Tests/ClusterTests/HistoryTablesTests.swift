@@ -30,24 +30,24 @@ import Testing
     var stamps: [Stamp] = []
     for round in 0..<6 {
       let run = flow.run(500)
-      for tables in [whole, kept] { try tables.store.writeAudit(run) }
+      for tables in [whole, kept] { try tables.store.tables.writeAudit(run) }
       stamps.append(flow.stamp)
       guard round >= 2 else { continue }
       let cutoff = stamps[round - 2]
       while try kept.prune(through: cutoff) {
         // After every step the tables have all that they claim.
-        let since = try kept.store.historyBeginning()?.stamp ?? .zero
+        let since = try kept.store.reader.historyBeginning()?.stamp ?? .zero
         if round == 3 { try #require(try kept.rows(after: since) == whole.rows(after: since)) }
       }
       try kept.restart()
-      let beginning = try #require(try kept.store.historyBeginning())
-      #expect(try beginning == (whole.store.mark(at: cutoff).fills, cutoff))
+      let beginning = try #require(try kept.store.reader.historyBeginning())
+      #expect(try beginning == (whole.store.reader.mark(at: cutoff).fills, cutoff))
       #expect(try kept.rows() == whole.rows(after: cutoff))
-      #expect(try kept.store.tradesHash() == whole.store.tradesHash())
+      #expect(try kept.store.reader.tradesHash() == whole.store.reader.tradesHash())
       let orphans = "SELECT count(*) FROM account_fills WHERE number NOT IN (SELECT number FROM fills)"
-      #expect(try kept.store.database.integer(orphans) == 0)
+      #expect(try kept.store.file.database.integer(orphans) == 0)
     }
-    #expect(try kept.store.database.integer("PRAGMA user_version") == Int64(Store.moneyFormat))
+    #expect(try kept.store.file.database.integer("PRAGMA user_version") == Int64(Store.moneyFormat))
   }
 
   @Test func anOrderWhoseFirstFillsAreGoneSaysSo() throws {
@@ -56,11 +56,11 @@ import Testing
     var lacking = 0
     for _ in 0..<30 {
       let run = flow.run(40)
-      for tables in [whole, kept] { try tables.store.writeAudit(run) }
+      for tables in [whole, kept] { try tables.store.tables.writeAudit(run) }
       while try kept.prune(through: Stamp(flow.stamp.value - 1)) {}
-      for row in try kept.store.openOrders() {
-        let order = try HistoryReader(store: kept.store, beginning: nil).withSums(row)
-        guard try order != HistoryReader(store: whole.store, beginning: nil).withSums(row) else { continue }
+      for row in try kept.store.reader.openOrders() {
+        let order = try HistoryReader(store: kept.store.reader, beginning: nil).withSums(row)
+        guard try order != HistoryReader(store: whole.store.reader, beginning: nil).withSums(row) else { continue }
         lacking += 1
         #expect(order.state.stamp == .zero)
       }
@@ -72,30 +72,30 @@ import Testing
   @Test(arguments: Array(1...8) + Array(101...104) as [UInt64]) func fetchedTablesAreTheSame(seed: UInt64) throws {
     let whole = try Tables()
     var flow = CommandFlow(seed: seed)
-    try whole.store.writeAudit(flow.run(1_200))
+    try whole.store.tables.writeAudit(flow.run(1_200))
     let joined = try Tables(joining: flow, whole)
     let began = flow.stamp
     let (ahead, behind) = seed % 2 == 0 ? (whole, joined) : (joined, whole)
     var run = flow.run(15)
-    try ahead.store.writeAudit(run)
+    try ahead.store.tables.writeAudit(run)
     var pages = 0
-    while try joined.store.historyBeginning() != nil {
+    while try joined.store.reader.historyBeginning() != nil {
       let step = try joined.fetch(from: whole) { _, _ in
-        #expect(try joined.store.historyBeginning()?.stamp == began)
+        #expect(try joined.store.reader.historyBeginning()?.stamp == began)
         pages += 1
         if pages == 4 { try joined.restart() }
         guard pages > 1 else { return }
-        try behind.store.writeAudit(run)
+        try behind.store.tables.writeAudit(run)
         run = flow.run(15)
-        try ahead.store.writeAudit(run)
+        try ahead.store.tables.writeAudit(run)
       }
       try #require(step == .done || step == .tooEarly && pages < 50, "\(step)")
-      try behind.store.writeAudit(run)
+      try behind.store.tables.writeAudit(run)
     }
     #expect(pages > 10)
     #expect(try joined.rows() == whole.rows())
-    #expect(try joined.store.tradesHash() == whole.store.tradesHash())
-    #expect(try !joined.store.historyStart().lacksRows(since: .zero))
+    #expect(try joined.store.reader.tradesHash() == whole.store.reader.tradesHash())
+    #expect(try !joined.store.reader.historyStart().lacksRows(since: .zero))
   }
 
   @Test func theRequestsForManyOpenOrdersFitIntoQuestions() throws {
@@ -108,10 +108,11 @@ import Testing
       let entry = Entry(stamp: Stamp(milliseconds: place), payload: .command(.order(order)))
       run.append(dot: dot, entry: entry, events: [.accepted(order: dot)])
     }
-    for tables in [whole, joined] { try tables.store.writeAudit(run) }
-    try joined.store.write {
-      try joined.store.database.run("UPDATE orders SET stamp = 0")
-      try joined.store.save(HistoryStart(mark: HistoryMark(stamp: Stamp(milliseconds: 3_000)), lacksStamps: true))
+    for tables in [whole, joined] { try tables.store.tables.writeAudit(run) }
+    try joined.store.file.write {
+      try joined.store.file.database.run("UPDATE orders SET stamp = 0")
+      try joined.store.tables.save(
+        HistoryStart(mark: HistoryMark(stamp: Stamp(milliseconds: 3_000)), lacksStamps: true))
     }
     let step = try joined.fetch(from: whole) { request, _ in
       #expect(OlderHistoryQuestion.rows(request).bytes.count <= ClientLimits.questionBytesMax)
@@ -125,20 +126,21 @@ import Testing
     var stamps: [Stamp] = []
     for _ in 0..<4 {
       let run = flow.run(400)
-      for tables in [whole, kept] { try tables.store.writeAudit(run) }
+      for tables in [whole, kept] { try tables.store.tables.writeAudit(run) }
       stamps.append(flow.stamp)
     }
     let joined = try Tables(joining: flow, whole)
     let step = try joined.fetch(from: kept, since: stamps[0]) { request, _ in
       if request.part == .orders { while try kept.prune(through: stamps[1]) {} }
     }
-    #expect(try step == .done && joined.store.historyBeginning()?.stamp == stamps[1])
+    #expect(try step == .done && joined.store.reader.historyBeginning()?.stamp == stamps[1])
     #expect(try joined.rows(after: stamps[1]) == whole.rows(after: stamps[1]))
 
-    #expect(try joined.store.tradesHash().hash != whole.store.tradesHash().hash)
-    let hash = try #require(try kept.store.tradesHash(continuing: nil, through: joined.store.counts().fills - 5))
-    #expect(try joined.store.adopt(hash))
-    #expect(try joined.store.tradesHash() == whole.store.tradesHash())
+    #expect(try joined.store.reader.tradesHash().hash != whole.store.reader.tradesHash().hash)
+    let hash = try #require(
+      try kept.store.reader.tradesHash(continuing: nil, through: joined.store.reader.counts().fills - 5))
+    #expect(try joined.store.tables.adopt(hash))
+    #expect(try joined.store.reader.tradesHash() == whole.store.reader.tradesHash())
 
     // That member has no more, but another one has.
     #expect(try joined.fetch(from: kept) != .done)
@@ -152,8 +154,8 @@ import Testing
     var stamps: [Stamp] = []
     for round in 0..<4 {
       let run = flow.run(300)
-      for tables in [whole, kept] { try tables.store.writeAudit(run) }
-      if round % 2 == 0 { try archive.store.writeAudit(run) } else { try archive.skip(to: flow, whole) }
+      for tables in [whole, kept] { try tables.store.tables.writeAudit(run) }
+      if round % 2 == 0 { try archive.store.tables.writeAudit(run) } else { try archive.skip(to: flow, whole) }
       stamps.append(flow.stamp)
     }
     try archive.restart()
@@ -163,8 +165,8 @@ import Testing
   @Test(arguments: [1, 2, 3, 101] as [UInt64]) func rowsFromBeforeASnapshotStay(seed: UInt64) throws {
     let (whole, kept) = (try Tables(), try Tables())
     let (archive, stamps) = try returnTwice(seed: seed, whole, kept)
-    #expect(try archive.store.historyBeginning()?.stamp == stamps[3])
-    let spans = try archive.store.historySpans()
+    #expect(try archive.store.reader.historyBeginning()?.stamp == stamps[3])
+    let spans = try archive.store.reader.historySpans()
     try #require(spans.map(\.last.stamp.value) == [stamps[0].value - 1, stamps[2].value - 1])
     for (table, count) in [(ExportTable.fills, spans[0].last.fills), (.orders, spans[0].endedOrders)] {
       let (all, old) = (try whole.export(table).lines, try archive.export(table))
@@ -177,12 +179,12 @@ import Testing
 
     // The member has only the second gap.
     while try kept.prune(through: Stamp(stamps[2].value - 1)) {}
-    #expect(try archive.fetch(from: kept) == .done && archive.store.historyBeginning()?.stamp == stamps[1])
-    #expect(try archive.store.historySpans() == [spans[0]])
-    #expect(try archive.fetch(from: whole) == .done && archive.store.historyBeginning() == nil)
+    #expect(try archive.fetch(from: kept) == .done && archive.store.reader.historyBeginning()?.stamp == stamps[1])
+    #expect(try archive.store.reader.historySpans() == [spans[0]])
+    #expect(try archive.fetch(from: whole) == .done && archive.store.reader.historyBeginning() == nil)
     #expect(try archive.rows() == whole.rows())
-    #expect(try archive.store.tradesHash() == whole.store.tradesHash())
-    #expect(try archive.store.database.integer("SELECT count(*) FROM span_orders") == 0)
+    #expect(try archive.store.reader.tradesHash() == whole.store.reader.tradesHash())
+    #expect(try archive.store.file.database.integer("SELECT count(*) FROM span_orders") == 0)
   }
 
   @Test func rowsFromBeforeASnapshotArePruned() throws {
@@ -190,28 +192,29 @@ import Testing
     let (archive, stamps) = try returnTwice(seed: 4, whole, kept)
     let cutoff = Stamp(stamps[1].value / 2 + stamps[2].value / 2)
     while try archive.prune(through: cutoff) {}
-    let (first, all) = (try whole.store.mark(at: cutoff), try whole.export(.fills).lines)
-    #expect(try archive.store.historySpans().map(\.first) == [first])
-    #expect(try archive.store.database.integer("SELECT min(number) FROM fills") == Int64(first.fills) + 1)
+    let (first, all) = (try whole.store.reader.mark(at: cutoff), try whole.export(.fills).lines)
+    #expect(try archive.store.reader.historySpans().map(\.first) == [first])
+    #expect(try archive.store.file.database.integer("SELECT min(number) FROM fills") == Int64(first.fills) + 1)
     #expect(try archive.export(.fills).resumesAfter == first.fills)
     #expect(try archive.export(.fills, after: first.fills).lines.first == all[Int(first.fills)])
     while try archive.prune(through: stamps[3]) {}
-    #expect(try archive.store.historySpans().isEmpty)
+    #expect(try archive.store.reader.historySpans().isEmpty)
   }
 
   @Test func rowsOfAnotherHistoryGoWithASnapshot() throws {
     let (whole, wrong) = (try Tables(), try Tables())
     var flow = CommandFlow(seed: 5)
     let run = flow.run(600)
-    for tables in [whole, wrong] { try tables.store.writeAudit(run) }
+    for tables in [whole, wrong] { try tables.store.tables.writeAudit(run) }
     let right = checkpoints(of: run)
     try #require(right.kept.count >= 2)
-    try wrong.store.commit(batches: [], checkpoints: right)
-    wrong.store.checkpointRows[1].hash = SHA256().hash([1])
-    try whole.store.writeAudit(flow.run(100))
+    try wrong.store.log.commit(batches: [], checkpoints: right)
+    wrong.store.log.checkpointRows[1].hash = SHA256().hash([1])
+    try whole.store.tables.writeAudit(flow.run(100))
     try wrong.skip(to: flow, whole, checkpoints: right)
-    let agreed = try whole.store.mark(at: Checkpoint.lastStamp(right.kept[0].number))
-    #expect(try wrong.store.historySpans().map(\.last) == [agreed] && wrong.store.newestFill() == agreed.fills)
+    let agreed = try whole.store.reader.mark(at: Checkpoint.lastStamp(right.kept[0].number))
+    #expect(
+      try wrong.store.reader.historySpans().map(\.last) == [agreed] && wrong.store.reader.newestFill() == agreed.fills)
     #expect(try wrong.fetch(from: whole) == .done && wrong.rows() == whole.rows())
   }
 
@@ -223,9 +226,9 @@ import Testing
     let whole = try Tables()
     var flow = CommandFlow(seed: 4)
     let run = flow.run(600)
-    try whole.store.writeAudit(run)
+    try whole.store.tables.writeAudit(run)
     let joined = try Tables(joining: flow, whole)
-    try joined.store.commit(batches: [], checkpoints: checkpoints(of: run))
+    try joined.store.log.commit(batches: [], checkpoints: checkpoints(of: run))
     let open = try #require(flow.openOrders.first).dot
     let step = try joined.fetch(from: whole) { request, page in
       guard let table = request.part.table, request.after == HistoryCursor() else { return }
@@ -244,7 +247,7 @@ import Testing
       }
     }
     guard case .rejected = step else { return #expect(Bool(false), "\(step)") }
-    #expect(try joined.store.historyBeginning()?.stamp == flow.stamp)
+    #expect(try joined.store.reader.historyBeginning()?.stamp == flow.stamp)
     #expect(try joined.fetch(from: whole) == .done && joined.rows() == whole.rows())
   }
 
@@ -270,10 +273,12 @@ import Testing
   @Test(arguments: 1...4 as ClosedRange<UInt64>) func changedBytesAreRefusedOrReadTheSame(seed: UInt64) throws {
     let whole = try Tables()
     var flow = CommandFlow(seed: seed)
-    try whole.store.writeAudit(flow.run(60))
-    let through = try whole.store.mark(at: flow.stamp)
+    try whole.store.tables.writeAudit(flow.run(60))
+    let through = try whole.store.reader.mark(at: flow.stamp)
     let request = HistoryRequest(part: .orders, after: HistoryCursor(), since: .zero, through: through, dots: [1, 9])
-    let (question, page) = (OlderHistoryQuestion.rows(request), try #require(try whole.store.historyPage(request)))
+    let (question, page) = (
+      OlderHistoryQuestion.rows(request), try #require(try whole.store.reader.historyPage(request))
+    )
     var generator = SeededGenerator(seed: seed)
     func changed(_ bytes: [UInt8]) -> [UInt8] {
       var bytes = bytes
@@ -285,7 +290,7 @@ import Testing
       if let read = try? HistoryPage(bytes: answered) { #expect(read.bytes == answered) }
       guard let read = try? OlderHistoryQuestion(bytes: asked) else { continue }
       #expect(read.bytes == asked)
-      if case .rows(let request) = read { _ = try whole.store.historyPage(request) }
+      if case .rows(let request) = read { _ = try whole.store.reader.historyPage(request) }
     }
   }
 }

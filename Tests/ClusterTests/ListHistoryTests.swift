@@ -14,8 +14,8 @@ import Testing
   private static let accounts = (1...4).map { AccountID($0) }
 
   private func allLists(_ store: Store, of account: AccountID) throws -> [ListState] {
-    let dots = try store.database.rows("SELECT dot FROM order_lists ORDER BY stamp") { try $0.dot(0, "dot") }
-    return try dots.compactMap { try store.list($0) }.filter { $0.account == account }
+    let dots = try store.file.database.rows("SELECT dot FROM order_lists ORDER BY stamp") { try $0.dot(0, "dot") }
+    return try dots.compactMap { try store.reader.list($0) }.filter { $0.account == account }
   }
 
   /// Continues until a list lacks its last entry, and a stop tracks.
@@ -31,18 +31,18 @@ import Testing
     var runs: [AppliedRun] = []
     for round in 0..<200 {
       runs.append(flow.run(1 + round % 9))
-      try stepwise.store.writeAudit(runs[round])
-      let (balances, expected) = (Set(try stepwise.store.balances()), Set(flow.balances))
+      try stepwise.store.tables.writeAudit(runs[round])
+      let (balances, expected) = (Set(try stepwise.store.reader.balances()), Set(flow.balances))
       try #require(balances == expected, "round \(round)")
-      let rows = try stepwise.store.openOrders().filter { $0.status != .pending }.sorted { $0.dot < $1.dot }
+      let rows = try stepwise.store.reader.openOrders().filter { $0.status != .pending }.sorted { $0.dot < $1.dot }
       let tabled = rows.map { ComparedOrder(RestingOrder($0), quantityLots: $0.order.quantityLots) }
       let book = flow.openOrders.sorted { $0.dot < $1.dot }
       try #require(book.map(\.dot) == rows.map(\.dot), "round \(round)")
       try #require(zip(book, tabled).map { ComparedOrder($0, asTabled: $1) } == tabled, "round \(round)")
     }
-    try atOnce.store.writeAudit(runs, atMost: .max)
+    try atOnce.store.tables.writeAudit(runs, atMost: .max)
     #expect(try stepwise.rows() == atOnce.rows())
-    let kinds = try stepwise.store.database.integer("SELECT count(DISTINCT kind) FROM order_lists")
+    let kinds = try stepwise.store.file.database.integer("SELECT count(DISTINCT kind) FROM order_lists")
     #expect(kinds == 3)
   }
 
@@ -50,7 +50,7 @@ import Testing
     let (whole, present) = (try HistoryTables(), PresentState())
     var flow = CommandFlow(seed: seed)
     try runIntoList(&flow) { run in
-      try whole.store.writeAudit(run)
+      try whole.store.tables.writeAudit(run)
       _ = present.take(run)
     }
     let (joined, open, pending) = (try HistoryTables(joining: flow, whole), flow.openOrders, flow.pendingOrders)
@@ -60,16 +60,16 @@ import Testing
       open: open.map { OrderState($0, at: present.position.stamp) } + pending, lists: ListState.all(of: open),
       beginning: TradeMark(number: present.fills, stamp: present.position.stamp))
     let copies = [
-      fromBook, try PresentState(bytes: present.bytes), try PresentState(tables: whole.store, beginning: nil),
+      fromBook, try PresentState(bytes: present.bytes), try PresentState(tables: whole.store.reader, beginning: nil),
     ]
     #expect(Self.accounts.allSatisfy { present.openOrders(of: $0).allSatisfy { $0.state.status != .pending } })
 
     let run = flow.run(20)
-    for tables in [whole, joined] { try tables.store.writeAudit(run) }
+    for tables in [whole, joined] { try tables.store.tables.writeAudit(run) }
     for state in copies + [present] { _ = state.take(run) }
     for order in pending {
-      let row = try #require(try whole.store.order(order.dot))
-      #expect(try row.status != .pending && joined.store.order(order.dot) == row)
+      let row = try #require(try whole.store.reader.order(order.dot))
+      #expect(try row.status != .pending && joined.store.reader.order(order.dot) == row)
       #expect(copies.allSatisfy { $0.order(order.dot)?.state == row && $0.list(row.list) == present.list(row.list) })
     }
     for account in Self.accounts {
@@ -82,7 +82,7 @@ import Testing
     let step = try joined.fetch(from: whole)
     try #require(step == .done)
     let later = flow.run(300)
-    for tables in [whole, joined] { try tables.store.writeAudit(later) }
+    for tables in [whole, joined] { try tables.store.tables.writeAudit(later) }
     #expect(try joined.rows() == whole.rows())
     let exported = try whole.export(.orders, addsProtection: true).lines
     #expect(try exported.count > 400 && joined.export(.orders, addsProtection: true).lines == exported)
@@ -94,10 +94,10 @@ import Testing
     var flow = CommandFlow(seed: 401)
     var runs = [flow.run(100)]
     while !flow.openOrders.contains(where: { $0.isQueued && $0.filledLots > 0 }) { runs.append(flow.run(1)) }
-    try whole.store.writeAudit(runs, atMost: .max)
+    try whole.store.tables.writeAudit(runs, atMost: .max)
     let joined = try HistoryTables(joining: flow, whole)
     let later = flow.run(50)
-    for tables in [whole, joined] { try tables.store.writeAudit(later) }
+    for tables in [whole, joined] { try tables.store.tables.writeAudit(later) }
     let step = try joined.fetch(from: whole)
     #expect(try step == .done && joined.rows() == whole.rows())
   }
@@ -105,12 +105,12 @@ import Testing
   /// However far the tables are behind, and whichever index they have.
   @Test(arguments: [101, 102] as [UInt64]) func pastListsAreWholeOrRefused(seed: UInt64) throws {
     let (tables, present) = (try HistoryTables(), PresentState())
-    if seed == 102 { try tables.store.raiseMark(to: .shares) }
+    if seed == 102 { try tables.store.log.raiseMark(to: .shares) }
     var flow = CommandFlow(seed: seed)
     var generator = SeededGenerator(seed: seed)
     present.bounds.endedOrders = 150
     present.follow(AccountID(1))
-    let reader = HistoryReader(store: tables.store, beginning: nil)
+    let reader = HistoryReader(store: tables.store.reader, beginning: nil)
     var (answered, refused) = (0, 0)
     for lag in [300, 20, 100, 600, 3, 40, 7] {
       let run = flow.run(lag)
@@ -123,13 +123,13 @@ import Testing
           HistoryWindow(since: time, count: count), HistoryWindow(first: generator.below(300 << 16) + 1, count: count),
         ][generator.pick(0...3)]
         let recent = RecentRows(
-          rows: present.lists(of: account, changedAfter: tables.store.counts().entries),
+          rows: present.lists(of: account, changedAfter: tables.store.reader.counts().entries),
           entriesForgotten: present.entriesForgotten(of: account))
         do { return (account, window, try reader.lists(of: account, window, recent)) } catch HistoryGap.behind {
           return (account, window, nil)
         }
       }
-      try tables.store.writeAudit(run)
+      try tables.store.tables.writeAudit(run)
       for (account, window, early) in questions {
         var truth = try allLists(tables.store, of: account).filter {
           (window.since...window.until).contains($0.stamp.milliseconds) && $0.dot.orderNumber >= window.first
@@ -139,10 +139,10 @@ import Testing
         if early == nil { refused += 1 } else if !truth.isEmpty { answered += 1 }
         #expect(early ?? truth == truth, "\(window), \(lag) behind")
       }
-      let placed = try tables.store.orders("ORDER BY stamp LIMIT ?1", max: .max).filter {
+      let placed = try tables.store.reader.orders("ORDER BY stamp LIMIT ?1", max: .max).filter {
         $0.order.account == AccountID(2) && $0.status != .pending && $0.rejectCause != .repeated
       }
-      let found = try tables.store.orders(
+      let found = try tables.store.reader.orders(
         of: AccountID(2), in: CommandFlow.instrument, Stamp.zero...Stamp(.max), from: 0, byNumber: false, count: .max,
         fromEnd: false)
       #expect(found == placed)
@@ -153,7 +153,7 @@ import Testing
   @Test(arguments: ["list", "role", "account"]) func fetchedRowsMustFitTheirOrder(column: String) throws {
     let whole = try HistoryTables()
     var flow = CommandFlow(seed: 101)
-    try whole.store.writeAudit(flow.run(300))
+    try whole.store.tables.writeAudit(flow.run(300))
     let joined = try HistoryTables(joining: flow, whole)
     let (own, protection) = (DerivedTable.orders.columns.count + 1, DerivedTable.protection)
     let place =

@@ -28,7 +28,7 @@ import Testing
     init(isIndexed: Bool = true) throws {
       folder = try TemporaryDirectory()
       store = try Store.open(directory: folder.path, identity: StoreIdentity(cluster: .zero, node: NodeID(.zero)))
-      if isIndexed { try store.raiseMark(to: .shares) }
+      if isIndexed { try store.log.raiseMark(to: .shares) }
       apply(.adoptRules(.shares))
       apply(FundedFlow.rebate)
       for name in ["A", "B", "FREE"] {
@@ -58,9 +58,9 @@ import Testing
     }
 
     func ledger(of account: AccountID) throws -> LedgerTotals {
-      if !run.items.isEmpty { try store.writeAudit(exchange(&run, with: AppliedRun())) }
+      if !run.items.isEmpty { try store.tables.writeAudit(exchange(&run, with: AppliedRun())) }
       return LedgerTotals(
-        point: LedgerPoint(key: engine.newestKey, entries: entries, fills: store.counts().fills),
+        point: LedgerPoint(key: engine.newestKey, entries: entries, fills: store.reader.counts().fills),
         finalThrough: Stamp(milliseconds: milliseconds), totals: .init(of: engine.balances(of: account)))
     }
 
@@ -79,8 +79,8 @@ import Testing
 
     private func answer(_ question: MoneyQuestion, _ ledger: LedgerTotals) throws -> MoneyAnswer {
       guard case .movements(let range) = question else { return .totals(ledger) }
-      let reader = MovementReader(store: store, range: range, rowsMax: rowsMax)
-      return try MoneyAnswer(bytes: store.withTables(reader.answer).bytes)
+      let reader = MovementReader(store: store.reader, range: range, rowsMax: rowsMax)
+      return try MoneyAnswer(bytes: store.reader.withTables(reader.answer).bytes)
     }
   }
 
@@ -126,7 +126,7 @@ import Testing
     venue.trade(until: 400, seed: 1)
     let begun = try await venue.statement(of: .fees)
     // A trade of account 0 with itself changes no balance, so the sums would not miss it.
-    try venue.store.database.execute(
+    try venue.store.file.database.execute(
       """
       DELETE FROM fills WHERE number = (
         SELECT min(number) FROM fill_fees JOIN fills USING (number) JOIN orders ON dot = taker WHERE account <> 0)

@@ -49,8 +49,8 @@ import Testing
   @Test(arguments: 1...8 as ClosedRange<UInt64>) func followersHearWhatTheTablesHave(seed: UInt64) throws {
     try withStore { store in
       var flow = CommandFlow(seed: seed)
-      try store.writeAudit(flow.run(400))
-      let present = try PresentState(tables: store, beginning: nil)
+      try store.tables.writeAudit(flow.run(400))
+      let present = try PresentState(tables: store.reader, beginning: nil)
       let (followed, began) = ([AccountID(1), AccountID(3)], present.fills)
       for account in followed { present.follow(account) }
       var events: [AccountEvent] = []
@@ -59,23 +59,23 @@ import Testing
         let encoded = EncodedNews(taking: run, into: present)
         #expect(present.take(run).changes.isEmpty, "entries were taken twice")
         #expect(encoded.news.changes.allSatisfy { followed.contains($0.account) })
-        try store.writeAudit(run)
+        try store.tables.writeAudit(run)
         events += try entries(of: encoded).flatMap(\.events)
       }
 
       var last: [Dot: AccountOrder] = [:]
       for event in events where event.kind != .rejected { last[event.order.dot] = event.order }
       #expect(last.count > 300 && Set(events.map(\.kind)) == Set(AccountEvent.Kind.allCases))
-      let reader = HistoryReader(store: store, beginning: nil)
+      let reader = HistoryReader(store: store.reader, beginning: nil)
       for order in last.values {
         let row = try #require(
-          try store.order(order.dot) ?? store.order(account: order.detail.account, firstDot: order.dot))
+          try store.reader.order(order.dot) ?? store.reader.order(account: order.detail.account, firstDot: order.dot))
         #expect(order == AccountOrder(try reader.withSums(row), TestCluster.symbol), "\(order.dot)")
       }
       // Each trade once for each side that is followed.
       let told = events.compactMap(\.trade)
-      let sides = try store.fills(from: began + 1, count: .max).flatMap { [$0.maker, $0.taker] }
-      let expected = try sides.count { followed.contains(try #require(try store.order($0)).order.account) }
+      let sides = try store.reader.fills(from: began + 1, count: .max).flatMap { [$0.maker, $0.taker] }
+      let expected = try sides.count { followed.contains(try #require(try store.reader.order($0)).order.account) }
       #expect(told.count == expected && Set(told.map { [$0.number, $0.isMaker ? 1 : 0] }).count == expected)
 
       present.unfollow(followed[0])
@@ -90,10 +90,10 @@ import Testing
       let whole = small()
       let first = flow.run(3_000)
       _ = whole.take(first)
-      try store.writeAudit(first)
-      try store.savePresent(whole.bytes)
-      let saved = try PresentState(bytes: try store.savedPresent())
-      let derived = try PresentState(tables: store, beginning: nil)
+      try store.tables.writeAudit(first)
+      try store.tables.savePresent(whole.bytes)
+      let saved = try PresentState(bytes: try store.reader.savedPresent())
+      let derived = try PresentState(tables: store.reader, beginning: nil)
       let second = flow.run(1_000)
       _ = (whole.take(second), saved.take(second), derived.take(second))
       expectSame(whole, saved)
@@ -104,8 +104,8 @@ import Testing
       #expect(!book.isEmpty && open.map(\.dot) == book.map(\.dot))
       #expect(open.map { [$0.openLots, $0.filledLots] } == book.map { [$0.openLots, $0.filledLots] })
 
-      try store.writeAudit(second)
-      let fills = try store.fills(from: 1, count: .max)
+      try store.tables.writeAudit(second)
+      let fills = try store.reader.fills(from: 1, count: .max)
       let holdings = Self.accounts.flatMap { whole.holdings(of: $0) }
       let value = fills.reduce(0) { $0 + $1.value }
       #expect(holdings.reduce(0) { $0 + $1.boughtValue } == value && holdings.reduce(0) { $0 + $1.soldValue } == value)
@@ -176,7 +176,7 @@ import Testing
       let present = small()
       var generator = SeededGenerator(seed: seed)
       present.follow(AccountID(1))
-      let reader = HistoryReader(store: store, beginning: nil)
+      let reader = HistoryReader(store: store.reader, beginning: nil)
       var (answered, refused) = (0, 0)
       for lag in [300, 20, 100, 600, 40, 900, 60] {
         let run = flow.run(lag)
@@ -185,7 +185,7 @@ import Testing
           (account: Self.accounts[generator.pick(0...3)], window: window(present, &generator))
         }
         let early = try questions.map { try lists($0.account, $0.window, present, reader) }
-        try store.writeAudit(run)
+        try store.tables.writeAudit(run)
         for (question, early) in zip(questions, early) {
           for (list, truth) in zip(early, try truth(question.account, question.window, store)) {
             if list == nil { refused += 1 } else { answered += 1 }
@@ -238,7 +238,7 @@ import Testing
     }
     let orders = try everyOrder(store).filter { $0.order.account == account && $0.rejectCause != .repeated }
       .filter { $0.status != .pending }
-    let (dots, fills) = (Set(orders.map(\.dot)), try store.fills(from: 1, count: .max).filter(window.holds))
+    let (dots, fills) = (Set(orders.map(\.dot)), try store.reader.fills(from: 1, count: .max).filter(window.holds))
     let inTime = orders.filter { (window.since...window.until).contains($0.stamp.milliseconds) }
     let byNumber = orders.sorted { ($0.name.orderNumber, $0.dot) < ($1.name.orderNumber, $1.dot) }
     return [
@@ -249,9 +249,9 @@ import Testing
 
   private func everyOrder(_ store: Store) throws -> [OrderState] {
     let dots = (0..<3).flatMap { origin in
-      (1...store.counts().entries / 2).map { Dot(origin: OriginIndex(UInt32(origin)), sequence: $0) }
+      (1...store.reader.counts().entries / 2).map { Dot(origin: OriginIndex(UInt32(origin)), sequence: $0) }
     }
-    return try dots.compactMap { try store.order($0) }.sorted { $0.stamp < $1.stamp }
+    return try dots.compactMap { try store.reader.order($0) }.sorted { $0.stamp < $1.stamp }
   }
 
   @Test func openOrdersThatChangeDuringTheirDraftAreToldAsTheyAreAtItsEnd() throws {

@@ -12,40 +12,42 @@ import Testing
 @Suite(.endsIfItHangs) struct RenamedOrderTests {
   @Test(arguments: [301, 302] as [UInt64]) func theTradesHashDoesNotDependOnWhenItIsTaken(seed: UInt64) throws {
     let (tables, present) = (try HistoryTables(), PresentState())
-    try tables.store.raiseMark(to: .shares)
+    try tables.store.log.raiseMark(to: .shares)
     var flow = CommandFlow(seed: seed)
     for round in 0..<500 {
       let run = flow.run(1 + round % 12)
-      try tables.store.writeAudit(run)
-      _ = (present.take(run), try tables.store.tradesHash())
+      try tables.store.tables.writeAudit(run)
+      _ = (present.take(run), try tables.store.reader.tradesHash())
       for order in flow.openOrders where !order.clientOrderID.isNone {
-        let row = try tables.store.order(account: order.account, clientOrderID: order.clientOrderID)
+        let row = try tables.store.reader.order(account: order.account, clientOrderID: order.clientOrderID)
         try #require(row?.dot == order.dot && row == present.order(order.dot)?.state)
       }
     }
-    let stepwise = try tables.store.tradesHash()
+    let stepwise = try tables.store.reader.tradesHash()
     try tables.restart()
-    #expect(try tables.store.tradesHash() == stepwise)
+    #expect(try tables.store.reader.tradesHash() == stepwise)
     let earlierFills =
       "SELECT count(*) FROM fills f JOIN renamed_orders r ON r.dot IN (maker, taker) AND f.stamp < r.stamp"
-    #expect(try tables.store.database.integer(earlierFills) ?? 0 > 0)
+    #expect(try tables.store.file.database.integer(earlierFills) ?? 0 > 0)
   }
 
   @Test(arguments: [false, true]) func aJoinerFetchesThemFromAMemberAheadOrBehind(isAhead: Bool) throws {
     let whole = try HistoryTables()
     var flow = CommandFlow(seed: 303)
-    try whole.store.writeAudit(flow.run(600))
-    while flow.auditSeed(whole.store.counts()).placedIDs.count < 3 { try whole.store.writeAudit(flow.run(1)) }
+    try whole.store.tables.writeAudit(flow.run(600))
+    while flow.auditSeed(whole.store.reader.counts()).placedIDs.count < 3 {
+      try whole.store.tables.writeAudit(flow.run(1))
+    }
     let (joined, open) = (try HistoryTables(joining: flow, whole), flow.openOrders)
     let run = flow.run(60)
-    try (isAhead ? whole : joined).store.writeAudit(run)
+    try (isAhead ? whole : joined).store.tables.writeAudit(run)
     try #require(try joined.fetch(from: whole) == .done)
     if isAhead {
-      #expect(try open.map { try joined.store.order($0.dot)?.order.clientOrderID } == open.map(\.clientOrderID))
+      #expect(try open.map { try joined.store.reader.order($0.dot)?.order.clientOrderID } == open.map(\.clientOrderID))
     }
-    for tables in [whole, joined] { try tables.store.writeAudit(run) }
+    for tables in [whole, joined] { try tables.store.tables.writeAudit(run) }
     #expect(try joined.rows() == whole.rows())
-    #expect(try joined.store.tradesHash() == whole.store.tradesHash())
+    #expect(try joined.store.reader.tradesHash() == whole.store.reader.tradesHash())
 
     let stamp = flow.stamp
     while try joined.prune(through: stamp) {}

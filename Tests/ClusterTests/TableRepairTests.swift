@@ -119,10 +119,10 @@ import Testing
     let store = try Store.open(directory: directory, identity: Store.identity(of: directory))
     var findings = FindingLog()
     findings.add(Finding(number: 1, cause: .bookDamage, state: .rebuilding, nowMilliseconds: nowMilliseconds()))
-    try store.commit(batches: [], records: [(RecordKey.findings, findings.bytes)])
+    try store.log.commit(batches: [], records: [(RecordKey.findings, findings.bytes)])
     if kill == .afterRewind {
-      let snapshot = try store.snapshot(try #require(store.snapshots.first))
-      _ = try store.rewindTables(to: store.contents(of: snapshot).auditSeed)
+      let snapshot = try store.reader.snapshot(try #require(store.reader.snapshots.first))
+      _ = try store.tables.rewindTables(to: store.reader.contents(of: snapshot).auditSeed)
     }
     store.close()
     let export = try await rialto("export", "transfers", "--data", directory)
@@ -179,7 +179,7 @@ import Testing
       try await cluster.stop("n2")
       let (right, wrong) = (cluster.directory("n1"), cluster.directory("n2"))
       let store = try Store.open(directory: wrong, identity: Store.identity(of: wrong))
-      try store.database.run("UPDATE admin_entries SET amount = '7' WHERE id = 'second'")
+      try store.file.database.run("UPDATE admin_entries SET amount = '7' WHERE id = 'second'")
       store.close()
       func expectDifference(_ one: String, _ other: String) async throws {
         let diff = try await rialto("diff", "--deep", "--json", one, other)
@@ -201,22 +201,22 @@ import Testing
     let (right, repaired) = (try HistoryTables(), try HistoryTables())
     var flow = CommandFlow(seed: seed)
     for _ in 0..<12 {
-      let (snapshot, end) = (flow.auditSeed(right.store.counts()), flow.stamp)
+      let (snapshot, end) = (flow.auditSeed(right.store.reader.counts()), flow.stamp)
       let runs = [flow.run(15), flow.run(100)]
-      for run in runs { try repaired.store.writeAudit(run) }
-      _ = try repaired.store.rewindTables(to: snapshot)
-      for tables in [right, repaired] { try tables.store.writeAudit(runs[0]) }
-      let pages = try repaired.store.requestsForEstimatedOrders(at: end).compactMap { request in
+      for run in runs { try repaired.store.tables.writeAudit(run) }
+      _ = try repaired.store.tables.rewindTables(to: snapshot)
+      for tables in [right, repaired] { try tables.store.tables.writeAudit(runs[0]) }
+      let pages = try repaired.store.tables.requestsForEstimatedOrders(at: end).compactMap { request in
         var request = request
         request.through.stamp = end
-        return try right.store.historyPage(request)
+        return try right.store.reader.historyPage(request)
       }
-      try repaired.store.replaceEstimates(at: end, with: pages)
+      try repaired.store.tables.replaceEstimates(at: end, with: pages)
       try #require(Set(try repaired.rows()).symmetricDifference(right.rows()) == [])
-      #expect(try repaired.store.balances() == right.store.balances())
-      for tables in [right, repaired] { try tables.store.writeAudit(runs[1]) }
-      #expect(try repaired.store.correctedRows().total == 0)
-      try repaired.store.endRewind()
+      #expect(try repaired.store.reader.balances() == right.store.reader.balances())
+      for tables in [right, repaired] { try tables.store.tables.writeAudit(runs[1]) }
+      #expect(try repaired.store.reader.correctedRows().total == 0)
+      try repaired.store.tables.endRewind()
     }
   }
 }

@@ -31,13 +31,13 @@ import Testing
     mutating func differs(_ difference: HistoryDifference) { differences.append(difference) }
   }
 
-  private func built(_ shape: BuiltHistory.Shape = .init()) throws -> (BuiltHistory, Store, TemporaryDirectory) {
+  private func built(_ shape: BuiltHistory.Shape = .init()) throws -> (BuiltHistory, StoreReader, TemporaryDirectory) {
     let scratch = try TemporaryDirectory()
     let history = try BuiltHistory(shape, in: scratch.path + "/n1")
     return (history, try Store.openReadOnly(directory: history.directory), scratch)
   }
 
-  private func finalStamp(_ store: Store) throws -> Stamp {
+  private func finalStamp(_ store: StoreReader) throws -> Stamp {
     Checkpoint.lastStamp(try #require(try store.checkpoints().last).number)
   }
 

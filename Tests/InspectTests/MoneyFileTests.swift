@@ -26,7 +26,7 @@ import Testing
     if let sql {
       // The store's own writes leave no note in `changed_rows`, like damage.
       let store = try Store.open(directory: copy.path, identity: try Store.identity(of: copy.path))
-      try store.edit(sql)
+      try store.faults.edit(sql)
       store.close()
     }
     return copy

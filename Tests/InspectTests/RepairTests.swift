@@ -61,16 +61,16 @@ import Testing
     let directory = copy.path
     let identity = try Store.openReadOnly(directory: directory).identity
     let store = try Store.open(directory: directory, identity: identity)
-    let bases = try store.bases(of: try #require(store.snapshots.last))
+    let bases = try store.reader.bases(of: try #require(store.reader.snapshots.last))
     var damaged = 0
-    for (origin, place) in try store.batchPlaces() where origins.contains(origin.value) {
-      var row = try #require(try store.row(place))
+    for (origin, place) in try store.reader.batchPlaces() where origins.contains(origin.value) {
+      var row = try #require(try store.reader.row(place))
       guard row.lastSequence <= bases[origin.int].head.sequence else { continue }
       if isAltered {
         row.bytes[row.bytes.count / 2] ^= 8
-        try store.replaceRows([row])
+        try store.faults.replaceRows([row])
       } else {
-        try store.removeRow(row)
+        try store.faults.removeRow(row)
       }
       damaged += 1
     }
@@ -141,8 +141,8 @@ import Testing
     let last = try #require(history.batches.last { $0.lastStamp < position })
     let store = try Store.open(directory: directory, identity: identity)
     // What a snapshot stands for is known to be missing.
-    for info in store.snapshots { try store.drop(info) }
-    try store.commit(batches: [], ends: [(last.origin, last.firstSequence - 1)])
+    for info in store.reader.snapshots { try store.log.drop(info) }
+    try store.log.commit(batches: [], ends: [(last.origin, last.firstSequence - 1)])
     store.close()
   }
 

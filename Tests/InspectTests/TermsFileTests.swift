@@ -21,7 +21,7 @@ import Testing
   private func copy(isCompacted: Bool = false, editing sql: String? = nil) throws -> TemporaryDirectory {
     let copy = try TemporaryDirectory(copyOf: Self.made.get()[isCompacted ? 1 : 0].history.directory)
     let store = try Store.open(directory: copy.path, identity: try Store.identity(of: copy.path))
-    if let sql { try store.edit(sql) }
+    if let sql { try store.faults.edit(sql) }
     store.close()
     return copy
   }

@@ -70,7 +70,7 @@ import Testing
     let identity = reader.identity
     reader.close()
     let store = try Store.open(directory: directory, identity: identity)
-    let done = try store.damageLog(.alteredOrder, seed: seed)
+    let done = try store.faults.damageLog(.alteredOrder, seed: seed)
     store.close()
     let report = try verify(directory)
     let first = try #require(report.damages.first)

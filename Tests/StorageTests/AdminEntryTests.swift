@@ -58,8 +58,8 @@ import Testing
   @Test(arguments: [1, 100]) func theViewSaysWhoChangedWhat(entriesAtOnce: Int) throws {
     let run = try Market().run
     try withStore { store in
-      for _ in run.items { try store.writeAudit([run], atMost: entriesAtOnce) }
-      let lines = try store.database.rows(
+      for _ in run.items { try store.tables.writeAudit([run], atMost: entriesAtOnce) }
+      let lines = try store.file.database.rows(
         "SELECT number, author, action, account, to_account, symbol, amount, terms, status, reason FROM admin_readable"
       ) { row in (0..<10 as Range<CInt>).map(row.string).filter { !$0.isEmpty }.joined(separator: " ") }
       #expect(
@@ -72,7 +72,7 @@ import Testing
           "7 alice set-account 7 frozen=yes maker-fee=-0.0001 max-open-orders=none done",
           "8 alice set-client-ids max=0 rejected invalidQuantity", "9 alice reconcile done",
         ])
-      #expect(try store.hasUnlistedAdminEntries(before: Stamp(milliseconds: 2)))
+      #expect(try store.reader.hasUnlistedAdminEntries(before: Stamp(milliseconds: 2)))
     }
   }
 
@@ -83,10 +83,10 @@ import Testing
     try market.transfer(.deposit, id: "later", by: "bob")
     let run = market.run
     try withStore { store in
-      try store.writeAudit(run)
-      try store.write { try store.skipTables(to: seed, CheckpointList(), isBookWrong: false) }
-      #expect(try store.adminEntries(from: 1, count: 99).map(\.number) == Array(1...9))
-      #expect(try store.lackedAdminEntries() == nil)
+      try store.tables.writeAudit(run)
+      try store.file.write { try store.tables.skipTables(to: seed, CheckpointList(), isBookWrong: false) }
+      #expect(try store.reader.adminEntries(from: 1, count: 99).map(\.number) == Array(1...9))
+      #expect(try store.reader.lackedAdminEntries() == nil)
     }
   }
 
@@ -98,20 +98,24 @@ import Testing
     let run = market.run
     var all: [AdminEntry] = []
     try withStore { store in
-      try store.writeAudit(run)
-      all = try store.adminEntries(downFrom: 10, count: 99)
+      try store.tables.writeAudit(run)
+      all = try store.reader.adminEntries(downFrom: 10, count: 99)
     }
     try #require(all.count == 10)
     try withStore { store in
-      try store.resumeAudit(from: seed)
-      try store.writeAudit(run)
-      #expect(try store.adminEntries(downFrom: 10, count: 99) == [all[0]] && store.lackedAdminEntries() == 1...9)
+      try store.tables.resumeAudit(from: seed)
+      try store.tables.writeAudit(run)
+      #expect(
+        try store.reader.adminEntries(downFrom: 10, count: 99) == [all[0]] && store.reader.lackedAdminEntries() == 1...9
+      )
       var (late, taken) = (all[1], all[1])
       (late.stamp, taken.entry) = (all[0].stamp, all[0].entry)
-      for wrong in [[all[0]], [all[1], all[3]], [all[2], all[1]], [late], [taken]] { #expect(try !store.adopt(wrong)) }
-      #expect(try store.adopt(Array(all[7...])) && store.lackedAdminEntries() == 4...9)
-      #expect(try store.adopt(Array(all[1..<7])) && store.lackedAdminEntries() == nil)
-      #expect(try store.adminEntries(downFrom: 10, count: 99) == all)
+      for wrong in [[all[0]], [all[1], all[3]], [all[2], all[1]], [late], [taken]] {
+        #expect(try !store.tables.adopt(wrong))
+      }
+      #expect(try store.tables.adopt(Array(all[7...])) && store.reader.lackedAdminEntries() == 4...9)
+      #expect(try store.tables.adopt(Array(all[1..<7])) && store.reader.lackedAdminEntries() == nil)
+      #expect(try store.reader.adminEntries(downFrom: 10, count: 99) == all)
     }
   }
 }

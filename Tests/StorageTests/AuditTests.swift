@@ -9,15 +9,15 @@ import Testing
   /// Every order, fill and rejection as the naive model has it.
   private func check(_ store: Store, _ history: History) throws {
     for (dot, expected) in history.expected {
-      let found = try store.order(dot)
+      let found = try store.reader.order(dot)
       #expect(found == expected)
     }
-    #expect(try store.fills(from: 1, count: .max) == history.fills)
+    #expect(try store.reader.fills(from: 1, count: .max) == history.fills)
     for (dot, expected) in history.rejections {
-      #expect(try store.rejection(dot) == expected)
+      #expect(try store.reader.rejection(dot) == expected)
     }
-    #expect(store.counts().orders == UInt64(history.expected.count))
-    #expect(store.counts().fills == UInt64(history.fills.count))
+    #expect(store.reader.counts().orders == UInt64(history.expected.count))
+    #expect(store.reader.counts().fills == UInt64(history.fills.count))
   }
 
   @Test(arguments: [1, 7, 100, 3000])
@@ -31,19 +31,19 @@ import Testing
     #expect(
       history.expected.values.contains { $0.order.type == .stop && $0.triggeredStamp == .zero && $0.openLots > 0 })
     let store = try TemporaryDirectory().open()
-    for part in run.split(into: runLength) { try store.writeAudit(part) }
+    for part in run.split(into: runLength) { try store.tables.writeAudit(part) }
     try check(store, history)
-    #expect(store.auditPosition == run.lastKey)
-    #expect(store.counts().entries == 3000)
+    #expect(store.reader.auditPosition == run.lastKey)
+    #expect(store.reader.counts().entries == 3000)
   }
 
   @Test func quantityIsAlwaysAccountedFor() throws {
     let (run, history) = History.runs(seed: 12, entries: 2000)
     let store = try TemporaryDirectory().open()
-    for part in run.split(into: 300) { try store.writeAudit(part) }
+    for part in run.split(into: 300) { try store.tables.writeAudit(part) }
     for item in run.items {
       guard case .command(.order(let placed)) = item.entry.payload else { continue }
-      let row = try #require(try store.order(item.dot))
+      let row = try #require(try store.reader.order(item.dot))
       #expect(row.order.quantityLots == row.openLots + row.filledLots + row.unfilledLots)
       #expect(placed.quantityLots == row.order.quantityLots + row.reducedLots)
     }
@@ -132,9 +132,9 @@ import Testing
       runs[runs.count - 1].append(
         dot: dot(number), entry: Entry(stamp: Stamp(number * 100), payload: payload), events: events)
     }
-    for run in runs { try store.writeAudit(run) }
+    for run in runs { try store.tables.writeAudit(run) }
     func row(_ number: UInt64) throws -> String {
-      let row = try #require(try store.order(dot(number)))
+      let row = try #require(try store.reader.order(dot(number)))
       let reason = row.cancelCause.map { "\($0)" } ?? row.rejectCause.map { "\($0)" } ?? "-"
       return "\(row.status) \(reason) quantity \(row.order.quantityLots) open \(row.openLots) filled \(row.filledLots) "
         + "unfilled \(row.unfilledLots) reduced \(row.reducedLots) triggered \(row.triggeredStamp.value) "
@@ -147,10 +147,11 @@ import Testing
     #expect(try row(5) == "filled - quantity 2 open 0 filled 2 unfilled 0 reduced 0 triggered 0 by 1-5")
     #expect(try row(6) == "cancelled selfTrade quantity 0 open 0 filled 0 unfilled 0 reduced 2 triggered 0 by 1-6")
     #expect(try row(7) == "open - quantity 8 open 8 filled 0 unfilled 0 reduced 0 triggered 0 by 1-7")
-    #expect(try store.order(account: AccountID(7), clientOrderID: ClientOrderID(44))?.dot == dot(4))
-    let stop = try #require(try store.order(dot(1)))
+    #expect(try store.reader.order(account: AccountID(7), clientOrderID: ClientOrderID(44))?.dot == dot(4))
+    let stop = try #require(try store.reader.order(dot(1)))
     #expect(stop.order.type == .stop && stop.order.stopPriceTicks == 9)
-    #expect(try store.order(dot(2))?.order.displayLots == 2 && store.order(dot(3))?.order.expiry == Stamp(600))
+    #expect(
+      try store.reader.order(dot(2))?.order.displayLots == 2 && store.reader.order(dot(3))?.order.expiry == Stamp(600))
   }
 
   @Test func runsMayBeRepeatedAndOverlap() throws {
@@ -158,16 +159,16 @@ import Testing
     let parts = run.split(into: 100)
     let directory = try TemporaryDirectory()
     let store = try directory.open()
-    for part in parts[..<6] { try store.writeAudit(part) }
+    for part in parts[..<6] { try store.tables.writeAudit(part) }
     let dump = try store.auditDump()
-    for part in parts[..<6] { try store.writeAudit(part) }
+    for part in parts[..<6] { try store.tables.writeAudit(part) }
     #expect(try store.auditDump() == dump)
     store.close()
     let again = try directory.open()
-    #expect(again.auditPosition == parts[5].lastKey)
+    #expect(again.reader.auditPosition == parts[5].lastKey)
     #expect(try again.auditDump() == dump)
     // From the beginning: what is there is skipped, in the middle of the run.
-    try again.writeAudit(run)
+    try again.tables.writeAudit(run)
     try check(again, history)
   }
 
@@ -177,8 +178,8 @@ import Testing
     let parts = run.split(into: 100)
     let store = try TemporaryDirectory().open()
     for end in stride(from: count, to: 1000 + count, by: count).map({ min($0, 1000) }) {
-      try store.writeAudit(parts, atMost: count)
-      #expect(store.counts().entries == UInt64(end) && store.auditPosition == run.items[end - 1].key)
+      try store.tables.writeAudit(parts, atMost: count)
+      #expect(store.reader.counts().entries == UInt64(end) && store.reader.auditPosition == run.items[end - 1].key)
     }
     try check(store, history)
   }
@@ -187,8 +188,8 @@ import Testing
     let parts = History.runs(seed: 13, entries: 20).runs.split(into: 10)
     let store = try TemporaryDirectory().open()
     let disorder = StoreError.disorder(after: parts[1].items[9].key, found: parts[0].items[0].key)
-    #expect(storeError { try store.writeAudit([parts[1], parts[0]], atMost: 20) } == disorder)
-    #expect(store.auditPosition == .zero)
+    #expect(storeError { try store.tables.writeAudit([parts[1], parts[0]], atMost: 20) } == disorder)
+    #expect(store.reader.auditPosition == .zero)
   }
 
   @Test(arguments: 1...4 as ClosedRange<UInt64>)
@@ -211,22 +212,23 @@ import Testing
     for index in [0, 2, 1] {
       wrong.append(dot: run.items[index].dot, entry: run.items[index].entry, events: run.events(at: index))
     }
-    #expect(storeError { try store.writeAudit(wrong) } == .disorder(after: run.items[2].key, found: run.items[1].key))
-    #expect(store.auditPosition == .zero)
-    try store.writeAudit(run)
+    #expect(
+      storeError { try store.tables.writeAudit(wrong) } == .disorder(after: run.items[2].key, found: run.items[1].key))
+    #expect(store.reader.auditPosition == .zero)
+    try store.tables.writeAudit(run)
   }
 
   @Test func erasedTablesAreTheSameWhenWrittenAgain() throws {
     let (run, history) = History.runs(seed: 14, entries: 1500)
     let store = try TemporaryDirectory().open()
-    for part in run.split(into: 400) { try store.writeAudit(part) }
-    let (dump, hash) = (try store.auditDump(), try store.tradesHash())
-    try store.eraseAudit()
-    #expect(store.auditPosition == .zero && store.counts() == AuditCounts())
-    #expect(try store.tradesHash().fills == 0)
-    for part in run.split(into: 37) { try store.writeAudit(part) }
+    for part in run.split(into: 400) { try store.tables.writeAudit(part) }
+    let (dump, hash) = (try store.auditDump(), try store.reader.tradesHash())
+    try store.tables.eraseAudit()
+    #expect(store.reader.auditPosition == .zero && store.reader.counts() == AuditCounts())
+    #expect(try store.reader.tradesHash().fills == 0)
+    for part in run.split(into: 37) { try store.tables.writeAudit(part) }
     #expect(try store.auditDump() == dump)
-    #expect(try store.tradesHash() == hash)
+    #expect(try store.reader.tradesHash() == hash)
     try check(store, history)
   }
 
@@ -236,16 +238,16 @@ import Testing
     let directory = try TemporaryDirectory()
     let store = try directory.open()
     var log = LogWriter(seed: 1)
-    try store.writeAudit(parts[0])
-    try store.commit(batches: [log.batch(0)])
+    try store.tables.writeAudit(parts[0])
+    try store.log.commit(batches: [log.batch(0)])
     let afterCommit = try fileBytes(directory.writeAheadLog).count
-    try store.writeAudit(parts[1])
+    try store.tables.writeAudit(parts[1])
     let copy = try directory.copyLive()
     try write(try fileBytes(copy.writeAheadLog)[..<(afterCommit + 100)], to: copy.writeAheadLog)
     let torn = try copy.open()
-    #expect(torn.auditPosition == parts[0].lastKey)
-    #expect(torn.heads[OriginIndex(0)]?.sequence == 5)
-    try torn.writeAudit(run)
+    #expect(torn.reader.auditPosition == parts[0].lastKey)
+    #expect(torn.reader.heads[OriginIndex(0)]?.sequence == 5)
+    try torn.tables.writeAudit(run)
     try check(torn, history)
     withExtendedLifetime(store) {}
   }
@@ -277,14 +279,14 @@ import Testing
     place(ClientOrderID(8)) { .rejected(entry: $0, reason: .repeated, order: dots[6]) }
     place(ClientOrderID(9)) { .cancelled(order: $0, reason: .selfTrade, openLots: 1) }
     place(ClientOrderID(9)) { .rejected(entry: $0, reason: .invalidPrice, order: .none) }
-    try store.writeAudit(run)
+    try store.tables.writeAudit(run)
     func find(_ account: UInt64, _ id: ClientOrderID) throws -> Dot? {
-      try store.order(account: AccountID(account), clientOrderID: id)?.dot
+      try store.reader.order(account: AccountID(account), clientOrderID: id)?.dot
     }
     #expect(try find(1, text) == dots[0])
     #expect(try find(2, text) == dots[2])
     #expect(try find(1, large) == dots[3])
-    #expect(try store.order(dots[3])?.order.clientOrderID == large)
+    #expect(try store.reader.order(dots[3])?.order.clientOrderID == large)
     // Used again after it was forgotten: the newest.
     #expect(try find(1, ClientOrderID(7)) == dots[5])
     // A repetition says nothing of the order, nor does one that was no order at all.
@@ -292,27 +294,27 @@ import Testing
     #expect(try find(1, ClientOrderID(9)) == dots[8])
     #expect(try find(3, text) == nil)
     #expect(try find(1, .none) == nil)
-    #expect(try store.order(dots[1])?.refersTo == dots[0])
+    #expect(try store.reader.order(dots[1])?.refersTo == dots[0])
   }
 
   @Test func fillsAndOpenOrdersAreFound() throws {
     let (run, history) = History.runs(seed: 16, entries: 2000)
     let store = try TemporaryDirectory().open()
-    for part in run.split(into: 500) { try store.writeAudit(part) }
+    for part in run.split(into: 500) { try store.tables.writeAudit(part) }
     for dot in history.expected.keys {
-      #expect(try store.fills(of: dot) == history.fills.filter { $0.maker == dot || $0.taker == dot })
+      #expect(try store.reader.fills(of: dot) == history.fills.filter { $0.maker == dot || $0.taker == dot })
     }
     for account in 0..<8 as Range<UInt64> {
       let expected = history.expected.values
         .filter { $0.order.account == AccountID(account) && !$0.status.isTerminal }
         .sorted { ($0.stamp, $0.dot) < ($1.stamp, $1.dot) }
-      #expect(try store.openOrders().filter { $0.order.account == AccountID(account) } == expected)
+      #expect(try store.reader.openOrders().filter { $0.order.account == AccountID(account) } == expected)
     }
-    #expect(try store.fills(of: .none, 1 ... .max, count: 3, fromEnd: true) == history.fills.suffix(3))
+    #expect(try store.reader.fills(of: .none, 1 ... .max, count: 3, fromEnd: true) == history.fills.suffix(3))
     let instrument = try #require(history.fills.last?.instrument)
-    #expect(try store.fills(of: instrument, 1 ... .max, count: 3, fromEnd: true) == history.fills.suffix(3))
+    #expect(try store.reader.fills(of: instrument, 1 ... .max, count: 3, fromEnd: true) == history.fills.suffix(3))
     let other = Dot(origin: OriginIndex(9), sequence: 9)
-    #expect(try store.fills(of: other, 1 ... .max, count: 3, fromEnd: true) == [])
+    #expect(try store.reader.fills(of: other, 1 ... .max, count: 3, fromEnd: true) == [])
   }
 
   @Test func fillOfAnOrderOlderThanTheHistoryIsKept() throws {
@@ -326,11 +328,11 @@ import Testing
     run.append(
       dot: new, entry: Entry(stamp: Stamp(9), payload: .command(.order(order))),
       events: [.accepted(order: new), .filled(fill)])
-    try store.writeAudit(run)
-    #expect(try store.order(old) == nil)
-    #expect(try store.fills(of: old).count == 1)
-    #expect(try store.order(new)?.status == .filled)
-    #expect(try store.tradesHash().hash == SHA256().hash(Array("0-1,1-1,5,3\n".utf8)))
+    try store.tables.writeAudit(run)
+    #expect(try store.reader.order(old) == nil)
+    #expect(try store.reader.fills(of: old).count == 1)
+    #expect(try store.reader.order(new)?.status == .filled)
+    #expect(try store.reader.tradesHash().hash == SHA256().hash(Array("0-1,1-1,5,3\n".utf8)))
   }
 
   @Test func dotsThatNoEntryHasDoNoHarm() throws {
@@ -346,17 +348,17 @@ import Testing
     run.append(
       dot: dots[1], entry: Entry(stamp: Stamp(2), payload: .command(.cancel(cancel))),
       events: [.rejected(entry: dots[1], reason: .unknownOrder, order: .none)])
-    try store.writeAudit(run)
-    #expect(try store.order(dots[0])?.order.instrument == Dot.none)
-    #expect(try store.order(dots[0])?.order.account == AccountID(UInt64.max))
-    #expect(try store.rejection(dots[1])?.target == Dot.none)
-    #expect(try store.order(absurd) == nil)
-    #expect(try store.fills(of: absurd) == [])
+    try store.tables.writeAudit(run)
+    #expect(try store.reader.order(dots[0])?.order.instrument == Dot.none)
+    #expect(try store.reader.order(dots[0])?.order.account == AccountID(UInt64.max))
+    #expect(try store.reader.rejection(dots[1])?.target == Dot.none)
+    #expect(try store.reader.order(absurd) == nil)
+    #expect(try store.reader.fills(of: absurd) == [])
     var tooFar = AppliedRun()
     let far = Dot(origin: OriginIndex(0), sequence: AuditDot.sequenceMax + 1)
     tooFar.append(dot: far, entry: Entry(stamp: Stamp(3), payload: .command(.order(order))), events: [])
-    #expect(storeError { try store.writeAudit(tooFar) } == .sequenceTooLarge(far))
-    #expect(store.auditPosition.stamp == Stamp(2))
+    #expect(storeError { try store.tables.writeAudit(tooFar) } == .sequenceTooLarge(far))
+    #expect(store.reader.auditPosition.stamp == Stamp(2))
   }
 
   @Test(arguments: [
@@ -368,7 +370,7 @@ import Testing
   ])
   func questionsUseAnIndex(sql: String) throws {
     let store = try TemporaryDirectory().open()
-    let plan = try store.database.texts("EXPLAIN QUERY PLAN " + sql).compactMap { $0["detail"] }
+    let plan = try store.file.database.texts("EXPLAIN QUERY PLAN " + sql).compactMap { $0["detail"] }
     #expect(plan.count == 1, "\(plan)")
     #expect(plan.allSatisfy { $0.hasPrefix("SEARCH") }, "\(plan)")
   }
@@ -389,9 +391,9 @@ import Testing
     let store = try directory.open()
     let reader = try Store.openReadOnly(directory: directory.path)
     for seed: UInt64 in [17, 18] {
-      try store.eraseAudit()
-      try store.writeAudit(History.runs(seed: seed, entries: 400).0)
-      let (whole, edition) = (try store.tradesHash(), StoreProgress(store).tradesEdition)
+      try store.tables.eraseAudit()
+      try store.tables.writeAudit(History.runs(seed: seed, entries: 400).0)
+      let (whole, edition) = (try store.reader.tradesHash(), StoreProgress(store).tradesEdition)
       let steps = try (0..<(whole.fills + 6) / 7).map { _ in
         try reader.withTables { try reader.tradesHash(edition: edition, fillsMax: 7) }
       }
@@ -404,16 +406,16 @@ import Testing
     let (run, history) = History.runs(seed: 17, entries: 1500)
     let directory = try TemporaryDirectory()
     let store = try directory.open()
-    #expect(try store.tradesHash() == (SHA256().hash([]), 0))
+    #expect(try store.reader.tradesHash() == (SHA256().hash([]), 0))
     var seen: Set<Hash256> = []
     for part in run.split(into: 250) {
-      try store.writeAudit(part)
-      seen.insert(try store.tradesHash().hash)
+      try store.tables.writeAudit(part)
+      seen.insert(try store.reader.tradesHash().hash)
     }
     #expect(seen.count == 6)
-    let stepped = try store.tradesHash()
+    let stepped = try store.reader.tradesHash()
     #expect(stepped == (naiveHash(history), UInt64(history.fills.count)))
-    #expect(try store.tradesHash() == stepped)
+    #expect(try store.reader.tradesHash() == stepped)
     store.close()
     #expect(try Store.openReadOnly(directory: directory.path).tradesHash() == stepped)
   }
@@ -424,12 +426,12 @@ import Testing
     let store = try TemporaryDirectory().open()
     let (run, history) = History.runs(seed: 18, entries: 400)
     var log = LogWriter(seed: 1)
-    try store.writeAudit(run)
-    try store.commit(batches: [log.batch(0)])
-    let orders = try store.database.texts("SELECT * FROM orders_readable")
-    let fills = try store.database.texts("SELECT * FROM fills_readable")
+    try store.tables.writeAudit(run)
+    try store.log.commit(batches: [log.batch(0)])
+    let orders = try store.file.database.texts("SELECT * FROM orders_readable")
+    let fills = try store.file.database.texts("SELECT * FROM fills_readable")
     let others = try ["rejections_readable", "log_readable"].reduce(0) {
-      try $0 + store.database.texts("SELECT * FROM \($1)").count
+      try $0 + store.file.database.texts("SELECT * FROM \($1)").count
     }
     #expect(orders.count == history.expected.count && fills.count == history.fills.count)
     #expect(others == history.rejections.count + 1)

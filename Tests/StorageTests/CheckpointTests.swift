@@ -16,7 +16,7 @@ import Testing
   }
 
   private func rows(_ store: Store) throws -> [Checkpoint?] {
-    let rows = try store.checkpoints()
+    let rows = try store.reader.checkpoints()
     #expect(rows.allSatisfy { $0.isSound })
     return rows.map(\.checkpoint)
   }
@@ -30,23 +30,23 @@ import Testing
       list.append(next(list, &generator))
       // Several may be closed in one commit.
       if generator.chance(1, of: 4) { continue }
-      try store.commit(batches: [], records: [("checkpoint", [1])], checkpoints: list)
+      try store.log.commit(batches: [], records: [("checkpoint", [1])], checkpoints: list)
       guard turn % 50 == 1 else { continue }
       store.close()
       store = try directory.open()
       #expect(try rows(store) == list.kept)
     }
-    try store.commit(batches: [], checkpoints: list)
+    try store.log.commit(batches: [], checkpoints: list)
     #expect(try rows(store) == list.kept && list.kept.count < 150)
     // A commit that does not say leaves them.
-    try store.commit(batches: [], records: [("a", [1])])
+    try store.log.commit(batches: [], records: [("a", [1])])
     #expect(try rows(store) == list.kept)
     let readable = "SELECT count(*) FROM checkpoints_readable WHERE boundary > '2023'"
-    #expect(try store.database.integer(readable) == Int64(list.kept.count))
+    #expect(try store.file.database.integer(readable) == Int64(list.kept.count))
     // Another history takes the place of all.
     var other = CheckpointList()
     other.append(next(CheckpointList(), &generator))
-    try store.commit(batches: [], checkpoints: other)
+    try store.log.commit(batches: [], checkpoints: other)
     #expect(try rows(store) == other.kept)
   }
 
@@ -56,15 +56,15 @@ import Testing
     var list = CheckpointList()
     for _ in 0..<5 { list.append(next(list, &generator)) }
     let store = try directory.open()
-    try store.commit(batches: [], checkpoints: list)
+    try store.log.commit(batches: [], checkpoints: list)
     store.close()
     try directory.tamper(
       "UPDATE checkpoints SET fills = fills + 1, log_hash = x'07' WHERE number = ?",
       [list.kept[2].number])
     let again = try directory.open()
-    #expect(try again.checkpoints().map(\.isSound) == [true, true, false, true, true])
+    #expect(try again.reader.checkpoints().map(\.isSound) == [true, true, false, true, true])
     list.append(next(list, &generator))
-    try again.commit(batches: [], checkpoints: list)
+    try again.log.commit(batches: [], checkpoints: list)
     #expect(try rows(again) == list.kept)
   }
 }

@@ -19,7 +19,7 @@ import Testing
     for index in 0..<commits {
       // Some larger than a page.
       let batch = log.batch(UInt32(index % 3), entries: index % 4 == 3 ? 1200 : 10)
-      try store.commit(batches: [batch], records: [("count", [UInt8(index + 1)])])
+      try store.log.commit(batches: [batch], records: [("count", [UInt8(index + 1)])])
       batches.append(batch)
       ends.append(try fileBytes(directory.writeAheadLog).count)
     }
@@ -33,8 +33,8 @@ import Testing
     #expect(recovered.sealed == Array(expected).sealed, comment)
     #expect(report.damages.isEmpty, comment)
     // Batches and records of one commit come and go together.
-    #expect(try store.record("count") == (expected.isEmpty ? nil : [UInt8(expected.count)]), comment)
-    #expect(store.heads.values.map(\.sequence).reduce(0, +) == report.entries, comment)
+    #expect(try store.reader.record("count") == (expected.isEmpty ? nil : [UInt8(expected.count)]), comment)
+    #expect(store.reader.heads.values.map(\.sequence).reduce(0, +) == report.entries, comment)
   }
 
   @Test func killKeepsEveryCommit() throws {
@@ -116,11 +116,11 @@ import Testing
     var log = LogWriter(seed: 8)
     var batches = [log.batch(0), log.batch(1)]
     let first = try directory.open()
-    try first.commit(batches: batches, records: [("count", [2])])
+    try first.log.commit(batches: batches, records: [("count", [2])])
     first.close(checkpointingWAL: true)
     let second = try directory.open()
     batches.append(log.batch(2))
-    try second.commit(batches: [batches[2]], records: [("count", [3])])
+    try second.log.commit(batches: [batches[2]], records: [("count", [3])])
     let copy = try directory.copyLive()
     try check(copy, batches[...], "killed")
     let torn = try directory.copyLive()
@@ -133,7 +133,7 @@ import Testing
     let directory = try TemporaryDirectory()
     var log = LogWriter(seed: 8)
     let store = try directory.open()
-    for _ in 0..<20 { try store.commit(batches: [log.batch(0, entries: 1000)]) }
+    for _ in 0..<20 { try store.log.commit(batches: [log.batch(0, entries: 1000)]) }
     store.close(checkpointingWAL: true)
     let whole = try fileBytes(directory.database)
     for cut in [Store.pageBytes, whole.count / 2, whole.count - 1] {
@@ -159,7 +159,7 @@ import Testing
     try write([UInt8](), to: directory.database)
     let reading = storeError { _ = try Store.openReadOnly(directory: directory.path) }
     #expect(reading == .unfinished(path: directory.database))
-    #expect(try directory.open().heads.isEmpty)
+    #expect(try directory.open().reader.heads.isEmpty)
   }
 
   /// Earlier versions made it in a commit of its own, before their tables.
@@ -170,7 +170,7 @@ import Testing
     let reading = storeError { _ = try Store.openReadOnly(directory: directory.path) }
     #expect(reading == .unfinished(path: directory.database))
     try directory.open().close()
-    #expect(try directory.open().identity == .ours)
+    #expect(try directory.open().reader.identity == .ours)
     // One with something in it belongs to somebody.
     let other = try TemporaryDirectory()
     try other.tamper(list + "; INSERT INTO grdb_migrations VALUES ('notes')")
@@ -188,9 +188,9 @@ import Testing
       let copy = try directory.copyLive()
       try write(whole.prefix(cut), to: copy.writeAheadLog)
       let again = try copy.open()
-      #expect(again.identity == .ours && again.heads.isEmpty, "cut at \(cut)")
+      #expect(again.reader.identity == .ours && again.reader.heads.isEmpty, "cut at \(cut)")
       var log = LogWriter(seed: 1)
-      try again.commit(batches: [log.batch(0)])
+      try again.log.commit(batches: [log.batch(0)])
     }
     store.close()
   }

@@ -12,7 +12,7 @@ import Testing
     var log = LogWriter(seed: 6)
     let batches = (0..<15).map { log.batch(UInt32($0 % 3), entries: 20) }
     let store = try directory.open()
-    try store.commit(batches: batches)
+    try store.log.commit(batches: batches)
     store.close(checkpointingWAL: true)
     return (directory, batches)
   }
@@ -40,8 +40,8 @@ import Testing
     #expect(damage.origin == OriginIndex(1) && damage.sequence == 41)
     #expect(damage.batchesLost == 3 && damage.entriesLost == 60)
     // What was before it is the log now, and peers can supply the rest.
-    #expect(store.heads[OriginIndex(1)] == Head(sequence: 40, hash: foreign[1].hash))
-    try store.commit(batches: Array(foreign[2...]))
+    #expect(store.reader.heads[OriginIndex(1)] == Head(sequence: 40, hash: foreign[1].hash))
+    try store.log.commit(batches: Array(foreign[2...]))
     let (all, second) = try store.recovered(own: OriginIndex(0))
     #expect(all.sealed == batches.sealed)
     #expect(second.damages.isEmpty && !second.areDamagedRowsDeleted)
@@ -59,7 +59,7 @@ import Testing
       }
       #expect(damage.origin == OriginIndex(1) && damage.sequence == 41 && damage.batchesLost == 3)
       // Evidence stays, of others' logs, too.
-      #expect(store.heads.values.map(\.sequence) == [100, 100, 100])
+      #expect(store.reader.heads.values.map(\.sequence) == [100, 100, 100])
       store.close(checkpointingWAL: true)
     }
   }
@@ -77,13 +77,13 @@ import Testing
     let (directory, _) = try fixture()
     let store = try directory.open()
     var delivered = 0
-    let report = try store.recover(chainStart: { $0 == OriginIndex(1) ? .zero : LogWriter.chainStart($0) }) { _ in
+    let report = try store.log.recover(chainStart: { $0 == OriginIndex(1) ? .zero : LogWriter.chainStart($0) }) { _ in
       delivered += 1
     }
     #expect(delivered == 10)
     #expect(report.damages.map(\.kind) == [.hashMismatch])
     #expect(report.damages.map(\.batchesLost) == [5])
-    #expect(store.heads[OriginIndex(1)] == nil)
+    #expect(store.reader.heads[OriginIndex(1)] == nil)
   }
 
   @Test(arguments: [
@@ -111,7 +111,7 @@ import Testing
     case (.undecodable, .undecodable): break
     case (let found, _): #expect(found == kind)
     }
-    try store.commit(batches: Array(of(1, batches)[2...]))
+    try store.log.commit(batches: Array(of(1, batches)[2...]))
     #expect(try store.recovered().batches.sealed == batches.sealed)
   }
 
@@ -143,17 +143,17 @@ import Testing
     let before = own[own.count - 2]
     try flip(directory, inside: damaged.bytes, at: 50)
     let store = try directory.open()
-    #expect(try store.damagedBatch(of: origin, at: damaged.firstSequence) == nil)
+    #expect(try store.reader.damagedBatch(of: origin, at: damaged.firstSequence) == nil)
     let hole = LogHole(
       origin: origin, before: Head(sequence: before.lastSequence, hash: before.hash), through: damaged.lastSequence,
       next: nil, end: damaged.hash)
-    #expect(try store.repair(hole, [damaged]))
+    #expect(try store.log.repair(hole, [damaged]))
     for sequence in [damaged.firstSequence, damaged.lastSequence] {
-      let kept = try #require(try store.damagedBatch(of: origin, at: sequence))
+      let kept = try #require(try store.reader.damagedBatch(of: origin, at: sequence))
       #expect(kept.bytes != damaged.bytes && kept.bytes.count == damaged.bytes.count && kept.hash == damaged.hash)
     }
     for sequence in [before.lastSequence, damaged.lastSequence + 1] {
-      #expect(try store.damagedBatch(of: origin, at: sequence) == nil)
+      #expect(try store.reader.damagedBatch(of: origin, at: sequence) == nil)
     }
   }
 
@@ -162,13 +162,13 @@ import Testing
     try flip(directory, inside: of(1, batches)[2].bytes, at: 50)
     let store = try directory.open()
     let origin = OriginIndex(1)
-    let before = try store.batches(of: origin, from: 1, through: 40, bytesMax: 1 << 20)
+    let before = try store.reader.batches(of: origin, from: 1, through: 40, bytesMax: 1 << 20)
     #expect(before == Array(of(1, batches)[..<2]).sealed)
-    #expect(try store.batches(of: origin, from: 61, bytesMax: 1 << 20) == Array(of(1, batches)[3...]).sealed)
+    #expect(try store.reader.batches(of: origin, from: 61, bytesMax: 1 << 20) == Array(of(1, batches)[3...]).sealed)
     for from in [1, 41] as [UInt64] {
       guard
         case .damagedBatch(let damage) = storeError({
-          _ = try store.batches(of: origin, from: from, bytesMax: 1 << 20)
+          _ = try store.reader.batches(of: origin, from: from, bytesMax: 1 << 20)
         })
       else {
         Issue.record("another error")
@@ -176,7 +176,7 @@ import Testing
       }
       #expect(damage == LogDamage(origin: origin, sequence: 41, kind: .hashMismatch))
       // Peers get what comes before it.
-      let sound = try? store.soundBatches(of: origin, from: from, bytesMax: 1 << 20)
+      let sound = try? store.reader.soundBatches(of: origin, from: from, bytesMax: 1 << 20)
       #expect(sound == (from == 1 ? Array(of(1, batches)[..<2]).sealed : nil))
     }
   }
@@ -195,7 +195,7 @@ import Testing
       return
     }
     #expect(origin == OriginIndex(1) && sequence == 81)
-    #expect(store.heads[OriginIndex(1)]?.sequence == 100)
+    #expect(store.reader.heads[OriginIndex(1)]?.sequence == 100)
   }
 
   /// The snapshot stands for a batch that the file has lost: the log continues after it, and a scrub finds the hole.
@@ -203,26 +203,26 @@ import Testing
     let (directory, batches) = try fixture()
     let lost = try #require(of(1, batches).last)
     let store = try directory.open()
-    try store.write { try store.setAside(lost.origin, from: lost.firstSequence, .damaged) }
+    try store.file.write { try store.log.setAside(lost.origin, from: lost.firstSequence, .damaged) }
     store.close()
     let base = (0..<3 as Range<UInt32>).map { origin in
       let last = of(origin, batches)[4]
       return LogBase(head: Head(sequence: last.lastSequence, hash: last.hash), stamp: last.lastStamp)
     }
     let opened = try directory.open()
-    #expect(opened.heads[lost.origin]?.sequence == 80)
-    let report = try opened.recover(chainStart: LogWriter.chainStart, base: base) { _ in }
-    #expect(report.damages.isEmpty && opened.heads[lost.origin] == base[1].head)
+    #expect(opened.reader.heads[lost.origin]?.sequence == 80)
+    let report = try opened.log.recover(chainStart: LogWriter.chainStart, base: base) { _ in }
+    #expect(report.damages.isEmpty && opened.reader.heads[lost.origin] == base[1].head)
     var log = LogWriter(seed: 6)
     let next = (0..<18).map { log.batch(UInt32($0 % 3), entries: 20) }[16]
-    try opened.commit(batches: [next])
+    try opened.log.commit(batches: [next])
     var scrubber = LogScrubber()
-    let holes = try opened.scrub(
+    let holes = try opened.reader.scrub(
       &scrubber, start: { Head(sequence: 0, hash: LogWriter.chainStart($0)) }, isSigned: { _, _ in true },
       bytesMax: 1 << 20)
     #expect(holes.map(\.origin) == [lost.origin] && holes.first?.before.sequence == 80)
     // What comes after it is proven by nothing, and is put in again, too.
-    #expect(try opened.repair(#require(holes.first), [lost, next]))
+    #expect(try opened.log.repair(#require(holes.first), [lost, next]))
     #expect(try opened.recovered().batches.sealed == (batches + [next]).sealed)
   }
 
@@ -230,10 +230,10 @@ import Testing
   @Test func aBadSectorHitsSeveralLogs() throws {
     let (directory, batches) = try fixture()
     let store = try directory.open()
-    let text = try #require(try store.damageSector(seed: 3, run: 6))
+    let text = try #require(try store.faults.damageSector(seed: 3, run: 6))
     #expect(text.matches(of: #/entries \d+-\d+ to \d+/#).count == 3, "\(text)")
     #expect(try store.recovered().report.damages.count == 3)
-    #expect(try store.damageSector(seed: 3, run: 6) != text && batches.count == 15)
+    #expect(try store.faults.damageSector(seed: 3, run: 6) != text && batches.count == 15)
   }
 
   /// Pages are gone: everything that can be read is in a new file, and what is lost of the log shows there.
@@ -242,7 +242,7 @@ import Testing
     var log = LogWriter(seed: 6)
     let batches = (0..<600).map { log.batch(UInt32($0 % 3), entries: 20) }
     var store = try directory.open()
-    for batch in batches { try store.commit(batches: [batch], records: [("newest", batch.hash.bytes)]) }
+    for batch in batches { try store.log.commit(batches: [batch], records: [("newest", batch.hash.bytes)]) }
     store.close(checkpointingWAL: true)
     var bytes = try fileBytes(directory.database)
     let pages = bytes.count / Store.pageBytes
@@ -255,12 +255,12 @@ import Testing
     var isPrepared = false
     let salvage = try Salvager.salvage(directory: directory.path, identity: .ours) { new, _ in
       isPrepared = true
-      try new.commit(batches: [], records: [("more", [1])])
+      try new.log.commit(batches: [], records: [("more", [1])])
     }
     #expect(isPrepared)
     #expect(try fileBytes(directory.path + "/" + Salvager.damagedFileName) == bytes)
     store = try directory.open()
-    #expect(try store.record("newest") == batches[599].hash.bytes && store.record("more") == [1])
+    #expect(try store.reader.record("newest") == batches[599].hash.bytes && store.reader.record("more") == [1])
     let (recovered, report) = try store.recovered()
     let isWhole = recovered.sealed == batches.sealed
     #expect(isWhole != salvage.isLogDamaged, "\(report.damages)")
@@ -274,7 +274,7 @@ import Testing
   /// A lost overflow page would make the list of tables unreadable for good, and so all of the file.
   @Test func everyDefinitionFitsOnePage() throws {
     let store = try TemporaryDirectory().open()
-    let longest = try store.database.integer("SELECT max(length(CAST(sql AS BLOB))) FROM sqlite_master")
+    let longest = try store.file.database.integer("SELECT max(length(CAST(sql AS BLOB))) FROM sqlite_master")
     #expect(try #require(longest) < Store.pageBytes - 128)
   }
 
@@ -283,9 +283,9 @@ import Testing
     let (directory, batches) = try fixture()
     try flip(directory, inside: of(1, batches)[0].bytes, at: 50)
     let store = try directory.open()
-    let error = storeError { _ = try store.recover(chainStart: LogWriter.chainStart) { _ in throw Enough() } }
+    let error = storeError { _ = try store.log.recover(chainStart: LogWriter.chainStart) { _ in throw Enough() } }
     #expect(error == .endedByCaller(message: "Enough()"))
-    #expect(store.heads[OriginIndex(1)]?.sequence == 100)
+    #expect(store.reader.heads[OriginIndex(1)]?.sequence == 100)
   }
 
   /// Each kind of damage that a demonstration does is found by the scrubber, at one place, and filled by what was
@@ -295,13 +295,13 @@ import Testing
     for seed in 1...6 as ClosedRange<UInt64> {
       let (directory, batches) = try fixture()
       let store = try directory.open()
-      let text = try #require(try store.damageLog(kind, seed: seed, run: run))
+      let text = try #require(try store.faults.damageLog(kind, seed: seed, run: run))
       let genuine = batches.map(\.hash)
       func scrub() throws -> [LogHole] {
         var scrubber = LogScrubber()
         var holes: [LogHole] = []
         while scrubber.passes == 0 {
-          holes += try store.scrub(
+          holes += try store.reader.scrub(
             &scrubber, start: { Head(sequence: 0, hash: LogWriter.chainStart($0)) },
             isSigned: { $1.hash.map(genuine.contains) == true }, bytesMax: 1_000)
         }
@@ -315,8 +315,8 @@ import Testing
       #expect((1...run + 1).contains(lost.count), "\(text)")
       let match = try #require(text.firstMatch(of: #/entries (\d+)-(\d+) to (\d+)/#))
       #expect(match.1 == "\(hole.origin)" && match.2 == "\(lost[0].firstSequence)", "\(text)")
-      #expect(try UInt64(match.3) ?? 0 <= hole.through && store.repair(hole, lost))
-      let aside = try store.batchCounts().aside
+      #expect(try UInt64(match.3) ?? 0 <= hole.through && store.log.repair(hole, lost))
+      let aside = try store.reader.batchCounts().aside
       #expect(kind == .droppedRow ? aside == 0 : (1...UInt64(run)).contains(aside), "\(text), \(aside) aside")
       #expect(try scrub().isEmpty)
       #expect(try store.recovered().batches.sealed == batches.sealed)

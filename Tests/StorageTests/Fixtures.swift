@@ -104,17 +104,29 @@ extension Store {
   /// What a recovery delivers, and its report.
   func recovered(own: OriginIndex? = nil) throws -> (batches: [Batch], report: RecoveryReport) {
     var batches: [Batch] = []
-    let report = try recover(own: own, chainStart: LogWriter.chainStart) { batches.append($0) }
+    let report = try log.recover(own: own, chainStart: LogWriter.chainStart) { batches.append($0) }
     return (batches, report)
   }
 
   /// All rows of the audit tables as text.
   func auditDump() throws -> [String] {
     try (DerivedTable.all.map(\.name) + ["audit_state"]).flatMap { table in
-      try database.texts("SELECT * FROM \(table) ORDER BY 1").map { row in
+      try file.database.texts("SELECT * FROM \(table) ORDER BY 1").map { row in
         "\(table) \(row.sorted { $0.key < $1.key })"
       }
     }
+  }
+}
+
+extension StoreReader {
+  /// The same as `Store.recovered`, without changing the file.
+  func recovered(own: OriginIndex? = nil) throws -> (batches: [Batch], report: RecoveryReport) {
+    var batches: [Batch] = []
+    let report = try readLog(own: own, chainStart: LogWriter.chainStart, base: []) {
+      batches.append($0)
+      return true
+    }
+    return (batches, report)
   }
 }
 
@@ -140,6 +152,6 @@ extension Store {
   /// - Parameter columns: separated by spaces.
   func lines(_ columns: String, _ source: String) throws -> [String] {
     let joined = columns.split(separator: " ").map { "coalesce(\($0), '-')" }.joined(separator: " || ' ' || ")
-    return try database.rows("SELECT \(joined) FROM \(source)") { $0.string(0) }
+    return try file.database.rows("SELECT \(joined) FROM \(source)") { $0.string(0) }
   }
 }

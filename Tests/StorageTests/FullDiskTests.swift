@@ -27,7 +27,7 @@ import Testing
   @Test func onlyAFailedSyncEndsTheMovingOfTheLog() throws {
     let directory = try TemporaryDirectory()
     let store = try directory.open()
-    let checkpointer = try #require(store.checkpointer)
+    let checkpointer = try #require(store.file.checkpointer)
     checkpointer.note(SQLiteFailure(code: Self.writeFailed, message: "disk I/O error", systemError: EDQUOT))
     #expect(checkpointer.failure == nil)
     checkpointer.note(SQLiteFailure(code: SQLiteFailure.syncFailed, message: "disk I/O error", systemError: ENOSPC))

@@ -75,7 +75,7 @@ extension IndexSizes {
   static let tiny = IndexSizes(chunk: 70, block: 16, stepRows: 25)
 }
 
-extension Store {
+extension StoreReader {
   /// Asks random questions about accounts, and compares the answers with a scan of all rows.
   func checkAccountReads(_ generator: inout SeededGenerator, _ note: Comment, questions: Int = 5) throws {
     let all = try orders("NOT INDEXED ORDER BY dot LIMIT ?1", max: .max)

@@ -26,13 +26,13 @@ import Testing
       (store, peer) = (try directory.open(), try peerDirectory.open())
       flow = IndexFlow(seed: seed)
       generator = SeededGenerator(seed: seed)
-      store.indexSizes = .tiny
-      try store.raiseMark(to: mark)
+      store.tables.index.sizes = .tiny
+      try store.log.raiseMark(to: mark)
     }
 
     @discardableResult func write(_ entries: Int) throws -> AppliedRun {
       let run = flow.run(entries)
-      for store in [store, peer] { try store.writeAudit(run) }
+      for store in [store, peer] { try store.tables.writeAudit(run) }
       return run
     }
 
@@ -40,12 +40,12 @@ import Testing
       try Store.openReadOnly(directory: directory.path).checkAccountReads(&generator, note)
     }
 
-    func count(_ rows: String) throws -> Int64 { try store.database.integer("SELECT count(*) FROM \(rows)") ?? 0 }
+    func count(_ rows: String) throws -> Int64 { try store.file.database.integer("SELECT count(*) FROM \(rows)") ?? 0 }
 
     func prune(through stamp: Stamp, steps: Int) throws -> Bool {
-      store.logBases[OriginIndex(9)] = LogBase(head: Head(sequence: 1, hash: .zero), stamp: stamp)
+      store.reader.note(base: LogBase(head: Head(sequence: 1, hash: .zero), stamp: stamp), of: OriginIndex(9))
       return try (0..<steps).allSatisfy { _ in
-        try store.prune(through: stamp, unneeded: [], keepsVoid: false, rowsMax: 10)
+        try store.tables.prune(through: stamp, unneeded: [], keepsVoid: false, rowsMax: 10)
       }
     }
 
@@ -55,8 +55,8 @@ import Testing
       case .prune:
         _ = try prune(through: Stamp(milliseconds: flow.stamp.milliseconds - 400_000), steps: generator.pick(5...60))
       case .skip:
-        try peer.writeAudit(flow.run(20))
-        let seed = flow.seed(peer.counts())
+        try peer.tables.writeAudit(flow.run(20))
+        let seed = flow.seed(peer.reader.counts())
         let info = SnapshotInfo(
           number: 1, checkpointHash: .zero, entries: seed.counts.entries, byteCount: 0, hash: .zero)
         try store.install(
@@ -64,47 +64,51 @@ import Testing
           checkpoints: CheckpointList())
       case .fetch: try fetch()
       case .resume:
-        let seed = flow.seed(peer.counts())
+        let seed = flow.seed(peer.reader.counts())
         let run = try write(20)
-        try store.resumeAudit(from: seed)
-        try store.write { try store.save(seed.historyStart) }
+        try store.tables.resumeAudit(from: seed)
+        try store.file.write { try store.tables.save(seed.historyStart) }
         try check("rolled back")
-        try store.writeAudit(run)
+        try store.tables.writeAudit(run)
       case .changeRows:
         try directory.tamper("UPDATE orders SET account = 2 WHERE dot % 7 = 0; DELETE FROM fills WHERE number % 5 = 0")
-        try store.extendIndex()
-        _ = try store.restoreChangedRows()
+        try store.tables.extendIndex()
+        _ = try store.tables.restoreChangedRows()
       case .changeIndex:
         try directory.tamper("DELETE FROM index_chunks WHERE id % 2 = 0")
       case .salvage:
         store.close()
-        _ = try Salvager.salvage(directory: directory.path, identity: .ours) { new, _ in new.indexSizes = .tiny }
+        _ = try Salvager.salvage(directory: directory.path, identity: .ours) { new, _ in new.tables.index.sizes = .tiny
+        }
         try open(directory)
       case .restore:
-        let (target, dump) = (try TemporaryDirectory(), try TableDump(store, logThrough: nil))
-        let loader = try TableLoader(directory: target.path, identity: .ours, mark: try store.mark())
+        let (target, dump) = (try TemporaryDirectory(), try TableDump(store.reader, logThrough: nil))
+        let loader = try TableLoader(directory: target.path, identity: .ours, mark: try store.reader.mark())
         while let part = try dump.next() { try loader.add(part) }
         try loader.finish(isSecure: false) { _, _ in }
         try open(target)
-        #expect(!store.isIndexing)
+        #expect(!store.tables.index.isIndexing)
       }
     }
 
     private func open(_ other: TemporaryDirectory) throws {
       store.close()
       (store, directory) = (try other.open(), other)
-      store.indexSizes = .tiny
+      store.tables.index.sizes = .tiny
     }
 
     private func fetch() throws {
-      for origin in 0..<3 as Range<UInt32> { store.heads[OriginIndex(origin)] = Head(sequence: 1 << 20, hash: .zero) }
+      for origin in 0..<3 as Range<UInt32> {
+        store.reader.note(head: Head(sequence: 1 << 20, hash: .zero), of: OriginIndex(origin))
+      }
       var step = HistoryFetchStep.resume
       while step != .done {
         if case .ask(let request) = step {
-          step = try store.fetchHistory((request, try #require(try peer.historyPage(request))), since: .zero)
+          step = try store.tables.fetchHistory(
+            (request, try #require(try peer.reader.historyPage(request))), since: .zero)
         } else {
           try #require(step == .resume)
-          step = try store.fetchHistory(nil, since: .zero)
+          step = try store.tables.fetchHistory(nil, since: .zero)
         }
       }
     }
@@ -113,21 +117,21 @@ import Testing
   @Test(arguments: 1...4 as ClosedRange<UInt64>) func answersAreThoseOfAScan(seed: UInt64) throws {
     let tables = try Tables(seed: seed, mark: seed % 2 == 0 ? .shares : .plain)
     try tables.write(100)
-    try tables.store.raiseMark(to: .shares)
+    try tables.store.log.raiseMark(to: .shares)
     let events = Event.allCases + [.prune, .skip, .fetch]
     for event in events.shuffled(using: &tables.generator) + [.fetch] {
       try tables.undergo(event)
       try tables.check("seed \(seed), after \(event)")
       for entries in [1, 1, 20] {
         try tables.write(entries)
-        try tables.store.extendIndex()
+        try tables.store.tables.extendIndex()
       }
-      if tables.generator.chance(1, of: 2) { try tables.store.completeIndex() }
-      #expect(try tables.store.isIndexing || tables.store.answersFromChunks)
+      if tables.generator.chance(1, of: 2) { try tables.store.tables.completeIndex() }
+      #expect(try tables.store.tables.index.isIndexing || tables.store.reader.answersFromChunks)
     }
-    try tables.store.completeIndex()
-    #expect(try tables.store.answersFromChunks && !tables.store.hasOlderIndexes())
-    try tables.store.checkAccountReads(&tables.generator, "seed \(seed)", questions: 30)
+    try tables.store.tables.completeIndex()
+    #expect(try tables.store.reader.answersFromChunks && !tables.store.file.database.hasOlderIndexes())
+    try tables.store.reader.checkAccountReads(&tables.generator, "seed \(seed)", questions: 30)
   }
 
   @Test func aReaderKeepsItsAnswersWhileChunksClose() throws {
@@ -144,16 +148,16 @@ import Testing
 
   @Test func singleOrdersShareBlocksAndPruningLeavesOnlyOpenOnes() throws {
     let tables = try Tables(seed: 6)
-    tables.store.indexSizes = IndexSizes()
+    tables.store.tables.index.sizes = IndexSizes()
     for _ in 0..<100 { try tables.write(1) }
     #expect(try tables.count("index_blocks") == 3)
     for _ in 0..<2 {
       try tables.write(3)
       #expect(try !tables.prune(through: tables.flow.stamp, steps: 100))
-      try tables.store.writeAudit(tables.flow.tick())
+      try tables.store.tables.writeAudit(tables.flow.tick())
       #expect(try !tables.prune(through: tables.flow.stamp, steps: 100))
     }
-    let postings = try tables.store.chunks(.orders).blocks { _ in true }.reduce(0) { $0 + $1.count }
+    let postings = try tables.store.tables.index.chunks(.orders).blocks { _ in true }.reduce(0) { $0 + $1.count }
     #expect(try postings <= tables.count("orders") + 3 && tables.count("orders") < 40)
     try tables.check("pruned")
   }
@@ -161,13 +165,13 @@ import Testing
   @Test func aDamagedBlockHidesNothingAndIsRebuilt() throws {
     let tables = try Tables(seed: 7)
     try tables.write(150)
-    try tables.store.database.run("UPDATE index_blocks SET postings = zeroblob(length(postings))")
+    try tables.store.file.database.run("UPDATE index_blocks SET postings = zeroblob(length(postings))")
     try tables.check("damaged")
     let held = try Store.openReadOnly(directory: tables.directory.path, holdingStill: true)
     #expect(try held.compareTables(through: .zero, max: 9).differences.map(\.table) == ["index_blocks"])
     try tables.write(150)
-    try tables.store.completeIndex()
-    #expect(try tables.store.answersFromChunks)
+    try tables.store.tables.completeIndex()
+    #expect(try tables.store.reader.answersFromChunks)
     try tables.check("rebuilt")
   }
 
@@ -175,7 +179,7 @@ import Testing
     let tables = try Tables(seed: 8, mark: mark)
     for query in ["count(*) FROM orders WHERE ?", "* FROM orders WHERE ? ORDER BY stamp, dot"] {
       let sql = "EXPLAIN QUERY PLAN SELECT " + query.replacing("?", with: StoreSchema.isOpenSQL)
-      #expect(try tables.store.database.rows(sql) { $0.string(3) }.first?.hasSuffix("_open") == true)
+      #expect(try tables.store.file.database.rows(sql) { $0.string(3) }.first?.hasSuffix("_open") == true)
     }
   }
 
@@ -183,8 +187,8 @@ import Testing
   @Test func aLostPageOfTheListOfTablesIsReplaced() throws {
     let tables = try Tables(seed: 9, mark: .plain)
     var log = LogWriter(seed: 9)
-    try tables.store.commit(batches: (0..<20).map { _ in log.batch(0, entries: 100) })
-    try tables.store.raiseMark(to: .shares)
+    try tables.store.log.commit(batches: (0..<20).map { _ in log.batch(0, entries: 100) })
+    try tables.store.log.raiseMark(to: .shares)
     try tables.write(50)
     let rows = try tables.store.auditDump()
     tables.store.close(checkpointingWAL: true)
@@ -193,6 +197,6 @@ import Testing
     for place in (page - 1) * Store.pageBytes..<page * Store.pageBytes { bytes[place] = 0 }
     try write(bytes, to: tables.directory.database)
     try tables.undergo(.salvage)
-    #expect(try tables.store.auditDump() == rows && tables.store.answersFromChunks)
+    #expect(try tables.store.auditDump() == rows && tables.store.reader.answersFromChunks)
   }
 }

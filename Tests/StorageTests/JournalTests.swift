@@ -18,7 +18,7 @@ private final class RunningStore {
   init(seed: UInt64 = 1, reserves: Bool = false) throws {
     directory = try TemporaryDirectory()
     store = try directory.open()
-    journal = try store.beginJournal(reserves: reserves)
+    journal = try store.log.beginJournal(reserves: reserves)
     log = LogWriter(seed: seed)
   }
 
@@ -34,13 +34,13 @@ private final class RunningStore {
   func append(_ commit: JournalCommit) throws { places.append(try journal.append(commit)) }
 
   func file(through count: Int = .max) throws {
-    try store.file(Array(places.prefix(count)))
+    try store.log.file(Array(places.prefix(count)))
     journal.advance(to: StoreProgress(store))
   }
 }
 
 @Suite struct JournalTests {
-  private func check(_ store: Store, _ expected: some Collection<Batch>, _ comment: Comment) throws {
+  private func check(_ store: StoreReader, _ expected: some Collection<Batch>, _ comment: Comment) throws {
     let (recovered, report) = try store.recovered(own: OriginIndex(0))
     #expect(recovered.sealed == Array(expected).sealed && report.damages.isEmpty, comment)
     #expect(try store.record("count") == (expected.isEmpty ? nil : Array("\(expected.count)".utf8)), comment)
@@ -80,8 +80,8 @@ private final class RunningStore {
       reader.close()
     }
     #expect(try fileBytes(copy.database) + fileBytes(copy.writeAheadLog) == before, "and changes nothing")
-    try check(try copy.open(), node.batches, "opened")
-    try check(try copy.open(), node.batches, "opened again: nothing is filed twice")
+    try check(try copy.open().reader, node.batches, "opened")
+    try check(try copy.open().reader, node.batches, "opened again: nothing is filed twice")
   }
 
   @Test func aTornCommitIsLeftOutWhereverItIsTorn() throws {
@@ -91,9 +91,9 @@ private final class RunningStore {
     for offset in stride(from: last.offset, to: last.offset + last.byteCount, by: 23) {
       let (short, flipped) = (try node.directory.copyLive(), try node.directory.copyLive())
       try change(short, last) { $0.removeLast($0.count - offset) }
-      try check(try short.open(), node.batches.prefix(3), "cut at \(offset)")
+      try check(try short.open().reader, node.batches.prefix(3), "cut at \(offset)")
       try change(flipped, last) { $0[offset] ^= 4 }
-      try check(try flipped.open(), node.batches.prefix(3), "flipped at \(offset)")
+      try check(try flipped.open().reader, node.batches.prefix(3), "flipped at \(offset)")
     }
   }
 
@@ -104,7 +104,7 @@ private final class RunningStore {
     for start in stride(from: last.offset / page * page, to: last.offset + last.byteCount, by: page) {
       let copy = try node.directory.copyLive()
       try change(copy, last) { $0.replaceSubrange(start..<start + page, with: repeatElement(0, count: page)) }
-      try check(try copy.open(), node.batches.prefix(5), "page at \(start)")
+      try check(try copy.open().reader, node.batches.prefix(5), "page at \(start)")
     }
   }
 
@@ -124,7 +124,7 @@ private final class RunningStore {
       reader.close()
       #expect(storeError { _ = try copy.open() } == expected)
       #expect(try Salvager.salvage(directory: copy.path, identity: .ours) { _, _ in }.isJournalDamaged)
-      try check(try copy.open(), node.batches.prefix(2), "what comes before it is kept")
+      try check(try copy.open().reader, node.batches.prefix(2), "what comes before it is kept")
     }
   }
 
@@ -136,11 +136,11 @@ private final class RunningStore {
     for copy in copies[1...2] { try FileManager.default.removeItem(atPath: copy.journal) }
     try FileManager.default.copyItem(atPath: other.directory.journal, toPath: copies[2].journal)
     try change(copies[3], node.places[2]) { $0.removeLast($0.count - node.places[2].offset) }
-    #expect(try copies[0].open().journalFault == nil)
+    #expect(try copies[0].open().reader.journalFault == nil)
     for copy in copies.dropFirst() {
       let store = try copy.open()
-      #expect(store.journalFault == .missingJournal(path: copy.journal))
-      try check(store, node.batches.prefix(3), "what was filed")
+      #expect(store.reader.journalFault == .missingJournal(path: copy.journal))
+      try check(store.reader, node.batches.prefix(3), "what was filed")
     }
   }
 
@@ -150,7 +150,7 @@ private final class RunningStore {
     try node.file(through: 3)
     let copy = try node.directory.copyLive()
     try change(copy, node.places[1]) { $0[node.places[1].offset + 17] ^= 0x10 }
-    try check(try copy.open(), node.batches, "all")
+    try check(try copy.open().reader, node.batches, "all")
   }
 
   @Test func aSalvagedFileHasWhatWasOnlyInTheJournal() throws {
@@ -159,7 +159,7 @@ private final class RunningStore {
     try node.file(through: 2)
     let copy = try node.directory.copyLive()
     #expect(try !Salvager.salvage(directory: copy.path, identity: .ours) { _, _ in }.isJournalDamaged)
-    try check(try copy.open(), node.batches, "all")
+    try check(try copy.open().reader, node.batches, "all")
   }
 
   @Test func whatAnEarlierStartHasLeftIsVoid() throws {
@@ -168,21 +168,22 @@ private final class RunningStore {
     let copy = try node.directory.copyLive()
     let store = try copy.open()
     let later = node.log.batch(0)
-    _ = try store.beginJournal(reserves: false).append(
+    _ = try store.log.beginJournal(reserves: false).append(
       JournalCommit(batches: [later], records: [("count", Array("7".utf8))]))
-    try check(try copy.copyLive().open(), node.batches + [later], "the new commit 1, and not the old 2 to 6 again")
+    try check(
+      try copy.copyLive().open().reader, node.batches + [later], "the new commit 1, and not the old 2 to 6 again")
   }
 
   /// They would open the file, and go on without what was acknowledged last.
   @Test func versionsWithoutAJournalRefuseTheFileWhileItCounts() throws {
     let node = try RunningStore()
-    #expect(try node.store.database.setting("user_version") == "9")
+    #expect(try node.store.file.database.setting("user_version") == "9")
     let copy = try node.directory.copyLive()
     let opened = try copy.open()
-    #expect(try opened.database.setting("user_version") == "8")
+    #expect(try opened.file.database.setting("user_version") == "8")
     opened.close()
-    try node.store.endJournal()
-    #expect(try node.store.database.setting("user_version") == "8")
+    try node.store.log.endJournal()
+    #expect(try node.store.file.database.setting("user_version") == "8")
   }
 
   // MARK: Segments
@@ -198,12 +199,12 @@ private final class RunningStore {
     // While the tables are locked there are more; afterwards some stay.
     try node.commit(44, ballast: ballast)
     #expect(try segments(node.directory) == 12)
-    try check(try node.directory.copyLive().open(), node.batches, "killed")
+    try check(try node.directory.copyLive().open().reader, node.batches, "killed")
     try node.file()
     try node.commit(4, ballast: ballast)
     try node.file()
     #expect(try segments(node.directory) == 8)
-    try check(try node.directory.copyLive().open(), node.batches, "killed later")
+    try check(try node.directory.copyLive().open().reader, node.batches, "killed later")
   }
 
   @Test func aBatchThatDoesNotFollowIsRefused() throws {
@@ -226,7 +227,7 @@ private final class RunningStore {
     let kept = node.batches.filter { $0.origin.int != 1 || $0.lastSequence <= 35 }
     for filed in [0, generator.pick(1...29), 30, 31] {
       try node.file(through: filed)
-      let log = WholeLog(node.store, node.journal)
+      let log = WholeLog(node.store.reader, node.journal)
       var recovery = try LogRecovery(log, chainStart: LogWriter.chainStart)
       var read: [Batch] = []
       while let batch = try recovery.next() { read.append(batch) }

@@ -11,9 +11,9 @@ import Testing
     var log = LogWriter(seed: 1)
     let batches = [log.batch(0), log.batch(2), log.batch(0, entries: 700), log.batch(1)]
     let store = try directory.open()
-    try store.commit(batches: Array(batches[..<2]), records: [("view", [1, 2]), ("empty", [])])
-    try store.commit(batches: Array(batches[2...]), records: [("view", [3])])
-    let heads = store.heads
+    try store.log.commit(batches: Array(batches[..<2]), records: [("view", [1, 2]), ("empty", [])])
+    try store.log.commit(batches: Array(batches[2...]), records: [("view", [3])])
+    let heads = store.reader.heads
     #expect(
       heads == [
         OriginIndex(0): Head(sequence: 705, hash: batches[2].hash),
@@ -22,10 +22,10 @@ import Testing
       ])
     store.close()
     let again = try directory.open()
-    #expect(again.heads == heads)
-    #expect(try again.record("view") == [3])
-    #expect(try again.record("empty") == [])
-    #expect(try again.record("never") == nil)
+    #expect(again.reader.heads == heads)
+    #expect(try again.reader.record("view") == [3])
+    #expect(try again.reader.record("empty") == [])
+    #expect(try again.reader.record("never") == nil)
     let (recovered, report) = try again.recovered(own: OriginIndex(0))
     #expect(recovered.sealed == batches.sealed)
     #expect(zip(recovered, batches).allSatisfy { $0.entries == $1.entries && $0.hash == $1.hash })
@@ -40,7 +40,7 @@ import Testing
     let batches = (0..<2000).map { _ in log.batch(UInt32(generator.below(3)), entries: 1) }
     // Origin by origin: as far from key order as can be.
     for origin in [2, 0, 1] as [UInt32] {
-      try store.commit(batches: batches.filter { $0.origin.value == origin })
+      try store.log.commit(batches: batches.filter { $0.origin.value == origin })
     }
     let recovered = try store.recovered().batches
     #expect(recovered.sealed == batches.sealed)
@@ -52,8 +52,8 @@ import Testing
     // Two writers of one seed stamp alike.
     var first = LogWriter(seed: 1)
     var second = LogWriter(seed: 1)
-    try store.commit(batches: [first.batch(7), second.batch(3)])
-    try store.commit(batches: [second.batch(3), first.batch(7)])
+    try store.log.commit(batches: [first.batch(7), second.batch(3)])
+    try store.log.commit(batches: [second.batch(3), first.batch(7)])
     #expect(try store.recovered().batches.map(\.origin.value) == [3, 7, 3, 7])
   }
 
@@ -62,11 +62,11 @@ import Testing
     var log = LogWriter(seed: 1)
     let batches = [log.batch(0), log.batch(0), log.batch(0)]
     let expected = StoreError.gap(origin: OriginIndex(0), expected: 6, found: 11)
-    #expect(storeError { try store.commit(batches: [batches[0], batches[2]]) } == expected)
-    #expect(store.heads.isEmpty)
-    try store.commit(batches: [batches[0], batches[1]])
+    #expect(storeError { try store.log.commit(batches: [batches[0], batches[2]]) } == expected)
+    #expect(store.reader.heads.isEmpty)
+    try store.log.commit(batches: [batches[0], batches[1]])
     let repeated = StoreError.gap(origin: OriginIndex(0), expected: 11, found: 6)
-    #expect(storeError { try store.commit(batches: [batches[1]]) } == repeated)
+    #expect(storeError { try store.log.commit(batches: [batches[1]]) } == repeated)
     #expect(try store.recovered().batches.sealed == Array(batches[..<2]).sealed)
   }
 
@@ -74,10 +74,10 @@ import Testing
     let store = try TemporaryDirectory().open()
     var log = LogWriter(seed: 4)
     let batches = (0..<6).map { _ in log.batch(1, entries: 10) }
-    try store.commit(batches: batches + [log.batch(0)])
+    try store.log.commit(batches: batches + [log.batch(0)])
     let origin = OriginIndex(1)
     func range(_ from: UInt64, _ through: UInt64? = nil, _ bytes: Int = 1 << 20) throws -> [SealedBatch] {
-      try store.batches(of: origin, from: from, through: through, bytesMax: bytes)
+      try store.reader.batches(of: origin, from: from, through: through, bytesMax: bytes)
     }
     #expect(try range(1) == batches.sealed)
     #expect(try range(11) == Array(batches[1...]).sealed)
@@ -89,16 +89,16 @@ import Testing
     #expect(try range(1, nil, batches[0].bytes.count + batches[1].bytes.count) == Array(batches[...1]).sealed)
     #expect(try range(61) == [])
     #expect(try range(UInt64.max) == [])
-    #expect(try store.batches(of: OriginIndex(9), from: 1, bytesMax: 1000) == [])
+    #expect(try store.reader.batches(of: OriginIndex(9), from: 1, bytesMax: 1000) == [])
   }
 
   @Test func damagedRecordIsNotReturned() throws {
     let directory = try TemporaryDirectory()
     let store = try directory.open()
-    try store.commit(batches: [], records: [("promise", [1, 2, 3])])
+    try store.log.commit(batches: [], records: [("promise", [1, 2, 3])])
     store.close()
     try directory.tamper("UPDATE records SET value = x'010203ff'")
-    #expect(storeError { _ = try directory.open().record("promise") } == .damagedRecord(key: "promise"))
+    #expect(storeError { _ = try directory.open().reader.record("promise") } == .damagedRecord(key: "promise"))
   }
 
   @Test func fullDiskStopsAllWriting() throws {
@@ -106,15 +106,15 @@ import Testing
     let store = try directory.open()
     var log = LogWriter(seed: 1)
     let kept = log.batch(0)
-    try store.commit(batches: [kept])
-    let heads = store.heads
-    try store.database.execute("PRAGMA max_page_count = \(store.database.setting("page_count"))")
+    try store.log.commit(batches: [kept])
+    let heads = store.reader.heads
+    try store.file.database.execute("PRAGMA max_page_count = \(store.file.database.setting("page_count"))")
     let large = log.batch(0, entries: 4000)
-    #expect(storeError { try store.commit(batches: [large]) } == .full(path: directory.database))
-    #expect(store.heads == heads)
-    #expect(try store.batches(of: kept.origin, from: 1, bytesMax: 1 << 20) == [kept.sealed], "reads go on")
-    #expect(storeError { try store.commit(batches: [], records: [("a", [1])]) } == .stopped)
-    #expect(storeError { try store.writeAudit(History(seed: 1).run(entries: 5)) } == .stopped)
+    #expect(storeError { try store.log.commit(batches: [large]) } == .full(path: directory.database))
+    #expect(store.reader.heads == heads)
+    #expect(try store.reader.batches(of: kept.origin, from: 1, bytesMax: 1 << 20) == [kept.sealed], "reads go on")
+    #expect(storeError { try store.log.commit(batches: [], records: [("a", [1])]) } == .stopped)
+    #expect(storeError { try store.tables.writeAudit(History(seed: 1).run(entries: 5)) } == .stopped)
     store.close()
     #expect(try directory.open().recovered().batches.sealed == [kept.sealed])
   }

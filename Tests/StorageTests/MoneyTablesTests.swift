@@ -65,7 +65,7 @@ import Testing
   @Test func theViewsAreExact() throws {
     let market = try Self.market()
     let store = try TemporaryDirectory().open()
-    try store.writeAudit(market.whole)
+    try store.tables.writeAudit(market.whole)
     #expect(
       try store.lines("account asset free locked total", "balances_readable ORDER BY account, asset") == [
         "0 BTC 0.002 0 0.002", "0 USD 0.1 0 0.1", "7 BTC 0.998 0 0.998",
@@ -122,11 +122,11 @@ import Testing
       }
     }
     let store = try TemporaryDirectory().open()
-    try store.writeAudit(market.whole)
+    try store.tables.writeAudit(market.whole)
     let balances = market.engine.allBalances
-    #expect(try Set(store.balances()) == Set(balances))
+    #expect(try Set(store.reader.balances()) == Set(balances))
     #expect(try store.lines("taker_fee", "fills_readable") == ["1", "0.006", "0.006"])
-    #expect(try store.fills("ORDER BY number", []).map(\.fees.taker.isExact) == [false, true, true])
+    #expect(try store.reader.fills("ORDER BY number", []).map(\.fees.taker.isExact) == [false, true, true])
     #expect(
       try store.lines("symbol maker_fee taker_fee fees", "instruments_readable") == [
         "OLD 0 0.002 exact", "KEPT 0 0.002 rounded", "NEW 0 0.002 exact",
@@ -153,16 +153,16 @@ import Testing
 
   @Test func aRebateIsANegativeFeeUnlessItRoundsToNothing() throws {
     let store = try TemporaryDirectory().open()
-    try store.writeAudit(Self.rebated(tick: .one, lot: .one, ticks: 500, lots: 20, rate: -1_000_000).whole)
+    try store.tables.writeAudit(Self.rebated(tick: .one, lot: .one, ticks: 500, lots: 20, rate: -1_000_000).whole)
     #expect(
       try store.lines("maker_fee maker_fee_asset taker_fee", "fills_readable") == ["-0.02 BTC 18", "-10 USD 9000"])
     #expect(
       try store.lines("fill symbol maker account rate amount asset", "rebates_readable") == [
         "1 X 0-7 8 -0.001 0.02 BTC", "2 X 0-9 8 -0.001 10 USD",
       ])
-    try store.eraseAudit()
+    try store.tables.eraseAudit()
     let dust = Increment(mantissa: 1, scale: 18)!
-    try store.writeAudit(Self.rebated(tick: .one, lot: dust, ticks: 1, lots: 20, rate: -1_000_000).whole)
+    try store.tables.writeAudit(Self.rebated(tick: .one, lot: dust, ticks: 1, lots: 20, rate: -1_000_000).whole)
     #expect(try store.lines("maker_fee maker_fee_asset", "fills_readable") == ["0 USD", "0 BTC"])
   }
 
@@ -182,13 +182,13 @@ import Testing
       guard balances.contains(where: { $0.account == .fees }), let listing = market.engine.listings.first else {
         continue
       }
-      try store.eraseAudit()
-      try store.writeAudit(market.whole)
-      let rebates = try store.fills(from: 1, count: 9).compactMap {
+      try store.tables.eraseAudit()
+      try store.tables.writeAudit(market.whole)
+      let rebates = try store.reader.fills(from: 1, count: 9).compactMap {
         $0.fees.maker.rebate(
           for: $0.takerSide.opposite, priceTicks: $0.priceTicks, quantityLots: $0.quantityLots, in: listing.instrument)
       }
-      #expect(try !rebates.isEmpty && Set(store.balances()) == Set(balances))
+      #expect(try !rebates.isEmpty && Set(store.reader.balances()) == Set(balances))
       #expect(try store.lines("amount asset", "rebates_readable") == rebates.map { "\($0.amount) \($0.asset)" })
       compared += 1
     }
@@ -216,7 +216,7 @@ import Testing
     market.apply(.account(AccountChange(account: AccountID(7), isFrozen: true, openOrdersMax: .remove)))
     let (listings, since) = (market.engine.listings, market.engine.sharesSince)
     func check(_ store: Store) throws {
-      #expect(try store.listings() == listings && store.sharesSince() == since)
+      #expect(try store.reader.listings() == listings && store.reader.sharesSince() == since)
       #expect(try store.lines("status", "instruments_readable") == ["trading", "post-only"])
       #expect(
         try store.lines("account frozen maker_fee taker_fee open_orders_max", "account_terms_readable") == [
@@ -227,14 +227,14 @@ import Testing
     }
     let directory = try TemporaryDirectory()
     let (store, seeded) = (try directory.open(), try TemporaryDirectory().open())
-    try store.writeAudit(market.whole)
+    try store.tables.writeAudit(market.whole)
     #expect(try store.lines("status reason changed_by", "orders_readable") == ["cancelled frozen 0-10"])
     #expect(try store.lines("kind account reason", "rejections_readable") == ["change 6 invalidTerms"])
     try directory.tamper("UPDATE account_terms SET frozen = 0; DELETE FROM instrument_terms")
-    #expect(try store.restoreChangedRows() == 3)
+    #expect(try store.tables.restoreChangedRows() == 3)
     try check(store)
     let base = LogBase(head: Head(sequence: 10, hash: .zero), stamp: Stamp(milliseconds: 10_000))
-    try seeded.resumeAudit(from: AuditSeed(bases: [base], counts: store.counts(), book: market.engine))
+    try seeded.tables.resumeAudit(from: AuditSeed(bases: [base], counts: store.reader.counts(), book: market.engine))
     try check(seeded)
     store.close()
     _ = try Salvager.salvage(directory: directory.path, identity: .ours) { _, _ in }
@@ -244,51 +244,51 @@ import Testing
   @Test func everyReadHasTheFeesAndTheQuoteValue() throws {
     let market = try Self.market()
     let store = try TemporaryDirectory().open()
-    try store.writeAudit(market.whole)
+    try store.tables.writeAudit(market.whole)
     let (instrument, taker) = (Dot("0-1")!, Dot("0-7")!)
-    var fills = try store.fills(from: 1, count: 9) + store.fills(of: taker)
-    fills += try store.fills(of: instrument, 1...9, count: 9, fromEnd: true)
-    fills += try store.fills(of: AccountID(8), in: instrument, 1...9, count: 9, fromEnd: false).map(\.fill)
-    fills += try store.ownedFills(of: taker).map(\.fill)
-    try store.forEachFill(after: 0) { fills.append($0.fill) }
+    var fills = try store.reader.fills(from: 1, count: 9) + store.reader.fills(of: taker)
+    fills += try store.reader.fills(of: instrument, 1...9, count: 9, fromEnd: true)
+    fills += try store.reader.fills(of: AccountID(8), in: instrument, 1...9, count: 9, fromEnd: false).map(\.fill)
+    fills += try store.reader.ownedFills(of: taker).map(\.fill)
+    try store.reader.forEachFill(after: 0) { fills.append($0.fill) }
     let fees = FillFees(maker: FeeRate(billionths: 1_000_000)!, taker: FeeRate(billionths: 2_000_000)!)
     #expect(fills.map(\.fees) == Array(repeating: fees, count: 6))
-    #expect(try store.order(taker)?.order.quoteValue == 100_000_000)
+    #expect(try store.reader.order(taker)?.order.quoteValue == 100_000_000)
     let listings = market.engine.listings
-    #expect(try store.listings() == listings)
+    #expect(try store.reader.listings() == listings)
   }
 
   @Test func theRowsDoNotDependOnTheRuns() throws {
     let market = try Self.market()
     let (one, other) = (try TemporaryDirectory().open(), try TemporaryDirectory().open())
-    try one.writeAudit(market.whole)
-    for run in market.runs { try other.writeAudit(run) }
+    try one.tables.writeAudit(market.whole)
+    for run in market.runs { try other.tables.writeAudit(run) }
     #expect(try one.auditDump() == other.auditDump())
   }
 
   @Test func aSnapshotGivesAllBalancesAndTransfers() throws {
     let market = try Self.market()
     let (whole, seeded) = (try TemporaryDirectory().open(), try TemporaryDirectory().open())
-    try whole.writeAudit(market.whole)
+    try whole.tables.writeAudit(market.whole)
     let base = LogBase(head: Head(sequence: 14, hash: .zero), stamp: Stamp(milliseconds: 14_000))
-    try seeded.resumeAudit(from: AuditSeed(bases: [base], counts: whole.counts(), book: market.engine))
+    try seeded.tables.resumeAudit(from: AuditSeed(bases: [base], counts: whole.reader.counts(), book: market.engine))
     for view in ["balances", "transfers", "instruments"] {
       let sql = "SELECT * FROM \(view)_readable"
-      #expect(try seeded.database.texts(sql) == whole.database.texts(sql))
+      #expect(try seeded.file.database.texts(sql) == whole.file.database.texts(sql))
     }
     #expect(try seeded.lines("id time status", "cancel_afters_readable") == ["0-14 - waiting"])
-    #expect(try seeded.database.setting("user_version") == "10")
+    #expect(try seeded.file.database.setting("user_version") == "10")
   }
 
   @Test func changesByOtherProgramsAreUndone() throws {
     let directory = try TemporaryDirectory()
     let store = try directory.open()
-    try store.writeAudit(Self.market().whole)
+    try store.tables.writeAudit(Self.market().whole)
     let before = try store.auditDump()
     let deletions = DerivedTable.ofMoney.map { "DELETE FROM \($0.name);" }.joined()
     for sql in [deletions, "UPDATE balances SET free = '5', name = name || '0'; UPDATE transfers SET amount = 'x'"] {
       try directory.tamper(sql)
-      #expect(try store.restoreChangedRows() > 0)
+      #expect(try store.tables.restoreChangedRows() > 0)
       #expect(try store.auditDump() == before)
     }
   }
@@ -297,18 +297,18 @@ import Testing
   func aMarkOutlivesJournalAndSalvage(mark: FileMark, version: String) throws {
     let directory = try TemporaryDirectory()
     let store = try directory.open()
-    try store.writeAudit(Self.market().whole)
+    try store.tables.writeAudit(Self.market().whole)
     let before = try store.auditDump()
-    try store.raiseMark(to: mark)
-    try store.raiseMark(to: .money)
-    _ = try store.beginJournal(reserves: false)
-    #expect(try store.database.setting("user_version") == version)
-    try store.endJournal()
-    #expect(try store.database.setting("user_version") == version)
+    try store.log.raiseMark(to: mark)
+    try store.log.raiseMark(to: .money)
+    _ = try store.log.beginJournal(reserves: false)
+    #expect(try store.file.database.setting("user_version") == version)
+    try store.log.endJournal()
+    #expect(try store.file.database.setting("user_version") == version)
     store.close()
     _ = try Salvager.salvage(directory: directory.path, identity: .ours) { _, _ in }
     let salvaged = try directory.open()
-    #expect(try salvaged.database.setting("user_version") == version)
+    #expect(try salvaged.file.database.setting("user_version") == version)
     #expect(try salvaged.auditDump() == before)
   }
 }

@@ -54,13 +54,13 @@ import Testing
     let (ofOrder, ofList) = (
       "id kind trail_bps tracking held list role", "id time client_id symbol kind status changed"
     )
-    try store.writeAudit(runs, atMost: 4)
+    try store.tables.writeAudit(runs, atMost: 4)
     #expect(try lines(store, "status", "orders") == ["pending", "pending", "pending"])
     #expect(try lines(store, ofList, "order_lists") == [])
-    try store.writeAudit(runs, atMost: 1)
+    try store.tables.writeAudit(runs, atMost: 1)
     #expect(try lines(store, "held", "order_protection") == ["no", "yes", "yes"])
     #expect(try lines(store, ofList, "order_lists") == ["0-5 .050Z bracket A-B otoco open .050Z"])
-    try store.writeAudit(runs, atMost: .max)
+    try store.tables.writeAudit(runs, atMost: .max)
     #expect(
       try lines(store, ofOrder, "order_protection") == [
         "0-2 - - - no 0-5 working", "0-3 - - - no 0-5 leg", "0-4 stop-loss 150 .060Z no 0-5 leg",
@@ -69,7 +69,7 @@ import Testing
     #expect(try lines(store, ofList, "order_lists") == ["0-5 .050Z bracket A-B otoco done .110Z"])
     #expect(try lines(store, "id kind account reason", "rejections") == ["0-9 list 7 legPrices"])
     #expect(try lines(store, "id status reason", "orders")[2] == "0-4 cancelled otherLeg")
-    let trades = try store.fills(of: AccountID(7), in: Self.instrument, 1...9, count: 9, fromEnd: false)
+    let trades = try store.reader.fills(of: AccountID(7), in: Self.instrument, 1...9, count: 9, fromEnd: false)
     #expect(trades.map { [$0.maker.list, $0.taker.list] } == Array(repeating: [Dot("0-5")!, .none], count: 2))
   }
 
@@ -77,26 +77,29 @@ import Testing
     let (store, runs) = (try TemporaryDirectory().open(), Self.runs())
     func prune(through milliseconds: UInt64) throws {
       let stamp = Stamp(milliseconds: Self.start + milliseconds)
-      store.logBases[OriginIndex(9)] = LogBase(head: Head(sequence: 1, hash: .zero), stamp: stamp)
-      while try store.prune(through: stamp, unneeded: [], keepsVoid: false, rowsMax: 1) {}
+      store.reader.note(base: LogBase(head: Head(sequence: 1, hash: .zero), stamp: stamp), of: OriginIndex(9))
+      while try store.tables.prune(through: stamp, unneeded: [], keepsVoid: false, rowsMax: 1) {}
     }
-    try store.writeAudit(runs, atMost: 10)
+    try store.tables.writeAudit(runs, atMost: 10)
     try prune(through: 100)
-    let list = try #require(try store.list(account: AccountID(7), clientID: ClientOrderID("bracket")!))
-    #expect(try store.order(list.orders[0]) == nil && list[clientOrderID: 0] == ClientOrderID("in") && !list.isDone)
-    try store.writeAudit(runs, atMost: .max)
+    let list = try #require(try store.reader.list(account: AccountID(7), clientID: ClientOrderID("bracket")!))
+    #expect(
+      try store.reader.order(list.orders[0]) == nil && list[clientOrderID: 0] == ClientOrderID("in") && !list.isDone)
+    try store.tables.writeAudit(runs, atMost: .max)
     try prune(through: 110)
     #expect(
-      try store.database.texts("SELECT dot FROM order_protection UNION SELECT dot FROM order_lists") == [["dot": "10"]])
+      try store.file.database.texts("SELECT dot FROM order_protection UNION SELECT dot FROM order_lists") == [
+        ["dot": "10"]
+      ])
   }
 
   @Test func theRowsSurviveOtherProgramsAndASalvage() throws {
     let directory = try TemporaryDirectory()
     let store = try directory.open()
-    try store.writeAudit(Self.runs(), atMost: .max)
+    try store.tables.writeAudit(Self.runs(), atMost: .max)
     let before = try store.auditDump()
     try directory.tamper("UPDATE order_protection SET trail = 1; DELETE FROM order_lists")
-    #expect(try store.restoreChangedRows() == 7 && store.auditDump() == before)
+    #expect(try store.tables.restoreChangedRows() == 7 && store.auditDump() == before)
     store.close()
     _ = try Salvager.salvage(directory: directory.path, identity: .ours) { _, _ in }
     #expect(try directory.open().auditDump() == before)

@@ -39,22 +39,22 @@ import Testing
 
     let identity = try Store.identity(of: directory.path)
     let store = try Store.open(directory: directory.path, identity: identity)
-    #expect(try store.database.texts("SELECT \(Self.columns) FROM orders ORDER BY dot") == rows)
-    #expect(try store.openOrders() == orders && orders.allSatisfy { $0.preventedLots == 0 })
-    #expect(try store.database.integer("SELECT sum(prevented) FROM orders") == 0)
+    #expect(try store.file.database.texts("SELECT \(Self.columns) FROM orders ORDER BY dot") == rows)
+    #expect(try store.reader.openOrders() == orders && orders.allSatisfy { $0.preventedLots == 0 })
+    #expect(try store.file.database.integer("SELECT sum(prevented) FROM orders") == 0)
 
     // As that version writes a row, and ends its transaction.
     let values = (1...26).map { $0 == 1 ? "90000000000000" : $0 == 4 ? "NULL" : "1" }.joined(separator: ", ")
     try directory.tamper(
       "INSERT INTO orders (\(Self.columns)) VALUES (\(values)); UPDATE audit_state SET orders = orders + 1")
-    #expect(try store.restoreChangedRows() == 0)
-    #expect(try store.database.integer("SELECT prevented FROM orders WHERE dot = 90000000000000") == 0)
+    #expect(try store.tables.restoreChangedRows() == 0)
+    #expect(try store.file.database.integer("SELECT prevented FROM orders WHERE dot = 90000000000000") == 0)
 
     // What others change is put back, that column too.
-    try store.database.run("UPDATE orders SET prevented = 7 WHERE dot = 90000000000000")
+    try store.file.database.run("UPDATE orders SET prevented = 7 WHERE dot = 90000000000000")
     try directory.tamper("UPDATE orders SET prevented = 8, price = 99")
-    #expect(try store.restoreChangedRows() == rows.count + 1)
-    #expect(try store.database.integer("SELECT prevented FROM orders WHERE dot = 90000000000000") == 7)
+    #expect(try store.tables.restoreChangedRows() == rows.count + 1)
+    #expect(try store.file.database.integer("SELECT prevented FROM orders WHERE dot = 90000000000000") == 7)
     store.close()
     try Store.open(directory: directory.path, identity: identity).close()
   }
@@ -70,29 +70,29 @@ import Testing
     earlier.close()
 
     let store = try Store.open(directory: directory.path, identity: try Store.identity(of: directory.path))
-    #expect(try store.listings() == listings)
-    #expect(try store.fills(from: 1, count: .max) == fills)
-    #expect(try store.database.texts("SELECT * FROM instruments") == instruments)
-    #expect(try store.database.setting("user_version") == "8", "0.1.0 can still open it")
-    #expect(try store.database.string("PRAGMA integrity_check") == "ok")
+    #expect(try store.reader.listings() == listings)
+    #expect(try store.reader.fills(from: 1, count: .max) == fills)
+    #expect(try store.file.database.texts("SELECT * FROM instruments") == instruments)
+    #expect(try store.file.database.setting("user_version") == "8", "0.1.0 can still open it")
+    #expect(try store.file.database.string("PRAGMA integrity_check") == "ok")
     // A second row of a symbol is accepted, and the new table notes other programs' changes as the old one did.
     try directory.tamper("INSERT INTO instruments SELECT 77, symbol, 1, 0, 1, 0, 5 FROM instruments LIMIT 1")
-    #expect(try store.restoreChangedRows() == 1)
-    #expect(try store.listings() == listings)
+    #expect(try store.tables.restoreChangedRows() == 1)
+    #expect(try store.reader.listings() == listings)
   }
 
   @Test func everyFillIsFoundByItsAccounts() throws {
     let directory = try unpacked()
     let store = try Store.open(directory: directory.path, identity: try Store.identity(of: directory.path))
-    let fills = try store.fills(from: 1, count: .max)
+    let fills = try store.reader.fills(from: 1, count: .max)
     #expect(!fills.isEmpty)
     // The index is made again after another program has changed it.
     try directory.tamper("DELETE FROM account_fills WHERE number = 1")
-    #expect(try store.restoreChangedRows() == 1)
+    #expect(try store.tables.restoreChangedRows() == 1)
     for fill in fills {
       for order in [fill.maker, fill.taker] {
-        let account = try #require(try store.order(order)).order.account
-        let found = try store.fills(of: account, in: fill.instrument, 1 ... .max, count: 1_000, fromEnd: false)
+        let account = try #require(try store.reader.order(order)).order.account
+        let found = try store.reader.fills(of: account, in: fill.instrument, 1 ... .max, count: 1_000, fromEnd: false)
         #expect(found.contains { $0.fill == fill })
       }
     }
@@ -106,26 +106,28 @@ import Testing
     let rows = try store.auditDump()
     // Released programs name these, and may still return.
     for index in ["orders_by_account", "orders_by_client"] {
-      _ = try store.database.integer("SELECT 1 FROM orders INDEXED BY \(index) WHERE client_order_id IS NOT NULL")
+      _ = try store.file.database.integer("SELECT 1 FROM orders INDEXED BY \(index) WHERE client_order_id IS NOT NULL")
     }
-    try store.raiseMark(to: .shares)
+    try store.log.raiseMark(to: .shares)
     var steps = 0
-    while store.isIndexing {
-      store.indexSizes = IndexSizes(chunk: 16, block: 4, stepRows: Int(store.counts().orders) / 3)
-      try store.extendIndex()
+    while store.tables.index.isIndexing {
+      store.tables.index.sizes = IndexSizes(chunk: 16, block: 4, stepRows: Int(store.reader.counts().orders) / 3)
+      try store.tables.extendIndex()
       let copy = try directory.copyLive()
       (store, directory) = (try copy.open(identity), copy)
       steps += 1
-      try store.checkAccountReads(&generator, "step \(steps)")
+      try store.reader.checkAccountReads(&generator, "step \(steps)")
     }
-    #expect(try steps > 8 && store.answersFromChunks && !store.hasOlderIndexes() && store.auditDump() == rows)
+    #expect(
+      try steps > 8 && store.reader.answersFromChunks && !store.file.database.hasOlderIndexes()
+        && store.auditDump() == rows)
   }
 
   @Test func aFileWithoutTheLaterTablesCanBeSalvaged() throws {
     let directory = try unpacked()
     let identity = try Store.identity(of: directory.path)
     _ = try Salvager.salvage(directory: directory.path, identity: identity) { _, _ in }
-    #expect(try !Store.open(directory: directory.path, identity: identity).openOrders().isEmpty)
+    #expect(try !Store.open(directory: directory.path, identity: identity).reader.openOrders().isEmpty)
   }
 
   /// What was noted of other programs' changes before there was the column is put back after it has come.
@@ -144,7 +146,7 @@ import Testing
       UPDATE orders SET price = 1
       """)
     let store = try Store.open(directory: directory.path, identity: try Store.identity(of: directory.path))
-    #expect(try store.restoreChangedRows() == rows.count)
-    #expect(try store.database.texts("SELECT \(Self.columns) FROM orders ORDER BY dot") == rows)
+    #expect(try store.tables.restoreChangedRows() == rows.count)
+    #expect(try store.file.database.texts("SELECT \(Self.columns) FROM orders ORDER BY dot") == rows)
   }
 }

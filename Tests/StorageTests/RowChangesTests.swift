@@ -8,7 +8,7 @@ import Testing
   private func stored() throws -> (TemporaryDirectory, Store) {
     let directory = try TemporaryDirectory()
     let store = try directory.open()
-    try store.writeAudit(History(seed: 5).run(entries: 300))
+    try store.tables.writeAudit(History(seed: 5).run(entries: 300))
     return (directory, store)
   }
 
@@ -25,18 +25,18 @@ import Testing
   func rowsAreAsTheyWereAgain(sql: String) throws {
     let (directory, store) = try stored()
     let before = try store.auditDump()
-    let trades = try store.tradesHash()
+    let trades = try store.reader.tradesHash()
     try directory.tamper(sql)
     #expect(try store.auditDump() != before)
-    #expect(try store.restoreChangedRows() > 0)
+    #expect(try store.tables.restoreChangedRows() > 0)
     #expect(try store.auditDump() == before)
-    #expect(try store.tradesHash() == trades)
-    #expect(try store.restoreChangedRows() == 0)
+    #expect(try store.reader.tradesHash() == trades)
+    #expect(try store.tables.restoreChangedRows() == 0)
     // The same of a node that is stopped.
     store.close()
     try directory.tamper(sql)
     let again = try directory.open()
-    #expect(try again.restoreChangedRows() > 0)
+    #expect(try again.tables.restoreChangedRows() > 0)
     #expect(try again.auditDump() == before)
   }
 
@@ -44,15 +44,15 @@ import Testing
     var history = History(seed: 6)
     let runs = [history.next(entries: 200), history.next(entries: 200)]
     let untouched = try TemporaryDirectory().open()
-    for run in runs { try untouched.writeAudit(run) }
+    for run in runs { try untouched.tables.writeAudit(run) }
     let directory = try TemporaryDirectory()
     let store = try directory.open()
-    try store.writeAudit(runs[0])
+    try store.tables.writeAudit(runs[0])
     try directory.tamper("UPDATE orders SET filled = filled + 5, status = 1; DELETE FROM fills")
-    try store.writeAudit(runs[1])
+    try store.tables.writeAudit(runs[1])
     #expect(try store.auditDump() == untouched.auditDump())
-    #expect(try store.tradesHash() == untouched.tradesHash())
-    #expect(try store.restoreChangedRows() == 0)
+    #expect(try store.reader.tradesHash() == untouched.reader.tradesHash())
+    #expect(try store.tables.restoreChangedRows() == 0)
   }
 
   /// A file that an earlier version made gets what notes changes, and the views of today.
@@ -72,17 +72,17 @@ import Testing
     let again = try directory.open()
     #expect(try again.auditDump() == before)
     try directory.tamper("UPDATE orders SET price = 1")
-    #expect(try again.restoreChangedRows() > 0)
+    #expect(try again.tables.restoreChangedRows() > 0)
     #expect(try again.auditDump() == before)
     let named = "SELECT count(*) FROM orders_readable WHERE status IS NOT NULL"
-    #expect(try again.database.integer(named) ?? 0 > 0)
+    #expect(try again.file.database.integer(named) ?? 0 > 0)
   }
 
   /// An earlier version's node fires the triggers with all that it writes, and ends each transaction with its position.
   @Test func whatAnEarlierVersionWritesStays() throws {
     let (directory, store) = try stored()
     try directory.tamper("UPDATE orders SET open = 9; UPDATE audit_state SET entries = entries")
-    #expect(try store.restoreChangedRows() == 0)
-    #expect(try store.database.integer("SELECT count(*) FROM orders WHERE open <> 9") == 0)
+    #expect(try store.tables.restoreChangedRows() == 0)
+    #expect(try store.file.database.integer("SELECT count(*) FROM orders WHERE open <> 9") == 0)
   }
 }

@@ -16,8 +16,9 @@ import Testing
   private func fixture() throws -> [UInt8] {
     let directory = try TemporaryDirectory()
     let store = try directory.open()
-    try store.commit(batches: Self.batches, records: [("newest", [1]), ("long", [UInt8](repeating: 7, count: 20_000))])
-    try store.writeAudit(History.runs(seed: 3, entries: 600).runs)
+    try store.log.commit(
+      batches: Self.batches, records: [("newest", [1]), ("long", [UInt8](repeating: 7, count: 20_000))])
+    try store.tables.writeAudit(History.runs(seed: 3, entries: 600).runs)
     store.close(checkpointingWAL: true)
     return try fileBytes(directory.database)
   }
@@ -43,18 +44,18 @@ import Testing
       let directory = try directory(file, without: page..<page + count)
       let salvage = try salvage(directory)
       let store = try directory.open()
-      try store.checkPages(bytesMax: .max)
-      #expect(store.pageDamage == nil, "page \(page)")
+      try store.reader.checkPages(bytesMax: .max)
+      #expect(store.reader.pageDamage == nil, "page \(page)")
       for (key, value) in [("newest", [1]), ("long", [UInt8](repeating: 7, count: 20_000))] {
-        let found = try store.record(key)
+        let found = try store.reader.record(key)
         #expect(found == value || found == nil && salvage.areRecordsDamaged, "page \(page), \(key)")
       }
       let (recovered, report) = try store.recovered()
       let isWhole = recovered.sealed == Self.batches.sealed
       #expect(isWhole != salvage.isLogDamaged, "page \(page): \(report.damages)")
       // What is lost of the tables is derived again, from the start on.
-      #expect(try store.order(Dot(origin: OriginIndex(0), sequence: 1)) == nil)
-      #expect(salvage.emptied.isEmpty || store.counts().entries == 0 || !salvage.emptied.contains("orders"))
+      #expect(try store.reader.order(Dot(origin: OriginIndex(0), sequence: 1)) == nil)
+      #expect(salvage.emptied.isEmpty || store.reader.counts().entries == 0 || !salvage.emptied.contains("orders"))
     }
   }
 
@@ -78,9 +79,9 @@ import Testing
     let last = file.count / Store.pageBytes - 1
     let sound = try directory(file, without: 0..<0)
     let store = try sound.open()
-    try store.checkPages(bytesMax: .max)
+    try store.reader.checkPages(bytesMax: .max)
     let damaged = try directory(file, without: last..<last + 1)
-    let error = storeError { try damaged.open().checkPages(bytesMax: .max) }
+    let error = storeError { try damaged.open().reader.checkPages(bytesMax: .max) }
     guard case .corrupt? = error else {
       Issue.record("\(String(describing: error))")
       return

@@ -17,21 +17,22 @@ import Testing
     let edges = [
       "NULL", "''", "x''", "x'00ff'", "CAST(x'ff00fe' AS TEXT)", "1.5", "\(Int64.min)", "\(Int64.max)", "'7'",
     ]
-    try store.write {
+    try store.file.write {
       for row in 0..<rows {
         let number = Int64(truncatingIfNeeded: generator.next()) >> Int64(generator.below(64))
         let value = generator.chance(1, of: 2) ? edges[row % edges.count] : "\(number)"
-        try store.database.execute("INSERT INTO rejections VALUES (\(row), \(number), 1, 2, 3, 4, \(value))")
+        try store.file.database.execute("INSERT INTO rejections VALUES (\(row), \(number), 1, 2, 3, 4, \(value))")
       }
-      try store.database.execute("CREATE TABLE mine (a); INSERT INTO mine VALUES (1); ALTER TABLE fills ADD COLUMN b")
+      try store.file.database.execute(
+        "CREATE TABLE mine (a); INSERT INTO mine VALUES (1); ALTER TABLE fills ADD COLUMN b")
     }
-    let dump = try TableDump(store, logThrough: nil)
+    let dump = try TableDump(store.reader, logThrough: nil)
     var parts: [TableDump.Part] = []
     while let part = try dump.next() { parts.append(part) }
-    return (parts, try contents(store))
+    return (parts, try contents(store.reader))
   }
 
-  private func contents(_ store: Store) throws -> [[String]] {
+  private func contents(_ store: StoreReader) throws -> [[String]] {
     try store.database.rows(Self.query) { row in (0..<4).map(row.string) }
   }
 

@@ -12,20 +12,21 @@ import Testing
     var log = LogWriter(seed: 3)
     let batches = (0..<3).map { _ in log.batch(1) }
     let store = try directory.open()
-    try store.commit(batches: batches)
-    try store.commit(batches: [], ends: [(OriginIndex(1), 0)])
+    try store.log.commit(batches: batches)
+    try store.log.commit(batches: [], ends: [(OriginIndex(1), 0)])
     for (id, sequence) in [(1, 7), (2, 12)] as [(Int, UInt64)] {
       try directory.tamper(
         "INSERT INTO void_orders VALUES (1, ?, ?)", [id, Dot(origin: OriginIndex(1), sequence: sequence)])
     }
     // The log is compacted, and the tables reach, beyond all three.
-    store.logBases[OriginIndex(0)] = LogBase(head: Head(sequence: 1, hash: .zero), stamp: batches[2].lastStamp)
-    store.audit.position = batches[2].firstKey
+    store.reader.note(
+      base: LogBase(head: Head(sequence: 1, hash: .zero), stamp: batches[2].lastStamp), of: OriginIndex(0))
+    store.reader.advanceAudit(to: AuditState(position: batches[2].firstKey))
     for keepsVoid in [true, false] {
-      _ = try store.prune(through: batches[1].lastStamp, unneeded: [], keepsVoid: keepsVoid, rowsMax: 100)
-      #expect(try store.batchCounts().aside == (keepsVoid ? 3 : 1))
-      #expect(try (store.voidOrder(account: AccountID(1), clientOrderID: ClientOrderID(1)) != nil) == keepsVoid)
-      #expect(try store.voidOrder(account: AccountID(1), clientOrderID: ClientOrderID(2)) != nil)
+      _ = try store.tables.prune(through: batches[1].lastStamp, unneeded: [], keepsVoid: keepsVoid, rowsMax: 100)
+      #expect(try store.reader.batchCounts().aside == (keepsVoid ? 3 : 1))
+      #expect(try (store.reader.voidOrder(account: AccountID(1), clientOrderID: ClientOrderID(1)) != nil) == keepsVoid)
+      #expect(try store.reader.voidOrder(account: AccountID(1), clientOrderID: ClientOrderID(2)) != nil)
     }
   }
 
@@ -35,17 +36,18 @@ import Testing
     let batches = (0..<5).map { _ in log.batch(1) }
     let other = log.batch(2)
     let store = try directory.open()
-    try store.commit(batches: batches + [other])
-    try store.commit(batches: [], ends: [(OriginIndex(1), 10)])
-    #expect(try store.voidBatches(of: OriginIndex(1), from: 11, through: 25).sealed == batches[2...].map(\.sealed))
-    #expect(try store.voidBatches(of: OriginIndex(2), from: 1, through: 25).isEmpty)
+    try store.log.commit(batches: batches + [other])
+    try store.log.commit(batches: [], ends: [(OriginIndex(1), 10)])
+    #expect(
+      try store.reader.voidBatches(of: OriginIndex(1), from: 11, through: 25).sealed == batches[2...].map(\.sealed))
+    #expect(try store.reader.voidBatches(of: OriginIndex(2), from: 1, through: 25).isEmpty)
     for sequence in [UInt64(11), 15, 16, 25] {
       let batch = batches[Int(sequence - 1) / 5]
       let entry = batch.entries[Int(sequence - batch.firstSequence)]
-      #expect(try store.voidEntry(Dot(origin: OriginIndex(1), sequence: sequence)) == entry)
+      #expect(try store.reader.voidEntry(Dot(origin: OriginIndex(1), sequence: sequence)) == entry)
     }
     for sequence in [UInt64(1), 10, 26] {
-      #expect(try store.voidEntry(Dot(origin: OriginIndex(1), sequence: sequence)) == nil)
+      #expect(try store.reader.voidEntry(Dot(origin: OriginIndex(1), sequence: sequence)) == nil)
     }
     #expect(try store.recovered().batches.sealed == (batches[..<2] + [other]).map(\.sealed))
   }
@@ -55,10 +57,10 @@ import Testing
     let directory = try TemporaryDirectory()
     var log = LogWriter(seed: 3)
     let store = try directory.open()
-    try store.commit(batches: [log.batch(1)])
+    try store.log.commit(batches: [log.batch(1)])
     let reader = try Store.openReadOnly(directory: directory.path)
     #expect(reader.origins() == [OriginIndex(1)])
-    try store.commit(batches: [log.batch(2)])
+    try store.log.commit(batches: [log.batch(2)])
     try reader.refresh()
     #expect(reader.origins() == [OriginIndex(1), OriginIndex(2)])
   }
@@ -77,13 +79,13 @@ import Testing
     let first = log.batch(1)
     let batch = log.batch(1, entries)
     let store = try directory.open()
-    try store.commit(batches: [first, batch])
-    #expect(try store.voidOrder(account: AccountID(3), clientOrderID: ids[0]) == nil)
-    try store.commit(batches: [], ends: [(OriginIndex(1), first.lastSequence)])
+    try store.log.commit(batches: [first, batch])
+    #expect(try store.reader.voidOrder(account: AccountID(3), clientOrderID: ids[0]) == nil)
+    try store.log.commit(batches: [], ends: [(OriginIndex(1), first.lastSequence)])
     store.close()
     let again = try directory.open()
     func found(_ id: ClientOrderID, of account: UInt64 = 3) throws -> Dot? {
-      try again.voidOrder(account: AccountID(account), clientOrderID: id)
+      try again.reader.voidOrder(account: AccountID(account), clientOrderID: id)
     }
     let last = Dot(origin: OriginIndex(1), sequence: batch.lastSequence)
     #expect(try found(ids[0]) == last, "the newest of that id")
@@ -99,14 +101,14 @@ import Testing
     var log = LogWriter(seed: 4)
     let batches = (0..<3).map { _ in log.batch(0) }
     let store = try directory.open()
-    try store.commit(batches: batches)
-    try store.commit(batches: [], ends: [(OriginIndex(0), 0)])
+    try store.log.commit(batches: batches)
+    try store.log.commit(batches: [], ends: [(OriginIndex(0), 0)])
     store.close()
     try directory.tamper("UPDATE void_log SET bytes = bytes || x'00' WHERE first_sequence = 6")
     let again = try directory.open()
-    let found = try again.voidBatches(of: OriginIndex(0), from: 1, through: 15)
+    let found = try again.reader.voidBatches(of: OriginIndex(0), from: 1, through: 15)
     #expect(found.sealed == [batches[0].sealed, batches[2].sealed])
-    #expect(try again.voidEntry(Dot(origin: OriginIndex(0), sequence: 7)) == nil)
+    #expect(try again.reader.voidEntry(Dot(origin: OriginIndex(0), sequence: 7)) == nil)
   }
 
   /// An order that came again is found by the dot that its client knows.
@@ -125,11 +127,11 @@ import Testing
     run.append(
       dot: now, entry: Entry(stamp: Stamp(milliseconds: 5), payload: .command(.order(order))),
       events: tape.run(from: tape.start, to: tape.end))
-    try store.writeAudit(run)
-    let found = try store.order(account: AccountID(7), firstDot: first)
+    try store.tables.writeAudit(run)
+    let found = try store.reader.order(account: AccountID(7), firstDot: first)
     #expect(found?.dot == now && found?.order.firstDot == first && found?.status == .open)
-    #expect(try store.order(account: AccountID(8), firstDot: first) == nil)
-    #expect(try store.order(account: AccountID(7), firstDot: now) == nil)
-    #expect(try store.order(now)?.order == order)
+    #expect(try store.reader.order(account: AccountID(8), firstDot: first) == nil)
+    #expect(try store.reader.order(account: AccountID(7), firstDot: now) == nil)
+    #expect(try store.reader.order(now)?.order == order)
   }
 }

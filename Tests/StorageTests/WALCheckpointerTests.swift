@@ -20,14 +20,14 @@ import Testing
   private func commit(_ store: Store, _ log: inout LogWriter, _ count: Int) throws -> Batch {
     let batch = log.batch(UInt32(count % 3))
     let value = [UInt8](repeating: UInt8(truncatingIfNeeded: count), count: commitBytes)
-    try store.commit(batches: [batch], records: [("large \(count % 50)", value), ("count", counted(count))])
+    try store.log.commit(batches: [batch], records: [("large \(count % 50)", value), ("count", counted(count))])
     return batch
   }
 
   private func check(_ store: Store, _ batches: [Batch]) throws {
     let (recovered, report) = try store.recovered(own: OriginIndex(0))
     #expect(recovered.sealed == batches.sealed && report.damages.isEmpty)
-    #expect(try store.record("count") == counted(batches.count))
+    #expect(try store.reader.record("count") == counted(batches.count))
   }
 
   @Test func theLogStaysShortAndNothingIsLost() throws {
@@ -49,7 +49,7 @@ import Testing
     let store = try directory.open()
     var sizes: Set = [try size(directory.database)]
     for count in 0..<2 * WALCheckpointer.commitsAtOnce {
-      try store.commit(batches: [], records: [("\(count)", [UInt8](repeating: 1, count: roundBytes / 2))])
+      try store.log.commit(batches: [], records: [("\(count)", [UInt8](repeating: 1, count: roundBytes / 2))])
       sizes.insert(try size(directory.database))
     }
     #expect(sizes.count == 3)
@@ -82,9 +82,9 @@ import Testing
   @Test func overlappingReadersDoNotKeepTheLogGrowing() throws {
     let directory = try TemporaryDirectory()
     let store = try directory.open()
-    store.waitsForLock = false
-    store.database.limitBursts()
-    let (checkpointer, handle) = (try #require(store.checkpointer), try #require(store.database.handle))
+    store.file.waitsForLock = false
+    store.file.database.limitBursts()
+    let (checkpointer, handle) = (try #require(store.file.checkpointer), try #require(store.file.database.handle))
     var readers = try (0..<2).map { _ in try Store.openReadOnly(directory: directory.path) }
     var (rounds, pauses): (UInt8, Int) = (0, 0)
     func renewOlderReader() {
@@ -97,7 +97,7 @@ import Testing
         renewOlderReader()
         rounds += 1
         try #require(rounds < 50)
-        try store.commit(batches: [], records: [("large", [UInt8](repeating: rounds, count: 2 * roundBytes))])
+        try store.log.commit(batches: [], records: [("large", [UInt8](repeating: rounds, count: 2 * roundBytes))])
       }
     }
     try grow(to: WALCheckpointer.longPages)
@@ -106,9 +106,9 @@ import Testing
     checkpointer.restartIfLong(handle) { Issue.record("waited again for a reader that stays") }
     try grow(to: 2 * checkpointer.pages)
     checkpointer.restartIfLong(handle, pause: renewOlderReader)
-    try store.commit(batches: [], records: [("small", [1])])
+    try store.log.commit(batches: [], records: [("small", [1])])
     #expect(checkpointer.pages < WALCheckpointer.pagesAtOnce)
-    #expect(try directory.copyLive().open().record("large")?.last == rounds)
+    #expect(try directory.copyLive().open().reader.record("large")?.last == rounds)
   }
 
   @Test func aLongBurstIsSyncedAndAFailedSyncFailsTheWrite() {
@@ -131,7 +131,7 @@ import Testing
   @Test func aFailedSyncOfTheMainFileStopsAllWriting() throws {
     let directory = try TemporaryDirectory()
     let store = try directory.open()
-    let checkpointer = try #require(store.checkpointer)
+    let checkpointer = try #require(store.file.checkpointer)
     var log = LogWriter(seed: 23)
     var batches = [try commit(store, &log, 1)]
     // Somebody reads; the main file cannot grow.
@@ -142,7 +142,7 @@ import Testing
     let before = try fileBytes(directory.writeAheadLog)
     let error = StoreError.io(path: directory.database, code: syncFailed, message: "disk I/O error")
     #expect(storeError { _ = try commit(store, &log, 3) } == error)
-    #expect(storeError { try store.commit(batches: [], records: [("a", [1])]) } == .stopped)
+    #expect(storeError { try store.log.commit(batches: [], records: [("a", [1])]) } == .stopped)
     store.close(checkpointingWAL: true)
     #expect(try fileBytes(directory.writeAheadLog) == before, "all of it is read at the next start")
     try check(try directory.open(), batches)

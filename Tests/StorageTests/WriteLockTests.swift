@@ -20,20 +20,22 @@ import Testing
     let run = History(seed: 3).run(entries: 20)
     try locked(directory) {
       let errors = [
-        storeError { try store.withoutWaiting { () throws(StoreError) in try store.commit(batches: [batch]) } },
-        storeError { try store.withoutWaiting { () throws(StoreError) in try store.writeAudit(run) } },
-        storeError { try store.checkUnlocked() },
+        storeError {
+          try store.file.withoutWaiting { () throws(StoreError) in try store.log.commit(batches: [batch]) }
+        },
+        storeError { try store.file.withoutWaiting { () throws(StoreError) in try store.tables.writeAudit(run) } },
+        storeError { try store.file.checkUnlocked() },
       ]
       #expect(errors.allSatisfy { $0?.isLocked == true }, "\(errors)")
       // This process, by another connection.
       let text = errors[0].map { "\($0)" } ?? ""
       #expect(text.contains("process \(getpid()) ("))
     }
-    #expect(store.heads.isEmpty && store.auditPosition == .zero)
-    try store.commit(batches: [batch])
-    try store.writeAudit(run)
+    #expect(store.reader.heads.isEmpty && store.reader.auditPosition == .zero)
+    try store.log.commit(batches: [batch])
+    try store.tables.writeAudit(run)
     #expect(try store.recovered().batches.sealed == [batch.sealed])
-    #expect(try store.database.setting("synchronous") == "2")
+    #expect(try store.file.database.setting("synchronous") == "2")
   }
 
   /// The kernel lists the newest locks first, some sixty in a piece.
