@@ -50,6 +50,7 @@ extension RialtoClient {
 
   /// An order of this account as it is final, and the trades that it made as it came, at most
   /// `HistoryWindow.countMax`; nil if none is final.
+  /// - Throws: `requestRefused` with `notReady` instead of nil, unless a majority confirms that the node lacks nothing.
   public func finalOrder(
     _ reference: OrderReference
   ) async throws(ClientError) -> (order: AccountOrder, trades: [AccountTrade])? {

@@ -49,7 +49,7 @@ extension RialtoClient {
 }
 
 extension RequestRefusal {
-  package static func unconfirmedAbsence(because cause: String) -> RequestRefusal {
-    RequestRefusal(.notReady, "the transfer is unknown here, but may be final elsewhere; ask another node (\(cause))")
+  package static func unconfirmedAbsence(of item: String, because cause: String) -> RequestRefusal {
+    RequestRefusal(.notReady, "the \(item) is unknown here, but may be final elsewhere; ask another node (\(cause))")
   }
 }

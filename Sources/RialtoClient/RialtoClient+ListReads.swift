@@ -4,6 +4,7 @@
 /// An answer is whole. Otherwise the node refuses with `busy` or `notFound`, as for `finalOrders`.
 extension RialtoClient {
   /// A list by its id or its client id; nil if none is final.
+  /// - Throws: `requestRefused` with `notReady` instead of nil, unless a majority confirms that the node lacks nothing.
   public func list(_ reference: OrderReference) async throws(ClientError) -> ListDetail? {
     try await lists(.one(reference)).lists.first
   }

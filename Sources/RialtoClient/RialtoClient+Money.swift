@@ -106,7 +106,7 @@ extension RialtoClient {
     let record = try await transfer(id: id, owner: owner, until: deadline)
     guard record == nil, !features.contains(.freshness) else { return record }
     if let cause = try await staleness(askingMajority: true) {
-      throw .requestRefused(.unconfirmedAbsence(because: cause))
+      throw .requestRefused(.unconfirmedAbsence(of: "transfer", because: cause))
     }
     return try await transfer(id: id, owner: owner, until: deadline)
   }

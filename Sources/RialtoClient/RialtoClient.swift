@@ -202,7 +202,8 @@ extension RialtoClient {
   }
 
   /// One order of this account.
-  /// - Throws: `requestRefused` with `notFound`, among others.
+  /// - Throws: `requestRefused` with `notFound`, among others. At a final level it is `notReady` instead, unless a
+  ///   majority confirms that the node lacks nothing.
   public func order(
     _ reference: OrderReference, level: ReadLevel = .tentative
   ) async throws(ClientError) -> OrderDetail {

@@ -11,7 +11,7 @@ import Testing
   /// No page can be added to the node's file any more.
   private func fillDisk(_ server: NodeServer) async throws {
     try await server.loop.submit {
-      try server.disk.withFile { try $0.file.database.execute("PRAGMA max_page_count = 1") }
+      try server.disk.inject { try $0.file.database.execute("PRAGMA max_page_count = 1") }
     }.get()
   }
 

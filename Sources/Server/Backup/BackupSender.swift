@@ -22,10 +22,10 @@ final class BackupSender {
   private static let restFactor: Int64 = 9
 
   private enum Stage {
-    /// Waits for the disk and the checkpoint. Next: `filing`.
+    /// Waits for the checkpoint. Next: `filing`.
     case waiting(notBefore: NIODeadline)
-    /// Waits until the file has a commit. Next: `opening`.
-    case filing(commit: UInt64)
+    /// Waits at the gate for the disk. Next: `opening`; `waiting` if it is refused early.
+    case filing
     /// Next: `sending`; `waiting` if the file cannot be cut yet.
     case opening
     case sending
@@ -38,8 +38,8 @@ final class BackupSender {
 
   let session: ClientSession
   /// The newest final entry when the backup began.
-  private let coveredKey: OrderKey
-  private var covered: Stamp { coveredKey.stamp }
+  private let covered: Stamp
+  private let coveredEntries: UInt64
   private let configuration: NodeConfiguration
   private let loop: any EventLoop
   /// Has the answers sent.
@@ -58,10 +58,11 @@ final class BackupSender {
   var yieldsToOrders = true
 
   init(
-    _ session: ClientSession, covering key: OrderKey, stored: FinalPosition, _ configuration: NodeConfiguration,
+    _ session: ClientSession, covering final: (key: OrderKey, entries: UInt64), stored: FinalPosition,
+    _ configuration: NodeConfiguration,
     loop: any EventLoop, flush: @escaping () -> Void
   ) {
-    (self.session, coveredKey, tablesLimit) = (session, key, stored)
+    (self.session, covered, coveredEntries, tablesLimit) = (session, final.key.stamp, final.entries, stored)
     (self.configuration, self.loop, self.flush) = (configuration, loop, flush)
     pool.start()
     configuration.logger.info("backup begins", metadata: ["client": "\(session.name)"])
@@ -97,28 +98,32 @@ final class BackupSender {
   /// Called at every tick.
   /// - Parameters:
   ///   - checkpoint: the number of the replica's newest one; 0 if it has none.
-  ///   - stored: how far the journal has the final entries; nil at a read-only node, which sends what it has.
-  /// - Returns: whether the backup waits for commits to be filed.
-  func tend(_ disk: NodeDisk, checkpoint: UInt64, stored: OrderKey?, at now: NIODeadline) -> Bool {
-    if session.isClosed { end(.notFound, "the client has gone") }
-    let isLate = now - began > .milliseconds(Self.checkpointMilliseconds)
+  ///   - isReadOnly: such a node sends what it has.
+  func tend(_ reads: Gatekeeper, checkpoint: UInt64, isReadOnly: Bool, at now: NIODeadline) {
+    if session.isClosed || session.isDropped { end(.notFound, "the client has gone") }
     switch stage {
-    case .waiting where stored ?? coveredKey < coveredKey:
-      guard now - began > .milliseconds(Self.filingMilliseconds) else { break }
-      end(.storage, "this node's disk has not stored all final entries: retry later, or at another node")
     case .waiting(let notBefore):
       let isClosed = covered == .zero || checkpoint >= Checkpoint.number(closing: covered)
-      if isLate || isClosed && now >= notBefore { stage = .filing(commit: disk.journal.number) }
-    case .filing(let commit) where disk.tables.filed >= commit: open(acceptsUncut: isLate)
-    case .filing:
-      guard now - began > .milliseconds(Self.filingMilliseconds) else { return true }
-      let reason = disk.report.lock.map { "\($0.error)" } ?? "retry later, or at another node"
-      end(.storage, "this node's file is behind its journal: \(reason)")
+      if now >= notBefore, isClosed || isLate { awaitFile(reads, entries: isReadOnly ? 0 : coveredEntries, at: now) }
     case .sending where !isBusy && now - lastSent > .seconds(Self.silenceSeconds):
       end(.timedOut, "the client read nothing for \(Self.silenceSeconds) s; write the backup to a faster place")
-    case .opening, .sending, .ended: break
+    case .filing, .opening, .sending, .ended: break
     }
-    return false
+  }
+
+  private var isLate: Bool { ageMilliseconds > Self.checkpointMilliseconds }
+
+  private func awaitFile(_ reads: Gatekeeper, entries: UInt64, at now: NIODeadline) {
+    stage = .filing
+    let deadline = began + .milliseconds(Self.filingMilliseconds)
+    let needs = ReadNeeds(book: .whole, steps: [.init(.journalled, entries), .init(.filed)], patience: deadline - now)
+    reads.admit(needs, for: session) { [self] in
+      if isUnderWay { open(for: $0, acceptsUncut: isLate) }
+    } orElse: { [self] refusal in
+      // Another program may still release its lock in time.
+      guard isUnderWay, .now() < deadline else { return end(refusal) }
+      stage = .waiting(notBefore: .now() + .milliseconds(Self.retryMilliseconds))
+    }
   }
 
   // MARK: The thread
@@ -136,7 +141,7 @@ final class BackupSender {
     }
   }
 
-  private func open(acceptsUncut: Bool) {
+  private func open(for _: Admission, acceptsUncut: Bool) {
     stage = .opening
     onThread { [configuration, covered, markMax = session.features.backupMarkMax] reader in
       let source = try BackupSource(

@@ -15,7 +15,8 @@ extension NodeServer {
     if slice == 0 {
       if let refusal = backupRefusal { return call.refuse(refusal) }
       backup = BackupSender(
-        call.session, covering: replica.finalKey, stored: runtime.storedFinal, configuration, loop: loop
+        call.session, covering: (replica.finalKey, replica.finalEntries), stored: runtime.storedFinal, configuration,
+        loop: loop
       ) { [weak self] in if self?.phase.isServing == true { self?.scheduleTurn() } }
     }
     guard let backup, backup.session === call.session else {
@@ -37,8 +38,7 @@ extension NodeServer {
   private var backupRefusal: RequestRefusal? {
     if let backup, backup.session.isClosed { backup.end(.notFound, "the client has gone") }
     if backup?.isUnderWay == true { return RequestRefusal(.busy, "this node is sending another backup; retry later") }
-    if phase.isStopping { return RequestRefusal(.shuttingDown, "this node is stopping") }
-    return replica.healthState.serves ? fetchingRefusal : .rebuilding
+    return phase.isStopping ? RequestRefusal(.shuttingDown, "this node is stopping") : nil
   }
 
   /// The earliest stamp that a read or a backup waits for. An idle cluster closes its last second only if a node asks.
@@ -54,10 +54,7 @@ extension NodeServer {
     tables.excuseReader(at: now)
     backup.yieldsToOrders = !tables.isNodeIdle
     if backup.awaitsCheckpoint { runtime.storeCheckpoints() }
-    let stored = phase.outage == nil ? storedFinalKey : nil
-    if backup.tend(disk, checkpoint: replica.checkpoints.newest?.number ?? 0, stored: stored, at: now) {
-      tables.hurry()
-    }
+    backup.tend(reads, checkpoint: replica.checkpoints.newest?.number ?? 0, isReadOnly: phase.outage != nil, at: now)
     // The write-ahead log grows with every order until the backup ends, and must not fill the disk.
     var space = statvfs()
     if disk.tables.walHeldBytes > Self.walBytesIgnored, statvfs(configuration.dataDirectory, &space) == 0,

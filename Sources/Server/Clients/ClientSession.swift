@@ -54,6 +54,8 @@ final class ClientSession {
 
   var connection: Connection { link.connection }
   var name: String { link.name }
+  /// Of this version's clients, only gateways reroute.
+  var isGateway: Bool { features.contains(.reroutes) }
 
   /// The account whose share of the node's queues it uses. A key gains nothing by naming another account.
   var holder: AccountID { confinement ?? account }

@@ -58,7 +58,7 @@ extension NodeServer {
     if let subscription { session.beginWait(ofSubscription: subscription) }
     let isTaken = inSlice(of: session, after: draft) { [self] in
       guard request.subscribesToMarket || isPing && session.awaitsSubscription else { return run() }
-      withBookHash(for: session, run, orElse: refuse)
+      reads.admit(bookHash(of: .wrong), for: session, { _ in run() }, orElse: { _ in refuse() })
     }
     if !isTaken { refuse() }
   }

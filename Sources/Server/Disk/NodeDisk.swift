@@ -170,8 +170,29 @@ package final class NodeDisk {
     report.isAwake = true
   }
 
+  func reader(for _: Admission) -> StoreReader { store }
+
+  var path: String { reader.path }
+  /// Where the tables begin; nil if that cannot be read.
+  var historyStart: HistoryStart? { try? store.historyStart() }
+  /// The newest rows that a gap separates from the rest of the tables.
+  var olderHistory: HistorySpan? { try? store.historySpans().last }
+
+  /// Undoes what other programs have changed in the tables, also while this node was stopped.
+  func restoreChangedRows() {
+    guard (try? store.hasChangedRows()) == true else { return }
+    let rows = ifUnlocked("cannot write the audit tables") { (store) throws(StoreError) in
+      try store.tables.restoreChangedRows()
+    }
+    guard let rows, rows > 0 else { return }
+    logger.warning("another program had changed \(rows.counted("row")) of the audit tables; all are restored")
+  }
+
+  /// Damages the file on purpose.
+  func inject<Value>(_ fault: (FaultInjector) throws -> Value) throws -> Value { try withFile { try fault($0.faults) } }
+
   /// The file, for reading. It shows one consistent state until the loop's current task ends.
-  var store: StoreReader {
+  fileprivate var store: StoreReader {
     guard !isReading else { return reader }
     poll()
     isReading = true
@@ -182,7 +203,7 @@ package final class NodeDisk {
   }
 
   /// The log, whether it is filed or not.
-  var log: WholeLog { WholeLog(store, journal) }
+  private var log: WholeLog { WholeLog(store, journal) }
 
   private func endReading() {
     guard isReading else { return }
@@ -192,7 +213,7 @@ package final class NodeDisk {
 
   /// The file, for writing on the loop. This blocks the node, so use it only for rare work.
   /// - Parameter filing: files every commit first, and waits a few seconds for another program's lock if necessary.
-  func withFile<Value>(filing: Bool = true, _ body: (Store) throws -> Value) throws -> Value {
+  private func withFile<Value>(filing: Bool = true, _ body: (Store) throws -> Value) throws -> Value {
     if filing { _ = finishCommit(waiting: nil) }
     endReading()
     defer {
@@ -204,7 +225,7 @@ package final class NodeDisk {
 
   /// Writes at once or not at all.
   /// - Returns: nil if another program holds the lock, the disk is stalled, or the write has failed.
-  func ifUnlocked<Value>(_ failure: String, _ body: (Store) throws(StoreError) -> Value) -> Value? {
+  private func ifUnlocked<Value>(_ failure: String, _ body: (Store) throws(StoreError) -> Value) -> Value? {
     guard !syncer.thread.isStalled else { return nil }
     do {
       return try withFile(filing: false) { store in

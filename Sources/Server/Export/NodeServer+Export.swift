@@ -10,15 +10,13 @@ extension NodeServer {
   private static let attestationWaitMilliseconds: Int64 = 3_000
 
   func answer(_ question: ExportQuestion, _ call: ClientCall) {
-    if let presentRefusal { return call.refuse(presentRefusal) }
     collectFinal()
-    tableReader.restoreChangedRows()
     let reader = ExportReader(
       ExportLineage(configuration.genesis), releasedThrough: exportableThrough,
       final: (replica.finalEntries, replica.finalKey.stamp))
     // An export promises all rows that were final at its start, so it gets no two seconds of grace without a majority.
     let stall = doubt ?? (health.reachesMajority(replica) ? "" : causeOfDoubt)
-    readInBackground(.bulk, call) { store in
+    readInBackground(.bulkRows, call) { store in
       try store.withTables { try reader.answer(question, from: store) }
     } then: { [self] found in
       // The command would advise skipping those rows.

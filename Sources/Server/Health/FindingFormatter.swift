@@ -9,11 +9,11 @@ import Storage
 struct FindingFormatter {
   private let instruments: [(dot: Dot, instrument: Instrument)]
   private let register: Register
-  private let disk: NodeDisk
+  private let admission: Admission
 
-  init(_ replica: borrowing Replica, _ disk: NodeDisk) {
-    (instruments, register, self.disk) = (
-      replica.listings.map { ($0.dot, $0.instrument) }, replica.viewValue.register, disk
+  init(_ replica: borrowing Replica, _ admission: Admission) {
+    (instruments, register, self.admission) = (
+      replica.listings.map { ($0.dot, $0.instrument) }, replica.viewValue.register, admission
     )
   }
 
@@ -72,7 +72,7 @@ struct FindingFormatter {
 
   /// From the tables: the order may be gone from the book.
   private func instrument(ofOrder dot: Dot) -> Instrument? {
-    (try? disk.store.order(dot))?.flatMap { instrument($0.order.instrument) }
+    (try? admission.file.order(dot))?.flatMap { instrument($0.order.instrument) }
   }
 
   private func order(_ order: RestingOrder) -> NodeFinding.Side {

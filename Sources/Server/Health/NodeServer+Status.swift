@@ -11,28 +11,20 @@ import Storage
 extension NodeServer {
   /// A status names at most this many dropped nodes.
   private static let droppedMax = 64
-  /// How long a status waits for the hash of the trades. Clients wait ten for an answer.
-  private static let hashPatience = TimeAmount.seconds(8)
 
-  func sendStatus(_ call: ClientCall) {
-    tableReader.restoreChangedRows()
-    if !replica.isBusy { tables.hurryIfQuiet() }
-    tradesHash.read(for: call.session.holder, patience: Self.hashPatience) { [self] result in
-      finishRead(call, result) { trades in
-        let send = { [self] in withBookHash(call) { [self] in sendStatus(call, trades) } }
-        if call.session.confinement == nil { send() } else { inSlice(call, send) }
+  /// - Parameter trades: nil for a brief status.
+  func sendStatus(_ call: ClientCall, trades: TradesHashReader.Reading?) {
+    reads.admit(bookHash(of: .wrong), call) { [self] admission in
+      var status = briefStatus(isOnSameHost: call.session.connection.isOnSameHost, admission)
+      if let trades {
+        status.tradesHash = (trades.hash ?? .zero).description
+        // A lag of 0 promises that the hash covers every final fill.
+        if status.auditLag == 0, trades.fills != disk.tables.counts.fills {
+          (status.auditLag, status.queues.audit) = (1, 1)
+        }
       }
+      call.answerIfFits(QueryAnswer.status(status))
     }
-  }
-
-  private func sendStatus(_ call: ClientCall, _ trades: TradesHashReader.Reading) {
-    var status = briefStatus(isOnSameHost: call.session.connection.isOnSameHost)
-    status.tradesHash = (trades.hash ?? .zero).description
-    // A lag of 0 promises that the hash covers every final fill.
-    if status.auditLag == 0, trades.fills != disk.tables.counts.fills {
-      (status.auditLag, status.queues.audit) = (1, 1)
-    }
-    call.answerIfFits(QueryAnswer.status(status))
   }
 
   var progress: NodeProgress {
@@ -44,7 +36,7 @@ extension NodeServer {
 
   /// The status without the hash of the trades.
   /// - Parameter isOnSameHost: whether the client is on this host, and can dial loopback addresses.
-  func briefStatus(isOnSameHost: Bool) -> NodeStatus {
+  private func briefStatus(isOnSameHost: Bool, _ admission: Admission) -> NodeStatus {
     meter.begin(.status)
     let inner = replica.status
     let now = now()
@@ -53,7 +45,7 @@ extension NodeServer {
     let age = inner.oldestTentative.map { time - min(time, $0.milliseconds) } ?? 0
     // An entry with a stamp in the future has no age, but it still waits.
     let lag = inner.tentative > 0 ? max(age, health.history.waitingMilliseconds) : 0
-    let logs = logExtents(from: OriginIndex(0), inner.vector)
+    let logs = logExtents(from: OriginIndex(0), inner.vector, admission)
     var status = NodeStatus(
       name: inner.me.flatMap { replica.registered($0)?.name } ?? name,
       nodeID: configuration.key.publicKey.nodeID.description, clusterID: cluster.description,
@@ -68,7 +60,7 @@ extension NodeServer {
     status.journalBytes = disk.journal.writtenBytes
     status.journalLag = disk.journal.number - disk.tables.filed
     status.tablesLock = tables.others.lockText
-    addHistory(to: &status)
+    addHistory(to: &status, admission)
     status.lastBackupMilliseconds = lastBackupMilliseconds
     status.missing = inner.missing
     status.snapshotNumber = inner.snapshotNumber
@@ -76,7 +68,7 @@ extension NodeServer {
     status.logBase = logs.dropped
     if logs.hasMore {
       status.vectorHash = inner.vector.hash(SHA256()).description
-      status.compactedEntries = disk.store.logBase.reduce(0, +)
+      status.compactedEntries = admission.file.logBase.reduce(0, +)
     }
     status.restingOrders = UInt64(inner.restingOrders)
     status.applications = inner.applications
@@ -120,7 +112,7 @@ extension NodeServer {
     status.queues.audit = status.auditLag
     status.queues.peerBytes = status.peers.reduce(0) { $0 + $1.queuedBytes }
     status.queues.clientBytes = sessions.all.reduce(0) { $0 + UInt64($1.connection.queuedBytes) }
-    status.queues.reads = UInt64(reads.count)
+    status.queues.reads = UInt64(readsAwaitingBook)
     status.cutFrom = links.cutNames(in: replica.viewValue)
     status.health = phase.outage == .full ? NodeStatus.diskFull : replica.healthState.description
     let scrub = replica.scrubProgress
@@ -129,7 +121,7 @@ extension NodeServer {
     status.scrubEndedMilliseconds = scrub.endedMilliseconds ?? 0
     status.findingsOpen = replica.findings.open
     status.findingsTotal = replica.findings.total
-    status.lastFinding = replica.findings.findings.last.map { FindingFormatter(replica, disk).text(of: $0) } ?? ""
+    status.lastFinding = replica.findings.findings.last.map { FindingFormatter(replica, admission).text(of: $0) } ?? ""
     links.addTraffic(to: &status.cluster)
     status.viewEnteredAt = health.history.viewEnteredAt
     status.events = health.history.events.map { event in
@@ -227,10 +219,10 @@ extension NodeServer {
   }
 
   /// Includes every origin that was ever admitted, even one that has written nothing.
-  func logExtents(from first: OriginIndex, _ held: VersionVector) -> LogExtents {
+  func logExtents(from first: OriginIndex, _ held: VersionVector, _ admission: Admission) -> LogExtents {
     let count = max(held.ends.last.map { $0.origin.int + 1 } ?? 0, replica.viewValue.origins.count)
     let origins = (0..<count).dropFirst(first.int).prefix(NodeStatus.listedOriginsMax).map { OriginIndex(UInt32($0)) }
-    let store = disk.store
+    let store = admission.file
     return LogExtents(
       held: origins.map { held[$0] },
       dropped: VersionVector(origins.map { store.base(of: $0)?.head.sequence ?? 0 }).sequences,

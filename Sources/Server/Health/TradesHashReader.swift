@@ -1,11 +1,9 @@
-import NIOCore
 import Primitives
 import RialtoClient
 import Storage
 
-/// Computes the hash of all trades beside the loop. After a request it reads in steps until it has the newest fill.
-final class TradesHashReader {
-  /// The result of the last step.
+/// Follows the hash of all trades, which is computed beside the loop, in steps, until it has the newest fill.
+struct TradesHashReader {
   struct Reading {
     /// Nil before the first step.
     var hash: Hash256?
@@ -13,68 +11,53 @@ final class TradesHashReader {
     var fills: UInt64?
   }
 
-  private struct Waiter {
-    let account: AccountID
-    let timeout: Scheduled<Void>
-    let then: (Result<Reading, any Error>) -> Void
-  }
-
-  /// Other bulk reads run between two steps.
-  private static let stepFills: UInt64 = 8_192
-
-  private let disk: NodeDisk
-  private let reader: BackgroundReader
-  private let loop: any EventLoop
-  private var hash: Hash256?
+  /// The number of the newest step, and of the newest one that has failed or reached the end of the tables.
+  private(set) var begun: UInt64 = 0
+  private(set) var ended: UInt64 = 0
   private var isReading = false
-  private var isStopped = false
-  private var waiters: [UInt64: Waiter] = [:]
-  private var lastWaiter: UInt64 = 0
-  private var places = SharedLimit<AccountID>(WaitingReads.waitingMax, share: 4)
+  private var outcome = Result<Reading, any Error>.success(Reading())
+  private var partial = Reading()
 
-  init(_ disk: NodeDisk, _ reader: BackgroundReader, on loop: any EventLoop) {
-    (self.disk, self.reader, self.loop) = (disk, reader, loop)
+  /// The outcome of step `ended`, or for a read that could not wait for it, the hash so far.
+  func reading(for admission: Admission) throws -> Reading { admission.isWhole ? try outcome.get() : partial }
+
+  /// - Returns: false if a step is under way.
+  fileprivate mutating func beginStep() -> Bool {
+    guard !exchange(&isReading, with: true) else { return false }
+    begun += 1
+    return true
   }
 
-  /// Calls `then` when the hash has every fill that the tables have now. If that takes longer than `patience`, or too
-  /// many wait, `then` gets the hash so far.
-  func read(for account: AccountID, patience: TimeAmount, then: @escaping (Result<Reading, any Error>) -> Void) {
-    guard places.take(for: account) else { return then(.success(Reading(hash: hash))) }
-    lastWaiter += 1
-    let timeout = loop.assumeIsolated().scheduleTask(in: patience) { [self, number = lastWaiter] in
-      answer(number, .success(Reading(hash: hash)))
+  fileprivate mutating func endStep(_ result: Result<Reading, any Error>) {
+    isReading = false
+    if case .success(let reading) = result {
+      partial.hash = reading.hash
+      if reading.fills == nil { return }
     }
-    waiters[lastWaiter] = Waiter(account: account, timeout: timeout, then: then)
-    step()
+    (ended, outcome) = (begun, result)
+    // A status is answered even while the thread has no room.
+    if case .failure(is RequestRefusal) = result { outcome = .success(partial) }
   }
+}
 
-  func stop() {
-    isStopped = true
-    for waiter in exchange(&waiters, with: [:]).values { waiter.timeout.cancel() }
-  }
+extension NodeServer {
+  /// Other bulk reads run between two steps.
+  private static let hashedFillsMax: UInt64 = 8_192
 
-  private func step() {
-    guard !isReading, !isStopped else { return }
-    isReading = reader.read(.bulk, for: nil) { [edition = disk.tables.tradesEdition] store in
+  /// Takes steps until the hash has every fill of the tables, and no read waits for it.
+  func hashTrades() {
+    guard tradesHash.beginStep() else { return }
+    reads.read(at: .bulkRows, book: .wrong, for: nil) { [edition = disk.tables.tradesEdition] store in
       try store.withTables {
-        let (hash, isAtEnd) = try store.tradesHash(edition: edition, fillsMax: Self.stepFills)
-        return Reading(hash: hash, fills: isAtEnd ? store.counts().fills : nil)
+        let (hash, isAtEnd) = try store.tradesHash(edition: edition, fillsMax: Self.hashedFillsMax)
+        return TradesHashReader.Reading(hash: hash, fills: isAtEnd ? store.counts().fills : nil)
       }
-    } then: { [self, last = lastWaiter] result in
-      isReading = false
-      if case .success(let reading) = result {
-        hash = reading.hash
-        if reading.fills == nil { return step() }
-      }
-      for number in waiters.keys.sorted() where number <= last { answer(number, result) }
-      if !waiters.isEmpty { step() }
+    } then: { [self] result in
+      meter.begin(.reads)
+      if case .failure(let error as StoreError) = result { _ = salvages(after: error) }
+      tradesHash.endStep(result)
+      wakeReads()
+      if tradesHash.ended < tradesHash.begun || reads.gate.count(at: .tradesHashed) > 0 { hashTrades() }
     }
-  }
-
-  private func answer(_ number: UInt64, _ result: Result<Reading, any Error>) {
-    guard let waiter = waiters.removeValue(forKey: number) else { return }
-    waiter.timeout.cancel()
-    places.release(waiter.account)
-    waiter.then(result)
   }
 }

@@ -58,7 +58,7 @@ final class HistoryFetcher {
 
   /// Whether rows are missing that another member may yet send.
   func expectsRows(since: Stamp) -> Bool {
-    (try? disk.store.historyStart().lacksRows(since: since)) == true
+    disk.historyStart?.lacksRows(since: since) == true
       && (fetchingBefore != nil && isFetching || !pace.hasAskedInVain)
   }
 
@@ -87,7 +87,7 @@ final class HistoryFetcher {
   // MARK: Rounds
 
   private func beginAttempt(at now: NIODeadline, _ peers: () -> [PeerQueries.Peer]) {
-    guard let start = try? disk.store.historyStart(), start.lacksRows(since: since) || start.lacksTradesHash else {
+    guard let start = disk.historyStart, start.lacksRows(since: since) || start.lacksTradesHash else {
       attempts = []
       return pace.nextStep = now + FetchPace.restMax
     }
@@ -109,11 +109,11 @@ final class HistoryFetcher {
   }
 
   private func warnOfGap(before end: Stamp) {
-    guard let span = try? disk.store.historySpans().last, !span.isEmpty else { return }
+    guard let span = disk.olderHistory, !span.isEmpty else { return }
     hasWarned = true
     let gap = "from \(span.last.stamp.utcText) to \(end.utcText)"
     logger.warning(
-      "no member has sent the history \(gap); the older rows stay in \(disk.store.path), and `rialto export` reads them"
+      "no member has sent the history \(gap); the older rows stay in \(disk.path), and `rialto export` reads them"
     )
   }
 
@@ -139,7 +139,7 @@ final class HistoryFetcher {
       logger.error("the older history of \(name) is not used: \(reason); check that node with `rialto verify`")
       endAttempt()
     case .done:
-      if let before = fetchingBefore.take(), let mark = try? disk.store.historyStart().mark, mark.stamp < before {
+      if let before = fetchingBefore.take(), let mark = disk.historyStart?.mark, mark.stamp < before {
         let extent = mark.stamp == .zero ? "is whole" : "begins at \(mark.stamp.utcText)"
         logger.notice("older history has come from other members; this node's history \(extent)")
       }

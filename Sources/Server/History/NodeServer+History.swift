@@ -31,9 +31,7 @@ extension NodeServer {
   }
 
   func answer(_ question: OlderHistoryQuestion, _ call: ClientCall) {
-    guard replica.healthState.serves else { return call.refuse(.rebuilding) }
-    tableReader.restoreChangedRows()
-    readInBackground(.bulk, call) { store -> [UInt8]? in
+    readInBackground(.bulkRows, call) { store -> [UInt8]? in
       try store.withTables {
         switch question {
         case .rows(let request): try store.historyPage(request)?.bytes
@@ -46,12 +44,12 @@ extension NodeServer {
     }
   }
 
-  func addHistory(to status: inout NodeStatus) {
+  func addHistory(to status: inout NodeStatus, _ admission: Admission) {
     status.history.keepMilliseconds = configuration.keepMilliseconds
-    guard let start = try? disk.store.historyStart() else { return }
+    guard let start = try? admission.file.historyStart() else { return }
     status.history.historySinceMilliseconds = start.mark.stamp.milliseconds
     status.history.wantsHistory = start.lacksRows(since: wantedSince)
-    guard let span = try? disk.store.historySpans().last, !span.isEmpty else { return }
+    guard let span = try? admission.file.historySpans().last, !span.isEmpty else { return }
     status.history.historyGapMilliseconds = span.last.stamp.milliseconds
   }
 }

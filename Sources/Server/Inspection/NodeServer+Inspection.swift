@@ -11,24 +11,29 @@ import Storage
 extension NodeServer {
   /// An overview waits for tables that lack at most this many entries.
   private static let overviewEntriesAwaitedMax: UInt64 = 30_000
+  private static let overviewPatience = TimeAmount.milliseconds(2_500)
 
   // MARK: Comparisons
 
   func answer(_ question: Question, _ call: ClientCall) {
-    meter.begin(.comparison)
-    switch inspector.handle(question, call, &replica) {
-    case .answer(let answer): call.send(answer)
-    case .wait: break
-    case .sendOverview: sendOverview(call)
-    case .lookUpVoid(let dot):
-      waitForTables(call) { [disk] _ in
-        disk.hasFiledCuts
-      } then: { [self] _ in
-        call.send(.past(voidEntry(dot, call.session.account)))
+    // A comparison wants to see a wrong book too.
+    let needs = if case .book = question { bookHash(of: .wrong) } else { ReadNeeds(book: .wrong) }
+    reads.admit(needs, call) { [self] admission in
+      meter.begin(.comparison)
+      switch inspector.handle(question, call, &replica) {
+      case .answer(let answer): call.send(answer)
+      case .wait: break
+      case .sendOverview: sendOverview(call, admission)
+      case .lookUpVoid(let dot): sendVoidEntry(dot, call)
+      case .readFile: readFile(question, call, after: [.init(.filed)])
+      case .readFileOnceDurable: readFile(question, call, after: [.init(.journalled), .init(.filed)])
       }
-    case .readFile: readFile(question, call, storedThrough: .zero)
-    case .readFileOnceDurable: readFile(question, call, storedThrough: replica.finalKey)
     }
+  }
+
+  /// A comparison has an answer of its own for a node that is behind.
+  private func admit(after steps: [ReadNeeds.Step], _ call: ClientCall, _ run: @escaping (Admission) -> Void) {
+    reads.admit(ReadNeeds(book: .wrong, steps: steps), for: call.session, run) { call.send(.unavailable($0.text)) }
   }
 
   /// Called at the end of every turn.
@@ -39,15 +44,13 @@ extension NodeServer {
   }
 
   /// Waits briefly for the tables, so that they have the fills of the newest checkpoint unless they are far behind.
-  private func sendOverview(_ call: ClientCall) {
-    tableReader.restoreChangedRows()
+  private func sendOverview(_ call: ClientCall, _ admission: Admission) {
     tables.prioritize()
     let isNear =
       !tables.backlog.isBehind(disk.tables.auditPosition) && tables.lag(replica) <= Self.overviewEntriesAwaitedMax
-    let whole = overview()
-    waitForTables(call, milliseconds: isNear ? TableKeeper.waitMilliseconds / 2 : 0) {
-      $0.counts.entries >= whole.finalEntries
-    } then: { [self] _ in
+    let (whole, patience) = (overview(admission.tables), isNear ? Self.overviewPatience : .zero)
+    let needs = ReadNeeds(book: .wrong, steps: [.init(.entriesInTables)], patience: patience, toleratesLag: true)
+    reads.admit(needs, call) { [self] _ in
       var overview = whole
       overview.fills = min(whole.fills, disk.tables.counts.fills)
       overview.tables = min(whole.tables, disk.tables.auditPosition)
@@ -56,51 +59,57 @@ extension NodeServer {
   }
 
   /// As if the tables had every final entry.
-  private func overview() -> Overview {
+  private func overview(_ store: StoreReader) -> Overview {
     let status = replica.status
     return Overview(
-      name: name, node: configuration.key.publicKey.nodeID, cluster: disk.store.identity.cluster, isRunning: true,
+      name: name, node: configuration.key.publicKey.nodeID, cluster: store.identity.cluster, isRunning: true,
       view: status.view,
       members: status.members.count, finalStamp: replica.finalThrough, finalEntries: replica.finalEntries,
       finalVector: replica.finalVectorHash(), checkpoint: replica.checkpoints.newest,
       attestedByMajority: replica.isAttestedByMajority(replica.newestAttestedNumber)
         ? replica.newestAttestedNumber : 0,
-      logBegins: disk.store.logBegins, fills: status.finalFills, snapshots: disk.snapshots.map(\.number),
+      logBegins: store.logBegins, fills: status.finalFills, snapshots: disk.snapshots.map(\.number),
       tables: replica.finalKey,
       health: replica.healthState.serves ? "" : "\(replica.healthState)")
   }
 
+  /// - Parameter entries: the final entries that the tables need, once a first attempt has found that out.
+  private func sendVoidEntry(_ dot: Dot, _ call: ClientCall, entries: UInt64? = nil) {
+    guard dot.sequence > replica.presentEnd(of: dot.origin) ?? .max else { return call.send(.past(nil)) }
+    admit(after: [.init(.entriesInTables, entries ?? 0), .init(.cutsFiled)], call) { [self] admission in
+      collectFinal()
+      do {
+        call.send(.past(try voidEntry(dot, call.session.account, admission)))
+      } catch HistoryGap.behind(let wanted, _) {
+        guard entries != nil else { return sendVoidEntry(dot, call, entries: wanted) }
+        call.send(.unavailable(refusal(for: .behind(.entriesInTables, wanted: wanted)).text))
+      } catch {
+        call.refuse(RequestRefusal(reading: error))
+      }
+    }
+  }
+
   /// - Parameter account: the order's owner, if its entry is not kept here.
-  private func voidEntry(_ dot: Dot, _ account: AccountID) -> VoidEntry? {
+  private func voidEntry(_ dot: Dot, _ account: AccountID, _ admission: Admission) throws -> VoidEntry? {
     guard let end = replica.presentEnd(of: dot.origin), dot.sequence > end else { return nil }
     var past = VoidEntry(end: end, view: replica.arrivals.end(of: dot.origin), batch: nil, again: nil)
-    let stored = StoreInspector(disk.store, register: replica.viewValue.register, cluster: disk.store.identity.cluster)
-    past.batch = try? stored.voidBatch(with: dot)
+    let store = admission.file
+    let stored = StoreInspector(store, register: replica.viewValue.register, cluster: store.identity.cluster)
+    past.batch = try stored.voidBatch(with: dot)
     var owner = account
-    if case .command(.order(let order))? = (try? disk.store.voidEntry(dot))?.payload { owner = order.account }
-    if let now = try? lookup(for: owner).resolve(dot, replica).dot, now != dot { past.again = now }
+    if case .command(.order(let order))? = try store.voidEntry(dot)?.payload { owner = order.account }
+    let now = try OrderLookup(account: owner, present: present, admission: admission).resolve(dot, replica).dot
+    if now != dot { past.again = now }
     // A closed log may reopen: only a copy, or the author's own record, shows that an entry past its end is void.
     let isKnown = past.again != nil || past.batch != nil && replica.isVoid(setAside: dot)
     return isKnown || replica.end(ofSealed: dot.origin) != nil ? past : nil
   }
 
-  /// Waits until the journal has the final entries up to `key`, and reads the file once it has all of that journal.
-  private func readFile(_ question: Question, _ call: ClientCall, storedThrough key: OrderKey) {
+  private func readFile(_ question: Question, _ call: ClientCall, after steps: [ReadNeeds.Step]) {
     let wantsOnlyName = question.asksForAuthor { replica.end(ofSealed: $0) }
     let final = replica.finalThrough
-    var commit: UInt64?
-    waitForTables(call) { [self] progress in
-      if commit == nil, storedFinalKey >= key { commit = disk.journal.number }
-      return progress.filed >= commit ?? .max
-    } then: { [self] isFiled in
-      guard commit != nil else {
-        return call.send(.unavailable("the disk of \(name) has not stored all final entries: retry in a few seconds"))
-      }
-      guard isFiled else {
-        let reason = disk.report.lock.map { "\($0.error)" } ?? "retry in a few seconds"
-        return call.send(.unavailable("the file of \(name) is behind its journal: \(reason)"))
-      }
-      readInBackground(.bulk, call, showsDamage: true) { [register = replica.viewValue.register] store in
+    admit(after: steps, call) { [self] _ in
+      readInBackground(.bulkRows, call, showsDamage: true) { [register = replica.viewValue.register] store in
         // Origins may have been added, and logs compacted, since the last read.
         try store.refresh()
         return try StoreInspector(store, register: register, cluster: store.identity.cluster).answer(
@@ -180,13 +189,13 @@ extension NodeServer {
     try checkDemo(needsSoundBook: true)
     let done: String?
     do {
-      done = try disk.withFile { store in
+      done = try disk.inject { faults in
         switch fault.kind {
-        case .bitflipLog: try store.faults.damageLog(.flippedBit, seed: fault.seed, run: fault.run)
-        case .dropEntry: try store.faults.damageLog(.droppedRow, seed: fault.seed, run: fault.run)
-        case .alterEntry: try store.faults.damageLog(.alteredOrder, seed: fault.seed, run: fault.run)
-        case .badSector: try store.faults.damageSector(seed: fault.seed, run: fault.run)
-        case .lostPage: try store.faults.losePages(seed: fault.seed, count: fault.run)
+        case .bitflipLog: try faults.damageLog(.flippedBit, seed: fault.seed, run: fault.run)
+        case .dropEntry: try faults.damageLog(.droppedRow, seed: fault.seed, run: fault.run)
+        case .alterEntry: try faults.damageLog(.alteredOrder, seed: fault.seed, run: fault.run)
+        case .badSector: try faults.damageSector(seed: fault.seed, run: fault.run)
+        case .lostPage: try faults.losePages(seed: fault.seed, count: fault.run)
         }
       }
     } catch {

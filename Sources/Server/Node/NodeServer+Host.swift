@@ -88,8 +88,10 @@ extension NodeServer: Host {
     fetcher.reset()
     adminFetcher.reset()
     if tableRepair.isUnderWay { return present.reset(to: PresentState(), needsSaving: false) }
-    if present.load(restoredEntries: replica.restoredEntries, tableReader, logger: logger) { return }
-    present.reset(to: PresentState(finalBookOf: &replica), needsSaving: false)
+    reads.admitOwn { [self] in
+      if present.load(restoredEntries: replica.restoredEntries, $0, logger: logger) { return }
+      present.reset(to: PresentState(finalBookOf: &replica), needsSaving: false)
+    }
   }
 
   package func noticed(_ notice: Notice) {
@@ -97,7 +99,9 @@ extension NodeServer: Host {
     health.note(notice)
     if case .entered = notice { reportDepartures() }
     if case .finding(let finding) = notice {
-      return logger.error("\(FindingFormatter(replica, disk).text(of: finding))")
+      return reads.admitOwn { [self] admission in
+        logger.error("\(FindingFormatter(replica, admission).text(of: finding))")
+      }
     }
     let peers = Dictionary(uniqueKeysWithValues: links.all.map { ($0.peer, name(of: $0.peer)) })
     let text = notice.text(NoticeNames(register: replica.viewValue.register, peers: peers))

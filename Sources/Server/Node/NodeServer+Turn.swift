@@ -103,7 +103,7 @@ extension NodeServer {
 
   /// The pause before the next tick.
   private var tickPauseMilliseconds: Int64 {
-    if !runtime.isKeepingSnapshot, reads.isEmpty, hashWaiters.isEmpty, !replica.isBookProven {
+    if !runtime.isKeepingSnapshot, readsAwaitingBook == 0, !replica.isBookProven {
       if replica.mayDoze, !hasWorkForTicks { return Int64(Replica.dozeMicroseconds / 1_000) }
       if replica.isAtEase { return Self.idleTickMilliseconds }
     }
@@ -144,7 +144,7 @@ extension NodeServer {
     // The store records page damage seen by any reader.
     if let damage = disk.pageDamage, salvages(after: damage) { return }
     health.tick(
-      &replica, now: now(), awaitedByReads: stampAwaited(byReads: reads.nextStamp),
+      &replica, now: now(), awaitedByReads: stampAwaited(byReads: awaitedStamp),
       refusesOrders: !lostDisks.names.isEmpty)
     checkMemory()
     runtime.input(.tick)

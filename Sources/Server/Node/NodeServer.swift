@@ -42,7 +42,6 @@ public final class NodeServer: @unchecked Sendable {
   var memory = MemoryGuard()
 
   package let disk: NodeDisk
-  let backgroundReader: BackgroundReader
   let tables: TableKeeper
   let tableRepair: TableRepair
   let present = NodePresent()
@@ -69,10 +68,11 @@ public final class NodeServer: @unchecked Sendable {
   let orders: OrderIntake
   let market = MarketSubscriptions()
   let followers: FinalSubscriptions
-  let reads = WaitingReads()
-  var hashWaiters = HashWaiters()
+  let reads: Gatekeeper
+  var looks = FinalLooks()
+  var hashPause = HashPause()
   let auditor = FundsAuditor()
-  let tradesHash: TradesHashReader
+  var tradesHash = TradesHashReader()
   let slicer: TimeSlicer
   let peerQueries: PeerQueries
   /// The newest backup that a client has asked for.
@@ -102,16 +102,16 @@ public final class NodeServer: @unchecked Sendable {
     dials = DialHistory(logger: logger)
     access = AccessControl(configuration, expelled: expelled, sessions: sessions)
     keyExchange = SharedKeyExchange(configuration, access: access)
-    backgroundReader = BackgroundReader(directory: configuration.dataDirectory, on: loop)
-    tradesHash = TradesHashReader(disk, backgroundReader, on: loop)
+    reads = Gatekeeper(directory: configuration.dataDirectory, on: loop)
     tables = TableKeeper(disk, configuration)
     followers = FinalSubscriptions(present: present)
     peerQueries = PeerQueries(configuration, group: group)
-    tableRepair = TableRepair(disk, tables, backgroundReader, peerQueries, logger: logger)
+    tableRepair = TableRepair(disk, tables, reads, peerQueries, logger: logger)
     pruner = HistoryPruner(disk, configuration)
     adminFetcher = AdminFetcher(disk, peerQueries, logger: logger)
     fetcher = HistoryFetcher(disk, peerQueries, logger: logger)
     runtime.host = self
+    reads.node = self
     links.isHeardByOthers = { [unowned self] in runtime.isHeardByOthers($0, inLast: $1) }
     disk.connect(
       present: { [present] in present.image() }, isCutting: { [runtime] in runtime.isCutting },
@@ -217,7 +217,7 @@ public final class NodeServer: @unchecked Sendable {
   private var loader: DiskLoader { DiskLoader(configuration, addresses) }
 
   private func recover(_ settings: ReplicaConfiguration) throws {
-    tableReader.restoreChangedRows()
+    restoreChangedRows()
     try runtime.begin(without: try runtime.recover(settings))
     replica.beginTurn()
     meter.onPoll = { [weak runtime] in runtime?.replica.beginTurn() }
@@ -274,7 +274,7 @@ public final class NodeServer: @unchecked Sendable {
 
   private func replaceStore(after error: StoreError) throws {
     runtime.dropEverything()
-    backgroundReader.forgetFile()
+    reads.forgetFile()
     try disk.replace { try loader.salvage(after: error) }
   }
 
@@ -398,8 +398,7 @@ public final class NodeServer: @unchecked Sendable {
     guard phase.endStop() else { return false }
     backup?.end(.shuttingDown, "this node is stopping")
     slicer.stop()
-    tradesHash.stop()
-    backgroundReader.close()
+    reads.close()
     keyExchange?.file.close()
     disk.close()
     return true

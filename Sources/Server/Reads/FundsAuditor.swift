@@ -1,60 +1,51 @@
 import OrderBook
 import Primitives
 import Replica
-import RialtoClient
 
 /// Audits the final ledger in steps. One scan answers all the questions that came before it began.
 final class FundsAuditor {
   private static let stepUnits = 4_096
-  private static let share = 64
-
-  private typealias Question = (after: Asset?, call: ClientCall)
 
   private enum Stage {
     case idle
     case preparing(FundsScan)
-    case scanning(FundsScan, Stamp, [Question])
+    case scanning(FundsScan, Stamp)
   }
 
   private var stage = Stage.idle
-  private var waiting: [Question] = []
-  private var places = SharedLimit<AccountID>(WaitingReads.waitingMax, share: share)
+  /// How many scans have looked at the ledger, and how many have ended.
+  private(set) var begun: UInt64 = 0
+  private(set) var ended: UInt64 = 0
+  /// Of the last scan that has ended; nil if the book was wrong.
+  private(set) var result: (assets: [AssetAudit], stamp: Stamp)?
 
-  var hasWork: Bool { places.total > 0 }
+  var isIdle: Bool { if case .idle = stage { true } else { false } }
 
-  /// - Returns: false if too many wait.
-  func add(_ call: ClientCall, after: Asset?) -> Bool {
-    guard places.take(for: call.session.holder) else { return false }
-    waiting.append((after, call))
+  /// - Returns: false if a scan is under way already.
+  func begin() -> Bool {
+    guard isIdle else { return false }
+    stage = .preparing(FundsScan())
     return true
   }
 
-  /// - Returns: the answers, if the step has ended a scan.
-  /// - Precondition: `hasWork`.
-  func step(_ replica: inout Replica) -> [(ClientCall, Result<MoneyAnswer, RequestRefusal>)] {
+  func step(_ replica: inout Replica) {
     switch stage {
-    case .idle: stage = .preparing(FundsScan())
+    case .idle: break
+    case .preparing where !replica.healthState.serves:
+      begun += 1
+      end(with: nil)
     case .preparing(let scan):
-      guard replica.healthState.serves else { return end(exchange(&waiting, with: [])) { _ in .failure(.rebuilding) } }
       guard replica.withBook({ scan.prepare(for: $0, unitsMax: Self.stepUnits) }) else { break }
       replica.withFinalBook { $0.beginAudit(scan) }
-      stage = .scanning(scan, replica.finalThrough, exchange(&waiting, with: []))
-    case .scanning(let scan, let stamp, let questions):
+      (stage, begun) = (.scanning(scan, replica.finalThrough), begun + 1)
+    case .scanning(let scan, let stamp):
       switch replica.continueAudit(scan, unitsMax: Self.stepUnits) {
       case .underWay: break
-      case .lost: return end(questions) { _ in .failure(.rebuilding) }
-      case .complete(let assets):
-        return end(questions) { .success(LedgerReader.page(of: assets, after: $0, at: stamp)) }
+      case .lost: end(with: nil)
+      case .complete(let assets): end(with: (assets, stamp))
       }
     }
-    return []
   }
 
-  private func end(
-    _ questions: [Question], _ answer: (_ after: Asset?) -> Result<MoneyAnswer, RequestRefusal>
-  ) -> [(ClientCall, Result<MoneyAnswer, RequestRefusal>)] {
-    stage = .idle
-    for question in questions { places.release(question.call.session.holder) }
-    return questions.filter(\.call.isOpen).map { ($0.call, answer($0.after)) }
-  }
+  private func end(with found: (assets: [AssetAudit], stamp: Stamp)?) { (stage, ended, result) = (.idle, begun, found) }
 }

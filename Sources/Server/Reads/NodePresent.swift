@@ -52,14 +52,14 @@ final class NodePresent {
 
   /// Loads the present for a replica that has restored its snapshot and is about to replay the log after it.
   /// - Returns: false if neither a saved present nor the tables can be read.
-  func load(restoredEntries: UInt64, _ tables: TableReader, logger: Logger) -> Bool {
+  func load(restoredEntries: UInt64, _ admission: Admission, logger: Logger) -> Bool {
     reset(to: PresentState(), needsSaving: false)
     guard restoredEntries > 0 else { return true }
     do {
-      let bytes = try tables.disk.store.savedPresent()
+      let bytes = try admission.file.savedPresent()
       if !bytes.isEmpty {
         let saved = try PresentState(bytes: bytes)
-        if try saved.beginning == nil || tables.store.historyBeginning() != nil, saved.entries >= restoredEntries {
+        if try saved.beginning == nil || admission.tables.historyBeginning() != nil, saved.entries >= restoredEntries {
           state = saved
           return true
         }
@@ -69,7 +69,7 @@ final class NodePresent {
     }
     do {
       logger.info("reading open orders, balances and candles from the tables")
-      let store = tables.store
+      let store = admission.tables
       reset(to: try PresentState(tables: store, beginning: try store.historyBeginning()), needsSaving: true)
       return true
     } catch {

@@ -6,22 +6,18 @@ import Storage
 
 extension NodeServer {
   /// Answers with the entries that are final now. It waits for the tables only if they lack one of those.
-  func sendAdminEntries(before: UInt64?, count: Int, _ call: ClientCall) {
+  func sendAdminEntries(before: UInt64?, count: Int, _ call: ClientCall, _ admission: Admission) throws {
     guard replica.adoptedRules >= .shares else { return call.refuse(.listsNoAdminEntries) }
     collectFinal()
-    tableReader.restoreChangedRows()
     let last = min(replica.finalAdminEntries, max(before ?? .max, 1) - 1)
-    guard (try? disk.store.adminCount()) ?? 0 < last else { return sendAdminEntries(downFrom: last, count, call) }
-    let entries = replica.finalEntries
-    waitForTables(call) {
-      $0.counts.entries >= entries
-    } then: { [self] _ in
+    guard try admission.tables.adminCount() < last else { return sendAdminEntries(downFrom: last, count, call) }
+    reads.admit(ReadNeeds(book: .fetching, steps: [.init(.entriesInTables)], toleratesLag: true), call) { [self] _ in
       sendAdminEntries(downFrom: last, count, call)
     }
   }
 
   private func sendAdminEntries(downFrom last: UInt64, _ count: Int, _ call: ClientCall) {
-    readInBackground(.bulk, call) { store in
+    readInBackground(.bulkRows, call) { store in
       try store.withTables { try (total: store.adminCount(), rows: store.adminEntries(downFrom: last, count: count)) }
     } then: { found in
       if found.total < last {

@@ -26,7 +26,7 @@ extension NodeServer {
     isOutOfOrder || health.freshness.hasProbeFailed(at: now().monotonicMilliseconds) ? doubt : nil
   }
 
-  private var isOutOfOrder: Bool { phase.outage != nil || presentRefusal != nil }
+  var isOutOfOrder: Bool { phase.outage != nil || presentRefusal != nil }
 
   var causeOfDoubt: String {
     if let text = phase.outage?.text ?? presentRefusal?.text ?? lastingObstacle { return text }
@@ -36,34 +36,31 @@ extension NodeServer {
       ? "nothing becomes final at this node: it is cut off, or a member is slow" : "this node is behind the others"
   }
 
-  /// Whether a read may be answered only once a majority has confirmed that this node lacks nothing final.
-  func needsMajority(_ read: WaitingReads.Read) -> Bool {
-    switch read.query {
-    case .freshness(let asksMajority): currentMilliseconds == nil || asksMajority && !decidesAlone
-    // Operators pay out on "no such transfer".
-    case .money(.transfer(let id, let owner)): !decidesAlone && lacksTransfer(id, owner: owner, for: read.call)
-    // Even the only member waits: while it is idle, its final stamp is far behind the present.
-    case .money(.totals): true
-    default: false
+  /// Says that the read's item does not exist. If that needs a majority, the node first gets it, and looks again.
+  func deny(_ read: ClientRead, send: () -> Void) {
+    let session = read.call.session
+    guard !read.isConfirmed, !decidesAlone, let item = read.query.soughtItem(isOfGateway: session.isGateway) else {
+      return send()
+    }
+    reads.admit(.majority(book: .fetching), for: session) { [self] in
+      answer(ClientRead(query: read.query, call: read.call, isConfirmed: true), $0)
+    } orElse: { [self] in
+      read.call.refuse($0.code == .notReady ? .unconfirmedAbsence(of: item.rawValue, because: causeOfDoubt) : $0)
     }
   }
 
-  func awaitMajority(_ read: WaitingReads.Read) {
-    let isHopeless = isOutOfOrder || staleness != nil && !replica.hearsMajority
-    if isHopeless { return endWithoutMajority(read) }
-    wait(read, for: replica.stampBeyondAllFinal(now()), milliseconds: FreshnessAnswer.waitMilliseconds)
-  }
-
-  func endWithoutMajority(_ read: WaitingReads.Read) {
-    guard needsMajority(read) else { return answerFinal(read) }
-    if case .money(.totals) = read.query {
-      return read.call.refuse(.notReady, "a statement from here may be out of date; ask another node (\(causeOfDoubt))")
+  func sendFreshness(asksMajority: Bool, _ call: ClientCall) {
+    let isKnown = { [self] in currentMilliseconds != nil && (!asksMajority || decidesAlone) }
+    if isKnown() { return answerCurrent(call) }
+    reads.admit(.majority(book: .wrong), for: call.session) { [self] _ in
+      answerCurrent(call)
+    } orElse: { [self] refusal in
+      guard refusal.code == .notReady else { return call.refuse(refusal) }
+      if isKnown() { answerCurrent(call) } else { call.answer(.record(FreshnessAnswer.stale(causeOfDoubt).bytes)) }
     }
-    guard case .freshness = read.query else { return read.call.refuse(.unconfirmedAbsence(because: causeOfDoubt)) }
-    read.call.answer(.record(FreshnessAnswer.stale(causeOfDoubt).bytes))
   }
 
-  func answerCurrent(_ call: ClientCall) {
+  private func answerCurrent(_ call: ClientCall) {
     if let presentRefusal { return call.answer(.record(FreshnessAnswer.stale(presentRefusal.text).bytes)) }
     // A gateway answers from its copy of an account, so that copy must get the final entries first.
     collectFinal()

@@ -11,18 +11,13 @@ extension NodeServer {
   private static let auditSlice = TimeAmount.milliseconds(1)
 
   /// Answers a question that shares no look at the final book.
-  func answer(_ question: MoneyQuestion, _ call: ClientCall, isFinal: Bool) {
-    if case .audit(let after) = question { return audit(after: after, call) }
+  func answer(_ question: MoneyQuestion, _ read: ClientRead, isFinal: Bool) {
+    let call = read.call
     // Only a look can count open orders.
     if case .usage = question { return lookAtLedger([(question, call)]) }
     let reader = ledgerReader(at: isFinal ? replica.finalThrough : replica.clockStamp)
-    call.send(replica.withBook { reader.answer(question, for: call.session.confinement, from: $0) })
-  }
-
-  func lacksTransfer(_ id: TransferID, owner: AccountID?, for call: ClientCall) -> Bool {
-    let reader = ledgerReader(at: replica.finalThrough)
-    let found = replica.withBook { reader.answer(.transfer(id, owner: owner), for: call.session.confinement, from: $0) }
-    return found == .success(.transfer(nil))
+    let found = replica.withBook { reader.answer(question, for: call.session.confinement, from: $0) }
+    if case .success(.transfer(nil)) = found { deny(read) { call.send(found) } } else { call.send(found) }
   }
 
   /// Answers the questions and updates the followers, all from one look at the final book.
@@ -54,24 +49,22 @@ extension NodeServer {
     for (asked, answer) in zip(questions, answers) { asked.call.send(answer) }
   }
 
-  private func audit(after: Asset?, _ call: ClientCall) {
-    let isUnderWay = auditor.hasWork
-    guard auditor.add(call, after: after) else { return call.refuse(.crowded("for an audit")) }
-    if !isUnderWay { scheduleAudit(in: .zero) }
+  func audit(after: Asset?, _ call: ClientCall) {
+    reads.admit(ReadNeeds(book: .fetching, steps: [.init(.audited)], patience: nil), call) { [self] _ in
+      guard let (assets, stamp) = auditor.result else { return call.refuse(.rebuilding) }
+      call.send(.success(LedgerReader.page(of: assets, after: after, at: stamp)))
+    }
   }
 
-  private func scheduleAudit(in pause: TimeAmount) {
+  func scheduleAudit(in pause: TimeAmount) {
     loop.scheduleTask(in: pause) { [self] in
       guard !phase.isStopping else { return }
       meter.begin(.audit)
       let began = NIODeadline.now()
-      repeat {
-        for (call, answer) in auditor.step(&replica) {
-          call.send(answer)
-          scheduleTurn()
-        }
-      } while auditor.hasWork && .now() < began + Self.auditSlice
-      if auditor.hasWork { scheduleAudit(in: Self.auditSlice) }
+      repeat { auditor.step(&replica) } while !auditor.isIdle && .now() < began + Self.auditSlice
+      guard auditor.isIdle else { return scheduleAudit(in: Self.auditSlice) }
+      wakeReads()
+      if reads.gate.count(at: .audited) > 0, auditor.begin() { scheduleAudit(in: Self.auditSlice) }
     }
   }
 

@@ -21,15 +21,6 @@ extension NodeServer {
   }
 }
 
-extension RequestRefusal {
-  static let noTurn = crowded("for their turn")
-
-  /// A queue of reads has no place for the account.
-  static func crowded(_ purpose: String) -> RequestRefusal {
-    RequestRefusal(.busy, "too many reads are already waiting \(purpose); wait for answers, or try another node")
-  }
-}
-
 extension Request {
   /// Whether it is a read that waits for a slice. Of an admin's requests only those do that a gateway makes for its
   /// customers: the others test the node's health, or must precede the next command.

@@ -14,7 +14,10 @@ extension OrderLookup {
     case .holdings: return .answer(try holdings().answer)
     case .order(let reference): return try finalOrder(reference, replica)
     case .accountTrades(let instrument, let order, let window) where !order.isNone:
-      return .answer(HistoryAnswer.accountTrades(try trades(of: order, in: instrument, window, replica)).answer)
+      guard let found = try find(.dot(order), isFinal: true, replica), found.isFinal else {
+        return .deny(HistoryAnswer.accountTrades([]).answer)
+      }
+      return .answer(HistoryAnswer.accountTrades(try trades(of: found.order, in: instrument, window)).answer)
     case .accountTrades(let instrument, _, let window): return try accountTrades(in: instrument, window)
     case .trades(let instrument, let window):
       return try trades(of: instrument, window) { HistoryAnswer.trades($0).answer }
@@ -52,7 +55,7 @@ extension OrderLookup {
   /// An order of the account by any of its names, with the trades that it made on arrival.
   private func finalOrder(_ reference: OrderReference, _ replica: borrowing Replica) throws -> ReadPlan {
     guard let found = try find(reference, isFinal: true, replica), found.isFinal else {
-      return .answer(HistoryAnswer.order(nil, []).answer)
+      return .deny(HistoryAnswer.order(nil, []).answer)
     }
     let state = found.order.state
     // An order of a list enters the book with the list's entry.
@@ -79,7 +82,7 @@ extension OrderLookup {
   private func orders(in instrument: Dot, _ window: HistoryWindow, _ replica: borrowing Replica) throws -> ReadPlan {
     let (account, symbol, stamp) = (account, symbol(of: instrument, replica), replica.viewStamp)
     let recent = RecentRows(
-      rows: present.state.orders(of: account, changedAfter: tables.store.counts().entries) {
+      rows: present.state.orders(of: account, changedAfter: admission.tables.counts().entries) {
         $0.order.instrument == instrument
       },
       entriesForgotten: present.state.entriesForgotten(of: account))
@@ -107,12 +110,8 @@ extension OrderLookup {
     return .readTables(earliest: earliest) { answer(try $0.trades(of: account, in: instrument, window, recent)) }
   }
 
-  private func trades(
-    of order: Dot, in instrument: Dot, _ window: HistoryWindow, _ replica: borrowing Replica
-  ) throws -> [AccountTrade] {
-    guard let found = try find(.dot(order), isFinal: true, replica)?.order,
-      found.state.order.instrument == instrument
-    else { return [] }
+  private func trades(of found: FinalOrder, in instrument: Dot, _ window: HistoryWindow) throws -> [AccountTrade] {
+    guard found.state.order.instrument == instrument else { return [] }
     let (fills, gap) = try fills(of: found)
     if let gap { throw gap }
     guard found.state.stamp != .zero || found.state.filledLots == 0 else { throw HistoryGap.beforeBeginning }

@@ -12,6 +12,7 @@ extension OrderLookup {
     case .one(let reference):
       let found = try list(reference, replica).map { [$0] } ?? []
       let answer = ListPage(found, present.state.symbol(of:)).answer
+      if found.isEmpty { return .deny(answer) }
       return found.first?.stamp == .zero ? .askPeers(fallback: answer) : .answer(answer)
     case .open(let after):
       let lists = present.state.openLists(of: account, after: after, count: ListPage.countMax + 1)
@@ -20,7 +21,7 @@ extension OrderLookup {
       return .answer(page.answer)
     case .all(let window):
       let recent = RecentRows(
-        rows: present.state.lists(of: account, changedAfter: tables.store.counts().entries),
+        rows: present.state.lists(of: account, changedAfter: admission.tables.counts().entries),
         entriesForgotten: present.state.entriesForgotten(of: account))
       let symbols = Dictionary(uniqueKeysWithValues: replica.listings.map { ($0.dot, $0.instrument.symbol) })
       return .readTables(earliest: earliest) { [account] reader in
@@ -32,7 +33,7 @@ extension OrderLookup {
   /// Nil unless a final entry has placed the order in a list.
   func list(of order: OrderState) throws -> ListState? {
     if order.takenList.isNone { return nil }
-    return try present.state.list(order.list) ?? tables.store.list(order.list)
+    return try present.state.list(order.list) ?? admission.tables.list(order.list)
   }
 
   /// The client id of an order's list, whether that is final or not.
@@ -49,12 +50,12 @@ extension OrderLookup {
     switch reference {
     case .dot(let dot):
       // The entry of a repeat is another name for the first list.
-      let rejection = try tables.store.rejection(dot)
+      let rejection = try admission.tables.rejection(dot)
       let first = replica.withBook { $0.order(account: account, named: dot) }
       dots = [dot] + [first, rejection?.reason == .repeated ? rejection?.target : nil].compactMap(\.self)
     case .client(let id):
-      let newer = present.state.lists(of: account, changedAfter: tables.store.counts().entries)
-      let named = try newer.filter { $0.clientID == id } + [tables.store.list(account: account, clientID: id)]
+      let newer = present.state.lists(of: account, changedAfter: admission.tables.counts().entries)
+      let named = try newer.filter { $0.clientID == id } + [admission.tables.list(account: account, clientID: id)]
       dots = named.compactMap(\.self).sorted { $0.stamp > $1.stamp }.map(\.dot)
       if let remembered = replica.withBook({ $0.order(account: account, clientOrderID: id) }) {
         dots.insert(remembered, at: 0)
@@ -70,11 +71,11 @@ extension OrderLookup {
 
   private func finalList(_ dot: Dot) throws -> ListState? {
     if let list = present.state.list(dot) { return list }
-    guard let row = try tables.store.list(dot) else { return nil }
+    guard let row = try admission.tables.list(dot) else { return nil }
     // Its rows are being dropped or fetched.
-    if row.isDone, row.changedStamp <= (try disk.store.historyBeginning()?.stamp ?? .zero) { return nil }
+    if row.isDone, row.changedStamp <= (try admission.file.historyBeginning()?.stamp ?? .zero) { return nil }
     // Memory has every open list, so this one has ended since its rows were written.
-    guard row.isDone || disk.store.counts().entries >= present.state.entries else {
+    guard row.isDone || admission.file.counts().entries >= present.state.entries else {
       throw HistoryGap.behind(entries: present.state.entriesForgotten(of: row.account))
     }
     return row

@@ -20,6 +20,8 @@ struct FoundOrder {
 /// How to answer a read.
 enum ReadPlan {
   case answer(QueryAnswer)
+  /// The answer says that the order or list does not exist.
+  case deny(QueryAnswer)
   /// The answer may lack events from before this node's history. It is sent if no peer has a better one.
   case askPeers(fallback: QueryAnswer)
   /// Read a list from the tables, on another thread. No row that is asked about is older than `earliest`.
@@ -62,10 +64,8 @@ struct SearchedRows: Sendable {
 struct OrderLookup {
   let account: AccountID
   let present: NodePresent
-  let tables: TableReader
+  let admission: Admission
   var searched = SearchedRows()
-
-  var disk: NodeDisk { tables.disk }
 
   func symbol(of instrument: Dot, _ replica: borrowing Replica) -> Symbol? {
     present.state.symbol(of: instrument) ?? replica.withBook { $0.listing(instrument) }?.instrument.symbol
@@ -185,13 +185,18 @@ struct OrderLookup {
 
   /// Throws a `HistoryGap` unless memory and tables together have every order of the account.
   func requireWholeHistory() throws {
+    try requireTables()
+    guard try admission.file.historyBeginning(asking: earliest) == nil else { throw HistoryGap.beforeBeginning }
+  }
+
+  /// The same for the orders since the tables begin.
+  private func requireTables() throws {
     // A search for a name has checked the tables against the memory of its own time.
     let forgotten = searched.names.values.contains(.none) ? 0 : present.state.entriesForgotten(of: account)
     // Only the tables know void entries.
-    guard disk.store.counts().entries >= forgotten, disk.hasFiledCuts else {
+    guard admission.file.counts().entries >= forgotten, admission.hasFiledCuts else {
       throw HistoryGap.behind(entries: forgotten)
     }
-    guard try disk.store.historyBeginning(asking: earliest) == nil else { throw HistoryGap.beforeBeginning }
   }
 
   private func find(_ dot: Dot, isFinal: Bool, _ replica: borrowing Replica) throws -> FoundOrder? {
@@ -221,11 +226,11 @@ struct OrderLookup {
 
   private func finalOrder(_ dot: Dot) throws -> FinalOrder? {
     if let order = present.state.order(dot) { return order }
-    guard let row = try tables.store.order(dot) else { return nil }
+    guard let row = try admission.tables.order(dot) else { return nil }
     // Such a row is being dropped or fetched, and a newer order of its name may be missing.
-    if row.status.isTerminal, row.changedStamp <= (try disk.store.historyBeginning()?.stamp ?? .zero) { return nil }
+    if row.status.isTerminal, row.changedStamp <= (try admission.file.historyBeginning()?.stamp ?? .zero) { return nil }
     // Memory has every open order, so this one has ended since the row was written.
-    guard row.status.isTerminal || disk.store.counts().entries >= present.state.entries else {
+    guard row.status.isTerminal || admission.file.counts().entries >= present.state.entries else {
       throw HistoryGap.behind(entries: present.state.entriesForgotten(of: row.order.account))
     }
     guard row.filledLots > 0 else { return FinalOrder(row) }
@@ -234,7 +239,7 @@ struct OrderLookup {
 
   /// - Parameter stamp: searches again if the tables had not reached it at the last search, but have now.
   func storedFills(of dot: Dot, through stamp: Stamp = .zero) throws -> SearchedRows.Fills {
-    if let fills = searched.fills[dot], fills.stamp >= min(stamp, disk.store.auditPosition.stamp) { return fills }
+    if let fills = searched.fills[dot], fills.stamp >= min(stamp, admission.file.auditPosition.stamp) { return fills }
     guard searched.fillSearchesLeft > 0 else {
       throw RequestRefusal(.busy, "order \(dot) trades faster than its fills can be read; retry, or list open orders")
     }
@@ -246,7 +251,7 @@ struct OrderLookup {
 
   /// An order that was cut off with the end of its node's log, and of which this node has no copy yet.
   private func voidOrder(_ dot: Dot, _ replica: borrowing Replica) throws -> FoundOrder? {
-    guard replica.isVoid(setAside: dot), let entry = try disk.store.voidEntry(dot),
+    guard replica.isVoid(setAside: dot), let entry = try admission.file.voidEntry(dot),
       case .command(.order(let order)) = entry.payload
     else { return nil }
     var state = OrderState(order, dot, entry.stamp)
@@ -296,7 +301,7 @@ struct OrderLookup {
       // The book remembers the order that has the id. Then comes an order that asked for it.
       try replica.withBook { $0.order(account: account, clientOrderID: id) }
         ?? finalOrder(named: id)
-        ?? disk.store.voidOrder(account: account, clientOrderID: id)
+        ?? admission.file.voidOrder(account: account, clientOrderID: id)
     }
   }
 
@@ -316,7 +321,7 @@ struct OrderLookup {
 
   /// The order that a dot stands for now: another one if that was void and was sent again, or only repeats it.
   func resolve(_ dot: Dot, _ replica: borrowing Replica) throws -> (dot: Dot, isRepetition: Bool) {
-    let known = try present.state.order(dot)?.state ?? tables.store.order(dot)
+    let known = try present.state.order(dot)?.state ?? admission.tables.order(dot)
     let remembered = replica.withBook { $0.order(account: account, named: dot) }
     if known != nil || replica.entry(dot) != nil {
       let first = known?.rejectCause == .repeated ? known?.refersTo : remembered
@@ -326,13 +331,17 @@ struct OrderLookup {
     if let remembered { return (remembered, false) }
     guard !dot.isNone,
       let again = Self.namesake(
-        try disk.store.order(account: account, firstDot: dot), newerOrders({ $0.firstDot == dot }))
-    else { return (dot, false) }
+        try admission.file.order(account: account, firstDot: dot), newerOrders({ $0.firstDot == dot }))
+    else {
+      // The tables may lack a void entry, or its copy.
+      if dot.sequence > replica.presentEnd(of: dot.origin) ?? .max { try requireTables() }
+      return (dot, false)
+    }
     return (again.rejectCause == .repeated ? again.refersTo : again.dot, false)
   }
 
   private func newerOrders(_ hasName: (Order) -> Bool) -> [OrderState] {
-    present.state.orders(of: account, changedAfter: disk.store.counts().entries) { hasName($0.order) }.map(\.state)
+    present.state.orders(of: account, changedAfter: admission.file.counts().entries) { hasName($0.order) }.map(\.state)
   }
 
   /// The order that a name stands for, among the tables' best one and those that are newer than the tables.

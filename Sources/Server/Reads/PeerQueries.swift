@@ -10,9 +10,6 @@ import Wire
 final class PeerQueries {
   /// A node recognises a forwarded query by this client name, and does not forward it again.
   static let clientName = "node asking for a client"
-  /// Queries of clients that may be under way at once.
-  private static let queriesMax = 64
-  private static let share = 4
   private static let connectMilliseconds: Int64 = 1_000
   private static let answerMilliseconds: Int64 = 2_000
   /// A member may need seconds to encode millions of open orders.
@@ -31,25 +28,9 @@ final class PeerQueries {
 
   private let configuration: NodeConfiguration
   private let group: MultiThreadedEventLoopGroup
-  private var places = SharedLimit<AccountID>(queriesMax, share: share)
 
   init(_ configuration: NodeConfiguration, group: MultiThreadedEventLoopGroup) {
     (self.configuration, self.group) = (configuration, group)
-  }
-
-  /// As `ask`, for a client.
-  /// - Returns: false, and never calls `then`, if too many queries of its account are under way.
-  func forward(
-    to peers: [Peer], for session: ClientSession,
-    _ query: @escaping @Sendable (RialtoClient) async throws -> QueryAnswer?,
-    then: @escaping (Outcome<QueryAnswer>) -> Void
-  ) -> Bool {
-    guard places.take(for: session.holder) else { return false }
-    ask(peers, as: session.account, query) { [self] outcome in
-      places.release(session.holder)
-      then(outcome)
-    }
-    return true
   }
 
   /// Asks one member after the other until one knows.

@@ -10,9 +10,10 @@ extension NodeServer {
   /// `--keep` moves the start of history. A refusal names a time that lasts this long, or half the age that is kept.
   private static let adviceMillisecondsMax: UInt64 = 600_000
 
-  func answer(_ range: MovementRange, _ call: ClientCall) {
+  func answer(_ range: MovementRange, _ read: ClientRead) {
+    let call = read.call
     collectFinal()
-    readTables(.bulk, HistoryRead(.movements(range), call)) {
+    readTables(.bulkRows, HistoryRead(.movements(range), read)) {
       try MovementReader(store: $0, range: range).answer()
     } then: { [self] answer in
       guard case .historyBegins(let stamp, _) = answer else { return call.answer(.record(answer.bytes)) }
@@ -28,13 +29,12 @@ extension NodeServer {
   /// A busy member may have the page, so the client is told to retry.
   private func forward(_ range: MovementRange, _ call: ClientCall, own: (begins: Stamp, lasting: Stamp)) {
     let earliest = Mutex(own)
-    let isTaken = peerQueries.forward(to: reachablePeers, for: call.session) { client in
+    askPeers(for: call) { client in
       let answer = try await client.askAboutMovements(.movements(range))
       guard case .historyBegins(let begins, let lasting) = answer else { return .record(answer.bytes) }
       earliest.withLock { $0 = (min($0.begins, begins), min($0.lasting, lasting)) }
       return nil
-    } then: { [self] outcome in
-      scheduleTurn()
+    } then: { outcome in
       if let answer = outcome.value { return call.answer(answer) }
       guard !outcome.wasAnyBusy else {
         return call.refuse(.busy, "a member that may have these trades is busy; retry in a moment")
@@ -48,10 +48,10 @@ extension NodeServer {
       if lasting != begins { text += ", and --keep is about to drop more" }
       call.refuse(.notFound, text + "; ask for a statement since \(lasting)")
     }
-    if !isTaken { call.refuse(.crowded("for the history of peers")) }
   }
 
-  func answer(_ search: ExternalTransferSearch, _ call: ClientCall) {
+  func answer(_ search: ExternalTransferSearch, _ read: ClientRead) {
+    let call = read.call
     collectFinal()
     let entries = replica.finalEntries
     let newest = replica.withBook { book -> Stamp in
@@ -59,7 +59,7 @@ extension NodeServer {
       guard let number = numbers.first else { return .zero }
       return book.transfer(number: number)?.stamp ?? Stamp(.max)
     }
-    readTables(.list, HistoryRead(.externalTransfers(search), call)) { store -> MoneyAnswer in
+    readTables(.listRows, HistoryRead(.externalTransfers(search), read)) { store -> MoneyAnswer in
       guard store.auditPosition.stamp > newest || store.counts().entries >= entries else {
         throw HistoryGap.behind(entries: entries)
       }
@@ -68,14 +68,15 @@ extension NodeServer {
         through: Stamp(search.until << 16 | 0xffff), asset: search.asset, id: search.id, offset: search.offset,
         count: search.count)
       return .externalTransfers(found.records, total: found.total)
-    } then: {
-      call.answer(.record($0.bytes))
+    } then: { [self] answer in
+      guard case .externalTransfers(_, total: 0) = answer else { return call.answer(.record(answer.bytes)) }
+      deny(read) { call.answer(.record(answer.bytes)) }
     }
   }
 }
 
 extension HistoryRead {
-  fileprivate init(_ question: MoneyQuestion, _ call: ClientCall) {
-    self.init(call: call) { .record(try await $0.record(.money(question))) }
+  fileprivate init(_ question: MoneyQuestion, _ read: ClientRead) {
+    self.init(read) { .record(try await $0.record(.money(question))) }
   }
 }

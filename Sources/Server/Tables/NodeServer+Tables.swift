@@ -9,10 +9,8 @@ import Storage
 
 /// Passes final entries to the present, the subscribers and the tables.
 extension NodeServer {
-  var tableReader: TableReader { TableReader(keeper: tables, isReadOnly: phase.outage != nil) }
-
-  /// The journal has every final entry up to here. `storedFinal` also waits for commits of tentative entries.
-  var storedFinalKey: OrderKey { replica.isFinalDurable ? replica.finalKey : runtime.storedFinal.key }
+  /// A read-only node cannot undo the changes of other programs.
+  func restoreChangedRows() { if phase.outage == nil { disk.restoreChangedRows() } }
 
   func collectFinal() {
     guard replica.finalRunCount > 0 else { return }
@@ -86,30 +84,21 @@ extension NodeServer {
     if let failure = disk.report.failure { tableThreadFailed(failure) }
     tables.noteProgress(at: now)
     guard phase.isServing else { return }
-    if tables.serveWaiters(at: now) { scheduleTurn() }
-    if tables.takeCheck(at: now) { tableReader.restoreChangedRows() }
+    wakeReads()
+    if isDiskAwaited { tables.hurry() }
+    if tables.takeCheck(at: now) { restoreChangedRows() }
     let stored = tendBackup(at: now)
     disk.releaseSave(storedEntries: stored.entries)
-    tables.wakeIfDue(replica, stored: stored.key, isReadOnly: phase.outage != nil, at: now) {
-      [weak self, loop] in
-      loop.execute { [weak self] in self?.tendTablesBetweenTicks() }
+    var onProgress: (@Sendable () -> Void)?
+    if isDiskAwaited {
+      onProgress = { [weak self, loop] in loop.execute { [weak self] in self?.tendTablesBetweenTicks() } }
     }
+    tables.wakeIfDue(replica, stored: stored.key, isReadOnly: phase.outage != nil, at: now, onProgress: onProgress)
   }
 
-  private func tendTablesBetweenTicks() {
+  func tendTablesBetweenTicks() {
     // The scheduled turn may write what a read waits for.
     if timer.isTurnScheduled { turn() }
     tendTables()
-  }
-
-  /// Calls `then` when the tables have come far enough or the time is up, unless the client has gone.
-  func waitForTables(
-    _ call: ClientCall, milliseconds: Int64 = TableKeeper.waitMilliseconds,
-    until isReached: @escaping (StoreProgress) -> Bool, then: @escaping (_ isReached: Bool) -> Void
-  ) {
-    let isFirst = tables.wait(for: call.session.holder, milliseconds: milliseconds, until: isReached) {
-      if call.isOpen { then($0) }
-    }
-    if isFirst { loop.execute { [self] in tendTablesBetweenTicks() } }
   }
 }

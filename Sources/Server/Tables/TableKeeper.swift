@@ -6,12 +6,8 @@ import Replica
 import RialtoClient
 import Storage
 
-/// The node's side of its tables: keeps their backlog, wakes their thread, and lets reads wait for them.
+/// The node's side of its tables: keeps their backlog, and wakes their thread.
 final class TableKeeper {
-  /// How long a client waits for the tables.
-  static let waitMilliseconds: Int64 = 5_000
-  private static let waitersMax = 10_000
-  private static let waitersShare = 64
   /// Commits and final entries wait this long for more, since every transaction rewrites the last page of each tree.
   private static let lingerMilliseconds: Int64 = 250
   /// Every member pays for each transaction. So in a large view, a few entries wait longer.
@@ -23,21 +19,12 @@ final class TableKeeper {
   /// The pause after a replay of the log has failed.
   private static let retryMilliseconds: Int64 = 10_000
 
-  private struct Waiter {
-    let account: AccountID
-    let isReached: (StoreProgress) -> Bool
-    let deadline: NIODeadline
-    let then: (_ isReached: Bool) -> Void
-  }
-
-  fileprivate let disk: NodeDisk
-  fileprivate let logger: Logger
+  private let disk: NodeDisk
+  private let logger: Logger
   private let backlogMax: Int
   private(set) var others: OtherPrograms
   private(set) var backlog = AuditBacklog()
   private var budget = TableBudget()
-  private var waiters: [Waiter] = []
-  private var places = SharedLimit<AccountID>(waitersMax, share: waitersShare)
   private var lastAccepted: UInt64 = 0
   /// Whether a reader wants the tables written now.
   private var isUrgent = false
@@ -138,10 +125,10 @@ final class TableKeeper {
 
   /// - Parameters:
   ///   - stored: the journal has every final entry through this key. The tables MUST NOT get ahead of it.
-  ///   - onProgress: called on the thread after each step, if reads are waiting.
+  ///   - onProgress: called on the thread after each step.
   func wakeIfDue(
     _ replica: borrowing Replica, stored: OrderKey, isReadOnly: Bool, at now: NIODeadline,
-    onProgress: @escaping @Sendable () -> Void
+    onProgress: (@Sendable () -> Void)?
   ) {
     let report = disk.report
     let isBehind = backlog.isBehind(report.tables.auditPosition)
@@ -174,7 +161,7 @@ final class TableKeeper {
     }
     let starts = isBehind ? (0..<replica.originCount).map { replica.chainStart(of: OriginIndex(UInt32($0))) } : []
     let audit = TableThread.Audit(backlog: backlog.prefix(through: stored), chainStarts: starts, time: time)
-    disk.wake(audit, onProgress: waiters.isEmpty ? nil : onProgress)
+    disk.wake(audit, onProgress: onProgress)
   }
 
   /// Has the tables written at the next chance.
@@ -189,68 +176,5 @@ final class TableKeeper {
   func prioritize() {
     isUrgent = true
     budget.want(at: .now())
-  }
-
-  // MARK: Waiting
-
-  /// Calls `then` when the tables have come far enough, perhaps at once, or when the time is up.
-  /// - Returns: whether this is the only waiter. The caller then tends the tables soon.
-  func wait(
-    for account: AccountID, milliseconds: Int64, until isReached: @escaping (StoreProgress) -> Bool,
-    then: @escaping (Bool) -> Void
-  ) -> Bool {
-    disk.poll()
-    let isDone = isReached(disk.tables)
-    // A lock that has already lasted will not be released in a moment.
-    guard !isDone, !others.holdsLock, places.take(for: account) else {
-      then(isDone)
-      return false
-    }
-    waiters.append(
-      Waiter(account: account, isReached: isReached, deadline: .now() + .milliseconds(milliseconds), then: then))
-    budget.want(at: .now())
-    return waiters.count == 1
-  }
-
-  /// - Returns: whether any waiter was served.
-  func serveWaiters(at now: NIODeadline) -> Bool {
-    let progress = disk.tables
-    var hasServed = false
-    for waiter in exchange(&waiters, with: []) {
-      let isReached = waiter.isReached(progress)
-      if isReached || now >= waiter.deadline {
-        places.release(waiter.account)
-        waiter.then(isReached)
-        hasServed = true
-      } else {
-        waiters.append(waiter)
-        isUrgent = true
-      }
-    }
-    return hasServed
-  }
-}
-
-/// Reads the tables on the loop, after undoing any changes by other programs.
-struct TableReader {
-  let keeper: TableKeeper
-  /// A read-only node cannot undo them.
-  let isReadOnly: Bool
-
-  var disk: NodeDisk { keeper.disk }
-
-  var store: StoreReader {
-    restoreChangedRows()
-    return disk.store
-  }
-
-  /// Other programs may have changed rows, also while this node was stopped.
-  func restoreChangedRows() {
-    guard !isReadOnly, (try? disk.store.hasChangedRows()) == true else { return }
-    let rows = disk.ifUnlocked("cannot write the audit tables") { (store) throws(StoreError) in
-      try store.tables.restoreChangedRows()
-    }
-    guard let rows, rows > 0 else { return }
-    keeper.logger.warning("another program had changed \(rows.counted("row")) of the audit tables; all are restored")
   }
 }

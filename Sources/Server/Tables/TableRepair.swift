@@ -56,7 +56,7 @@ final class TableRepair {
 
   private let disk: NodeDisk
   private let tables: TableKeeper
-  private let reader: BackgroundReader
+  private let reads: Gatekeeper
   private let queries: PeerQueries
   private let logger: Logger
   private var state = State.idle
@@ -68,8 +68,8 @@ final class TableRepair {
   /// Rises whenever earlier reads of the tables become void.
   private(set) var edition = 0
 
-  init(_ disk: NodeDisk, _ tables: TableKeeper, _ reader: BackgroundReader, _ queries: PeerQueries, logger: Logger) {
-    (self.disk, self.tables, self.reader, self.queries, self.logger) = (disk, tables, reader, queries, logger)
+  init(_ disk: NodeDisk, _ tables: TableKeeper, _ reads: Gatekeeper, _ queries: PeerQueries, logger: Logger) {
+    (self.disk, self.tables, self.reads, self.queries, self.logger) = (disk, tables, reads, queries, logger)
   }
 
   var isUnderWay: Bool { if case .idle = state { false } else { true } }
@@ -196,13 +196,15 @@ final class TableRepair {
   private func read<Value: Sendable>(
     _ what: String, _ body: @escaping @Sendable (StoreReader) throws -> Value, then: @escaping (Value?) -> Event
   ) {
-    let isTaken = reader.read(.bulk, for: nil) { store in
+    let before = exchange(&state, with: .waiting)
+    reads.read(at: .bulkRows, book: .wrong, for: nil) { store in
       try store.withTables { try body(store) }
     } then: { [self, edition] result in
       guard edition == self.edition else { return }
+      // The thread has no room: the next tick tries again.
+      if case .failure(is RequestRefusal) = result { return state = before }
       if case .failure(let error) = result { logger.error("cannot read \(what) from the tables: \(error)") }
       state = .reporting(then(try? result.get()))
     }
-    if isTaken { state = .waiting }
   }
 }

@@ -1,0 +1,119 @@
+import NIOCore
+import OrderBook
+import Primitives
+import RialtoClient
+
+/// What a read needs before it may be answered. `ReadGate` checks the fields in this order.
+struct ReadNeeds: Equatable {
+  /// How long a client waits for the disk.
+  static let diskPatience = TimeAmount.seconds(5)
+
+  /// A position that a stage must reach.
+  struct Step: Equatable {
+    let stage: ReadStage
+    /// Nil for the stage's newest position at the moment when the earlier steps are done.
+    var position: UInt64?
+
+    init(_ stage: ReadStage, _ position: UInt64? = nil) { (self.stage, self.position) = (stage, position) }
+  }
+
+  /// The worst book that will do.
+  var book: BookState
+  var steps: [Step] = []
+  /// For all steps together; nil for no limit.
+  var patience: TimeAmount? = diskPatience
+  /// The answer says what it lacks, so the read is admitted even if a step fails.
+  var toleratesLag = false
+  var worker: ReadWorker?
+}
+
+extension ReadNeeds {
+  /// The node has all that is final anywhere now.
+  static func majority(book: BookState) -> ReadNeeds {
+    ReadNeeds(book: book, steps: [Step(.confirmed)], patience: .milliseconds(Int64(FreshnessAnswer.waitMilliseconds)))
+  }
+
+  /// The tables have so many final entries and fills, and know every void entry.
+  static func tables(entries: UInt64, fills: UInt64) -> ReadNeeds {
+    ReadNeeds(book: .fetching, steps: [Step(.entriesInTables, entries), Step(.fillsInTables, fills), Step(.cutsFiled)])
+  }
+}
+
+/// How far a node's book can be trusted, from worst to best.
+enum BookState: Comparable, CaseIterable {
+  /// It has failed verification.
+  case wrong
+  /// It is right, but the node has started without a log and is fetching it.
+  case fetching
+  case whole
+}
+
+/// Something that advances by itself, and that a read can wait for. Each case names the unit of its positions.
+enum ReadStage: CaseIterable {
+  /// Stamps. The newest one is not final anywhere yet, so only a majority can bring the node there.
+  case confirmed
+  /// Stamps.
+  case final
+  /// Final entries. They may be final while only other nodes have them on disk.
+  case journalled
+  /// Commits of the journal.
+  case filed
+  /// 1 while the file knows every void entry, else 0.
+  case cutsFiled
+  case entriesInTables
+  case fillsInTables
+  /// Scans of `FundsAuditor`.
+  case audited
+  /// Steps of `TradesHashReader`.
+  case tradesHashed
+
+  static let onDisk: [ReadStage] = [.journalled, .filed, .cutsFiled, .entriesInTables, .fillsInTables]
+
+  /// The reads that may wait for it.
+  var places: SharedLimit<AccountID?> {
+    switch self {
+    case .confirmed, .final, .audited: SharedLimit(4_096, share: 64)
+    case .journalled, .filed, .cutsFiled, .entriesInTables, .fillsInTables: SharedLimit(10_000, share: 64)
+    case .tradesHashed: SharedLimit(4_096, share: 4)
+    }
+  }
+}
+
+/// Something that serves only a few reads at a time. Accounts take turns at it.
+enum ReadWorker: CaseIterable {
+  /// The next look at the final book.
+  case ledgerLook
+  /// The same for price levels. Each such read rolls the tail back by itself, and lengthens the pause for all.
+  case levelsLook
+  /// The pause in which the book hash catches up.
+  case bookHash
+  /// The thread for lookups, for the rows of one order.
+  case orderRows
+  /// The same thread, for a list of orders or trades. Such a read holds rows from memory while it waits.
+  case listRows
+  /// The thread for exports, comparisons, history for peers, and the hash of all trades.
+  case bulkRows
+  /// Another member.
+  case peer
+
+  /// The node's turns call the reads of these. The other workers begin as soon as they have room.
+  static let onLoop: [ReadWorker] = [.ledgerLook, .levelsLook, .bookHash]
+
+  /// The reads that may wait or be under way.
+  var places: SharedLimit<AccountID?> {
+    switch self {
+    case .ledgerLook, .levelsLook, .bookHash: SharedLimit(4_096, share: 64)
+    case .orderRows: SharedLimit(Limits.clientRequestsInFlightMax, share: 256)
+    case .listRows, .bulkRows, .peer: SharedLimit(64, share: 4)
+    }
+  }
+
+  /// The reads of one account that may be under way.
+  var runningMax: Int {
+    switch self {
+    case .ledgerLook, .bookHash, .peer: .max
+    case .levelsLook: 16
+    case .orderRows, .listRows, .bulkRows: 2
+    }
+  }
+}
