@@ -199,7 +199,8 @@ final class AccountSession: @unchecked Sendable {
       newestOrder = Acceptance(dot: last.order(of: acceptance.dot), stamp: acceptance.stamp)
       for id in submission.memberIDs where firstTentative[id] == nil { firstTentative[id] = acceptance.dot }
     }
-    if sessions.isFinalityStopped || submission.deadlineMilliseconds <= Uptime.milliseconds {
+    let isHopeless = sessions.isFinalityStopped && !submission.acceptsTentative
+    if isHopeless || submission.deadlineMilliseconds <= Uptime.milliseconds {
       stopWaiting(for: acceptance.dot)
     } else {
       sessions.expire(acceptance.dot, of: self, atMilliseconds: submission.deadlineMilliseconds)
@@ -225,8 +226,9 @@ final class AccountSession: @unchecked Sendable {
     return submission
   }
 
+  /// Finality has stopped: ends the waits that an error can answer.
   func stopWaiting() {
-    for dot in Array(tentative.keys) { stopWaiting(for: dot) }
+    for (dot, submission) in tentative where !submission.acceptsTentative { stopWaiting(for: dot) }
   }
 
   // MARK: Updates from the node

@@ -49,7 +49,7 @@ extension Trading {
     let naming = try OrderNaming(parameters)
     let within = try parameters.finalWithin()
     guard let lots = try parameters.count("newQty", of: market.instrument.lot, isNeeded: true) else { throw .lotSize }
-    guard let order = try await find(naming.references, of: account, isOpen: true), naming.fits(order, market)
+    guard let order = try await findToChange(naming, of: account), naming.fits(order, market)
     else { throw .notAmended("Unknown order sent.") }
     if let name = parameters["newClientOrderId"], name != order.name { throw .invalid("newClientOrderId") }
     if let refusal = order.refusal(ofAmendTo: lots) { throw refusal }

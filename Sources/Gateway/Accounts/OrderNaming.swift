@@ -29,10 +29,11 @@ struct OrderNaming: Sendable {
   }
 
   /// Whether the order that was found is in the instrument, and has the name that was given besides its number.
-  func fits(_ order: AccountOrder, _ market: Market) -> Bool {
-    guard order.isIn(market) else { return false }
+  func fits(_ order: AccountOrder, _ market: Market) -> Bool { order.isIn(market) && names(order) }
+
+  func names(_ order: AccountOrder) -> Bool {
     // The book also finds an order by an id that an amend has replaced.
-    return name == nil || name == order.name || dot == nil && !references.contains(.dot(order.dot))
+    name == nil || name == order.name || dot == nil && !references.contains(.dot(order.dot))
   }
 
   func fits(_ list: ListDetail) -> Bool { name == nil || name == list.name }

@@ -35,6 +35,9 @@ final class Submission: FinalityWaiter, @unchecked Sendable {
   let deadlineMilliseconds: Int64
   /// The funds that an order reserves until it is final, if funds are checked.
   var hold: Hold = (0, 0)
+  /// A late one is answered `NEW`. So it waits its whole time even while nothing becomes final: a node that returns
+  /// from a cut may learn in that time that an earlier copy has filled.
+  var acceptsTentative = false
   private var waiter: ((Completion) -> Void)?
   var acceptance: Acceptance?
   /// A connection was lost before it was final.

@@ -38,7 +38,7 @@ extension Trading {
 
   /// Cancels an order, and with it its list.
   func cancel(_ request: CancelRequest, _ market: Market, _ account: AccountID) async throws(APIError) -> Cancellation {
-    guard let order = try await find(request.order.references, of: account, isOpen: true),
+    guard let order = try await findToChange(request.order, of: account),
       request.order.fits(order, market), !order.detail.status.isTerminal
     else { throw .unknownToCancel }
     guard request.allows(order) else { throw .cancelRestricted }

@@ -27,6 +27,7 @@ extension Trading {
         if let answer = placement.answer(ifTakenBy: completion) { return tell(.success(answer)) }
         Task(executorPreference: executor) { await self.conclude(placement, completion, session, tell: tell) }
       }
+      submission.acceptsTentative = request.acceptsTentative
       session.send(submission)
       session.sendEarlyIfMany()
     } catch {
@@ -65,7 +66,8 @@ extension Trading {
       return Answer(first.placed(market, request.responseType, trades))
     }
     let completion = await submit(
-      .order(placement.order), market, holding: placement.hold, within: request.finalWithinMilliseconds, session)
+      .order(placement.order), market, holding: placement.hold, within: request.finalWithinMilliseconds,
+      acceptsTentative: request.acceptsTentative, session)
     return try await answer(placement, completion, session)
   }
 
@@ -159,9 +161,7 @@ extension Trading {
     let ended = try? await ask(session.account) { (client) throws(ClientError) in
       try await client.finalOrder(.client(id))?.order
     }
-    if let ended, ended.detail.rejectCause == nil,
-      ended.detail.stamp.milliseconds + Limits.clientOrderIDWindowMilliseconds > catalog.milliseconds
-    {
+    if let ended, ended.detail.rejectCause == nil, holdsClientID(placedAt: ended.detail.stamp) {
       return ended
     }
     return session[.client(id)]
@@ -195,7 +195,11 @@ extension Trading {
   func order(_ call: Call) async throws(APIError) -> JSON {
     let market = try await marketData.market(call)
     let naming = try OrderNaming(call.parameters)
-    guard let order = try await awaitOrder(naming.references, of: try call.signer()) else { throw .unknownOrder }
+    let account = try call.signer()
+    let found = try await confirming(naming, of: account) { () throws(APIError) in
+      try await awaitOrder(naming.references, of: account)
+    }
+    guard let order = found else { throw .unknownOrder }
     let own = catalog.markets.namesake(of: market, with: order)
     guard naming.fits(order, own) else { throw .unknownOrder }
     return order.json(own, due: order.detail.stamp)

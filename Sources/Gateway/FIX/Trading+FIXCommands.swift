@@ -97,7 +97,7 @@ extension Trading {
       return try change(open, request, market, session)
     }
     request.client.later(request) { (trading) throws(APIError) in
-      var found = try await trading.find(references, of: session.account)
+      var found = try await trading.findToChange(references, of: session.account, isOpen: false)
       // A repeated replace may name an id that the book has forgotten.
       if found == nil, request.kind == .replace {
         found = try await trading.find([.client(request.newID)], of: session.account)

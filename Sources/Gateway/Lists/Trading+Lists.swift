@@ -45,7 +45,7 @@ extension Trading {
       let submission = Submission(list, market.instrument.symbol, withinMilliseconds: request.finalWithinMilliseconds) {
         waiter.resume(returning: $0)
       }
-      submission.hold = hold ?? (0, 0)
+      (submission.hold, submission.acceptsTentative) = (hold ?? (0, 0), request.acceptsTentative)
       session.send(submission)
     }
     let reports: [PlacedList.Report]
@@ -107,7 +107,7 @@ extension Trading {
   private func first(listNamed id: ClientOrderID, of account: AccountID) async -> ListDetail? {
     if let open = accounts.all[account]?.book.lists[.client(id)] { return open }
     let ended = try? await ask(account) { (client) throws(ClientError) in try await client.list(.client(id)) }
-    if let ended, ended.stamp.milliseconds + Limits.clientOrderIDWindowMilliseconds > catalog.milliseconds {
+    if let ended, holdsClientID(placedAt: ended.stamp) {
       return ended
     }
     return accounts.all[account]?.list(.client(id))
@@ -132,7 +132,19 @@ extension Trading {
   /// A list that is open, or that is not final yet. The node's answer may also be a list that is done.
   /// - Parameter references: its possible names, the likeliest first.
   func findOpenList(_ references: [OrderReference], of account: AccountID) async throws(APIError) -> ListDetail? {
-    try await search(references, of: account, needsMajority: false, findsTentative: false) { session, reference in
+    let found = try await searchOpenList(references, of: account)
+    guard let list = found, list.isDone, references.hasClientID, !holdsClientID(placedAt: list.stamp) else {
+      return found
+    }
+    // A newer list may have its id.
+    try await requireMajority(for: account)
+    return try await searchOpenList(references, of: account)
+  }
+
+  private func searchOpenList(
+    _ references: [OrderReference], of account: AccountID
+  ) async throws(APIError) -> ListDetail? {
+    try await search(references, of: account, findsTentative: false) { session, reference in
       session.list(reference)
     } atNode: { (client, reference) throws(ClientError) in
       try await client.findList(reference, isOpen: true)
@@ -144,7 +156,7 @@ extension Trading {
   func finalList(_ references: [OrderReference], of account: AccountID) async throws(APIError) -> ListDetail {
     _ = try await awaitOrders(of: account)
     let (list, lack): (ListDetail?, String?) = try await search(
-      references, of: account, needsMajority: references.hasClientID, findsTentative: false
+      references, of: account, findsTentative: false
     ) { _, _ in
       nil
     } atNode: { (client, reference) throws(ClientError) in
