@@ -46,7 +46,9 @@ extension NodeStatus {
         "finality_stopped", cluster.isFinalityStopped, gauge: "rialto_finality_stopped",
         "Whether the node reaches too few members for finality."),
       Row("awaited", cluster.awaited), Row("lost_disks", cluster.lostDisks),
-      Row("awaits_reconciliation", cluster.awaitsReconciliation),
+      Row(
+        "awaits_reconciliation", cluster.awaitsReconciliation, gauge: "rialto_awaits_reconciliation",
+        "Whether withdrawals wait for a reconciliation."),
       Row("view_changes", cluster.viewChanges, counter: "rialto_view_changes_total", "Views the node has entered."),
       Row("view_entered_us", cluster.viewEnteredAt), Row("events", cluster.events.map(Self.json)),
       Row("pauses", cluster.pauses.map { JSONLine(["from_us": $0.from, "us": $0.microseconds]) }),
@@ -98,8 +100,10 @@ extension NodeStatus {
       Row("former_members", (condition.formerMembers ?? []).map { JSONLine(["name": $0.name, "id": $0.id]) }),
       Row(nil, cluster.bytesSent, counter: "rialto_peer_sent_bytes_total", "Bytes sent to other members."),
       Row(nil, cluster.messagesSent, counter: "rialto_peer_sent_messages_total", "Messages sent to other members."),
-    ] + writerFields + moneyFields + historyFields + clientOrderIDFields + conditionFields
+    ] + writerFields + moneyFields + historyFields + clientOrderIDFields + conditionFields + payoutFields
   }
+
+  private var payoutFields: [StatusField] { [Row("payout_lock", cluster.payoutLock)] }
 
   /// An earlier version tells none of these, and follows rules 1.
   private var writerFields: [StatusField] {

@@ -208,8 +208,12 @@ extension NodeStatus {
     public var awaited: String?
     /// The members whose disks are gone, if the others are too few for a majority. Only a restore helps then.
     public var lostDisks: [String]?
-    /// The cluster was restored, and refuses withdrawals until `rialto funds reconcile`.
+    /// The cluster was restored or set back, and refuses withdrawals until `rialto funds reconcile`.
     public var awaitsReconciliation: Bool?
+    /// Set while a set-back awaits its reconciliation: which entries are lost, and what to do.
+    public var payoutLock: String?
+    /// The bytes of each `Incident` that awaits its reconciliation. Nil from an earlier version.
+    package var incidents: [[UInt8]]?
     /// Since the node started.
     public var viewChanges: UInt64 = 0
     /// When the view was entered, by this node's clock: microseconds since 1970.

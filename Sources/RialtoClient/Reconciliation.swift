@@ -1,18 +1,35 @@
 import OrderBook
 import Primitives
 
-/// The record that an admin has compared a restored cluster's withdrawals with those that were paid out.
-///
-/// It is a transfer of nothing under an id of its own. So every node has it, in every snapshot, and no money moves.
+/// Why nodes refuse a new withdrawal until an admin has booked those that were paid out.
 package enum Reconciliation {
   package static let refusalText =
     "the cluster was restored and may lack withdrawals that were paid out; new ones wait for `rialto funds reconcile`"
-
-  /// - Parameter cluster: the id of the restored cluster.
-  package static func record(of cluster: Hash256) -> Transfer { Transfer(reconciling: cluster) }
+  package static let setBackText =
+    "the cluster was set back and may lack withdrawals that were paid out; new ones wait for `rialto funds reconcile`"
 }
 
 extension RialtoClient {
-  /// Says that this connection's withdrawals were paid out before a restore, so they need no reconciliation.
+  /// Says that this connection's withdrawals were paid out already, so they need no reconciliation.
   package func bookPaidOutWithdrawals() async throws(ClientError) { _ = try await record(.paidOut) }
+
+  /// Reconciles each incident that the node names now, and waits until that is final. A later incident keeps its lock.
+  /// - Returns: whether there was one.
+  package func reconcile(timeoutMilliseconds: UInt64) async throws(ClientError) -> Bool {
+    let status = try await briefStatus()
+    guard status.serves else { throw .requestRefused(RequestRefusal(.rebuilding, status.notReadyReason ?? "")) }
+    guard status.awaitsReconciliation == true else { return false }
+    var commands = status.incidents == nil ? [releasedReconciliation] : []
+    for bytes in status.incidents ?? [] {
+      guard let incident = try? Incident(bytes: bytes) else { throw .protocolViolation("an unreadable incident") }
+      commands.append(.reconcile(incident))
+    }
+    for command in commands {
+      let outcome = try await execute(command, timeoutMilliseconds: timeoutMilliseconds)
+      guard let cause = outcome.rejectCause, !cause.recordsReconciliation else { continue }
+      let text = cause == .tooManyTransfers ? "all transfer ids are used" : "the book has rejected it: \(cause)"
+      throw .requestRefused(RequestRefusal(.tooMany, text))
+    }
+    return true
+  }
 }

@@ -13,6 +13,9 @@ extension ReplicaConfiguration {
     if let record = try disk.record(RecordKey.clockCeiling) {
       clockCeiling = Stamp(try record.withReader { (reader) throws(CodecError) in try reader.readFixed("ceiling") })
     }
+    if let record = try disk.record(RecordKey.finalTransfer) {
+      finalTransfer = Stamp(try record.withReader { (reader) throws(CodecError) in try reader.readFixed("stamp") })
+    }
     if let record = try disk.record(RecordKey.ahead), !record.isEmpty {
       ahead = OriginIndex(try record.withReader { (reader) throws(CodecError) in try reader.readFixed("origin") })
     }

@@ -12,7 +12,7 @@ extension Runtime {
   /// Starts the replica from the newest good snapshot and reads the log above it.
   ///
   /// Entries that were final before are final at once: those in the history, and those below the newest stored
-  /// checkpoint, which was written with or after its entries. The history may be far behind. If the log is damaged or
+  /// checkpoint or final transfer, whose records follow their entries. The history may lag. If the log is damaged or
   /// lacks entries that the history has, it is read a second time. Nothing that a lost entry could precede is final
   /// then, or the entry would be refused when peers resend it.
   ///
@@ -23,7 +23,7 @@ extension Runtime {
     var settings = original
     let disk = host.disk
     let snapshot = try usableSnapshot(settings)
-    var closed = settings.checkpoint.map { Checkpoint.lastStamp($0.number) } ?? .zero
+    var closed = max(settings.finalTransfer, settings.checkpoint.map { Checkpoint.lastStamp($0.number) } ?? .zero)
     if snapshot == nil, disk.isCompacted {
       host.noticed(.baseLost)
       // First: once the log is gone, no start sees any more that there was one.
@@ -50,7 +50,7 @@ extension Runtime {
     if lowered != nil { lost += disk.lostEnds(besides: lost) }
     if settings.seam(.secondRead, lowered != nil || !report.damages.isEmpty) {
       settings.finalStamp = lowered ?? finality.finalStamp
-      try disk.keep([], removing: [RecordKey.checkpoint])
+      try disk.keep([], removing: RecordKey.ofFinality)
       report = try readLog(&settings, snapshot) { _ in }
     }
     host.noticed(.logRead(report, snapshot: snapshot?.info.number ?? 0))
@@ -124,7 +124,7 @@ extension Runtime {
         // The node may restart before it has fetched everything. It would then see no damage, and treat everything up
         // to the newest checkpoint as final. Nothing was acknowledged for an origin that no stored view knows.
         if damages.contains(where: { $0.origin.int < starts.count }) { try replaceToken(&settings) }
-        try host.disk.keep([], removing: [RecordKey.checkpoint])
+        try host.disk.keep([], removing: RecordKey.ofFinality)
       }
     ) { batch in
       body(batch)
@@ -147,7 +147,7 @@ extension Runtime {
   /// Acknowledged entries are missing from disk. With a new token the node rejoins as a new origin.
   private func replaceToken(_ settings: inout ReplicaConfiguration) throws {
     let token = ViewRecord.store(host.newToken())
-    try host.disk.keep([(token.key.rawValue, token.bytes)], removing: [RecordKey.checkpoint])
+    try host.disk.keep([(token.key.rawValue, token.bytes)], removing: RecordKey.ofFinality)
     settings.records.restore(token)
     host.noticed(.nameLost)
   }

@@ -26,7 +26,7 @@ extension EngineCommand {
   /// Whether only a client may send it again: no node does so from a void tail.
   var isLoggedOnce: Bool {
     switch self {
-    case .transfer, .change, .cancelAfter, .rememberIDs, .account: true
+    case .transfer, .change, .cancelAfter, .rememberIDs, .lockPayouts, .reconcile, .account: true
     case .instrument, .order, .cancel, .amend, .cancelAll, .tick, .adoptRules, .list: false
     }
   }

@@ -23,6 +23,7 @@ struct RandomFlow {
   private var origin = 0
   private var stamp = Stamp(milliseconds: 1_000_000)
   private var defined: [Dot] = []
+  private var hasAdoptedBudgets = false
   private var money: MoneyFlow?
   private var shares: SharesFlow?
   private var controls: ControlsFlow?
@@ -70,6 +71,15 @@ struct RandomFlow {
     if generator.chance(1, of: 10) { stamp = Stamp(milliseconds: (stamp.second + 1) * 1000) }
   }
 
+  /// Of a few periods, which overlap.
+  private func incidentCommand(_ dot: Dot) -> EngineCommand {
+    let start = stamp.milliseconds % 13
+    let incident = Incident(
+      since: Stamp(start), evidence: Stamp(start + 1), through: Stamp(start + 3), witness: start == 5 ? nil : dot.origin
+    )
+    return dot.sequence % 4 == 0 ? .lockPayouts(incident) : .reconcile(incident)
+  }
+
   private mutating func happens(_ chance: UInt64) -> Bool { generator.chance(chance, of: 1000) }
 
   private mutating func command(_ dot: Dot) -> EngineCommand? {
@@ -77,7 +87,9 @@ struct RandomFlow {
     if profile.withBudgets, happens(40) {
       let budget = StepBudget(
         slicedSteps: generator.pick(0...4), stepsMax: [1, 1, 2, 2, 3, 4, 8][generator.pick(0...6)])
-      return happens(500) ? .tick : .adoptRules(.budgets(budget))
+      if happens(500) { return .tick }
+      return exchange(&hasAdoptedBudgets, with: true) && dot.sequence % 2 == 0
+        ? incidentCommand(dot) : .adoptRules(.budgets(budget))
     }
     if let command = shares?.command() { return command }
     if let command = controls?.command(instruments: defined) { return command }

@@ -20,6 +20,8 @@ enum GoldenFormat {
     case .command(.adoptRules(.budgets(let budget))):
       "adopt-rules sliced=\(budget.slicedSteps) steps=\(budget.stepsMax)"
     case .command(.account(let change)): text(change)
+    case .command(.lockPayouts(let incident)): "lock-payouts \(incident.goldenText)"
+    case .command(.reconcile(let incident)): "reconcile \(incident.goldenText)"
     case .command(.rememberIDs(let count)): "remember-ids \(count)"
     case .command(.order(let order)): text(order)
     case .command(.cancel(let cancel)):
@@ -231,5 +233,11 @@ struct GoldenLog {
     lines += GoldenFormat.field("message", message)
     lines += GoldenFormat.field("signature", signer.sign(message).bytes)
     return lines.joined(separator: "\n") + "\n"
+  }
+}
+
+extension Incident {
+  fileprivate var goldenText: String {
+    "since=\(since.value) evidence=\(evidence.value) through=\(through.value) witness=\(witness?.description ?? "none")"
   }
 }

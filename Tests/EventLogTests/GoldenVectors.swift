@@ -371,12 +371,19 @@ enum GoldenVectors {
       items: [item("rules-4", second: 0, commands.map(Payload.command))])
   }()
 
-  /// The entry of rules 5, with the largest and the smallest budget.
+  /// The entries of rules 5: the largest and the smallest budget, a lock and a reconciliation.
   private static let budgets: GoldenLog = {
     let budgets = [StepBudget.standard, StepBudget(slicedSteps: 0, stepsMax: 1)]
+    let incidents: [EngineCommand] = [
+      .lockPayouts(Incident(since: .zero, evidence: Stamp(300), through: Stamp(.max), witness: OriginIndex(200))),
+      .reconcile(Incident(since: Stamp(1), evidence: Stamp(2), through: Stamp(2), witness: nil)),
+    ]
     return GoldenLog(
       name: "budgets", incarnation: 3, register: 2, firstSequence: 1,
-      items: [item("rules-5", second: 0, budgets.map { .command(.adoptRules(.budgets($0))) })])
+      items: [
+        item("rules-5", second: 0, budgets.map { .command(.adoptRules(.budgets($0))) }),
+        item("incidents", second: 1, incidents.map { .command($0) }),
+      ])
   }()
 
   /// Take-profits, trailing stops and lists.

@@ -164,6 +164,12 @@ struct RandomPayloads {
 
   mutating func kind() -> EntryKind { EntryKind.allCases[generator.pick(0...EntryKind.allCases.count - 1)] }
 
+  private mutating func incident() -> Incident {
+    Incident(
+      since: stamp(), evidence: stamp(), through: stamp(),
+      witness: generator.chance(1, of: 4) ? nil : OriginIndex(UInt32(generator.pick(0...300))))
+  }
+
   private mutating func rules() -> BookRules {
     let budget = StepBudget(slicedSteps: generator.pick(0...1_000), stepsMax: generator.pick(1...10_000))
     return generator.chance(1, of: 2) ? .shares : .budgets(budget)
@@ -174,7 +180,8 @@ struct RandomPayloads {
     case .instrument: .instrument(instrument())
     case .transfer: .transfer(transfer())
     case .change: .change(change())
-    case .rememberIDs: .rememberIDs(atMost: number())
+    case .rememberIDs:
+      [.rememberIDs(atMost: number()), .lockPayouts(incident()), .reconcile(incident())][generator.pick(0...2)]
     case .cancelAfter: .cancelAfter(CancelAfter(account: account(), milliseconds: number()))
     case .list: .list(list())
     case .tick: .tick

@@ -19,8 +19,9 @@ struct RefusalTests {
 
   @Test func everyUnknownKindAsksForAnUpgrade() {
     for kind in UInt8.min...15 where EntryKind(rawValue: kind) == nil || kind >= 12 {
-      // Kinds from 12 on have one head each, and the adoption of rules 5 has another.
-      for flags in UInt8.min...15 where EntryKind(rawValue: kind)?.fixedFlags != flags && kind << 4 | flags != 0xC1 {
+      // Kinds from 12 on have one head each, and rules 5 add three.
+      for flags in UInt8.min...15
+      where EntryKind(rawValue: kind)?.fixedFlags != flags && ![0xC1, 0xD1, 0xD2].contains(kind << 4 | flags) {
         #expect(
           refusal([1, 0, 1, 1, 9, kind << 4 | flags, 0, 0])
             == .unknown(field: "payload kind", value: UInt64(kind)))

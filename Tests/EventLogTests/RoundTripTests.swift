@@ -183,7 +183,7 @@ struct RoundTripTests {
     case .command(.adoptRules): .adoptRules
     case .command(.account): .account
     case .command(.list): .list
-    case .command(.rememberIDs): .rememberIDs
+    case .command(.rememberIDs), .command(.lockPayouts), .command(.reconcile): .rememberIDs
     }
   }
 }

@@ -229,6 +229,8 @@ def book_hash(state: SavedBook) -> bytes:
     out += terms_hash(state)
     if state.parts:
         out += bytes([21]) + state.parts_data
+    if state.incidents:
+        out += bytes([26]) + state.incidents_data
     if state.rules >= 5:
         out += bytes([23]) + state.budget_data
     return digest(11, out)

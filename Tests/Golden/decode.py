@@ -253,8 +253,15 @@ def read_account_change(reader: Reader, state: State, flags: int) -> str:
     return out + read_term(reader, "maker", read_rate) + read_term(reader, "taker", read_rate)
 
 
-def read_remember_ids(reader: Reader, state: State, flags: int) -> str:
-    return f"remember-ids max={reader.varint('ids at most')}"
+def read_kind_13(reader: Reader, state: State, flags: int) -> str:
+    if not flags:
+        return f"remember-ids max={reader.varint('ids at most')}"
+    since, evidence, through = (reader.varint("stamp") for _ in range(3))
+    witness = reader.varint("origin", high=65_535) if reader.varint("presence flag", high=1) else "none"
+    if not since <= evidence <= through:
+        raise Refused("invalid", "incident")
+    name = "lock-payouts" if flags == 1 else "reconcile"
+    return f"{name} since={since} evidence={evidence} through={through} witness={witness}"
 
 
 def protection_text(word: int) -> str:
@@ -430,14 +437,14 @@ def read_checkpoint(reader, state, flags):
 PAYLOADS = {
     1: (read_instrument, 1), 2: (read_order, 15), 3: (read_cancel, 7), 4: (read_amend, 7), 5: (read_cancel_all, 7),
     6: (read_fill, 0), 7: (read_checkpoint, 0), 8: (read_transfer, 0), 9: (read_change, 3),
-    10: (read_cancel_after, 0), 11: (read_tick, 0), 12: (read_adopt_rules, 1), 13: (read_remember_ids, 0),
+    10: (read_cancel_after, 0), 11: (read_tick, 0), 12: (read_adopt_rules, 1), 13: (read_kind_13, 3),
     14: (read_account_change, 0),
 }
 
 
 def read_payload(reader, state):
     head = reader.u8("kind")
-    if head >> 4 not in PAYLOADS or (head >> 4 >= 12 and head & 15 and head != 0xC1):
+    if head >> 4 not in PAYLOADS or (head >> 4 >= 12 and head & 15 and head not in (0xC1, 0xD1, 0xD2)):
         raise Refused("unknown", f"kind {head >> 4}")
     read, flags = PAYLOADS[head >> 4]
     if head & 15 & ~flags:

@@ -170,6 +170,11 @@ class Part:
         self.command = decode.read_payload(reader, state)
 
 
+def read_incident(reader: Reader) -> tuple[list[int], int | None, bool]:
+    """The stamps of the entry and of the period, the witness, and whether it is a reconciliation."""
+    return [reader.number() for _ in range(4)], reader.number() if reader.fixed(1) else None, bool(reader.fixed(1))
+
+
 def read_asset(reader: Reader) -> tuple[str, dict[int, int]]:
     name, balances, account = decode.read_symbol(reader), {}, 0
     for _ in range(reader.number()):
@@ -183,7 +188,7 @@ class SavedBook:
         reader = Reader(data)
         version = reader.fixed(1)
         has_ledger, has_limit, rules_4, has_parts, rules_5 = (bool(version - 2 >> bit & 1) for bit in range(5))
-        if not (2 <= version < 34 and rules_4):
+        if not (2 <= version < 66 and rules_4):
             raise decode.Refused("unknown", f"version {version}")
         self.rules = 5 if rules_5 else 4
         self.newest_key, self.clock, self.ids_max = reader.pair(), reader.number(), reader.number()
@@ -192,6 +197,9 @@ class SavedBook:
         start = reader.at
         self.budget = [reader.number() for _ in range(3) if rules_5]
         self.budget_data = reader.since(start)
+        start = reader.at
+        self.incidents = reader.each(lambda: read_incident(reader)) if version - 2 & 32 else []
+        self.incidents_data = reader.since(start)
         self.adoption, self.transfers_before = reader.pair()
         self.terms = reader.each(lambda: Terms(reader))
         self.records_made, self.window = reader.number(), read_records(reader, "window", False)

@@ -16,6 +16,7 @@ extension Oracle {
     }
     if let adoption { root.writer.write(termsNode(adoption)) }
     if !parts.isEmpty { root.writer.write([21] + partBytes) }
+    if !incidents.isEmpty { root.writer.write([26] + incidentBytes) }
     if let (stamp, budget) = budgets {
       root.writer.write(UInt8(23))
       for number in [stamp.value, UInt64(budget.slicedSteps), UInt64(budget.stepsMax)] {

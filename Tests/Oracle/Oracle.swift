@@ -104,6 +104,7 @@ package struct Oracle: Sendable {
   var adoption: (stamp: Stamp, transfers: Int)?
   /// When rules 5 were adopted, and with what.
   var budgets: (stamp: Stamp, budget: StepBudget)?
+  var incidents: [IncidentRecord] = []
   var current = CurrentEntry()
   var ownTerms: [(account: AccountID, terms: AccountTerms)] = []
   var applied: [OriginIndex: UInt64] = [:]
@@ -148,6 +149,9 @@ package struct Oracle: Sendable {
     case .transfer(let transfer): apply(transfer, dot, stamp)
     case .change(let change): apply(change, dot)
     case .rememberIDs(let count): rememberIDs(atMost: count, dot)
+    case .lockPayouts(let incident):
+      note(IncidentRecord(stamp: stamp, incident: incident, isReconciliation: false), dot)
+    case .reconcile(let incident): note(IncidentRecord(stamp: stamp, incident: incident, isReconciliation: true), dot)
     case .adoptRules(let rules):
       adoptRules(stamp)
       if case .budgets(let budget) = rules, budgets == nil {

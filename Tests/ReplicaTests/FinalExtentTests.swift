@@ -1,5 +1,6 @@
 import EventLog
 import Gossip
+import OrderBook
 import Primitives
 import Testing
 
@@ -28,5 +29,15 @@ struct FinalExtentTests {
     let setBack = extent([10] + Array(200..<200 + newEntries), through: 700)
     #expect(setBack.omits(survivor) && !survivor.omits(setBack))
     #expect(try FinalExtent(bytes: setBack.bytes) == setBack)
+  }
+
+  @Test func allWitnessesOfOneSetBackShowOneIncident() {
+    let own = extent([5, 10, 200, 300], through: 400)
+    let incidents = [[5, 10, 20], [5, 10, 20, 30], [5, 10, 200, 210]].map {
+      own.incident(shownBy: extent($0, through: 250), of: OriginIndex(1))
+    }
+    #expect(incidents[0].since == Checkpoint.lastStamp(9) && incidents[0].through == Checkpoint.lastStamp(199))
+    #expect(incidents[0].covers(incidents[1]) && incidents[1].covers(incidents[0]))
+    #expect(!incidents[0].covers(incidents[2]) && !incidents[2].covers(incidents[1]))
   }
 }

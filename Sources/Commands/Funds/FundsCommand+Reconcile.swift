@@ -4,14 +4,14 @@ import RialtoClient
 extension FundsCommand {
   struct Reconcile: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      commandName: "reconcile", abstract: "Allow withdrawals again after a restore.",
+      commandName: "reconcile", abstract: "Allow withdrawals again after a restore or a set-back.",
       discussion: """
-        A restored cluster lacks the withdrawals that were paid out after its backup, so it refuses new ones. First \
-        book each of those with its old id and --paid-out; one that the cluster knows changes nothing. Then run this \
-        command, once, at any member. It logs a rejected deposit of nothing, with the id reconciled-CLUSTER.
+        A cluster that was restored, or whose disks were set back to older copies, may lack withdrawals that were paid \
+        out. So it refuses new ones. First book each of those with its old id and --paid-out; one that the cluster \
+        knows changes nothing. Then run this command at any member, once for each such incident.
 
         A booking that finds too little free money is refused, and keeps its id. Repeat the lost deposits, and cancel \
-        the orders that the restore has opened again. Money from lost trades must be deposited first, too.
+        the orders that are open again. Money from lost trades must be deposited first, too.
 
         Example:
           rialto funds withdraw 250 USD --account 7 --id w9 --paid-out
@@ -23,20 +23,19 @@ extension FundsCommand {
 
     func run() async throws {
       let client = try await final.nodes.connectToAny()
-      let wasHeld = try await client.briefStatus().awaitsReconciliation == true
-      if wasHeld {
-        do throws(ClientError) {
-          let record = Reconciliation.record(of: client.clusterID)
-          let outcome = try await client.transfer(record, timeoutMilliseconds: final.timeout.milliseconds)
-          if outcome.record == nil { throw .requestRefused(RequestRefusal(.tooMany, "all transfer ids are used")) }
-        } catch {
-          throw final.failure(error, retry: "Run the same command again.")
-        }
+      let wasHeld: Bool
+      do throws(ClientError) {
+        wasHeld = try await client.reconcile(timeoutMilliseconds: final.timeout.milliseconds)
+      } catch {
+        throw final.failure(error, retry: "Run the same command again.")
       }
       await client.close()
       Output.result(
         asJSON: final.json, JSONLine(["withdrawals_allowed": true, "changed": wasHeld]),
-        [wasHeld ? "withdrawals are allowed again" : "no restore holds withdrawals back; nothing has changed"])
+        [
+          wasHeld
+            ? "withdrawals are allowed again" : "no restore or set-back holds withdrawals back; nothing has changed"
+        ])
     }
   }
 }

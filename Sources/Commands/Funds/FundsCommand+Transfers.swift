@@ -44,7 +44,7 @@ extension FundsCommand {
         \(exitCodes)
         """)
     @OptionGroup var options: TransferOptions
-    @Flag(help: "Book a withdrawal that was paid out before a restore; see `rialto funds reconcile`.") var paidOut =
+    @Flag(help: "Book a lost withdrawal that was paid out; see `rialto funds reconcile`.") var paidOut =
       false
 
     func validate() throws { try options.requireAccount() }

@@ -25,6 +25,7 @@ extension ExplainCommand.Lifecycle {
     if let commandStatus { return ["now            \(commandStatus)"] + reasonLines }
     switch command {
     case .order: return ["not final yet: nothing is in the tables"]
+    case .lockPayouts, .reconcile: return ["the tables have no status for it; see `rialto status`"]
     case .rememberIDs:
       return ["a setting, so the tables have no status for it; see `rialto client-ids`"]
     case .instrument, .transfer, .change, .cancelAfter, .account, .list:

@@ -40,7 +40,8 @@ extension ExplainCommand {
       case .list: return Self.listNotAgain
       case .cancel: return "sent again under another number, as all cancels are"
       case .transfer: return "rejected (sealed): no money moved and its id is still free, so send it again"
-      case .instrument, .amend, .cancelAll, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account:
+      case .instrument, .amend, .cancelAll, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts, .reconcile,
+        .adoptRules, .account:
         return "rejected (sealed): only orders and cancels are sent again"
       }
     }

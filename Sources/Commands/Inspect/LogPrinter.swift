@@ -139,6 +139,11 @@ struct LogPrinter {
         "account": change.account, "frozen": change.isFrozen, "unbacked_orders_max": change.unbackedOrdersMax,
         "payments_max": change.paymentsMax, "refused_payments_max": change.refusedPaymentsMax,
       ]
+    case .command(.lockPayouts(let incident)), .command(.reconcile(let incident)):
+      return [
+        "since_ms": incident.since.milliseconds, "through_ms": incident.through.milliseconds,
+        "witness": incident.witness?.value,
+      ]
     case .command(.rememberIDs(let count)): return ["client_order_ids_max": count]
     }
   }

@@ -14,8 +14,8 @@ struct StatusCommand: AsyncParsableCommand {
         rialto status --cluster --to 127.0.0.1:7001 --json
 
       Exit codes: 0 all nodes answered, none is missing, orders become final, origins are left, no node differs \
-      from the others, and with --cluster every member writes; 1 otherwise; 2 error (no node answered, or \
-      they belong to two clusters).
+      from the others, no set-back locks withdrawals, and with --cluster every member writes; 1 otherwise; 2 error \
+      (no node answered, or they belong to two clusters).
       """)
 
   @Flag(help: "Ask every node of the cluster.") var cluster = false
@@ -125,7 +125,9 @@ private struct Survey {
   }
 
   var isGood: Bool {
-    guard answers.failures.isEmpty, missing.isEmpty, !agreement.hasFault, let writers else { return false }
+    guard answers.failures.isEmpty, missing.isEmpty, !agreement.hasFault, payoutLock.isEmpty, let writers else {
+      return false
+    }
     // A member that only follows is at work: it votes, serves reads, and its gateway trades through a writer.
     return isCluster ? unready.isEmpty && writers.isGood : unready.allSatisfy(\.onlyFollows) && writers.hasOriginsLeft
   }
@@ -146,7 +148,7 @@ private struct Survey {
   var remarks: [String] {
     // The view is of no use then, and neither is advice to wait.
     guard lostDisks == nil, replacement == nil else {
-      return faults + exposure + survivors.prefix(1).map { "\($0.name): \($0.notReadyReason ?? "")" }
+      return faults + exposure + payoutLock + survivors.prefix(1).map { "\($0.name): \($0.notReadyReason ?? "")" }
     }
     return [writers?.line].compactMap(\.self) + faults + lateTables + exposure + formerMembers + problems
       + restoreAdvice + found.compactMap(\.status.historyRemark) + shortMemory + feeAdvice
@@ -233,10 +235,13 @@ private struct Survey {
   /// What a node of a restored cluster has told one of these; nil if none has.
   private var replacement: String? { found.compactMap(\.status.obstacle).first { $0.contains(Refusal.restoreWords) } }
 
+  /// One line if a set-back locks withdrawals.
+  private var payoutLock: [String] { Array(found.compactMap(\.status.payoutLock).prefix(1)) }
+
   private var restoreAdvice: [String] {
     let isHeld = found.contains { $0.status.awaitsReconciliation == true && $0.status.ready }
     let mayBeLost = !stopped.isEmpty && !missing.isEmpty
-    return (isHeld ? [Reconciliation.refusalText] : [])
+    return (isHeld && payoutLock.isEmpty ? [Reconciliation.refusalText] : payoutLock)
       + (mayBeLost ? ["if the disks of the missing nodes are gone for good, see `rialto restore --help`"] : [])
   }
 
@@ -266,8 +271,9 @@ private struct Survey {
       ("NOT WRITING", idle),
     ]
     let lists = lacks.filter { !$1.isEmpty }.map { "\($0): \($1.joined(separator: ", "))" }
-    return ((writers?.hasOriginsLeft == false ? ["NO ORIGINS LEFT"] : []) + lists + [judgement]).joined(
-      separator: "; ")
+    var alarms = writers?.hasOriginsLeft == false ? ["NO ORIGINS LEFT"] : []
+    if !payoutLock.isEmpty { alarms.append("FINAL ENTRIES ARE LOST: withdrawals wait for `rialto funds reconcile`") }
+    return (alarms + lists + [judgement]).joined(separator: "; ")
   }
 
   var judgement: String { agreement.sentence(isAllWell: isGood) }

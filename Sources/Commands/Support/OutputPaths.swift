@@ -10,7 +10,7 @@ package enum OutputPaths {
       [Store.fileName, TokenFile.name],
       [
         "key", TokenFile.name, Store.lockFileName, "secure", "invitation", "expelled", "running.json", "node.log",
-        "accounts", memberList, AddressFile.name, LeftFile.name, LastBackupFile.name,
+        "accounts", memberList, AddressFile.name, LeftFile.name, LastBackupFile.name, IncidentFile.name,
       ]
     ),
     (["settings.json"], ["settings.json", "settings.lock", "removed.json", "remove.lock", memberList]),

@@ -54,7 +54,9 @@ public struct VoidCommands: Hashable, Sendable, ByteCodable {
     case .list(let list): !list.firstDot.isNone
     case .cancel: true
     case .cancelAll(let all): all.firstStamp == firstStamp && firstStamp != .zero
-    case .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account: false
+    case .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts, .reconcile,
+      .adoptRules, .account:
+      false
     }
   }
 }

@@ -227,7 +227,11 @@ extension Replica {
     commits.isDue = true
   }
 
-  mutating func commitIfDue() { if commits.mayStart { effects.append(.commit(commits.start())) } }
+  mutating func commitIfDue() {
+    guard commits.mayStart else { return }
+    storeFinalTransfers()
+    effects.append(.commit(commits.start()))
+  }
 
   mutating func committed(_ number: CommitNumber) {
     let heads = commits.finish(through: number)
@@ -236,6 +240,7 @@ extension Replica {
       acknowledge(origin)
     }
     becameDurable(number)
+    clients.transfers.becameDurable(number)
     endIfForked(number)
     guard orderedLog.hasRecovered else { return }
     // Where much waits, batches are large, and promises that come late make entries be applied twice.

@@ -41,6 +41,10 @@ public struct ReplicaConfiguration: Sendable {
   public var ahead: OriginIndex?
   /// Final frontier of the last run: recovered entries up to it are final at once.
   public var finalStamp = Stamp.zero
+  /// The stamp of the newest transfer that was final in the last run.
+  package var finalTransfer = Stamp.zero
+  /// Whether the finality of a transfer is stored before it is told. Only a disk that was set back makes that matter.
+  package var storesFinalTransfers = false
   /// The newest checkpoint of the last run, if there was one: the same log must lead to it again.
   public var checkpoint: Checkpoint?
   /// Snapshots on disk, oldest first.
@@ -82,6 +86,10 @@ public enum RecordKey {
   public static let clockCeiling = ViewRecord.Key.ceiling.rawValue
   /// The newest checkpoint, `Checkpoint.write(to:)`. It is derived from the log again at a start.
   public static let checkpoint = "checkpoint"
+  /// Eight bytes, little-endian: `ReplicaConfiguration.finalTransfer`.
+  package static let finalTransfer = "final transfer"
+  /// These say how far the stored log is final. They MUST be removed when it loses entries.
+  package static let ofFinality = [checkpoint, finalTransfer]
   /// `FindingLog.bytes`.
   public static let findings = "findings"
   /// `FindingLog.detailsBytes`.

@@ -20,7 +20,9 @@ extension APIError {
   /// A node does not take a command. Nothing has happened.
   static func refused(_ refusal: RequestRefusal) -> APIError {
     if refusal.isOfAccountLimit { return APIError(429, -1015, "Refused: \(refusal.text).", retryAfter: 1) }
-    if refusal.text == Reconciliation.refusalText { return APIError(400, -2010, "Refused: \(refusal.text).") }
+    if [Reconciliation.refusalText, Reconciliation.setBackText].contains(refusal.text) {
+      return APIError(400, -2010, "Refused: \(refusal.text).")
+    }
     return switch refusal.code {
     case .unknownSymbol: .symbol
     case .timedOut: .timeout

@@ -53,6 +53,8 @@ public struct EntryText: Sendable {
     case .command(.tick): "tick"
     case .command(.adoptRules): "rules"
     case .command(.account): "account"
+    case .command(.lockPayouts): "lock"
+    case .command(.reconcile): "reconcile"
     case .fill: "fill"
     case .checkpoint: "checkpoint"
     }
@@ -92,7 +94,7 @@ public struct EntryText: Sendable {
       [stamp, "checkpoint hash \(attestation.checkpointHash)", "book hash \(attestation.bookHash)"]
     case .command(.change(let change)): [stamp, "instrument \(change.instrument)", sender]
     case .command(.instrument), .command(.transfer), .command(.cancelAfter), .command(.tick), .command(.rememberIDs),
-      .command(.adoptRules), .command(.account), .fill:
+      .command(.adoptRules), .command(.account), .command(.lockPayouts), .command(.reconcile), .fill:
       [stamp, sender]
     }
   }
@@ -113,6 +115,10 @@ public struct EntryText: Sendable {
     case .cancelAfter(let after):
       (after.milliseconds == 0 ? "cancel-after off" : "cancel-after \(after.milliseconds) ms")
         + ", account \(after.account)"
+    case .lockPayouts(let incident):
+      "lock payouts: entries between stamps \(incident.since) and \(incident.through) are lost"
+    case .reconcile(let incident):
+      "reconcile the payouts between stamps \(incident.since) and \(incident.through)"
     case .tick: "tick: something is due"
     case .adoptRules(.shares): "follow rules 4 from here on"
     case .adoptRules(.budgets(let budget)): "follow rules 5 from here on, with a budget of \(budget.stepsMax) steps"

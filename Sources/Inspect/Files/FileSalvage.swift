@@ -40,7 +40,7 @@ public enum FileSalvage {
         guard arePromisesLost || mayBeShort(store, salvage, value) else { return }
       }
       // Entries that are gone may have been final: others say again what is.
-      try store.log.removeRecord(RecordKey.checkpoint)
+      for key in RecordKey.ofFinality { try store.log.removeRecord(key) }
       var generator = SystemRandomNumberGenerator()
       let token = ViewRecord.store(StoreToken(UInt64.random(in: 1 ... .max, using: &generator)))
       try store.log.commit(batches: [], records: [(token.key.rawValue, token.bytes)])

@@ -84,7 +84,7 @@ package struct Refounding {
     try store.handOver(
       to: founder.publicKey.nodeID,
       removing: ViewRecord.Key.allCases.map(\.rawValue) + [
-        RecordKey.ahead, RecordKey.findings, RecordKey.findingDetails, RecordKey.equivocations,
+        RecordKey.ahead, RecordKey.findings, RecordKey.findingDetails, RecordKey.equivocations, RecordKey.finalTransfer,
       ],
       records: records.map { ($0.key.rawValue, $0.bytes) }
         + decision.value.archiveRecords(after: ViewValue(genesis: genesis)))

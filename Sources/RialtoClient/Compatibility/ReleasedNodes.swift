@@ -47,6 +47,7 @@ extension RequestRefusal {
 extension Features {
   /// Nil if a node with these features can decode the commands. It would end the connection at any other.
   func refusal(of commands: [EngineCommand]) -> RequestRefusal? {
+    if !contains(.budgets), commands.contains(where: \.isOfIncident) { return .knowsNoIncidents }
     if contains(.lists) { return nil }
     if commands.contains(where: \.isProtective) { return .hasNoLists }
     for case .amend(let amend) in commands where amend.renames { return .renamesNoOrders }

@@ -67,7 +67,8 @@ extension EngineCommand {
     case .list(let list): !list.clientID.isNone
     case .transfer(let transfer): !transfer.id.isNone
     case .amend(let amend): amend.renames
-    case .instrument, .cancel, .cancelAll, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account:
+    case .instrument, .cancel, .cancelAll, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts, .reconcile,
+      .adoptRules, .account:
       false
     }
   }

@@ -27,7 +27,7 @@ final class ClientSession {
   /// The client's. They do not change after its first frame.
   private(set) var features: Features
   private var hasSpoken: Bool
-  /// Its withdrawals were paid out before a restore.
+  /// Its withdrawals were paid out already, in a history that the cluster has lost.
   var booksPaidOut = false
   private(set) var wantsReports = true
   /// Whether the client gets final rejections even while reports are off.

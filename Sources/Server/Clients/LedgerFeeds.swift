@@ -10,6 +10,8 @@ struct FundsFeed {
   /// Nil before the first look.
   private var sent: [Balance]?
   private var transfers: [TransferRecord] = []
+  /// The updates of an earlier look, until the finality of their newest transfer is stored.
+  private var held: (updates: [FundsUpdate], newest: Stamp)?
 
   init(account: AccountID) { self.account = account }
 
@@ -18,11 +20,21 @@ struct FundsFeed {
     isStale = isStale || !transfers.isEmpty
   }
 
-  mutating func look(at book: borrowing MatchingEngine, stamp: Stamp) -> [FundsUpdate] {
+  /// - Parameter unstoredFrom: `Replica.oldestUnstoredTransfer`.
+  mutating func look(at book: borrowing MatchingEngine, stamp: Stamp, unstoredFrom: Stamp?) -> [FundsUpdate] {
+    if let held, let unstoredFrom, held.newest >= unstoredFrom { return [] }
+    let (earlier, newest) = (held.take()?.updates ?? [], transfers.last?.stamp)
+    let updates = changes(in: book, stamp: stamp)
+    guard let newest, let unstoredFrom, newest >= unstoredFrom else { return earlier + updates }
+    (held, isStale) = ((updates, newest), true)
+    return earlier
+  }
+
+  private mutating func changes(in book: borrowing MatchingEngine, stamp: Stamp) -> [FundsUpdate] {
     let now = book.balances(of: account)
     defer { (sent, transfers, isStale) = (now, [], false) }
-    let (before, held) = (Set(sent ?? []), Set(now.map(\.asset)))
-    let emptied = (sent ?? []).filter { !held.contains($0.asset) }.map {
+    let (before, assets) = (Set(sent ?? []), Set(now.map(\.asset)))
+    let emptied = (sent ?? []).filter { !assets.contains($0.asset) }.map {
       Balance(account: account, asset: $0.asset, free: .zero, locked: .zero)
     }
     let changed = (now.filter { !before.contains($0) } + emptied).sorted { $0.asset < $1.asset }

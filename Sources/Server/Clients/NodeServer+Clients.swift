@@ -78,7 +78,7 @@ extension NodeServer {
     case .followAccount(let number, let after):
       let request = SubscribeRequest(request: number, symbol: nil, content: .accountOrders)
       subscribe(request, ClientCall(session: session, number: number), isResumable: true, after: after, draft: draft)
-    case .submit(let submit): receive(submit, session)
+    case .submit(let submit): receive(withLoggableReconciliation(submit), session)
     case .query(let number, let query): receive(query, ClientCall(session: session, number: number))
     case .subscribe(let request):
       subscribe(request, ClientCall(session: session, number: request.request), draft: draft)
@@ -103,8 +103,8 @@ extension NodeServer {
     // A restore would keep these commands.
     if !lostDisks.names.isEmpty, let text = lastingObstacle { return refuse(.notReady, text) }
     if let foreign = submit.engineCommands.first(where: { !$0.mayBeSent(by: account) }) {
-      if foreign == .tick || foreign.isAdoption {
-        return refuse(.malformed, "only nodes log ticks and adopt rules; leave the command out")
+      if foreign == .tick || foreign.isAdoption || foreign.locksPayouts {
+        return refuse(.malformed, "only nodes log ticks and locks, and adopt rules; leave the command out")
       }
       access.count(.scope, from: session.connection)
       return refuse(.wrongAccount, "this connection acts for account \(account); a command names another one")
@@ -236,8 +236,8 @@ extension EngineCommand {
   fileprivate func mayBeSent(by sender: AccountID) -> Bool {
     switch self {
     case .order, .cancel, .amend, .cancelAll, .cancelAfter, .list: account == sender
-    case .instrument, .change, .transfer, .rememberIDs, .account: true
-    case .tick, .adoptRules: false
+    case .instrument, .change, .transfer, .rememberIDs, .account, .reconcile: true
+    case .tick, .adoptRules, .lockPayouts: false
     }
   }
 }

@@ -8,7 +8,10 @@ import RialtoClient
 // and `diff` check that. `log` does not, so it gets the nearest entries where there are any.
 
 extension EngineCommand {
-  fileprivate var withoutBudgets: EngineCommand { needsBudgets ? .adoptRules(.shares) : self }
+  fileprivate var withoutBudgets: EngineCommand {
+    if case .reconcile(let incident) = self { return .transfer(Transfer(reconcilingLossAt: incident.evidence)) }
+    return locksPayouts ? .tick : needsBudgets ? .adoptRules(.shares) : self
+  }
 
   fileprivate var withoutShares: EngineCommand {
     guard case .change(var change) = self else { return needsShares ? .tick : self }
@@ -18,7 +21,7 @@ extension EngineCommand {
     return EngineCommand.change(change).needsShares ? .tick : .change(change)
   }
 
-  fileprivate var isHiddenWithoutMoney: Bool { self == .tick || isAdoption }
+  fileprivate var isHiddenWithoutMoney: Bool { self == .tick || isAdoption || isOfIncident }
 
   /// The features that a client needs to decode it in a batch. A new command or field needs a new feature.
   var featuresToRead: Features {
@@ -29,7 +32,7 @@ extension EngineCommand {
     case .order(let order) where !order.protection.isNone: [.shares, .lists]
     case .order(let order): isOfFirstRules && order.voidAge == 0 ? [] : .money
     case .cancelAll(let all): all.firstStamp == .zero ? [] : .money
-    case .adoptRules: needsBudgets ? [.shares, .budgets] : .shares
+    case .adoptRules, .lockPayouts, .reconcile: needsBudgets ? [.shares, .budgets] : .shares
     case .transfer, .change, .cancelAfter, .tick, .rememberIDs, .account: needsShares ? .shares : .money
     }
   }
@@ -56,7 +59,8 @@ extension SealedBatch {
           pieces.append(BatchBuilder(origin: batch.origin, firstSequence: pieces[last].nextSequence + 1))
           continue
         }
-        entry.payload = .command(features.contains(.shares) ? command.withoutBudgets : command.withoutShares)
+        entry.payload = .command(
+          features.contains(.shares) ? command.withoutBudgets : command.withoutBudgets.withoutShares)
       }
       guard pieces[last].canTake(stamp: entry.stamp) else { return [self] }
       pieces[last].append(entry)

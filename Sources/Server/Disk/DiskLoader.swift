@@ -81,6 +81,7 @@ struct DiskLoader {
     settings.snapshotSeconds = configuration.snapshotSeconds
     settings.snapshotBehindEntries = configuration.snapshotBehindEntries
     settings.scrubMicroseconds = configuration.scrubMicroseconds
+    settings.storesFinalTransfers = true
     try settings.restore(from: disk)
     return settings
   }

@@ -82,7 +82,7 @@ extension NodeServer {
     status.obstacle = lastingObstacle ?? health.obstacle(replica, phase, now: now, leaving)
     status.lostDisks = lostDisks.names
     if !lostDisks.names.isEmpty { status.ready = false }
-    status.awaitsReconciliation = awaitsReconciliation
+    addIncidents(to: &status)
     status.isObserver = !configuration.wantsMembership && inner.me == nil
     status.dropped = absentNodes.prefix(Self.droppedMax).reversed().map { origin, node in
       MissingNode(name: node.name, address: replica.address(of: origin, onSameHost: isOnSameHost) ?? "")

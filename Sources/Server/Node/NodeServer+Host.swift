@@ -70,6 +70,7 @@ extension NodeServer: Host {
 
   package func report(_ reports: [OrderReport], to session: SessionID) {
     guard let client = sessions[session] else { return }
+    let reports = withoutPayouts(reports, for: client)
     if reports.contains(where: \.isFinal) { client.send(reports) } else { outbox.hold { client.send(reports) } }
   }
 

@@ -53,6 +53,7 @@ extension NodeServer {
     if runtime.hasEffects || replica.hasBacklog || !awaitsBatches() { stepReplica(now: started) }
     meter.commitMicroseconds = disk.commits.lastMicroseconds
     if health.endTurn(replica) { distrustBook() }
+    compareWaitingExtents()
     serveReads()
     serveInspections()
     let ended = NIODeadline.now()
@@ -70,6 +71,7 @@ extension NodeServer {
     if before.final >= before.newest { outbox.release() }
     let commit = disk.journal.number
     for var submission in replica.isReady ? takeOrders() : takeRefused(now: now) {
+      if refuseIfLocked(submission) { continue }
       if sessions[submission.session] == nil { submission.wantsReports = false }
       submission.usesReserve = replica.isReady && orders.grantsReserve(to: submission, room: replica.roomForCommands)
       runtime.input(.submit(submission))

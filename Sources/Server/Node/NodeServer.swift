@@ -63,6 +63,7 @@ public final class NodeServer: @unchecked Sendable {
   package private(set) var needsOperator = false
   let lostDisks = LostDisks()
   let parted = PartedPeers()
+  let incidents: KnownIncidents
 
   let sessions: ClientSessions
   let orders: OrderIntake
@@ -82,8 +83,9 @@ public final class NodeServer: @unchecked Sendable {
 
   private init(
     configuration: NodeConfiguration, group: MultiThreadedEventLoopGroup, meter: TurnMeter, disk: NodeDisk,
-    settings: ReplicaConfiguration, addresses: NodeAddresses, expelled: [PublicKey]
+    settings: ReplicaConfiguration, addresses: NodeAddresses, expelled: [PublicKey], incidents: KnownIncidents
   ) {
+    self.incidents = incidents
     (self.configuration, self.group, self.disk, self.addresses) = (configuration, group, disk, addresses)
     (loop, logger, cluster) = (group.next(), configuration.logger, configuration.genesis.clusterID)
     address = addresses.local
@@ -174,11 +176,12 @@ public final class NodeServer: @unchecked Sendable {
     _ configuration: NodeConfiguration, group: MultiThreadedEventLoopGroup, meter: TurnMeter, addresses: NodeAddresses
   ) throws -> NodeServer {
     let expelled = try ExpelledFile.load(configuration.dataDirectory)
+    let incidents = try KnownIncidents(configuration)
     if configuration.isSecure { try SecureFile(in: configuration.dataDirectory).create() }
     let (disk, settings) = try DiskLoader(configuration, addresses).open(on: group.next())
     let server = NodeServer(
       configuration: configuration, group: group, meter: meter, disk: disk, settings: settings, addresses: addresses,
-      expelled: expelled)
+      expelled: expelled, incidents: incidents)
     do {
       try server.recoverAtStart(settings)
     } catch {

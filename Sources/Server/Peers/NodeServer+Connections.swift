@@ -169,6 +169,7 @@ extension NodeServer: ConnectionOwner {
       guard !parted.contains(connection) else { return }
       do throws(CodecError) {
         if frame.type == PartedPeers.frameType { return try receiveExtent(frame, from: peer, over: connection) }
+        if frame.type == KnownIncidents.frameType { return try receiveIncident(frame, from: peer) }
         if frame.type == AccessControl.expelledFrameType {
           return expelOrLog(try access.credibleKeys(in: frame, from: connection, replica.viewValue))
         }
@@ -182,7 +183,9 @@ extension NodeServer: ConnectionOwner {
           return access.deny(connection, denial)
         }
         input(.message(from: peer, message))
-        if case .version = message { sendExtent(to: peer) }
+        guard case .version = message else { return }
+        sendExtent(to: peer)
+        sendIncidents(to: peer)
       } catch {
         logger.warning("unreadable frame", metadata: ["node": "\(name(of: peer))", "error": "\(error)"])
         connection.abort(reason: "unreadable frame: \(error)")
@@ -266,6 +269,8 @@ extension NodeServer: ConnectionOwner {
     replaceAbsentNamesake()
     rememberAddresses()
     repeatExtent(at: now)
+    tendIncidents()
+    repeatIncidents()
     watchForLostDisks(at: now)
     sessions.dropSilent(at: now)
     sessions.dropSlowAccounts()

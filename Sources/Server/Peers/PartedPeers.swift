@@ -11,6 +11,14 @@ import Wire
 /// Both sides ignore each other's frames, so neither history gets entries or views of the other.
 /// - Source: `docs/internals/views.md`, rule 40.
 final class PartedPeers {
+  /// The extent of one process of a member.
+  struct Testimony {
+    let key: PublicKey
+    let boot: UInt64
+    let origin: OriginIndex
+    let extent: FinalExtent
+  }
+
   /// A `FinalExtent`.
   static let frameType: UInt8 = 0x3c
   /// Nodes that were set back make something final soon after their start, perhaps after a link has come up.
@@ -21,6 +29,11 @@ final class PartedPeers {
   private var repeatsUntil = NIODeadline.now() + .seconds(PartedPeers.repeatSeconds)
   /// By registered key. Another process of that node is compared again.
   private var peers: [PublicKey: (boot: UInt64, wasSetBack: Bool)] = [:]
+
+  /// The last extents that were ahead of this node. Their senders may be gone when it passes them.
+  private var waiting: [PublicKey: Testimony] = [:]
+
+  var hasWaiting: Bool { !waiting.isEmpty }
 
   /// The peers that lack final entries of this node.
   var setBack: [PublicKey] { peers.filter(\.value.wasSetBack).map(\.key) }
@@ -44,12 +57,18 @@ final class PartedPeers {
   }
 
   func remove(_ key: PublicKey) { peers[key] = nil }
+
+  func wait(with testimony: Testimony) { waiting[testimony.key] = testimony }
+
+  func hasWaiting(through stamp: Stamp) -> Bool { waiting.values.contains { $0.extent.newest <= stamp } }
+
+  func takeWaiting() -> [Testimony] { Array(exchange(&waiting, with: [:]).values) }
 }
 
 extension NodeServer {
   /// MUST directly follow the peer's version, so that it precedes the answers to the peer's other messages.
   func sendExtent(to peer: PeerIndex) {
-    guard let link = links[peer], let extent = replica.finalExtent else { return }
+    guard mayTestify, let link = links[peer], let extent = replica.finalExtent else { return }
     // Earlier versions end a link at a frame that they do not know. A peer's extent may precede its version.
     guard replica.rules(of: peer) ?? .first >= .shares || parted.contains(link) else { return }
     link.write(ByteBuffer(bytes: [UInt8].frame(type: PartedPeers.frameType, body: extent.bytes)))
@@ -63,22 +82,40 @@ extension NodeServer {
 
   func receiveExtent(_ frame: Frame, from peer: PeerIndex, over link: Connection) throws(CodecError) {
     let theirs = try frame.decode(FinalExtent.init(from:))
-    guard let own = replica.finalExtent, let key = link.established?.publicKey, replica.origin(of: peer) != nil
-    else { return }
-    let wasSetBack = theirs.omits(own)
-    guard wasSetBack || own.omits(theirs) else { return parted.remove(key) }
-    let isFirst = parted.add(key, boot: link.tag, wasSetBack: wasSetBack, at: .now())
-    let other = name(of: peer)
+    guard let key = link.established?.publicKey, let origin = replica.origin(of: peer) else { return }
+    parted.remove(key)
+    compare(PartedPeers.Testimony(key: key, boot: link.tag, origin: origin, extent: theirs), isFresh: true)
+  }
+
+  /// Called in every turn, before reads are answered.
+  func compareWaitingExtents() {
+    guard parted.hasWaiting, parted.hasWaiting(through: replica.finalThrough) else { return }
+    for testimony in parted.takeWaiting() { compare(testimony, isFresh: false) }
+  }
+
+  private func compare(_ testimony: PartedPeers.Testimony, isFresh: Bool) {
+    guard let own = replica.finalExtent else { return parted.wait(with: testimony) }
+    let theirs = testimony.extent
+    if own.through < theirs.newest { parted.wait(with: testimony) }
+    // An extent leaves out retired logs.
+    let isCutOff = theirs.logs.ends.contains { replica.end(ofSealed: $0.origin) ?? .max < $0.sequence }
+    let isLacking = own.omits(theirs) || own.through >= theirs.newest && isCutOff
+    let wasSetBack = isFresh && theirs.omits(own)
+    guard wasSetBack || isLacking else { return }
+    let isFirst = parted.add(testimony.key, boot: testimony.boot, wasSetBack: wasSetBack, at: .now())
+    let other = replica.registered(testimony.origin)?.name ?? "a member"
     if wasSetBack {
       logger.error("\(other) has continued from an older copy, without entries that are final here; it is ignored")
-    } else {
-      logger.critical(
-        """
-        \(other) has final entries that this node's history lacks, and is ignored. If a majority's directories were \
-        set back to older copies, stop all nodes, and run `rialto restore` on the directory of \(other)
-        """)
     }
-    if isFirst { repeatExtent(at: .now()) } else { sendExtent(to: peer) }
+    if isLacking {
+      logger.error(
+        """
+        \(other) has final entries that this node's history lacks, and is ignored. Once withdrawals are reconciled, \
+        it can rejoin with an empty directory
+        """)
+      lockPayouts(for: own.incident(shownBy: theirs, of: testimony.origin))
+    }
+    for (peer, link) in links.all where isFirst || link.established?.publicKey == testimony.key { sendExtent(to: peer) }
     watchForLostDisks(at: .now())
   }
 }

@@ -10,6 +10,10 @@ struct LedgerReader {
   private let point: LedgerPoint
   /// A majority of the members has attested this node's book up to here.
   private let attestedThrough: Stamp
+  /// `Replica.oldestUnstoredTransfer`.
+  var unstoredFrom: Stamp?
+  /// `NodeServer.withheldSince`; nil for a session that books the withdrawals which were paid out.
+  var withheldSince: Stamp?
 
   init(stamp: Stamp, point: LedgerPoint, attestedThrough: Stamp) {
     (self.stamp, self.point, self.attestedThrough) = (stamp, point, attestedThrough)
@@ -30,7 +34,11 @@ struct LedgerReader {
       return .success(.conditions(OrderConditions(of: account, in: instrument, book)))
     case .transfer(let id, let owner):
       guard let record = book.transfer(id, owner: owner), isFinal(record), account.map(record.concerns) ?? true else {
-        return .success(.transfer(nil))
+        return owner == nil && withheldSince != nil ? .failure(.withheld) : .success(.transfer(nil))
+      }
+      if record.transfer.kind == .withdrawal, withheldSince != nil { return .failure(.withheld) }
+      if let unstoredFrom, record.stamp >= unstoredFrom {
+        return .failure(RequestRefusal(.timedOut, "this node's disk has not stored this transfer's outcome yet"))
       }
       // Money leaves the venue on this answer, so one node's memory is not enough for it.
       guard record.transfer.kind != .withdrawal || record.stamp <= attestedThrough else {
@@ -69,6 +77,9 @@ struct LedgerReader {
     let numbers = book.transferNumbers(of: account, below: before.map { Int($0) } ?? number, count: count + 1)
     let records = numbers.prefix(count).compactMap { book.transfer(number: $0) }
     guard records.count == min(count, numbers.count) else { return .failure(.rebuilding) }
+    if let withheldSince, records.contains(where: { $0.transfer.kind == .withdrawal && $0.stamp >= withheldSince }) {
+      return .failure(.withheld)
+    }
     return .success(TransferPage(records: records, next: numbers.dropFirst(count).first.map { UInt64($0 + 1) }))
   }
 

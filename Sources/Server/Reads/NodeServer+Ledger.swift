@@ -15,7 +15,7 @@ extension NodeServer {
     let call = read.call
     // Only a look can count open orders.
     if case .usage = question { return lookAtLedger([(question, call)]) }
-    let reader = ledgerReader(at: isFinal ? replica.finalThrough : replica.clockStamp)
+    let reader = ledgerReader(at: isFinal ? replica.finalThrough : replica.clockStamp, for: call.session)
     let found = replica.withBook { reader.answer(question, for: call.session.confinement, from: $0) }
     if case .success(.transfer(nil)) = found { deny(read) { call.send(found) } } else { call.send(found) }
   }
@@ -33,7 +33,7 @@ extension NodeServer {
     let reader = ledgerReader(at: stamp)
     // Sending can close a session, which the replica must hear of. So nothing is sent during the look.
     let answers = replica.withFinalBook { [followers] book in
-      followers.look(at: book, stamp: stamp)
+      followers.look(at: book, stamp: stamp, unstoredFrom: reader.unstoredFrom)
       var answers: [Result<MoneyAnswer, RequestRefusal>] = []
       for (question, call) in questions {
         var answer = reader.answer(question, for: call.session.confinement, from: book)
@@ -68,11 +68,14 @@ extension NodeServer {
     }
   }
 
-  private func ledgerReader(at stamp: Stamp) -> LedgerReader {
+  private func ledgerReader(at stamp: Stamp, for session: ClientSession? = nil) -> LedgerReader {
     let attested = replica.newestAttestedByMajority
     let point = LedgerPoint(key: replica.finalKey, entries: replica.finalEntries, fills: replica.finalFills)
-    return LedgerReader(
+    var reader = LedgerReader(
       stamp: stamp, point: point, attestedThrough: attested == 0 ? .zero : Checkpoint.lastStamp(attested))
+    reader.unstoredFrom = replica.oldestUnstoredTransfer
+    reader.withheldSince = session?.booksPaidOut == true ? nil : withheldSince
+    return reader
   }
 }
 

@@ -33,7 +33,7 @@ extension EngineCommand {
     switch self {
     case .order, .cancel, .amend, .cancelAll, .cancelAfter, .list: .orders
     case .transfer(let transfer): transfer.idOwner == acting ? .trade : .admin
-    case .instrument, .change, .tick, .rememberIDs, .adoptRules, .account: .admin
+    case .instrument, .change, .tick, .rememberIDs, .lockPayouts, .reconcile, .adoptRules, .account: .admin
     }
   }
 }

@@ -51,7 +51,7 @@ struct ReportsChecker: Checker {
   mutating func followed(_ entries: [Acknowledged], _ node: SimulatedNode, _ world: Simulation) {
     for entry in entries {
       switch entry.command {
-      case .order, .transfer, .change, .cancelAfter, .rememberIDs, .account, .list: break
+      case .order, .transfer, .change, .cancelAfter, .rememberIDs, .lockPayouts, .reconcile, .account, .list: break
       case .instrument, .cancel, .amend, .cancelAll, .tick, .adoptRules: continue
       }
       if node.damage == nil, !node.forkedOrigins.contains(entry.dot.origin) {

@@ -58,7 +58,9 @@ struct ResubmissionChecker: Checker {
       follow(cancel, item.events, item.entry.stamp)
     case .cancelAll(let all)?:
       if all.firstStamp != .zero { cancelAlls[all.account, default: []].append(all) }
-    case .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account, nil: break
+    case .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts, .reconcile,
+      .adoptRules, .account, nil:
+      break
     }
     return nil
   }
@@ -197,7 +199,9 @@ struct ResubmissionChecker: Checker {
       return !cancels.contains(Name(account: cancel.account, reference: cancel.target))
     case .cancelAll(let all):
       return !isUnderFirstRules && !cancelAlls[all.account, default: []].contains { $0.firstStamp == void.stamp }
-    case .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account: return false
+    case .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts, .reconcile,
+      .adoptRules, .account:
+      return false
     }
   }
 }

@@ -20,7 +20,11 @@ extension AdminEntry {
     case .rememberIDs(let count):
       action = "set-client-ids"
       add("max", count)
-    case .order, .cancel, .amend, .cancelAll, .cancelAfter, .tick, .adoptRules, .list:
+    case .reconcile(let incident):
+      action = "reconcile"
+      add("since-ms", incident.since.milliseconds)
+      add("through-ms", incident.through.milliseconds)
+    case .order, .cancel, .amend, .cancelAll, .cancelAfter, .tick, .adoptRules, .list, .lockPayouts:
       preconditionFailure("these take no author")
     }
   }

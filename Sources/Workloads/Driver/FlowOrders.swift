@@ -31,7 +31,8 @@ struct FlowOrders {
     case .amend(var amend):
       amend.target = .dot(entry)
       return .amend(amend)
-    case .order, .cancelAll, .instrument, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account,
+    case .order, .cancelAll, .instrument, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts,
+      .reconcile, .adoptRules, .account,
       .list:
       return command
     }

@@ -47,6 +47,12 @@ struct FieldDamage: Sendable, CustomStringConvertible {
       Self("ClientIDLimit.floor") { flip(&$0.ids.$limit.raw.floor, bit: 4) },
     ]
     all += fields(of: "Adoption", ["stamp": \Adoption.stamp, "transfers": \.transfers]) { $1(&$0.$adoption.raw!) }
+    all += fields(of: "IncidentRecord", ["stamp": \IncidentRecord.stamp, "isReconciliation": \.isReconciliation]) {
+      $1(&$0.$incidents.raw[0])
+    }
+    all += fields(
+      of: "Incident", ["since": \Incident.since, "evidence": \.evidence, "through": \.through, "witness": \.witness]
+    ) { $1(&$0.$incidents.raw[0].incident) }
     all += fields(of: "StepBudget", ["slicedSteps": \StepBudget.slicedSteps, "stepsMax": \.stepsMax]) {
       $1(&$0.$budget.raw)
     }

@@ -29,13 +29,18 @@ struct FullState {
     for commands in [money, orders, names] { _ = apply(commands) }
   }
 
+  static let incidents: [EngineCommand] = [
+    .lockPayouts(Incident(since: Stamp(10), evidence: Stamp(200), through: Stamp(300), witness: OriginIndex(2))),
+    .reconcile(Incident(since: Stamp(2), evidence: Stamp(4), through: Stamp(4), witness: nil)),
+  ]
+
   /// The first order of a list whose other entries do not follow.
   var pendingOrder: EngineCommand {
     OrderList.oto(order(.oto, .buy, 800, id: "pending"), then: order(.oto, .sell, 1_500)).commands[0]
   }
 
   /// Applies the commands to an engine by itself, a tenth of a second apart.
-  static func engine(rules: BookRules = .budgets(budget)) -> MatchingEngine {
+  static func engine(rules: BookRules = .budgets(budget), withIncidents: Bool = true) -> MatchingEngine {
     var engine = MatchingEngine()
     var tape = EventTape()
     var stamp = Stamp(milliseconds: 1_700_000_000_000)
@@ -49,6 +54,7 @@ struct FullState {
       return dot
     }
     _ = apply([.adoptRules(rules)])
+    if withIncidents { _ = apply(incidents) }
     _ = apply([FullState(milliseconds: stamp.milliseconds, apply: apply).pendingOrder])
     engine.settle(through: engine.undoMark)
     return exchange(&engine, with: MatchingEngine())

@@ -8,9 +8,9 @@ enum StateCensus {
     books:BookTable ladder:PriceLadder stops:PriceLadder orders:OrderStore accounts:AccountIndex ids:ClientIDIndex
     lists:NameLists ownLimits:OwnListLimits expiries:ExpiryQueue bounds:Bounds budget:StepBudget ledger:Ledger
     transfers:TransferLog deadlines:Deadlines adoption:Adoption accountTable:AccountTable controls:AccountControls
-    extremes:Extremes listParts:ListPart
+    extremes:Extremes listParts:ListPart incidents:IncidentRecord
     """,
-    "BookTable": "books:Book",
+    "BookTable": "books:Book", "IncidentRecord": "incident:Incident",
     "Book": "instrument:Instrument money:BookMoney terms:TradingTerms trails:Trail turns:Turns",
     "Instrument": "funding:Funding", "BookMoney": "tenders:Tender fees:FillFees", "TradingTerms": "bands:PriceBands",
     "PriceLadder": "pages:LevelPages rows:PriceLadder.Row", "LevelPages": "levels:Level headers:LevelPage",

@@ -65,6 +65,7 @@ struct StateDamageTests {
       return healthy.accepted.last?.dot ?? .none
     }
     cluster.run(milliseconds: 2_000)
+    _ = apply(FullState.incidents)
     let state = FullState(milliseconds: cluster.now(healthy).wallMilliseconds, apply: apply)
     for (number, damage) in zip(UInt64(1)..., FieldDamage.all) {
       try #require(cluster.rest())
@@ -136,8 +137,9 @@ struct StateDamageTests {
   @Test func snapshotsAndHashesAreTheGoldenOnes() throws {
     var text =
       "# Golden vectors of saved books with every kind of state. Written by StateDamageTests, read by decode.py.\n"
-    for (name, rules) in [("rules 5", BookRules.budgets(FullState.budget)), ("rules 4", .shares)] {
-      var engine = FullState.engine(rules: rules)
+    let newest = BookRules.budgets(FullState.budget)
+    for (name, rules) in [("rules 5", newest), ("rules 4", .shares), ("incidents", newest)] {
+      var engine = FullState.engine(rules: rules, withIncidents: name == "incidents")
       let digits = engine.savedBytes.map { String(format: "%02x", $0) }
       let lines = stride(from: 0, to: digits.count, by: 56).map { digits[$0...].prefix(56).joined() }
       text += "\nsaved \(name)\nbytes\n  \(lines.joined(separator: "\n  "))\nhash \(engine.bookHash())\n"

@@ -20,11 +20,15 @@ import Primitives
   case adoptRules(BookRules)
   case account(AccountChange)
   case list(ListEntry)
+  /// Stops payouts at every node. A writer logs it on a member's evidence; clients cannot.
+  case lockPayouts(Incident)
+  /// An admin has booked the withdrawals that were paid out in the incident's period.
+  case reconcile(Incident)
 
   /// Nil for a command that belongs to nobody.
   package var account: AccountID? {
     switch self {
-    case .instrument, .change, .tick, .rememberIDs, .adoptRules, .account: nil
+    case .instrument, .change, .tick, .rememberIDs, .adoptRules, .account, .lockPayouts, .reconcile: nil
     case .order(let order): order.account
     case .cancel(let cancel): cancel.account
     case .amend(let amend): amend.account
@@ -39,13 +43,17 @@ import Primitives
 
   package var isAdoption: Bool { if case .adoptRules = self { true } else { false } }
 
+  package var locksPayouts: Bool { if case .lockPayouts = self { true } else { false } }
+
+  package var isOfIncident: Bool { if case .reconcile = self { true } else { locksPayouts } }
+
   /// Whether only a cluster under rules 5 may log it: version 0.4.0 cannot read it.
-  package var needsBudgets: Bool { if case .adoptRules(.budgets) = self { true } else { false } }
+  package var needsBudgets: Bool { if case .adoptRules(.budgets) = self { true } else { isOfIncident } }
 
   /// Whether only a cluster under rules 4 may log it: version 0.3.0 cannot read it.
   package var needsShares: Bool {
     switch self {
-    case .adoptRules, .account, .list: true
+    case .adoptRules, .account, .list, .lockPayouts, .reconcile: true
     case .order(let order): !order.protection.isNone
     case .change(let change):
       change.makesFeesExact || !change.terms.isEmpty || change.tradingStatus == .postOnly || change.hasNegativeRate
@@ -62,7 +70,8 @@ import Primitives
     case .order(let order): order.quoteValue == 0 && order.protection.isNone
     case .amend(let amend): !amend.renames
     case .cancel, .cancelAll: true
-    case .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account, .list: false
+    case .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account, .list, .lockPayouts, .reconcile:
+      false
     }
   }
 }

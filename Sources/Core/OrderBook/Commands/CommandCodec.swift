@@ -13,11 +13,14 @@ import Primitives
   case change = 9
   case cancelAfter = 10
   case tick = 11
-  /// From here on only with `fixedFlags`, or as `0xC1` for rules 5: the other first bytes are free for later commands.
+  /// From here on only with `fixedFlags`, or as `0xC1`, `0xD1` and `0xD2` of rules 5. The other first bytes are free.
   case adoptRules = 12
   case rememberIDs = 13
   case account = 14
   case list = 15
+
+  static var lockPayoutsHead: UInt8 { 0xD1 }
+  static var reconcileHead: UInt8 { 0xD2 }
 
   /// The flags that every head of a kind from 12 on has. A list has one, because `0xF0` begins an author.
   package var fixedFlags: UInt8 { self == .list ? 1 : 0 }
@@ -71,7 +74,9 @@ extension EngineCommand {
   /// A writer MUST continue with this form after logging a command, or its book differs from all others.
   package var canonical: EngineCommand {
     switch self {
-    case .instrument, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account: return self
+    case .instrument, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account, .lockPayouts,
+      .reconcile:
+      return self
     case .list(var list):
       if list.clientID.isNone { list.clientTimeMilliseconds = 0 }
       if list.firstDot.isNone { list.firstDot = .none }
@@ -115,6 +120,8 @@ extension ByteWriter {
       writeKind(EntryKind.change.rawValue << 4 | flags, change)
       if !change.terms.isEmpty { change.terms.write(to: &self) }
     case .rememberIDs(let count): writeKind(EntryKind.rememberIDs.rawValue << 4, count)
+    case .lockPayouts(let incident): writeKind(EntryKind.lockPayoutsHead, incident)
+    case .reconcile(let incident): writeKind(EntryKind.reconcileHead, incident)
     case .cancelAfter(let after): writeKind(EntryKind.cancelAfter.rawValue << 4, after)
     case .account(let change): writeKind(EntryKind.account.rawValue << 4, change)
     case .list:
@@ -182,6 +189,8 @@ extension ByteReader {
     var packed = PackedEntry.blank
     if try readPacked(head: head, into: &packed, &context, at: .none, stamp: .zero) { return packed.unpacked }
     if head == EntryKind.adoptRules.rawValue << 4 | 1 { return .adoptRules(.budgets(try StepBudget(from: &self))) }
+    if head == EntryKind.lockPayoutsHead { return .lockPayouts(try Incident(from: &self)) }
+    if head == EntryKind.reconcileHead { return .reconcile(try Incident(from: &self)) }
     guard let kind = EntryKind(rawValue: head >> 4),
       kind.rawValue < EntryKind.adoptRules.rawValue || head & 15 == kind.fixedFlags
     else {

@@ -43,7 +43,7 @@ extension EngineCommand {
     case .transfer(let value): .transfer(value)
     case .change(let value): .change(value)
     case .cancelAfter(let value): .cancelAfter(value)
-    case .tick, .adoptRules, .account, .list: .tick
+    case .tick, .adoptRules, .account, .list, .lockPayouts, .reconcile: .tick
     case .rememberIDs(let count): .change(InstrumentChange(idLimit: count))
     }
   }

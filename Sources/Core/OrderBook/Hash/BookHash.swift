@@ -30,6 +30,7 @@ enum HashTag {
   static let budget: UInt8 = 23
   static let listBlock: UInt8 = 24
   static let extreme: UInt8 = 25
+  static let incidents: UInt8 = 26
 
   static let blockMax = 64
   static let hasName: UInt32 = 2048

@@ -13,10 +13,13 @@ enum ItemKind: UInt8, Sendable {
   case order, name, secondName
   case clientID
   case cancel, ownCancel, ownID, loss
+  case incident
 
   var group: ItemGroup {
     switch self {
-    case .rules, .limits, .clock, .defaultTerms, .noBalance, .pendingOrder, .orderCounts, .idWindow, .listCounts: .rules
+    case .rules, .limits, .clock, .defaultTerms, .noBalance, .pendingOrder, .orderCounts, .idWindow, .listCounts,
+      .incident:
+      .rules
     case .market, .buyers, .sellers, .turns: .markets
     case .terms, .usage: .accounts
     case .order, .name, .secondName: .orders
@@ -47,6 +50,7 @@ enum ItemKind: UInt8, Sendable {
     case .orderCounts: "the counts of orders"
     case .idWindow: "the window of client ids"
     case .listCounts: "the counts of waiting cancels and older ids"
+    case .incident: "lock or reconciliation of payouts number \(number)"
     case .market: "instrument \(dot), as matching reads it"
     case .buyers: "how buyers pay in instrument \(dot)"
     case .sellers: "how sellers pay in instrument \(dot)"
@@ -78,6 +82,7 @@ enum ItemField: UInt8, Sendable {
   case levelTicks, priceTicks, stopTicks, openLots, filledLots, displayLots, visibleLots, hiddenInLevel
   case expiry, awaitedExpiry, sinceStamp, sinceOrigin, protection, sharesLock, listIgnored, cancelled, clientTime
   case extremeTicks, stopsAtExtreme, triggerIgnored
+  case evidenceStamp, throughStamp, witness, restore, reconciled
 
   /// As in JSON: `open_lots`.
   var name: String { "\(self)".reduce(into: "") { $0 += $1.isUppercase ? "_" + $1.lowercased() : String($1) } }

@@ -58,7 +58,7 @@ extension MatchingEngine {
       case .renamed: if record.slot != noSlot { ids.forget(record.slot) }
       case .removed, .cancelled, .replaced, .applied, .placed, .inserted, .filled, .reduced, .lastTrade, .laid,
         .defined, .shown, .requeued, .freeLow, .freeHigh, .transferred, .assetAdded, .armed, .lost, .extremeMoved,
-        .merged, .lockShared, .adopted, .budgeted:
+        .merged, .lockShared, .adopted, .budgeted, .incident:
         break
       }
     }
@@ -111,6 +111,7 @@ extension MatchingEngine {
     case .lost: lostBeforeSecond = record.old
     case .adopted: adoption = nil
     case .budgeted: setBudget(.unlimited, since: nil)
+    case .incident: undoIncident()
     case .turned: undoTurns(record)
     case .extremeMoved, .merged: undoExtreme(record)
     case .lockShared: setSharesLock(record.slot, record.old != 0)

@@ -94,6 +94,7 @@ public struct MatchingEngine: ~Copyable {
   var undecidedLegs = SlotIndex()
   /// Spares a book without lists the search for one. Time depends on it, and no answer.
   var hasSeenLists = false
+  @Checked var incidents: ContiguousArray<IncidentRecord> = []
 
   static var stampsPerSecond: UInt64 { 1000 << 16 }
 
@@ -210,6 +211,8 @@ public struct MatchingEngine: ~Copyable {
     case .rememberIDs(let count): applyLimit(count, dot, &tape)
     case .account(let change): applyAccountChange(change, dot, &tape)
     case .list(let list): applyList(list, dot, isEntombed, &tape)
+    case .lockPayouts(let incident): applyIncident(incident, isReconciliation: false, dot, &tape)
+    case .reconcile(let incident): applyIncident(incident, isReconciliation: true, dot, &tape)
     case .adoptRules(let rules):
       adopt(rules)
       tape.append(.done(entry: dot))

@@ -71,6 +71,8 @@ enum UndoKind: UInt8 {
   case budgeted = 32
   /// A book's `Turns` changed. slot: those before, among the former ones; old: the book.
   case turned = 33
+  /// The newest `IncidentRecord` was added.
+  case incident = 34
 }
 
 /// Sixteen bytes that take one change back.
@@ -104,7 +106,8 @@ struct UndoRecord {
       .turned:
       other
     case .applied, .placed, .inserted, .filled, .reduced, .lastTrade, .laid, .defined, .shown, .requeued,
-      .freeLow, .freeHigh, .transferred, .assetAdded, .armed, .budgeted, .lost, .extremeMoved, .merged, .lockShared:
+      .freeLow, .freeHigh, .transferred, .assetAdded, .armed, .budgeted, .lost, .extremeMoved, .merged, .lockShared,
+      .incident:
       0
     }
   }

@@ -12,6 +12,8 @@ struct SavedLayout: OptionSet {
   static var protection: Self { Self(rawValue: 8) }
   /// Rules 5.
   static var budgets: Self { Self(rawValue: 16) }
+  /// A lock of payouts, or a reconciliation.
+  static var incidents: Self { Self(rawValue: 32) }
 
   let rawValue: UInt8
 
@@ -27,11 +29,12 @@ extension SavedLayout {
     if engine.hasShares { insert(.shares) }
     if engine.hasProtection { insert(.protection) }
     if engine.hasBudgets { insert(.budgets) }
+    if !engine.incidents.isEmpty { insert(.incidents) }
   }
 
   init(from reader: inout ByteReader) throws(CodecError) {
     let version = try reader.readByte("book version")
     rawValue = version &- 2
-    guard rawValue < 2 * Self.budgets.rawValue else { throw .unknown(field: "book version", value: UInt64(version)) }
+    guard rawValue < 2 * Self.incidents.rawValue else { throw .unknown(field: "book version", value: UInt64(version)) }
   }
 }

@@ -1,6 +1,6 @@
 import Primitives
 
-/// The rules in force, the clock, and the totals by which matching skips work.
+/// The rules in force, the locks of payouts, the clock, and the totals by which matching skips work.
 ///
 /// The book hash has neither the clock nor the applied sequences: the log's own hashes cover them.
 enum RulesPart: StatePart {
@@ -8,6 +8,10 @@ enum RulesPart: StatePart {
   static func hash(_ engine: inout MatchingEngine, to root: inout ByteWriter) { recomputeHash(engine, to: &root) }
 
   static func recomputeHash(_ engine: borrowing MatchingEngine, to root: inout ByteWriter) {
+    if !engine.incidents.isEmpty {
+      root.write(HashTag.incidents)
+      engine.writeIncidents(to: &root)
+    }
     guard let since = engine.budgetsSince, since != .zero else { return }
     root.write(HashTag.budget)
     root.writeVarint(since.value)
@@ -22,6 +26,7 @@ enum RulesPart: StatePart {
     scrub.expect(
       engine.$adoption.isSound && engine.$budgetsAdoption.isSound && engine.$budget.isSound
         && engine.$ownLimits.isSound && engine.ids.$limit.isSound && engine.bounds == Bounds(), .book, "the rules")
+    scrub.expect(engine.$incidents.isSound, .book, "the locks of payouts")
     scrub.expect(
       engine.secondStart == engine.second &* MatchingEngine.stampsPerSecond && engine.quietEnd <= engine.quietEndMax
         && engine.expiries.isNextSound, .book, "the clock")
@@ -48,6 +53,7 @@ enum RulesPart: StatePart {
       out.writeVarint(since.value)
       engine.budget.write(to: &out)
     }
+    if !engine.incidents.isEmpty { engine.writeIncidents(to: &out) }
     if let adoption = engine.adoption { out.writeFields(adoption.stamp, adoption.transfers) }
     writer.append(.bytes(out.bytes))
   }
@@ -77,6 +83,16 @@ enum RulesPart: StatePart {
       let since = Stamp(try reader.readVarint("adoption", max: stamp.value))
       engine.setBudget(try StepBudget(from: &reader), since: since)
       engine.keepAccountIndex()
+    }
+    if layout.contains(.incidents) {
+      var records: ContiguousArray<IncidentRecord> = []
+      for _ in 0..<(try reader.readCount("incidents", max: IncidentRecord.countMax)) {
+        records.append(try IncidentRecord(from: &reader))
+      }
+      guard layout.contains(.budgets), records.allSatisfy({ $0.stamp <= stamp }) else {
+        throw .invalid(field: "incidents")
+      }
+      engine.incidents = records
     }
     guard layout.contains(.shares) else { return }
     engine.adoption = Adoption(
@@ -112,6 +128,17 @@ enum RulesPart: StatePart {
       item.add(.nextExpiry, engine.expiries.next == .max ? 0 : engine.expiries.next)
       item.add(.nextDeadline, engine.deadlines.next == .max ? 0 : engine.deadlines.next)
       item.add(.quietUntil, max(engine.quietEnd, engine.quietEndMax))
+    }
+    for (place, record) in engine.incidents.enumerated() {
+      image.add(.incident, key: UInt64(place)) { item in
+        item.add(.stamp, record.stamp.value)
+        item.add(.sinceStamp, record.incident.since.value)
+        item.add(.evidenceStamp, record.incident.evidence.value)
+        item.add(.throughStamp, record.incident.through.value)
+        item.add(.witness, record.incident.witness?.value ?? 0)
+        item.add(.restore, record.incident.isRestore)
+        item.add(.reconciled, record.isReconciliation)
+      }
     }
     image.add(.orderCounts) { item in
       item.add(.resting, engine.restingOrders)

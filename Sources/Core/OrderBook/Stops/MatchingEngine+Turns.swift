@@ -101,7 +101,8 @@ extension MatchingEngine {
     case .amend(let amend):
       guard case .resting(let slot) = resolve(amend.target, amend.account.value) else { return nil }
       return book(of: slot)
-    case .instrument, .cancel, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account:
+    case .instrument, .cancel, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts,
+      .reconcile, .adoptRules, .account:
       return nil
     }
   }

@@ -44,21 +44,3 @@ public struct AdminEntry: Hashable, Sendable, ByteRecord {
     rejectCause = try field(\.rejectCause)
   }
 }
-
-extension Transfer {
-  private static let reconciliationPrefix = "reconciled-"
-  private static let reconciliationAsset = "NONE"
-
-  /// Records that an admin has reconciled this restored cluster. The book rejects it, and keeps its id.
-  package init(reconciling cluster: Hash256) {
-    guard let id = TransferID(Self.reconciliationPrefix + cluster.prefix(16)),
-      let asset = Asset(Self.reconciliationAsset)
-    else { preconditionFailure("both names are valid") }
-    self.init(.deposit, .zero, asset, account: AccountID(0), id: id)
-  }
-
-  package var isReconciliation: Bool {
-    kind == .deposit && amount == .zero && asset.description == Self.reconciliationAsset
-      && id.description.hasPrefix(Self.reconciliationPrefix)
-  }
-}

@@ -46,8 +46,8 @@ extension EngineCommand {
   /// Whether its entry names the admin who sends it. Orders and cancels never do: gateways send all of theirs so.
   package var takesAuthor: Bool {
     switch self {
-    case .instrument, .change, .transfer, .rememberIDs, .account: true
-    case .order, .cancel, .amend, .cancelAll, .cancelAfter, .tick, .adoptRules, .list: false
+    case .instrument, .change, .transfer, .rememberIDs, .account, .reconcile: true
+    case .order, .cancel, .amend, .cancelAll, .cancelAfter, .tick, .adoptRules, .list, .lockPayouts: false
     }
   }
 }

@@ -186,11 +186,12 @@ extension Replica {
         notify(.fillDiffers(entry: dot, fill))
       }
     } else if entry.pointee.otherPlace != nil {
-      compare(batch.entries[Int(dot.sequence - batch.firstSequence)], dot)
+      takeOther(batch.entries[Int(dot.sequence - batch.firstSequence)], dot)
     }
   }
 
-  @inline(never) private mutating func compare(_ entry: Entry, _ dot: Dot) {
+  @inline(never) private mutating func takeOther(_ entry: Entry, _ dot: Dot) {
+    noteIfTransfer(final: entry, dot)
     guard case .checkpoint(let attestation) = entry.payload,
       let difference = audit.checkpoints.compare(attestation, by: dot.origin)
     else { return }

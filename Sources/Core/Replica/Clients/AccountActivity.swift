@@ -88,7 +88,9 @@ extension Replica {
   private func isWorthTrying(_ command: EngineCommand) -> Bool {
     switch command {
     case .order, .amend, .cancel, .list: orderedLog.engine.hasShares || !command.needsShares
-    case .instrument, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account: false
+    case .instrument, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts, .reconcile,
+      .adoptRules, .account:
+      false
     }
   }
 }

@@ -11,6 +11,7 @@ struct Clients: ~Copyable {
   /// Void commands that get no copy, until the book has been asked about their ids. They were tentative entries.
   var voids: [(dot: Dot, command: EngineCommand)] = []
   var payments = PaymentShares()
+  var transfers = FinalTransfers()
   var activity = AccountActivity()
   var awaitedStamp: Stamp?
   var captures: [Replica.CaptureRequest] = []
@@ -77,6 +78,7 @@ extension Replica {
       return refuse(.tailFull)
     }
     if upgrade.adopted < .shares, let reason = refusal(underOlderRules: submission.commands) { return refuse(reason) }
+    if upgrade.adopted < .budgets, submission.commands.contains(where: \.isOfIncident) { return refuse(.olderRules) }
     let latest = submission.commands.reduce(submission.after) { max($0, $1.targetStamp) }
     guard !clock.isTooFarAhead(latest) else { return refuse(.stampAhead) }
     clock.merge(latest)
@@ -318,7 +320,8 @@ extension EngineCommand {
   var isOrder: Bool {
     switch self {
     case .order: true
-    case .instrument, .cancel, .amend, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules,
+    case .instrument, .cancel, .amend, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts,
+      .reconcile, .adoptRules,
       .account, .list:
       false
     }
@@ -331,7 +334,8 @@ extension EngineCommand {
     switch self {
     case .cancel(let cancel): cancel.targetStamp
     case .amend(let amend): amend.targetStamp
-    case .order, .instrument, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account,
+    case .order, .instrument, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts,
+      .reconcile, .adoptRules, .account,
       .list:
       .zero
     }

@@ -32,7 +32,8 @@ struct VoidTail: Sendable {
       case .list(let list) where !list.firstDot.isNone: self = .order(list.firstDot)
       case .cancel(let cancel): self = .cancel(cancel.account, cancel.target)
       case .cancelAll(let all): self = .cancelAll(all)
-      case .order, .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account,
+      case .order, .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts, .reconcile,
+        .adoptRules, .account,
         .list:
         return nil
       }
@@ -127,7 +128,9 @@ struct VoidTail: Sendable {
     case .cancelAll(var all):
       if all.firstStamp == .zero { all.firstStamp = stamp }
       return VoidCommands.Item(stamp: all.firstStamp, command: .cancelAll(all))
-    case .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account: return nil
+    case .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts, .reconcile,
+      .adoptRules, .account:
+      return nil
     }
   }
 
@@ -213,7 +216,8 @@ extension EngineCommand {
     switch self {
     case .order(let order): order.isResubmittable
     case .cancel: true
-    case .instrument, .amend, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account,
+    case .instrument, .amend, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts,
+      .reconcile, .adoptRules, .account,
       .list:
       false
     }

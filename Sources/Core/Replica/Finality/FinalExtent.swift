@@ -1,5 +1,6 @@
 import EventLog
 import Gossip
+import OrderBook
 import Primitives
 
 /// How far a node's final history reaches.
@@ -12,13 +13,13 @@ package struct FinalExtent: Equatable, Sendable, ByteRecord, ByteMessage {
   private static let secondsMax = 1_024
 
   /// Every entry up to here is final.
-  var through: Stamp
+  package var through: Stamp
   /// The stamp of the newest final entry.
-  var newest: Stamp
+  package var newest: Stamp
   /// The last final entry of each log.
-  var logs: ActiveLogs
+  package var logs: ActiveLogs
   /// The numbers of the kept checkpoints, and of the open one; ascending.
-  var seconds: [UInt64]
+  package var seconds: [UInt64]
 
   /// Whether this history has passed the end of another one, and lacks some of its entries.
   package func omits(_ other: FinalExtent) -> Bool {
@@ -27,6 +28,18 @@ package struct FinalExtent: Equatable, Sendable, ByteRecord, ByteMessage {
     // New entries may have taken the sequences of the forgotten ones, but not their time.
     let second = Checkpoint.number(closing: other.newest)
     return !seconds.contains(second) && CheckpointList.thinned((seconds + [second]).sorted()).contains(second)
+  }
+
+  /// The gap in this history that has the other's newest entry: from their last common second until this one resumes.
+  ///
+  /// Every witness of one set-back has its newest entry in the same gap, whatever a restart makes it forget.
+  package func incident(shownBy other: FinalExtent, of witness: OriginIndex) -> Incident {
+    let second = Checkpoint.number(closing: other.newest)
+    let common = seconds.last { $0 < second && other.seconds.contains($0) }
+    let resumed = seconds.first { $0 > second }
+    return Incident(
+      since: common.map { Checkpoint.lastStamp($0 - 1) } ?? .zero, evidence: other.newest,
+      through: resumed.map { Checkpoint.lastStamp($0 - 1) } ?? through, witness: witness)
   }
 }
 

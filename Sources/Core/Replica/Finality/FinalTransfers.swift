@@ -1,0 +1,46 @@
+import EventLog
+import OrderBook
+import Primitives
+
+/// The final transfers that this node would take for tentative after a crash.
+///
+/// A majority that was set back could void those unnoticed. So a node stores their finality before it tells anybody.
+/// - Source: `docs/internals/views.md`, rule 42.
+struct FinalTransfers: Sendable {
+  /// Those that no commit has yet.
+  fileprivate var unwritten: (oldest: Stamp, newest: Stamp)?
+  /// One for each commit that is not durable, oldest first.
+  fileprivate var written: [(commit: CommitNumber, oldest: Stamp)] = []
+
+  mutating func becameDurable(_ commit: CommitNumber) {
+    if !written.isEmpty { written.removeAll { $0.commit <= commit } }
+  }
+}
+
+extension Replica {
+  /// A host MUST NOT tell a transfer with this stamp or a later one as final; nil if it may tell all.
+  package var oldestUnstoredTransfer: Stamp? {
+    clients.transfers.written.first?.oldest ?? clients.transfers.unwritten?.oldest
+  }
+
+  /// A reconciliation counts too, so that a restart does not bring its lock back.
+  mutating func noteIfTransfer(final entry: Entry, _ dot: Dot) {
+    guard configuration.storesFinalTransfers, orderedLog.hasRecovered else { return }
+    switch entry.payload {
+    case .command(.transfer), .command(.reconcile): break
+    default: return
+    }
+    clients.transfers.unwritten = (clients.transfers.unwritten?.oldest ?? entry.stamp, entry.stamp)
+    commits.isDue = true
+    if clients.orders.follows(dot) { clients.reportsCommit = commits.next }
+  }
+
+  /// Adds the record to the commit that is about to start.
+  mutating func storeFinalTransfers() {
+    guard let (oldest, newest) = clients.transfers.unwritten.take() else { return }
+    var record = ByteWriter()
+    record.writeFixed(newest.value)
+    persist(RecordKey.finalTransfer, record.bytes)
+    clients.transfers.written.append((commits.next, oldest))
+  }
+}

@@ -1,0 +1,38 @@
+import OrderBook
+import Primitives
+import Replica
+import RialtoClient
+
+// Serves clusters before rules 5 and `funds reconcile` before 0.5.0. For both, a reconciliation is a transfer.
+
+extension Incident {
+  fileprivate func reconcilingTransfer(in cluster: Hash256) -> Transfer {
+    isRestore ? Transfer(reconciling: cluster) : Transfer(reconcilingLossAt: evidence)
+  }
+}
+
+extension MatchingEngine {
+  func hasTransfer(reconciling incident: Incident, of cluster: Hash256, through final: Stamp) -> Bool {
+    transfer(incident.reconcilingTransfer(in: cluster).id, owner: nil).map { $0.stamp <= final } ?? false
+  }
+}
+
+extension NodeServer {
+  /// Gives a reconciliation the form that the cluster's rules ask for. An older command means the oldest open incident.
+  func withLoggableReconciliation(_ submit: SubmitRequest) -> SubmitRequest {
+    guard submit.engineCommands.count == 1 else { return submit }
+    let incident: Incident? =
+      switch submit.engineCommands[0] {
+      case .reconcile(let named): named
+      case .transfer(let sent) where sent.isReconciliation && sent == Transfer(reconciling: cluster):
+        openIncidents.first
+      default: nil
+      }
+    guard let incident else { return submit }
+    var loggable = submit
+    loggable.engineCommands = [
+      logsIncidents ? .reconcile(incident) : .transfer(incident.reconcilingTransfer(in: cluster))
+    ]
+    return loggable
+  }
+}

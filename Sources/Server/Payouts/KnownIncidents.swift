@@ -1,0 +1,52 @@
+import OrderBook
+import Primitives
+
+/// The incidents that a node knows besides those of its book: its cluster's restore, and the set-backs in its file.
+///
+/// The file holds a lock until its entry is final. Before rules 5 there is no such entry.
+final class KnownIncidents {
+  /// An `Incident`.
+  static let frameType: UInt8 = 0x3b
+
+  private let file: IncidentFile
+  private let restore: Incident?
+  /// Reconciled ones too, so that their evidence never locks again.
+  private(set) var setBacks: [Incident]
+  private var isSaved = true
+  /// The newest open set-back that the node's log has named.
+  var announced: Incident?
+
+  init(_ configuration: NodeConfiguration) throws(StartError) {
+    file = IncidentFile(in: configuration.dataDirectory)
+    restore = configuration.genesis.restores.last.map {
+      Incident(since: $0.completeThrough, evidence: $0.floor, through: $0.floor, witness: nil)
+    }
+    setBacks = try file.load()
+  }
+
+  /// - Returns: whether it is news.
+  func add(_ incident: Incident) -> Bool {
+    guard !incident.isRestore, !setBacks.contains(incident) else { return false }
+    (setBacks, isSaved) = (setBacks.suffix(IncidentRecord.countMax - 1) + [incident], false)
+    return true
+  }
+
+  func saveIfNeeded() throws(StartError) {
+    if !isSaved { try file.save(setBacks) }
+    isSaved = true
+  }
+
+  /// One incident for each loss that awaits its reconciliation. A lock counts at once, a reconciliation when final.
+  func open(in book: borrowing MatchingEngine, finalThrough final: Stamp, of cluster: Hash256) -> [Incident] {
+    let records = book.incidentRecords
+    if restore == nil, setBacks.isEmpty, records.isEmpty { return [] }
+    let all = (restore.map { [$0] } ?? []) + records.filter { !$0.isReconciliation }.map(\.incident) + setBacks
+    var covering = records.filter { $0.isReconciliation && $0.stamp <= final }.map(\.incident)
+    for incident in all where book.hasTransfer(reconciling: incident, of: cluster, through: final) {
+      covering.append(incident)
+    }
+    let reconciled = covering.count
+    for incident in all where !covering.contains(where: { $0.covers(incident) }) { covering.append(incident) }
+    return Array(covering[reconciled...])
+  }
+}

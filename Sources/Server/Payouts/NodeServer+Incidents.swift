@@ -1,0 +1,105 @@
+import Formats
+import Gossip
+import Membership
+import NIOCore
+import OrderBook
+import Primitives
+import Replica
+import RialtoClient
+import Transport
+import Wire
+
+/// Stores the evidence of lost final entries, and spreads it to all nodes.
+/// - Source: `docs/internals/views.md`, rule 41.
+extension NodeServer {
+  private static let incidentsInStatusMax = 64
+
+  /// Empty while the book is wrong: the node then takes no commands, and answers no lookups.
+  var openIncidents: [Incident] {
+    guard replica.healthState.serves else { return [] }
+    let final = replica.finalKey.stamp
+    return replica.withBook { incidents.open(in: $0, finalThrough: final, of: cluster) }
+  }
+
+  var openSetBacks: [Incident] { wasEverSetBack ? openIncidents.filter { !$0.isRestore } : [] }
+
+  var wasEverSetBack: Bool {
+    !incidents.setBacks.isEmpty || replica.withBook { $0.incidentRecords.contains { !$0.incident.isRestore } }
+  }
+
+  /// An observer's word locks nothing, even if it was a member once.
+  var mayTestify: Bool { configuration.wantsMembership || replica.member != nil }
+
+  func lockPayouts(for incident: Incident) {
+    guard !incidents.setBacks.contains(where: { $0.covers(incident) }), incidents.add(incident) else { return }
+    tendIncidents()
+    for (peer, _) in links.all { sendIncidents(to: peer) }
+  }
+
+  /// Reaches the writers if this node is none, and all upgraded nodes before rules 5.
+  func sendIncidents(to peer: PeerIndex) {
+    // Earlier versions end a link at a frame that they do not know.
+    guard mayTestify, let link = links[peer], replica.rules(of: peer) ?? .first >= .budgets else { return }
+    for incident in incidents.setBacks where !isInBook(incident) {
+      link.write(ByteBuffer(bytes: [UInt8].frame(type: KnownIncidents.frameType, body: incident.bytes)))
+      link.flush()
+    }
+  }
+
+  func receiveIncident(_ frame: Frame, from peer: PeerIndex) throws(CodecError) {
+    let incident = try frame.decode(Incident.init(from:))
+    if replica.origin(of: peer) != nil, incidents.add(incident) { tendIncidents() }
+  }
+
+  /// Called every second, because a write may fail and an entry may become void.
+  func tendIncidents() {
+    do {
+      try incidents.saveIfNeeded()
+    } catch {
+      logger.error("cannot store the lock of payouts: \(error)")
+    }
+    let open = openSetBacks
+    if exchange(&incidents.announced, with: open.last) != open.last, let text = advice(on: open) {
+      logger.critical("\(text)")
+    }
+    guard logsIncidents, replica.isReady, let incident = open.first(where: { !isInBook($0) }) else { return }
+    // No client has session 0.
+    input(
+      .submit(
+        Submission(session: SessionID(0), firstRequest: 0, commands: [.lockPayouts(incident)], wantsReports: false)))
+  }
+
+  /// Called every second. A peer ignores the word of a member whose admission it has not seen yet.
+  func repeatIncidents() {
+    guard !openSetBacks.isEmpty else { return }
+    for (peer, _) in links.all { sendIncidents(to: peer) }
+  }
+
+  var logsIncidents: Bool {
+    replica.adoptedRules >= .budgets && replica.withBook { $0.incidentRecords.count < IncidentRecord.countMax }
+  }
+
+  private func isInBook(_ incident: Incident) -> Bool {
+    replica.withBook { $0.incidentRecords.contains { $0.incident.covers(incident) } }
+  }
+
+  func addIncidents(to status: inout NodeStatus) {
+    let open = openIncidents
+    status.awaitsReconciliation =
+      !open.isEmpty || !replica.healthState.serves && !configuration.genesis.restores.isEmpty
+    status.incidents = open.prefix(Self.incidentsInStatusMax).map(\.bytes)
+    status.payoutLock = advice(on: openSetBacks)
+  }
+
+  private func advice(on setBacks: [Incident]) -> String? {
+    guard let since = setBacks.map(\.since).min(), let through = setBacks.map(\.through).max() else { return nil }
+    let witness = setBacks.last?.witness.flatMap { replica.registered($0)?.name } ?? "a member"
+    let start = since == .zero ? "its start" : UTCTime.text(seconds: since.second)
+    return """
+      withdrawals are locked: disks were set back, and the cluster lacks final entries between \(start) and \
+      \(UTCTime.text(seconds: through.second + 1)) that \(witness) has. Repeat the lost deposits, book the lost \
+      withdrawals with --paid-out, and run `rialto funds reconcile`. Or stop all nodes, and run `rialto restore` on \
+      the directory of \(witness)
+      """
+  }
+}
