@@ -23,8 +23,6 @@ final class NodeInspector {
     case sendOverview
     case lookUpVoid(Dot)
     case readFile
-    /// Entries may be final while only peers have them on disk. The file would seem to lack them.
-    case readFileOnceDurable
   }
 
   private let name: String
@@ -64,8 +62,7 @@ final class NodeInspector {
     case .trace(let dot, let stamp): return .answer(.trace(trace(dot, stamp, replica)))
     case .fork(let origin): return .answer(.fork(fork(from: origin, replica)))
     case .past(let dot): return .lookUpVoid(dot)
-    case .heads: return .readFileOnceDurable
-    case .places, .batch, .fillHashes, .fills, .fate, .damaged, .rowStamps, .effect: return .readFile
+    case .heads, .places, .batch, .fillHashes, .fills, .fate, .damaged, .rowStamps, .effect: return .readFile
     case .derivedFills: return .answer(.unavailable("\(name) is running: fills can be rederived only in a directory"))
     }
   }

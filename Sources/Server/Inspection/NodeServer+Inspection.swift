@@ -25,8 +25,7 @@ extension NodeServer {
       case .wait: break
       case .sendOverview: sendOverview(call, admission)
       case .lookUpVoid(let dot): sendVoidEntry(dot, call)
-      case .readFile: readFile(question, call, after: [.init(.filed)])
-      case .readFileOnceDurable: readFile(question, call, after: [.init(.journalled), .init(.filed)])
+      case .readFile: readFile(question, call)
       }
     }
   }
@@ -105,7 +104,21 @@ extension NodeServer {
     return isKnown || replica.end(ofSealed: dot.origin) != nil ? past : nil
   }
 
-  private func readFile(_ question: Question, _ call: ClientCall, after steps: [ReadNeeds.Step]) {
+  /// Entries may be final while only peers have them on disk. The file would seem to lack them.
+  private func needsJournal(_ question: Question) -> Bool {
+    func isUnstored(_ origin: OriginIndex, _ sequence: UInt64) -> Bool {
+      sequence > disk.end(of: origin) && sequence <= replica.heldSequence(of: origin)
+    }
+    return switch question {
+    case .heads: true
+    case .places(let origin, _, _, let sequences): sequences.contains { isUnstored(origin, $0) }
+    case .batch(let origin, let sequence), .rowStamps(let origin, let sequence): isUnstored(origin, sequence)
+    default: false
+    }
+  }
+
+  private func readFile(_ question: Question, _ call: ClientCall) {
+    let steps: [ReadNeeds.Step] = [.init(.journalled, needsJournal(question) ? nil : 0), .init(.filed)]
     let wantsOnlyName = question.asksForAuthor { replica.end(ofSealed: $0) }
     let final = replica.finalThrough
     admit(after: steps, call) { [self] _ in
