@@ -56,7 +56,7 @@ def compare(name: str, data: bytes, stored_hash: str) -> list[tuple[str, object,
     except Refused as error:
         return [("bytes", "a saved book", str(error))]
     return [
-        ("rules", name, f"rules {state.rules}"),
+        ("rules", name.split(",")[0], f"rules {state.rules}"),
         ("hash", stored_hash, book_hash(state).hex()),
         ("kinds of state that it lacks", [], lacking(state) if state.rules == 5 else []),
     ]

@@ -138,8 +138,8 @@ struct StateDamageTests {
     var text =
       "# Golden vectors of saved books with every kind of state. Written by StateDamageTests, read by decode.py.\n"
     let newest = BookRules.budgets(FullState.budget)
-    for (name, rules) in [("rules 5", newest), ("rules 4", .shares), ("incidents", newest)] {
-      var engine = FullState.engine(rules: rules, withIncidents: name == "incidents")
+    for (name, rules) in [("rules 5", newest), ("rules 4", .shares), ("rules 5, incidents", newest)] {
+      var engine = FullState.engine(rules: rules, withIncidents: name.hasSuffix("incidents"))
       let digits = engine.savedBytes.map { String(format: "%02x", $0) }
       let lines = stride(from: 0, to: digits.count, by: 56).map { digits[$0...].prefix(56).joined() }
       text += "\nsaved \(name)\nbytes\n  \(lines.joined(separator: "\n  "))\nhash \(engine.bookHash())\n"
