@@ -42,6 +42,16 @@ groups:
             `rialto status --cluster` names the members that it waits for. Start them, or repair the network between
             them. If only this node fires, it is cut off, and clients should use another one.
 
+      - alert: RialtoPayoutsLocked
+        expr: rialto_awaits_reconciliation == 1
+        for: 10s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} refuses withdrawals, because final entries may be lost"
+          action: >-
+            `rialto status --cluster` says why. Book the withdrawals that were paid out, and run
+            `rialto funds reconcile`.
+
       - alert: RialtoFinalitySlow
         expr: rialto_finality_lag_seconds > 2 and rialto_finality_stopped == 0
         for: 30s
