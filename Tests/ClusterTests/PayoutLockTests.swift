@@ -21,6 +21,23 @@ import Testing
     try await server.loop.submit { server.lockPayouts(for: incident(at: stamp)) }.get()
   }
 
+  @Test func aTransferIsToldOnlyOnceItsFinalityIsOnDisk() async throws {
+    try await withCluster(1) { cluster in
+      let server = try await cluster.start("n1")
+      _ = try await cluster.defineInstrument()
+      let client = try await cluster.connect("n1")
+      func isStored() async throws -> Bool {
+        try await server.loop.submit { server.replica.oldestUnstoredTransfer == nil }.get()
+      }
+      try await client.slowSyncs(milliseconds: 300)
+      _ = try await client.transfer(transfer(.deposit, id: 1))
+      #expect(try await isStored())
+      try await client.accepted(.transfer(transfer(.deposit, id: 2)))
+      try await eventually("the history has it") { try await client.transfers().records.count == 2 }
+      #expect(try await isStored())
+    }
+  }
+
   @Test(arguments: [Rules.shares, .budgets]) func eachIncidentLocksAllNodesUntilItIsReconciled(
     rules: Rules
   ) async throws {

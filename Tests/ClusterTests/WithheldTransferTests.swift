@@ -36,12 +36,7 @@ struct WithheldTransferTests {
     #expect(answered { $0.withheldSince = Stamp(3) } == [true, false, false, true, true])
   }
 
-  @Test func aLookupWaitsUntilFinalityIsStored() {
-    #expect(answered { $0.unstoredFrom = Stamp(1) }.prefix(2) == [false, false])
-    #expect(answered { $0.unstoredFrom = Stamp(2) }.prefix(2) == [true, false])
-  }
-
-  @Test func aStreamWaitsTooAndLaterTransfersDoNotStarveIt() {
+  @Test func aStreamWaitsForTheDiskAndLaterTransfersDoNotStarveIt() {
     var book = MatchingEngine()
     fill(&book)
     let records = [0, 1].compactMap { book.transfer(number: $0) }

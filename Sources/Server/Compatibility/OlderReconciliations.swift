@@ -23,7 +23,7 @@ extension NodeServer {
     guard submit.engineCommands.count == 1 else { return submit }
     let incident: Incident? =
       switch submit.engineCommands[0] {
-      case .reconcile(let named): named
+      case .reconcile(let named) where mayReconcile(named): named
       case .transfer(let sent) where sent.isReconciliation && sent == Transfer(reconciling: cluster):
         openIncidents.first
       default: nil

@@ -20,6 +20,7 @@ extension NodeServer: GateHost {
     case .confirmed, .final: replica.viewStamp.value
     // `storedFinal` also waits for commits of tentative entries.
     case .journalled: replica.isFinalDurable ? replica.finalEntries : runtime.storedFinal.entries
+    case .transfersStored: replica.oldestUnstoredTransfer.map { $0.value - 1 } ?? .max
     case .filed: disk.tables.filed
     case .cutsFiled: disk.hasFiledCuts ? 1 : 0
     case .entriesInTables: disk.tables.counts.entries
@@ -32,7 +33,7 @@ extension NodeServer: GateHost {
   func newest(_ stage: ReadStage) -> UInt64 {
     switch stage {
     case .confirmed: replica.stampBeyondAllFinal(now()).value
-    case .final: replica.viewStamp.value
+    case .final, .transfersStored: replica.viewStamp.value
     case .journalled, .entriesInTables: replica.finalEntries
     case .filed: disk.journal.number
     case .cutsFiled: 1
@@ -46,6 +47,7 @@ extension NodeServer: GateHost {
     switch stage {
     case .confirmed: isOutOfOrder || staleness != nil && !replica.hearsMajority
     case .final, .journalled, .audited, .tradesHashed: false
+    case .transfersStored: phase.outage != nil
     // A lock that has already lasted will not be released in a moment.
     case .filed, .cutsFiled: tables.others.holdsLock
     // The tables of a read-only node do not advance.
@@ -57,7 +59,7 @@ extension NodeServer: GateHost {
   func hasten(_ stage: ReadStage) {
     switch stage {
     // The next tick passes `awaitedStamp` on.
-    case .confirmed, .final: scheduleTurn()
+    case .confirmed, .final, .transfersStored: scheduleTurn()
     case .journalled, .filed, .cutsFiled, .entriesInTables, .fillsInTables:
       tables.prioritize()
       if reads.gate.count(at: stage) == 1 { loop.execute { [self] in tendTablesBetweenTicks() } }
@@ -126,7 +128,8 @@ extension NodeServer: GateHost {
         .timedOut,
         "stamp \(Stamp(position)) is not final here yet, only \(replica.viewStamp) is; "
           + "retry, and check with `rialto status` that a majority of the members is connected")
-    case .journalled: return RequestRefusal(.storage, "the disk of \(name) has not stored all final entries: \(advice)")
+    case .journalled, .transfersStored:
+      return RequestRefusal(.storage, "the disk of \(name) has not stored all final entries: \(advice)")
     case .filed:
       let reason = disk.report.lock.map { "\($0.error)" } ?? advice
       return RequestRefusal(.storage, "the file of \(name) is behind its journal: \(reason)")

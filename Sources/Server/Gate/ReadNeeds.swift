@@ -56,6 +56,8 @@ enum ReadStage: CaseIterable {
   case final
   /// Final entries. They may be final while only other nodes have them on disk.
   case journalled
+  /// Stamps. A restart would still know that the transfers up to there are final.
+  case transfersStored
   /// Commits of the journal.
   case filed
   /// 1 while the file knows every void entry, else 0.
@@ -72,7 +74,7 @@ enum ReadStage: CaseIterable {
   /// The reads that may wait for it.
   var places: SharedLimit<AccountID?> {
     switch self {
-    case .confirmed, .final, .audited: SharedLimit(4_096, share: 64)
+    case .confirmed, .final, .transfersStored, .audited: SharedLimit(4_096, share: 64)
     case .journalled, .filed, .cutsFiled, .entriesInTables, .fillsInTables: SharedLimit(10_000, share: 64)
     case .tradesHashed: SharedLimit(4_096, share: 4)
     }

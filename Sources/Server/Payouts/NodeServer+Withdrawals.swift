@@ -21,10 +21,7 @@ extension NodeServer {
   /// Why a withdrawal or a reconciliation among the commands is not logged; nil if none is held back.
   func withdrawalRefusal(_ commands: [EngineCommand], of session: ClientSession?) -> String? {
     for command in commands {
-      // It would cover losses that are yet to come.
-      if case .reconcile(let incident) = command, incident.through > replica.finalThrough,
-        !openIncidents.contains(incident)
-      {
+      if case .reconcile(let incident) = command, !mayReconcile(incident) {
         return "this node does not know that incident"
       }
       guard case .transfer(let transfer) = command, transfer.kind == .withdrawal, replica.healthState.serves else {
@@ -39,6 +36,11 @@ extension NodeServer {
       }
     }
     return nil
+  }
+
+  /// A period that reaches into the future would cover losses that are yet to come.
+  func mayReconcile(_ incident: Incident) -> Bool {
+    incident.through <= replica.finalThrough || openIncidents.contains(incident)
   }
 
   /// Refuses a submission with a withdrawal, if a lock has come while it waited for its batch.

@@ -10,8 +10,6 @@ struct LedgerReader {
   private let point: LedgerPoint
   /// A majority of the members has attested this node's book up to here.
   private let attestedThrough: Stamp
-  /// `Replica.oldestUnstoredTransfer`.
-  var unstoredFrom: Stamp?
   /// `NodeServer.withheldSince`; nil for a session that books the withdrawals which were paid out.
   var withheldSince: Stamp?
 
@@ -37,9 +35,6 @@ struct LedgerReader {
         return owner == nil && withheldSince != nil ? .failure(.withheld) : .success(.transfer(nil))
       }
       if record.transfer.kind == .withdrawal, withheldSince != nil { return .failure(.withheld) }
-      if let unstoredFrom, record.stamp >= unstoredFrom {
-        return .failure(RequestRefusal(.timedOut, "this node's disk has not stored this transfer's outcome yet"))
-      }
       // Money leaves the venue on this answer, so one node's memory is not enough for it.
       guard record.transfer.kind != .withdrawal || record.stamp <= attestedThrough else {
         return .failure(RequestRefusal(.timedOut, "a majority has not confirmed this withdrawal's outcome yet"))

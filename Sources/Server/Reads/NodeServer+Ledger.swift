@@ -17,6 +17,13 @@ extension NodeServer {
     if case .usage = question { return lookAtLedger([(question, call)]) }
     let reader = ledgerReader(at: isFinal ? replica.finalThrough : replica.clockStamp, for: call.session)
     let found = replica.withBook { reader.answer(question, for: call.session.confinement, from: $0) }
+    if let unstored = replica.oldestUnstoredTransfer, let stamp = try? found.get().newestTransfer, stamp >= unstored {
+      // A new answer could have newer transfers, and wait again. Only a lock that has come meanwhile calls for one.
+      let wasWithheld = withheldSince
+      return reads.admit(ReadNeeds(book: .fetching, steps: [.init(.transfersStored, stamp.value)]), call) { [self] _ in
+        if withheldSince == wasWithheld { call.send(found) } else { answer(question, read, isFinal: isFinal) }
+      }
+    }
     if case .success(.transfer(nil)) = found { deny(read) { call.send(found) } } else { call.send(found) }
   }
 
@@ -30,10 +37,10 @@ extension NodeServer {
     guard !questions.isEmpty || followers.awaitsLedger else { return }
     meter.begin(.reads)
     let stamp = replica.finalThrough
-    let reader = ledgerReader(at: stamp)
+    let (reader, unstored) = (ledgerReader(at: stamp), replica.oldestUnstoredTransfer)
     // Sending can close a session, which the replica must hear of. So nothing is sent during the look.
     let answers = replica.withFinalBook { [followers] book in
-      followers.look(at: book, stamp: stamp, unstoredFrom: reader.unstoredFrom)
+      followers.look(at: book, stamp: stamp, unstoredFrom: unstored)
       var answers: [Result<MoneyAnswer, RequestRefusal>] = []
       for (question, call) in questions {
         var answer = reader.answer(question, for: call.session.confinement, from: book)
@@ -73,9 +80,18 @@ extension NodeServer {
     let point = LedgerPoint(key: replica.finalKey, entries: replica.finalEntries, fills: replica.finalFills)
     var reader = LedgerReader(
       stamp: stamp, point: point, attestedThrough: attested == 0 ? .zero : Checkpoint.lastStamp(attested))
-    reader.unstoredFrom = replica.oldestUnstoredTransfer
     reader.withheldSince = session?.booksPaidOut == true ? nil : withheldSince
     return reader
+  }
+}
+
+extension MoneyAnswer {
+  fileprivate var newestTransfer: Stamp? {
+    switch self {
+    case .transfer(let record): record?.stamp
+    case .transfers(let page): page.records.first?.stamp
+    default: nil
+    }
   }
 }
 
