@@ -27,6 +27,7 @@ public final class RialtoProcess: @unchecked Sendable {
     process.standardOutput = outputs[0]
     process.standardError = outputs[1]
     try process.run()
+    for output in outputs { try output.close() }
   }
 
   /// Starts a node, which ends with the tests, however they end.

@@ -42,7 +42,7 @@ actor FIXTrader {
       let hasMore = last[911] ?? last[748] ?? "0" != "0" && last[912] != "Y"
       return hasMore ? nil : own
     }
-    return answers.map { $0.filter { ![9, 10, 34, 52].contains($0.key) && $0.value != id } }
+    return answers.map { $0.filter { ![9, 10, 34, 52, 56].contains($0.key) && $0.value != id } }
   }
 
   @discardableResult

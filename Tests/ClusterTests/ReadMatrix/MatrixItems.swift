@@ -22,6 +22,7 @@ struct MatrixItems: Sendable {
   /// Deposits and withdrawals.
   private(set) var transfers: [Item] = []
   private(set) var instruments: [Item] = []
+  private(set) var fills: UInt64 = 0
 
   init(_ cluster: TestCluster) async throws { market = try await cluster.connect("n1").openMarket() }
 
@@ -49,6 +50,7 @@ struct MatrixItems: Sendable {
     // These push the ended orders and their fills out of memory.
     for _ in 1...2 { try await client.settled(.limit(market, .buy, 100, 1)) }
     orders.append(try await buy("open-\(round)", 1, at: 99, client))
+    fills = try await client.briefStatus().fills
   }
 
   func buy(_ name: String, _ lots: Int64, at price: Int64, _ client: RialtoClient) async throws -> Item {

@@ -93,7 +93,7 @@ extension MatrixItems {
   }
 
   private var olderQuestions: [OlderHistoryQuestion] {
-    let mark = HistoryMark(fills: orders.count > 2 ? 7 : 3, stamp: orders[orders.count - 1].entry.stamp)
+    let mark = HistoryMark(fills: fills, stamp: orders[orders.count - 1].entry.stamp)
     return [.tradesHash(after: nil, through: mark.fills)]
       + [HistoryPart.orders, .fills].map {
         .rows(HistoryRequest(part: $0, after: HistoryCursor(), since: .zero, through: mark))
@@ -102,7 +102,7 @@ extension MatrixItems {
 
   var queryReads: [MatrixRead] {
     queries.map { query in
-      MatrixRead(.query, query.title, query.denial) { try await $0.connect().told(query) }
+      MatrixRead(.query, query.title, query.denial) { try await $0.client().told(query) }
     }
   }
 

@@ -64,7 +64,7 @@ struct MatrixRead: Sendable {
 
   /// A node without a fault is asked until it answers, because it may refuse on a busy machine.
   func ask(_ node: MatrixNode) async throws -> Told {
-    let deadline = ContinuousClock.now + .seconds(30)
+    let deadline = ContinuousClock.now + .seconds(Patience.seconds / 2)
     while true {
       let told = await askOnce(node)
       let isPassing = told.isCrowded || node.fault == nil && (told.caveat != nil || told.isStale)
@@ -78,6 +78,8 @@ struct MatrixRead: Sendable {
       return try await body(node)
     } catch ClientError.requestRefused(let refusal) {
       return [.notFound, .unknownSymbol].contains(refusal.code) ? .denied(refusal.text) : .refused(refusal)
+    } catch ClientError.refused(let refusal) {
+      return .refused(refusal)
     } catch ClientError.void {
       return .denied()
     } catch let error as ClientError where error.isLoss {
@@ -91,9 +93,12 @@ struct MatrixRead: Sendable {
 
 extension [MatrixRead] {
   /// Asks many at once, because a read at a stalled node waits for seconds.
+  ///
+  /// More at once would open too many files: from about 1,350 on, Foundation's `Process.run` can crash.
   func ask(_ node: MatrixNode) async throws -> [String: Told] {
+    _ = try? await node.client()
     let parts = try await MatrixRead.Surface.allCases.concurrently { surface in
-      try await filter { $0.surface == surface }.concurrently(width: surface == .query ? 32 : 16) {
+      try await filter { $0.surface == surface }.concurrently(width: surface == .query ? 32 : 12) {
         ($0.name, try await $0.ask(node))
       }
     }

@@ -131,7 +131,7 @@ extension MatrixRead {
       case .newOrder, .massCancel: preconditionFailure("\(kind) looks up no order")
       }
     return MatrixRead(.route, "FIX \(kind) \(fields)") { node in
-      let messages = try await node.fix[session].ask(type, fields)
+      let messages = try await node.fix[session % node.fix.count].ask(type, fields)
       let last = messages[messages.count - 1]
       if last[103] == "5" || ["0", "1"].contains(last[102]) { return .denied(last[58] ?? "") }
       if ["3", "5", "9", "j", "Y"].contains(last[35]) || last[749] ?? "0" != "0" { return .refused(last[58] ?? "") }

@@ -19,50 +19,42 @@ import Testing
     ("n6", .stalled(.tables)), ("n7", .rebuild), ("n8", .oldCut), ("n9", .joinFromSnapshot),
   ]
 
-  private enum Verdict { case equal, refused, saysWhatItLacks, withinTwoSeconds, wrong }
-
   /// - Parameter before: the right answer from before the faults; nil if the read names a later item.
-  private static func judge(
+  private static func allows(
     _ told: Told, to read: MatrixRead, at fault: MatrixNode.Fault?, right: Told?, before: Told?
-  ) -> Verdict {
-    guard let answer = told.answer else { return fault == nil || told.isCrowded ? .wrong : .refused }
-    if answer == right?.answer { return fault == nil && told.caveat != nil ? .wrong : .equal }
-    guard let fault else { return .wrong }
-    if told.caveat != nil { return .saysWhatItLacks }
-    if told.isStale, !told.isDenial || read.denial != .needsMajority { return .saysWhatItLacks }
+  ) -> Bool {
+    guard let answer = told.answer else { return fault != nil && !told.isCrowded }
+    guard let fault else { return answer == right?.answer && told.caveat == nil && !told.isStale }
+    if answer == right?.answer || told.caveat != nil { return true }
+    if told.isStale, !told.isDenial || read.denial != .needsMajority { return true }
     // The one allowance: a node answers from its own state for two seconds after a cut.
-    let isOld = before.map { answer == $0.answer } ?? (read.denial == .needsNothing)
-    return fault == .freshCut && isOld ? .withinTwoSeconds : .wrong
+    return fault == .freshCut && (before.map { answer == $0.answer } ?? (read.denial == .needsNothing))
   }
 
   @Test func everyAnswerIsRightOrSaysThatItCannotBe() async throws {
     try await withCluster(3) { cluster in
-      defer { for line in cluster.log.all { print("LOG", line) } }
       var items = try await start(cluster)
-      print("T started", Date())
       let nodes = try await Self.faults.concurrently { try await MatrixNode($0.name, $0.fault, in: cluster) }
         .sorted { $0.name < $1.name }
       try await attempt {
         try await rest(cluster, nodes)
-        print("T rested", Date())
         let before = try await items.reads.ask(nodes[0])
-        print("T before", Date())
         try await withFaults(cluster) {
-          print("T faults", Date())
           try await items.addRound("during", cluster)
           let changes = try await items.changes(at: cluster.connect("n1"))
           try await rest(cluster, nodes.filter { ![.freshCut, .oldCut, .rebuild].contains($0.fault) })
           try expectEnrolment(items, changes)
-          print("T rested", Date())
-          let right = try await items.reads.ask(nodes[0])
-          print("T right", Date())
-          for (name, told) in right { #expect(told.isDenial == name.contains("absent"), "\(name): \(told)") }
+          let reads = items.reads
+          let right = try await reads.ask(nodes[0])
+          for (name, told) in right {
+            #expect(told.caveat == nil && told.isDenial == name.contains("absent"), "\(name): \(told)")
+          }
           // An observer takes no command, so its targets stay open.
-          async let observed: Void = check(changes, at: Array(nodes[3...]))
-          try await check(items.reads, at: Array(nodes[1...]), right: right, before: before)
+          async let observed: Void = check(changes + reads, at: Array(nodes[3...]), right: right)
+          try await check(reads, at: Array(nodes[1...2]), right: right, before: before)
           try await observed
-          print("T checked", Date())
           try await expectFaultsHaveLasted(cluster, items)
+          // The members log changes, which would show in their reads.
           try await check(changes, at: [nodes[2]])
           for (name, told) in try await changes.ask(nodes[1]) {
             #expect(told.caveat == nil && !told.isDenial, "\(name): \(told)")
@@ -84,9 +76,8 @@ import Testing
       let column = node.fault.map { "\($0)" } ?? "no fault"
       for read in reads {
         let (told, expected) = (try #require(answers[read.name]), right[read.name])
-        let verdict = Self.judge(told, to: read, at: node.fault, right: expected, before: before[read.name])
-        print("CELL\t\(column)\t\(verdict)\t\(read.name)\t\(told)\t\(expected as Any)\t\(before[read.name] as Any)")
-        if verdict == .wrong { Issue.record("\(column): \(read.name): \(told); a healthy node: \(expected as Any)") }
+        if Self.allows(told, to: read, at: node.fault, right: expected, before: before[read.name]) { continue }
+        Issue.record("\(column): \(read.name): \(told); a healthy node: \(expected as Any)")
       }
     }
   }
@@ -110,12 +101,12 @@ import Testing
     try await items.addRound("before", cluster)
     let (client, second) = (try await cluster.connect("n1"), Checkpoint.number(closing: items.orders[1].entry.stamp))
     _ = try await [client].rested()
-    try await eventually("a snapshot has the items", seconds: 20) {
+    try await eventually("a snapshot has the items") {
       try await client.briefStatus().snapshotNumber >= second
     }
     // The others keep their whole logs, so n9 must be told to take a snapshot. Its tables are still empty.
     try await joiner.loop.submit { joiner.replica.snapshots.isWanted = true }.get()
-    try await eventually("n9 has joined", seconds: 20) { cluster.log.contains("have come from another member") }
+    try await eventually("n9 has joined") { cluster.log.contains("have come from another member") }
     try await joiner.shortenMemory()
     return items
   }
@@ -125,7 +116,7 @@ import Testing
     let entries = try await [cluster.connect("n1"), cluster.connect("n2")].rested()[0].entries
     for node in nodes {
       let client = try await cluster.connect(node.name)
-      try await eventually("all is final at \(node.name)", seconds: 20) {
+      try await eventually("all is final at \(node.name)") {
         try await client.progress().finalEntries == entries
       }
     }
@@ -160,7 +151,7 @@ import Testing
         try await client.waitUntilFinal(items.orders[2].entry, timeoutMilliseconds: 1_000)
         #expect(try await client.order(.dot(items.orders[3].dot), level: .final).status == .open)
       case .freshCut:
-        try await eventually("n3 believes that it is current", seconds: 20) { try await client.staleness() == nil }
+        try await eventually("n3 believes that it is current") { try await client.staleness() == nil }
         #expect(try await client.staleness(askingMajority: true) != nil)
       case .oldCut: #expect(try await client.staleness() != nil)
       case .rebuild: #expect(try await !client.briefStatus().serves)

@@ -38,19 +38,19 @@ import Testing
         }
         try await server.withStalled(stage) {
           try await cluster.partition([])
-          try await eventually("the order is void \(stage)", seconds: 20) {
+          try await eventually("the order is void") {
             try await server.loop.submit { !server.replica.holds(void) }.get()
           }
           if stage != .journal {
             try await cluster.connect("n1").order(void, is: .open)
-            try await eventually("n3 has the copy", seconds: 20) {
+            try await eventually("n3 has the copy") {
               try await third.openOrders(level: .final).count == 1
             }
           }
           try await expectVoid(void, id, at: third, stage)
         }
         try await third.order(void, is: .open)
-        try await eventually("explain shows both entries", seconds: 20) {
+        try await eventually("explain shows both entries") {
           try await rialto("explain", "\(void)", "--to", "\(third.address)").output.contains("sent again as")
         }
       }
@@ -94,7 +94,7 @@ import Testing
               let reply = try await returning.place("BUY", 1, at: 100, as: 7, "&newClientOrderId=once")
               return reply.status == 200 ? reply : nil
             }
-            // The node waits two seconds for a majority.
+            // A cut that is still there outlasts the two seconds for which a node waits for a majority.
             _ = try await refusalCode {
               _ = try await third.finalStamp(
                 level: .atLeast(Stamp(milliseconds: nowMilliseconds()), waitMilliseconds: 2_500))
