@@ -62,6 +62,8 @@ final class SpotConnection: SoakConnection, @unchecked Sendable {
       let text = "\(status) \(body["code"].literal) \(body["msg"].literal)"
       switch (status, body["code"].integer) {
       case (200, _): return try reply(to: question, body)
+      // The key has been rotated, and the next connection takes the new one.
+      case (401, _): throw BenchError(text)
       case (_, -2011): return .notOpen
       case (404, _), (_, -2013), (_, -2018): return .denied(text)
       case (400..<500, _), (503, _), (504, _): return .refused(text)

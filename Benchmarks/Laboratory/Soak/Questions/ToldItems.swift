@@ -63,9 +63,9 @@ final class ToldItems: Sendable {
     default:
       guard let sent = pick(all.filter { !$0.names.isEmpty }) else { return nil }
       let (order, name) = (sent.order, random.one(of: sent.names))
+      if sent.request.isRepeatable, random.chance(1, of: 3) { return .resend(sent.request) }
       return random.one(of: [
         .order(order, name), .order(order, name), .finalState(order, name), .openOrders(order), .cancel(order, name),
-        sent.request.isRepeatable ? .resend(sent.request) : nil,
       ])
     }
   }

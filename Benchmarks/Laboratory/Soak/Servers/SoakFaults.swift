@@ -100,7 +100,18 @@ struct SoakFaults: Sendable {
       }
     }
     try await servers.waitUntilHealthy()
+    if victims.contains(where: { !$0.server.isNode }) { try await waitForGateway() }
     venue.recorder.log("all nodes are healthy")
+  }
+
+  /// Returns a second after the gateway serves again, so that its first answers are judged.
+  private func waitForGateway() async throws {
+    try await servers.insist(on: "a request after the restart", at: [servers.gateway]) { [venue] gateway in
+      try await onThread {
+        _ = try SignedHTTP(gateway, key: venue.key(of: SoakVenue.maker)).value(of: "GET /api/v3/account")
+      }
+    }
+    try await Task.sleep(for: .seconds(1))
   }
 
   private func inflict(_ kind: SoakFault, on node: SoakServer, for time: Duration, seed: UInt64) async throws {
