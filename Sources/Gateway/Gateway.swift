@@ -164,17 +164,23 @@ public actor Gateway {
     }
   }
 
+  /// A read begins again if the gateway has moved meanwhile.
+  private static let readsMax = 3
+
   /// Answers a call, whichever way it came.
   func answer(_ call: Call) async throws(APIError) -> Answer {
     try access.check(call)
     let holder = try access.begin(call.operation, of: call.account?.account)
     defer { access.end(holder) }
     guard call.operation.readsAccounts else { return try await dispatch(call) }
-    try await trading.requireCurrent()
-    let answer = try await dispatch(call)
-    // The gateway may have come to another node meanwhile.
-    try await trading.requireCurrent()
-    return answer
+    for _ in 0..<Self.readsMax {
+      let node = await trading.node()
+      try await trading.requireCurrent()
+      let answer = try await dispatch(call)
+      // Another node may have answered from old state. Asking it now would only wait until it has caught up.
+      if await trading.node() === node { return answer }
+    }
+    throw .notReady("The gateway keeps moving between nodes. Retry later.")
   }
 
   private func dispatch(_ call: Call) async throws(APIError) -> Answer {

@@ -1,5 +1,7 @@
+import Logging
 import RialtoClient
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import Gateway
@@ -12,6 +14,30 @@ import Testing
     func send(_ event: SocketEvent) {}
     func lose() {}
     func turnAway(because cause: String) { self.cause.withLock { $0 = cause } }
+  }
+
+  @Test func aReadThatComesBeforeTheGatewayHasANodeIsNotOld() async throws {
+    try await withCluster(3) { cluster in
+      try await cluster.startAll()
+      let (first, third) = (try await cluster.connect("n1", account: 0), try await cluster.connect("n3"))
+      try await cluster.partition([["n1", "n2"], ["n3"]])
+      try await eventually("n3 is stale") { try await third.staleness() != nil }
+      _ = try await first.transfer(Transfer(.deposit, 1, of: 7, id: "missed"))
+      // The silent node draws out each search of the gateway.
+      let silent = try await ScriptedNode.start(isSilent: true)
+      let (gateway, address) = try await Gateway.start(
+        GatewayConfiguration(
+          listen: Address(host: "127.0.0.1", port: 0), nodes: [third.address, silent.address],
+          logger: Logger(label: "gateway") { _ in SwiftLogNoOpLogHandler() }))
+      async let asked = HTTPTrader(address: address).ask("GET", "/rialto/v1/transfers", as: 7)
+      _ = await gateway.trading.node()
+      try await cluster.partition([])
+      let reply = try? await asked
+      await gateway.stop()
+      await silent.stop()
+      let text = String(describing: reply)
+      #expect(reply?.status == 503 || text.contains("missed"), "\(text)")
+    }
   }
 
   @Test func oldStateDoesNotPassForThePresent() async throws {

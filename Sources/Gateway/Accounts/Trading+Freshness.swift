@@ -12,6 +12,9 @@ extension Trading {
     if let cause = await upstream.connection.staleness() { throw .stale(cause) }
   }
 
+  /// The connection that reads use. It connects first, because `requireCurrent` passes while there is none.
+  func node() async -> RialtoClient? { try? await upstream.connection.node() }
+
   /// Returns once the node has everything that is final anywhere now.
   func requireMajority(for account: AccountID) async throws(APIError) {
     try await requireCurrent()
