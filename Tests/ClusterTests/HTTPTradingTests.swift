@@ -230,8 +230,8 @@ import Testing
       try await cluster.withGateway(at: "n1") { http in
         let given = try #require(try await http.get("openOrders", as: 7).column("clientOrderId").first)
         #expect(try await http.place("BUY", 1, at: 20, as: 7, "&newClientOrderId=\(given)")["code"] == "-2010")
-        try await http.place("BUY", 1, at: 30, as: 7, "&newClientOrderId=rialto-0-4")
-        for (name, price) in [("rialto-0-4", "30"), (given, "10")] {
+        try await http.place("BUY", 1, at: 30, as: 7, "&newClientOrderId=rialto-0-1")
+        for (name, price) in [("rialto-0-1", "30"), (given, "10")] {
           #expect(try await http.ask("DELETE", "order", "\(symbol)&origClientOrderId=\(name)", as: 7)["price"] == price)
         }
       }

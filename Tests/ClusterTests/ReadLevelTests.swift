@@ -31,7 +31,7 @@ import Testing
       #expect(try await client.openOrders().map(\.dot) == [old.dot, maker.dot])
       #expect(try await client.openOrders(level: .final).map(\.dot) == [old.dot])
       #expect(try await client.order(.dot(taker.dot)).isFinal == false)
-      #expect(try await refusalCode { _ = try await client.order(.dot(taker.dot), level: .final) } == .notFound)
+      #expect(try await refusalCode { _ = try await client.order(.dot(taker.dot), level: .final) } == .notReady)
       #expect(try await client.trades().isEmpty)
       let trades = try await client.trades(level: .tentative)
       #expect(trades.map(\.taker) == [taker.dot] && trades.allSatisfy { !$0.isFinal })
