@@ -90,6 +90,22 @@ import Testing
       }
     }
   }
+
+  @Test func anOrderThatHasEndedDoesNotHideANewerOneOfItsName() async throws {
+    try await withCluster(3) { cluster in
+      try await cluster.startAll()
+      _ = try await cluster.defineInstrument()
+      try await cluster.withOwnGateway(at: "n3") { _, http in
+        let name = "symbol=\(TestCluster.symbol)&origClientOrderId=again"
+        try await http.place("BUY", 1, at: 5, as: 7, "&newClientOrderId=again")
+        #expect(try await http.ask("DELETE", "order", name, as: 7).status == 200)
+        #expect(try await http.ask("DELETE", "order", name, as: 7)["code"] == "-2011")
+        // The others may forget the id, and take it again.
+        try await cluster.partition([["n1", "n2"], ["n3"]])
+        #expect(try await http.ask("DELETE", "order", name, as: 7).status == 503)
+      }
+    }
+  }
 }
 
 extension Trading {

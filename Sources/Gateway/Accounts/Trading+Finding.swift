@@ -34,15 +34,13 @@ extension Trading {
     _ references: [OrderReference], of account: AccountID, isOpen: Bool
   ) async throws(APIError) -> AccountOrder? {
     let found = try await find(references, of: account, isOpen: isOpen)
-    guard let order = found?.detail, order.status.isTerminal, references.hasClientID,
-      order.rejectCause != nil || !holdsClientID(placedAt: order.stamp)
-    else { return found }
+    guard found?.detail.status.isTerminal == true, references.hasClientID else { return found }
     try await requireMajority(for: account)
     return try await find(references, of: account, isOpen: isOpen)
   }
 
-  /// Looks again, with a majority behind the node, if the order has another name than the request gives it. Another node
-  /// may have renamed it.
+  /// Looks again, with a majority behind the node, if the order has another name than the request gives it. Another
+  /// node may have renamed it.
   func confirming(
     _ naming: OrderNaming, of account: AccountID, _ look: () async throws(APIError) -> AccountOrder?
   ) async throws(APIError) -> AccountOrder? {
@@ -59,7 +57,7 @@ extension Trading {
     }
   }
 
-  /// Whether the book still takes an order or list with the id of one that has ended for a repeat.
+  /// Whether the book may still take an order or list with the id of one that has ended for a repeat.
   func holdsClientID(placedAt stamp: Stamp) -> Bool {
     stamp.milliseconds + Limits.clientOrderIDWindowMilliseconds > catalog.milliseconds
   }

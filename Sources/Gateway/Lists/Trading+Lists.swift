@@ -133,9 +133,7 @@ extension Trading {
   /// - Parameter references: its possible names, the likeliest first.
   func findOpenList(_ references: [OrderReference], of account: AccountID) async throws(APIError) -> ListDetail? {
     let found = try await searchOpenList(references, of: account)
-    guard let list = found, list.isDone, references.hasClientID, !holdsClientID(placedAt: list.stamp) else {
-      return found
-    }
+    guard found?.isDone == true, references.hasClientID else { return found }
     // A newer list may have its id.
     try await requireMajority(for: account)
     return try await searchOpenList(references, of: account)
