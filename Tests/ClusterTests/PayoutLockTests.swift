@@ -79,6 +79,10 @@ import Testing
         server.replica.withBook { $0.incidentRecords.map(\.isReconciliation) }
       }.get()
       #expect(logged == (rules == .budgets ? [false, true, false, true] : []))
+      for stamp: UInt64 in [400, 500] { try await lock(server, at: stamp) }
+      #expect(
+        try await refusalCode { _ = try await client.transfer(Transfer(reconciling: client.clusterID)) } == .unsupported
+      )
       for forged in [EngineCommand.lockPayouts(incident(at: 300)), .reconcile(incident(at: .max - 5))] {
         await #expect(throws: ClientError.self) { try await client.execute(forged) }
       }

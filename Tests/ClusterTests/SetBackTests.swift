@@ -90,6 +90,8 @@ import Testing
     try await venue.trade(at: "n3")
     try await venue.start("n1")
     try await venue.expectLock(at: "n3")
+    #expect(try await venue.run("export transfers", at: "n3").errors.contains("may have other cursors"))
+    #expect(try await venue.run("funds reconcile", at: "n1").code != 0, "the survivor knows of no lock")
     try await venue.kill("n1", "n2", "n3")
     try await venue.start("n2", "n3")
     try await venue.start("eye", with: ["--observe"])

@@ -8,7 +8,8 @@ extension FundsCommand {
       discussion: """
         A cluster that was restored, or whose disks were set back to older copies, may lack withdrawals that were paid \
         out. So it refuses new ones. First book each of those with its old id and --paid-out; one that the cluster \
-        knows changes nothing. Then run this command at any member, once for each such incident.
+        knows changes nothing. Then run this command at any current member. It ends every lock that `rialto status` \
+        names; a later incident needs it again.
 
         A booking that finds too little free money is refused, and keeps its id. Repeat the lost deposits, and cancel \
         the orders that are open again. Money from lost trades must be deposited first, too.

@@ -78,7 +78,9 @@ extension NodeServer {
     case .followAccount(let number, let after):
       let request = SubscribeRequest(request: number, symbol: nil, content: .accountOrders)
       subscribe(request, ClientCall(session: session, number: number), isResumable: true, after: after, draft: draft)
-    case .submit(let submit): receive(withLoggableReconciliation(submit), session)
+    case .submit(let submit):
+      if let refusal = olderReconciliationRefusal(submit) { return session.refuse(submit.firstRequest, refusal) }
+      receive(withLoggableReconciliation(submit), session)
     case .query(let number, let query): receive(query, ClientCall(session: session, number: number))
     case .subscribe(let request):
       subscribe(request, ClientCall(session: session, number: request.request), draft: draft)

@@ -18,14 +18,25 @@ extension MatchingEngine {
 }
 
 extension NodeServer {
-  /// Gives a reconciliation the form that the cluster's rules ask for. An older command means the oldest open incident.
+  private func isOlderReconciliation(_ sent: Transfer) -> Bool {
+    sent.isReconciliation && sent == Transfer(reconciling: cluster)
+  }
+
+  /// An older command would end one lock, and say that withdrawals are allowed again.
+  func olderReconciliationRefusal(_ submit: SubmitRequest) -> RequestRefusal? {
+    guard submit.engineCommands.count == 1, case .transfer(let sent) = submit.engineCommands[0],
+      isOlderReconciliation(sent), openIncidents.count > 1
+    else { return nil }
+    return RequestRefusal(.unsupported, "several incidents lock withdrawals; reconcile them with version 0.5.0")
+  }
+
+  /// Gives a reconciliation the form that the cluster's rules ask for. An older command means the only open incident.
   func withLoggableReconciliation(_ submit: SubmitRequest) -> SubmitRequest {
     guard submit.engineCommands.count == 1 else { return submit }
     let incident: Incident? =
       switch submit.engineCommands[0] {
       case .reconcile(let named) where mayReconcile(named): named
-      case .transfer(let sent) where sent.isReconciliation && sent == Transfer(reconciling: cluster):
-        openIncidents.first
+      case .transfer(let sent) where isOlderReconciliation(sent) && openIncidents.count == 1: openIncidents.first
       default: nil
       }
     guard let incident else { return submit }

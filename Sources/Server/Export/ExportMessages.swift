@@ -114,7 +114,7 @@ package struct ExportPage: Hashable, Sendable, ByteRecord {
   package var finalStamp = Stamp.zero
   /// Why the cluster may be ahead of this node for long; empty if the node keeps up.
   package var stall = ""
-  /// Says which admin entries come before row 1, and so have no row. Pages of other tables end without this field.
+  /// A warning of rows that the export lacks, such as admin entries before row 1. Other pages end without this field.
   package var omission = ""
 
   init(last: ExportCursor, mark: ExportMark?) { (self.last, self.mark) = (last, mark) }

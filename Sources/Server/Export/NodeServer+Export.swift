@@ -1,4 +1,5 @@
 import EventLog
+import Formats
 import Primitives
 import Replica
 import RialtoClient
@@ -27,6 +28,12 @@ extension NodeServer {
       if case .page(var page) = found {
         page.stall = stall.clipped(utf8Max: Limits.reasonBytesMax)
         if !page.hasMore, page.completeThrough < min(page.finalStamp, exportableThrough) { tables.prioritize() }
+        // Exports of 0.3.0 cannot read that field.
+        if page.omission.isEmpty, call.session.features.contains(.shares), let since = withheldSince {
+          page.omission =
+            "the cluster was set back: rows after \(UTCTime.text(seconds: since.second)) may have other cursors now. "
+            + "Set aside those that you exported earlier, and resume from the last row before that time"
+        }
         answer = .page(page)
       }
       if found == .behind { tables.prioritize() }

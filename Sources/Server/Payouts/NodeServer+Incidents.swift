@@ -89,6 +89,8 @@ extension NodeServer {
       !open.isEmpty || !replica.healthState.serves && !configuration.genesis.restores.isEmpty
     status.incidents = open.prefix(Self.incidentsInStatusMax).map(\.bytes)
     status.payoutLock = advice(on: openSetBacks)
+    guard open.contains(where: \.isRestore) else { return }
+    status.payoutLock? += ". The cluster was also restored: book the withdrawals since its backup too"
   }
 
   private func advice(on setBacks: [Incident]) -> String? {
