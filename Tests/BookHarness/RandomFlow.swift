@@ -75,7 +75,8 @@ struct RandomFlow {
   private func incidentCommand(_ dot: Dot) -> EngineCommand {
     let start = stamp.milliseconds % 13
     let incident = Incident(
-      since: Stamp(start), evidence: Stamp(start + 1), through: Stamp(start + 3), witness: start == 5 ? nil : dot.origin
+      since: Stamp(start), evidence: Stamp(start + 1), through: Stamp(start + 3),
+      survivor: start == 5 ? nil : dot.origin
     )
     return dot.sequence % 4 == 0 ? .lockPayouts(incident) : .reconcile(incident)
   }

@@ -14,7 +14,7 @@ import Testing
   }
 
   private func incident(at stamp: UInt64) -> Incident {
-    Incident(since: Stamp(stamp - 5), evidence: Stamp(stamp), through: Stamp(stamp + 5), witness: OriginIndex(0))
+    Incident(since: Stamp(stamp - 5), evidence: Stamp(stamp), through: Stamp(stamp + 5), survivor: OriginIndex(0))
   }
 
   private func lock(_ server: NodeServer, at stamp: UInt64) async throws {

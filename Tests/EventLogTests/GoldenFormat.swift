@@ -238,6 +238,7 @@ struct GoldenLog {
 
 extension Incident {
   fileprivate var goldenText: String {
-    "since=\(since.value) evidence=\(evidence.value) through=\(through.value) witness=\(witness?.description ?? "none")"
+    "since=\(since.value) evidence=\(evidence.value) through=\(through.value) "
+      + "survivor=\(survivor?.description ?? "none")"
   }
 }

@@ -375,8 +375,8 @@ enum GoldenVectors {
   private static let budgets: GoldenLog = {
     let budgets = [StepBudget.standard, StepBudget(slicedSteps: 0, stepsMax: 1)]
     let incidents: [EngineCommand] = [
-      .lockPayouts(Incident(since: .zero, evidence: Stamp(300), through: Stamp(.max), witness: OriginIndex(200))),
-      .reconcile(Incident(since: Stamp(1), evidence: Stamp(2), through: Stamp(2), witness: nil)),
+      .lockPayouts(Incident(since: .zero, evidence: Stamp(300), through: Stamp(.max), survivor: OriginIndex(200))),
+      .reconcile(Incident(since: Stamp(1), evidence: Stamp(2), through: Stamp(2), survivor: nil)),
     ]
     return GoldenLog(
       name: "budgets", incarnation: 3, register: 2, firstSequence: 1,

@@ -167,7 +167,7 @@ struct RandomPayloads {
   private mutating func incident() -> Incident {
     Incident(
       since: stamp(), evidence: stamp(), through: stamp(),
-      witness: generator.chance(1, of: 4) ? nil : OriginIndex(UInt32(generator.pick(0...300))))
+      survivor: generator.chance(1, of: 4) ? nil : OriginIndex(UInt32(generator.pick(0...300))))
   }
 
   private mutating func rules() -> BookRules {

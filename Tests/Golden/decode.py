@@ -257,11 +257,11 @@ def read_kind_13(reader: Reader, state: State, flags: int) -> str:
     if not flags:
         return f"remember-ids max={reader.varint('ids at most')}"
     since, evidence, through = (reader.varint("stamp") for _ in range(3))
-    witness = reader.varint("origin", high=65_535) if reader.varint("presence flag", high=1) else "none"
+    survivor = reader.varint("origin", high=65_535) if reader.varint("presence flag", high=1) else "none"
     if not since <= evidence <= through:
         raise Refused("invalid", "incident")
     name = "lock-payouts" if flags == 1 else "reconcile"
-    return f"{name} since={since} evidence={evidence} through={through} witness={witness}"
+    return f"{name} since={since} evidence={evidence} through={through} survivor={survivor}"
 
 
 def protection_text(word: int) -> str:

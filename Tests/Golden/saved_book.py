@@ -171,7 +171,7 @@ class Part:
 
 
 def read_incident(reader: Reader) -> tuple[list[int], int | None, bool]:
-    """The stamps of the entry and of the period, the witness, and whether it is a reconciliation."""
+    """The stamps of the entry and of the period, the survivor, and whether it is a reconciliation."""
     return [reader.number() for _ in range(4)], reader.number() if reader.fixed(1) else None, bool(reader.fixed(1))
 
 

@@ -5,7 +5,7 @@ import Primitives
 extension Oracle {
   mutating func note(_ record: IncidentRecord, _ dot: Dot) {
     let same = incidents.filter {
-      ($0.incident.witness == nil) == (record.incident.witness == nil)
+      ($0.incident.survivor == nil) == (record.incident.survivor == nil)
         && ($0.incident.since...$0.incident.through).contains(record.incident.evidence)
     }
     if record.isReconciliation ? !same.contains(where: \.isReconciliation) : same.isEmpty {
@@ -23,8 +23,8 @@ extension Oracle {
       for stamp in [record.stamp, incident.since, incident.evidence, incident.through] {
         writer.writeVarint(stamp.value)
       }
-      writer.write(incident.witness != nil)
-      if let witness = incident.witness { writer.writeVarint(UInt64(witness.value)) }
+      writer.write(incident.survivor != nil)
+      if let survivor = incident.survivor { writer.writeVarint(UInt64(survivor.value)) }
       writer.write(record.isReconciliation)
     }
     return writer.bytes

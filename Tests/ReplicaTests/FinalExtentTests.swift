@@ -31,7 +31,7 @@ struct FinalExtentTests {
     #expect(try FinalExtent(bytes: setBack.bytes) == setBack)
   }
 
-  @Test func allWitnessesOfOneSetBackShowOneIncident() {
+  @Test func allSurvivorsOfOneSetBackShowOneIncident() {
     let own = extent([5, 10, 200, 300], through: 400)
     let incidents = [[5, 10, 20], [5, 10, 20, 30], [5, 10, 200, 210]].map {
       own.incident(shownBy: extent($0, through: 250), of: OriginIndex(1))

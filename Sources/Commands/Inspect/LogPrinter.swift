@@ -142,7 +142,7 @@ struct LogPrinter {
     case .command(.lockPayouts(let incident)), .command(.reconcile(let incident)):
       return [
         "since_ms": incident.since.milliseconds, "through_ms": incident.through.milliseconds,
-        "witness": incident.witness?.value,
+        "survivor": incident.survivor?.value,
       ]
     case .command(.rememberIDs(let count)): return ["client_order_ids_max": count]
     }

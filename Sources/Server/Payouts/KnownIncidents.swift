@@ -19,7 +19,7 @@ final class KnownIncidents {
   init(_ configuration: NodeConfiguration) throws(StartError) {
     file = IncidentFile(in: configuration.dataDirectory)
     restore = configuration.genesis.restores.last.map {
-      Incident(since: $0.completeThrough, evidence: $0.floor, through: $0.floor, witness: nil)
+      Incident(since: $0.completeThrough, evidence: $0.floor, through: $0.floor, survivor: nil)
     }
     setBacks = try file.load()
   }

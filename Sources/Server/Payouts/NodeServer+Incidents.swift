@@ -95,13 +95,13 @@ extension NodeServer {
 
   private func advice(on setBacks: [Incident]) -> String? {
     guard let since = setBacks.map(\.since).min(), let through = setBacks.map(\.through).max() else { return nil }
-    let witness = setBacks.last?.witness.flatMap { replica.registered($0)?.name } ?? "a member"
+    let survivor = setBacks.last?.survivor.flatMap { replica.registered($0)?.name } ?? "a member"
     let start = since == .zero ? "its start" : UTCTime.text(seconds: since.second)
     return """
       withdrawals are locked: disks were set back, and the cluster lacks final entries between \(start) and \
-      \(UTCTime.text(seconds: through.second + 1)) that \(witness) has. Repeat the lost deposits, book the lost \
+      \(UTCTime.text(seconds: through.second + 1)) that \(survivor) has. Repeat the lost deposits, book the lost \
       withdrawals with --paid-out, and run `rialto funds reconcile`. Or stop all nodes, and run `rialto restore` on \
-      the directory of \(witness)
+      the directory of \(survivor)
       """
   }
 }

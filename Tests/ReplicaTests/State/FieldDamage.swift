@@ -51,7 +51,7 @@ struct FieldDamage: Sendable, CustomStringConvertible {
       $1(&$0.$incidents.raw[0])
     }
     all += fields(
-      of: "Incident", ["since": \Incident.since, "evidence": \.evidence, "through": \.through, "witness": \.witness]
+      of: "Incident", ["since": \Incident.since, "evidence": \.evidence, "through": \.through, "survivor": \.survivor]
     ) { $1(&$0.$incidents.raw[0].incident) }
     all += fields(of: "StepBudget", ["slicedSteps": \StepBudget.slicedSteps, "stepsMax": \.stepsMax]) {
       $1(&$0.$budget.raw)

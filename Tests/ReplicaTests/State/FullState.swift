@@ -30,8 +30,8 @@ struct FullState {
   }
 
   static let incidents: [EngineCommand] = [
-    .lockPayouts(Incident(since: Stamp(10), evidence: Stamp(200), through: Stamp(300), witness: OriginIndex(2))),
-    .reconcile(Incident(since: Stamp(2), evidence: Stamp(4), through: Stamp(4), witness: nil)),
+    .lockPayouts(Incident(since: Stamp(10), evidence: Stamp(200), through: Stamp(300), survivor: OriginIndex(2))),
+    .reconcile(Incident(since: Stamp(2), evidence: Stamp(4), through: Stamp(4), survivor: nil)),
   ]
 
   /// The first order of a list whose other entries do not follow.

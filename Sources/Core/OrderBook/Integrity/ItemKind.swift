@@ -82,7 +82,7 @@ enum ItemField: UInt8, Sendable {
   case levelTicks, priceTicks, stopTicks, openLots, filledLots, displayLots, visibleLots, hiddenInLevel
   case expiry, awaitedExpiry, sinceStamp, sinceOrigin, protection, sharesLock, listIgnored, cancelled, clientTime
   case extremeTicks, stopsAtExtreme, triggerIgnored
-  case evidenceStamp, throughStamp, witness, restore, reconciled
+  case evidenceStamp, throughStamp, survivor, restore, reconciled
 
   /// As in JSON: `open_lots`.
   var name: String { "\(self)".reduce(into: "") { $0 += $1.isUppercase ? "_" + $1.lowercased() : String($1) } }

@@ -135,7 +135,7 @@ enum RulesPart: StatePart {
         item.add(.sinceStamp, record.incident.since.value)
         item.add(.evidenceStamp, record.incident.evidence.value)
         item.add(.throughStamp, record.incident.through.value)
-        item.add(.witness, record.incident.witness?.value ?? 0)
+        item.add(.survivor, record.incident.survivor?.value ?? 0)
         item.add(.restore, record.incident.isRestore)
         item.add(.reconciled, record.isReconciliation)
       }

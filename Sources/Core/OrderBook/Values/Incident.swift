@@ -8,23 +8,23 @@ import Primitives
   package var evidence: Stamp
   package var through: Stamp
   /// The member that has that entry; nil after a restore.
-  package var witness: OriginIndex?
+  package var survivor: OriginIndex?
 
   /// Widens the period, if it does not contain the evidence.
-  package init(since: Stamp, evidence: Stamp, through: Stamp, witness: OriginIndex?) {
+  package init(since: Stamp, evidence: Stamp, through: Stamp, survivor: OriginIndex?) {
     (self.since, self.through) = (min(since, evidence), max(through, evidence))
-    (self.evidence, self.witness) = (evidence, witness)
+    (self.evidence, self.survivor) = (evidence, survivor)
   }
 
   @usableFromInline package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     (since, evidence, through) = try (field(\.since), field(\.evidence), field(\.through))
-    witness = try field(\.witness)
+    survivor = try field(\.survivor)
     try field.require(since <= evidence && evidence <= through, "incident")
   }
 
-  package var isRestore: Bool { witness == nil }
+  package var isRestore: Bool { survivor == nil }
 
-  /// Whether the other one is the same loss. Witnesses differ in how much of it they have.
+  /// Whether the other one is the same loss. Survivors differ in how much of it they have.
   package func covers(_ other: Incident) -> Bool {
     isRestore == other.isRestore && since <= other.evidence && other.evidence <= through
   }

@@ -32,14 +32,14 @@ package struct FinalExtent: Equatable, Sendable, ByteRecord, ByteMessage {
 
   /// The gap in this history that has the other's newest entry: from their last common second until this one resumes.
   ///
-  /// Every witness of one set-back has its newest entry in the same gap, whatever a restart makes it forget.
-  package func incident(shownBy other: FinalExtent, of witness: OriginIndex) -> Incident {
+  /// Every survivor of one set-back has its newest entry in the same gap, whatever a restart makes it forget.
+  package func incident(shownBy other: FinalExtent, of survivor: OriginIndex) -> Incident {
     let second = Checkpoint.number(closing: other.newest)
     let common = seconds.last { $0 < second && other.seconds.contains($0) }
     let resumed = seconds.first { $0 > second }
     return Incident(
       since: common.map { Checkpoint.lastStamp($0 - 1) } ?? .zero, evidence: other.newest,
-      through: resumed.map { Checkpoint.lastStamp($0 - 1) } ?? through, witness: witness)
+      through: resumed.map { Checkpoint.lastStamp($0 - 1) } ?? through, survivor: survivor)
   }
 }
 
