@@ -43,8 +43,6 @@ public struct ReplicaConfiguration: Sendable {
   public var finalStamp = Stamp.zero
   /// The stamp of the newest transfer that was final in the last run.
   package var finalTransfer = Stamp.zero
-  /// Whether the finality of a transfer is stored before it is told. Only a disk that was set back makes that matter.
-  package var storesFinalTransfers = false
   /// The newest checkpoint of the last run, if there was one: the same log must lead to it again.
   public var checkpoint: Checkpoint?
   /// Snapshots on disk, oldest first.

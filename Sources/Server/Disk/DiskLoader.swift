@@ -81,7 +81,6 @@ struct DiskLoader {
     settings.snapshotSeconds = configuration.snapshotSeconds
     settings.snapshotBehindEntries = configuration.snapshotBehindEntries
     settings.scrubMicroseconds = configuration.scrubMicroseconds
-    settings.storesFinalTransfers = true
     try settings.restore(from: disk)
     return settings
   }

@@ -188,7 +188,7 @@ package final class NodeDisk {
     logger.warning("another program had changed \(rows.counted("row")) of the audit tables; all are restored")
   }
 
-  /// Damages the file on purpose.
+  /// Damages the file, for a demonstration.
   func inject<Value>(_ fault: (FaultInjector) throws -> Value) throws -> Value { try withFile { try fault($0.faults) } }
 
   /// The file, for reading. It shows one consistent state until the loop's current task ends.

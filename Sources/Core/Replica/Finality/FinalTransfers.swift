@@ -25,7 +25,7 @@ extension Replica {
 
   /// A reconciliation counts too, so that a restart does not bring its lock back.
   mutating func noteIfTransfer(final entry: Entry, _ dot: Dot) {
-    guard configuration.storesFinalTransfers, orderedLog.hasRecovered else { return }
+    guard orderedLog.hasRecovered else { return }
     switch entry.payload {
     case .command(.transfer), .command(.reconcile): break
     default: return
