@@ -11,17 +11,21 @@ import Testing
       let configuration = try await cluster.start("n1").configuration
       let peer: PeerQueries.Peer = ("n1", try cluster.address("n1"), configuration.key.publicKey)
       let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-      for refusal in [RequestRefusal(.busy, ""), RequestRefusal(.notFound, ""), RequestRefusal(.storage, "")] {
+      let answers: [(error: ClientError, isBusy: Bool)] = [
+        (.requestRefused(RequestRefusal(.busy, "")), true), (.timedOut(milliseconds: 1), true),
+        (.requestRefused(RequestRefusal(.notFound, "")), false), (.requestRefused(RequestRefusal(.storage, "")), false),
+      ]
+      for (error, isBusy) in answers {
         let promise = group.next().makePromise(of: PeerQueries.Outcome<Int>.self)
         group.next().execute {
           PeerQueries(configuration, group: group).ask([peer], as: AccountID(0)) { _ -> Int? in
-            throw ClientError.requestRefused(refusal)
+            throw error
           } then: {
             promise.succeed($0)
           }
         }
         let outcome = try await promise.futureResult.get()
-        #expect(outcome.wasAnyBusy == (refusal.code == .busy))
+        #expect(outcome.wasAnyBusy == isBusy)
       }
       try await group.shutdownGracefully()
     }

@@ -54,9 +54,9 @@ final class ClientSession {
 
   var connection: Connection { link.connection }
   var name: String { link.name }
-  /// Of this version's clients, only gateways reroute.
-  var isGateway: Bool { features.contains(.reroutes) }
-
+  /// Whether it asks for a majority by itself before it denies an order or a list. A gateway does so, once for all
+  /// names of the item, and so does a node that forwards a query. Of this version's clients, only gateways reroute.
+  var confirmsDenials: Bool { features.contains(.reroutes) || name == PeerQueries.clientName }
   /// The account whose share of the node's queues it uses. A key gains nothing by naming another account.
   var holder: AccountID { confinement ?? account }
 

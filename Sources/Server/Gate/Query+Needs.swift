@@ -31,13 +31,12 @@ extension Query {
   }
 
   /// The item that it names, if a majority must confirm that there is none: a client acts on such a denial.
-  /// - Parameter isOfGateway: a gateway tries all names of an order or list, and then asks for the majority itself.
-  func soughtItem(isOfGateway: Bool) -> SoughtItem? {
+  func soughtItem(for session: ClientSession) -> SoughtItem? {
     switch self {
     case .order(_, .tentative): nil
-    case .order, .history(.order): isOfGateway ? nil : .order
+    case .order, .history(.order): session.confirmsDenials ? nil : .order
     case .history(.accountTrades(_, let order, _)): order.isNone ? nil : .order
-    case .lists(.one): isOfGateway ? nil : .list
+    case .lists(.one): session.confirmsDenials ? nil : .list
     case .money(.transfer): .transfer
     case .money(.externalTransfers(let search)): search.id == nil ? nil : .transfer
     case .history(.orders), .history(.trades), .history(.holdings), .history(.checkpoints), .lists(.open), .lists(.all),

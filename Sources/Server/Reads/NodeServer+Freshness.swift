@@ -39,7 +39,7 @@ extension NodeServer {
   /// Says that the read's item does not exist. If that needs a majority, the node first gets it, and looks again.
   func deny(_ read: ClientRead, send: () -> Void) {
     let session = read.call.session
-    guard !read.isConfirmed, !decidesAlone, let item = read.query.soughtItem(isOfGateway: session.isGateway) else {
+    guard !read.isConfirmed, !decidesAlone, let item = read.query.soughtItem(for: session) else {
       return send()
     }
     reads.admit(.majority(book: .fetching), for: session) { [self] in

@@ -121,12 +121,15 @@ extension NodeServer {
     }
   }
 
-  /// Sends the answer of the first member that knows it, or else calls `otherwise`.
+  /// Sends the answer of the first member that knows it, or else calls `otherwise`. A slow member may know it.
   private func forward(_ read: HistoryRead, otherwise: @escaping (PeerQueries.Outcome<QueryAnswer>) -> Void) {
     let call = read.call
     guard call.session.name != PeerQueries.clientName else { return otherwise(PeerQueries.Outcome()) }
     askPeers(for: call, read.forward) { outcome in
-      if let answer = outcome.value { call.answer(history: answer) } else { otherwise(outcome) }
+      if let answer = outcome.value { return call.answer(history: answer) }
+      // A cancel needs the tentative answer, even if that lacks the order's past.
+      guard outcome.wasAnyBusy, read.asked.query.level != .tentative else { return otherwise(outcome) }
+      call.refuse(.busy, "this node lacks that history, and a member that may have it is busy; retry in a moment")
     }
   }
 

@@ -22,7 +22,7 @@ final class PeerQueries {
     /// The members that do not know the answer either.
     var unaware: [String] = []
     var unreachable: [String] = []
-    /// Whether one of `unreachable` refused with `busy`.
+    /// Whether one of `unreachable` refused with `busy`, or was too slow.
     var wasAnyBusy = false
   }
 
@@ -58,7 +58,11 @@ final class PeerQueries {
         } catch ClientError.requestRefused(let refusal) where refusal.code == .notFound {
           outcome.unaware.append(peer.name)
         } catch {
-          if case ClientError.requestRefused(let refusal) = error, refusal.code == .busy { outcome.wasAnyBusy = true }
+          switch error {
+          case ClientError.requestRefused(let refusal) where refusal.code == .busy: outcome.wasAnyBusy = true
+          case ClientError.timedOut, ClientError.connectTimedOut: outcome.wasAnyBusy = true
+          default: break
+          }
           outcome.unreachable.append("\(peer.name) at \(peer.address)")
         }
       }
