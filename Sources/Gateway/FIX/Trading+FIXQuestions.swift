@@ -74,6 +74,7 @@ extension Trading {
   func tellTrades(_ request: FIXRequest) async throws(APIError) {
     let (message, client) = (request.message, request.client)
     let (period, only) = (try message.tradePeriod(), try await market(request))
+    let asked = await node()
     try await requireMajority(for: client.account)
     try await marketData.synchronize(withInstruments: true)
     let markets = only.map { [$0] + catalog.markets.namesakes(of: $0) } ?? catalog.markets.includingDelisted
@@ -91,7 +92,7 @@ extension Trading {
         window.first = last.number + 1
       }
     }
-    try await requireCurrent()
+    guard await node() === asked else { throw .notReady("The gateway has moved to another node; ask again.") }
     rows.sort { $0.trade.number < $1.trade.number }
     var ack = FIXBody(acknowledging: message, result: 0)
     ack.add(.totNumTradeReports, rows.count)
