@@ -34,8 +34,9 @@ import Testing
   func aDefectIsSeen(_ defect: Defect, by name: String, words: String) throws {
     let checker = try #require(Checkers.all(nodes: 4).first { $0.name == name })
     for seed in 1...DefectTests.seedsMax {
-      // Nodes that roll back differ from each other too, which every run checks.
-      guard let seen = run(seed, seconds: 3, defect: defect, only: checker).violation, seen.checker != "convergence"
+      // Nodes that roll back differ from each other too, which every run checks. With a defect none repairs itself.
+      guard let seen = run(seed, seconds: 3, defect: defect, only: checker).violation,
+        !["convergence", "liveness"].contains(seen.checker)
       else { continue }
       print("\(defect): seed \(seed), \(seen)")
       #expect(seen.checker == name && seen.message.contains(words), "\(seen)")
