@@ -9,6 +9,8 @@ import Testing
     var freshness = Freshness()
     var now: Int64 = 1_000_000
     var hasProbed = false
+    /// How far the heartbeats that it reads are behind.
+    var timeLag: Int64 = 0
     private var final = Stamp.zero
 
     /// It begins current.
@@ -22,7 +24,8 @@ import Testing
         now += 100
         if let finalLag { final = max(Stamp(final.value + 1), Stamp(milliseconds: UInt64(now - finalLag))) }
         freshness.observe(
-          final: final, time: Stamp(milliseconds: UInt64(now)), writes: writes, inStepAt: isInStep ? now : nil, now: now
+          final: final, time: Stamp(milliseconds: UInt64(now - timeLag)), writes: writes,
+          inStepAt: isInStep ? now : nil, now: now
         )
         hasProbed = hasProbed || freshness.probe != nil
       }
@@ -48,6 +51,16 @@ import Testing
   @Test(arguments: [true, false]) func lateProgressCountsOnlyAtAWriter(writes: Bool) {
     node.run(10_000, finalLag: 4_000, writes: writes)
     #expect(node.isCurrent == writes)
+  }
+
+  @Test func aTimeThatOldHeartbeatsSetBackProvesNothing() {
+    node.run(100, finalLag: 0)
+    (node.now, node.timeLag) = (node.now + 6_000, 6_000)
+    #expect(node.freshness.shortfall(of: Stamp(milliseconds: UInt64(node.now - 6_000)), at: node.now) == 6_000)
+    node.run(4_000, finalLag: 6_000, writes: false)
+    #expect(!node.isCurrent)
+    node.run(2_000, finalLag: 6_000, writes: false)
+    #expect(node.isCurrent, "a time that stays back is the cluster's")
   }
 
   @Test func messagesThatWaitedDuringAPauseProveNothing() {

@@ -32,7 +32,7 @@ extension NodeServer: GateHost {
 
   func newest(_ stage: ReadStage) -> UInt64 {
     switch stage {
-    case .confirmed: replica.stampBeyondAllFinal(now()).value
+    case .confirmed: stampBeyondAllFinal.value
     case .final, .transfersStored: replica.viewStamp.value
     case .journalled, .entriesInTables: replica.finalEntries
     case .filed: disk.journal.number

@@ -14,6 +14,8 @@ struct Freshness {
   private static let doubtMilliseconds: Int64 = 900
   /// A proof takes less than this in a healthy cluster, and so does reading a backlog of heartbeats.
   private static let settleMilliseconds: Int64 = 1_000
+  /// Old heartbeats also set the cluster's time back at this node. A larger step back is distrusted for a while.
+  private static let stepBack = (millisecondsMax: Int64(100), distrustMilliseconds: Int64(5_000))
 
   /// When the state was last known to be current; nil if never since the start.
   private(set) var currentAt: Int64?
@@ -22,6 +24,23 @@ struct Freshness {
   private var doubtedSince: Int64?
   private var signs: ClosedRange<Int64>?
   private var final = Stamp.zero
+  /// How far the cluster's time was ahead of the monotonic clock when the node was last current.
+  private var lead: Int64?
+  private var steppedBackAt: Int64?
+
+  /// The milliseconds by which `time` has stepped back, and may be too early.
+  func shortfall(of time: Stamp, at now: Int64) -> UInt64 {
+    let step = lead.map { now + $0 - Int64(time.milliseconds) } ?? 0
+    return step > Self.stepBack.millisecondsMax ? UInt64(step) : 0
+  }
+
+  private mutating func steady(_ time: Stamp, at now: Int64) -> Stamp {
+    if let steppedBackAt, now - steppedBackAt >= Self.stepBack.distrustMilliseconds { lead = nil }
+    let step = shortfall(of: time, at: now)
+    steppedBackAt = step > 0 ? steppedBackAt ?? now : nil
+    if step == 0, remaining(at: now) != nil { lead = Int64(time.milliseconds) - now }
+    return Stamp(milliseconds: time.milliseconds + step)
+  }
 
   /// - Parameters:
   ///   - newest: everything up to here is final and applied.
@@ -29,6 +48,7 @@ struct Freshness {
   ///   - writes: finality waits for this node, so any progress is a sign.
   ///   - inStepAt: when a majority had no entry that is not final here.
   mutating func observe(final newest: Stamp, time: Stamp, writes: Bool, inStepAt: Int64?, now: Int64) {
+    let time = steady(time, at: now)
     if newest > exchange(&final, with: newest) {
       confirm(now - max(0, Int64(time.milliseconds) - Int64(newest.milliseconds)))
       if writes { takeSign(now) }

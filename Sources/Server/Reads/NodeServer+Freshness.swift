@@ -36,6 +36,14 @@ extension NodeServer {
       ? "nothing becomes final at this node: it is cut off, or a member is slow" : "this node is behind the others"
   }
 
+  /// Once this stamp is final here, the node has all that is final anywhere now.
+  var stampBeyondAllFinal: Stamp {
+    let now = now()
+    let time = Stamp(milliseconds: replica.time(now).wallMilliseconds)
+    let shortfall = health.freshness.shortfall(of: time, at: now.monotonicMilliseconds)
+    return Stamp(milliseconds: replica.stampBeyondAllFinal(now).milliseconds + shortfall)
+  }
+
   /// Says that the read's item does not exist. If that needs a majority, the node first gets it, and looks again.
   func deny(_ read: ClientRead, send: () -> Void) {
     let session = read.call.session
