@@ -38,15 +38,20 @@ import Testing
       for process in processes { _ = try await process.outcome() }
     }
 
-    func copy(_ names: String...) throws {
+    /// A survivor names the set-back only if the others lack its last second. Otherwise it sees two logs of a node.
+    private func leaveThisSecond() async throws { try await Task.sleep(for: .milliseconds(1_300)) }
+
+    func copy(_ names: String...) async throws {
       for name in names {
         nodes[name]?.process.signal(SIGSTOP)
         try FileManager.default.copyItem(atPath: path(name), toPath: path(name + "-copy"))
         nodes[name]?.process.signal(SIGCONT)
       }
+      try await leaveThisSecond()
     }
 
-    func setBack(_ names: String...) throws {
+    func setBack(_ names: String...) async throws {
+      try await leaveThisSecond()
       for name in names {
         try FileManager.default.removeItem(atPath: path(name))
         try FileManager.default.moveItem(atPath: path(name + "-copy"), toPath: path(name))
@@ -81,11 +86,11 @@ import Testing
 
   @Test func oneOldDiskLocksPayoutsUntilTheyAreReconciled() async throws {
     let venue = try await Venue()
-    try venue.copy("n2")
+    try await venue.copy("n2")
     try await venue.kill("n3")
     try await venue.retry("funds withdraw 90 USD --account 7 --id w1", at: "n1")
     try await venue.kill("n1", "n2")
-    try venue.setBack("n2")
+    try await venue.setBack("n2")
     try await venue.start("n3", "n2")
     try await venue.trade(at: "n3")
     try await venue.start("n1")
@@ -114,13 +119,13 @@ import Testing
   @Test(arguments: [("deposit", "n1"), ("transfer --to-account 8", "n2")])
   func aSurvivorRemembersATransferThatItHasJustTold(kind: String, author: String) async throws {
     let venue = try await Venue()
-    try venue.copy("n2", "n3")
+    try await venue.copy("n2", "n3")
     try await venue.retry("funds \(kind) 90 USD --account 7 --id last", at: author)
     try await eventually("n1 tells it") {
       try await venue.run("funds history --account 7", at: "n1").output.contains("last")
     }
     try await venue.kill("n1", "n2", "n3")
-    try venue.setBack("n2", "n3")
+    try await venue.setBack("n2", "n3")
     try await venue.start("n2", "n3")
     try await venue.trade(at: "n2")
     try await venue.start("n1")
@@ -133,14 +138,14 @@ import Testing
     try await venue.start("eye", with: ["--observe"])
     try await venue.trade(at: "n1")
     try await venue.kill("n1", "n2", "n3")
-    try venue.copy("n1", "n2", "n3")
+    try await venue.copy("n1", "n2", "n3")
     try await venue.start("n1", "n2", "n3")
     try await venue.retry("funds withdraw 9 USD --account 7 --id lost", at: "n1")
     try await eventually("the observer has it") {
       try await venue.run("export transfers", at: "eye").output.contains("lost")
     }
     try await venue.kill("n1", "n2", "n3", "eye")
-    try venue.setBack("n1", "n2", "n3")
+    try await venue.setBack("n1", "n2", "n3")
     try await venue.start("n1", "n2", "n3")
     try await venue.trade(at: "n1")
     try await venue.start("eye", with: ["--observe"])

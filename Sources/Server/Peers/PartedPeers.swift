@@ -1,3 +1,4 @@
+import EventLog
 import Gossip
 import Membership
 import NIOCore
@@ -93,13 +94,31 @@ extension NodeServer {
     for testimony in parted.takeWaiting() { compare(testimony, isFresh: false) }
   }
 
+  /// Whether a later entry has the sequence of one that is final there. The extents alone miss that if both histories
+  /// have entries in the last second of the other one.
+  private func hasReusedSequence(of theirs: FinalExtent) -> Bool {
+    let end = max(theirs.newest, theirs.through)
+    // A peer that is only a moment behind has missed no restart.
+    guard theirs.newest > .zero, replica.newestFinalStamp.milliseconds > end.milliseconds + 100 else { return false }
+    return theirs.logs.ends.contains { replica.isFinal($0) && storedStamp(of: $0) ?? .zero > end }
+  }
+
+  private func storedStamp(of dot: Dot) -> Stamp? {
+    guard dot.sequence > disk.base(of: dot.origin)?.head.sequence ?? 0 else { return nil }
+    let range = LogRange(origin: dot.origin, from: dot.sequence, through: dot.sequence)
+    guard let sealed = disk.soundBatches(range, chainStart: replica.chainStart(of: dot.origin), bytesMax: 1).first,
+      let batch = try? Batch.decode(sealed, previous: .zero, SHA256()), batch.firstSequence <= dot.sequence
+    else { return nil }
+    return batch.entries.dropFirst(Int(dot.sequence - batch.firstSequence)).first?.stamp
+  }
+
   private func compare(_ testimony: PartedPeers.Testimony, isFresh: Bool) {
     guard let own = replica.finalExtent else { return parted.wait(with: testimony) }
     let theirs = testimony.extent
     if own.through < theirs.newest { parted.wait(with: testimony) }
     // An extent leaves out retired logs.
     let isCutOff = theirs.logs.ends.contains { replica.end(ofSealed: $0.origin) ?? .max < $0.sequence }
-    let isLacking = own.omits(theirs) || own.through >= theirs.newest && isCutOff
+    let isLacking = own.omits(theirs) || own.through >= theirs.newest && (isCutOff || hasReusedSequence(of: theirs))
     let wasSetBack = isFresh && theirs.omits(own)
     guard wasSetBack || isLacking else { return }
     let isFirst = parted.add(testimony.key, boot: testimony.boot, wasSetBack: wasSetBack, at: .now())
