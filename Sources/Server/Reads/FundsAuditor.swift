@@ -16,7 +16,7 @@ final class FundsAuditor {
   /// How many scans have looked at the ledger, and how many have ended.
   private(set) var begun: UInt64 = 0
   private(set) var ended: UInt64 = 0
-  /// Of the last scan that has ended; nil if the book was wrong.
+  /// The sums of the last scan that has ended; nil if the book was wrong.
   private(set) var result: (assets: [AssetAudit], stamp: Stamp)?
 
   var isIdle: Bool { if case .idle = stage { true } else { false } }

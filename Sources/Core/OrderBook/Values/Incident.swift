@@ -34,7 +34,7 @@ import Primitives
 package struct IncidentRecord: Hashable, Sendable, ByteRecord {
   package static let countMax = 1_024
 
-  /// Of its entry.
+  /// The stamp of its entry.
   package var stamp: Stamp
   package var incident: Incident
   package var isReconciliation: Bool
