@@ -45,7 +45,7 @@ package struct Agreement: Sendable {
     (checkpoint, self.unreached) = (common, unreached)
   }
 
-  private static func isBehind(_ own: UInt64, _ other: UInt64) -> Bool { own < other && other - own > slackSeconds }
+  static func isBehind(_ own: UInt64, _ other: UInt64) -> Bool { own < other && other - own > slackSeconds }
 
   /// - Parameters:
   ///   - all: includes `own`.

@@ -25,6 +25,8 @@ package struct ClusterReport: Sendable {
     package internal(set) var verdict = Agreement.Verdict.unknown
     /// At the checkpoint at which it was compared. Without one, of its book as it is now.
     package internal(set) var bookHash: String?
+    /// See `Agreement.bookGroups`.
+    var bookGroup: Int?
   }
 
   package let nodes: [Node]
@@ -49,14 +51,15 @@ package struct ClusterReport: Sendable {
     let absent = unlisted.map { Node(name: $0.name, address: Address($0.address), state: .unreachable) }
     var nodes = (nodes + absent).sorted(byName: \.name)
     agreement = Agreement(nodes.compactMap(\.reading), unreached: nodes.count - statuses.count)
-    var judged = agreement.nodes[...]
+    var judged = Array(zip(agreement.nodes, agreement.bookGroups))[...]
     for (place, node) in nodes.enumerated() {
       nodes[place].isMember = newest?.members.contains(node.name) == true
       nodes[place].isWriter = writers?.writers.contains(node.name) == true
       nodes[place].holdsUpFinality = writers?.holdingUp.contains(node.name) == true
       nodes[place].isMissing = missing.contains { $0.name == node.name }
-      guard node.reading != nil, let own = judged.popFirst() else { continue }
+      guard node.reading != nil, let (own, group) = judged.popFirst() else { continue }
       (nodes[place].verdict, nodes[place].bookHash) = (own.verdict, own.bookHash)
+      nodes[place].bookGroup = group
     }
     self.nodes = nodes
   }
@@ -115,11 +118,31 @@ extension ClusterReport {
         JSONLine([
           "node": node, "number": finding.number, "cause": finding.cause, "state": finding.state,
           "noticed_ms": finding.noticedAt, "changed_ms": finding.changedAt, "text": finding.text,
+          "details": finding.differenceLines,
         ])
       },
       "writers": writers?.writers, "holding_up": writers?.holdingUp, "rules": writers?.rules,
       "origins": writers?.origins.used, "origins_max": writers?.origins.max, "compared": agreement.compared,
-      "judgement": judgement,
+      "judgement": judgement, "join_mutex": joinMutex,
+    ])
+  }
+
+  /// A node holds the mutex while a majority of the members report a vote for it.
+  private var joinMutex: JSONLine {
+    let statuses: [NodeStatus] = nodes.compactMap(\.reading?.status)
+    let votes: [JoinMutexStatus] = nodes.filter(\.isMember).compactMap { $0.reading?.status.joinMutex }
+    let newest: [NodeStatus] = statuses.filter { $0.view == view }
+    let half = (newest.first?.members.count ?? 0) / 2
+    let won = votes.first { vote in votes.count(where: { $0.holder == vote.holder }) > half }
+    var holder: String?
+    if let won, let id = won.holder {
+      // The members know the name only of a node that has been one of them.
+      let own: String? = statuses.first { $0.nodeID == id }?.identity.name
+      holder = won.holderName ?? own ?? String(id.prefix(8))
+    }
+    let lastHolders: [String] = newest.compactMap { $0.joinMutex.lastHolderName }
+    return JSONLine([
+      "holder": holder, "last_holder": lastHolders.first, "grants_total": newest.first?.joinMutex.grantsTotal,
     ])
   }
 }
@@ -127,6 +150,7 @@ extension ClusterReport {
 extension ClusterReport.Node {
   fileprivate var json: JSONLine {
     let status = reading?.status
+    let presentHash: String? = bookHash == nil ? nil : status?.history.bookHash
     return JSONLine([
       "name": name, "address": address?.description, "http": http, "state": state.rawValue, "member": isMember,
       "verdict": verdict.rawValue, "view": status?.view, "health": status?.health, "ready": status?.ready,
@@ -135,7 +159,15 @@ extension ClusterReport.Node {
       "cut_from": status?.cutFrom.sorted(byName: \.self), "book_hash": bookHash, "missing": isMissing,
       "not_ready": status?.notReadyReason, "stale": status?.staleness, "writer": isWriter,
       "holding_up": holdsUpFinality,
-      "starting": status?.isAboutToWrite ?? false,
+      "starting": status?.isAboutToWrite ?? false, "origin": status?.identity.origin, "book_group": bookGroup,
+      "present_book_hash": presentHash, "gossips_to": gossipPeers,
     ])
+  }
+
+  /// Nil if the node does not report them.
+  private var gossipPeers: [String]? {
+    guard let peers = reading?.status.cluster.peers.filter(\.connected) else { return nil }
+    guard peers.allSatisfy({ $0.gossips != nil }) else { return nil }
+    return peers.filter { $0.gossips == true }.map(\.name).sorted(byName: \.self)
   }
 }

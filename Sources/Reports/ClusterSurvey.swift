@@ -66,6 +66,17 @@ package actor ClusterSurvey {
     return ClusterReport(nodes(local), home: home ?? targets.first { $0.reading != nil }?.name, isDemo: demo != nil)
   }
 
+  /// Asks every node that is up, all at once. The result leaves out the nodes that give no answer.
+  package func askAll<Value: Sendable>(_ question: @escaping @Sendable (RialtoClient) async -> Value?) async -> [Value]
+  {
+    let names = await look().nodes.filter { $0.state == .up }.map(\.name)
+    let clients = names.compactMap { name in targets.first { $0.name == name && $0.client != nil }?.client }
+    let tasks = clients.map { client in Task { await question(client) } }
+    var values: [Value] = []
+    for task in tasks { if let value = await task.value { values.append(value) } }
+    return values
+  }
+
   /// Shows this cluster from now on, whichever node answered first.
   package func keep(to cluster: Hash256) {
     if self.cluster != nil, self.cluster != cluster { targets = seeds.map { Target(address: $0) } }

@@ -27,7 +27,7 @@ package struct DemoNode: Hashable, Sendable {
 package enum DemoAction: Hashable, Sendable {
   case kill(String)
   case pause(String)
-  /// From all other nodes.
+  /// Cuts these nodes, separated by commas, off from all others.
   case cut(String)
   /// Flips a bit in its book.
   case corrupt(String)

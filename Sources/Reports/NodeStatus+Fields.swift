@@ -181,7 +181,7 @@ extension NodeStatus {
   }
 
   private static func json(_ peer: PeerStatus) -> JSONLine {
-    JSONLine(["name": peer.name, "address": peer.address, "connected": peer.connected])
+    JSONLine(["name": peer.name, "address": peer.address, "connected": peer.connected, "gossips": peer.gossips])
   }
 
   private var joinMutexJSON: JSONLine {
@@ -189,6 +189,7 @@ extension NodeStatus {
     return JSONLine([
       "holder": mutex.holder, "holder_name": mutex.holderName, "held_ms": mutex.heldMilliseconds,
       "grants_total": mutex.grantsTotal, "taken_total": mutex.takenTotal, "used_total": mutex.usedTotal,
+      "last_holder_name": mutex.lastHolderName,
     ])
   }
 
@@ -202,6 +203,22 @@ extension NodeStatus {
 }
 
 extension NodeFinding {
+  package var differenceLines: [String] {
+    var lines = differences.map { difference in
+      "order \(difference.order): \(Self.words(difference.here)) here, "
+        + "\(Self.words(difference.rebuilt)) in the rebuilt book"
+    }
+    let more = differencesTotal - min(differencesTotal, UInt64(differences.count))
+    if more > 0 { lines.append("and \(more.counted("more order"))") }
+    return lines
+  }
+
+  private static func words(_ side: Side?) -> String {
+    guard let side else { return "not there" }
+    return "\(side.symbol) \(side.side) \(side.price), open \(side.openLots) lots, filled \(side.filledLots) lots"
+      + (side.protection.map { " (\($0))" } ?? "")
+  }
+
   package var json: JSONLine {
     let rows: [JSONLine] = (correctedRows ?? []).map {
       JSONLine(["table": $0.table, "id": $0.id, "change": $0.change])

@@ -310,6 +310,8 @@ public struct JoinMutexStatus: Codable, Equatable, Sendable {
   public var holder: String?
   /// Its name; nil also for one that has never been a member.
   public var holderName: String?
+  /// The node that last joined under the mutex; nil if none has, and from an earlier version.
+  public var lastHolderName: String?
   public var heldMilliseconds: UInt64 = 0
   /// Leases that made somebody a member, since the cluster began, as all members have them in their views: as many as
   /// there were joins, if every node joined with its own lease.
@@ -440,6 +442,8 @@ public struct PeerStatus: Codable, Equatable, Sendable {
   public var queuedBytes: UInt64
   /// Its public key in hexadecimal; nil from an earlier version.
   public var publicKey: String?
+  /// Whether the two nodes pass batches to each other; nil from an earlier version.
+  public var gossips: Bool?
 
   public init(
     origin: UInt32, name: String, address: String, connected: Bool, roundTripMicroseconds: UInt64? = nil,

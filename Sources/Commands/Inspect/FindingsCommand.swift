@@ -1,4 +1,5 @@
 import ArgumentParser
+import Reports
 import RialtoClient
 
 struct FindingsCommand: AsyncParsableCommand {
@@ -55,22 +56,6 @@ struct FindingsCommand: AsyncParsableCommand {
 }
 
 extension NodeFinding {
-  var differenceLines: [String] {
-    var lines = differences.map { difference in
-      "order \(difference.order): \(Self.words(difference.here)) here, "
-        + "\(Self.words(difference.rebuilt)) in the rebuilt book"
-    }
-    let more = differencesTotal - min(differencesTotal, UInt64(differences.count))
-    if more > 0 { lines.append("and \(more.counted("more order"))") }
-    return lines
-  }
-
-  private static func words(_ side: Side?) -> String {
-    guard let side else { return "not there" }
-    return "\(side.symbol) \(side.side) \(side.price), open \(side.openLots) lots, filled \(side.filledLots) lots"
-      + (side.protection.map { " (\($0))" } ?? "")
-  }
-
   /// Whether the finding concerns the stored log rather than the book.
   var isOfLog: Bool { cause == "log_damage" }
 }
