@@ -38,6 +38,9 @@ public struct GatewayConfiguration: Sendable {
   package var droppedLogLines: @Sendable () -> UInt64 = { 0 }
   /// How near the process is to its memory limit; nil without one.
   package var memoryUse: @Sendable () -> MemoryUse? = { nil }
+  /// Asks a node how an entry reached it; nil without an answer. `explain` supplies it, so that this module need not
+  /// import a node's internals.
+  package var traceEntry: @Sendable (RialtoClient, Dot, Stamp) async -> JSON? = { _, _, _ in nil }
   /// The local cluster that the page may control; nil for any other.
   package var demo: (any DemoCluster)?
 

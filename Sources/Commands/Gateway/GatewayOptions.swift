@@ -138,7 +138,9 @@ struct RunningGateway {
 
   /// - Throws: `GatewayError` if it cannot listen.
   init(_ configuration: GatewayConfiguration) async throws {
-    let (gateway, http) = try await Gateway.start(configuration)
+    var tracing = configuration
+    tracing.traceEntry = { await ExplainCommand.trace(at: $0, $1, $2) }
+    let (gateway, http) = try await Gateway.start(tracing)
     self.gateway = gateway
     listening = (configuration.servesHTTP ? http : nil, await gateway.fixAddress)
     keyring = GatewayKeys(for: gateway, configuration)

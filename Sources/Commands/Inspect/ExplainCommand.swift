@@ -203,6 +203,13 @@ struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
     return traces.sorted { ($0.arrivedMilliseconds ?? .max, $0.name) < ($1.arrivedMilliseconds ?? .max, $1.name) }
   }
 
+  /// One of the report's `nodes`, for a gateway.
+  static func trace(at client: RialtoClient, _ dot: Dot, _ stamp: Stamp) async -> JSON? {
+    let source = NodeSource(client: client, address: client.address)
+    guard case .trace(let found)? = try? await source.ask(.trace(dot, stamp)) else { return nil }
+    return JSON(Self.json(found))
+  }
+
   func askPeers(of source: NodeSource, _ question: Question) async throws -> [Answer] {
     var answers: [Answer] = []
     for peer in try await source.client.peers() {

@@ -3,7 +3,9 @@ import RialtoClient
 /// Tentative states of orders, for clients that can handle a rollback.
 extension Trading {
   /// `GET /rialto/v1/orders/ID`.
-  func bothStates(of id: Substring, _ account: AccountID, _ parameters: Parameters) async throws(APIError) -> JSON {
+  func bothStates(
+    of id: Substring, _ account: AccountID, _ parameters: Parameters, tracedBy tracer: ClusterReporter?
+  ) async throws(APIError) -> JSON {
     let wait = try parameters.integer("wait") ?? 0
     guard wait <= Parameters.finalWithinMillisecondsMax else {
       throw .invalid("wait", above: Parameters.finalWithinMillisecondsMax, "ms")
@@ -17,8 +19,12 @@ extension Trading {
     let final = try await detail(dot, level, account)
     let tentative = try await detail(dot, .tentative, account)
     let market = try await marketData.market(order.instrumentName)
+    // The node names a resubmitted order by its copy, which is the entry that has spread.
+    let entry = tentative ?? order.detail
+    let trace = try await tracer?.trace(entry.dot, entry.stamp, for: account)
     return JSON.object { json in
       json["id"] = dot.description
+      if let trace { json.member("trace", trace) }
       for (name, detail): (StaticString, OrderDetail?) in [("final", final), ("tentative", tentative)] {
         guard let detail else {
           json[name] = nil

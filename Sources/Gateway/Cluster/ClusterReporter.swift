@@ -30,7 +30,11 @@ struct NodeChanges {
 
 /// Reports on the gateway's node and on its cluster, when asked and as events.
 actor ClusterReporter {
-  private static let clusterIntervalMilliseconds = 250
+  /// A status grows with the cluster, so a larger one is asked less often.
+  private static let clusterIntervalMilliseconds = (min: 250, perNode: 40, max: 1_000)
+  /// A trace makes every node search its arrival history. So traces take turns, and each account may wait for one.
+  private static let traceGapMilliseconds = 250
+  private static let tracesWaitingMax = 16
   /// Demo actions that may run at a time; each is a process.
   private static let actionsMax = 4
 
@@ -41,6 +45,9 @@ actor ClusterReporter {
   private let home: Address?
   let survey: ClusterSurvey
   private var demoActions = 0
+  private let traceEntry: @Sendable (RialtoClient, Dot, Stamp) async -> JSON?
+  private var tracingAccounts: Set<AccountID> = []
+  private var nextTrace = ContinuousClock.now
 
   private(set) var streams: [EventStream] = []
   /// Ask the node and the cluster, while there are streams that want it.
@@ -55,6 +62,7 @@ actor ClusterReporter {
     _ configuration: GatewayConfiguration, _ upstream: Upstream, _ marketData: MarketData, on executor: LoopExecutor
   ) {
     (self.upstream, self.marketData, self.executor) = (upstream, marketData, executor)
+    traceEntry = configuration.traceEntry
     home = configuration.isInNode ? configuration.nodes[0] : nil
     // A local cluster names its nodes. Their first addresses would stay as unreachable nodes after a restart.
     let seeds = configuration.demo == nil || configuration.isInNode ? configuration.nodes : []
@@ -90,6 +98,22 @@ actor ClusterReporter {
       throw .noCheckpoint(before: found.last?.number)
     }
     return JSON(checkpoint.json)
+  }
+
+  /// How an order reached each node that answers. The caller MUST have checked that the order is the account's.
+  func trace(_ dot: Dot, _ stamp: Stamp, for account: AccountID) async throws(APIError) -> JSON {
+    guard tracingAccounts.count < Self.tracesWaitingMax, tracingAccounts.insert(account).inserted else {
+      throw .notReady("Earlier traces are still running. Retry in a second.")
+    }
+    defer { tracingAccounts.remove(account) }
+    let turn = max(nextTrace, ContinuousClock.now)
+    nextTrace = turn + .milliseconds(Self.traceGapMilliseconds)
+    try? await Task.sleep(until: turn)
+    let nodes: [JSON] = await survey.askAll { [traceEntry] client in await traceEntry(client, dot, stamp) }
+    return JSON.object { json in
+      json["order"] = dot.description
+      json.member("nodes", JSON.array(nodes))
+    }
   }
 
   func perform(_ action: DemoAction, in demo: any DemoCluster) async throws(APIError) -> JSON {
@@ -148,8 +172,11 @@ actor ClusterReporter {
   private func reportCluster() async {
     var last = (json: JSON(), number: 0)
     while streams.contains(where: \.wantsCluster), !Task.isCancelled {
-      let next = ContinuousClock.now + .milliseconds(Self.clusterIntervalMilliseconds)
-      let json = JSON(await report().json)
+      let (start, interval) = (ContinuousClock.now, Self.clusterIntervalMilliseconds)
+      let newest = await report()
+      let milliseconds: Int = min(max(interval.perNode * newest.nodes.count, interval.min), interval.max)
+      let next = start + .milliseconds(milliseconds)
+      let json = JSON(newest.json)
       if json != last.json { last = (json, last.number + 1) }
       let event = ServerEvent("cluster", at: marketData.catalog.milliseconds, json)
       for stream in streams where stream.wantsCluster && stream.isWritable && stream.lastReport != last.number {

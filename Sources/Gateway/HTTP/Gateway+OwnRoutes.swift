@@ -37,7 +37,8 @@ extension Gateway {
       try expect(.GET)
       let (key, parameters) = try caller(request, .read)
       guard let key else { throw .noKey }
-      return try await trading.bothStates(of: parts[1], key.account, parameters)
+      let tracer = parameters.isOn("trace") ? cluster : nil
+      return try await trading.bothStates(of: parts[1], key.account, parameters, tracedBy: tracer)
     case ("demo", 2):
       try expect(.POST)
       return try await perform(parts[1], request)
