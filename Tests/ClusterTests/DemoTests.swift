@@ -77,6 +77,11 @@ import Testing
     #expect(try await first.process.exitCode() == 0)
   }
 
+  @Test(arguments: ["2", "10"]) func otherSizesAreRefused(nodes: String) async throws {
+    let outcome = try await shell(#""$0" demo --port 0 --nodes "$1""#, [nodes])
+    #expect(outcome.code == 2 && outcome.errors.contains("between 3 and 9"), "\(outcome)")
+  }
+
   /// A user pushes the price far away, and an operator pins it there with a band, steps and a freeze.
   private func checkControls(in demo: Demo, _ client: RialtoClient) async throws {
     let symbol = try #require(Symbol("BTC-USD"))

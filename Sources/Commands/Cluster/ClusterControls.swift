@@ -24,7 +24,7 @@ struct ClusterControls: DemoCluster {
     case .kill(let name): try await run(["kill"], known(name))
     case .pause(let name): try await run(["pause"], known(name))
     case .corrupt(let name): try await run(["corrupt", "--kind", Corruption.bitflipBook.name], known(name))
-    case .cut(let name): try await run(["partition"], others(than: known(name)) + "/" + name)
+    case .cut(let names): try await run(["partition"], others(than: names) + "/" + names)
     case .add: try await run(["add"], freeName())
     case .heal: try await heal()
     }
@@ -42,9 +42,10 @@ struct ClusterControls: DemoCluster {
     return name
   }
 
-  private func others(than name: String) throws -> String {
-    let others = try directory.settings().names.filter { $0 != name }
-    guard !others.isEmpty else { throw CommandError("\(name) is the only node, so it cannot be cut off") }
+  private func others(than names: String) throws -> String {
+    let side = try names.components(separatedBy: ",").map { try known($0) }
+    let others = try directory.settings().names.filter { !side.contains($0) }
+    guard !others.isEmpty else { throw CommandError("there is no other node, so \(names) cannot be cut off") }
     return others.joined(separator: ",")
   }
 

@@ -5,7 +5,6 @@ import RialtoClient
 
 /// One demo from its start until its task is cancelled: nodes, money, traders and the page.
 struct DemoRun: Sendable {
-  private static let nodes = 3
   private static let portsMax = 100
   private static let quotedLinesMax = 60
   private static let restockSeconds = 10
@@ -18,7 +17,7 @@ struct DemoRun: Sendable {
   private var directory: ClusterDirectory { cluster.directory }
 
   func run() async throws {
-    let traders = DemoTraders.all(in: directory, nodes: Self.nodes)
+    let traders = DemoTraders.all(in: directory, nodes: options.nodes)
     let bank = DemoBank(traders: traders)
     try await startNodes()
     let client = try await directory.connect(cluster.names[0], as: .fees)
@@ -47,22 +46,24 @@ struct DemoRun: Sendable {
   private func startNodes() async throws {
     try directory.claim(making: true)
     defer { directory.release() }
-    var settings = ClusterDirectory.Settings(nodes: Self.nodes, fanout: 3, seed: 0, logLevel: "warning")
+    var settings = ClusterDirectory.Settings(nodes: options.nodes, fanout: 3, seed: 0, logLevel: "warning")
     // A log of this length is a small part of the file. A node that is further behind starts from a snapshot.
     let entries = "\(options.fileMegabytes * 400)"
-    settings.nodeOptions = ["--retain": entries, "--join-entries": entries, "--scrub-interval": "2s"]
+    // A check must find injected damage before a maker moves the damaged order.
+    settings.nodeOptions = ["--retain": entries, "--join-entries": entries, "--scrub-interval": "400ms"]
     try directory.create(settings)
     try await Self.start(cluster)
   }
 
   /// - Throws: with more of the failed node's log than usual, and without its path: the demo deletes the file.
   static func start(_ cluster: LocalCluster) async throws {
-    for name in ClusterDirectory.names(nodes) {
+    try await ClusterStart.run(cluster.directory.settings().names) { name in
       do { try await cluster.start(name) } catch var error as CommandError {
-        error.quoted = cluster.directory.node(name).logTail(lines: quotedLinesMax)
+        error.quoted = cluster.directory.node(name).logTail(lines: Self.quotedLinesMax)
         error.advice = "The demo deletes its files. To keep the logs, run `rialto cluster up`."
         throw error
       }
+      return true
     }
   }
 
@@ -99,7 +100,7 @@ struct DemoRun: Sendable {
     let initiator = InitiatorSettings(
       folder: directory.initiatorFolder, addresses: [fix], dictionary: InitiatorSettings.findDictionary())
     try initiator.write()
-    let welcome = DemoWelcome(directory: directory, http: http, fix: fix, initiator: initiator)
+    let welcome = DemoWelcome(directory: directory, nodes: options.nodes, http: http, fix: fix, initiator: initiator)
     try welcome.bot.write(toFile: welcome.botPath, atomically: false, encoding: .utf8)
     Output.progress("")
     if options.json { return Output.result(try welcome.json().text) }
@@ -124,7 +125,8 @@ struct DemoRun: Sendable {
       }
       await narrator.tell(report, client: connection)
       if second % Self.restockSeconds == 0, let connection { try? await bank.restock(at: connection) }
-      if second % Self.renewalSeconds == 0, sound.count == report.nodes.count, sound.count >= Self.nodes {
+      let canSpareOne = sound.count == report.nodes.count && sound.count >= DemoCommand.nodeCounts.lowerBound
+      if second % Self.renewalSeconds == 0, canSpareOne {
         do { try await renewLargestFile(among: sound) } catch  where !Task.isCancelled { DemoNarrator.say("\(error)") }
       }
       try await Task.sleep(for: .seconds(1))

@@ -6,6 +6,7 @@ struct DemoWelcome {
   private static let systemFolders = ["/bin", "/usr/bin", "/usr/local/bin"]
 
   let directory: ClusterDirectory
+  let nodes: Int
   let http: Address
   let fix: Address
   let initiator: InitiatorSettings
@@ -24,6 +25,12 @@ struct DemoWelcome {
     return settings.isEmpty ? nil : "export " + settings.joined(separator: " ")
   }
 
+  /// The smallest majority, and the rest.
+  private var partition: String {
+    let (names, majority) = (ClusterDirectory.names(nodes), nodes / 2 + 1)
+    return names[..<majority].joined(separator: ",") + "/" + names[majority...].joined(separator: ",")
+  }
+
   private var suggestions: [(name: String, title: String, commands: [String])] {
     let order = """
       q="symbol=BTCUSD&side=BUY&type=MARKET&quoteOrderQty=100&timestamp=$(date +%s)000"; \
@@ -39,7 +46,7 @@ struct DemoWelcome {
         "faults", "Break a node while the markets keep trading",
         [
           "rialto cluster kill n2; sleep 8; rialto cluster restart n2",
-          "rialto cluster partition n1,n2/n3; sleep 8; rialto cluster heal",
+          "rialto cluster partition \(partition); sleep 8; rialto cluster heal",
           "rialto cluster corrupt n1 --kind bitflip-book",
         ]
       ),
@@ -51,6 +58,7 @@ struct DemoWelcome {
     let allowance = DemoBank.allowance.map { "\($0.amount.grouped) \($0.asset)" }.joined(separator: ", ")
     let access: [[StyledText]] = [
       ["Page", StyledText("http://\(http)/", .bold)],
+      ["Cluster", "http://\(http)/#cluster to watch the nodes gossip, split and heal"],
       ["Operator", "http://\(http)/#operator to freeze accounts, set fees and bands"],
       ["API", "Binance Spot at that address; key and secret demo-7 for account 7"],
       ["FIX 4.4", "\(fix); QuickFIX settings: \(initiator.path)"],
@@ -62,7 +70,7 @@ struct DemoWelcome {
       ["Accounts", "\(DemoBank.accounts.lowerBound) to \(DemoBank.accounts.upperBound), each with \(allowance)"],
     ]
     let facts = access + remarks + terms
-    return [StyledText("An exchange on three nodes is running.", .bold) + " Ctrl-C ends it and deletes its files."]
+    return [StyledText("An exchange on \(nodes) nodes is running.", .bold) + " Ctrl-C ends it and deletes its files."]
       + StyledText.table(facts, [.left, .left]).map { "  " + $0 } + [""]
       + suggestions.flatMap { [StyledText($0.title + ":", .green)] + $0.commands.map { StyledText("  " + $0) } } + [""]
   }
