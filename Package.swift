@@ -148,7 +148,7 @@ let package = Package(
       exclude: [
         "page.html", "page.css", "base.js", "amounts.js", "instruments.js", "market.js", "orders.js", "account.js",
         "funds.js", "cluster.js", "charts.js", "terms.js", "dialogs.js", "operator.js", "keys.js", "start.js",
-        "ticket.js", "checks.js", "sentences.js", "plot.js",
+        "ticket.js", "checks.js", "sentences.js", "plot.js", "picture.js", "trace.js",
       ].map { "Page/" + $0 },
       swiftSettings: strict),
     // Sends order flows to nodes, or replays them: the loops that commands run for every operation.

@@ -179,7 +179,15 @@ def keys(screen: Screen) -> None:
             other = Screen(screen.page.context.browser, http=node["http"])
             add = f"account add root --account 0 --scopes admin --json --to {node['address']}"
             admin = subprocess.check_output(["env", "RIALTO_KEY_FILE=safe/key", RIALTO, *add.split()])
+            define = f"instrument define BTC-USD --to {node['address']}"
+            subprocess.check_output(["env", "RIALTO_KEY_FILE=safe/key", RIALTO, *define.split()])
             manage_keys(other, json.loads(admin))
+            # Nodes answer a trace only to an admin, so the gateway asks for the customer.
+            view(other, "Trade")
+            expect(other("#instrument")).to_contain_text("BTC-USD")
+            other.place("Buy", "1", "1", "own").click()
+            expect(other("#arrivals")).to_contain_text("a client")
+            other.expect_books("A")
             other.expect_no_errors(allowed=REFUSED)
             other.page.close()
         finally:

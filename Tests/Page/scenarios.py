@@ -7,6 +7,7 @@ import time
 
 import controls
 import money
+import picture
 import tickets
 from playwright.sync_api import expect
 from support import Screen, chromium, flow, get, node, rialto, running
@@ -60,7 +61,7 @@ def empty_cluster(screen):
     expect(screen("#no-market")).to_contain_text(f"rialto flow random --to {node('n1')['address']} --rate 50")
 
 
-scenarios += money.SCENARIOS + controls.SCENARIOS + tickets.SCENARIOS
+scenarios += [picture.watch_a_demo, *money.SCENARIOS, *controls.SCENARIOS, *tickets.SCENARIOS]
 
 
 @scenario
@@ -198,6 +199,8 @@ def kill(screen):
     other.expect_healthy()
     screen.demo("Kill n2")
     expect(screen.state("n2")).to_have_text("down")
+    screen.expect_books("A?A")
+    expect(screen("#links line")).to_have_count(1)
     expect(screen("#events")).to_contain_text("n2 stopped writing")
     expect(screen.member("n2")).to_contain_text("member, no writer")
     expect(screen("#cluster-facts")).to_contain_text("2 of 3 up · 2 writing")
@@ -228,8 +231,12 @@ def cut_off(screen):
     screen.demo("Cut off n3")
     expect(screen.state("n3")).to_have_text("cut off")
     expect(screen.member("n3")).to_contain_text("no link to n1, n2")
+    screen.place("Buy", "1", "60", "apart").click()
+    screen.expect_books("AAB")
+    expect(screen("#arrivals .hop").last).to_contain_text("n3–not yet")
     screen.demo("Heal all")
     screen.expect_healthy()
+    expect(screen("#hops line")).to_have_count(2)
 
 
 @scenario
@@ -251,8 +258,9 @@ def corrupt(screen):
     screen.demo("Corrupt n2")
     expect(screen("#findings li", has_text="n2:").first.locator(".badge")).to_have_text("repaired")
     screen.expect_healthy()
-    hashes = """rows => new Set(rows.map(row => row.querySelector("i").style.background + row.textContent)).size"""
-    screen.until("one hash in one colour", lambda: screen(".hash").evaluate_all(hashes) == 1)
+    expect(screen("[data-name=n2] .damage")).to_be_visible()
+    expect(screen("#damage")).to_contain_text(re.compile("Damage at n2: repaired.*(BTC|ETH)-USD", re.DOTALL))
+    screen.until("one hash", lambda: len(set(screen(".hash").all_text_contents())) == 1)
 
 
 @scenario
@@ -261,6 +269,8 @@ def add(screen):
     screen.demo("Add a node")
     screen.expect_healthy(4)
     expect(screen("#events")).to_contain_text("n4 joined")
+    expect(screen("[data-name=n4] .mutex")).to_be_visible()
+    expect(screen("#mutex")).to_contain_text("n4 held it last")
 
 
 @scenario
@@ -270,6 +280,7 @@ def hostile_name_and_widths(screen):
     with running("node", *place, "--peer", node("n1")["address"], "--name", HOSTILE_NAME):
         expect(screen.member(HOSTILE_NAME)).to_be_visible()
         expect(screen("#events")).to_contain_text(f"{HOSTILE_NAME} joined")
+        expect(screen("#mutex")).to_contain_text(HOSTILE_NAME)
         expect(screen("main script, main img")).to_have_count(0)
         for width in [380, 680, 900, 1100, 1360, 1600]:
             screen.page.set_viewport_size({"width": width, "height": 900})

@@ -1,12 +1,10 @@
 """Saves pictures of `rialto demo` and of the page under load into the directory that the command line names."""
 
-import json
 import pathlib
-import subprocess
 import sys
 
 from playwright.sync_api import Browser, expect
-from support import RIALTO, Screen, chromium, flow
+from support import Screen, chromium, demo, flow
 
 # Long enough to fill the chart with candles of one second.
 FLOW_SECONDS = 66
@@ -23,36 +21,56 @@ def save(screen, directory, name):
             screen.page.screenshot(path=directory / f"{name}-{width}-{theme}.png", full_page=True)
 
 
-def demo(browser: Browser, directory: pathlib.Path) -> None:
-    """page.png is the picture in the README."""
-    with subprocess.Popen([RIALTO, "demo", "--port", "0", "--json"], stdout=subprocess.PIPE) as process:
-        try:
-            screen = Screen(browser, height=1202, http=json.loads(process.stdout.readline())["http"])
-            screen.page.wait_for_timeout(FLOW_SECONDS * 1000)
-            price = float(screen("#bids button span").first.text_content())
-            for order in [("Buy", "0.02", None, "take-1"), ("Sell", "0.01", None, "take-2"),
-                          ("Sell", "0.05", f"{price + 400:.0f}", "ask-1")]:
-                expect(screen.place(*order).locator(".badge")).to_contain_text("final")
-            expect(screen.place("Buy", "0.1", f"{price - 400:.0f}", "bid-1")).to_be_visible()
-            screen.page.screenshot(path=directory / "page.png")
-            screen.button("Audit the ledger").click()
-            expect(screen("#audit-verdict")).to_have_text("all money is accounted for")
-            save(screen, directory, "demo")
-            screen.page.set_viewport_size({"width": 390, "height": 664})
-            screen.page.wait_for_timeout(400)
-            screen.page.screenshot(path=directory / "phone.png")
-            screen("nav a", has_text="Operator").click()
-            expect(screen("#subject")).to_be_visible()
-            save(screen, directory, "operator")
-            screen.page.close()
-        finally:
-            process.terminate()
+def exchange(browser: Browser, directory: pathlib.Path) -> None:
+    """page.png is the picture in docs/monitoring.md."""
+    with demo(nodes=3) as start:
+        screen = Screen(browser, height=1000, http=start["http"])
+        screen.page.wait_for_timeout(FLOW_SECONDS * 1000)
+        price = float(screen("#bids button span").first.text_content())
+        for order in [("Buy", "0.02", None, "take-1"), ("Sell", "0.01", None, "take-2"),
+                      ("Sell", "0.05", f"{price + 400:.0f}", "ask-1")]:
+            expect(screen.place(*order).locator(".badge")).to_contain_text("final")
+        expect(screen.place("Buy", "0.1", f"{price - 400:.0f}", "bid-1")).to_be_visible()
+        screen.page.screenshot(path=directory / "page.png")
+        screen.button("Audit the ledger").click()
+        expect(screen("#audit-verdict")).to_have_text("all money is accounted for")
+        save(screen, directory, "demo")
+        screen.page.set_viewport_size({"width": 390, "height": 664})
+        screen.page.wait_for_timeout(400)
+        screen.page.screenshot(path=directory / "phone.png")
+        screen("nav a", has_text="Operator").click()
+        expect(screen("#subject")).to_be_visible()
+        save(screen, directory, "operator")
+        screen.page.close()
+
+
+def gossip(browser: Browser, directory: pathlib.Path) -> None:
+    """gossip.png is the picture in the README."""
+    with demo(nodes=8) as start:
+        screen = Screen(browser, width=1200, http=start["http"], device_scale_factor=1.5)
+        screen.demo("Add a node")
+        screen.expect_healthy(9)
+        # A maker may move the damaged order before a check finds it.
+        while not screen("#damage").text_content():
+            screen.demo("Corrupt n2")
+            screen.page.wait_for_timeout(3000)
+        expect(screen("#damage")).to_contain_text("repaired")
+        screen.expect_healthy(9)
+        screen.demo("Split in two")
+        expect(screen("#members .hash", has_text="behind")).to_have_count(4)
+        screen.place("Buy", "0.01", "50000", "traced").click()
+        expect(screen("#hops line")).to_have_count(4)
+        expect(screen("#arrivals")).not_to_contain_text("tentative")
+        panel, table = screen("#cluster").bounding_box(), screen("#cluster table").bounding_box()
+        screen.page.screenshot(path=directory / "gossip.png", clip={**panel, "height": table["y"] - panel["y"]})
+        screen.page.close()
 
 
 def main(directory):
     directory.mkdir(parents=True, exist_ok=True)
     with chromium() as browser:
-        demo(browser, directory)
+        gossip(browser, directory)
+        exchange(browser, directory)
         screen = Screen(browser)
         expect(screen("#no-market")).to_be_visible()
         save(screen, directory, "empty")

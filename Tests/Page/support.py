@@ -9,6 +9,8 @@ import subprocess
 import sys
 import time
 import urllib.request
+from collections.abc import Iterator
+from typing import Any
 
 from playwright.sync_api import expect, sync_playwright
 
@@ -38,6 +40,17 @@ def running(*arguments):
     finally:
         process.kill()
         process.wait()
+
+
+@contextlib.contextmanager
+def demo(nodes: int) -> Iterator[dict[str, Any]]:
+    """Runs `rialto demo` for as long as the block lasts, and gives what it prints at its start."""
+    command = [RIALTO, "demo", "--nodes", str(nodes), "--port", "0", "--json"]
+    with subprocess.Popen(command, stdout=subprocess.PIPE) as process:
+        try:
+            yield json.loads(process.stdout.readline())
+        finally:
+            process.terminate()
 
 
 def flow(rate):
@@ -139,6 +152,13 @@ class Screen:
     def expect_healthy(self, count=3):
         expect(self("#members .badge")).to_have_text(["up"] * count)
         expect(self("#agreement")).to_have_text("all agree")
+        expect(self("#nodes .letter")).to_have_text(["A"] * count)
+
+    def expect_books(self, letters: str) -> None:
+        """The picture gives its nodes these letters, and each letter a colour of its own."""
+        expect(self("#nodes .letter")).to_have_text(list(letters))
+        colours = "discs => new Set(discs.map(disc => getComputedStyle(disc).fill)).size"
+        self.until(f"the colours are {letters}", lambda: self(".disc").evaluate_all(colours) == len(set(letters)))
 
     def expect_no_errors(self, allowed=None):
         """Chromium logs every refused or failed request as an error; `allowed` matches those that a test causes."""

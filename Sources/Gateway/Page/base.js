@@ -114,6 +114,10 @@ function closeSocket(socket) {
 const wholeNumbers = new Intl.NumberFormat("en-US");
 const formatCount = count => count == null ? "–" : wholeNumbers.format(count);
 
+/** Keeps the end of a long name, where nodes usually differ. */
+const shortened = ([...letters]) => (letters.length > 9 ? letters.toSpliced(5, letters.length - 8, "…") : letters)
+  .join("");
+
 function formatTime(milliseconds) {
   const date = new Date(milliseconds);
   return [date.getHours(), date.getMinutes(), date.getSeconds()].map(part => String(part).padStart(2, "0")).join(":");

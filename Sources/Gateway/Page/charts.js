@@ -98,7 +98,6 @@ const drawTimeline = chart("timeline", plot => {
   const now = serverNow(), known = Math.min(openedAt + clockOffsetMilliseconds, cluster.events[0]?.at_ms ?? now);
   const min = now - Math.min(Math.max(now - known, timelineMillisecondsMin), timelineMillisecondsMax);
   const start = Math.max(min, known);
-  const shortened = ([...letters]) => letters.length > 9 ? `${letters.slice(0, 8).join("")}…` : letters.join("");
   const names = cluster.members.map(({ name }) => shortened(name));
   plot.left += plot.roomFor(names);
   plot.top += 16;

@@ -27,13 +27,18 @@ const runningActions = new Set();
 const servingMember = () => cluster?.members.find(member => member.name === cluster.node);
 const pageOf = member => `http://${member.http}/`;
 
+/** Changes with the state of the cluster, but not with its counters. */
+const outline = () => JSON.stringify([
+  cluster?.members.map(member => [conditionOf(member), member.book_group]), cluster?.findings, cluster?.good,
+  cluster?.join_mutex,
+]);
+
 function takeCluster(next) {
   // A change of state is drawn at once; counters wait for the next frame.
-  const outline = () => JSON.stringify([cluster?.members.map(conditionOf), cluster?.findings, cluster?.good]);
   const before = outline();
   cluster = next;
   const draw = outline() === before ? drawSoon : drawNow;
-  draw(drawMembers, drawHistory, drawConnection, drawEmptyState);
+  draw(drawMembers, drawPicture, drawTrace, drawHistory, drawConnection, drawEmptyState);
 }
 
 // Members
@@ -53,14 +58,8 @@ function conditionOf(member) {
   return member.verdict === "behind" ? ["behind", "warn"] : ["up", "good"];
 }
 
-/** Both ends list a cut link. A node counts as cut off when it has lost most of the running nodes. */
-const isCutOff = ({ cut_from }) => cut_from.length * 2 > cluster.members.filter(({ state }) => state === "up").length;
-
-/** Equal hashes give equal colours. Two hues make a chance likeness rare. */
-function colourOf(hash) {
-  const [first, second] = [0, 4].map(start => `oklch(.7 .11 ${parseInt(hash.slice(start, start + 4), 16) % 360})`);
-  return `linear-gradient(90deg, ${first} 66%, ${second} 0)`;
-}
+/** Both ends list a cut link. A node is cut off when it has lost at least half of the running nodes. */
+const isCutOff = ({ cut_from }) => cut_from.length * 2 >= cluster.members.filter(({ state }) => state === "up").length;
 
 const idleWord = members => members.every(member => member.starting) ? "starting" : "not writing";
 
@@ -89,6 +88,8 @@ function drawMembers() {
   show(byId("cluster-facts"), `view ${cluster.view} · ${counts} · ${cluster.judgement}`);
   showList(byId("remarks"), cluster.remarks, text => text, text => element("p", "note warn", text));
   set(byId("demo"), "hidden", !cluster.demo);
+  set(byId("split"), "hidden", up.length < 2);
+  set(byId("split").dataset, "node", up.slice(Math.ceil(up.length / 2)).map(({ name }) => name).join());
   set(byId("faults"), "hidden", !cluster.demo);
   showList(byId("members"), cluster.members, member => member.name, createMember, drawMember);
 }
@@ -117,13 +118,13 @@ function drawMember(row, member) {
   show(state.children[1], cut || roleOf(member));
 
   const [swatch, digits, verdict] = hash.children;
-  if (hash.title !== (member.book_hash ?? "")) {
-    hash.title = member.book_hash ?? "";
-    swatch.style.background = member.book_hash ? colourOf(member.book_hash) : "";
-  }
-  set(swatch, "hidden", !member.book_hash);
-  show(digits, member.book_hash?.slice(0, 8) ?? "–");
+  const isPresent = showsPresentHash(member), shownHash = isPresent ? member.present_book_hash : member.book_hash;
+  set(hash, "title", shownHash ?? "");
+  showBook(swatch, swatch, member.book_group);
+  set(swatch, "hidden", !shownHash);
+  show(digits, shownHash?.slice(0, 8) ?? "–");
   const verdicts = { agrees: ["= agrees", "good"], behind: ["… behind", "warn"], differs: ["≠ differs", "bad"] };
+  if (isPresent) verdicts.agrees = ["tentative", "warn"];
   show(verdict, ...verdicts[member.verdict] ?? ["", ""]);
 
   show(lag, formatDuration(member.finality_lag_ms), member.finality_lag_ms >= 1000 ? "number warn" : "number");
@@ -139,7 +140,7 @@ function drawMember(row, member) {
 
 async function runDemoAction(button) {
   if (button.ariaDisabled === "true" || runningActions.has(button)) return;
-  const node = button.closest("tr")?.dataset.node;
+  const node = button.closest("[data-node]")?.dataset.node;
   const query = node === undefined ? "" : `?${new URLSearchParams({ node })}`;
   const name = button.ariaLabel ?? button.textContent;
   const note = (text, tone = "") => show(byId("demo-note"), text, `note ${tone}`);
@@ -173,9 +174,9 @@ function drawHistory() {
     element("li", "", time(event.at_ms), element("span", "", eventSentences[event.kind]?.(event) ?? event.kind)));
   showList(byId("findings"), newest(cluster.findings), finding => [finding.node, finding.number, finding.noticed_ms],
     finding => element("li", "", time(finding.noticed_ms), element("span"), element("span")),
-    (row, { node, state, text }) => {
+    (row, { node, state, text, details }) => {
       show(row.children[1], state, `badge ${findingTones[state] ?? "bad"}`);
-      show(row.children[2], `${node}: ${text}`);
+      show(row.children[2], [`${node}: ${text}`, ...details].join("; "));
     });
   // The time line also moves with the clock; see `onHeartbeat`.
   const mark = JSON.stringify([cluster.events.at(-1), cluster.findings.length, cluster.members.length]);

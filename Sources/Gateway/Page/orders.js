@@ -219,6 +219,7 @@ function changeKey() {
   enteredKey = { name: byId("key").value, secret: byId("secret").value };
   show(byId("key-name"), enteredKey.name);
   orders.clear();
+  closeTrace();
   stopAccount();
   account = emptyAccount();
   byId("audit").hidden = true;
@@ -280,7 +281,12 @@ function drawOrders() {
 
 function createOrderRow({ orderId }) {
   const row = fromTemplate("order"), cancel = row.querySelector("button");
-  cancel.onclick = () => cancelOrder(orderId);
+  row.onclick = event => {
+    event.preventDefault();
+    if (event.target === cancel) cancelOrder(orderId);
+    // A click may also end the selection of an id.
+    else if (event.target.href || getSelection().isCollapsed) openTrace(idOfNumber(orderId));
+  };
   cancel.onfocus = cancel.onblur = cancel.onpointerenter = cancel.onpointerleave = markDoomedRows;
   return row;
 }
@@ -320,7 +326,7 @@ function drawOrder(row, order) {
   const { name = order.symbol, quote = "" } = instrumentOf(order.symbol) ?? {};
   const size = !isZero(order.origQuoteOrderQty) ? `${name} for ${formatMoney(order.origQuoteOrderQty, quote)}`
     : `${trimZeros(order.origQty)} ${name} at ${isZero(order.price) ? "market" : order.price}`;
-  show(title, `${order.side === "BUY" ? "Buy" : "Sell"} ${size}`);
+  show(title.firstChild, `${order.side === "BUY" ? "Buy" : "Sell"} ${size}`);
   const list = order.listKind && `${listWords[order.listKind]} ${idOfNumber(order.orderListId)}`;
   show(terms, [list, triggerOf(order), ...conditionsOf(order)].filter(Boolean).join(" · "));
   const after = order.finalAfter === undefined ? "" : ` after ${formatDuration(order.finalAfter)}`;

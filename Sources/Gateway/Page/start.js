@@ -63,12 +63,13 @@ function onHeartbeat(event) {
   heartbeats += 1;
   if (isWatching) {
     refreshMarket();
+    refreshTrace();
     if (market.instrument?.status !== "TRADING" || heartbeats % 3 === 0) loadInstruments();
     if (heartbeats % 3 === 1) refreshAccount();
     if (heartbeats % 3 === 0) refreshOperator();
     if (heartbeats % 3 === 2) loadClock();
     if (account.cancelTime) drawSoon(drawCancelAfter);
-    if (heartbeats % 2 === 0) drawSoon(drawTimeline);
+    if (heartbeats % 2 === 0) drawSoon(drawTimeline, drawPicture);
   }
   onSignOfLife();
 }
@@ -162,10 +163,15 @@ byId("forget-key").onclick = () => {
   forgetNewKey();
   byId("add-key").elements.label.focus();
 };
-// The fragment names the view, so this link must not change it.
-byId("connection").onclick = event => {
+// The fragment names the view, so these links must not change it.
+byId("connection").onclick = byId("to-cluster").onclick = event => {
   event.preventDefault();
+  byId("cluster").scrollIntoView();
   byId("cluster").focus();
+};
+byId("close-trace").onclick = () => {
+  closeTrace();
+  byId("trace").focus();
 };
 window.onhashchange = showView;
 byId("cluster").onclick = ({ target }) => {
