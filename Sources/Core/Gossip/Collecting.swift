@@ -75,8 +75,12 @@ struct Collecting: Sendable {
     if now >= since + Self.turnMicrosecondsMax { begin(turn &+ 1, now) }
     watch(clock, now)
     busySince = isBusy ? busySince ?? now : nil
-    let patience = min(max(3 * longestWait, Self.patienceMicroseconds.lowerBound), Self.patienceMicroseconds.upperBound)
     isDirect = needsDirect || now < directUntil || now >= waitsSince + patience
+  }
+
+  /// How long this writer waits for a tally.
+  var patience: UInt64 {
+    min(max(3 * longestWait, Self.patienceMicroseconds.lowerBound), Self.patienceMicroseconds.upperBound)
   }
 
   private var waitsSince: UInt64 { min(busySince ?? .max, servedMicroseconds + Self.idleMicroseconds) }

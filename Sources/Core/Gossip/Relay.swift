@@ -94,9 +94,11 @@ struct Relay: Sendable {
   /// - Parameters:
   ///   - isBusy: something waits to become final.
   ///   - expected: the only member that has a reason to speak to this node now; nil if all have.
+  ///   - patience: how long frames may take at the present load. Signed heartbeats would only add to an overload.
   ///   - candidates: who may be asked for a member's word.
   mutating func look(
     nowMicroseconds now: UInt64, me: OriginIndex?, isBusy: Bool, expected: OriginIndex? = nil,
+    patience: UInt64 = 0,
     candidates: (OriginIndex) -> [PeerIndex],
     _ generator: inout SeededGenerator
   ) {
@@ -105,7 +107,7 @@ struct Relay: Sendable {
       let since = members[place].sinceMicroseconds ?? now
       members[place].sinceMicroseconds = since
       let heard = watch.lastHeartbeat(at: place).map { $0.microseconds + $0.stalledMicroseconds } ?? 0
-      guard members[place].isWriter, now >= max(since, heard) + Self.silenceMicroseconds
+      guard members[place].isWriter, now >= max(since, heard) + max(patience, Self.silenceMicroseconds)
       else {
         if let expected, members[place].origin != expected { members[place].sinceMicroseconds = now }
         stopAsking(place)
@@ -223,6 +225,7 @@ extension Gossip {
     guard seam(.relay, true) else { return }
     relay.look(
       nowMicroseconds: now, me: me, isBusy: isBusy, expected: hasFallenBack || collector == me ? nil : collector,
+      patience: collecting?.patience ?? 0,
       candidates: { [table = peers] subject in
         let others = table.indices.filter {
           table[$0].isConnected && table[$0].isWritable && table[$0].speaker != subject
