@@ -106,7 +106,10 @@ public struct GossipNode {
   public var vector: VersionVector { VersionVector(logs.map(\.held.sequence)) }
   public func held(_ origin: OriginIndex) -> UInt64 { logs[origin.int].held.sequence }
 
-  public mutating func linkUp(_ peer: PeerIndex, isMember: Bool) { gossip.linkUp(peer, isMember: isMember) }
+  public mutating func linkUp(_ peer: PeerIndex, isMember: Bool) {
+    gossip.linkUp(peer, isMember: isMember)
+    gossip.hear(peer, knows: .newest)
+  }
 
   /// The batches accepted since the last call.
   public mutating func takeAccepted() -> [Batch] { exchange(&accepted, with: []) }
@@ -166,6 +169,8 @@ public struct GossipNode {
       guard origin.int < logs.count else { return }
       gossip.receiveServed(origin, through: through, from: peer)
     case .prune(let origins): gossip.receivePrune(origins, from: peer)
+    case .graft(let origins): gossip.receiveGraft(origins, from: peer)
+    case .release: gossip.receiveRelease(from: peer)
     case .heartbeat, .tally, .addresses, .detector, .view, .word, .snapshot, .proof, .head, .version, .recall, .offer,
       .voids,
       .logs, .archive:

@@ -8,14 +8,20 @@ import Testing
 
 /// Which peers get a payload, an announcement or nothing.
 struct GossipTreeTests {
-  /// A node with links to so many others, none of which it has chosen yet.
+  /// A node with links to so many others, of which it has drawn and greeted three.
   private static func gossip(peers: UInt32, _ set: (inout GossipConfiguration) -> Void = { _ in }) -> Gossip {
     var configuration = GossipConfiguration()
     set(&configuration)
     let view = View(number: 0, members: (0...peers).map { OriginIndex($0) })
     var gossip = Gossip(
       me: OriginIndex(peers), view: view, origins: Int(peers) + 1, configuration: configuration, seed: 3)
-    for peer in 0..<peers { gossip.linkUp(PeerIndex(peer), isMember: true) }
+    for peer in 0..<peers {
+      gossip.linkUp(PeerIndex(peer), isMember: true)
+      gossip.hear(PeerIndex(peer), knows: .newest)
+    }
+    // No test reaches this time, so there is no second draw.
+    var greetings: [GossipAction] = []
+    gossip.flush(nowMicroseconds: 1 << 40, &greetings)
     return gossip
   }
 
@@ -31,7 +37,7 @@ struct GossipTreeTests {
   }
 
   private static func pushed(_ actions: [GossipAction]) -> [PeerIndex] {
-    actions.compactMap { if case .send(let peer, .batch) = $0 { peer } else { nil } }
+    actions.compactMap { if case .send(let peer, .batch) = $0 { peer } else { nil } }.sorted()
   }
 
   private static func told(_ actions: [GossipAction]) -> [(peer: PeerIndex, announcement: Announcement)] {
@@ -71,15 +77,22 @@ struct GossipTreeTests {
     #expect(try offer(&gossip, 5, 1, from: other.value) == chosen.sorted())
   }
 
-  @Test func choosingWaitsUntilLinksAreQuietAndTellsTheOtherSide() {
+  @Test(arguments: [false, true]) func aTreeMovesOffALinkThatGoes(isReleased: Bool) throws {
     var gossip = Self.gossip(peers: 20)
-    #expect(flush(&gossip, at: 0).isEmpty && flush(&gossip, at: 99_999).isEmpty)
-    gossip.linkDown(PeerIndex(0))
-    #expect(flush(&gossip, at: 100_000).isEmpty, "a link went: wait another round")
-    let greetings = flush(&gossip, at: 200_000)
-    #expect(greetings.count == 3)
-    #expect(Self.told(greetings).map(\.announcement) == Array(repeating: Announcement([]), count: 3))
-    #expect(flush(&gossip, at: 400_000).isEmpty, "once")
+    let (chosen, five) = (try offer(&gossip, 20, 1), OriginIndex(5))
+    _ = try offer(&gossip, 5, 1, from: chosen[0].value)
+    for peer in chosen[1...] { gossip.receiveDuplicate(five, through: 1, from: peer) }
+    if isReleased { gossip.receiveRelease(from: chosen[0]) } else { gossip.linkDown(chosen[0]) }
+    let actions = flush(&gossip, at: 0) + flush(&gossip, at: 50_000)
+    #expect(actions.count == 2 && chosen[1...].allSatisfy { actions.contains(.send(to: $0, .graft([five]))) })
+    #expect(try offer(&gossip, 20, 2).contains(chosen[0]) == isReleased, "until the peer has moved its trees")
+    // The old link may be the fastest once more. Then the second fastest stays.
+    _ = try offer(&gossip, 5, 2, from: chosen[0].value)
+    for peer in chosen[1...] { gossip.receiveDuplicate(five, through: 2, from: peer) }
+    #expect(flush(&gossip, at: 60_000) + flush(&gossip, at: 110_000) == [.send(to: chosen[2], .prune([five]))])
+    gossip.receivePrune([five], from: chosen[2])
+    gossip.receiveGraft([five], from: chosen[2])
+    #expect(try offer(&gossip, 5, 3, from: chosen[1].value).contains(chosen[2]))
   }
 
   @Test func duplicatesPruneAndRequestsGraft() throws {
@@ -302,8 +315,8 @@ struct GossipTreeTests {
     }
   }
 
-  @Test func aPruneSurvivesTheWire() throws {
-    let message = PeerMessage.prune([OriginIndex(0), OriginIndex(300)])
+  @Test(arguments: [PeerMessage.prune([OriginIndex(0), OriginIndex(300)]), .graft([OriginIndex(300)]), .release])
+  func aChangeOfLinksSurvivesTheWire(message: PeerMessage) throws {
     let read = try message.body.withUnsafeBytes { try PeerMessage(frameType: message.frameType, body: $0) }
     #expect(read == message)
     #expect(throws: CodecError.self) {

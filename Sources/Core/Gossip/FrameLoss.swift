@@ -54,7 +54,7 @@ struct FrameLoss: Sendable {
 
 /// Estimates how badly this node's links lose frames.
 struct LossWatch: Sendable {
-  /// So many are lost that payloads are wanted over all busy links; otherwise a node requests what it misses.
+  /// So many are lost that payloads are wanted over all links of the mesh. Otherwise a node requests its gaps.
   private(set) var isHeavy = false
   /// Enough that requests get lost as well: two peers are asked at once, with little grace, and rounds are shorter.
   private(set) var isThere = false

@@ -85,7 +85,7 @@ extension Gossip {
       frontier.receive(SharedAck(ack, by: shared.members.intersection(others)), held: held)
       if ack.head.sequence > held { repairs.learn(ack.origin, exists: ack.head.sequence) }
       // These need no announcement of it, and can be asked for it.
-      for neighbour in busyPeers { peers[neighbour.int].note(shared) }
+      for link in mesh.links { peers[link.peer.int].note(shared) }
       peers[peer.int].note(shared)
     }
     let (hearsMe, version, writer) = (tally.heard.contains(place: own), frontier.version, view.members[sender])

@@ -3,22 +3,20 @@ import Primitives
 
 /// How payloads travel where the author does not reach everybody by itself.
 ///
-/// Each node keeps a few links busy: `fanout` that it chose at random, and those over which others, who chose it, speak
-/// to it. The first batch of an origin floods these links. A node that receives a duplicate tells the
-/// sender so (`prune`); from then on the sender only announces that origin's batches to it. For each origin this leaves
-/// a tree of the fastest paths. Announcements, gathered per peer, go over the other busy links: a node that misses a
-/// payload asks for it, and that link joins the tree again. Digests find what both of these missed.
+/// The first batch of an origin floods the links of the `Mesh`. A node that receives a duplicate tells the sender so
+/// (`prune`); from then on the sender only announces that origin's batches to it. For each origin this leaves a tree of
+/// the fastest paths. Announcements, gathered per peer, go over the other links: a node that misses a payload asks for
+/// it, and that link joins the tree again. Digests find what both of these missed.
 ///
 /// Sources: Leitão et al., "Epidemic Broadcast Trees", 2007, with a tree for each origin, since there are few of them
 /// and each is then as flat as its neighbourhood allows; Demers et al., "Epidemic Algorithms", 1987, for the digests.
-struct BusyLink: Sendable {
-  /// Payloads and announcements go over it.
-  var isBusy = false
-  var isChosen = false
-  /// The other side has not been told so yet.
+struct TreeLink: Sendable {
+  /// An announcement is due at once, even an empty one.
   var greets = false
-  /// By origin, whether its batches are only announced.
-  private var announced: [Bool] = []
+  /// The origins that the other side has pruned: their batches are only announced to it.
+  var announced = OriginFlags()
+  /// The origins that this side has pruned. Each direction has its own flags, since only a receiver knows its paths.
+  var pruned = OriginFlags()
   /// Pending announcements and prunes, at most one of each for an origin.
   var announcements: [LogRange] = []
   var prunes: [OriginIndex] = []
@@ -37,14 +35,6 @@ struct BusyLink: Sendable {
   var waitingBytes = 0
   var waitingSince: UInt64?
 
-  func isAnnounced(_ origin: OriginIndex) -> Bool { origin.int < announced.count && announced[origin.int] }
-
-  mutating func setAnnounced(_ origin: OriginIndex, _ value: Bool) {
-    guard value || origin.int < announced.count else { return }
-    while announced.count <= origin.int { announced.append(false) }
-    announced[origin.int] = value
-  }
-
   mutating func pushed(_ range: LogRange) {
     if losesFrames { again.merge(range) }
   }
@@ -60,10 +50,34 @@ struct BusyLink: Sendable {
   }
 
   mutating func prune(_ origin: OriginIndex) {
-    setAnnounced(origin, true)
+    pruned[origin] = true
     if !prunes.contains(origin) { prunes.append(origin) }
   }
 
+  mutating func graft(_ origin: OriginIndex) {
+    pruned[origin] = false
+    prunes.removeAll { $0 == origin }
+  }
+
+  /// The link enters the mesh, and is part of every tree until it is pruned.
+  mutating func restart() {
+    (announced, pruned) = (OriginFlags(), OriginFlags())
+    (announcements, prunes, again, toldSince) = ([], [], [], nil)
+  }
+}
+
+/// A flag for each origin, false at first.
+struct OriginFlags: Sendable {
+  private var flags: [Bool] = []
+
+  subscript(origin: OriginIndex) -> Bool {
+    get { origin.int < flags.count && flags[origin.int] }
+    set {
+      guard newValue != self[origin] else { return }
+      while flags.count <= origin.int { flags.append(false) }
+      flags[origin.int] = newValue
+    }
+  }
 }
 
 extension [LogRange] {
@@ -78,73 +92,23 @@ extension [LogRange] {
 }
 
 extension Gossip {
-  // MARK: Busy links
-
-  /// Chooses links until there are `fanout` own ones; where there are few links, all of them.
-  mutating func chooseLinks() {
-    guard areLinksChanged else { return }
-    areLinksChanged = false
-    linksQuietSince = nil
-    var others: [PeerIndex] = []
-    var chosen = 0
-    for index in peers.indices where peers[index].isConnected {
-      if peers[index].link.isChosen { chosen += 1 } else { others.append(PeerIndex(UInt32(index))) }
-    }
-    let wanted = chosen + others.count <= 2 * configuration.fanout ? Int.max : configuration.fanout
-    while chosen < wanted, !others.isEmpty {
-      let peer = others.remove(at: Int(generator.below(UInt64(others.count))))
-      peers[peer.int].link.isChosen = true
-      peers[peer.int].link.greets = !peers[peer.int].link.isBusy
-      peers[peer.int].link.isBusy = true
-      chosen += 1
-    }
-    busyPeers.removeAll(keepingCapacity: true)
-    for index in peers.indices where peers[index].isConnected && peers[index].link.isBusy {
-      busyPeers.append(PeerIndex(UInt32(index)))
-    }
-  }
-
-  /// How long no link must have come or gone; a round, if that is shorter.
-  static let quietMicroseconds: UInt64 = 100_000
-
-  /// At once if there is something to send; else when no link has come or gone for a while, so that the links that
-  /// come first are not everybody's choice.
-  private mutating func chooseLinks(onceQuietAt now: UInt64) {
-    guard areLinksChanged else { return }
-    let since = linksQuietSince ?? now
-    linksQuietSince = since
-    if now >= since + min(Self.quietMicroseconds, configuration.roundMicroseconds) { chooseLinks() }
-  }
-
-  mutating func makeBusy(_ peer: PeerIndex) {
-    guard !authorReachesAll, peers[peer.int].isConnected, !peers[peer.int].link.isBusy else { return }
-    peers[peer.int].link.isBusy = true
-    busyPeers.insert(peer, at: busyPeers.firstIndex { $0 > peer } ?? busyPeers.count)
-  }
-
-  mutating func linkChanged(_ peer: PeerIndex) {
-    busyPeers.removeAll { $0 == peer }
-    areLinksChanged = true
-    linksQuietSince = nil
-  }
-
   // MARK: Spreading
 
-  /// Pushes or announces a batch over the busy links.
+  /// Pushes or announces a batch over the links of the mesh.
   mutating func spread(
     _ batch: Batch, _ message: PeerMessage, from source: PeerIndex?, _ actions: inout [GossipAction]
   ) {
     if let source {
-      if repairs.asked(batch.origin, of: source) == nil { makeBusy(source) }
       while parents.count <= batch.origin.int { parents.append(nil) }
       parents[batch.origin.int] = source
     }
-    chooseLinks()
-    for peer in busyPeers where peer != source {
-      let isHeld = peers[peer.int].isKnownToHold(batch.origin, batch.lastSequence)
-      guard !isHeld else { continue }
+    mesh.countBatch()
+    for step in mesh.links.indices {
+      // The peer that gets a batch first relays it most, so each origin begins with another one.
+      let peer = mesh.links[(step + batch.origin.int) % mesh.links.count].peer
+      guard peer != source, !peers[peer.int].isKnownToHold(batch.origin, batch.lastSequence) else { continue }
       let range = LogRange(origin: batch.origin, from: batch.firstSequence, through: batch.lastSequence)
-      let isAnnounced = peers[peer.int].link.isAnnounced(batch.origin) && !peers[peer.int].link.losesFrames
+      let isAnnounced = peers[peer.int].link.announced[batch.origin] && !peers[peer.int].link.losesFrames
       if isAnnounced || !peers[peer.int].isWritable {
         peers[peer.int].link.announcements.merge(range)
       } else {
@@ -158,13 +122,17 @@ extension Gossip {
   public mutating func receiveDuplicate(_ origin: OriginIndex, through sequence: UInt64, from peer: PeerIndex) {
     guard isConnected(peer), origin.int < origins else { return }
     peers[peer.int].sent[origin] = max(peers[peer.int].sent[origin], sequence)
-    guard !authorReachesAll, repairs.asked(origin, of: peer) == nil else { return }
-    makeBusy(peer)
-    // The peer that gave it first must keep pushing: this node may have asked that one, too, to announce only.
-    guard origin.int < parents.count, let parent = parents[origin.int], parent != peer, isConnected(parent),
-      !peers[parent.int].link.isAnnounced(origin)
+    guard !authorReachesAll, !loss.isHeavy, repairs.asked(origin, of: peer) == nil, origin.int < parents.count,
+      let parent = parents[origin.int], parent != peer
     else { return }
-    if !loss.isHeavy { peers[peer.int].link.prune(origin) }
+    guard mesh.contains(parent), !peers[parent.int].link.pruned[origin] else {
+      // The peer that gave it first will not keep pushing, so the next fastest has to.
+      if mesh.contains(peer) { parents[origin.int] = peer }
+      return
+    }
+    if mesh.contains(peer) { return peers[peer.int].link.prune(origin) }
+    // The link is leaving, or its greeting was lost. In that case the announcement that follows makes up for it.
+    if !queued.contains(where: { $0 == (peer, .prune([origin])) }) { queued.append((peer, .prune([origin]))) }
   }
 
   /// The other side gets that origin's batches sooner from elsewhere.
@@ -172,13 +140,17 @@ extension Gossip {
     guard isConnected(peer) else { return }
     // A peer that misses frames prunes nothing. The message that it misses none any more may have been lost.
     peers[peer.int].link.losesFrames = false
-    for origin in list where origin.int < origins { peers[peer.int].link.setAnnounced(origin, true) }
+    for origin in list where origin.int < origins {
+      peers[peer.int].link.announced[origin] = true
+      // An older program prunes both directions at once.
+      if !peers[peer.int].knowsRelease { peers[peer.int].link.pruned[origin] = true }
+    }
   }
 
-  /// Pushes the next batches of an origin to a peer that had to ask for one.
-  mutating func graft(_ origin: OriginIndex, _ peer: PeerIndex) {
-    guard peers[peer.int].link.isBusy else { return }
-    peers[peer.int].link.setAnnounced(origin, false)
+  /// The other side has lost its path for these origins.
+  public mutating func receiveGraft(_ list: [OriginIndex], from peer: PeerIndex) {
+    guard mesh.contains(peer) else { return }
+    for origin in list { peers[peer.int].link.announced[origin] = false }
   }
 
   // MARK: Loss
@@ -193,21 +165,21 @@ extension Gossip {
   private mutating func lookForLoss(isNew: Bool) {
     var came = 0
     var lost = 0
-    for busy in busyPeers {
-      came += peers[busy.int].link.loss.came
-      lost += peers[busy.int].link.loss.lost
+    for link in mesh.links {
+      came += peers[link.peer.int].link.loss.came
+      lost += peers[link.peer.int].link.loss.lost
     }
     let wasHeavy = loss.isHeavy
     loss.look(came: came, lost: lost, isNew: isNew)
     repairs.isLossy = loss.isThere
     guard loss.isHeavy != wasHeavy else { return }
-    for busy in busyPeers { peers[busy.int].link.greets = true }
+    for link in mesh.links { peers[link.peer.int].link.greets = true }
   }
 
   /// Where nothing comes any more nothing gets lost.
   mutating func forgetOldLoss(nowMicroseconds now: UInt64) {
     guard loss.hasEnded(nowMicroseconds: now) else { return }
-    for busy in busyPeers { peers[busy.int].link.loss.forget() }
+    for link in mesh.links { peers[link.peer.int].link.loss.forget() }
     lookForLoss(isNew: false)
   }
 
@@ -221,8 +193,9 @@ extension Gossip {
       for index in peers.indices where peers[index].isConnected { flush(index, now, &actions) }
       return
     }
-    chooseLinks(onceQuietAt: now)
-    for peer in busyPeers where peers[peer.int].isConnected { flush(peer.int, now, &actions) }
+    drawLinksIfDue(nowMicroseconds: now)
+    for (peer, message) in exchange(&queued, with: []) { actions.append(.send(to: peer, message)) }
+    for link in mesh.links { flush(link.peer.int, now, &actions) }
   }
 
   private mutating func flush(_ index: Int, _ now: UInt64, _ actions: inout [GossipAction]) {
@@ -232,8 +205,10 @@ extension Gossip {
   }
 
   private func hasNews(_ index: Int) -> Bool {
-    !peers[index].link.announcements.isEmpty || !peers[index].link.prunes.isEmpty || peers[index].link.greets
+    let isPending =
+      !peers[index].link.announcements.isEmpty || !peers[index].link.prunes.isEmpty || peers[index].link.greets
       || !peers[index].link.again.isEmpty
+    return isPending && mesh.contains(PeerIndex(UInt32(index)))
   }
 
   private mutating func flushWaiting(_ index: Int, _ now: UInt64, _ actions: inout [GossipAction]) {
@@ -242,8 +217,8 @@ extension Gossip {
     let isFull =
       peers[index].link.waiting.count >= Limits.pushesTogetherMax
       || peers[index].link.waitingBytes >= Limits.pushBytesTogetherMax
-    guard isFull || now >= since + configuration.pushMicroseconds else { return }
     let peer = PeerIndex(UInt32(index))
+    guard isFull || now >= since + configuration.pushMicroseconds || mesh.isLeaving(peer) else { return }
     for message in peers[index].link.waiting { actions.append(.send(to: peer, message)) }
     peers[index].link.waiting.removeAll(keepingCapacity: true)
     peers[index].link.waitingBytes = 0

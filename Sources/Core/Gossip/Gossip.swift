@@ -3,8 +3,8 @@ import Membership
 import Primitives
 
 public struct GossipConfiguration: Hashable, Sendable {
-  /// Links that a node chooses to pass batches on over; others choose it as well. Where it covers the cluster, the
-  /// author pushes to everybody instead.
+  /// A node passes batches on over about twice as many random links. Where it covers the cluster, the author pushes to
+  /// everybody instead.
   public var fanout = 3
   /// Digest with one random peer.
   public var roundMicroseconds: UInt64 = 100_000
@@ -33,7 +33,7 @@ public enum GossipAction: Equatable, Sendable {
 ///
 /// In a small cluster the author pushes to everybody. Else payloads travel along trees that grow among randomly chosen
 /// links, one for each origin, and are announced beside them; a node requests announced batches that it lacks
-/// (`BusyLink`). Acks reveal the gaps that pushes leave, and requests fill them; one digest a round finds the rest.
+/// (`TreeLink`). Acks reveal the gaps that pushes leave, and requests fill them; one digest a round finds the rest.
 /// Nothing is sent to a peer that is known to hold it.
 ///
 /// Source: `docs/internals/protocol.md`, which names the papers.
@@ -52,13 +52,11 @@ public struct Gossip: Sendable {
   var repairs: Repairs
   var loss = LossWatch()
   var generator: SeededGenerator
-  /// Peers whose links are busy, ascending; as of the last `chooseLinks`.
-  var busyPeers: [PeerIndex] = []
+  var mesh: Mesh
+  /// Changes of links and trees that leave with the next `flush`.
+  var queued: [(peer: PeerIndex, message: PeerMessage)] = []
   /// The peer that gave the newest batch of each origin.
   var parents: [PeerIndex?] = []
-  /// Links came or went since then; and when that was noticed.
-  var areLinksChanged = true
-  var linksQuietSince: UInt64?
   /// Whether some peer needed direct heartbeats when they were last due.
   var hasDirectPeer = true
   private var nextRoundMicroseconds: UInt64 = 0
@@ -71,6 +69,7 @@ public struct Gossip: Sendable {
     self.view = view
     self.origins = origins
     self.configuration = configuration
+    mesh = Mesh(fanout: configuration.fanout)
     repairs = Repairs(pushMicroseconds: configuration.pushMicroseconds)
     frontier = Frontier(view: view, final: .zero, seam: seam)
     relay = Relay(view: view)
@@ -88,10 +87,12 @@ public struct Gossip: Sendable {
     frontier = Frontier(view: view, final: frontier.final, seam: seam)
     relay = Relay(view: view, before: relay)
     collecting = Self.collecting(in: view, as: me, before: collecting)
+    mesh.candidatesChanged()
     for index in peers.indices {
       peers[index].writerPlace = peers[index].speaker.flatMap(frontier.writerPlace)
       peers[index].relayed.removeAll()
-      peers[index].isMember = isMember(PeerIndex(UInt32(index)))
+      let wasMember = exchange(&peers[index].isMember, with: isMember(PeerIndex(UInt32(index))))
+      if peers[index].isMember, !wasMember { peers[index].isNew = true }
       peers[index].told = VersionVector()
       peers[index].toldPromise = .zero
     }
@@ -148,10 +149,16 @@ public struct Gossip: Sendable {
   public mutating func linkDown(_ peer: PeerIndex) {
     guard peer.int < peers.count else { return }
     peers[peer.int].isConnected = false
-    peers[peer.int].link = BusyLink()
+    peers[peer.int].link = TreeLink()
     linkChanged(peer)
     repairs.disconnected(peer)
     relay.disconnected(peer)
+  }
+
+  private mutating func linkChanged(_ peer: PeerIndex) {
+    mesh.remove(peer)
+    queued.removeAll { $0.peer == peer }
+    moveTrees(from: peer)
   }
 
   public mutating func linkWritable(_ peer: PeerIndex, _ isWritable: Bool) {
@@ -239,15 +246,14 @@ public struct Gossip: Sendable {
 
   public mutating func receive(_ announcement: Announcement, from peer: PeerIndex) {
     guard isConnected(peer) else { return }
-    makeBusy(peer)
+    acceptLink(of: peer, isGreeting: announcement.heads.isEmpty)
     countFrame(announcement, from: peer)
     offered(announcement.heads, by: peer)
   }
 
-  /// A peer holds these, and more may come over its link.
+  /// A peer holds these.
   public mutating func offered(_ heads: [LogRange], by peer: PeerIndex) {
     guard isConnected(peer) else { return }
-    makeBusy(peer)
     for head in heads where head.origin.int < origins {
       peers[peer.int].sent[head.origin] = max(peers[peer.int].sent[head.origin], head.through)
       repairs.learn(head.origin, exists: head.through, offered: true)
@@ -271,7 +277,7 @@ public struct Gossip: Sendable {
       return
     }
     let through = min(range.through, held)
-    graft(range.origin, peer)
+    peers[peer.int].link.announced[range.origin] = false
     actions.append(.serve(to: peer, LogRange(origin: range.origin, from: range.from, through: through)))
   }
 
@@ -297,13 +303,13 @@ public struct Gossip: Sendable {
     nowMicroseconds now: UInt64, held: (OriginIndex) -> UInt64, _ actions: inout [GossipAction]
   ) {
     let table = peers
-    let busy = authorReachesAll ? [] : busyPeers
+    let links = authorReachesAll ? [] : mesh.links
     let requests = repairs.due(
       nowMicroseconds: now, isDirect: authorReachesAll, held: held,
       holders: { origin, have, isOffered in
-        // Over a busy link what comes next will come by itself.
+        // A peer in the mesh also pushes the batches that follow.
         if isOffered {
-          let near = busy.filter { table[$0.int].isConnected && table[$0.int].reach(origin) > have }.map(\.int)
+          let near = links.filter { !$0.isLeaving && table[$0.peer.int].reach(origin) > have }.map(\.peer.int)
           if !near.isEmpty { return Self.ofThoseHeard(near, table, nowMicroseconds: now) }
         }
         let holders = table.indices.filter { table[$0].isConnected && table[$0].reach(origin) > have }
@@ -311,9 +317,7 @@ public struct Gossip: Sendable {
       }, &generator)
     for request in requests {
       // It is to give what comes next at once.
-      if peers[request.peer.int].link.isBusy {
-        peers[request.peer.int].link.setAnnounced(request.range.origin, false)
-      }
+      peers[request.peer.int].link.graft(request.range.origin)
       actions.append(.send(to: request.peer, .request(request.range)))
     }
   }

@@ -3,7 +3,9 @@ import Membership
 extension PeerMessage {
   /// What a frame between members is for. Metrics and benchmarks count frames by it.
   package enum Kind: Int, CaseIterable, Sendable {
-    case batch, head, heartbeat, tally, word, announce, prune
+    case batch, head, heartbeat, tally, word, announce
+    /// Prunes, grafts and releases.
+    case prune
     /// Requests for batches, and the ends of their answers. A link's first message has the same frame type.
     case request
     /// Digests, version vectors and lists of logs.
@@ -18,7 +20,7 @@ extension PeerMessage {
       case FrameType.tally: self = .tally
       case FrameType.word: self = .word
       case FrameType.announce: self = .announce
-      case FrameType.prune: self = .prune
+      case FrameType.prune, FrameType.graft, FrameType.release: self = .prune
       case FrameType.request, FrameType.served: self = .request
       case FrameType.digest, FrameType.vector, FrameType.logs: self = .digest
       case _ where DetectorMessage.FrameType(rawValue: frameType) != nil: self = .detector

@@ -33,6 +33,8 @@ import Primitives
 /// 0x30–0x34       snapshots, see `SnapshotMessage`
 /// 0x35–0x36       the archive of origins, see `ArchiveMessage`
 /// 0x37 tally      merged heartbeats, see `Tally`
+/// 0x38 graft      count varint, origins varint: undoes a prune
+/// 0x39 release    nothing
 /// ```
 public enum PeerMessage: Hashable, Sendable {
   case batch(SealedBatch)
@@ -45,6 +47,10 @@ public enum PeerMessage: Hashable, Sendable {
   case served(origin: OriginIndex, through: UInt64)
   /// "Announce the batches of these origins to me from now on: I get them sooner from others."
   case prune([OriginIndex])
+  /// "Push the batches of these origins to me again."
+  case graft([OriginIndex])
+  /// "Our link leaves the mesh."
+  case release
   case detector(DetectorMessage)
   case view(SignedViewMessage)
   case word(SignedHeartbeat)
@@ -81,6 +87,8 @@ public enum PeerMessage: Hashable, Sendable {
     public static let voids: UInt8 = 0x2E
     public static let logs: UInt8 = 0x2F
     public static let tally: UInt8 = 0x37
+    public static let graft: UInt8 = 0x38
+    public static let release: UInt8 = 0x39
   }
 
   public var frameType: UInt8 {
@@ -94,6 +102,8 @@ public enum PeerMessage: Hashable, Sendable {
     case .addresses: FrameType.addresses
     case .served, .version: FrameType.served
     case .prune: FrameType.prune
+    case .graft: FrameType.graft
+    case .release: FrameType.release
     case .detector(let message): message.frameType
     case .view(let message): message.frameType
     case .word: FrameType.word
@@ -121,7 +131,8 @@ public enum PeerMessage: Hashable, Sendable {
     case .vector(let vector): vector.write(to: &writer)
     case .addresses(let records): records.write(to: &writer)
     case .served(let origin, let through): writer.writeFields(origin, through)
-    case .prune(let origins): origins.write(to: &writer)
+    case .prune(let origins), .graft(let origins): origins.write(to: &writer)
+    case .release: break
     case .detector(let message): return message.body
     case .view(let message): return message.body
     case .word(let word): word.write(to: &writer)
@@ -166,6 +177,8 @@ public enum PeerMessage: Hashable, Sendable {
     case FrameType.served: try servedOrVersion(reader.readField(), reader.readField())
     case FrameType.word: .word(try reader.readField())
     case FrameType.prune: .prune(try reader.readList("prune count", max: Limits.originsMax))
+    case FrameType.graft: .graft(try reader.readList("graft count", max: Limits.membersMax))
+    case FrameType.release: .release
     case FrameType.proof: .proof(try reader.readField())
     case FrameType.head: .head(try reader.readField())
     case FrameType.recall: .recall(try reader.readField())

@@ -214,7 +214,7 @@ public struct SignedHeartbeat: Hashable, Sendable, ByteRecord {
 public struct Announcement: Hashable, Sendable, ByteRecord {
   /// Counts the announcements over this connection: a gap tells the receiver that frames are being lost.
   public var number: UInt64
-  /// The sender misses frames from others: it wants payloads over each of its busy links.
+  /// The sender misses frames from others: it wants payloads over each link of its mesh.
   public var losesFrames: Bool
   public var heads: [LogRange]
   public init(_ heads: [LogRange], number: UInt64 = 1, losesFrames: Bool = false) {

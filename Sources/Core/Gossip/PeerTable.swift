@@ -34,6 +34,9 @@ struct PeerState: Sendable {
   var isConnected = false
   /// It is a member of the present view. Others are given what members are, but nothing is expected of them.
   var isMember = false
+  /// See `Mesh.Candidate`.
+  var isNew = true
+  var knowsRelease = false
   /// False while its queue of unsent bytes is over the limit: nothing is pushed to it then, it asks later.
   var isWritable = true
   /// On its disk, as it said.
@@ -67,7 +70,7 @@ struct PeerState: Sendable {
   /// Signed heartbeats that it was sent, each member's newest.
   var relayed: [RelayedHeartbeat] = []
   /// Payloads and announcements on their way to it.
-  var link = BusyLink()
+  var link = TreeLink()
 
   /// It was asked for `asked` and gave entries through `through`: less than nothing new means that it has no more.
   mutating func shown(_ origin: OriginIndex, through: UInt64, asked: ClosedRange<UInt64>?) {

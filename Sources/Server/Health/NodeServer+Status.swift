@@ -1,4 +1,5 @@
 import EventLog
+import Gossip
 import Membership
 import NIOCore
 import OrderBook
@@ -107,6 +108,7 @@ extension NodeServer {
       heldMilliseconds: mutex.heldMicroseconds / 1_000,
       grantsTotal: UInt64(replica.viewValue.leasesUsed), takenTotal: replica.leases.taken,
       usedTotal: replica.leases.used)
+    status.joinMutex.lastHolderName = replica.viewValue.origins.last { $0.leaseRound > 0 }?.name
     status.queues.unapplied = inner.entries - min(inner.applied, inner.entries)
     status.queues.uncommitted = UInt64(runtime.uncommitted)
     status.queues.audit = status.auditLag
@@ -231,7 +233,7 @@ extension NodeServer {
 
   func peers(isOnSameHost: Bool) -> [PeerStatus] {
     let me = replica.member
-    let linked = links.all.map { (origin: replica.origin(of: $0.peer), bytes: $0.link.queuedBytes) }
+    let linked = links.all.map { (peer: $0.peer, origin: replica.origin(of: $0.peer), bytes: $0.link.queuedBytes) }
     return replica.viewValue.members.map(\.origin).filter { $0 != me }.map { origin in
       let link = linked.first { $0.origin == origin }
       var peer = PeerStatus(
@@ -239,6 +241,7 @@ extension NodeServer {
         address: replica.address(of: origin, onSameHost: isOnSameHost) ?? "",
         connected: link != nil, queuedBytes: UInt64(link?.bytes ?? 0))
       peer.publicKey = replica.registered(origin)?.publicKey.description
+      if let link { peer.gossips = replica.gossip.gossips(with: link.peer) } else { peer.gossips = false }
       return peer
     }
   }

@@ -35,7 +35,7 @@ enum PeerChecks {
       try expect(infos.count <= Limits.snapshotsMax, "\(infos.count) snapshots on offer")
     case .word(let word):
       try expect(word.heartbeat.speaker != nil && word.heartbeat.unheard.isEmpty, "a word of nobody, or that asks")
-    case .prune(let origins):
+    case .prune(let origins), .graft(let origins):
       for origin in origins { try expect(origin.int < Limits.originsMax, "an origin past the register: \(origin)") }
     case .view(let signed):
       if case .denied(_, _, _, let left) = signed.message {
@@ -48,7 +48,7 @@ enum PeerChecks {
     case .archive(.pages(_, let pages)): try expect(pages.count <= ArchiveMessage.pagesMax, "\(pages.count) pages")
     case .archive(.request(let first)): try expect(first < ArchivePage.countMax, "a page past the archive: \(first)")
     case .tally(let tally): try expect(tally.beats.count <= 2 * Limits.membersMax, "\(tally.beats.count) beats")
-    case .heartbeat, .digest, .vector, .served, .detector, .snapshot, .head, .version, .recall, .offer: break
+    case .heartbeat, .digest, .vector, .served, .detector, .snapshot, .head, .version, .recall, .offer, .release: break
     }
     return true
   }

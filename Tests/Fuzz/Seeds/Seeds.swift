@@ -122,6 +122,7 @@ extension Seeds {
       .digest(digest), .vector(VersionVector([1, 0, 300])),
       .addresses([address, address]), .served(origin: OriginIndex(65_535), through: 1 << 63),
       .prune([OriginIndex(0), OriginIndex(300)]), .archive(.request(first: 300)), .archive(.pages(first: 300, [])),
+      .graft([OriginIndex(0), OriginIndex(300)]), .release,
       .logs(ActiveLogs(originCount: 301, ends: [Dot(origin: OriginIndex(300), sequence: 5)])),
       .tally(
         Tally(

@@ -29,6 +29,8 @@ extension Replica {
       gossip.receiveServed(origin, through: through, from: peer)
       continueSearch(origin, from: peer)
     case .prune(let origins): gossip.receivePrune(origins, from: peer)
+    case .graft(let origins): gossip.receiveGraft(origins, from: peer)
+    case .release: gossip.receiveRelease(from: peer)
     case .detector(let message): receive(message, from: peer)
     case .view(let message): receive(message, from: peer)
     case .archive(let message): receive(message, from: peer)

@@ -32,7 +32,7 @@ extension Replica {
   /// A peer that has named none after this has an older program.
   private static let olderProgramMicroseconds: UInt64 = 1_000_000
   /// No view lists observers. One that runs has dialled again within this.
-  private static let redialMicroseconds = Dialer.backoffMicrosecondsMax * 3 / 2 + 200_000
+  static let redialMicroseconds = Dialer.backoffMicrosecondsMax * 3 / 2 + 200_000
   /// Each writer waits this much longer than the one after it, so that one entry is usually enough.
   private static let adoptionStaggerMicroseconds: UInt64 = 500_000
   /// Bounds the delay of a start, in case no member ever has links to all others.
@@ -63,6 +63,7 @@ extension Replica {
   mutating func receive(version rules: Rules, from peer: PeerIndex) {
     guard configuration.rulesMax > .first else { return }
     peers.hear(peer, knows: rules, isAnswer: false)
+    gossip.hear(peer, knows: min(rules, configuration.rulesMax))
     send(.recall(recall(of: peer)), to: peer)
     if hasRetiredLogs { tellVector(to: peer) }
   }
