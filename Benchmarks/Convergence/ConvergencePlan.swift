@@ -76,6 +76,8 @@ public struct ConvergenceOutcome: Sendable {
   public var payloadBytes: UInt64 = 0
   public var warmUpCopies: UInt64 = 0
   public var traffic = Traffic()
+  /// The batch frames that each node sent; empty if the nodes do not count them.
+  public var batchesSent: [UInt64] = []
   /// Nil if the nodes are simulated.
   public var real: Real?
   public var resultHash = Hash256.zero
@@ -187,6 +189,14 @@ public struct ConvergenceOutcome: Sendable {
   public var copiesPercent: UInt64 {
     payloadCopies * 100 / UInt64(max(1, entries * (plan.nodes - 1)))
   }
+
+  /// The busiest node's share of all batch frames, in millionths; nil if none was counted.
+  public var busiestPerMillion: UInt64? {
+    batchesSent.max().flatMap { $0 > 0 ? $0 * 1_000_000 / batchesSent.reduce(0, +) : nil }
+  }
+
+  /// The same in percent of an even share.
+  public var busiestPercentOfMean: UInt64? { busiestPerMillion.map { $0 * UInt64(plan.nodes) / 10_000 } }
 
   /// Bytes for spreading (batches, announcements, requests, trees) in percent of one payload for each other node.
   public var bytesPercent: UInt64 {

@@ -25,9 +25,12 @@ public struct ConvergenceRun {
   /// Node-entry pairs still to come.
   private var outstanding: Int
   private var isMeasuring = false
+  private var started = 0
   private var generator: SeededGenerator
 
   private static let epochMilliseconds: UInt64 = 1_700_000_000_000
+  /// The nodes start one after the other within this time.
+  private static let startMicroseconds: UInt64 = 2_000_000
   private static let frameHeaderBytes = 5
 
   public init(plan: ConvergencePlan) {
@@ -40,6 +43,7 @@ public struct ConvergenceRun {
     outcome.neighboursMean = network.neighbours.reduce(0) { $0 + $1.count } / plan.nodes
     outcome.knew = Array(repeating: ConvergenceOutcome.never, count: plan.entries * plan.nodes)
     outstanding = plan.entries * plan.nodes
+    outcome.batchesSent = Array(repeating: 0, count: plan.nodes)
     entryOf = Array(repeating: [], count: plan.members)
     batchesOf = Array(repeating: 0, count: plan.members)
     ordersPerBatch = Self.orders(batchBytes: plan.batchBytes)
@@ -55,9 +59,6 @@ public struct ConvergenceRun {
       nodes.append(
         GossipNode(
           me: me, view: view, chainStarts: starts, configuration: plan.gossip, seed: generator.next(), reader: reader))
-      for (peer, other) in network.neighbours[node].enumerated() {
-        nodes[node].linkUp(PeerIndex(UInt32(peer)), isMember: originOf[other] >= 0)
-      }
     }
   }
 
@@ -88,7 +89,7 @@ public struct ConvergenceRun {
   public mutating func run(progress: (Int, Int) -> Void = { _, _ in }) -> ConvergenceOutcome {
     let warmUp = plan.warmUp * plan.members
     let gap = 1_000_000 / UInt64(max(1, plan.rate))
-    let begin: UInt64 = 1_000_000
+    let begin = Self.startMicroseconds + 1_000_000
     // Measuring starts when the warm-up has spread.
     let settle = plan.gossip.roundMicroseconds * 5 + plan.latencyMicroseconds * 20
     firstWritten = begin + UInt64(warmUp) * gap + (warmUp > 0 ? settle : 0)
@@ -113,6 +114,7 @@ public struct ConvergenceRun {
       guard time <= deadline else { break }
       now = time
       if !isMeasuring, now >= firstWritten { isMeasuring = true }
+      startNodes()
       cut()
       if network.nextTime == time {
         if let delivery = network.receive() { deliver(delivery) }
@@ -135,6 +137,22 @@ public struct ConvergenceRun {
     outcome.resultHash = resultHash()
     return outcome
   }
+
+  /// Links each node whose time has come to its neighbours that run already.
+  private mutating func startNodes() {
+    while started < plan.nodes, now * UInt64(plan.nodes) >= Self.startMicroseconds * UInt64(started) {
+      let isMember = relays(started)
+      for (peer, other) in network.neighbours[started].enumerated() where other < started {
+        let isOtherMember = relays(other)
+        nodes[started].linkUp(PeerIndex(UInt32(peer)), isMember: isOtherMember)
+        nodes[other].linkUp(network.back[started][peer], isMember: isMember)
+      }
+      started += 1
+    }
+  }
+
+  /// Followers stand for the members of a larger cluster. Unlike real observers, they have links to each other.
+  private func relays(_ node: Int) -> Bool { nodes[node].me != nil || !nodes[node].gossip.authorReachesAll }
 
   private mutating func cut() {
     guard let partition = plan.partition, isMeasuring else { return }
@@ -191,7 +209,7 @@ public struct ConvergenceRun {
       guard case .send(let peer, let message) = action else { continue }
       if isMeasuring, last != peer { outcome.traffic.messages += 1 }
       last = peer
-      count(message)
+      count(message, from: node)
       network.send(message, from: node, to: peer, at: now)
     }
     actions.removeAll(keepingCapacity: true)
@@ -205,12 +223,13 @@ public struct ConvergenceRun {
     max(1, (UInt64.bitWidth - value.leadingZeroBitCount + 6) / 7)
   }
 
-  private mutating func count(_ message: PeerMessage) {
+  private mutating func count(_ message: PeerMessage, from node: Int) {
     guard isMeasuring else { return }
     switch message {
     case .batch(let sealed):
       guard measured(sealed) else { return }
       outcome.traffic.batches += 1
+      outcome.batchesSent[node] += 1
       outcome.traffic.batchBytes += UInt64(Self.bytes(of: sealed) + Self.frameHeaderBytes)
     case .digest, .vector:
       outcome.traffic.rounds += 1

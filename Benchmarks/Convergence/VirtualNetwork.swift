@@ -23,7 +23,7 @@ struct VirtualNetwork {
 
   let neighbours: [[Int]]
   /// back[node][peer]: as what that neighbour knows the node.
-  private let back: [[PeerIndex]]
+  let back: [[PeerIndex]]
   private var lastArrival: [[UInt64]]
   private var queue = Heap<Arrival>()
   private var slots: [Delivery?] = []

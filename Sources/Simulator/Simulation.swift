@@ -112,7 +112,7 @@ package final class Simulation {
     self.checkers = all
     for node in nodes { node.disk.onWrite = { [unowned self, unowned node] in write($0, to: node) } }
     for index in nodes.indices where nodes[index].isWanted {
-      schedule(.start(node: index), after: 100 + UInt64(index) * 37)
+      schedule(.start(node: index), after: 100 + UInt64(index) * profile.startGapMicroseconds)
     }
     for (index, fault) in profile.faults.enumerated() where !profile.without.contains(index) {
       queue.schedule(.faultBegins(index), at: fault.at)

@@ -137,6 +137,8 @@ package struct SimulationProfile: Hashable, Sendable {
 
   /// Members of view 0.
   package var nodes = 5
+  /// The founders start this far apart.
+  package var startGapMicroseconds: UInt64 = 37
   /// Machines that may join later; each has a `join` fault.
   package var spares = 0
   /// Members and spares.
@@ -304,6 +306,8 @@ package struct SimulationProfile: Hashable, Sendable {
     profile.seconds = seconds
     if name == .controls { (profile.hasFunds, profile.hasControls) = (true, true) }
     profile.fanout = [1, 2, 3, 3, 4][generator.pick(0...4)]
+    // Only a node that cannot gossip with all others has a choice, which the order of the starts could bias.
+    if profile.nodes > 7 { profile.startGapMicroseconds = 500_000 / UInt64(profile.nodes) }
     let isCalm = name == .calm
     let hasNetwork = !isCalm && (name == .network || name == .swarm)
     profile.latencyMin = UInt64(generator.pick(20...500))

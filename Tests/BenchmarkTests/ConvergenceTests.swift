@@ -38,6 +38,15 @@ struct ConvergenceTests {
     }
   }
 
+  @Test("over a minute, while links are replaced, no node sends twice the mean or gets more than 1.2 copies")
+  func evenShares() throws {
+    var plan = Self.plan(25)
+    plan.entries = 60 * plan.rate
+    let outcome = Self.run(plan)
+    #expect(outcome.missing == 0 && (101...120).contains(outcome.copiesPercent))
+    #expect((100...200).contains(try #require(outcome.busiestPercentOfMean)))
+  }
+
   @Test("with a fifth of all frames lost everything arrives, in twice the time at most", arguments: [25, 100])
   func loss(_ nodes: Int) throws {
     var plan = Self.plan(nodes)

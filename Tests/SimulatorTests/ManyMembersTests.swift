@@ -23,6 +23,16 @@ import Testing
     #expect(simulation.violation?.checker == checker)
   }
 
+  @Test(arguments: [0, 13]) func theFirstNodesAreNoHubs(joiners: Int) throws {
+    var plan = ScalePlan(members: 16)
+    (plan.joiners, plan.ordersPerSecond) = (joiners, 100)
+    (plan.warmUpMicroseconds, plan.measuredMicroseconds) = (2_000_000, 2_000_000)
+    let outcome = ScaleRun.run(plan)
+    #expect(outcome.failure == nil && outcome.dropped.isEmpty)
+    let sent = try #require(outcome.steady).sent.batchesBySender
+    #expect(3 * sent.sorted().suffix(3).reduce(0, +) <= sent.reduce(0, +), "\(sent)")
+  }
+
   /// At a low rate, batches cannot hide the heartbeats.
   @Test func fourTimesTheMembersCostANodeFewMoreFrames() throws {
     func frames(members: Int) throws -> Int {

@@ -107,7 +107,7 @@ struct ConvergeReport: BenchReport {
     partition.show("partition_entries", "entries written during it")
     partition.show("healed_p50_us", "everywhere after its end, p50", .usAsMs)
     partition.show("healed_max_us", "max", .usAsMs)
-    fields.parts += [partition, processes, frames]
+    fields.parts += [busiest, partition, processes, frames]
     fields.list(
       "turns", "In turns with an earlier program", of: { $0.comparisons.flatMap(\.turns) }, ProgramTurns.describeTurn)
     fields.list(
@@ -120,6 +120,15 @@ struct ConvergeReport: BenchReport {
   var ownLines: [String] {
     let plots = cuts.flatMap { [""] + $0.lines }
     return plots + (serfError.map { ["", "Serf was not measured: \($0)"] } ?? [])
+  }
+
+  private static var busiest: Table {
+    var table = Table("The busiest node") { $0["points"].items.filter { $0["busiest_per_million"].number != nil } }
+    table.show("nodes", "nodes")
+    table.show("fanout", "fanout")
+    table.show("busiest_per_million", "its share of all batches", DisplayUnit(name: "%", divisor: 1e4, decimals: 1))
+    table.show("busiest_percent_of_mean", "times the mean", .hundredths)
+    return table
   }
 
   private static var frames: Table {
@@ -241,6 +250,8 @@ struct ConvergeReport: BenchReport {
     fields.detail("cpu_ms") { $0.real?.cpuMilliseconds }
     fields.detail("measured_ms") { $0.real?.measuredMilliseconds }
     fields.detail("load_hundredths") { $0.real?.loadHundredths }
+    fields.detail("busiest_per_million") { $0.busiestPerMillion }
+    fields.detail("busiest_percent_of_mean") { $0.busiestPercentOfMean }
     fields.detail("cpu_system_ms", isOptional: true) { $0.real?.systemMilliseconds }
     fields.detail("writers_dropped", isOptional: true) { $0.real?.writersDropped }
     fields.detail("untimed", isOptional: true) { $0.plan.isReal ? $0.untimed : nil }

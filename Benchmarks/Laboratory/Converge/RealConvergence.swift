@@ -1,5 +1,6 @@
 import Commands
 import Convergence
+import Gossip
 import Inspect
 import Load
 import Measuring
@@ -48,7 +49,8 @@ struct RealConvergence {
     let (after, atEnd) = try await figures()
     var spent = after.since(before)
     spent.writersDropped = BenchCluster.writersDropped(from: atStart, to: atEnd) ?? 0
-    let outcome = try await outcome(orders, clients, spent)
+    var outcome = try await outcome(orders, clients, spent)
+    outcome.batchesSent = zip(warm, atEnd).map { Self.batchesSent($1) - Self.batchesSent($0) }
     let accepted = UInt64(orders.filter { $0.acceptance != nil }.reduce(0) { $0 + $1.commands.count })
     guard outcome.untimed == 0 || atEnd[0].restingOrders >= warm[0].restingOrders + accepted else {
       throw BenchFailure("the books lack orders that a dropped writer had accepted")
@@ -158,6 +160,10 @@ struct RealConvergence {
       }
     }
     return SHA256().hash(writer.bytes)
+  }
+
+  private static func batchesSent(_ status: NodeStatus) -> UInt64 {
+    status.cluster.framesByKind?[PeerMessage.Kind.batch.name] ?? 0
   }
 
   /// The counters of all nodes together since they started, and the status of each.

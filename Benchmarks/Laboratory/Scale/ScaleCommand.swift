@@ -12,7 +12,8 @@ extension BenchCommand {
       commandName: "scale",
       abstract: "Simulate up to \(Limits.membersMax) members, and measure their traffic and time to finality.",
       discussion: """
-        Whole replicas with default settings found a cluster in the simulator. Single orders then arrive at random \
+        Whole replicas with default settings found a cluster in the simulator. They start one after the other, within \
+        1.5 s. An eighth of the members, four at most, join afterwards. Single orders then arrive at random \
         nodes. After a second of warm-up, the benchmark counts every frame that a node sends to another, and times \
         each order until its node reports it final. Times are virtual: links and syncs take time, computing takes \
         none. A seed gives the same figures on every machine. The default takes a few minutes, most of them \

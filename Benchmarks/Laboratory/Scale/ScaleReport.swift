@@ -59,7 +59,7 @@ struct ScaleReport: BenchReport {
     fields.add("bytes_max", "bytes a second, busiest node") { $0.busiest(\.bytes) }
     fields.add("final_p50_us", "to finality, p50", .usAsMs) { $0.steady?.finalMicroseconds.percentile(permille: 500) }
     fields.add("final_p99_us", "to finality, p99", .usAsMs) { $0.steady?.finalMicroseconds.percentile(permille: 990) }
-    fields.add("start_us", "until all take orders", .usAsMs) { $0.start?.span.count }
+    fields.add("start_us", "until all founders take orders", .usAsMs) { $0.start?.span.count }
     fields.add("start_bytes", "bytes of a node until then") { outcome in
       outcome.start.map { $0.sent.total.bytes / outcome.plan.members }
     }

@@ -10,8 +10,10 @@ package struct ScalePlan: Sendable {
   package static let accounts = 100
 
   package var members: Int
+  /// So many of the members join one after the other, once the founders take orders.
+  package var joiners: Int
   package var ordersPerSecond = 1_000
-  /// Each origin's first batches flood all busy links, until its tree has formed.
+  /// Each origin's first batches flood the mesh, until its tree has formed.
   package var warmUpMicroseconds: UInt64 = 1_000_000
   package var measuredMicroseconds: UInt64 = 1_000_000
   /// One way. A frame takes up to a fifth more or less.
@@ -21,7 +23,7 @@ package struct ScalePlan: Sendable {
   package var outage: Outage?
   package var seed: UInt64 = 1
 
-  package init(members: Int) { self.members = members }
+  package init(members: Int) { (self.members, joiners) = (members, min(members / 8, 4)) }
 }
 
 /// The figures of a `ScaleRun`. A step that the run did not finish has none.
@@ -35,7 +37,7 @@ package struct ScaleOutcome: Sendable {
   }
 
   package let plan: ScalePlan
-  /// From the first process until every member takes orders.
+  /// From the first process until every founder takes orders.
   package var start: Step?
   package var steady: Step?
   /// From the fault until its victim takes orders again.
@@ -54,6 +56,8 @@ package struct ScaleOutcome: Sendable {
 package final class ScaleRun {
   private static let patienceMicroseconds: UInt64 = 15_000_000
   private static let lookMicroseconds: UInt64 = 10_000
+  /// The founders start one after the other within this time.
+  private static let startMicroseconds: UInt64 = 1_500_000
 
   private let plan: ScalePlan
   private let world: Simulation
@@ -69,7 +73,8 @@ package final class ScaleRun {
 
   private init(_ plan: ScalePlan, progress: @escaping (String, UInt64) -> Void) {
     var profile = SimulationProfile()
-    (profile.nodes, profile.rules) = (plan.members, plan.rules)
+    (profile.nodes, profile.spares, profile.rules) = (plan.members - plan.joiners, plan.joiners, plan.rules)
+    profile.startGapMicroseconds = Self.startMicroseconds / UInt64(profile.nodes)
     (profile.latencyMin, profile.latencyMax) = (plan.delayMicroseconds * 4 / 5, plan.delayMicroseconds * 6 / 5)
     (profile.snapshotSeconds, profile.scrubMicroseconds) = (60, 10_000_000)
     // The simulation's own clients only define the instrument.
@@ -96,6 +101,11 @@ package final class ScaleRun {
     var outcome = ScaleOutcome(plan: plan)
     outcome.start = measure { wait(for: "the start") { isEverybodyReady && world.views.newest.rules == plan.rules } }
     wait(for: "the instrument") { !world.clients.instrument.isNone && isEverythingFinal }
+    for node in world.nodes.suffix(plan.joiners) {
+      node.isWanted = true
+      world.start(node)
+      wait(for: "the join of \(node.name)") { isEverybodyReady }
+    }
     nextOrderMicroseconds = world.now
     advance("the warm-up", by: plan.warmUpMicroseconds)
     let steady = measure { advance("the measurement", by: plan.measuredMicroseconds) }
@@ -166,14 +176,16 @@ package final class ScaleRun {
 
   // MARK: Waiting
 
+  private var started: [SimulatedNode] { world.nodes.filter(\.isWanted) }
+
   private var isEverybodyReady: Bool {
-    world.nodes.allSatisfy { $0.viewNumber == world.views.newest.number && $0.process?.replica.isReady == true }
+    started.allSatisfy { $0.viewNumber == world.views.newest.number && $0.process?.replica.isReady == true }
   }
 
   /// Whether every command is final at every node. Attestations may still follow; they change no book.
   private var isEverythingFinal: Bool {
     let newest = world.acknowledged.compactMap { $0.last?.stamp }.max() ?? .zero
-    return world.nodes.allSatisfy { ($0.process?.replica.finalKey.stamp ?? .zero) >= newest }
+    return started.allSatisfy { ($0.process?.replica.finalKey.stamp ?? .zero) >= newest }
   }
 
   private func wait(for step: String, until condition: () -> Bool) {

@@ -17,15 +17,20 @@ package struct SentFrames: Sendable {
 
   package private(set) var total = Count()
   package private(set) var bySender: [Count]
+  package private(set) var batchesBySender: [Int]
   private var byKind = PeerMessage.Kind.allCases.map { _ in Count() }
 
-  init(nodes: Int) { bySender = Array(repeating: Count(), count: nodes) }
+  init(nodes: Int) {
+    bySender = Array(repeating: Count(), count: nodes)
+    batchesBySender = Array(repeating: 0, count: nodes)
+  }
 
   package subscript(kind: PeerMessage.Kind) -> Count { byKind[kind.rawValue] }
 
   mutating func add(type: UInt8, bodyBytes: Int, from node: Int) {
     total.add(bodyBytes: bodyBytes)
     bySender[node].add(bodyBytes: bodyBytes)
+    if type == PeerMessage.FrameType.batch { batchesBySender[node] += 1 }
     byKind[PeerMessage.Kind(frameType: type).rawValue].add(bodyBytes: bodyBytes)
   }
 }
