@@ -30,6 +30,9 @@ import Testing
     Run(
       seed: 35, seconds: 20, profile: .liars, nodes: nil,
       testDescription: "a branch that was set aside and went on being reported"),
+    Run(
+      seed: 704, seconds: 12, profile: .liars, nodes: 7,
+      testDescription: "a majority that rightly waited for more promises to choose between two logs"),
   ]
 
   @Test(arguments: all) func passes(_ run: Run) {

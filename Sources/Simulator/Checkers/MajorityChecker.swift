@@ -4,6 +4,8 @@ import Replica
 
 /// Any majority finalises: while more than half of the members run well and are linked to each other, no entry waits
 /// for long at any of them. The other members may do anything, and views may change.
+///
+/// Rule 26 is the exception: the choice between two logs of one writer may need every other member.
 struct MajorityChecker: Checker {
   let name = "majority"
   /// How long the majority must have been together: it waits 3 s for a member that it has never heard.
@@ -22,10 +24,12 @@ struct MajorityChecker: Checker {
     let applies =
       world.views.newest.rules > .first && world.isLossless && clocksOffset == world.clocksOffsetMilliseconds
     clocksOffset = world.clocksOffsetMilliseconds
-    let majority = world.views.newest.view.majority
+    let view = world.views.newest.view
+    let majority =
+      view.writers.contains(where: world.isForked) ? max(view.majority, view.members.count - 1) : view.majority
     if majority >= needed.count || world.now >= needed.at + Self.togetherMicroseconds { needed = (majority, world.now) }
     var isWell = Array(repeating: false, count: since.count)
-    for member in world.views.newest.members where applies {
+    for member in world.views.newest.members where applies && !world.isForked(member.origin) {
       let node = world.node(of: member)
       isWell[node.index] = node.runsWell && world.hasRightClock(node) && node.process?.replica.member != nil
     }
