@@ -85,6 +85,13 @@ import Testing
     #expect(late.time(time(3)) == time(3, ahead: -550))
   }
 
+  @Test func lateHeartbeatsAfterALongSilenceDoNotSetTheTimeBack() {
+    var (clock, _) = clock(3, own: 0, others: [0, 0])
+    for member in [OriginIndex(1), OriginIndex(2)] { clock.hear(member, reading(Int64(Self.start) + 8_000), time(10)) }
+    clock.update(View(number: 0, members: [0, 1, 2].map { OriginIndex($0) }), me: OriginIndex(0), time(10))
+    #expect(clock.time(time(10)).wallMilliseconds == time(10).wallMilliseconds)
+  }
+
   @Test func whenMostGoBackTimeContinuesMoreSlowly() {
     var (clock, _) = clock(3, own: 0, others: [0, 0])
     let view = View(number: 0, members: [0, 1, 2].map { OriginIndex($0) })

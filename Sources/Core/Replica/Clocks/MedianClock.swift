@@ -87,9 +87,8 @@ struct MedianClock: Sendable {
         at: place)
     }
     if micros >= samples[place].spanStartMicroseconds + Self.spanMicroseconds {
-      // An old sample says nothing about a clock that has been set since.
-      let isRecent = micros < samples[place].heardMicroseconds + 2 * Self.spanMicroseconds
-      samples[place].before = isRecent ? samples[place].highest : nil
+      // However old it is: the first heartbeats after a pause or in a collector's turn may all have waited for long.
+      samples[place].before = samples[place].highest
       samples[place].highest = ahead
       samples[place].spanStartMicroseconds = micros
     } else {
