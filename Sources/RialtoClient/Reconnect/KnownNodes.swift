@@ -72,7 +72,9 @@ actor KnownNodes {
     let peers = status.peers.filter {
       searches && status.writerNames.contains($0.name) && ($0.connected || status.uptimeSeconds == 0)
     }
-    writers = peers.prefix(Self.writersMax).compactMap { peer in
+    // At the start of a large cluster every home searches, so each begins with the writers after itself.
+    let first = peers.count > Self.writersMax ? peers.firstIndex { $0.origin > status.origin ?? 0 } ?? 0 : 0
+    writers = (peers[first...] + peers[..<first]).prefix(Self.writersMax).compactMap { peer in
       guard let key = peer.publicKey.flatMap(PublicKey.init(hex:)) else { return nil }
       return Address(peer.address).map { ($0, key) }
     }
