@@ -15,8 +15,6 @@ package final class FlowDriver: Sendable {
     package var instrument: Dot
     /// The account of operations that name none.
     package var account: AccountID
-    /// Unanswered operations a node at most, over all accounts.
-    package var outstandingPerNodeMax = 1_000
     /// Operations per second to all nodes together; nil sends as fast as answers come.
     package var ratePerSecond: Int?
     /// Sends no faster than the nodes write their tables. For a flow that has no rate and is not causal.
@@ -57,7 +55,7 @@ package final class FlowDriver: Sendable {
   let settings: Settings
   let lanes: [FlowLane]
   let groups: [Group]
-  let outstandingPerLaneMax: Int
+  private let queueLimit: Mutex<QueueLimit>
   let pacer: TablesPacer?
   let signal = FlowSignal()
   let retries = Mutex<[FlowPending]>([])
@@ -83,7 +81,7 @@ package final class FlowDriver: Sendable {
       }
     }
     self.groups = groups
-    outstandingPerLaneMax = max(1, settings.outstandingPerNodeMax / groups.count)
+    queueLimit = Mutex(QueueLimit(nodes: groups[0].lanes.count))
   }
 
   /// Sends nothing more; `run` returns when everything sent is answered. May be called from anywhere.
@@ -184,6 +182,7 @@ package final class FlowDriver: Sendable {
     return report
   }
 
+  var outstandingPerLaneMax: Int { max(1, queueLimit.withLock { $0.perNode } / groups.count) }
   var mustStop: Bool { isStopped.load(ordering: .acquiring) }
   /// By the clock that the nodes stamp orders with.
   var nowMilliseconds: UInt64 { nodeClock.withLock { $0.nowMilliseconds } }
@@ -259,7 +258,7 @@ package final class FlowDriver: Sendable {
     }
   }
 
-  /// Reports nodes that fail for longer than a moment, and wakes the flow so that it can give up on them.
+  /// Reports nodes that fail for longer than a moment, sizes the queues, and wakes the flow to act on both.
   private func watch() async {
     var told: [String: String] = [:]
     var asked = Self.clock.now
@@ -275,6 +274,8 @@ package final class FlowDriver: Sendable {
           settings.onNotice?("\(lane.name) takes orders again")
         }
       }
+      let accepted = lanes.reduce(0) { $0 + $1.accepted }
+      queueLimit.withLock { $0.note(accepted: accepted, nowMicroseconds: Self.microseconds) }
       signal.notify()
       guard asked + .seconds(Self.clockSecondsMax) <= now else { continue }
       asked = now

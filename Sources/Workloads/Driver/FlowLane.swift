@@ -86,6 +86,7 @@ final class FlowLane: Sendable {
   var client: RialtoClient { state.withLock { $0.client } }
   var counts: FlowCounts { state.withLock { $0.counts } }
   var outstanding: Int { state.withLock { $0.counts.outstanding } }
+  var accepted: Int { state.withLock { $0.counts.accepted } }
   var newest: Stamp { state.withLock { $0.newest } }
   var backoff: Backoff? { state.withLock { $0.backoff } }
 
