@@ -45,6 +45,11 @@ struct RecentEntries<Entry> {
     if second != load.second { load = (second, 0, second == load.second + 1 ? load.entries : 0) }
     load.entries += numbers.upperBound - numbers.lowerBound
     if isWhole { start = start ?? numbers.lowerBound } else { forget() }
+    // At this rate the queues will fill. Growing by steps would touch twice as much fresh memory.
+    if isWhole, load.before * Self.millisecondsMax / 1_000 >= eventsMax {
+      kept.reserveCapacity(eventsMax + 1)
+      entries.reserveCapacity(eventsMax + 1)
+    }
   }
 
   mutating func add(_ entry: Entry, of account: AccountID, number: UInt64, stamp: Stamp, events count: Int) {
