@@ -97,7 +97,8 @@ struct CutRun {
 }
 
 extension [RialtoClient] {
-  /// Cuts the links between two halves of these clients' nodes.
+  /// Cuts the links between two halves of these clients' nodes. The smaller half comes first, as in
+  /// `rialto cluster partition`.
   /// - Parameter direction: nil heals them.
   func separate(_ halves: [ArraySlice<Int>], _ direction: CutLink.Direction?) async throws {
     try await withThrowingTaskGroup(of: Void.self) { group in
@@ -105,8 +106,8 @@ extension [RialtoClient] {
         let cuts = other.compactMap { node in direction.map { CutLink(node: self[node].nodeKey.nodeID, direction: $0) }
         }
         for node in half { group.addTask { try await self[node].inject(.links(cuts)) } }
+        try await group.waitForAll()
       }
-      try await group.waitForAll()
     }
   }
 }

@@ -124,8 +124,11 @@ extension ClusterCommand {
 }
 
 extension ClusterDirectory {
+  /// The smallest side goes first. Otherwise its nodes would lose their links one by one, and could have a writer of
+  /// the majority dropped while they still hear the others.
   func enforce(_ plan: PartitionPlan, at nodes: [HealProgress.Node]) async throws {
-    for (name, client) in nodes { try await client.inject(.links(try cuts(of: name, in: plan))) }
+    let faults = try nodes.map { (client: $0.client, cuts: try cuts(of: $0.name, in: plan)) }
+    for (client, cuts) in faults.sorted(by: { $0.cuts.count > $1.cuts.count }) { try await client.inject(.links(cuts)) }
   }
 
   /// From whom a partition cuts a node off. Others need not run for that, but must have been started once.
