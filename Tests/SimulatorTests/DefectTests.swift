@@ -65,7 +65,8 @@ import Testing
       testDescription: "a beat that counts before its prefix is held", defect: .beatBeforePrefix, profile: .network,
       first: 5, checkers: final),
     Known(
-      testDescription: "untagged beats", defect: .untaggedBeats, profile: .membership, first: 26, checkers: final),
+      testDescription: "untagged beats", defect: .untaggedBeats, profile: .membership, first: 29,
+      checkers: final + ["tally"]),
     Known(testDescription: "no wedge", defect: .noWedge, profile: .membership, first: 8, checkers: ["word"]),
     Known(
       testDescription: "no floor", defect: .noFloor, profile: .membership, first: 60,

@@ -51,7 +51,8 @@ struct TreeLink: Sendable {
 
   mutating func prune(_ origin: OriginIndex) {
     pruned[origin] = true
-    if !prunes.contains(origin) { prunes.append(origin) }
+    // A second duplicate shows a busy origin, whose prune should not wait.
+    if prunes.contains(origin) { toldSince = 0 } else { prunes.append(origin) }
   }
 
   mutating func graft(_ origin: OriginIndex) {
@@ -123,9 +124,9 @@ extension Gossip {
     guard isConnected(peer), origin.int < origins else { return }
     peers[peer.int].sent[origin] = max(peers[peer.int].sent[origin], sequence)
     guard !authorReachesAll, !loss.isHeavy, repairs.asked(origin, of: peer) == nil, origin.int < parents.count,
-      let parent = parents[origin.int], parent != peer
+      parents[origin.int] != nil
     else { return }
-    guard mesh.contains(parent), !peers[parent.int].link.pruned[origin] else {
+    guard isPushed(origin, byOtherThan: peer) else {
       // The peer that gave it first will not keep pushing, so the next fastest has to.
       if mesh.contains(peer) { parents[origin.int] = peer }
       return
@@ -133,6 +134,12 @@ extension Gossip {
     if mesh.contains(peer) { return peers[peer.int].link.prune(origin) }
     // The link is leaving, or its greeting was lost. In that case the announcement that follows makes up for it.
     if !queued.contains(where: { $0 == (peer, .prune([origin])) }) { queued.append((peer, .prune([origin]))) }
+  }
+
+  /// Whether another peer gave the newest batch of an origin, and will push the next one.
+  private func isPushed(_ origin: OriginIndex, byOtherThan peer: PeerIndex) -> Bool {
+    guard origin.int < parents.count, let parent = parents[origin.int] else { return false }
+    return parent != peer && mesh.contains(parent) && !peers[parent.int].link.pruned[origin]
   }
 
   /// The other side gets that origin's batches sooner from elsewhere.
@@ -144,6 +151,10 @@ extension Gossip {
       peers[peer.int].link.announced[origin] = true
       // An older program prunes both directions at once.
       if !peers[peer.int].knowsRelease { peers[peer.int].link.pruned[origin] = true }
+      // This saves the duplicate that would come in the other direction.
+      if !loss.isHeavy, !peers[peer.int].link.pruned[origin], isPushed(origin, byOtherThan: peer) {
+        peers[peer.int].link.prune(origin)
+      }
     }
   }
 
