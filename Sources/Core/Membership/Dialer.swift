@@ -8,6 +8,8 @@ public struct Dialer: Sendable {
   public static let attemptMicrosecondsMax: UInt64 = 3_000_000
   /// The member with the larger index leaves the other this long to dial first, so that two seldom dial each other.
   public static let courtesyMicroseconds: UInt64 = 150_000
+  /// A member that connects after so long a silence may be the first one after a partition.
+  package static let outageMicroseconds: UInt64 = 500_000
   /// The seeds, and every address of every member.
   static let targetsMax = Limits.peerAddressesMax + Limits.membersMax * AddressBook.addressesMax
 
@@ -19,6 +21,8 @@ public struct Dialer: Sendable {
     var notBeforeMicroseconds: UInt64
     /// The last attempt met a host on which nobody listens there.
     var isRefused = false
+    /// It waits after a failure, and no attempt is under way.
+    var isBackingOff = false
     var key: PublicKey?
   }
 
@@ -58,6 +62,7 @@ public struct Dialer: Sendable {
         continue
       }
       targets[index].notBeforeMicroseconds = now + Self.attemptMicrosecondsMax
+      targets[index].isBackingOff = false
       addresses.append(targets[index].address)
     }
     return addresses
@@ -72,7 +77,17 @@ public struct Dialer: Sendable {
     let exponent = min(targets[index].failures, 10)
     let backoff = min(Self.backoffMicrosecondsMin << UInt64(exponent), Self.backoffMicrosecondsMax)
     targets[index].failures += 1
+    targets[index].isBackingOff = true
     targets[index].notBeforeMicroseconds = now + backoff / 2 + generator.below(backoff)
+  }
+
+  /// The network may be back: restarts the backoff of every address that could not be reached.
+  package mutating func retrySoon(nowMicroseconds now: UInt64, _ generator: inout SeededGenerator) {
+    for index in targets.indices where targets[index].isBackingOff && !targets[index].isRefused {
+      let soon = now + generator.below(Self.courtesyMicroseconds)
+      targets[index].failures = 0
+      targets[index].notBeforeMicroseconds = min(targets[index].notBeforeMicroseconds, soon)
+    }
   }
 
   public mutating func succeeded(_ address: String, nowMicroseconds now: UInt64) {

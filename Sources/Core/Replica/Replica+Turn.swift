@@ -104,6 +104,7 @@ extension Replica {
     for batch in sealed {
       append(batch)
       arrivals.note(batch, from: nil, clock.ownMilliseconds)
+      writers.limp.noteOwnBatch(through: batch.lastSequence, nowMicroseconds: now.monotonicMicroseconds)
       gossip.offer(batch, from: nil, &actions)
       if equivocations.equivocatesNext { equivocate(with: batch, &actions) }
     }
@@ -169,7 +170,7 @@ extension Replica {
     // The other writers' batches may overtake a new own one, whose reports wait for its commit anyway.
     let isEarly = commits.mayStart && round.awaitsWriters
     if !isCatchingUp, !isEarly,
-      orderedLog.mayApplyTentative(complete: complete, nowMicroseconds: now.monotonicMicroseconds)
+      orderedLog.mayApplyTentative(complete: complete, isPrompt: isPrompt, nowMicroseconds: now.monotonicMicroseconds)
     {
       applyAhead(through: Stamp(UInt64.max), atMost: applicationsLeft(since: start))
     }

@@ -101,7 +101,7 @@ public struct Replica: ~Copyable {
     snapshots = Snapshots(kept: configuration.snapshots)
     addresses = MemberAddresses(configuration)
     membership = MembershipState(name: configuration.name)
-    writers = WriterWatch(views.view, me: views.me)
+    writers = WriterWatch(views.view, me: views.me, configuration.writers)
     standby = Standby(configuration.writers)
     upgrade = RulesUpgrade(delaysStart: configuration.rulesMax >= .shares)
     equivocations = Equivocations(proofs: configuration.equivocations)

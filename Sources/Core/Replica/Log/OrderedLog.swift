@@ -13,6 +13,7 @@ struct OrderedLog: ~Copyable {
   /// More entries than this are not applied before they are known to be complete, for as long as this.
   static let unappliedEager: UInt64 = 1_024
   static let completionMicroseconds: UInt64 = 50_000
+  static let slowCompletionMicroseconds: UInt64 = 500_000
 
   var engine = MatchingEngine()
   var logs: [OriginLog]
@@ -286,10 +287,12 @@ struct OrderedLog: ~Copyable {
   ///
   /// Not if so many wait that most of them would be overtaken: a moment later they are complete themselves. If that
   /// moment does not come, they are applied all the same.
-  mutating func mayApplyTentative(complete: Stamp, nowMicroseconds now: UInt64) -> Bool {
+  /// - Parameter isPrompt: false in a large view, whose writers need longer to promise under such a load.
+  mutating func mayApplyTentative(complete: Stamp, isPrompt: Bool, nowMicroseconds now: UInt64) -> Bool {
     guard now >= tentativeRestsUntil else { return false }
     if complete != completeSeen.stamp { completeSeen = (complete, now) }
-    return now >= completeSeen.microseconds + Self.completionMicroseconds || unapplied <= Self.unappliedEager
+    let wait = isPrompt ? Self.completionMicroseconds : Self.slowCompletionMicroseconds
+    return now >= completeSeen.microseconds + wait || unapplied <= Self.unappliedEager
   }
 
   /// Forgets what was applied tentatively; it is applied again later.

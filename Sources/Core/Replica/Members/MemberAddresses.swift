@@ -30,6 +30,11 @@ struct MemberAddresses: Sendable {
     for old in records where !book.all.contains(where: { $0.address == old.address }) { dialer.remove(old.address) }
   }
 
+  /// Whether nobody listens at any known address of a member.
+  func areRefused(of origin: OriginIndex) -> Bool {
+    book.records(of: origin).allSatisfy { dialer.isRefused($0.address) }
+  }
+
   /// A digest is sent. A message may be lost without the connection, so now and then addresses go with it.
   mutating func areDueAgain() -> Bool {
     rounds += 1
@@ -71,6 +76,9 @@ extension Replica {
       for known in addresses.book.records(of: origin) {
         addresses.dialer.succeeded(known.address, nowMicroseconds: now.monotonicMicroseconds)
       }
+      if gossip.watch.silence(of: origin, nowMicroseconds: now.monotonicMicroseconds) >= Dialer.outageMicroseconds {
+        addresses.dialer.retrySoon(nowMicroseconds: now.monotonicMicroseconds, &generator)
+      }
       gossip.watch.linkUp(origin, nowMicroseconds: now.monotonicMicroseconds)
       writers.linkUp(origin, nowMicroseconds: now.monotonicMicroseconds)
     }
@@ -110,10 +118,7 @@ extension Replica {
     addresses.dialer.failed(address, isRefused: isRefused, nowMicroseconds: now.monotonicMicroseconds, &generator)
     guard isRefused, let record = addresses.book.all.first(where: { $0.address == address }) else { return }
     // A member with several addresses may be reached at another one.
-    guard addresses.book.records(of: record.origin).allSatisfy({ addresses.dialer.isRefused($0.address) }) else {
-      return
-    }
-    guard peer(of: record.origin) == nil else { return }
+    guard addresses.areRefused(of: record.origin), peer(of: record.origin) == nil else { return }
     gossip.watch.refused(record.origin, nowMicroseconds: now.monotonicMicroseconds)
   }
 

@@ -6,6 +6,8 @@ import Primitives
 public enum DropReason: Hashable, Sendable, CustomStringConvertible {
   /// It has not answered a batch for so long, although a majority has.
   case late(microseconds: UInt64)
+  /// It has held finality up so often of late.
+  case limping(times: Int)
   case linkClosed
   case silent
   case unbelieved
@@ -16,6 +18,7 @@ public enum DropReason: Hashable, Sendable, CustomStringConvertible {
   public var description: String {
     switch self {
     case .late(let microseconds): "finality has waited for it for \(microseconds / 1_000) ms"
+    case .limping(let times): "it keeps pausing: finality has waited for it \(times) times"
     case .linkClosed: "its connection has closed"
     case .silent: "it is silent"
     case .unbelieved: "its stamps are too far ahead"
@@ -36,6 +39,7 @@ extension Replica {
   mutating func timeMembers() {
     guard let me, view.rules >= .writers else { return }
     writers.lag.advance(nowMicroseconds: now.monotonicMicroseconds)
+    if !gossip.isPrompt { timePromises(me) }
     guard isWriter else { return writers.lag.end() }
     guard !views.isWedged else { return writers.lag.interrupt() }
     if let round = writers.lag.round {
@@ -49,6 +53,18 @@ extension Replica {
     // A batch that all have answered already would make them seem to take no time.
     guard view.writers.contains(where: { !hasPromised(stamp, $0) }) else { return }
     writers.lag.begin(sequence: sequence, stamp: stamp, backlog: orderedLog.tentative, members: view.members)
+  }
+
+  /// A large view has much patience with a single delay, so it also counts the short ones.
+  private mutating func timePromises(_ me: OriginIndex) {
+    guard isWriter, !views.isWedged else { return writers.limp.interrupt() }
+    let (frontier, micros) = (gossip.frontier, now.monotonicMicroseconds)
+    writers.limp.notePromises(nowMicroseconds: micros) { frontier.promise(of: $0) }
+    writers.limp.noteAcks(nowMicroseconds: micros) { min(frontier.acked(me, by: $0), frontier.majorityAcked(me)) }
+    guard !writers.limp.isWaiting, orderedLog.tentative > 0 else { return }
+    let newest = view.writers.reduce(Stamp.zero) { max($0, orderedLog[$1].heldStamp) }
+    guard newest > frontier.complete else { return }
+    writers.limp.beginWait(for: newest, backlog: orderedLog.tentative, nowMicroseconds: micros)
   }
 
   private func hasPromised(_ stamp: Stamp, _ writer: OriginIndex) -> Bool {
@@ -131,8 +147,10 @@ extension Replica {
         now.wallMilliseconds + Limits.stampAheadMillisecondsMax + Commits.ceilingAheadMilliseconds,
         ClockReading.wallMillisecondsMax))
     views.offers = writers.offers(in: view, nowMicroseconds: micros)
+    if !views.hearsMajority, clock.median.isSet { writers.cutOffMicroseconds = micros }
     guard views.hearsMajority, views.mayVote, !views.isWedged, !views.isBehind else { return }
     let laggards = seam(.drop, isWriter) ? laggards(me, micros) : []
+    writers.limp.forgetVerdicts()
     guard micros >= membership.nextProposalMicroseconds else { return }
     var request = MembershipRequest()
     // If not all can go, those that are gone come first: the late ones may be waiting for them.
@@ -194,8 +212,9 @@ extension Replica {
     let isFirst = writers.closed.contains { micros >= $0.atMicroseconds + UInt64(rank) * Self.dropStaggerMicroseconds }
     let disbelieved = unbelieved(rank: rank)
     writers.lag.note { frontier.acked(me, by: $0) }
+    let isHealing = writers.wasCutOff(inLast: WriterWatch.healingMicroseconds, nowMicroseconds: micros)
     return view.writers.compactMap { writer in
-      guard writer != me else { return nil }
+      guard writer != me, !isHealing || addresses.areRefused(of: writer) else { return nil }
       if isFirst, writers.closed.contains(where: { $0.writer == writer }) { return (writer, .linkClosed) }
       if let until = writers.starting.first(where: { $0.writer == writer })?.untilMicroseconds {
         guard micros >= until else { return nil }
@@ -203,6 +222,7 @@ extension Replica {
       }
       if membership.silent.contains(where: { $0.member == writer }) { return (writer, .silent) }
       if disbelieved.contains(writer) { return (writer, .unbelieved) }
+      if let strikes = writers.limp.strikes(ofLimping: writer) { return (writer, .limping(times: strikes)) }
       let overdue = writers.lag.overdueMicroseconds(writer)
       if overdue >= writers.lag.ackPatience(atLeast: leastPatience) {
         return (writer, .late(microseconds: overdue))
@@ -215,7 +235,8 @@ extension Replica {
   private func lateness(of writer: OriginIndex, _ micros: UInt64) -> UInt64? {
     guard let round = writers.lag.round, let patience, !hasPromised(round.stamp, writer), !gossip.awaitsNextCollector
     else { return nil }
-    if round.elapsedMicroseconds >= (gossip.isRelayed(writer) ? 2 : 1) * patience { return round.elapsedMicroseconds }
+    let isFar = gossip.isRelayed(writer) || writers.limp.isOftenSlow(writer)
+    if round.elapsedMicroseconds >= (isFar ? 2 : 1) * patience { return round.elapsedMicroseconds }
     guard writers.lag.carriedMicroseconds > 0 else { return nil }
     // A writer that fails during the wait for another one must not get all its time again in the next view. Only its
     // silence counts: a writer that is heard may have been waiting, too.

@@ -97,7 +97,7 @@ extension Replica {
       guard token != nil else { return }
     }
     let isFit =
-      health.state.serves && !snapshots.isNeeded && (token != nil || clock.isPastCeiling)
+      !awaitsLinks(micros) && health.state.serves && !snapshots.isNeeded && (token != nil || clock.isPastCeiling)
       && missingEntries + orderedLog.unapplied <= Self.joinMissingMax
     let offer = OfferToWrite(
       view: view.number, token: token,
@@ -107,6 +107,12 @@ extension Replica {
     }
     standby.offered = (offer, micros)
     for writer in view.writers { if let peer = peer(of: writer) { send(.offer(offer), to: peer) } }
+  }
+
+  /// Whether a partition has just ended, and some link is not back. Two writers without one take each other for late.
+  private func awaitsLinks(_ micros: UInt64) -> Bool {
+    writers.wasCutOff(inLast: Self.redialMicroseconds, nowMicroseconds: micros)
+      && view.writers.contains { peer(of: $0) == nil || gossip.isRelayed($0) }
   }
 
   /// Says once that this node cannot write, because it would need a new origin.

@@ -10,6 +10,8 @@ struct WriterWatch: Sendable {
   static let firstBeatMicroseconds: UInt64 = 1_000_000
   /// A link that closes sooner may have given way to one that both sides dialled at the same time.
   static let settledLinkMicroseconds: UInt64 = 200_000
+  /// Links return one by one after a partition. From when a majority is heard again, the rest have this long.
+  static let healingMicroseconds: UInt64 = 700_000
   /// A member that does not repeat its offer for this long has not kept up.
   static let offerMicroseconds: UInt64 = 3 * Standby.offerMicroseconds
 
@@ -22,6 +24,9 @@ struct WriterWatch: Sendable {
   }
 
   var lag = LagWatch()
+  var limp: LimpWatch
+  /// When this node last heard no majority, apart from its start.
+  var cutOffMicroseconds: UInt64?
   /// Writers that have not beaten since this node started, and until when that is excused.
   var starting: [(writer: OriginIndex, untilMicroseconds: UInt64?)]
   /// Writers whose links have closed, and when.
@@ -30,15 +35,23 @@ struct WriterWatch: Sendable {
   /// Writers that the views entered in this run have dropped.
   private(set) var dropped: UInt64 = 0
 
-  init(_ view: View, me: OriginIndex?) { starting = view.writers.filter { $0 != me }.map { ($0, nil) } }
+  init(_ view: View, me: OriginIndex?, _ configuration: WriterConfiguration) {
+    starting = view.writers.filter { $0 != me }.map { ($0, nil) }
+    limp = LimpWatch(writers: view.writers, dropAfterMicroseconds: configuration.dropAfterMicroseconds)
+  }
 
   mutating func enter(_ view: View, after before: View, wasWriter: Bool) {
     dropped += UInt64(before.writers.count { view.contains($0) && !view.isWriter($0) })
     lag.interrupt()
+    limp.enter(writers: view.writers)
     starting.removeAll { !view.isWriter($0.writer) }
     // A node that did not write meanwhile has not seen whether finality needs that link.
     closed.removeAll { !view.isWriter($0.writer) || !wasWriter }
     candidates.removeAll { !view.contains($0.member) || view.isWriter($0.member) }
+  }
+
+  func wasCutOff(inLast span: UInt64, nowMicroseconds now: UInt64) -> Bool {
+    cutOffMicroseconds.map { now < $0 + span } ?? false
   }
 
   mutating func linkUp(_ member: OriginIndex, nowMicroseconds now: UInt64) {
