@@ -55,7 +55,7 @@ extension BenchCommand {
 
     @Flag(help: "Processes on loopback, at most 25 of them, instead of a simulation.") var real = false
     @Option(help: "Nodes: a list, or a..b. (default: 25,100; with --real, 25)") var nodes: String?
-    @Option(help: "A node gossips with twice as many random peers: a list.") var fanout = "3"
+    @Option(help: "A node gossips with twice this many random peers: a list.") var fanout = "3"
     @Option(help: "Frames lost, in percent: a list.") var loss = "0"
     @Option(help: "Milliseconds of a one-way trip: a list.") var latency = "33"
     @Option(help: "Batches a second, of all members together: a list. (default: 100; with --real, 10)")

@@ -219,7 +219,10 @@ struct ConvergeReport: BenchReport {
       fields.detail(key) { $0.plan.isReal ? nil : value($0) }
     }
     fields.add("copies_percent", "copies", .hundredths) { point -> UInt64 in
-      point.real.map { 100 + $0.duplicates * 100 / copies(point.plan) } ?? point.copiesPercent
+      guard let real = point.real else { return point.copiesPercent }
+      // The duplicates include those of the batches that attest checkpoints.
+      let sent = point.batchesSent.reduce(0, +)
+      return 100 + real.duplicates * 100 / (sent > real.duplicates ? sent - real.duplicates : copies(point.plan))
     }
     fields.add("bytes_percent", "bytes", .hundredths) { $0.plan.isReal ? nil : $0.bytesPercent }
     fields.add("all_bytes_percent", "+digests", .hundredths) { point -> UInt64 in

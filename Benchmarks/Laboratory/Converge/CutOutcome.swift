@@ -9,6 +9,8 @@ struct CutOutcome: Sendable {
     let hashes: Int
     /// Whether every book had all accepted orders that were sent before the healing.
     var isComplete = false
+    /// The orders that some book lacked, although they were accepted before the previous sample ended.
+    var lacking = 0
   }
 
   /// The pause between two orders, one at each side, and the sample that follows them.
@@ -68,7 +70,9 @@ struct CutOutcome: Sendable {
     fields.add("one_hash_ms", "from healing to one hash", DisplayUnit(name: "s", divisor: 1e3, decimals: 1)) {
       $0.oneHashMilliseconds
     }
-    fields.detail("samples") { $0.samples.map { JSONLine(["at_ms": $0.milliseconds, "hashes": $0.hashes]) } }
+    fields.detail("samples") {
+      $0.samples.map { JSONLine(["at_ms": $0.milliseconds, "hashes": $0.hashes, "lacking": $0.lacking]) }
+    }
   }
 
   // MARK: Plots

@@ -9,7 +9,8 @@ import RialtoClient
 /// Cuts a cluster in two under orders at both sides, heals it, and counts the different book hashes all the while.
 ///
 /// It samples the tentative books, which clients see. Final books would hide the cut between even halves, where neither
-/// side makes anything final. Orders and samples alternate, so an order on its way counts only if it is late.
+/// side makes anything final. Orders and samples alternate, so an order on its way counts only if it is late, or if a
+/// dropped node has held it.
 struct CutRun {
   /// Orders flow so long before the cut, and after the books are equal again.
   private static let marginMilliseconds = 2_000
@@ -63,6 +64,7 @@ struct CutRun {
   /// Sends an order to a random node of each side, pauses, and takes a sample.
   /// - Parameter owed: a complete book has the accepted ones among so many first orders.
   private mutating func step(owing owed: Int = .max) async throws {
+    let older = acceptedPrices(among: .max)
     for half in halves {
       let order = Order(
         instrument: instrument.dot, account: BenchCluster.account, side: .sell, type: .limit,
@@ -74,8 +76,10 @@ struct CutRun {
     let prices = acceptedPrices(among: owed)
     let books = try await cluster.books(of: instrument.instrument.symbol, level: .tentative)
     let hashes = Set(books.map(\.bookHash)).count + clients.count - books.count
-    let isComplete = books.lazy.map(Self.asks).allSatisfy { asks in prices.allSatisfy { asks[$0] != nil } }
-    outcome.samples.append(CutOutcome.Sample(milliseconds: now, hashes: hashes, isComplete: isComplete))
+    let asks = books.map(Self.asks)
+    func lacking(_ prices: [Int64]) -> Int { prices.count { price in asks.contains { $0[price] == nil } } }
+    outcome.samples.append(
+      CutOutcome.Sample(milliseconds: now, hashes: hashes, isComplete: lacking(prices) == 0, lacking: lacking(older)))
   }
 
   private mutating func audit() async throws {
