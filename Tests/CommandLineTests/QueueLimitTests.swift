@@ -3,8 +3,8 @@ import Testing
 @testable import Workloads
 
 struct QueueLimitTests {
-  @Test(arguments: [(3, 100, 1_000), (25, 100, 120), (25, 10_000, 200), (25, 1_000_000, 1_000)])
-  func theQueuesHoldHalfASecond(nodes: Int, rate: Int, expected: Int) {
+  @Test(arguments: [(3, 100, 1_000), (25, 100, 120), (25, 10_000, 280), (25, 1_000_000, 1_000)])
+  func theQueuesFollowTheRate(nodes: Int, rate: Int, expected: Int) {
     var limit = QueueLimit(nodes: nodes)
     // The burst at the start is forgotten.
     limit.note(accepted: 0, nowMicroseconds: 0)

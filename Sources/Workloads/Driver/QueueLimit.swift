@@ -1,11 +1,11 @@
 /// How many unanswered operations a flow keeps at each node.
 ///
 /// More nodes do not make a cluster faster, because each one matches every order. So all queues together hold only what
-/// the cluster accepts in half a second. Longer queues would only delay the answers.
+/// the cluster accepts in 0.7 s. Longer queues would only delay the answers.
 struct QueueLimit: Sendable {
   static let perNodeMax = 1_000
   static let totalMin = 3_000
-  private static let waitMicroseconds: Int64 = 500_000
+  private static let waitMicroseconds: Int64 = 700_000
   /// The rate is an average over this time.
   private static let averageMicroseconds: Int64 = 1_000_000
 
