@@ -59,7 +59,10 @@ function conditionOf(member) {
 }
 
 /** Both ends list a cut link. A node is cut off when it has lost at least half of the running nodes. */
-const isCutOff = ({ cut_from }) => cut_from.length * 2 >= cluster.members.filter(({ state }) => state === "up").length;
+function isCutOff({ cut_from }) {
+  const up = cluster.members.filter(({ state }) => state === "up");
+  return up.filter(({ name }) => cut_from.includes(name)).length * 2 >= up.length;
+}
 
 const idleWord = members => members.every(member => member.starting) ? "starting" : "not writing";
 
