@@ -25,7 +25,7 @@ extension ClusterCommand {
         had started; 2 error.
         """)
     @Option(help: "Nodes of a new cluster. (default: 3)") var nodes: Int?
-    @Option(help: "In a new cluster, a node gossips with twice as many random peers. (default: 3)")
+    @Option(help: "In a new cluster, a node gossips with twice this many random peers. (default: 3)")
     var fanout: Int?
     @Option(help: "In a new cluster, lowest level that nodes log to their files. (default: info)") var logLevel: String?
     @Flag(name: .customLong("no-http"), help: "Start the nodes without HTTP and WebSocket.")

@@ -63,7 +63,7 @@ extension ClusterCommand {
       false
     @Option(help: "Operations per second, over all nodes. (default: as fast as they answer)") var rate: Int?
     @Option(help: FlowPace.help) var pace = FlowPace.answers
-    @Option(help: "A node gossips with twice as many random peers.") var fanout = 3
+    @Option(help: "A node gossips with twice this many random peers.") var fanout = 3
     @Option(help: "Seed of the random flow; if omitted, one is chosen and printed.") var seed: UInt64?
     @Flag(help: "Wait for each answer and pass its stamp on, so that the flow's order is the total order.")
     var causal = false

@@ -5,7 +5,7 @@ import Gossip
 package struct GossipOptions: ParsableArguments {
   package init() {}
 
-  @Option(help: "A node gossips with twice as many random peers; if it covers all members, authors push to all.")
+  @Option(help: "A node gossips with twice this many random peers; with up to this many, authors push to all.")
   package var fanout = 3
   @Option(help: "Milliseconds between digest exchanges with a random peer.") package var roundMilliseconds: UInt64 = 100
   @Option(help: "Milliseconds to collect payloads for one peer; 0 sends each at once.")
