@@ -66,7 +66,7 @@ import Testing
       first: 5, checkers: final),
     Known(
       testDescription: "untagged beats", defect: .untaggedBeats, profile: .membership, first: 29,
-      checkers: final + ["tally"]),
+      checkers: final.union(["tally"])),
     Known(testDescription: "no wedge", defect: .noWedge, profile: .membership, first: 8, checkers: ["word"]),
     Known(
       testDescription: "no floor", defect: .noFloor, profile: .membership, first: 60,
