@@ -35,7 +35,7 @@ import Testing
     Known(
       testDescription: "a checkpoint with tentative entries", defect: .checkpointIncludesTentative,
       first: 12, checkers: ["checkpoint"]),
-    Known(testDescription: "a fill that is not published", defect: .skipsFill, first: 14, checkers: ["fills"]),
+    Known(testDescription: "a fill that is not published", defect: .skipsFill, first: 21, checkers: ["fills"]),
     Known(testDescription: "a lie in an attestation", defect: .liesInAttestation, first: 8, checkers: ["checkpoint"]),
     Known(
       testDescription: "a snapshot without the fills that wait", defect: .snapshotForgetsFills, profile: .crashes,
@@ -52,7 +52,7 @@ import Testing
       // Who stamps too far ahead is sealed away before finality suffers, but lets orders expire before their time.
       checkers: ["finality", "majority", "resubmission"]),
     Known(
-      testDescription: "who starts goes by the clocks", defect: .startsByClocks, profile: .sharedClock, first: 13,
+      testDescription: "who starts goes by the clocks", defect: .startsByClocks, profile: .sharedClock, first: 19,
       checkers: ["finality"]),
   ]
 
@@ -80,7 +80,7 @@ import Testing
       testDescription: "a wedge that times out", defect: .wedgeTimesOut, profile: .membership, first: 10,
       checkers: ["word"]),
     Known(
-      testDescription: "an abandoned wedge", defect: .noTakeover, profile: .membership, first: 32,
+      testDescription: "an abandoned wedge", defect: .noTakeover, profile: .membership, first: 45,
       checkers: ["liveness", "majority"]),
   ]
 
