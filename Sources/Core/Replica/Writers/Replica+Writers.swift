@@ -159,7 +159,8 @@ extension Replica {
     }
     let rank = view.writers.filter { !request.drops.contains($0) }.firstIndex(of: me) ?? view.writers.count
     let stagger = UInt64(rank) * Self.proposalStaggerMicroseconds
-    let silent = longSilentMember(micros - min(micros, stagger))
+    // A member that is leaving would count itself among those that remain.
+    let silent = membership.isLeaving ? nil : longSilentMember(micros - min(micros, stagger))
     let gone = view.members.filter { $0 != me && (membership.departed.contains($0) || equivocations[$0] != nil) }
     add(MembershipRequest(removals: silent.map { [$0] } ?? [], expulsions: gone), to: &request)
     if membership.isLeaving, view.members.count > 1, isReadyToLeave(me, micros) {
