@@ -64,7 +64,7 @@ struct OutcomeReader {
         add(fill.maker.sequence, fill.taker.sequence, fill.priceTicks, fill.quantityLots)
       case .rejected(_, .notOpen, _), .rejected(_, .unknownOrder, _): outcome.refused += 1
       case .accepted, .waiting, .triggered, .rested, .refreshed, .cancelled, .expired, .reduced, .amended, .rejected,
-        .instrumentDefined, .sized, .done, .tracking, .held, .released:
+        .instrumentDefined, .sized, .done, .tracking, .held, .released, .adjusted:
         break
       }
       if hashesEvents {
@@ -156,6 +156,7 @@ extension RunningHash {
     case .tracking(let order): add(14, order)
     case .held(let order): add(15, order)
     case .released(let order): add(16, order)
+    case .adjusted(let order, let price, let open, let reduced): add(17, order, price, open, reduced)
     }
   }
 

@@ -128,7 +128,7 @@ final class FlowBook {
         default: placeBySequence[order.sequence] = nil
         }
       case .triggered(let order), .released(let order): placeBySequence[order.sequence] = nil
-      case .accepted, .refreshed, .reduced, .rejected, .instrumentDefined, .sized, .done, .tracking: break
+      case .accepted, .refreshed, .reduced, .rejected, .instrumentDefined, .sized, .done, .tracking, .adjusted: break
       }
     }
   }

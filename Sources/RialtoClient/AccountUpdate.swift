@@ -137,8 +137,10 @@ public struct AccountEvent: Hashable, Sendable, ByteRecord {
   package enum LaterKind: UInt8 {
     case tracking = 9
     case released = 10
+    case adjusted = 11
   }
-  /// Any other kind reads as `amended`, and `order` shows the result: see `beginsTracking` and `isRelease`.
+  /// Any other kind reads as `amended`, and `order` shows the result: see `beginsTracking`, `isRelease` and
+  /// `isAdjustment`.
   public var kind: Kind {
     get { Kind(rawValue: kindByte) ?? .amended }
     set { kindByte = newValue.rawValue }
@@ -148,6 +150,8 @@ public struct AccountEvent: Hashable, Sendable, ByteRecord {
   public var beginsTracking: Bool { kindByte == LaterKind.tracking.rawValue }
   /// A held order is placed now, because the working order of its list is filled.
   public var isRelease: Bool { kindByte == LaterKind.released.rawValue }
+  /// The book has shrunk an exit at its release, or has moved a triggered stop to the edge of a price band.
+  public var isAdjustment: Bool { kindByte == LaterKind.adjusted.rawValue }
   /// As it is after this.
   public var order: AccountOrder
   /// The quantity that `prevented` removed; otherwise 0.

@@ -18,7 +18,7 @@ import Testing
       .amended(order: dot, by: other, priceTicks: random.signed(), openLots: open, reducedLots: lots),
       .rejected(entry: dot, reason: .notOpen, order: other), .instrumentDefined(entry: dot),
       .sized(order: dot, quantityLots: lots), .done(entry: dot), .tracking(order: dot), .held(order: dot),
-      .released(order: dot),
+      .released(order: dot), .adjusted(order: dot, priceTicks: lots, openLots: open, reducedLots: lots),
     ]
     return events[random.generator.pick(0...events.count - 1)]
   }

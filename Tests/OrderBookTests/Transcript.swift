@@ -297,6 +297,8 @@ struct Transcript<Book: BookUnderTest & ~Copyable>: ~Copyable {
     case .expired(let order, let open): "expired \(order) with \(open)"
     case .amended(let order, let by, let price, let open, let reduced):
       "amended \(order) by \(by): \(open) @ \(price), reduced by \(reduced)"
+    case .adjusted(let order, let price, let open, let reduced):
+      "adjusted \(order): \(open) @ \(price), reduced by \(reduced)"
     case .rejected(let entry, let reason, let order):
       "rejected \(entry): \(reason)" + (order.isNone ? "" : " (\(order))")
     case .instrumentDefined(let entry, _): "defined \(entry)"

@@ -273,7 +273,7 @@ struct History {
         $0.rejectCause = reason
         $0.refersTo = order
       }
-    case .instrumentDefined, .sized, .done, .tracking, .held, .released: break
+    case .instrumentDefined, .sized, .done, .tracking, .held, .released, .adjusted: break
     }
   }
 

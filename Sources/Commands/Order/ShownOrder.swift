@@ -22,7 +22,8 @@ struct ShownOrder {
   var price: String? {
     switch detail.type {
     case .limit, .stopLimit: instrument.price(detail.priceTicks)
-    case .market, .stop: nil
+    case .market: nil
+    case .stop: detail.priceTicks == 0 ? nil : instrument.price(detail.priceTicks)
     }
   }
 

@@ -255,7 +255,7 @@ package final class PresentState {
       }
       take(event, of: slot, cause, &news)
     case .accepted, .waiting, .triggered, .rested, .refreshed, .cancelled, .expired, .reduced, .rejected, .sized,
-      .tracking, .held, .released:
+      .tracking, .held, .released, .adjusted:
       take(event, of: event.subjects.first.flatMap { orders.slot(of: $0) }, cause, &news)
     }
   }

@@ -11,7 +11,7 @@ extension FIXBody {
     self.init(order, named: cancel ?? order.name, market, execType: type, id: event.execID(in: news.entry.entry))
     switch event.kind {
     case _ where type == "D":
-      add(.execRestatementReason, event.kind == .prevented ? 5 : 99)
+      add(.execRestatementReason, event.restatementReason)
       add(.text, event.restatement)
     case .amended: add(.origClOrdID, news.formerNames[order.dot] ?? order.name)
     case .cancelled where cancel != nil: add(.origClOrdID, order.name)
@@ -146,7 +146,7 @@ extension AccountEvent {
     switch kind {
     case .placed: "0"
     case .traded: "F"
-    case .amended: beginsTracking || isRelease ? "D" : "5"
+    case .amended: beginsTracking || isRelease || isAdjustment ? "D" : "5"
     case .triggered, .prevented: "D"
     case .cancelled: "4"
     case .expired: "C"
@@ -155,7 +155,14 @@ extension AccountEvent {
   }
 
   fileprivate var restatement: String {
-    beginsTracking ? "tracking" : isRelease ? "released" : kind == .triggered ? "triggered" : "selfTrade"
+    if isAdjustment { return order.detail.isHeld ? "shrunk" : "bandEdge" }
+    return beginsTracking ? "tracking" : isRelease ? "released" : kind == .triggered ? "triggered" : "selfTrade"
+  }
+
+  /// ExecRestatementReason (378): a partial decline, a repricing, or another one.
+  fileprivate var restatementReason: Int {
+    if isAdjustment { return order.detail.isHeld ? 5 : 3 }
+    return kind == .prevented ? 5 : 99
   }
 
   fileprivate func execID(in entry: Dot) -> String {
@@ -163,6 +170,7 @@ extension AccountEvent {
     let once = String(order.dot.orderNumber) + "-" + execType
     return switch kind {
     case .prevented: "\(once)-\(entry.orderNumber)-\(order.detail.openLots)"
+    case .amended where isAdjustment: "\(once)-\(restatement)-\(entry.orderNumber)"
     case .triggered, .amended: "\(once)-\(execType == "D" ? restatement : String(entry.orderNumber))"
     case .placed, .traded, .cancelled, .expired, .rejected: once
     }

@@ -91,6 +91,7 @@ extension AccountEvent {
     case .triggered: self.init(.triggered, order())
     case .tracking: self.init(later: .tracking, order())
     case .released: self.init(later: .released, order())
+    case .adjusted: self.init(later: .adjusted, order())
     case .filled(let fill):
       self.init(
         .traded, order(), trade: step.trade.map { AccountTrade($0, isMaker: fill.maker == step.order.state.dot) })

@@ -87,7 +87,7 @@ struct AuditTally {
         try apply(event, to: order, cause, stored)
         if item.packed.otherPlace != nil, let amend = item.renaming { rename(order, by: amend, at: cause.stamp) }
       case .accepted, .waiting, .triggered, .rested, .refreshed, .cancelled, .expired, .reduced, .rejected, .sized,
-        .tracking, .held, .released:
+        .tracking, .held, .released, .adjusted:
         if let order = event.subjects.first { try apply(event, to: order, cause, stored) }
       }
     }

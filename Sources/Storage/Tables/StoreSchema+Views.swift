@@ -42,7 +42,7 @@ extension StoreSchema {
       CASE o.side WHEN 0 THEN 'buy' ELSE 'sell' END AS side,
       CASE o.type WHEN 0 THEN 'limit' WHEN 1 THEN 'market' WHEN 2 THEN 'stop' ELSE 'stop-limit' END AS type,
       CASE o.time_in_force WHEN 0 THEN 'GTC' WHEN 1 THEN 'IOC' WHEN 2 THEN 'FOK' ELSE 'GTD' END AS time_in_force,
-      CASE WHEN o.type IN (0, 3) THEN \(decimal("o.price", "i.tick")) END AS price,
+      CASE WHEN o.type IN (0, 3) OR o.type = 2 AND o.price > 0 THEN \(decimal("o.price", "i.tick")) END AS price,
       CASE WHEN o.stop_price <> 0 THEN \(decimal("o.stop_price", "i.tick")) END AS stop_price,
       \(decimal("o.quantity", "i.lot")) AS quantity,
       CASE WHEN o.display <> 0 THEN \(decimal("o.display", "i.lot")) END AS display,

@@ -59,7 +59,7 @@ package struct ReplayCounts: Equatable {
     case .refreshed: refreshed += 1
     case .reduced(_, let lots, _): reducedLots += UInt128(lots)
     case .rejected(_, let reason, _): rejected.add(reason)
-    case .waiting, .tracking, .held, .released, .rested, .amended, .instrumentDefined, .sized, .done: break
+    case .waiting, .tracking, .held, .released, .rested, .amended, .adjusted, .instrumentDefined, .sized, .done: break
     }
   }
 }

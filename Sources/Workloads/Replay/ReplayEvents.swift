@@ -48,6 +48,8 @@ enum ReplayEvents {
     case .reduced(let order, let lots, let open): line("reduced", order, quantity: lots, open: open)
     case .amended(let order, _, let price, let open, let reduced):
       line("amended", order, price: price, quantity: reduced, open: open)
+    case .adjusted(let order, let price, let open, let reduced):
+      line("adjusted", order, price: price, quantity: reduced, open: open)
     case .rejected(let entry, let reason, let order): line("rejected", entry, reason: "\(reason)", other: order)
     case .instrumentDefined(let entry, _): line("instrumentDefined", entry)
     case .sized(let order, let lots): line("sized", order, quantity: lots)

@@ -49,6 +49,8 @@ extension EngineEvent {
   fileprivate var nearest: OrderEvent? {
     switch self {
     case .tracking, .held, .released: nil
+    case .adjusted(let order, let price, let open, let reduced):
+      .amended(order: order, by: order, priceTicks: price, openLots: open, reducedLots: reduced)
     case .accepted(let order): .accepted(order: order)
     case .waiting(let order, let open): .waiting(order: order, openLots: open)
     case .triggered(let order): .triggered(order: order)

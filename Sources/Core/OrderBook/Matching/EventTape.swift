@@ -81,6 +81,12 @@ public struct EventTape: ~Copyable {
       at[5] = UInt64(bitPattern: open)
       at[6] = UInt64(bitPattern: reduced)
       return put(at, .amended, order) &+ 5
+    case .adjusted(let order, let price, let open, let reduced):
+      (at[2], at[3]) = (0, 0)
+      at[4] = UInt64(bitPattern: price)
+      at[5] = UInt64(bitPattern: open)
+      at[6] = UInt64(bitPattern: reduced)
+      return put(at, .amended, order, UInt8(1)) &+ 5
     case .filled(let fill):
       at[2] = fill.taker.sequence
       at[3] = UInt64(fill.taker.origin.value) | UInt64(fill.instrument.origin.value) &<< 32
@@ -193,6 +199,7 @@ public enum EntryOutcome: UInt8, Sendable {
   case cancelled = 6
   case expired = 7
   case reduced = 8
+  /// Its detail is 0 for `amended`, and 1 for `adjusted`.
   case amended = 9
   case rejected = 10
   case instrumentDefined = 11
@@ -277,6 +284,7 @@ public enum EntryOutcome: UInt8, Sendable {
     case .cancelled: .cancelled(order: dot, reason: CancelCause(rawValue: detail), openLots: lots(2))
     case .expired: .expired(order: dot, openLots: lots(2))
     case .reduced: .reduced(order: dot, lots: lots(2), openLots: lots(3))
+    case .amended where detail != 0: .adjusted(order: dot, priceTicks: lots(4), openLots: lots(5), reducedLots: lots(6))
     case .amended:
       .amended(
         order: dot, by: Self.dot(at[2], at[3]), priceTicks: lots(4), openLots: lots(5), reducedLots: lots(6))

@@ -72,6 +72,9 @@ public enum EntryState: UInt8, Hashable, Sendable, CaseIterable {
   case reduced(order: Dot, lots: Int64, openLots: Int64)
   /// The amend took effect. If it entered the order again, fills and `rested` follow.
   case amended(order: Dot, by: Dot, priceTicks: Int64, openLots: Int64, reducedLots: Int64)
+  /// The book itself has changed the order: it shrank an exit, and `released` follows; or it moved a stop to the edge
+  /// of a band, and `rested` follows.
+  case adjusted(order: Dot, priceTicks: Int64, openLots: Int64, reducedLots: Int64)
   /// `entry` had no effect; `order` is the order concerned, if one is known (the first one, for `repeated`).
   case rejected(entry: Dot, reason: RejectCause, order: Dot)
   /// The rules in force decide whether its fees are exact, so the entry does not say it.

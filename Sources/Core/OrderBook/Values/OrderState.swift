@@ -21,8 +21,8 @@ import Primitives
   @usableFromInline package var filledLots: Int64 = 0
   /// Lots that were open when the order ended; 0 while it lives. `quantity = open + filled + unfilled`.
   @usableFromInline package var unfilledLots: Int64 = 0
-  /// Lots that amends and self-trade prevention took away; negative if amends added. Placed quantity = quantity +
-  /// reduced.
+  /// Lots that amends, self-trade prevention and the book's adjustments took away; negative if amends added. Placed
+  /// quantity = quantity + reduced.
   @usableFromInline package var reducedLots: Int64 = 0
   /// Lots that self-trade prevention took since the order was placed, or since an amend last gave its quantity.
   @usableFromInline package var preventedLots: Int64 = 0
@@ -120,6 +120,9 @@ import Primitives
       resize(openLots: open, reducedLots: lots)
       if open == 0 { status = .filled }
       if cause.givesQuantity { preventedLots = 0 }
+    case .adjusted(_, let priceTicks, let open, let lots):
+      order.priceTicks = priceTicks
+      resize(openLots: open, reducedLots: lots)
     case .cancelled(_, let reason, let open):
       end(.cancelled, unfilledLots: open)
       cancelCause = reason
@@ -163,7 +166,7 @@ extension EngineEvent {
     switch self {
     case .accepted(let order), .waiting(let order, _), .triggered(let order), .rested(let order, _),
       .cancelled(let order, _, _), .expired(let order, _), .reduced(let order, _, _), .amended(let order, _, _, _, _),
-      .sized(let order, _), .tracking(let order), .held(let order), .released(let order):
+      .sized(let order, _), .tracking(let order), .held(let order), .released(let order), .adjusted(let order, _, _, _):
       (order, nil)
     // Only the order's place in its queue changes.
     case .refreshed: (nil, nil)

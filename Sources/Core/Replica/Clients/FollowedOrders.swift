@@ -237,7 +237,7 @@ struct FollowedOrders: ~Copyable {
       case .cancelled(let order, _, _), .expired(let order, _): retiring.append(order)
       case .rejected(let entry, _, _): retiring.append(entry)
       case .accepted, .waiting, .triggered, .rested, .refreshed, .reduced, .amended, .instrumentDefined, .sized, .done,
-        .tracking, .held, .released:
+        .tracking, .held, .released, .adjusted:
         break
       }
     }
