@@ -28,6 +28,8 @@
     case freeze, thaw, frozenPayment, orderCap, rebate, fillBand
     // Lists and trailing stops
     case otherLeg, legLock, listID, listCancel, extremeUndo, release
+    // Stops that protect
+    case stopRest, exitSize, judgedOnce, loneStop
     // Budgets
     case queueFirst, queueTurns
     // Health

@@ -89,6 +89,8 @@ struct FieldDamage: Sendable, CustomStringConvertible {
       Self("OrderTerms.protection role") { flip(&$0[termsOf: .oto].protection, bit: 2) },
       Self("OrderTerms.protection distance") { flip(&$0[termsOf: .trailing].protection, bit: 8) },
       Self("OrderTerms.isQueued") { flip(&$0[termsOf: .queued].isQueued) },
+      Self("OrderTerms.hasEntered") { flip(&$0[termsOf: .queued].hasEntered) },
+      Self("OrderTerms.reducedLots") { flip(&$0[termsOf: .oto].reducedLots) },
       Self("OrderTerms.group") { $0[termsOf: .trailing].group = $0[termsOf: .laterTrailing].group },
     ]
     all += fields(

@@ -54,7 +54,7 @@ enum StateCensus {
   private static let passing = [
     "MatchingEngine": """
     undoLog lastKey settledSecond settledRecords triggered seam passedByAddress vanishedLevels awaited progress lookedAt
-    foreignWork formerTurns formerListings formerLimits formerTerms formerParts undecidedLegs
+    foreignWork formerTurns formerListings formerLimits formerTerms formerParts undecidedLegs dueExitLots
     """,
     "LevelPages": "changed changeMarks", "ClientIDIndex": "pinnedFrom", "NameLists": "formerNexts withheld",
     "ListRecord": "formerPlace", "Ledger": "formerTotals scan", "BalanceSlot": "formerPlace",

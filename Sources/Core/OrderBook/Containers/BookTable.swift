@@ -33,7 +33,7 @@ struct Book {
   /// The tries of its queues, and then those of its extremes.
   var roots: [TrieRoot] { Queue.allCases.map { tries[$0.int] } + Side.allCases.map { trails[$0].trie } }
 
-  static var noTries: InlineArray<8, TrieRoot> { InlineArray(repeating: TrieRoot()) }
+  static var noTries: InlineArray<9, TrieRoot> { InlineArray(repeating: TrieRoot()) }
 }
 
 /// The root of a price trie, or none, and how many levels are in it.

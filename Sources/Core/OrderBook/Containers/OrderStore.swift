@@ -83,6 +83,8 @@ struct OrderTerms {
   var visibleLots: Int64 = 0
   /// Stamp at which the order leaves, or 0.
   var expiry: UInt64 = 0
+  /// Under rules 5, for a working or held order: the lots that amends and self-trade prevention have taken.
+  var reducedLots: Int64 = 0
   /// While it waits: the fields of its `Trigger`.
   var stopPriceTicks: Int64 = 0
   var limitTicks: Int64 = 0
@@ -99,11 +101,14 @@ struct OrderTerms {
   var sharesLock = false
   /// It waits in `Queue.triggered`.
   var isQueued = false
+  /// It has entered the book before, and now waits in `Queue.triggered` or `Queue.stalled`.
+  var hasEntered = false
   /// `contentParity` after the last change.
   var parity: UInt8 = 0
 
   /// Covers the fields that the hash of the order lacks.
   var contentParity: UInt8 { parityByte(UInt64(group)) ^ (sharesLock ? 0xFF : 0) }
+  var waitsAfterTrigger: Bool { isQueued || hasEntered }
   var isRenamed: Bool { secondRecord != noSlot && protection.role == nil }
   var since: OrderKey { OrderKey(stamp: Stamp(sinceStamp), origin: OriginIndex(sinceOrigin)) }
 

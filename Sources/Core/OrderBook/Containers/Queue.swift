@@ -1,4 +1,4 @@
-/// One of the eight queues of levels that a book has. The raw value is part of the book hash.
+/// One of the nine queues of levels that a book has. The raw value is part of the book hash.
 ///
 /// Bids and asks share a row of the price ladder. Each other queue has a row of the ladder of waiting orders.
 enum Queue: UInt8, CaseIterable {
@@ -13,15 +13,19 @@ enum Queue: UInt8, CaseIterable {
   case held
   /// By ticket: triggered stops and released orders that wait for a budget. See `Turns`.
   case triggered
+  /// One level, in the order of arrival: triggered stops that can neither trade nor rest, until the next trade.
+  case stalled
 
-  static var waitingRows: UInt32 { 6 }
+  static var waitingRows: UInt32 { 7 }
   /// The queues that only books with trailing stops or lists use. Hash and snapshot leave them out while all are empty.
   static let protective: [Queue] = [.trailingBuys, .trailingSells, .held]
-  static var heldLevelTicks: Int64 { 1 }
+  /// The level of a queue that has only one.
+  static var onlyLevelTicks: Int64 { 1 }
 
   /// The queues that a snapshot has for each book.
   static func saved(withProtection: Bool, withBudgets: Bool) -> [Queue] {
-    [.bids, .asks, .rising, .falling] + (withProtection ? protective : []) + (withBudgets ? [.triggered] : [])
+    [.bids, .asks, .rising, .falling] + (withProtection ? protective : [])
+      + (withBudgets ? [.triggered, .stalled] : [])
   }
 
   init(_ queue: BookQueue) {
@@ -44,6 +48,7 @@ enum Queue: UInt8, CaseIterable {
   @inline(__always) var waits: Bool { rawValue >= Queue.rising.rawValue }
   @inline(__always) var isTrailing: Bool { self == .trailingBuys || self == .trailingSells }
   var isByStopPrice: Bool { self == .rising || self == .falling }
+  var isAfterTrigger: Bool { self == .triggered || self == .stalled }
   /// Whether its levels are prices.
   var isByPrice: Bool { !waits || isByStopPrice }
   var int: Int { Int(rawValue) }

@@ -31,12 +31,14 @@ enum HashTag {
   static let listBlock: UInt8 = 24
   static let extreme: UInt8 = 25
   static let incidents: UInt8 = 26
+  static let stalledQueue: UInt8 = 27
 
   static let blockMax = 64
   static let hasName: UInt32 = 2048
   static let hasOtherNames: UInt32 = 4096
   static let hasProtection: UInt32 = 8192
   static let isRenamed: UInt32 = 16_384
+  static let isReduced: UInt32 = 32_768
   static let dotName: UInt8 = 3
   static let cancelAllName: UInt8 = 4
 

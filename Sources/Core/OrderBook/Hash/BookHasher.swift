@@ -53,6 +53,7 @@ struct BookHasher: ~Copyable {
   }
 
   @inline(never) private mutating func put(_ terms: OrderTerms, _ flags: OrderFlags, _ ids: borrowing ClientIDIndex) {
+    if terms.reducedLots != 0 { block.put(terms.reducedLots) }
     if flags.isIceberg {
       block.put(terms.displayLots)
       block.put(terms.visibleLots)
@@ -66,9 +67,10 @@ struct BookHasher: ~Copyable {
     if !terms.protection.isNone {
       block.put(terms.protection.word)
       if flags.bits & OrderFlags.waits != 0 { block.put(terms.stopPriceTicks) }
-    } else if terms.isQueued {
+    } else if terms.waitsAfterTrigger {
       block.put(terms.stopPriceTicks)
     }
+    if terms.waitsAfterTrigger { block.put(UInt8(terms.hasEntered ? 1 : 0)) }
     guard terms.protection.role != nil || terms.isRenamed else { return }
     block.put(terms.secondRecord == noSlot ? ClientOrderID.none : ids[terms.secondRecord].id)
     if terms.secondRecord != noSlot { block.put(ids[terms.secondRecord].fingerprint) }
@@ -120,6 +122,10 @@ struct BookHasher: ~Copyable {
       input.put(sides[Queue.triggered.int])
       for word in book.turns.words { input.put(word) }
     }
+    if sides[Queue.stalled.int] != .zero {
+      input.put(HashTag.stalledQueue)
+      input.put(sides[Queue.stalled.int])
+    }
     return input.hash(with: sha)
   }
 
@@ -153,6 +159,7 @@ extension OrderSlot {
     guard terms != noSlot else { return bits }
     if !orders.terms[terms].protection.isNone { bits |= HashTag.hasProtection }
     if orders.terms[terms].isRenamed { bits |= HashTag.isRenamed }
+    if orders.terms[terms].reducedLots != 0 { bits |= HashTag.isReduced }
     return bits
   }
 }

@@ -83,6 +83,7 @@ enum ItemField: UInt8, Sendable {
   case expiry, awaitedExpiry, sinceStamp, sinceOrigin, protection, sharesLock, listIgnored, cancelled, clientTime
   case extremeTicks, stopsAtExtreme, triggerIgnored
   case evidenceStamp, throughStamp, survivor, restore, reconciled
+  case stalled, hasEntered, reducedLots
 
   /// As in JSON: `open_lots`.
   var name: String { "\(self)".reduce(into: "") { $0 += $1.isUppercase ? "_" + $1.lowercased() : String($1) } }

@@ -74,7 +74,7 @@ extension MatchingEngine {
     let side: Side = [.bids, .rising, .trailingBuys].contains(queue) ? .buy : .sell
     return BookDamage(
       kind, instrument: book < books.count ? books[book].dot : .none,
-      side: (isStops || isOccupied) && queue != .held && queue != .triggered ? side : nil,
+      side: (isStops || isOccupied) && queue != .held && !queue.isAfterTrigger ? side : nil,
       priceTicks: queue.isByPrice ? self[ofStops: isStops].pages.price(of: level) : 0, orders: named)
   }
 
@@ -317,7 +317,9 @@ extension MatchingEngine {
     let (side, terms, queue) = (orders[slot].side, orders.terms[orders[slot].terms], queue(ofWaiting: slot))
     guard terms.isQueued == (queue == .triggered) else { return false }
     if terms.isQueued { return orders[slot].flags.isStop || terms.protection.role?.isHeldAtFirst == true }
-    if queue == .held { return terms.protection.role?.isHeldAtFirst == true && ticks == Queue.heldLevelTicks }
+    guard terms.hasEntered == (queue == .stalled) else { return false }
+    if queue == .stalled { return orders[slot].flags.isStop && ticks == Queue.onlyLevelTicks }
+    if queue == .held { return terms.protection.role?.isHeldAtFirst == true && ticks == Queue.onlyLevelTicks }
     guard queue.isTrailing else {
       return queue == Queue(rises: terms.protection.waitsForRise(side)) && terms.stopPriceTicks == ticks
     }

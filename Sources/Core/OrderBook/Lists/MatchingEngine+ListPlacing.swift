@@ -2,7 +2,7 @@ import Primitives
 
 /// An order of a list that is about to be placed.
 struct ListMember {
-  let order: Order
+  var order: Order
   let dot: Dot
   /// The records of its own name and of its list's.
   var record = noSlot
@@ -16,7 +16,7 @@ struct ListMember {
   }
 }
 
-/// Places lists, all orders or none, and releases held orders.
+/// Places lists, all orders or none.
 /// - Source: `docs/protection.md`.
 extension MatchingEngine {
   /// - Parameter isEntombed: a cancel waited for the entry's own dot.
@@ -48,34 +48,14 @@ extension MatchingEngine {
     guard !isCancelled else { return end(members, .tombstone, &tape) }
     for member in members[active...] {
       let trigger = Trigger(stopTicks: member.order.stopPriceTicks, limitTicks: member.order.priceTicks, since: lastKey)
-      wait(member.incoming(in: book), trigger, in: .held, at: Queue.heldLevelTicks)
+      wait(member.incoming(in: book), trigger, in: .held, at: Queue.onlyLevelTicks)
       tape.append(.held(order: member.dot))
     }
     start(members[..<active], in: book, &tape)
     if triggered.count != 0 { enterTriggered(by: entry.account.value, &tape) }
   }
 
-  /// Places the held orders of a list whose working order is filled.
-  /// - Parameter first: the slot of the first of them.
-  @inline(never) mutating func release(held first: UInt32, _ tape: inout EventTape) {
-    let (book, list) = (book(of: first), protection(of: first).list(of: orders[first].dot))
-    var members: [ListMember] = []
-    while case let slot = firstOrder(ofList: list), slot != noSlot {
-      let held = resting(slot)
-      members.append(
-        ListMember(
-          order: Order(held), dot: held.dot, record: orders[slot].clientRecord,
-          listRecord: orders.terms[orders[slot].terms].secondRecord))
-      remove(slot)
-    }
-    if let cause = admit(&members[...], to: book) {
-      return end(members, cause == .insufficientFunds ? .releaseUnfunded : .releaseRefused, &tape)
-    }
-    for member in members { tape.append(.released(order: member.dot)) }
-    start(members[...], in: book, &tape)
-  }
-
-  private func end(_ members: [ListMember], _ cause: CancelCause, _ tape: inout EventTape) {
+  func end(_ members: [ListMember], _ cause: CancelCause, _ tape: inout EventTape) {
     for member in members {
       tape.append(.cancelled(order: member.dot, reason: cause, openLots: member.order.quantityLots))
     }
@@ -100,7 +80,7 @@ extension MatchingEngine {
 
   /// Judges the orders that would start now, and sets their balances. Only one leg of a pair can trade, so each is
   /// judged alone.
-  private func admit(_ members: inout ArraySlice<ListMember>, to book: UInt32) -> RejectCause? {
+  func admit(_ members: inout ArraySlice<ListMember>, to book: UInt32) -> RejectCause? {
     for place in members.indices {
       let order = members[place].order
       if let cause = refusal(ofStarting: order, in: book) { return cause }
@@ -110,18 +90,23 @@ extension MatchingEngine {
         case .refused(let cause): return cause
         }
       }
-      guard order.postOnly else { continue }
-      if crosses(book, order.side, order.priceTicks) { return .wouldTrade }
-      if members.count == 2, blocksTakers(book, order.side, order.priceTicks) { return .outsidePriceBand }
+      if let cause = postOnlyRefusal(of: order, isLeg: members.count == 2, in: book) { return cause }
     }
     return nil
+  }
+
+  /// Why a post-only order cannot start now; nil if it can, or is of another kind.
+  func postOnlyRefusal(of order: Order, isLeg: Bool, in book: UInt32) -> RejectCause? {
+    guard order.postOnly else { return nil }
+    if crosses(book, order.side, order.priceTicks) { return .wouldTrade }
+    return isLeg && blocksTakers(book, order.side, order.priceTicks) ? .outsidePriceBand : nil
   }
 
   // MARK: Starting
 
   /// Starts one order, or the two legs of a pair.
   /// - Precondition: the slice begins at 0.
-  private mutating func start(_ members: ArraySlice<ListMember>, in book: UInt32, _ tape: inout EventTape) {
+  mutating func start(_ members: ArraySlice<ListMember>, in book: UInt32, _ tape: inout EventTape) {
     guard members.count == 2 else { return start(members[0], in: book, &tape) }
     if let place = members.firstIndex(where: { $0.order.isStop && !wouldWait($0.order, in: book) }) {
       end([members[1 - place]], .otherLeg, &tape)
@@ -136,8 +121,14 @@ extension MatchingEngine {
     var incoming = member.incoming(in: book)
     incoming.mayQueue = member.order.protection.role?.isHeldAtFirst == true
     start(member.order, &incoming, &tape)
-    guard let role = member.order.protection.role, role.isWorking, index.slot(of: member.dot) == noSlot else { return }
-    endWorkingOrder(member.dot, role, isFilled: incoming.openLots == 0 && !incoming.isCancelled, &tape)
+    guard let role = member.order.protection.role, role.isWorking else { return }
+    let (slot, placed) = (index.slot(of: member.dot), member.order.quantityLots)
+    guard slot == noSlot else { return count(reduction: placed - incoming.openLots - incoming.filledLots, of: slot) }
+    let isFilled = incoming.openLots == 0 && !incoming.isCancelled
+    let working = EndedWorkingOrder(
+      list: role.list(of: member.dot), side: incoming.side, isFilled: isFilled, lots: incoming.filledLots,
+      placedLots: placed)
+    end(working, &tape)
   }
 }
 

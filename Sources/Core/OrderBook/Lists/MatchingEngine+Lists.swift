@@ -30,28 +30,21 @@ extension MatchingEngine {
     cancelOrders(ofList: list, cause, &tape)
   }
 
-  private mutating func cancelOrders(ofList list: Dot, _ cause: CancelCause, _ tape: inout EventTape) {
+  mutating func cancelOrders(ofList list: Dot, _ cause: CancelCause, _ tape: inout EventTape) {
     while case let slot = firstOrder(ofList: list), slot != noSlot { cancel(slot, cause, &tape) }
   }
-
-  // MARK: Working orders
 
   /// A resting order has left the book during a match. Its list, if it has one, follows.
   @inline(never) mutating func makerEnded(_ slot: UInt32, isFilled: Bool, _ tape: inout EventTape) {
     guard let role = protection(of: slot).role else { return }
-    if role.isWorking { endWorkingOrder(orders[slot].dot, role, isFilled: isFilled, &tape) }
     if role.isLeg, !isFilled { endOtherLeg(of: slot, &tape) }
-  }
-
-  /// Queues the release of the held orders, or ends them.
-  mutating func endWorkingOrder(_ dot: Dot, _ role: ListRole, isFilled: Bool, _ tape: inout EventTape) {
-    let first = firstOrder(ofList: role.list(of: dot))
-    guard first != noSlot else { return }
-    if isFilled || !seam(.release, true) {
-      triggered.append(first)
-    } else {
-      cancelOrders(ofList: role.list(of: dot), .workingOrderEnded, &tape)
-    }
+    guard role.isWorking else { return }
+    let order = orders[slot]
+    let lots = order.openLots + order.filledLots
+    let working = EndedWorkingOrder(
+      list: role.list(of: order.dot), side: order.side, isFilled: isFilled, lots: lots,
+      placedLots: lots &+ orders.terms[order.terms].reducedLots)
+    end(working, &tape)
   }
 
   // MARK: Legs
@@ -132,10 +125,13 @@ extension MatchingEngine {
       else { return false }
     }
     let other = otherLeg(of: slot)
-    guard other != noSlot else { return !terms.sharesLock && !(role.isLeg && order.isWaiting && !terms.isQueued) }
+    guard other != noSlot else {
+      let mayHaveLostTarget = hasBudgets && role.isHeldAtFirst && !terms.protection.isTakeProfit
+      return !terms.sharesLock && (!role.isLeg || !order.isWaiting || terms.waitsAfterTrigger || mayHaveLostTarget)
+    }
     let sharer = legThatSharesLock(slots[slots.count - 2], slots[slots.count - 1])
     return terms.sharesLock == (sharer == slot) && order.side == orders[other].side
-      && order.openLots == orders[other].openLots && order.filledLots == 0 && !terms.isQueued
+      && order.openLots == orders[other].openLots && order.filledLots == 0 && !terms.waitsAfterTrigger
       && (isPair(stop: slot, target: other) || isPair(stop: other, target: slot))
   }
 

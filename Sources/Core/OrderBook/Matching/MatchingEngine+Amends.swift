@@ -29,7 +29,9 @@ extension MatchingEngine {
     let keepsPlace = ticks == ticksBefore && open <= order.openLots && !amend.forfeitsPriority
     let terms = order.terms == noSlot ? OrderTerms() : orders.terms[order.terms]
     // Entering again would lose an extreme or a turn, or break what the list was checked for.
-    if !keepsPlace, terms.protection.role != nil || terms.protection.isTrailing && order.isWaiting || terms.isQueued {
+    if !keepsPlace,
+      terms.protection.role != nil || terms.protection.isTrailing && order.isWaiting || terms.waitsAfterTrigger
+    {
       return tape.refuse(dot, .onlyReducible, order.dot)
     }
     if amend.renames, terms.protection.role != nil { return tape.refuse(dot, .onlyReducible, order.dot) }
@@ -96,6 +98,10 @@ extension MatchingEngine {
     if order.isWaiting {
       let stop = orders.terms[order.terms].stopPriceTicks
       return arm(incoming, Trigger(stopTicks: stop, limitTicks: ticks, since: since), &tape)
+    }
+    incoming.mayQueue = hasBudgets && order.flags.isStop
+    if incoming.mayQueue, crosses(incoming.book, order.side, ticks), mustQueue(in: incoming.book) {
+      return enqueue(&incoming, stopTicks: 0)
     }
     // A resting order is good till cancelled or till a date, whatever its original time in force.
     enter(&incoming, .goodTillCancel, &tape)

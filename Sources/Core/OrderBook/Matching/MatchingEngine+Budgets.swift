@@ -10,6 +10,7 @@ struct EntryProgress {
   /// It will be rolled back, so it need not trigger every stop, nor end the orders that are due.
   var isEstimate = false
   var reachedStops = 0
+  var wokenStops = 0
 }
 
 /// Rules 5, under which every entry has a budget of steps; and the measure of work by which a node ends its turns.

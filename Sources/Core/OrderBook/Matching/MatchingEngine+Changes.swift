@@ -133,6 +133,7 @@ extension MatchingEngine {
   /// - Precondition: it shows no more than what is left; `show` first.
   mutating func reduce(_ slot: UInt32, by lots: Int64) {
     orders[slot].openLots -= lots
+    count(reduction: lots, of: slot)
     lower(slot, lots)
     undoLog.push(UndoRecord(.reduced, slot: slot, old: UInt64(bitPattern: lots)))
   }
@@ -222,6 +223,7 @@ extension MatchingEngine {
     let order = orders[slot]
     orders[slot].openLots += lots
     orders[slot].filledLots -= filled
+    if filled == 0 { count(reduction: -lots, of: slot) }
     if order.balance != noSlot { lock(orders.address(slot), lots: lots) }
     if order.block != noSlot { hasher.blocks.touch(order.block) }
     if order.isWaiting {

@@ -39,15 +39,18 @@ extension MatchingEngine {
   @inline(__always) mutating func enter(
     _ incoming: inout Incoming, _ timeInForce: TimeInForce, _ tape: inout EventTape
   ) {
+    let band = fillBand(of: incoming)
     if crosses(incoming.book, incoming.side, incoming.limitTicks) {
       if progress.mustYield { return kill(incoming, .stopsWaiting, &tape) }
       if timeInForce == .fillOrKill, let reason = obstacle(toFilling: incoming) {
         return kill(incoming, reason, &tape)
       }
-      guard trade(&incoming, &tape) else {
+      switch trade(&incoming, within: band, &tape) {
+      case .done: if incoming.openLots == 0 { return }
+      case .outsideBand: return halt(&incoming, at: band, &tape)
+      case .outOfSteps:
         return incoming.mayQueue ? enqueue(interrupted: &incoming) : kill(incoming, .tooManySteps, &tape)
       }
-      if incoming.openLots == 0 { return }
     } else if timeInForce == .fillOrKill {
       return kill(incoming, .fillOrKill, &tape)
     }
@@ -57,13 +60,13 @@ extension MatchingEngine {
       return
     }
     if books[incoming.book].hasTerms, blocksTakers(incoming.book, incoming.side, incoming.limitTicks) {
-      return kill(incoming, .priceBand, &tape)
+      return halt(&incoming, at: band, &tape)
     }
     rest(incoming)
     tape.append(.rested(order: incoming.dot, openLots: incoming.openLots))
   }
 
-  private mutating func kill(_ incoming: borrowing Incoming, _ reason: CancelCause, _ tape: inout EventTape) {
+  func kill(_ incoming: borrowing Incoming, _ reason: CancelCause, _ tape: inout EventTape) {
     tape.append(.cancelled(order: incoming.dot, reason: reason, openLots: incoming.openLots))
   }
 }

@@ -2,26 +2,32 @@ import Primitives
 
 /// How an incoming order meets those that rest.
 extension MatchingEngine {
+  /// Why an incoming order trades no further.
+  enum MatchEnd {
+    /// It has ended, or no order is left within its limit.
+    case done
+    case outOfSteps
+    case outsideBand
+  }
+
   /// Trades the incoming order against the other side while prices allow.
-  /// - Returns: false if it has used up its steps, and would trade on.
-  @inline(never) mutating func trade(_ incoming: inout Incoming, _ tape: inout EventTape) -> Bool {
+  @inline(never) mutating func trade(
+    _ incoming: inout Incoming, within band: ClosedRange<Int64>, _ tape: inout EventTape
+  ) -> MatchEnd {
     let stepsEnd = progress.steps &+ budget.stepsMax
-    var isDone = true
+    var result = MatchEnd.done
     var last: Int64 = 0
     let makers = incoming.side.opposite
     let limit = PriceLadder.key(incoming.limitTicks, makers)
-    let band = fillBand(of: incoming)
     while incoming.openLots > 0 {
       let best = ladder.address(incoming.book, makers)
       let key = best.pointee.bestKey
       if key < limit { break }
       let ticks = PriceLadder.key(key, makers)
-      guard band.contains(ticks) else {
-        end(&incoming, .priceBand, &tape)
+      guard band.contains(ticks), progress.steps < stepsEnd else {
+        result = band.contains(ticks) ? .outOfSteps : .outsideBand
         break
       }
-      isDone = progress.steps < stepsEnd
-      guard isDone else { break }
       let filledBefore = incoming.filledLots
       sweep(best.pointee.best, ticks, stepsEnd, &incoming, &tape)
       if incoming.filledLots == filledBefore { continue }
@@ -34,7 +40,7 @@ extension MatchingEngine {
       books[incoming.book].lastTradeTicks = last
       books[incoming.book].isDirty = true
     }
-    return isDone
+    return result
   }
 
   /// Cancels the rest of an incoming order.

@@ -92,6 +92,8 @@ public struct MatchingEngine: ~Copyable {
   var formerParts = Pool<ListPart>(capacity: 1)
   /// By dot, the place in `triggered` of each leg whose other leg may still trade first.
   var undecidedLegs = SlotIndex()
+  /// By slot, for each exit in `triggered`: its quantity in proportion to what its working order has filled.
+  var dueExitLots: [UInt32: Int64] = [:]
   /// Spares a book without lists the search for one. Time depends on it, and no answer.
   var hasSeenLists = false
   @Checked var incidents: ContiguousArray<IncidentRecord> = []
@@ -323,6 +325,8 @@ struct Incoming: ~Copyable {
   var isCancelled = false
   /// A trigger or a release lets it enter, so it waits for a budget instead of ending.
   var mayQueue = false
+  /// As in `OrderTerms`.
+  var hasEntered = false
 
   @inline(__always) var side: Side { flags.side }
   @inline(__always) var isMarket: Bool { limitTicks == Self.anyAsk || limitTicks == Self.anyBid }

@@ -39,6 +39,13 @@ extension MatchingEngine {
     return .granted(balance: balance, units: units)
   }
 
+  /// How many lots the free balance covers.
+  /// - Precondition: the book is funded, and a buy has a price.
+  func coveredLots(_ book: UInt32, _ account: UInt64, _ side: Side, _ ticks: Int64) -> Int64 {
+    let tender = books.tender(book, side)
+    return Int64(clamping: ledger[ledger.find(account, tender.asset)].free / tender.stepUnits / tender.steps(ticks, 1))
+  }
+
   /// Judges an order by the book and the ledger as they are. Sets its balance, and its quantity if it names a value.
   /// - Returns: false if the order has ended, which the tape then says.
   @inline(never) mutating func isAdmitted(_ order: Order, _ incoming: inout Incoming, _ tape: inout EventTape) -> Bool {
@@ -70,8 +77,12 @@ extension MatchingEngine {
   /// Judges an order of any type in a funded book.
   /// - Parameter lots: its quantity, or the one that its quote value gives.
   func admit(_ order: Order, _ book: UInt32, lots: Int64) -> Admission {
+    isBelowMinimum(order, in: book, lots: lots) ? .refused(.belowMinimum) : cover(order, book, lots: lots)
+  }
+
+  /// As above, by the free balance alone.
+  func cover(_ order: Order, _ book: UInt32, lots: Int64) -> Admission {
     let (account, side) = (order.account.value, order.side)
-    if isBelowMinimum(order, in: book, lots: lots) { return .refused(.belowMinimum) }
     if order.priceTicks != 0 || side == .sell { return cover(book, account, side, order.priceTicks, lots) }
     // A stop is judged when it triggers. A market buy needs the value that it names, or else one lot at the best price.
     if order.type == .stop { return .granted(balance: noSlot) }
@@ -92,11 +103,13 @@ extension MatchingEngine {
     return best == noSlot ? 0 : ladder.pages.price(of: best)
   }
 
-  /// Whether a new order would stay open in a funded book without a lock.
+  /// Whether a new order might stay open in a funded book without a lock.
   func waitsUnbacked(_ order: Order, in book: UInt32) -> Bool {
     guard books[book].money.isFunded else { return false }
-    return order.protection.role?.isHeldAtFirst == true
-      || order.type == .stop && order.side == .buy && (wouldWait(order, in: book) || mustQueue(in: book))
+    if order.protection.role?.isHeldAtFirst == true { return true }
+    guard order.type == .stop, order.side == .buy else { return false }
+    let mayStall = hasBudgets && !books[book].terms.bands.isEmpty
+    return wouldWait(order, in: book) || mustQueue(in: book) || mayStall
   }
 
   /// Judges an amend that enters an order again. The order's own lock counts as free.

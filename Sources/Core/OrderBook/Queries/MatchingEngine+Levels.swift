@@ -149,7 +149,7 @@ extension MatchingEngine {
   /// The slots of one side's tracking orders, then of its held ones, then of its queued ones.
   func unpricedOrders(_ side: Side, in book: UInt32) -> [UInt32] {
     var slots: [UInt32] = []
-    for queue in [Queue(trailing: side), .held, .triggered] {
+    for queue in [Queue(trailing: side), .held, .triggered, .stalled] {
       forEachOrder(in: queue, of: book) { if orders[$0].side == side { slots.append($0) } }
     }
     return slots

@@ -61,7 +61,7 @@ public struct RestingOrder: Hashable, Sendable {
   public var extremeTicks: Int64 = 0
   /// The client id of its list.
   public var listClientID = ClientOrderID.none
-  /// It was triggered or released, and waits for a budget. It is in no level, even if it has begun to trade.
+  /// It was triggered or released, and waits for a budget or a trade. It is in no level, even if it has traded.
   package var isQueued = false
 
   /// Whether it has yet to enter the book.
@@ -243,12 +243,12 @@ extension MatchingEngine {
       visibleLots: order.isWaiting ? 0 : orders.visibleLots(slot),
       stopPriceTicks: order.isWaiting ? terms.stopPriceTicks : 0, expiry: Stamp(terms.expiry),
       clientOrderID: terms.isRenamed ? ids[terms.secondRecord].id : placedID(of: slot))
-    found.isQueued = terms.isQueued
+    found.isQueued = terms.waitsAfterTrigger
     guard !terms.protection.isNone else { return found }
     (found.protection, found.isHeld, found.isTracking) = (terms.protection, isHeld(slot), terms.group != noSlot)
     if found.isTracking { found.extremeTicks = extreme(of: slot) }
     // No event tells of the queue, so a trailing stop counts as tracking until it enters.
-    if terms.isQueued { found.isTracking = terms.protection.isTrailing && ticket(of: slot) != Turns.interrupted }
+    if terms.isQueued { found.isTracking = terms.protection.isTrailing && !terms.hasEntered }
     if terms.secondRecord != noSlot, !terms.isRenamed { found.listClientID = ids[terms.secondRecord].id }
     return found
   }

@@ -29,7 +29,7 @@ extension MatchingEngine {
     let dot = try readAppliedDot(&reader)
     guard index.slot(of: dot) == noSlot else { throw .invalid(field: "dot") }
     let account = try reader.readVarint("account")
-    let bits = UInt32(try reader.readVarint("order flags", max: 32_767))
+    let bits = UInt32(try reader.readVarint("order flags", max: 65_535))
     var flags = OrderFlags(bits: bits & (HashTag.hasName - 1))
     guard flags.isPossible(in: queue), bits & HashTag.hasOtherNames == 0 || bits & HashTag.hasName != 0 else {
       throw .invalid(field: "order flags")
@@ -38,6 +38,8 @@ extension MatchingEngine {
     guard open > 0 else { throw .invalid(field: "open quantity") }
     let filled = try reader.readLots("filled quantity")
     guard filled <= Limits.quantityLotsMax - open else { throw .invalid(field: "filled quantity") }
+    let reduced = bits & HashTag.isReduced == 0 ? nil : try reader.readLots("reduced quantity")
+    let hasEntered = queue.isAfterTrigger ? try reader.readVarint("has entered", max: 1) == 1 : false
     var terms = try readTerms(flags, openLots: open, &reader)
     if queue.isByStopPrice { terms.stopPriceTicks = ticks }
     if bits & HashTag.isRenamed != 0 {
@@ -48,12 +50,17 @@ extension MatchingEngine {
     if bits & HashTag.hasProtection != 0 {
       extreme = try readProtection(&terms, flags, queue, &reader)
       if terms.protection.role != nil { try readList(&terms, of: dot, account, &reader) }
-    } else if queue == .triggered {
+    } else if queue.isAfterTrigger {
       terms.stopPriceTicks = try reader.readTicks("stop price")
     } else if Queue.protective.contains(queue) {
       throw .invalid(field: "order flags")
     }
     let price = queue.waits ? terms.limitTicks : ticks
+    // A stop without a limit gets one when it rests at the edge of a band.
+    let mayHaveRested = hasBudgets && flags.type == .stop && (hasEntered || !queue.waits)
+    guard mayHaveRested || (price == 0) == (flags.type == .stop || flags.type == .market) else {
+      throw .invalid(field: "limit price")
+    }
     guard !isNotionalTooLarge(price, open) else { throw .invalid(field: "open quantity") }
     var record = noSlot
     if bits & HashTag.hasName != 0 {
@@ -68,9 +75,15 @@ extension MatchingEngine {
     let incoming = Incoming(
       dot: dot, account: account, openLots: open, filledLots: filled, limitTicks: ticks, book: book,
       clientRecord: record, flags: flags, displayLots: terms.displayLots, expiry: terms.expiry, balance: balance,
-      secondRecord: terms.secondRecord, protection: terms.protection)
+      secondRecord: terms.secondRecord, protection: terms.protection, hasEntered: hasEntered)
     if queue.waits { wait(incoming, terms.trigger, in: queue, at: ticks) } else { rest(incoming) }
     let slot = index.slot(of: dot)
+    if let reduced {
+      guard keepsReductions(slot), reduced > 0, reduced <= Limits.quantityLotsMax - open - filled else {
+        throw .invalid(field: "reduced quantity")
+      }
+      count(reduction: reduced, of: slot)
+    }
     if terms.visibleLots > 0 { show(slot, terms.visibleLots) }
     if terms.sharesLock { setSharesLock(slot, true) }
     undoLog.settle(through: undoLog.end)
@@ -101,9 +114,6 @@ extension MatchingEngine {
     }
     if waits {
       terms.limitTicks = try reader.readTicks("limit price")
-      guard (terms.limitTicks == 0) == (flags.type == .stop || flags.type == .market) else {
-        throw .invalid(field: "limit price")
-      }
       terms.sinceStamp = try reader.readVarint("waiting since", max: lastKey.stamp.value)
       terms.sinceOrigin = try reader.readPlace().value
     }
@@ -121,7 +131,7 @@ extension MatchingEngine {
       flags.isStop
       ? protection.isTrailing
         ? Protection.trailingBasisPointsRange.contains(protection.trailingBasisPoints)
-        : !queue.waits || queue == .triggered || terms.stopPriceTicks != 0
+        : !queue.waits || queue.isAfterTrigger || terms.stopPriceTicks != 0
       : !protection.isTakeProfit && !protection.isTrailing && terms.stopPriceTicks == 0
     guard !protection.isNone, isPossible, protection.role == nil || terms.expiry == 0 else {
       throw .invalid(field: "protection")
@@ -163,7 +173,7 @@ extension OrderFlags {
     else { return false }
     if queue.waits { return isStop || queue == .held || queue == .triggered && !isPostOnly }
     guard side == queue.ladderSide, timeInForce.rests else { return false }
-    return type == .limit || type == .stopLimit
+    return type != .market
   }
 }
 

@@ -77,6 +77,8 @@ extension MatchingEngine {
 
   private func writeTerms(of order: OrderSlot, _ windowStart: UInt64, _ out: inout ByteWriter) {
     let terms = orders.terms[order.terms]
+    if terms.reducedLots != 0 { out.writeVarint(UInt64(bitPattern: terms.reducedLots)) }
+    if terms.waitsAfterTrigger { out.write(UInt8(terms.hasEntered ? 1 : 0)) }
     if order.flags.isIceberg {
       out.writeVarint(UInt64(bitPattern: terms.displayLots))
       if !order.isWaiting { out.writeVarint(UInt64(bitPattern: terms.visibleLots)) }

@@ -124,7 +124,7 @@ enum BooksPart: StatePart {
       item.add(.makerFee, book.money.fees.maker)
       item.add(.takerFee, book.money.fees.taker)
       item.add(.wrongLookup, !engine.books.isFound(place))
-      let fields: [ItemField] = [.bid, .ask, .rising, .falling, .trailingBuy, .trailingSell, .held, .ticket]
+      let fields: [ItemField] = [.bid, .ask, .rising, .falling, .trailingBuy, .trailingSell, .held, .ticket, .stalled]
       for queue in Queue.allCases {
         let key = engine[ofStops: queue.waits].address(queue.row(of: place), queue.ladderSide).pointee.bestKey
         item.add(fields[queue.int], key == PriceLadder.noKey ? 0 : PriceLadder.key(key, queue.ladderSide))
@@ -171,6 +171,8 @@ enum BooksPart: StatePart {
     item.add(.protection, terms.protection.word)
     item.add(.sharesLock, terms.sharesLock)
     item.add(.queued, terms.isQueued)
+    item.add(.hasEntered, terms.hasEntered)
+    item.add(.reducedLots, terms.reducedLots)
     item.add(.listIgnored, terms.protection.role != nil && !engine.hasSeenLists)
     if let queued = engine.expiries.item(at: terms.expiryPlace) {
       item.add(.awaitedExpiry, queued.expiry)

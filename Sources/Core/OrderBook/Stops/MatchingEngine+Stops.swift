@@ -68,6 +68,7 @@ extension MatchingEngine {
     var terms = OrderTerms(incoming)
     terms.trigger = trigger
     terms.isQueued = queue == .triggered
+    terms.hasEntered = incoming.hasEntered
     orders[slot] = OrderSlot(
       openLots: incoming.openLots, filledLots: incoming.filledLots, sequence: incoming.dot.sequence,
       account: incoming.account,
@@ -89,6 +90,7 @@ extension MatchingEngine {
   /// The instrument traded at this price. The stops that it triggers stop waiting, and will enter in the order of their
   /// time. Trailing stops whose stop price it reaches begin to track.
   @inline(never) mutating func trigger(_ book: UInt32, _ ticks: Int64, _ tape: inout EventTape) {
+    if !isEmpty(.stalled, of: book) { wakeStalled(in: book) }
     let first = triggered.count
     let countMax = progress.isEstimate ? Self.estimatedStopsMax : .max
     if !progress.isEstimate, books[book].trails[.buy].newest != noSlot { follow(book, .buy, ticks) }
@@ -176,7 +178,7 @@ extension MatchingEngine {
     var incoming = incoming(slot)
     incoming.mayQueue = true
     progress.steps &+= 1
-    if incoming.flags.isStop, ticket(of: slot) != Turns.interrupted { tape.append(.triggered(order: incoming.dot)) }
+    if incoming.flags.isStop, !incoming.hasEntered { tape.append(.triggered(order: incoming.dot)) }
     enter(&incoming, incoming.flags.timeInForce, &tape)
   }
 
@@ -190,6 +192,6 @@ extension MatchingEngine {
       limitTicks: limit != 0 ? limit : order.side == .buy ? Incoming.anyAsk : Incoming.anyBid, book: book(of: slot),
       clientRecord: order.clientRecord, flags: OrderFlags(bits: order.flags.bits & ~OrderFlags.waits),
       displayLots: terms.displayLots, expiry: terms.expiry, balance: order.balance, secondRecord: terms.secondRecord,
-      protection: terms.protection)
+      protection: terms.protection, hasEntered: terms.hasEntered || !order.isWaiting)
   }
 }

@@ -48,18 +48,20 @@ extension MatchingEngine {
     let drawn = ticket(ofAccount: incoming.account, in: incoming.book)
     if drawn == nil { turns.newest += 1 }
     set(turns, of: incoming.book)
-    enqueue(&incoming, stopTicks: stopTicks, at: drawn ?? turns.newest)
+    park(&incoming, stopTicks: stopTicks, in: .triggered, at: drawn ?? turns.newest)
   }
 
   @inline(never) mutating func enqueue(interrupted incoming: inout Incoming) {
     set(turns(toJoin: incoming.book), of: incoming.book)
-    enqueue(&incoming, stopTicks: 0, at: Turns.interrupted)
+    incoming.hasEntered = true
+    park(&incoming, stopTicks: 0, in: .triggered, at: Turns.interrupted)
   }
 
-  private mutating func enqueue(_ incoming: inout Incoming, stopTicks: Int64, at ticket: Int64) {
+  /// Lets an order wait after its trigger or release.
+  mutating func park(_ incoming: inout Incoming, stopTicks: Int64, in queue: Queue, at level: Int64) {
     if spendsFreely(incoming) { incoming.balance = noSlot }
     let trigger = Trigger(stopTicks: stopTicks, limitTicks: incoming.isMarket ? 0 : incoming.limitTicks, since: lastKey)
-    wait(incoming, trigger, in: .triggered, at: ticket)
+    wait(incoming, trigger, in: queue, at: level)
   }
 
   private func turns(toJoin book: UInt32) -> Turns {

@@ -116,7 +116,8 @@ public struct CancelCause: OpenEnum {
   public static let workingOrderEnded = Self(rawValue: 14)
   /// It was held, and the account's free balance did not cover it when it was released.
   public static let releaseUnfunded = Self(rawValue: 15)
-  /// It was held, and the book refused it or its other leg for another reason when it was released.
+  /// It was held and post-only, and could not rest when it was released. Before rules 5, any other refusal of it or
+  /// of its other leg.
   public static let releaseRefused = Self(rawValue: 16)
   /// Remainder of an order that has met as many resting orders as one order may; or a fill-or-kill that needs more.
   public static let tooManySteps = Self(rawValue: 17)

@@ -16,6 +16,9 @@ import Primitives
   /// An order may take so many steps of its own. After so many steps of an entry, no further stop enters.
   package var stepsMax: Int
 
+  /// The trades of one entry wake so many stalled stops. They may stall again, so each trade could cost as much.
+  var wokenStopsMax: Int { max(1, stepsMax / 10) }
+
   /// That of every cluster. Tests and simulations adopt smaller ones.
   package static var standard: Self { Self(slicedSteps: 1_000, stepsMax: 10_000) }
   /// Before rules 5.
