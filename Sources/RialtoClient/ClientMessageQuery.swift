@@ -54,6 +54,7 @@ public enum ReadLevel: Hashable, Sendable, ByteCodable {
 /// | 18 | admin entries, newest first | [number to end before] · count (1 … `AdminPage.countMax`) | 12: `AdminPage` |
 /// | 19 | order lists of the account | `ListQuestion` | 12: `ListPage` |
 /// | 20 | flip a bit of a demo node's state | `StateFlip` · seed | as for a fault |
+/// | 21 | what the book would do with an order | `PreviewQuestion` | 12: `OrderVerdict` |
 ///
 /// Refused with `unknownSymbol` or `notFound` where that applies (an order of another account is not found; at a final
 /// level, neither is one that is not final yet; a log that is not kept from there on any more).
@@ -74,6 +75,7 @@ package enum Query: Equatable, Sendable, ByteMessage {
   case progress
   case adminEntries(before: UInt64?, count: Int)
   case lists(ListQuestion)
+  case preview(PreviewQuestion)
   /// Answered by `damaged`.
   case flip(StateFlip, seed: UInt64)
   /// The status without the hash of the trades. Answered by `status`.
@@ -137,6 +139,7 @@ package enum Query: Equatable, Sendable, ByteMessage {
     case .adminEntries(let before, let count): writer.writeKind(18, before, count)
     case .lists(let question): writer.writeKind(19, question)
     case .flip(let kind, let seed): writer.writeKind(20, kind, seed)
+    case .preview(let question): writer.writeKind(21, question)
     case .briefStatus, .history, .money, .present, .leave, .damage, .slowSyncs, .paidOut, .backup, .candidate,
       .comparison, .olderHistory, .export, .keys, .members, .unreadable:
       writer.writeKind(12, enveloped ?? [])
@@ -174,6 +177,7 @@ package enum Query: Equatable, Sendable, ByteMessage {
         before: reader.readField(), count: reader.readVarint("count", in: 1...AdminPage.countMax))
     case 19: self = .lists(try reader.readField())
     case 20: self = try reader.readFields(Query.flip)
+    case 21: self = .preview(try reader.readField())
     case let kind: throw .unknown(field: "query kind", value: UInt64(kind))
     }
   }

@@ -72,6 +72,13 @@ import Wire
       let (reader, blind) = try await (connect(cluster, Self.reader), connect(cluster, Self.blind))
       #expect(try await refusals(reader, [order]) == [.wrongAccount])
       let taken = try await blind.accepted(order)
+      for (client, account, mayAsk): (RialtoClient, UInt64, Bool) in [
+        (blind, 1, true), (blind, 2, false), (reader, 1, false),
+      ] {
+        let asked = Order(
+          instrument: instrument, account: AccountID(account), side: .buy, priceTicks: 1, quantityLots: 1)
+        #expect(try await isDenied { _ = try await client.preview(PreviewQuestion(asked)) } != mayAsk)
+      }
       for client in [reader, blind] { try await client.order(taken.dot, is: .open) }
       #expect(try await blind.book(symbol: TestCluster.symbol, depth: 1).sides.bids.count == 1)
       #expect(try await isDenied { _ = try await blind.openOrders() })

@@ -33,13 +33,15 @@ package struct Features: OptionSet, Hashable, Sendable, ByteMessage {
   package static let lists = Features(rawValue: 1 << 13)
   /// It knows the entry, the reasons and the queued orders of rules 5.
   package static let budgets = Features(rawValue: 1 << 14)
+  /// The node tells what its book would do with an order.
+  package static let previews = Features(rawValue: 1 << 15)
 
   /// Every client of this program names these.
   package static let client: Features = [.namesFeatures, .money, .shares, .lists, .budgets]
   /// Every node of this program names these.
   package static let node: Features = [
     .namesFeatures, .money, .rejections, .accounts, .briefStatus, .ordersByTime, .candles, .sharedKeys, .lanes, .shares,
-    .freshness, .progress, .lists, .budgets,
+    .freshness, .progress, .lists, .budgets, .previews,
   ]
 
   package let rawValue: UInt64

@@ -15,6 +15,7 @@ extension NodeLink {
     switch call {
     case .submit(let commands, _, _), .execute(let commands, _, _, _, _): return features.refusal(of: commands)
     case .query(.freshness, _): return features.contains(.freshness) ? nil : .judgesNoFreshness
+    case .query(.preview, _): return features.contains(.previews) ? nil : .hasNoPreviews
     case .follow(_, let request, _, _):
       guard !features.contains(.money), case .subscribe(let asked) = request(0) else { return nil }
       return asked.content.isDisjoint(with: [.funds, .catalog]) ? nil : .keepsNoMoney

@@ -78,7 +78,7 @@ extension Query {
   /// Whether it is known to change nothing.
   var isRead: Bool {
     switch self {
-    case .book, .order, .openOrders, .trades, .status, .instruments, .peers, .finality, .log, .findings: true
+    case .book, .order, .openOrders, .trades, .status, .instruments, .peers, .finality, .log, .findings, .preview: true
     case .briefStatus, .history, .money, .present, .comparison, .freshness, .progress, .adminEntries, .lists: true
     case .fault, .leave, .damage, .flip, .slowSyncs, .paidOut, .backup, .candidate, .olderHistory, .export, .keys,
       .members,

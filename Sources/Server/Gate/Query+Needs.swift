@@ -16,7 +16,7 @@ extension Query {
       guard case .atLeast(let stamp, let wait)? = level else { return ReadNeeds(book: .whole) }
       return ReadNeeds(book: .fetching, steps: [.init(.final, stamp.value)], patience: .milliseconds(Int64(wait)))
     case .instruments, .adminEntries, .history, .lists, .export, .present(.candles), .present(.piece),
-      .backup(slice: 0):
+      .backup(slice: 0), .preview:
       return ReadNeeds(book: .whole)
     case .olderHistory: return ReadNeeds(book: .fetching)
     case .status:
@@ -43,7 +43,8 @@ extension Query {
       .money(.listings), .money(.funds), .money(.conditions), .money(.transfers), .money(.audit), .money(.usage),
       .money(.totals), .money(.movements), .book, .openOrders, .trades, .finality, .instruments, .adminEntries, .export,
       .present, .backup, .olderHistory, .status, .briefStatus, .peers, .findings, .progress, .freshness, .log,
-      .comparison, .fault, .damage, .flip, .slowSyncs, .leave, .paidOut, .candidate, .keys, .members, .unreadable:
+      .preview, .comparison, .fault, .damage, .flip, .slowSyncs, .leave, .paidOut, .candidate, .keys, .members,
+      .unreadable:
       nil
     }
   }

@@ -83,6 +83,8 @@ extension NodeServer {
       case .briefStatus: sendStatus(call, trades: nil)
       case .history(let question): answer(question, read, admission)
       case .lists(let question): answer(question, read, admission)
+      case .preview(let question):
+        call.answer(.record(replica.preview(question.order, replacing: question.replaced, now()).bytes))
       case .money(.movements(let range)): answer(range, read)
       case .money(.externalTransfers(let search)): answer(search, read)
       case .money(let question): answer(question, read, isFinal: isFinal)

@@ -28,7 +28,7 @@ extension Request {
   func takesSlice(isConfined: Bool, awaitsSubscription: Bool) -> Bool {
     switch self {
     case .query(_, .book), .query(_, .order), .query(_, .openOrders), .query(_, .trades), .query(_, .history),
-      .query(_, .money):
+      .query(_, .money), .query(_, .preview):
       true
     case .query, .followAccount: isConfined
     case .ping: awaitsSubscription

@@ -24,6 +24,10 @@ extension MatrixItems {
     for order in orders {
       let level = ReadLevel.atLeast(order.entry.stamp, waitMilliseconds: 1_000)
       all += [.finality(level), .order(.dot(order.dot), level)]
+      let namesake = Order(
+        instrument: market, account: Self.account, side: .buy, priceTicks: 1, quantityLots: 1,
+        clientOrderID: ClientOrderID(order.name)!)
+      all.append(.preview(PreviewQuestion(namesake, replacing: order.dot)))
     }
     all += historyQuestions.map(Query.history)
     all += listQuestions.map(Query.lists)
@@ -150,7 +154,7 @@ extension Query {
 
   fileprivate var denial: MatrixRead.Denial {
     switch self {
-    case .order(_, .tentative), .book, .comparison: .needsNothing
+    case .order(_, .tentative), .book, .comparison, .preview: .needsNothing
     default: .needsMajority
     }
   }

@@ -34,6 +34,7 @@ extension RialtoClient {
     case .adminEntries(let before, let count):
       let page = try await adminEntries(before: before, count: count)
       return .answer(page, lacking: page.next.map { "continues before \($0)" })
+    case .preview: return .answer(try OrderVerdict(bytes: await record(query)))
     case .lists(let question):
       switch question {
       case .one: return try await lists(question).lists.first.map { .answer($0) } ?? .denied()

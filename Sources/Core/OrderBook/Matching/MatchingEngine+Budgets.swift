@@ -9,6 +9,8 @@ struct EntryProgress {
   var mustYield = false
   /// It will be rolled back, so it need not trigger every stop, nor end the orders that are due.
   var isEstimate = false
+  /// It is a preview, whose order is only judged.
+  var stopsAtAcceptance = false
   var reachedStops = 0
   var wokenStops = 0
 }

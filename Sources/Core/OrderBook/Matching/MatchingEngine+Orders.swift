@@ -27,6 +27,7 @@ extension MatchingEngine {
     if books[book].hasRules || order.hasQuoteValue, !isAdmitted(order, &incoming, &tape) { return }
     if order.postOnly && crosses(book, order.side, incoming.limitTicks) { return tape.refuse(dot, .wouldTrade) }
     tape.append(.accepted(order: dot))
+    if progress.stopsAtAcceptance { return }
     start(order, &incoming, &tape)
     if triggered.count != 0 { enterTriggered(by: order.account.value, &tape) }
   }

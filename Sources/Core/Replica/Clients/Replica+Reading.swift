@@ -121,6 +121,12 @@ extension Replica {
   /// Reads the book as applied now. For views, ask it as of `viewStamp`.
   public func withBook<Result>(_ body: (borrowing MatchingEngine) -> Result) -> Result { body(orderedLog.engine) }
 
+  /// What the book as applied now would do with an order. The book stays as it is.
+  package mutating func preview(_ order: Order, replacing replaced: Dot, _ clocks: LogicalTime) -> OrderVerdict {
+    let stamp = max(clockStamp, Stamp(milliseconds: time(clocks).wallMilliseconds))
+    return orderedLog.engine.preview(order, replacing: replaced, at: stamp)
+  }
+
   /// The account's first open orders after a dot, ascending, as of `viewStamp`.
   package mutating func openOrders(of account: AccountID, after: Dot, count: Int) -> [RestingOrder] {
     let stamp = viewStamp

@@ -1,0 +1,40 @@
+/// Asks what the tentative book would do with an order: `order, as in a submit frame · dot to cancel first, or none`.
+package struct PreviewQuestion: Equatable, Sendable, ByteCodable {
+  package let order: Order
+  package let replaced: Dot
+
+  package init(_ order: Order, replacing replaced: Dot = .none) { (self.order, self.replaced) = (order, replaced) }
+
+  package func write(to writer: inout ByteWriter) {
+    var context = CommandContext()
+    writer.write(command: .order(order), &context)
+    replaced.write(to: &writer)
+  }
+
+  package init(from reader: inout ByteReader) throws(CodecError) {
+    var context = CommandContext()
+    let head = try reader.readByte("command")
+    guard case .order(let order)? = try reader.readCommand(head: head, &context)?.canonical, order.firstDot.isNone,
+      order.protection.role == nil
+    else { throw .invalid(field: "previewed order") }
+    self.init(order, replacing: try reader.readEntry("order id"))
+  }
+}
+
+extension RialtoClient {
+  /// - Returns: nil from a node whose version has no previews.
+  package func preview(_ question: PreviewQuestion) async throws(ClientError) -> OrderVerdict? {
+    guard features.contains(.previews) else { return nil }
+    do throws(ClientError) {
+      return try await OrderVerdict(received: record(.preview(question)))
+    } catch {
+      // The client may have moved to an older node meanwhile.
+      guard error == .requestRefused(.hasNoPreviews) else { throw error }
+      return nil
+    }
+  }
+}
+
+extension RequestRefusal {
+  static let hasNoPreviews = RequestRefusal(.unsupported, "this node's version does not preview orders")
+}
