@@ -10,6 +10,9 @@ public struct ListOutcome: Hashable, Sendable {
   public var isRepeat: Bool
   /// Why the book refused all its orders; nil if it took them, now or the first time.
   public var rejectCause: RejectCause?
+  /// The stops that the account lacks although the book took the list: a repeat may find them cancelled, and exits may
+  /// end or shrink at once. Nil if the node could not tell; `RialtoClient.order` shows each of `orders` later.
+  public var missingStops: [MissingStop]? = []
 
   init(_ outcome: FinalOutcome, of placed: OrderList) {
     acceptance = outcome.acceptance
@@ -41,7 +44,24 @@ extension RialtoClient {
   /// - Throws: as `execute` of a command.
   public func execute(_ list: OrderList, timeoutMilliseconds: UInt64 = 10_000) async throws(ClientError) -> ListOutcome
   {
-    ListOutcome(try await execute(list.commands, for: nil, timeoutMilliseconds: timeoutMilliseconds), of: list)
+    let final = try await execute(list.commands, for: nil, timeoutMilliseconds: timeoutMilliseconds)
+    var outcome = ListOutcome(final, of: list)
+    // The stop of a new OCO always waits.
+    if outcome.rejectCause == nil, outcome.isRepeat || list.kind != .oco, list.orders.contains(where: \.isStop) {
+      // The list is placed, so a failed read must not throw.
+      outcome.missingStops = try? await missingStops(of: list, outcome)
+    }
+    return outcome
+  }
+
+  private func missingStops(of list: OrderList, _ outcome: ListOutcome) async throws(ClientError) -> [MissingStop] {
+    // The client may have moved to a node that is behind.
+    let level = ReadLevel.atLeast(outcome.acceptance.stamp, waitMilliseconds: FreshnessAnswer.waitMilliseconds)
+    var found: [OrderDetail] = []
+    for dot in outcome.orders.dropFirst(list.kind == .oco ? 0 : 1) {
+      found.append(try await order(.dot(dot), level: level))
+    }
+    return MissingStop.all(in: found, asked: list.orders, isRepeat: outcome.isRepeat)
   }
 }
 

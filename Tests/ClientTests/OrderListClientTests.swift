@@ -16,6 +16,10 @@ import Testing
   /// A node whose book answers every list finally, and refers to the list `2-9`.
   private func node(rejecting cause: RejectCause?) async throws -> StandInNode {
     try await StandInNode { request, connection, _ in
+      if case .query(let number, .order) = request {
+        connection.refuse(number, .notFound, "no such order")
+        return true
+      }
       guard case .submit(let submit) = request else { return false }
       connection.accept(submit)
       let updates = submit.engineCommands.enumerated().map { place, command in
@@ -40,6 +44,7 @@ import Testing
     let ids = (outcome.orders + [outcome.list]).map(\.description)
     #expect(ids == (cause == .repeated ? ["2-6", "2-7", "2-8", "2-9"] : ["1-1", "1-2", "1-3", "1-4"]))
     #expect(outcome.isRepeat == (cause == .repeated) && outcome.rejectCause == (cause == .repeated ? nil : cause))
+    #expect((outcome.missingStops == nil) == (cause != .legPrices))
     #expect(outcome.acceptance.dot == Dot("1-4") && node.commands == aBracket("b").commands)
   }
 
