@@ -84,9 +84,9 @@ struct TermsTests {
     conditions.usage.terms.openOrdersMax = 5
     for open in 4...6 {
       conditions.usage.openOrders = open
-      let preview = OrderPreview(order: order, market: .bitcoin, conditions: conditions)
-      #expect(preview.refusal == (open < 5 ? nil : APIError.orderCap))
-      #expect(preview.refusalAsReplacement == (open < 6 ? nil : APIError.orderCap))
+      let preview = ReleasedPreview(order: order, market: .bitcoin, conditions: conditions)
+      #expect(preview.refusal(isReplacing: false) == (open < 5 ? nil : RejectCause.tooManyOrders))
+      #expect(preview.refusal(isReplacing: true) == (open < 6 ? nil : RejectCause.tooManyOrders))
     }
   }
 }

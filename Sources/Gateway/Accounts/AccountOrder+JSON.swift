@@ -150,7 +150,8 @@ extension AccountOrder {
     JSON.object { json in
       writeNames(market, to: &json)
       json[time: "transactTime"] = changed.milliseconds
-      if type == .ack { return writeIdentity(to: &json) }
+      // A bare acknowledgement of a stop that has ended would look like that of one that waits.
+      if type == .ack, !(detail.isStop && detail.status.isTerminal) { return writeIdentity(to: &json) }
       writeTerms(market, to: &json)
       writeStop(market, to: &json)
       json[time: "workingTime"] = workingTime

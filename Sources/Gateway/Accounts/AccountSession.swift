@@ -149,12 +149,12 @@ final class AccountSession: @unchecked Sendable {
 
   // MARK: Sending
 
-  /// Why no new order can be taken; nil if one can.
-  var refusal: APIError? {
+  /// Why no new order can be taken once so many open ones have ended; nil if one can.
+  func refusal(without ended: Int) -> APIError? {
     if tentative.count + unanswered.all.count >= Self.tentativeMax {
       return .unavailable("Too many orders of the account are not final yet.")
     }
-    if book.orders.count >= Self.openOrdersMax { return .unavailable("The account has too many open orders.") }
+    if book.orders.count - ended >= Self.openOrdersMax { return .unavailable("The account has too many open orders.") }
     return nil
   }
 

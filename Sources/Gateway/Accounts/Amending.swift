@@ -61,6 +61,8 @@ extension Trading {
     let (entry, wasSentBefore) = try completion.finalEntry()
     // A cancel-after that was due ends the order just before the amend.
     if entry.rejectCause == nil, let change = entry.events.last(where: { $0.order.dot == order.dot }) {
+      let orders = order.detail.protection.listKind?.orders(of: order.detail.list) ?? [order.dot]
+      parameters.warn(of: MissingStop.all(in: orders.compactMap { entry.state(of: $0)?.detail }), market)
       let ended = completion.lists.last { $0.dot == order.detail.list }
       return change.order.amended(
         market, by: entry.entry, in: ended ?? session.list(.dot(order.detail.list)) ?? listBefore)

@@ -24,6 +24,14 @@ struct CancelReplace {
     }
   }
 
+  /// A stop that has ended without a trade is a failure. One that has traded is not: its client might send it again.
+  static func result(of placed: Answer, _ market: Market) -> Result<Answer, APIError> {
+    guard let stop = placed.missingStops.first, stop.order.status.isTerminal, stop.order.filledLots == 0 else {
+      return .success(placed)
+    }
+    return .failure(APIError(400, -2010, stop.warning(market)))
+  }
+
   private static func word(_ result: Result<JSON, APIError>?) -> String {
     switch result {
     case .success: "SUCCESS"
@@ -50,9 +58,14 @@ extension Trading {
     let cancel = try CancelRequest(parameters, of: .replacedOrder)
     // Parse the order first, so that a malformed request cancels nothing.
     let order = try orderRequest(call, market)
-    // A replacement that the book is bound to reject must not cost the old order.
-    if let refusal = try await preview(order.order, in: market).refusalAsReplacement { throw refusal }
     let cancelsAtLimit = try parameters.word("orderRateLimitExceededMode", ["DO_NOTHING": false, "CANCEL_ONLY": true])
+    let old: Result<AccountOrder, APIError>
+    do throws(APIError) {
+      old = .success(try await target(of: cancel, market, account))
+    } catch {
+      old = .failure(error)
+    }
+    try await check(order.order, replacing: try? old.get(), in: market, parameters)
     // The new order counts before the cancel is sent, whatever becomes of it.
     let count = Result { () throws(APIError) in try access.countOrders(1, of: account) }
     if case .failure(let error) = count, cancelsAtLimit != true { throw error }
@@ -62,17 +75,26 @@ extension Trading {
       throw .refused(refusal)
     }
     var outcome: CancelReplace
+    var lost: [OrderDetail] = []
     do throws(APIError) {
-      outcome = CancelReplace(cancelled: .success(try await self.cancel(cancel, market, account).json(market)))
+      let cancellation = try await self.cancel(try old.get(), cancel, market)
+      outcome = CancelReplace(cancelled: .success(cancellation.json(market)))
+      lost = cancellation.orders.map(\.detail).filter(\.isStopLoss)
     } catch {
       outcome = CancelReplace(cancelled: .failure(error))
       if stopsOnFailure { return try outcome.answer() }
     }
     do throws(APIError) {
-      outcome.placed = .success(try await place(order, market, counted: try count.get()))
+      let answer = try await place(order, market, counted: try count.get())
+      parameters.warn(of: answer.missingStops, market)
+      outcome.placed = CancelReplace.result(of: answer, market)
+      // The client has chosen what replaces the order that it named, but may not think of the rest of its list.
+      let named = try? old.get().dot
+      lost.removeAll { $0.dot == named || order.order.isStopLoss && $0.side == order.order.side }
     } catch {
       outcome.placed = .failure(error)
     }
+    parameters.warn(of: MissingStop.all(in: lost), market)
     return try outcome.answer()
   }
 }

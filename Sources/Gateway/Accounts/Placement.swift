@@ -19,8 +19,10 @@ final class Placement: Sendable {
     acceptsTentative = request.acceptsTentative
   }
 
-  func answer(_ state: AccountOrder, _ trades: [AccountTrade]) -> Answer {
-    Answer(state.placed(market, responseType, trades), orderCount: orderCount)
+  func answer(_ state: AccountOrder, _ trades: [AccountTrade], isRepeat: Bool) -> Answer {
+    var answer = Answer(state.placed(market, responseType, trades), orderCount: orderCount)
+    if order.isStop { answer.missingStops = MissingStop.all(in: [state.detail], asked: [order], isRepeat: isRepeat) }
+    return answer
   }
 
   /// The order's state after its own entry, with the trades of that entry.
@@ -29,7 +31,7 @@ final class Placement: Sendable {
     guard case .final(let entry, _, _) = completion, let state = entry.state(of: entry.entry),
       state.detail.rejectCause == nil
     else { return nil }
-    return answer(state, entry.trades(takenBy: entry.entry))
+    return answer(state, entry.trades(takenBy: entry.entry), isRepeat: false)
   }
 }
 

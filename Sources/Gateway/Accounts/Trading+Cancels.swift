@@ -25,7 +25,8 @@ extension Cancel {
 extension Trading {
   func cancelOrder(_ call: Call) async throws(APIError) -> JSON {
     let market = try await marketData.market(call)
-    return try await cancel(try CancelRequest(call.parameters), market, try call.signer()).json(market)
+    let request = try CancelRequest(call.parameters)
+    return try await cancel(try await target(of: request, market, try call.signer()), request, market).json(market)
   }
 
   func cancelOpenOrders(_ call: Call) async throws(APIError) -> JSON {
@@ -36,12 +37,19 @@ extension Trading {
     return try await cancelAll(of: account, in: market, within: within)
   }
 
-  /// Cancels an order, and with it its list.
-  func cancel(_ request: CancelRequest, _ market: Market, _ account: AccountID) async throws(APIError) -> Cancellation {
+  /// The open order that a request may cancel.
+  func target(of request: CancelRequest, _ market: Market, _ account: AccountID) async throws(APIError) -> AccountOrder
+  {
     guard let order = try await findToChange(request.order, of: account),
       request.order.fits(order, market), !order.detail.status.isTerminal
     else { throw .unknownToCancel }
     guard request.allows(order) else { throw .cancelRestricted }
+    return order
+  }
+
+  /// Cancels an order, and with it its list.
+  func cancel(_ order: AccountOrder, _ request: CancelRequest, _ market: Market) async throws(APIError) -> Cancellation
+  {
     let list = order.detail.list
     let orders = order.detail.protection.listKind?.orders(of: list) ?? [order.dot]
     return try await send(Cancel(of: order), ending: orders, of: list, request, market)

@@ -10,8 +10,10 @@ func larger(_ one: Hold, _ other: Hold) -> Hold { one < other ? other : one }
 extension Trading {
   /// Counts the account's final trades, its open orders, and the orders that are on their way through this gateway. It
   /// cannot count what other gateways have just taken. The caller must send the order before it suspends.
+  /// - Parameter ended: an order, or those of one list, that will be cancelled first.
   /// - Returns: what the order holds back until it is final; nil if the account cannot pay for it.
-  func hold(for order: Order, _ market: Market, in session: AccountSession) -> Hold? {
+  func hold(for order: Order, _ market: Market, in session: AccountSession, without ended: [AccountOrder] = []) -> Hold?
+  {
     let symbol = market.instrument.symbol
     // Only one order with an id takes effect.
     let inFlight = session.ordersInFlight.filter { $0.clientOrderID != order.clientOrderID }
@@ -28,7 +30,8 @@ extension Trading {
       let all = asks.value(ofBest: before + UInt128(order.quantityLots))
       hold.value = all == BookSide.valueMax ? all : all - asks.value(ofBest: before)
     }
-    return covers(hold, of: order.side, market, beside: inFlight, in: session) ? hold : nil
+    let freed: Hold = ended.reduce((0, 0)) { $1.detail.side == order.side ? larger($0, $1.locked) : $0 }
+    return covers(hold, of: order.side, market, beside: inFlight, in: session, freeing: freed) ? hold : nil
   }
 
   /// The same for a list. Its held orders need nothing until they are released, and then nobody checks them.
@@ -51,7 +54,8 @@ extension Trading {
   }
 
   private func covers(
-    _ hold: Hold, of side: Side, _ market: Market, beside inFlight: [Submission], in session: AccountSession
+    _ hold: Hold, of side: Side, _ market: Market, beside inFlight: [Submission], in session: AccountSession,
+    freeing freed: Hold = (0, 0)
   ) -> Bool {
     var held = AccountBook()
     for submission in inFlight {
@@ -61,7 +65,12 @@ extension Trading {
     let asset = side == .buy ? market.quote : market.base
     let costs = held.balances([asset], catalog.assets, catalog.markets, credit: 0)
     guard let balance = credits(in: session, [asset]).first, let cost = costs.first else { return true }
-    let rest = balance.free - cost.locked
+    var rest = balance.free - cost.locked
+    if freed != (0, 0) {
+      var ended = AccountBook()
+      ended.hold(freed, of: .dot(market.dot))
+      for part in ended.balances([asset], catalog.assets, catalog.markets, credit: 0) { rest += part.locked }
+    }
     // A market order into an empty book needs something to pay with, too.
     return !rest.isNegative && !(hold == (0, 0) && rest == .zero)
   }

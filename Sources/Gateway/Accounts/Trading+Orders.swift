@@ -6,7 +6,9 @@ extension Trading {
 
   func placeOrder(_ call: Call) async throws(APIError) -> Answer {
     let market = try await marketData.market(call)
-    return try await place(try orderRequest(call, market), market)
+    let answer = try await place(try orderRequest(call, market), market)
+    call.parameters.warn(of: answer.missingStops, market)
+    return answer
   }
 
   /// As `placeOrder` without a task, which would cost as much as the rest. An order needs none if its instrument and
@@ -21,6 +23,7 @@ extension Trading {
       try access.check(call)
       let request = try orderRequest(call, market)
       guard let placement = try admit(request, market, session) else { throw .funds }
+      let tell = request.order.isStop ? Self.warning(call.parameters, market, before: tell) : tell
       let submission = Submission(
         .order(placement.order), market.instrument.symbol, withinMilliseconds: request.finalWithinMilliseconds
       ) { @Sendable [self] completion in
@@ -34,6 +37,15 @@ extension Trading {
       tell(.failure(error))
     }
     return true
+  }
+
+  private static func warning(
+    _ parameters: Parameters, _ market: Market, before tell: @escaping AnswerHandler
+  ) -> AnswerHandler {
+    { result in
+      if case .success(let answer) = result { parameters.warn(of: answer.missingStops, market) }
+      tell(result)
+    }
   }
 
   private func conclude(
@@ -63,7 +75,9 @@ extension Trading {
     let session = try await session(request.order.account, forOrder: request.order.type, in: market)
     guard let placement = try admit(request, market, session, counted: counted) else {
       let (first, trades) = try await first(repeatedByUnpaid: request, market, session)
-      return Answer(first.placed(market, request.responseType, trades))
+      var answer = Answer(first.placed(market, request.responseType, trades))
+      answer.missingStops = MissingStop.all(in: [first.detail], asked: [request.order], isRepeat: true)
+      return answer
     }
     let completion = await submit(
       .order(placement.order), market, holding: placement.hold, within: request.finalWithinMilliseconds,
@@ -83,8 +97,9 @@ extension Trading {
   /// The ledger checks the orders of a funded instrument.
   func checksCredit(in market: Market) -> Bool { configuration.checksFunds && !market.isFunded }
 
-  func checkRoom(for id: ClientOrderID, in session: AccountSession) throws(APIError) {
-    if let refusal = session.refusal { throw refusal }
+  /// - Parameter ended: so many open orders are about to be cancelled.
+  func checkRoom(for id: ClientOrderID, in session: AccountSession, without ended: Int = 0) throws(APIError) {
+    if let refusal = session.refusal(without: ended) { throw refusal }
     try checkName(id, in: session)
   }
 
@@ -126,16 +141,17 @@ extension Trading {
   ) async throws(APIError) -> Answer {
     if let answer = placement.answer(ifTakenBy: completion) { return answer }
     switch completion {
-    case .final(let entry, _, _):
+    case .final(let entry, _, let wasSentBefore):
       guard let rejected = entry.state(of: entry.entry) else { throw .timeout }
       let (original, trades) = try await original(repeatedBy: rejected, session.account)
-      return placement.answer(original, trades)
+      // The gateway's own copy, after a move to another node, is no repeat of the client's.
+      return placement.answer(original, trades, isRepeat: !wasSentBefore)
     case .taken(let acceptance):
       guard placement.acceptsTentative else { throw .timeout }
       let taken = AccountOrder(tentative: placement.order, acceptance, placement.market.instrument.symbol)
       let first = await first(named: placement.givenID, in: session) ?? taken
       guard first.dot == taken.dot || first.hasTerms(of: taken) else { throw .duplicate }
-      return placement.answer(first, [])
+      return placement.answer(first, [], isRepeat: first.dot != taken.dot)
     case .failed(let error): throw error
     }
   }
@@ -155,7 +171,7 @@ extension Trading {
   }
 
   /// The order that has a client order id, as far as that is known before the book has said so.
-  private func first(named id: ClientOrderID, in session: AccountSession) async -> AccountOrder? {
+  func first(named id: ClientOrderID, in session: AccountSession) async -> AccountOrder? {
     if id.isNone { return nil }
     if let open = session.book[.client(id)] { return open }
     let ended = try? await ask(session.account) { (client) throws(ClientError) in

@@ -9,6 +9,12 @@ extension Trading {
     }
   }
 
+  /// The book has one reason for the cap and for the share of unbacked orders. The API has a filter for each.
+  func error(for reason: RejectCause, of order: OrderDetail) async -> APIError {
+    guard reason == .tooManyOrders, order.type == .stop, order.side == .buy else { return reason.apiError }
+    return (try? await conditions(of: order.account))?.usage.isAtCap() == true ? .orderCap : .unbackedOrders
+  }
+
   /// The signer's terms, once the node has every change that is final anywhere. Bots ask once, and keep the answer.
   private func confirmedTerms(_ call: Call) async throws(APIError) -> AccountTerms {
     let account = try call.signer()
@@ -63,5 +69,11 @@ extension Trading {
       json.array("symbolFilters", market.filters)
       json.array("assetFilters") { _ in }
     }
+  }
+}
+
+extension AccountUsage {
+  func isAtCap(without ended: Int = 0) -> Bool {
+    terms.openOrdersMax.map { max(0, openOrders - ended) >= $0 } ?? false
   }
 }

@@ -58,6 +58,8 @@ extension APIError {
   static let combination = APIError(400, -1014, "Unsupported order combination.")
   static let duplicate = APIError(400, -2010, "Duplicate order sent.")
   static let wouldTrade = APIError(400, -2010, "Order would immediately match and take.")
+  static let wouldTrigger = APIError(400, -2010, "Stop price would trigger immediately.")
+  static let cancelledID = APIError(400, -2010, "Duplicate order sent. A cancel waits for this client order id.")
   static let icebergQuantity = APIError(400, -2010, "IcebergQty exceeds QTY.")
   static let legPrices = APIError(400, -2010, "The relationship of the prices for the orders is not correct.")
   static let funds = APIError(400, -2010, "Account has insufficient balance for requested action.")

@@ -231,6 +231,8 @@ struct Answer: Sendable {
   var json: JSON
   /// New orders of the account in these ten seconds, after one was taken.
   var orderCount: Int?
+  /// Of a request for one order. Its route turns them into warnings.
+  var missingStops: [MissingStop] = []
 
   init(_ json: JSON, orderCount: Int? = nil) {
     self.json = json

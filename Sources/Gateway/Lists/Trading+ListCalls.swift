@@ -10,6 +10,8 @@ extension Trading {
       call.parameters, form, market, account: try call.signer(), nowMilliseconds: catalog.clock.nowMilliseconds)
     if request.list.clientID.isNone { request.list.clientID = clientID(signing: call) }
     let placed = try await place(request, market)
+    let found = placed.reports.map(\.order.detail)
+    call.parameters.warn(of: MissingStop.all(in: found, asked: request.list.orders, isRepeat: placed.isRepeat), market)
     let reports = placed.reports.map { $0.order.placed(market, request.responseType, $0.trades) }
     return Answer(placed.list.json(market, reports: reports, isFinal: placed.isFinal), orderCount: placed.orderCount)
   }

@@ -9,13 +9,15 @@ struct PlacedList: Sendable {
   var reports: [Report]
   /// As `Answer.orderCount`.
   var orderCount: Int?
+  /// An earlier request has placed it.
+  var isRepeat: Bool
 
   var isFinal: Bool { reports.allSatisfy(\.order.detail.isFinal) }
 
-  fileprivate init(_ reports: [Report], clientID: ClientOrderID, orderCount: Int?) throws(APIError) {
+  fileprivate init(_ reports: [Report], clientID: ClientOrderID, orderCount: Int?, isRepeat: Bool) throws(APIError) {
     // The id belongs to an order that is in no list.
     guard let list = ListDetail(orders: reports.map(\.order), clientID: clientID) else { throw .duplicate }
-    (self.list, self.reports, self.orderCount) = (list, reports, orderCount)
+    (self.list, self.reports, self.orderCount, self.isRepeat) = (list, reports, orderCount, isRepeat)
   }
 }
 
@@ -33,7 +35,7 @@ extension Trading {
     if hold == nil, session.book.lists[.client(list.clientID)] == nil {
       // A list that the account cannot pay for is never sent, but it may repeat one that has ended.
       guard let first = try await first(repeatedBy: list, market) else { throw .funds }
-      let placed = try PlacedList(first, clientID: list.clientID, orderCount: nil)
+      let placed = try PlacedList(first, clientID: list.clientID, orderCount: nil, isRepeat: true)
       guard placed.isFinal || request.acceptsTentative else { throw .timeout }
       return placed
     }
@@ -49,15 +51,19 @@ extension Trading {
       session.send(submission)
     }
     let reports: [PlacedList.Report]
+    let isRepeat: Bool
     switch completion {
-    case .final(let entry, _, _): reports = try await self.reports(of: list, in: entry)
+    case .final(let entry, _, let wasSentBefore):
+      reports = try await self.reports(of: list, in: entry)
+      isRepeat = !wasSentBefore && reports[0].order.detail.list != entry.entry
     case .taken(let acceptance):
       guard request.acceptsTentative else { throw .timeout }
       let first = try await first(repeatedBy: request.list, market, sentAs: acceptance.dot)
       reports = first ?? list.tentativeOrders(acceptance, market.instrument.symbol).map { ($0, []) }
+      isRepeat = first != nil
     case .failed(let error): throw error
     }
-    return try PlacedList(reports, clientID: list.clientID, orderCount: count)
+    return try PlacedList(reports, clientID: list.clientID, orderCount: count, isRepeat: isRepeat)
   }
 
   /// The orders as the list's entry leaves them; or those of the first list, if this one repeats it.
