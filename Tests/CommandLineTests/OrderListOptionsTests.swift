@@ -107,10 +107,18 @@ struct OrderListOptionsTests {
     #expect(error?.message.contains(message) == true, "\(String(describing: error))")
   }
 
-  private func review(_ options: String, stepLots: Int64 = 1) throws -> ExitReview {
+  private func review(_ options: String, stepLots: Int64 = 1, keepsStop: Bool = false) throws -> ExitReview {
     var listing = Listing(dot: record.dot, instrument: record.instrument, status: TradingStatus.trading)
     listing.terms.quantityStepLots = stepLots
-    return try #require(ExitReview(try list("bracket " + options), listing))
+    var review = try #require(ExitReview(try list("bracket " + options), listing))
+    review.keepsStop = keepsStop
+    return review
+  }
+
+  @Test func underRules5TheExitsShrinkAndTheStopStands() throws {
+    let bracket = try review("buy 1 --price 60 --exit-price 59 --stop 55", stepLots: 10, keepsStop: true)
+    #expect(bracket.shortfall(free: .zero, AccountTerms())?.contains("so they may shrink to 0.998.") == true)
+    #expect(bracket.priceWarnings.first?.hasSuffix("so the book may refuse the target") == true)
   }
 
   @Test func feesThatLeaveTooLittleForTheExitsAreFound() throws {

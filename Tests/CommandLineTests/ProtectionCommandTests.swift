@@ -68,6 +68,10 @@ struct ProtectionCommandTests {
       try await market.expect("explain pair", says: "entry \(list)   oco list", "placed; 1 of its 2 orders is open")
       try await market.expect("order cancel --client-id pair --wait-final 60s", says: "\(list)  cancel done")
       #expect(try await market.json("order show --client-id pair")["done"] as? Bool == true)
+      try await market.expect("order " + line, says: "which has ended", "warning: the stop \(legs[1]) is not open")
+      let stop = "order place sell 0.1 --market --stop 70000 --client-id late"
+      try await market.expect(stop, says: "is not open: it is cancelled (market), and has traded 0.000 of 0.100")
+      #expect(try await (market.json(stop)["warnings"] as? [String])?.first?.hasSuffix("a new client id") == true)
 
       let log = try await cluster.command("log \(cluster.address("n1")) --json").output.jsonLines()
       #expect(log.first { $0["entry"] as? String == list }?["orders"] as? [String] == legs)
@@ -89,9 +93,8 @@ struct ProtectionCommandTests {
       try await market.expect("order show \(list)", says: "(otoco)  done")
 
       try await cluster.command("order place sell 2 --price 60000 --account 8")
-      try await market.expect(
-        "order " + bracket, code: 1, says: "--exit-quantity 0.998", "cancelled (releaseUnfunded)", "nothing protects it"
-      )
+      try await market.expect("order " + bracket, says: "may shrink to 0.998", "covers only 0.998 of 1.000")
+      try await market.expect("order cancel-all --wait-final 60s")
       // The coins of the first entry pay the fee of the second.
       let covered = try await cluster.command("order \(bracket) --account 7")
       #expect(!covered.errors.contains("warning") && covered.output.contains("stop 55000: waits"), "\(covered)")

@@ -160,6 +160,8 @@ def oco(screen: Screen) -> None:
     expect_order(screen, "pair.1", "cancelled")
     expect(screen.order("pair")).to_have_count(2)
     expect(screen("#order-note")).to_have_text("The whole OCO is cancelled.")
+    send(screen, "Sell", "OCO", "pair")
+    expect(screen("#order-note")).to_contain_text("The stop is not open: cancelled")
 
     send(screen, "Sell", "OCO", "exit", lossType="TRAILING", lossTrail="10")
     expect_order(screen, "exit.1", "open")
@@ -208,7 +210,7 @@ def oto(screen: Screen) -> None:
     expect(screen.message("heldQuantity")).to_contain_text("may leave only 1.996 ADA")
     expect_order(screen, "short.2", "held until the first order is filled", r"OTO \d+-\d+")
     other("sell", "2", "95")
-    expect_order(screen, "short.2", "expired · not enough free money on release")
+    expect_order(screen, "short.2", "open")
 
     screen("#conditions summary").click()
     send(screen, "Buy", "OTO", "missed", timeInForce="IOC", heldSide="same", nextType="MARKET")

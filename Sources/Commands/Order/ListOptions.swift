@@ -35,11 +35,14 @@ struct ListOptions: ParsableArguments {
     } catch {
       Output.note("its orders are not shown: \(error)")
     }
-    if told.repeated != nil { told.first = shown.orders.first?.detail }
+    let found = shown.orders.map(\.detail)
+    if told.repeated != nil { told.first = found.first { !$0.status.isTerminal } ?? found.last }
+    told.warnOfStops(in: found, asked: list.orders, lot: listing.instrument.lot)
     await shown.lookUpRates(in: listing.instrument, at: client)
     tell(told, shown)
 
-    let refused = shown.orders.compactMap(\.detail.cancelCause).first { $0.isOfRelease }
+    // The last exit is the stop-loss, if there is one. It may stand although the book has refused the target.
+    let refused = found.last?.cancelCause.flatMap { $0.isOfRelease ? $0 : nil }
     if told.isGood, told.repeated == nil { warnings.forEach(Output.warning) }
     if let text = refused?.explanation {
       Output.errorLine(

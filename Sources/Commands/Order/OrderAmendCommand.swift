@@ -56,6 +56,8 @@ struct OrderAmendCommand: AsyncParsableCommand, ReviewsOptions {
     amend.newClientOrderID = newID
     let advice = OrderAdvice(listing: listing, side: order.side, account: client.account, client: client)
     try await submission.submit(.amend(amend), to: client, advice: advice) { told in
+      let orders = order.protection.listKind?.orders(of: order.list) ?? (order.isStop ? [order.dot] : [])
+      await told.warnOfStops(among: orders, lot: instrument.lot, at: client)
       told.tell("amend", of: order.dot.description, json: submission.json)
       if let role = order.protection.role, role.isLeg, told.isGood, !submission.json {
         Output.note("this also applies to its other leg \(role.otherLeg(of: order.dot)), if that is open")

@@ -51,15 +51,15 @@ struct OrderBracketCommand: AsyncParsableCommand {
       It then places them on the other side. With a target (--take-profit or --exit-price) and a stop-loss (--stop, \
       --trail or both) they are an OCO, as with `order oco`. One of the two is enough, too.
 
-      The exits lock money only when they are placed, and the book cancels them if it is not there. A buy pays its \
-      fee from what it receives, so it leaves less to sell than was bought. The command warns of that, and names an \
-      --exit-quantity that fits.
+      The exits lock money only when they are placed, and shrink to what the free balance covers then. A buy pays \
+      its fee from what it receives, so it leaves less to sell than was bought. Until every node runs 0.5.0, such \
+      exits end instead: the command warns of that, and names an --exit-quantity that fits.
 
       Examples:
         rialto order bracket buy 1 BTC-USD --price 60000 --take-profit 70000 \\
           --stop 55000
         rialto order bracket buy 1 --price 60000 --exit-price 70000 --trail 2% \\
-          --exit-quantity 0.998
+          --exit-quantity 0.5
         rialto order bracket sell 1 --price 60000 --stop 62000 --stop-limit 62100
 
       `order show` and `order cancel` take the list's id or its --client-id. A cancel of any order cancels all.

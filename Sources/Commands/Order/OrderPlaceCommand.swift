@@ -151,6 +151,10 @@ struct OrderPlaceCommand: AsyncParsableCommand, ReviewsOptions {
     try await submission.submit(.order(order), to: client, advice: advice) { told in
       var fills = FillsText(told.fills, side: side, instrument: record.instrument)
       await fills.lookUpRates(of: told.isFinal ? told.dot : nil, in: record.dot, at: client)
+      if order.isStop, told.update?.state.isTerminal == true {
+        let placed = told.repeated ?? told.dot
+        await told.warnOfStops(among: [placed], asked: [order], lot: record.instrument.lot, at: client)
+      }
       tell(told, fills, lot: record.instrument.lot)
     }
   }

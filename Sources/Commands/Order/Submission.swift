@@ -17,10 +17,10 @@ struct SubmissionOptions: ParsableArguments {
   /// - Throws: `ExitCode.notGood` if it was rejected or refused, or is not final in time.
   func submit(
     _ command: EngineCommand, to client: RialtoClient, advice: OrderAdvice? = nil,
-    _ tell: (Submission) async throws -> Void
+    _ tell: (inout Submission) async throws -> Void
   ) async throws {
-    let told = try await Submission.submit(command, to: client, waitingFor: waitFinal)
-    try await tell(told)
+    var told = try await Submission.submit(command, to: client, waitingFor: waitFinal)
+    try await tell(&told)
     let order: Order? = if case .order(let order) = command { order } else { nil }
     try await finish(told, order, at: client, advice: advice)
   }
@@ -30,6 +30,7 @@ struct SubmissionOptions: ParsableArguments {
   /// - Throws: as `submit`.
   func finish(_ told: Submission, _ order: Order?, at client: RialtoClient, advice: OrderAdvice?) async throws {
     told.explainIfTentative(waitFinal)
+    told.warnings.forEach(Output.warning)
     if let order, let reason = told.update?.rejectCause,
       let cause = ClockDifference.words(reason, of: order, stamp: told.stamp)
     {
@@ -57,8 +58,10 @@ struct Submission {
   var fills: [OrderFill] = []
   /// The connection ended before enough was said.
   var isCutOff = false
-  /// The original order if this one is a repeat; for a list, the first order of the original.
+  /// The original order if this one is a repeat; for a list, one of its orders, an open one if there is any.
   var first: OrderDetail?
+  /// One for each stop that the account lacks after this command.
+  private(set) var warnings: [String] = []
 
   private static let updateMillisecondsMax = 2_000
 
@@ -114,6 +117,27 @@ struct Submission {
     isCutOff = true
   }
 
+  /// Warns of the stops among the orders that have ended or shrunk.
+  mutating func warnOfStops(in found: [OrderDetail], asked: [Order] = [], lot: Increment) {
+    guard isGood else { return }
+    for stop in MissingStop.all(in: found, asked: asked, isRepeat: repeated != nil && !asked.isEmpty) {
+      warnings.append(stop.text(naming: "\(stop.order.dot)", ending: ShownOrder(stop.order, nil).status, lot: lot))
+    }
+  }
+
+  /// The same for orders that have yet to be read.
+  mutating func warnOfStops(among orders: [Dot], asked: [Order] = [], lot: Increment, at client: RialtoClient) async {
+    var found: [OrderDetail] = []
+    for dot in orders where isGood {
+      do {
+        found.append(try await client.order(.dot(dot)))
+      } catch {
+        warnings.append("cannot check that \(dot) is open: \(error)")
+      }
+    }
+    warnOfStops(in: found, asked: asked, lot: lot)
+  }
+
   var isFinal: Bool { update?.flags.contains(.final) ?? false }
 
   /// Whether the wait for a final update timed out.
@@ -147,6 +171,9 @@ struct Submission {
 
   var stateWord: String {
     if let repeated {
+      if let first, first.status == .cancelled || first.status == .expired {
+        return "repeats \(repeated), which has ended: \(ShownOrder(first, nil).status)"
+      }
       guard let first, first.status == .rejected else { return "repeats \(repeated), which stands" }
       return "repeats \(repeated), which was rejected" + (first.rejectCause.map { " (\($0))" } ?? "")
     }
@@ -155,10 +182,12 @@ struct Submission {
   }
 
   var json: JSONLine {
-    JSONLine([
+    var line = JSONLine([
       "id": dot.description, "stamp": stamp.description,
       "state": update.map { "\($0.state)" } ?? "\(EntryState.pending)", "reason": reasonWord,
       "repeats": repeated?.description, "final": isFinal,
     ])
+    if !warnings.isEmpty { line.add("warnings", warnings) }
+    return line
   }
 }

@@ -129,6 +129,15 @@ function explainRejection({ reason, side, symbol }) {
   return reason === "BELOW_MINIMUM" && isChosen ? explainValue() : `The order was rejected: ${reasonInWords(reason)}.`;
 }
 
+/** Warns if a stop that this page has just sent has ended. An answer that comes at once shows that of a repeat. */
+function warnOfEndedStop(order, isAnswer = false) {
+  if (!triggerOf(order) || isOpen(order) || order.status === "REJECTED") return;
+  if (!isAnswer && (order.status === "FILLED" || order.reason === "OCO_TRIGGER")) return;
+  const kind = order.type.startsWith("STOP_LOSS") ? "stop" : "take-profit";
+  const ending = [statusWords[order.status], order.reason && reasonInWords(order.reason)].filter(Boolean).join(", ");
+  noteOrder(`The ${kind} is not open: ${ending}.${isAnswer ? " A new order needs a new client id." : ""}`, "bad");
+}
+
 // Following the account
 
 function stopOrders() {
@@ -206,6 +215,7 @@ function takeOrder(update, isCatchingUp = false) {
   if (order.final && !(order.isCancelling && isOpen(order))) {
     order.finalAfter = isCatchingUp ? undefined : now - order.sentAt;
     order.sentAt = undefined;
+    if (order.status !== "CANCELED") warnOfEndedStop(order);
     // All orders of a list are rejected for one reason.
     if (order.status === "REJECTED" && order.reason && listOf(order)[0] === order) {
       tellRefusal(order.clientOrderId, order.reason, explainRejection(order));

@@ -271,6 +271,7 @@ async function placeOrder() {
       if (!orders.has(report.orderId) && watch === orderWatch) takeOrder(fromAnswer(report));
       setTimeout(recoverOrder, retryMilliseconds, report.orderId);
     }
+    for (const report of answer.orderReports ?? [answer]) warnOfEndedStop(fromAnswer(report), true);
     if (ticket.client.value === clientId) ticket.client.value = "";
   } catch (error) {
     const isUnknown = wasSent && !error.code;
