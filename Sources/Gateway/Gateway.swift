@@ -75,6 +75,7 @@ public actor Gateway {
       await cluster.survey.keep(to: id)
       await trading.noteNewNode()
     }
+    listener.fixPort?.startWatching(listener.fix.tasks)
     return address ?? configuration.listen
   }
 
@@ -147,6 +148,8 @@ public actor Gateway {
     } catch {
       if case .requestRefused(let refusal) = error, refusal.code == .notFound { throw .notReady(refusal.text) }
     }
+    // A load balancer sends FIX clients as soon as it has this answer.
+    await listener?.fixPort?.listen(trading)
     return JSON.object { $0["ready"] = true }
   }
 

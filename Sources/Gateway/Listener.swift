@@ -55,7 +55,8 @@ final class Listener: @unchecked Sendable {
   private typealias Entry = (channel: any Channel, connection: any ListenerConnection, since: NIODeadline)
 
   private let gateway: Gateway
-  private var serverChannels: [any Channel] = []
+  private var httpChannel: (any Channel)?
+  private(set) var fixPort: FIXPort?
   private(set) lazy var fix = FIXLogons(gateway.trading) { [weak self] (holder) throws(APIError) in
     try self?.makeRoomToListen(for: holder)
   }
@@ -156,27 +157,35 @@ final class Listener: @unchecked Sendable {
 
   private func bind(_ port: Port, _ address: Address, _ place: SocketAddress) async throws -> Address {
     do {
-      let serverChannel = try await ServerBootstrap(group: gateway.loop)
-        .serverChannelOption(.backlog, value: 1_024)
-        .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
-        .serverChannelInitializer { channel in
-          channel.eventLoop.makeCompletedFuture {
-            try channel.pipeline.syncOperations.addHandler(AcceptBackoffHandler())
-          }
+      let serverChannel = try await bootstrap(port).bind(to: place).get()
+      try await gateway.loop.submit { [self] in
+        guard port == .fix else { return httpChannel = serverChannel }
+        fixPort = FIXPort(serverChannel, at: serverChannel.localAddress ?? place, gateway.configuration.logger) {
+          self.bootstrap(.fix).bind(to: $0)
         }
-        .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
-        .childChannelOption(.allowRemoteHalfClosure, value: true)
-        // Bounds the memory of an idle connection, and how far a client can make us read ahead.
-        .childChannelOption(.recvAllocator, value: FixedSizeRecvByteBufferAllocator(capacity: 4_096))
-        .childChannelOption(.maxMessagesPerRead, value: 1)
-        .childChannelOption(.writeBufferWaterMark, value: .init(low: 8 * 1024, high: 32 * 1024))
-        .childChannelInitializer { channel in channel.eventLoop.makeCompletedFuture { try self.take(channel, port) } }
-        .bind(to: place).get()
-      try await gateway.loop.submit { self.serverChannels.append(serverChannel) }.get()
+      }.get()
       return Address(host: address.host, port: UInt16(serverChannel.localAddress?.port ?? Int(address.port)))
     } catch {
       throw port.failure(error, at: address)
     }
+  }
+
+  private func bootstrap(_ port: Port) -> ServerBootstrap {
+    ServerBootstrap(group: gateway.loop)
+      .serverChannelOption(.backlog, value: 1_024)
+      .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
+      .serverChannelInitializer { channel in
+        channel.eventLoop.makeCompletedFuture {
+          try channel.pipeline.syncOperations.addHandler(AcceptBackoffHandler())
+        }
+      }
+      .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
+      .childChannelOption(.allowRemoteHalfClosure, value: true)
+      // Bounds the memory of an idle connection, and how far a client can make us read ahead.
+      .childChannelOption(.recvAllocator, value: FixedSizeRecvByteBufferAllocator(capacity: 4_096))
+      .childChannelOption(.maxMessagesPerRead, value: 1)
+      .childChannelOption(.writeBufferWaterMark, value: .init(low: 8 * 1024, high: 32 * 1024))
+      .childChannelInitializer { channel in channel.eventLoop.makeCompletedFuture { try self.take(channel, port) } }
   }
 
   private func start(isLoopback: Bool) {
@@ -229,9 +238,11 @@ final class Listener: @unchecked Sendable {
 
   /// Takes no more connections, and ends all there are.
   func close() async {
-    for channel in serverChannels { try? await channel.close() }
+    try? await httpChannel?.close()
+    await fixPort?.close(gateway.trading)
     try? await gateway.loop.flatSubmit {
       self.isClosing = true
+      self.fixPort = nil
       for (_, connection, _) in self.connections.values { connection.stop() }
       let channels = self.connections.values.map(\.channel)
       let rest = self.gateway.loop.scheduleTask(in: .seconds(Self.stoppingSeconds)) {
