@@ -197,7 +197,7 @@ final class Listener: @unchecked Sendable {
   private func check() {
     let now = NIODeadline.now()
     gateway.access.tick(now)
-    fix.cancelOnDisconnect.tick()
+    fix.tick()
     turnedAway = [:]
     let bytesMax = gateway.access.memoryShortage == nil ? Self.waitingBytesMax : Self.waitingBytesMaxIfShort
     var slow: [(bytes: Int, channel: any Channel)] = []

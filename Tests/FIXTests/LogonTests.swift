@@ -16,29 +16,37 @@ struct LogonTests {
 
   @Test(
     "1a: a Logon that cannot be served gets the reason",
-    arguments: [(5, "98=0|108=30", "(34)"), (1, "98=1|108=30", "(98)"), (1, "98=0|108=0", "(108)")])
+    arguments: [
+      (5, "98=0|108=30", "(34)"), (1, "98=1|108=30", "(98)"), (1, "98=0|108=0", "(108)"), (1, "98=0", "(108)"),
+      (1, "98=0|108=30|7001=Y", "7001"),
+    ])
   func refusedLogon(number: Int, fields: String, named: String) {
     var client = Initiator()
     #expect(client.send("A", number, fields) == ["35=5|34=1"])
-    #expect(client.hasEnded && client.text.contains(named))
+    #expect(client.hasEnded && client.text.contains(named) && client.session.refusal == client.text)
+  }
+
+  @Test("1d: so does one from a wrong clock") func wrongClock() {
+    var client = Initiator()
+    #expect(client.send(Self.opening(header: "49=BOT|56=RIALTO|52=20261229-11:57:59")) == ["35=5|34=1"])
+    #expect(client.hasEnded && client.text.contains("clock"))
   }
 
   @Test(
     "1c, 1d, 1e: any other bad first message closes the connection",
     arguments: [
       opening(header: "49=BOT|56=OTHER|52=20261229-12:00:00"), opening(header: "56=RIALTO|52=20261229-12:00:00"),
-      opening(header: "49=BOT|56=RIALTO|52=20261229-11:57:59"),
       opening(header: "49=\(String(repeating: "B", count: 129))|56=RIALTO|52=20261229-12:00:00"),
       Initiator.frame(Initiator.body("A", 1, "98=0|108=30"), length: 40),
       Initiator.frame(Initiator.body("A", 1, "98=0|108=30"), version: "FIX.4.2"),
-      Initiator.frame(Initiator.body("A", 1, "98=0")), Initiator.frame(Initiator.body("0", 1)),
+      Initiator.frame(Initiator.body("0", 1)),
       // A web page can send this to a port on loopback.
       Array("POST / HTTP/1.1\r\n\r\n".utf8) + opening(header: Initiator.header),
     ])
   func badFirstMessage(bytes: [UInt8]) {
     var client = Initiator()
     #expect(client.send(bytes) == [])
-    #expect(client.hasEnded)
+    #expect(client.hasEnded && client.session.refusal != nil)
   }
 
   @Test("1b, AlreadyLoggedOn: nothing behind a Logon is served until that is accepted", arguments: [false, true])

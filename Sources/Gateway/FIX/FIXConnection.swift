@@ -149,7 +149,7 @@ final class FIXConnection: ChannelDuplexHandler, @unchecked Sendable {
     do throws(APIError) {
       if lacksTLS { throw APIError(400, APIError.withoutTLS.code, "This port speaks TLS.") }
       client = try logons.admit(logon, on: self)
-      if client == nil { session.close() }
+      if client == nil { session.close(refusing: "Its key is already logged on with this SenderCompID (49).") }
     } catch {
       trading.access.note(error, from: address)
       logOut(error.message)
@@ -167,6 +167,7 @@ final class FIXConnection: ChannelDuplexHandler, @unchecked Sendable {
   }
 
   private func release() {
+    if endedAt == nil, let cause = session.refusal { logons.noteRefusal(cause, from: address) }
     session.close()
     (endedAt, outbox) = (.now(), FIXOutbox())
     timer.take()?.cancel()
@@ -212,7 +213,13 @@ final class FIXConnection: ChannelDuplexHandler, @unchecked Sendable {
     if isWritable { wake() }
   }
 
-  func errorCaught(context: ChannelHandlerContext, error: any Error) { context.close(promise: nil) }
+  func errorCaught(context: ChannelHandlerContext, error: any Error) {
+    // A load balancer's check may end with a reset.
+    if session.phase == .awaitingLogon, !(error is IOError) {
+      session.close(refusing: "TLS has failed; the client may not trust the certificate.")
+    }
+    context.close(promise: nil)
+  }
 
   func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
     if let settled = event as? TLSHandler.Settled { lacksTLS = settled.binding == nil }

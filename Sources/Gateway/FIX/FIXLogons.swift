@@ -1,4 +1,5 @@
 import FIX
+import Logging
 import RialtoClient
 
 /// Admits FIX clients, and knows who is logged on. Belongs to the gateway's event loop.
@@ -14,6 +15,7 @@ final class FIXLogons: @unchecked Sendable {
   private var clients: [AccountID: [FIXClient]] = [:]
   /// Their Logon is not answered yet. They keep their place until then, which bounds that work.
   private var arriving: Set<ObjectIdentifier> = []
+  private var refusals = LogonRefusals()
   private(set) var slowReaders: UInt64 = 0
 
   /// - Parameter makeRoom: throws if the gateway has too many lasting connections.
@@ -24,6 +26,18 @@ final class FIXLogons: @unchecked Sendable {
 
   var count: Int { clients.values.reduce(0) { $0 + $1.count } }
   func countSlowReader() { slowReaders += 1 }
+
+  func noteRefusal(_ cause: String, from address: ClientAddress) {
+    if let line = refusals.note(cause, from: address.description, atMilliseconds: Uptime.milliseconds) { log(line) }
+  }
+
+  /// Called once a second.
+  func tick() {
+    cancelOnDisconnect.tick()
+    for line in refusals.takeSummary(atMilliseconds: Uptime.milliseconds) { log(line) }
+  }
+
+  private func log(_ line: String) { trading.configuration.logger.warning("\(line)") }
 
   /// Checks a Logon, and answers it once the account's reports flow.
   /// - Returns: nil if its key and SenderCompID are logged on already.

@@ -40,6 +40,8 @@ package struct FIXSession: Sendable {
   }
 
   package private(set) var phase = Phase.awaitingLogon
+  /// Why it has refused a Logon, or got none. It quotes no value.
+  package private(set) var refusal: String?
   private var decoder = FIXDecoder()
   private var sequence = FIXSequence()
   private var sender = FIXSender()
@@ -82,12 +84,14 @@ package struct FIXSession: Sendable {
 
   /// Ends the session, with a Logout if the client has named itself.
   package mutating func logOut(_ text: String?, _ now: Moment) {
+    if phase == .authenticating { refusal = text }
     if phase == .authenticating || phase == .active { sender.send(FIXBody(.logout) { $0.add(.text, text) }, now) }
     close()
   }
 
   /// Ends the session without a word.
-  package mutating func close() {
+  package mutating func close(refusing cause: String? = nil) {
+    refusal = refusal ?? cause
     (phase, decoder, sequence) = (.ended, FIXDecoder(), FIXSequence())
     forgetReports()
   }
@@ -106,7 +110,7 @@ package struct FIXSession: Sendable {
     switch phase {
     case .ended: return nil
     case .awaitingLogon where silence >= FIXLimits.logonMillisecondsMax:
-      close()
+      close(refusing: "No whole Logon has arrived within \(FIXLimits.logonMillisecondsMax / 1_000) seconds.")
       return nil
     // The first heartbeat is due at least a second after the Logon's answer.
     case .awaitingLogon, .authenticating: return now.uptimeMilliseconds + 1_000
@@ -154,14 +158,18 @@ package struct FIXSession: Sendable {
   }
 
   private mutating func takeFirst(_ item: FIXDecoder.Item, _ now: Moment) -> Step {
-    if case .message(let message) = item { sender.target = message.text(.senderCompID) ?? "" }
-    guard case .message(let logon) = item, logon.type == .logon, logon.isVersion44, logon.flaw == nil,
-      flaw(inHeaderOf: logon, now) == nil, let number = logon.integer(.msgSeqNum), number >= 1
-    else {
-      close()
-      return .handled
+    guard case .message(let logon) = item else {
+      return drop(item == .tooLong ? "The first message is too long." : "The first bytes are garbled, or are not FIX.")
     }
-    phase = .authenticating
+    guard logon.isVersion44 else { return drop("BeginString (8) must be FIX.4.4.") }
+    guard logon.type == .logon else { return drop("The first message must be a Logon.") }
+    guard logon.text(.targetCompID) == Self.compID else { return drop("TargetCompID (56) must be \(Self.compID).") }
+    guard let name = logon.text(.senderCompID), (1...FIXLimits.idBytesMax).contains(name.utf8.count) else {
+      return drop("SenderCompID (49) must have 1 to \(FIXLimits.idBytesMax) bytes.")
+    }
+    (sender.target, phase) = (name, .authenticating)
+    if let flaw = logon.flaw ?? flaw(inHeaderOf: logon, now) { return end(flaw.text, now) }
+    let number = logon.integer(.msgSeqNum)
     heartbeatSeconds = logon.integer(.heartBtInt) ?? 0
     guard number == 1 else { return end("MsgSeqNum (34) starts at 1 on every connection; set ResetOnLogon=Y.", now) }
     guard logon.integer(.encryptMethod) == 0 else { return end("EncryptMethod (98) must be 0.", now) }
@@ -210,7 +218,9 @@ package struct FIXSession: Sendable {
     case .heartbeat, .reject, .businessReject, .resendRequest: break
     case .testRequest: send(FIXBody(.heartbeat) { $0.echo(.testReqID, of: message) }, now)
     case .sequenceReset: return skip(by: message, now)
-    case .logon: return end("This session is already logged on.", now)
+    case .logon:
+      refusal = "This session is already logged on."
+      logOut(refusal, now)
     case _ where message.layout != nil: return .request(message)
     default: send(FIXBody(rejecting: message, .unsupportedType, "This message type is not supported."), now)
     }
@@ -252,6 +262,12 @@ package struct FIXSession: Sendable {
   private mutating func reject(_ message: FIXMessage, for flaw: FIXFlaw, _ now: Moment) -> Step {
     send(FIXBody(rejecting: message, for: flaw), now)
     return flaw.endsSession ? end(flaw.text, now) : .handled
+  }
+
+  /// For a client to which no Logout can be addressed.
+  private mutating func drop(_ cause: String) -> Step {
+    close(refusing: cause)
+    return .handled
   }
 
   private mutating func end(_ text: String, _ now: Moment) -> Step {
