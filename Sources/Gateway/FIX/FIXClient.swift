@@ -71,10 +71,8 @@ final class FIXClient: @unchecked Sendable {
     try access.countRequest(of: connection.address, operation) { _ in key }
     access.noteRequest(of: account)
     guard key.scopes.allows(operation.permission.scopes) else { throw .lacking(operation.permission.scopes) }
-    if let tag = message.unsupportedTag { throw .rejected("Tag \(tag) is not supported in this message.") }
-    if let named = message.text(.account), named != account.description {
-      throw .value(of: .account, mustBe: "\(account), the key's account")
-    }
+    // The refusal of a cancel or replace tells its order's status, so that order is found first.
+    if !request.changesOrder { try message.checkTags(of: account, trading.marketData.catalog.markets) }
     if operation.permission == .orders, message.clientOrderID(.clOrdID) == nil {
       throw .value(of: .clOrdID, mustBe: "at most \(Limits.clientOrderIDBytesMax) bytes")
     }

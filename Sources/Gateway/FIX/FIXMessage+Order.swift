@@ -6,6 +6,8 @@ extension FIXMessage {
   /// The book rejects a time that is ahead of its own. The gateway's estimate of that is ahead by the time
   /// that its last question waited at the node.
   private static let clockErrorMillisecondsMax: UInt64 = 5_000
+  /// Not held, work, held, OK to cross, do not increase or reduce for a dividend, and trade along.
+  private static let neutralInstructions: [Substring] = ["1", "2", "5", "B", "E", "F", "X"]
 
   /// - Parameter now: the node's time, in milliseconds since 1970.
   func order(
@@ -20,14 +22,17 @@ extension FIXMessage {
     try require(.stopPx, if: kind.isStop)
     try require(.expireTime, if: timeInForce == .goodTillDate)
     let fields = try OrderFields(
-      id, side(), kind, timeInForce, priceTicks: count(.price, of: instrument.tick) ?? 0,
-      stopPriceTicks: count(.stopPx, of: instrument.tick) ?? 0, lots: count(.orderQty, of: instrument.lot) ?? 0,
+      id, side(), kind, timeInForce, priceTicks: ticks(.price, instrument, applies: kind.hasPrice) ?? 0,
+      stopPriceTicks: ticks(.stopPx, instrument, applies: kind.isStop) ?? 0,
+      lots: count(.orderQty, of: instrument.lot) ?? 0,
       displayLots: count(.maxFloor, of: instrument.lot) ?? 0)
     // Both times are by the client's clock, so its error cancels out.
     let (made, sent) = (time(.transactTime)?.milliseconds ?? 0, time(.sendingTime)?.milliseconds ?? 0)
     let age = min(sent - min(made, sent) + Self.clockErrorMillisecondsMax, now - 1)
     var order = try fields.order(
       in: market, of: account, prevention() ?? .none, clientTimeMilliseconds: now - age, expiry: expiry ?? .zero)
+    try checkImpliedTerms(
+      in: market, lots: order.quantityLots, displayLots: order.displayLots, timeInForce, expiry: order.expiry)
     guard hasAmount else { return order }
     guard let amount = try? Amount(decimal: text(.cashOrderQty) ?? ""), let value = instrument.quoteValue(of: amount),
       value > 0
@@ -36,22 +41,29 @@ extension FIXMessage {
     return order
   }
 
-  /// - Throws: if it asks for more than a new price and quantity.
-  func amend(_ order: AccountOrder, in market: Market, renamingTo id: ClientOrderID) throws(APIError) -> Amend {
-    let (detail, instrument) = (order.detail, market.instrument)
+  /// - Throws: if a cancel has other terms than its order, or a replace asks for more than a new price and quantity.
+  func checkKeptTerms(of detail: OrderDetail, in instrument: Instrument) throws(APIError) {
     func keep<Term: Equatable>(_ tag: FIXTag, _ asked: Term?, _ term: Term) throws(APIError) {
-      if asked ?? term != term { throw .rejected("A replace cannot change \(tag.label); cancel the order instead.") }
+      guard asked ?? term != term else { return }
+      if type == .cancel { throw .value(of: tag, mustBe: "that of the order") }
+      throw .rejected("A replace cannot change \(tag.label); cancel the order instead.")
     }
-    try keep(.ordType, orderType(), detail.type)
+    if type == .cancel { try keep(.price, ticks(.price, instrument, applies: false), detail.priceTicks) }
+    if has(.ordType) { try keep(.ordType, orderType(), detail.type) }
     try keep(.timeInForce, timeInForce(), detail.timeInForce)
     try keep(.expireTime, expiry, detail.expiry)
     try keep(.execInst, isPostOnly(), detail.postOnly)
-    try keep(.stopPx, count(.stopPx, of: instrument.tick), detail.stopPriceTicks)
+    try keep(.stopPx, ticks(.stopPx, instrument, applies: detail.stopPriceTicks != 0), detail.stopPriceTicks)
     try keep(.maxFloor, count(.maxFloor, of: instrument.lot), detail.displayLots)
     try keep(.selfMatchPreventionInstruction, prevention(), detail.selfTradePrevention)
+  }
+
+  func amend(_ order: AccountOrder, in market: Market, renamingTo id: ClientOrderID) throws(APIError) -> Amend {
+    let (detail, instrument) = (order.detail, market.instrument)
     var amend = try Amend(
       account: detail.account, target: .dot(order.dot), targetStamp: detail.stamp,
-      priceTicks: count(.price, of: instrument.tick), quantityLots: count(.orderQty, of: instrument.lot))
+      priceTicks: ticks(.price, instrument, applies: detail.priceTicks != 0),
+      quantityLots: count(.orderQty, of: instrument.lot))
     amend.newClientOrderID = id
     return amend
   }
@@ -66,11 +78,16 @@ extension FIXMessage {
   var symbol: String? { text(.symbol).flatMap { $0 == FIXBody.noSymbol ? nil : $0 } }
 
   private func require(_ tag: FIXTag, if isNeeded: Bool) throws(APIError) {
-    let isThere = tag == .symbol ? symbol != nil : has(tag)
+    let isThere = tag == .symbol ? symbol != nil : has(tag) && (isNeeded || !isZero(tag))
     if isThere != isNeeded { throw isNeeded ? .missing(tag: tag) : .superfluous(tag: tag) }
   }
 
-  private func count(_ tag: FIXTag, of increment: Increment) throws(APIError) -> Int64? {
+  /// Some initiators send 0 for a price that does not apply.
+  private func ticks(_ tag: FIXTag, _ instrument: Instrument, applies: Bool) throws(APIError) -> Int64? {
+    !applies && isZero(tag) ? nil : try count(tag, of: instrument.tick)
+  }
+
+  func count(_ tag: FIXTag, of increment: Increment) throws(APIError) -> Int64? {
     guard let value = self[tag] else { return nil }
     if let count = value.withUnsafeBytes({ DecimalText(utf8: $0) })?.count(of: increment), count > 0 { return count }
     let step = increment.decimal(1 as Int64)
@@ -102,9 +119,11 @@ extension FIXMessage {
   private var expiry: Stamp? { time(.expireTime).map { Stamp(milliseconds: $0.milliseconds) } }
 
   private func isPostOnly() throws(APIError) -> Bool? {
-    guard let instruction = text(.execInst) else { return nil }
-    guard instruction == "6" else { throw .value(of: .execInst, mustBe: "6 (post-only)") }
-    return true
+    guard let instructions = text(.execInst)?.split(separator: " ") else { return nil }
+    guard instructions.allSatisfy({ $0 == "6" || Self.neutralInstructions.contains($0) }) else {
+      throw .value(of: .execInst, mustBe: "6 (post-only)")
+    }
+    return instructions.contains("6")
   }
 
   private func prevention() throws(APIError) -> SelfTradePrevention? {

@@ -51,6 +51,8 @@ final class FIXRequest: @unchecked Sendable {
     }
   }
 
+  var changesOrder: Bool { kind == .cancel || kind == .replace }
+
   /// The tag with the ClOrdID of the order that it names.
   var namingTag: FIXTag { kind == .orderStatus ? .clOrdID : .origClOrdID }
 

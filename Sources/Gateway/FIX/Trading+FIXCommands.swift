@@ -112,8 +112,8 @@ extension Trading {
   ) throws(APIError) {
     let (message, client, own) = (request.message, request.client, catalog.markets.namesake(of: market, with: order))
     request.order = order
-    guard order.isIn(own) else { throw .value(of: .symbol, mustBe: "that of the order") }
-    guard try message.side() == order.detail.side else { throw .value(of: .side, mustBe: "that of the order") }
+    try message.checkTags(of: session.account, catalog.markets)
+    try message.checkDescription(of: order, in: own)
     if let id = message.clientOrderID(.origClOrdID), let named = session.book[.client(id)], named.dot != order.dot {
       throw .rejected("OrderID (37) and OrigClOrdID (41) name different orders.")
     }

@@ -1,10 +1,20 @@
 extension FIXMessage {
   var layout: FIXLayout? { type.flatMap { FIXLayout.byType[$0] } }
 
-  /// The first tag of a request that Rialto would have to ignore. Such a request is refused, but is not malformed.
-  package var unsupportedTag: Int32? {
+  /// Names the first field that Rialto would have to ignore. Such a request is refused, but is not malformed.
+  package var unsupportedPart: String? {
     let allowed = layout?.allowed ?? []
-    return fields.first { FIXLayout.part(of: $0.tag) == .body && !allowed.contains($0.tag) }?.tag
+    for field in fields where FIXLayout.part(of: field.tag) == .body {
+      guard allowed.contains(field.tag) else { return "Tag \(field.tag) is not supported in this message." }
+      if let values = FIXLayout.neutralValues(of: field.tag), !values.contains(self[field].withoutZeroDecimals) {
+        return "Tag \(field.tag) is supported only with the value \(values.joined(separator: " or "))."
+      }
+    }
+    return nil
+  }
+
+  package func isZero(_ tag: FIXTag) -> Bool {
+    self[tag]?.allSatisfy { $0.digit == 0 || $0 == UInt8(ascii: ".") } ?? false
   }
 
   /// The first reason why it is malformed. The body of an unsupported type is not checked.
@@ -53,8 +63,9 @@ extension FIXTag {
     return switch self {
     case .beginSeqNo, .endSeqNo, .newSeqNo, .refSeqNum: format(Int(digits: value) != nil)
     case .encryptMethod, .heartBtInt, .marketDepth: format(Int(digits: value.withoutSign) != nil)
-    case .orderQty, .cashOrderQty, .price, .stopPx, .maxFloor: format(value.isDecimal)
-    case .sendingTime, .origSendingTime, .transactTime, .expireTime: format(FIXTime(value) != nil)
+    case .orderQty, .cashOrderQty, .price, .stopPx, .maxFloor, .minQty, .maxShow: format(value.isDecimal)
+    case .sendingTime, .origSendingTime, .transactTime, .expireTime, .effectiveTime, .origOrdModTime:
+      format(FIXTime(value) != nil)
     case .tradeDate: format(FIXTime(date: value) != nil)
     case .clOrdID, .origClOrdID, .testReqID: format(value.isUTF8)
     case .senderCompID, .mdReqID, .tradeRequestID, .massStatusReqID, .ordStatusReqID:
@@ -78,6 +89,12 @@ extension ArraySlice<UInt8> {
   fileprivate var isUTF8: Bool { allSatisfy { $0 < 0x80 } || String(validating: self, as: UTF8.self) != nil }
 
   fileprivate var withoutSign: Self { first == UInt8(ascii: "-") ? dropFirst() : self }
+
+  /// `1.00` gives `1`.
+  fileprivate var withoutZeroDecimals: String {
+    let whole = prefix { $0 != UInt8(ascii: ".") }
+    return String(decoding: dropFirst(whole.count + 1).allSatisfy { $0.digit == 0 } ? whole : self, as: UTF8.self)
+  }
 
   /// Digits, with at most one point and perhaps a minus sign.
   fileprivate var isDecimal: Bool {
