@@ -5,16 +5,17 @@ import RialtoClient
 extension FIXBody {
   static let noSymbol = "[N/A]"
 
-  /// - Parameter cancel: the ClOrdID of the request that has cancelled the order, if the report goes to its sender.
-  init(report event: AccountEvent, of news: EntryNews, _ market: Market, cancel: String?) {
-    let (order, type) = (event.order, event.execType)
-    self.init(order, named: cancel ?? order.name, market, execType: type, id: event.execID(in: news.entry.entry))
+  /// - Parameter ending: the request that has ended the order, if the report goes to its sender.
+  init(report event: AccountEvent, of news: EntryNews, _ market: Market, _ ending: FIXOrderNames.Ending?) {
+    let (order, type) = (event.order, ending?.isReplace == true ? "5" : event.execType)
+    let name = ending?.id.description ?? order.name
+    self.init(order.ended(by: ending), named: name, market, execType: type, id: event.execID(in: news.entry.entry))
     switch event.kind {
     case _ where type == "D":
       add(.execRestatementReason, event.restatementReason)
       add(.text, event.restatement)
     case .amended: add(.origClOrdID, news.formerNames[order.dot] ?? order.name)
-    case .cancelled where cancel != nil: add(.origClOrdID, order.name)
+    case .cancelled where ending != nil: add(.origClOrdID, order.name)
     case .traded:
       guard let trade = event.trade else { break }
       add(priceAndQuantityOf: trade, market)
@@ -25,10 +26,27 @@ extension FIXBody {
   }
 
   /// - Parameter askedAs: the ClOrdID by which the client knows the order, which may have been replaced since.
-  init(status order: AccountOrder, _ market: Market, askedAs: String? = nil) {
-    self.init(order, named: order.name, market, execType: "I", id: "0")
-    if askedAs != order.name { add(.origClOrdID, askedAs) }
-    add(remarkOn: order)
+  init(
+    status found: AccountOrder, _ market: Market, askedAs: String? = nil, _ ending: FIXOrderNames.Ending? = nil,
+    note: String? = nil
+  ) {
+    let order = found.ended(by: ending)
+    if let askedAs, askedAs == ending?.id.description {
+      self.init(order, named: askedAs, market, execType: "I", id: "0")
+      add(.origClOrdID, found.name)
+    } else {
+      self.init(order, named: order.name, market, execType: "I", id: "0")
+      if askedAs != order.name { add(.origClOrdID, askedAs) }
+    }
+    if let note { add(.text, (found.detail.cancelCause.map { "\($0): " } ?? "") + note) } else { add(remarkOn: found) }
+  }
+
+  /// Rejects a new order, with the state of the order that has its ClOrdID.
+  /// - Source: FIX 4.4, volume 4, Order State Change Matrices, F.1.
+  init(duplicate request: FIXMessage, of first: AccountOrder, _ market: Market, id: String, _ error: APIError) {
+    self.init(first, named: request.text(.clOrdID) ?? first.name, market, execType: "8", id: id)
+    add(.ordRejReason, APIError.duplicate.orderRejectReason)
+    add(.text, error == .duplicate ? RejectCause.duplicateID.fixText : error.message)
   }
 
   init(reportWithoutOrder request: FIXMessage, execType: String, id: String) {

@@ -11,6 +11,7 @@ final class FIXClient: @unchecked Sendable {
   let compID: String
   let connection: FIXConnection
   let subscriptions: FIXSubscriptions
+  let names: FIXOrderNames
   private let trading: Trading
   private let tasks: TradingTasks
 
@@ -22,7 +23,11 @@ final class FIXClient: @unchecked Sendable {
   /// The open orders that it has placed or replaced; nil if its key may read all.
   private var ownOrders: Set<Dot>?
 
-  init(_ key: AccountKey, compID: String, on connection: FIXConnection, _ trading: Trading, _ tasks: TradingTasks) {
+  init(
+    _ key: AccountKey, compID: String, on connection: FIXConnection, _ trading: Trading, _ tasks: TradingTasks,
+    _ names: FIXOrderNames
+  ) {
+    self.names = names
     (self.key, self.compID, self.connection, self.trading, self.tasks) = (key, compID, connection, trading, tasks)
     subscriptions = FIXSubscriptions(of: key.account, on: connection, trading.marketData, trading.slicer)
     ownOrders = key.scopes.allows(.read) ? nil : []
@@ -103,6 +108,8 @@ final class FIXClient: @unchecked Sendable {
   }
 
   func noteSent(_ request: FIXRequest) { unanswered.noteSent(request) }
+  /// Its cancels and replaces that were sent, and are unanswered.
+  func changeCount(of order: Dot) -> Int { unanswered.changeCount(of: order) }
 
   /// - Parameter answer: nil if it has been sent, as the reports of a command's entry have.
   func finish(_ request: FIXRequest, _ answer: FIXBody? = nil) {
@@ -120,12 +127,37 @@ final class FIXClient: @unchecked Sendable {
       let id = request.message.text(.clOrdID) ?? ""
       connection.logOut("The outcome of request \(id) is unknown. Log on again, and ask for your orders.")
     }
-    // A refusal names the status that the last report has told.
-    if let book = trading.accounts.all[account]?.book {
-      let references = request.order.map { [.dot($0.dot)] } ?? request.references
-      request.order = references.lazy.compactMap { book[$0] }.first ?? request.order
+    if request.changesOrder { return refuseChange(request, error) }
+    // Clients keep their orders by ClOrdID, so a rejection must not call the order that has this one rejected.
+    guard request.kind == .newOrder, let first = open(.client(request.id)) ?? request.order, mayRead(first),
+      let market = trading.marketData.catalog.markets[first.instrumentName]
+    else { return finish(request, request.refusal(error, number: trading.accounts.makeClientOrderID())) }
+    let (order, number) = (first.ended(by: names.ending(of: first)), trading.accounts.makeClientOrderID())
+    finish(request, FIXBody(duplicate: request.message, of: order, market, id: "R-\(number)", error))
+  }
+
+  /// The refusal names the status that the last report has told.
+  private func refuseChange(_ request: FIXRequest, _ error: APIError) {
+    var references = request.order.map { [.dot($0.dot)] } ?? request.references
+    if request.order == nil, let use = request.earlierUse { references.append(.dot(use.order)) }
+    if let order = references.compactMap(open).first ?? request.order {
+      request.order = order.ended(by: names.ending(of: order))
+      // The client's next request may be under way, and name the order by this id.
+      if !request.id.isNone, error != .duplicate, key.scopes.allows(.orders) {
+        names.add(request.id, for: order.dot, of: account, atMilliseconds: trading.marketData.catalog.milliseconds)
+      }
     }
     finish(request, request.refusal(error, number: trading.accounts.makeClientOrderID()))
+  }
+
+  private func open(_ reference: OrderReference) -> AccountOrder? { trading.accounts.all[account]?.book[reference] }
+
+  func mayRead(_ order: AccountOrder) -> Bool { ownOrders?.contains(order.dot) ?? true }
+
+  /// Whether an order was rejected under a ClOrdID that belongs to another one, or may. Only its sender hears of it.
+  func isNamesake(_ order: AccountOrder) -> Bool {
+    guard let cause = order.detail.rejectCause else { return false }
+    return cause == .duplicateID || cause == .stale || open(.client(order.detail.clientOrderID)) != nil
   }
 
   /// Reports an order from now on, even if the key may not read.
@@ -136,14 +168,19 @@ extension FIXClient: EntryFollower {
   var unsentBytes: Int { connection.waitingBytes }
 
   func take(_ news: EntryNews, _ markets: Markets) {
-    for event in news.entry.events where event.isReported {
+    for event in news.entry.events where event.isReported && !isNamesake(event.order) {
       let request = unanswered.request(answeredBy: event)
       request?.isReported = true
       guard mayReport(event.order, isAskedFor: request != nil), let market = markets[event.order.instrumentName] else {
         continue
       }
-      let cancel = event.kind == .cancelled ? request?.message.text(.clOrdID) : nil
-      connection.send(FIXBody(report: event, of: news, market, cancel: cancel))
+      var ending: FIXOrderNames.Ending?
+      if event.kind == .cancelled, let request { ending = .init(id: request.id, isReplace: request.kind == .replace) }
+      if let ending { names.add(ending, of: event.order) }
+      if event.kind == .amended, let name = news.formerNames[event.order.dot], let former = ClientOrderID(name) {
+        names.add(former, for: event.order.dot, of: account, atMilliseconds: news.entry.stamp.milliseconds)
+      }
+      connection.send(FIXBody(report: event, of: news, market, ending))
     }
   }
 

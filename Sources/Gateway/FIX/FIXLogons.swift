@@ -10,6 +10,7 @@ final class FIXLogons: @unchecked Sendable {
   let trading: Trading
   let tasks: TradingTasks
   let turns: FIXTurns
+  private let names = FIXOrderNames()
   let cancelOnDisconnect: CancelOnDisconnect
   private let makeRoom: (ConnectionHolder) throws(APIError) -> Void
   private var clients: [AccountID: [FIXClient]] = [:]
@@ -61,7 +62,7 @@ final class FIXLogons: @unchecked Sendable {
     }
     if let shortage = access.memoryShortage { throw .unavailable(shortage) }
     try makeRoom(.account(key.account))
-    let client = FIXClient(key, compID: compID, on: connection, trading, tasks)
+    let client = FIXClient(key, compID: compID, on: connection, trading, tasks, names)
     try access.attach(key, to: client) { connection.logOut("The key was removed or has changed.") }
     clients[key.account, default: []].append(client)
     arriving.insert(ObjectIdentifier(client))

@@ -62,7 +62,9 @@ extension FIXRequest {
     let isUnknown = order == nil && (error == .unknownToCancel || error.code == APIError.unknownOrder.code)
     let isLate = order != nil && error == .unknownToCancel
     return FIXBody(.cancelReject) { reject in
-      reject.echo(.clOrdID, .origClOrdID, of: message)
+      reject.echo(.clOrdID, of: message)
+      // The standard asks for the last ClOrdID that was accepted.
+      reject.add(.origClOrdID, order?.name ?? message.text(.origClOrdID))
       reject.add(.orderID, order.map { "\($0.dot.orderNumber)" } ?? "NONE")
       reject.add(.ordStatus, order?.detail.fixStatus ?? "8")
       reject.add(.cxlRejResponseTo, kind == .cancel ? 1 : 2)

@@ -8,8 +8,8 @@ final class FIXRequest: @unchecked Sendable {
   let message: FIXMessage
   let kind: Kind
   let client: FIXClient
-  /// The ClOrdID that it gives to an order; else none.
-  let newID: ClientOrderID
+  /// The ClOrdID of an order, cancel or replace; else none.
+  let id: ClientOrderID
   /// Its place among the gateway's unanswered calls.
   var holder: CommandHolder?
   /// The order that it names, as it was last seen.
@@ -34,8 +34,11 @@ final class FIXRequest: @unchecked Sendable {
       case .marketDataRequest: .marketData
       default: preconditionFailure("a message type with a layout is not served")
       }
-    newID = kind == .newOrder || kind == .replace ? message.clientOrderID(.clOrdID) ?? .none : .none
+    id = kind == .newOrder || kind == .cancel || kind == .replace ? message.clientOrderID(.clOrdID) ?? .none : .none
   }
+
+  /// The ClOrdID that it gives to an order in the book; else none.
+  var newID: ClientOrderID { kind == .cancel ? .none : id }
 
   /// The operation of HTTP whose permission and limits it has.
   var operation: Operation {
@@ -60,6 +63,17 @@ final class FIXRequest: @unchecked Sendable {
   var references: [OrderReference] {
     let dot = message.text(.orderID).flatMap { UInt64($0) }.flatMap { Dot(orderNumber: $0) }
     return OrderNaming(dot, name: message.text(namingTag)).references
+  }
+
+  /// Whether it is a copy of the request that has ended the order. A cancel must say so, or it comes too late.
+  func repeatsEnding(of order: AccountOrder) -> Bool {
+    guard let ending = client.names.ending(of: order), ending.id == id else { return false }
+    return ending.isReplace ? kind == .replace : kind == .cancel && message.isSet(.possResend)
+  }
+
+  /// Set if it names its order only by a ClOrdID, and a report of this gateway has used that.
+  var earlierUse: FIXOrderNames.Use? {
+    references.hasClientID ? client.names.use(of: message.clientOrderID(namingTag), by: client.account) : nil
   }
 }
 

@@ -68,78 +68,159 @@ extension Trading {
     let client = request.client
     guard let placement = try admit(order, market, session) else {
       return client.later(request) { (trading) throws(APIError) in
-        try await trading.answerRepeat(request, of: try await trading.first(repeatedByUnpaid: order, market, session).0)
+        do throws(APIError) {
+          let (first, _) = try await trading.first(repeatedByUnpaid: order, market, session)
+          try await trading.answerRepeat(request, of: first)
+        } catch {
+          guard error == .duplicate else { throw error }
+          try await trading.answerDuplicate(request, of: .client(request.id), else: error)
+        }
       }
     }
     try send(.order(placement.order), request, market, session, hold: placement.hold) { entry, _ in
       guard let state = entry.state(of: entry.entry) else { return client.refuse(request, .timeout) }
-      guard state.detail.rejectCause == .repeated, !request.isReported else { return client.finish(request) }
+      guard let cause = state.detail.rejectCause, cause == .repeated || client.isNamesake(state), !request.isReported
+      else { return client.finish(request) }
       client.later(request) { (trading) throws(APIError) in
-        try await trading.answerRepeat(request, of: try await trading.original(repeatedBy: state, client.account).0)
+        switch cause {
+        case .repeated:
+          try await trading.answerRepeat(request, of: try await trading.original(repeatedBy: state, client.account).0)
+        case .duplicateID: try await trading.answerDuplicate(request, of: .dot(state.refersTo), else: .duplicate)
+        case .stale:
+          // The book has forgotten the ids of that time, but the history has not.
+          try await trading.answerDuplicate(
+            request, of: .client(request.id), since: order.order.clientTimeMilliseconds, else: .rejected(cause.fixText))
+        default: throw .rejected(cause.fixText)
+        }
       }
     }
   }
 
-  private func answerRepeat(_ request: FIXRequest, of first: AccountOrder) async throws(APIError) {
+  /// Answers an order that had no effect with the state of the order that has its ClOrdID.
+  /// - Parameter since: an order from before this time, in milliseconds, does not count.
+  private func answerDuplicate(
+    _ request: FIXRequest, of reference: OrderReference, since: UInt64 = 0, else error: APIError
+  ) async throws(APIError) {
+    guard let first = try? await find([reference], of: request.client.account), first.detail.rejectCause == nil,
+      first.detail.stamp.milliseconds >= since, request.client.mayRead(first)
+    else { throw error }
+    if request.message.isSet(.possResend) {
+      return try await answerRepeat(
+        request, of: first, note: "An earlier order has this ClOrdID; nothing new was placed.")
+    }
+    request.order = try? await reported(first)
+    throw .duplicate
+  }
+
+  private func answerRepeat(_ request: FIXRequest, of first: AccountOrder, note: String? = nil) async throws(APIError) {
     // The request has taken effect, so no error may say that nothing has happened.
     guard let market = try? await marketData.market(first.instrumentName), let order = try? await reported(first) else {
       throw .timeout
     }
-    request.client.adopt(order)
-    request.client.finish(request, FIXBody(status: order, market, askedAs: request.message.text(.clOrdID)))
+    let (client, id) = (request.client, request.message.text(.clOrdID))
+    let hasEnded = order.detail.status.isTerminal && request.kind != .cancel
+    let note = hasEnded ? "The order with this ClOrdID has ended; nothing new was placed." : note
+    client.adopt(order)
+    client.finish(request, FIXBody(status: order, market, askedAs: id, client.names.ending(of: order), note: note))
   }
 
   // MARK: OrderCancelRequest and OrderCancelReplaceRequest
 
   private func change(_ request: FIXRequest, _ market: Market, _ session: AccountSession) throws(APIError) {
-    let references = request.references
-    if let open = references.lazy.compactMap({ session.book[$0] }).first {
+    if let open = request.references.lazy.compactMap({ session.book[$0] }).first {
       return try change(open, request, market, session)
     }
-    request.client.later(request) { (trading) throws(APIError) in
-      var found = try await trading.findToChange(references, of: session.account, isOpen: false)
-      // A repeated replace may name an id that the book has forgotten.
-      if found == nil, request.kind == .replace {
-        found = try await trading.find([.client(request.newID)], of: session.account)
-      }
-      guard let found else { throw .unknownToCancel }
-      try trading.change(found, request, market, try await trading.session(for: request, market))
+    let search: FIXClient.Work = { (trading) throws(APIError) in try await trading.findAndChange(request, market) }
+    let isOpen = request.earlierUse.flatMap { session.book[.dot($0.order)] } != nil
+    if isOpen { request.client.first(request, search) } else { request.client.later(request, search) }
+  }
+
+  private func findAndChange(_ request: FIXRequest, _ market: Market) async throws(APIError) {
+    let client = request.client
+    var found = try await order(namedBy: request) { (references) throws(APIError) in
+      try await findToChange(references, of: client.account, isOpen: false)
     }
+    // A repeated replace may name an id that the book has forgotten.
+    if found == nil, request.kind == .replace { found = try await find([.client(request.id)], of: client.account) }
+    guard let found else { throw .unknownToCancel }
+    if request.repeatsEnding(of: found) { return try await answerRepeat(request, of: found) }
+    let session = try await session(for: request, market)
+    try change(session.book[.dot(found.dot)] ?? found, request, market, session)
   }
 
   private func change(
     _ order: AccountOrder, _ request: FIXRequest, _ market: Market, _ session: AccountSession
   ) throws(APIError) {
-    let (message, client, own) = (request.message, request.client, catalog.markets.namesake(of: market, with: order))
+    let (message, own) = (request.message, catalog.markets.namesake(of: market, with: order))
     request.order = order
     try message.checkTags(of: session.account, catalog.markets)
     try message.checkDescription(of: order, in: own)
     if let id = message.clientOrderID(.origClOrdID), let named = session.book[.client(id)], named.dot != order.dot {
       throw .rejected("OrderID (37) and OrigClOrdID (41) name different orders.")
     }
-    let command: EngineCommand
-    var credit: Hold? = (0, 0)
     if request.kind == .replace {
       // Even if the order has ended, only the book knows whether this is a repeat.
       try checkName(request.newID, in: session)
-      let amend = try message.amend(order, in: own, renamingTo: request.newID)
-      (command, request.amend) = (.amend(amend), amend)
-      if checksCredit(in: own) { credit = hold(for: amend, of: order, own, in: session) }
+      request.amend = try message.amend(order, in: own, renamingTo: request.newID)
     } else {
       guard !order.detail.status.isTerminal else { throw .unknownToCancel }
-      command = .cancel(Cancel(of: order))
+      // The report would tell the client that the other order is cancelled.
+      if let other = session.book[.client(request.id)], other.dot != order.dot { throw .duplicate }
     }
+    try sendChange(of: order, request, own, session)
+  }
+
+  private func sendChange(
+    of order: AccountOrder, _ request: FIXRequest, _ market: Market, _ session: AccountSession
+  ) throws(APIError) {
+    var credit: Hold? = (0, 0)
+    if let amend = request.amend, checksCredit(in: market) { credit = hold(for: amend, of: order, market, in: session) }
     guard let credit else { throw .funds }
-    try send(command, request, own, session, hold: credit) { entry, _ in
-      let cause = entry.rejectCause
+    let command: EngineCommand = request.amend.map { .amend($0) } ?? .cancel(Cancel(of: order))
+    try send(command, request, market, session, hold: credit) { entry, _ in
+      let (cause, client) = (entry.rejectCause, request.client)
       if request.isReported || cause == nil && entry.state(of: order.dot) != nil { return client.finish(request) }
       client.later(request) { (trading) throws(APIError) in
-        if cause == .repeated { return try await trading.answerRepeat(request, of: order) }
-        request.order = (try? await trading.reported(order)) ?? order
-        guard let cause, cause.apiError != .unknownToCancel else { throw .unknownToCancel }
-        throw cause == .duplicateID ? .duplicate : .rejected(cause.fixText)
+        try await trading.answerFailedChange(of: order, cause, request, market)
       }
     }
+  }
+
+  private func answerFailedChange(
+    of order: AccountOrder, _ cause: RejectCause?, _ request: FIXRequest, _ market: Market
+  ) async throws(APIError) {
+    if cause == .repeated || request.repeatsEnding(of: order) { return try await answerRepeat(request, of: order) }
+    if cause == .duplicateID, await hasReplaced(order, request) { return try await answerRepeat(request, of: order) }
+    if cause == .offPriceStep || cause == .offQuantityStep, try await resendChangedTerms(of: order, request, market) {
+      return
+    }
+    request.order = (try? await reported(order)) ?? order
+    guard let cause, cause.apiError != .unknownToCancel else { throw .unknownToCancel }
+    throw cause == .duplicateID ? .duplicate : .rejected(cause.fixText)
+  }
+
+  /// A replace restates all terms, but the book's steps bind every term that an amend names.
+  /// - Returns: false if the replace repeats no term, or if a second try could undo a later change.
+  private func resendChangedTerms(
+    of order: AccountOrder, _ request: FIXRequest, _ market: Market
+  ) async throws(APIError) -> Bool {
+    let session = try await session(for: request, market)
+    guard var amend = request.amend, let now = session.book[.dot(order.dot)], now.name == order.name,
+      request.client.changeCount(of: order.dot) == 1
+    else { return false }
+    if amend.priceTicks == now.detail.priceTicks { amend.priceTicks = nil }
+    if amend.quantityLots == now.detail.quantityLots { amend.quantityLots = nil }
+    guard exchange(&request.amend, with: amend) != amend else { return false }
+    try sendChange(of: now, request, market, session)
+    return true
+  }
+
+  /// Whether an earlier copy of a replace has taken effect. After `resendChangedTerms` the book cannot tell.
+  private func hasReplaced(_ order: AccountOrder, _ request: FIXRequest) async -> Bool {
+    guard request.id != request.message.clientOrderID(.origClOrdID),
+      let owner = try? await find([.client(request.id)], of: request.client.account), owner.dot == order.dot
+    else { return false }
+    return request.message.isSet(.possResend) || request.amend?.gives(owner.detail) == true
   }
 
   // MARK: OrderMassCancelRequest

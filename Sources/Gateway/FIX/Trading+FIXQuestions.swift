@@ -12,9 +12,14 @@ extension Trading {
     try await requireMajority(for: account)
     var report: FIXBody
     do throws(APIError) {
-      guard let order = try await awaitOrder(request.references, of: account) else { throw .unknownOrder }
+      let found = try await order(namedBy: request) { (references) throws(APIError) in
+        try await awaitOrder(references, of: account)
+      }
+      guard let order = found else { throw .unknownOrder }
       let market = try await marketData.market(order.instrumentName)
-      report = FIXBody(status: try await reported(order), market, askedAs: request.message.text(.clOrdID))
+      report = FIXBody(
+        status: try await reported(order), market, askedAs: request.message.text(.clOrdID),
+        request.client.names.ending(of: order))
     } catch {
       guard error.code == APIError.unknownOrder.code else { throw error }
       report = FIXBody(reportWithoutOrder: request.message, execType: "I", id: "0")

@@ -7,17 +7,18 @@ import RialtoClient
 struct UnansweredRequests {
   private(set) var count = 0
   private(set) var hasMassCancel = false
-  /// By the ClOrdID that they give to an order; oldest first.
+  /// Orders, cancels and replaces, by their own ClOrdID; oldest first.
   private var naming: [ClientOrderID: [FIXRequest]] = [:]
   /// The cancels and replaces that were sent, by order; oldest first.
   private var changing: [Dot: [FIXRequest]] = [:]
 
   func gives(_ id: ClientOrderID) -> Bool { naming[id] != nil }
+  func changeCount(of order: Dot) -> Int { changing[order]?.count ?? 0 }
 
   mutating func insert(_ request: FIXRequest) {
     count += 1
     if request.kind == .massCancel { hasMassCancel = true }
-    if !request.newID.isNone { naming[request.newID, default: []].append(request) }
+    if !request.id.isNone { naming[request.id, default: []].append(request) }
   }
 
   mutating func noteSent(_ request: FIXRequest) {
@@ -31,7 +32,7 @@ struct UnansweredRequests {
     }
     count -= 1
     if request.kind == .massCancel { hasMassCancel = false }
-    remove(from: &naming[request.newID])
+    remove(from: &naming[request.id])
     if let dot = request.order?.dot { remove(from: &changing[dot]) }
   }
 
@@ -49,7 +50,7 @@ struct UnansweredRequests {
 }
 
 extension Amend {
-  fileprivate func gives(_ order: OrderDetail) -> Bool {
+  func gives(_ order: OrderDetail) -> Bool {
     (newClientOrderID, priceTicks ?? order.priceTicks, quantityLots ?? order.quantityLots)
       == (order.clientOrderID, order.priceTicks, order.quantityLots)
   }

@@ -238,9 +238,11 @@ final class InitiatorConnection: SoakConnection, @unchecked Sendable {
 
   private static func order(_ message: FIXMessage) throws -> SoakHistory.ToldOrder? {
     guard message.type == .executionReport, let status = message.text(.ordStatus), status != "8" else { return nil }
+    // FIX calls an order filled if a replace has cancelled its rest.
+    let isCut = message.text(.text)?.hasPrefix("requested") == true
     return try SoakHistory.ToldOrder(
       id: Dot(orderID: message.text(.orderID)), name: message.text(.origClOrdID) ?? message.text(.clOrdID) ?? "",
-      state: ["0": .open, "1": .open, "2": .filled][status] ?? .cancelled,
+      state: isCut ? .cancelled : ["0": .open, "1": .open, "2": .filled][status] ?? .cancelled,
       filledLots: SoakMarket.lots(message.text(.cumQty)))
   }
 
