@@ -92,6 +92,23 @@ def the_node_dies(cluster):
         assert customer.open_count() == 2, name
 
 
+def refuses_connections(node):
+    try:
+        Socket(node).close()
+    except ConnectionError:
+        return True
+    return False
+
+
+def is_taken(node):
+    host, port = node.fix.split(":")
+    try:
+        socket.create_server((host, int(port))).close()
+    except OSError:
+        return True
+    return False
+
+
 def the_node_is_cut_off(cluster):
     cluster.up()
     market = Market(cluster)
@@ -99,7 +116,12 @@ def the_node_is_cut_off(cluster):
     client = Socket(cluster.nodes[1], market.symbol).log_on(key)
     rialto("cluster", "partition", "n1,n3/n2", "--dir=cluster")
     client.expect_logout()
-    Socket(cluster.nodes[1]).send_logon(key).expect_logout()
+    # Some initiators try their next address only then.
+    wait_for("the port refuses connections", lambda: refuses_connections(cluster.nodes[1]))
+    Socket(cluster.nodes[2]).log_on(key)
+    assert is_taken(cluster.nodes[1])
+    rialto("cluster", "heal", "--dir=cluster")
+    wait_for("the port is open again", lambda: not refuses_connections(cluster.nodes[1]))
 
 
 run(

@@ -6,6 +6,7 @@ from pathlib import Path
 from fix_client import timestamp
 from fix_cluster import Market, run
 from fix_initiator import Initiator
+from fix_socket import Socket
 from raw import wait_for
 
 
@@ -212,6 +213,55 @@ def repeats(cluster):
                 each.ask(order, f"8 150=I 39=2 37={number} 14=1 6=100")
 
 
+def duplicates(cluster):
+    market = Market(cluster)
+    key = market.customer()
+    sessions = [Socket(node, market.symbol).log_on(key) for node in cluster.nodes[:2]]
+    order = market.order("BUY", 3, 100, key, newClientOrderId="a")["orderId"]
+    for quantity, status in ((1, "39=1 14=1"), (2, "39=2 14=3")):
+        market.order("SELL", quantity, 100)
+        state = f"8 11=a 37={order} 38=3 44=100 {status}"
+        # Neither session hears of the other's duplicates.
+        for each in sessions:
+            assert all(report[150] in "0F" for report in each.until("8 150=F"))
+            each.ask("D 11=a 38=9 44=90", f"{state} 150=8 103=6")
+            each.ask("D 97=Y 11=a 38=9 44=90", f"{state} 150=I 58=~nothing")
+    client, stop = sessions[0], "11=stop 54=2 40=3 38=1 99=50"
+    client.place(stop)
+    client.ask("D 11=stop 38=1 44=0.001", "8 11=stop 150=8 39=0 103=6 99=50")
+    client.ask("D 97=Y 11=b 38=1 44=1", "8 150=0")
+    client.ask("F 11=stop 41=b", "9 11=stop 41=b 39=0 102=6")
+    client.ask("F 11=end 41=stop 54=2", "8 150=4")
+    client.ask(f"D {stop}", "8 150=I 39=4 58=~ended")
+
+
+def standard_tags(cluster):
+    market = Market(cluster)
+    key = market.customer()
+    client = Socket(cluster.nodes[0], market.symbol).log_on(key)
+    named = f"48={market.symbol} 22=8 454=2 455=x 456=1 455=y 456=4 461=MRCXXX 231=1.0 711=0"
+    terms = f"{named} 15={market.quote} 63=0 110=0 210=2 854=0 99=0 18=1%206 78=1 79={key.account} 168={timestamp(-9)}"
+    placed = client.ask(f"D 11=a 38=2 44=1 {terms}", "8 150=0 18=6")
+    replaced = client.ask(f"G 11=b 41=a 38=1 44=1 586={placed[60]} {terms}", "8 150=5")
+    client.ask(f"H 11=b {named}", "8 150=I 39=0")
+    assert client.open_orders(f"585=1 55={market.symbol} {named}") == ["b"]
+    assert client.captured_trades(f"55={market.symbol} {named} 150=F") == []
+    client.ask("V 262=v 263=0 264=1 547=N 267=1 269=0 146=2 " + f"55={market.symbol} {named} " * 2, "W")
+    client.ask(f"q 11=q 530=7 60={timestamp()} {named}", "r 531=0 58=~55")
+    others = ("48=X", "15=EUR", "63=3", "110=1", "210=0.5", "231=10", "79=1", "200=203001", "432=20300101", "66=1")
+    for field in (*others, f"168={timestamp(60)}", f"586={timestamp(-60)}"):
+        cause = f"58=~{field.split('=')[0]}"
+        client.ask(f"D 11=c 38=1 44=1 {field}", f"8 150=8 {cause}")
+        for kind in "FG":
+            client.ask(f"{kind} 11=d 41=b 38=1 {field}", f"9 39=0 {cause}")
+    client.ask("F 11=e 41=b 44=2", "9 39=0 58=~44")
+    client.ask(f"F 11=f 41=b 40=2 44=1 586={replaced[60][:-4]} {named}", "8 150=4")
+    legs = {"aboveType": "LIMIT_MAKER", "abovePrice": 9, "belowType": "STOP_LOSS", "belowStopPrice": 2}
+    market.call("POST", "orderList/oco", key, side="SELL", quantity=1, **legs)
+    leg = client.expect("8 150=0", "8 150=0")
+    client.ask(f"F 11=g 41={leg[11]} 54=2 66={leg[66]}", "8 150=4", "8 150=4")
+
+
 def trade_capture_filters(cluster):
     market, second = Market(cluster), Market(cluster)
     key = second.customer(market.customer())
@@ -263,6 +313,8 @@ run(
         mass_status_and_mass_cancel,
         refusals,
         repeats,
+        duplicates,
+        standard_tags,
         trade_capture_filters,
         resends_in_both_directions,
     ],

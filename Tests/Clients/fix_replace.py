@@ -3,6 +3,7 @@
 from fix_client import timestamp
 from fix_cluster import Market, order_id, run
 from fix_initiator import Initiator
+from fix_socket import Socket
 
 
 def the_new_id_is_known_everywhere(cluster):
@@ -79,7 +80,7 @@ def priority_trades_and_ends(cluster):
         client.expect("8 11=second 150=F 39=2")
         market.order("SELL", 1, 105)
         client.ask("G 11=crosses 41=larger 38=6 44=105", "8 11=crosses 150=5 14=1", "8 11=crosses 150=F 851=2 14=2")
-        client.ask("G 11=ends 41=crosses 38=2 44=105", "8 11=ends 41=crosses 150=4 39=4 14=2")
+        client.ask("G 11=ends 41=crosses 38=2 44=105", "8 11=ends 41=crosses 150=5 39=2 38=2 14=2")
 
 
 def refusals(cluster):
@@ -98,4 +99,59 @@ def refusals(cluster):
         client.ask("G 11=late 41=a 38=2 44=100", f"9 11=late 41=a 37={order} 39=2 434=2 102=0")
 
 
-run(__doc__, [the_new_id_is_known_everywhere, pipelined, repeats, priority_trades_and_ends, refusals])
+def a_fill_overtakes_a_reduction(cluster):
+    market = Market(cluster)
+    client = Socket(cluster.nodes[0], market.symbol).log_on(market.customer())
+    client.place("11=a 38=10 44=100")
+    market.order("SELL", 8, 100)
+    filled = "8 11=b 41=a 39=2 38=8 14=8"
+    client.request("G 11=b 41=a 38=7 44=100")
+    client.ask("G 11=c 41=b 38=9 44=100", "8 150=F", f"{filled} 150=5", "9 11=c 41=b 39=2 102=0")
+    for request in ("H 11=a", "H 11=b", "G 11=b 41=a 38=7 44=100"):
+        client.ask(request, f"{filled} 150=I 58=~requested")
+
+
+def every_id_finds_its_order(cluster):
+    market = Market(cluster)
+    client = Socket(cluster.nodes[0], market.symbol).log_on(market.customer())
+    order = client.place("11=a 38=1 44=100")[37]
+    client.request("G 11=refused 41=a 38=99999 44=100")
+    client.ask("G 11=b 41=refused 38=2 44=100", "9 11=refused 41=a 39=0", "8 11=b 41=a 150=5")
+    client.ask("G 11=pegged 41=a 38=2 211=1", f"9 41=b 37={order} 39=0 58=~211")
+    client.request("F 11=end 41=pegged")
+    client.ask("H 11=end", "8 11=end 41=b 150=4", "8 11=end 41=b 150=I 39=4")
+    client.ask("F 97=Y 11=end 41=b", "8 11=end 150=I 39=4")
+    for name in ("a", "refused", "b", "end"):
+        client.ask(f"H 11={name}", f"8 37={order} 39=4")
+        for kind in "FG":
+            client.ask(f"{kind} 11=late 41={name} 38=3", f"9 37={order} 41=b 39=4 102=0")
+    newer = client.place("11=end 38=1 44=1 59=3")[37]
+    client.ask("H 11=end", "8 150=4", f"8 150=I 37={newer}")
+
+
+def newer_steps(cluster):
+    market = Market(cluster)
+    client = Socket(cluster.nodes[0], market.symbol).log_on(market.customer())
+    client.place("11=a 38=3 44=100.01")
+    client.place("11=stop 40=4 38=1.5 44=120.01 99=110.01")
+    market.call("PUT", "/rialto/v1/instruments", cluster.admin, priceStep=1, quantityStep=1)
+    for answer in "5I":
+        client.ask("G 11=b 41=a 38=2 44=100.01", f"8 11=b 150={answer} 38=2 44=100.01")
+    client.ask("G 11=c 41=b 38=2 44=100.02", "9 39=0 58=~offPriceStep")
+    client.ask("G 11=d 41=b 38=1.5 44=100.01", "9 39=0 58=~offQuantityStep")
+    client.ask("G 11=e 41=stop 40=4 38=1.5 44=121 99=110.01", "8 150=5 38=1.5 44=121")
+
+
+run(
+    __doc__,
+    [
+        the_new_id_is_known_everywhere,
+        pipelined,
+        repeats,
+        priority_trades_and_ends,
+        refusals,
+        a_fill_overtakes_a_reduction,
+        every_id_finds_its_order,
+        newer_steps,
+    ],
+)

@@ -113,6 +113,7 @@ def scopes(cluster, node, market):
     reader.expect("8 11=own 150=F", "8 11=web 150=F")
     assert len(reader.captured_trades()) == 2
     writer.expect("8 11=own 150=F")
+    writer.ask("D 11=web 38=7 44=1", "8 150=8 103=6 37=NONE")
     writer.ask("H 11=web", "j 372=H 380=6")
     writer.ask("AF 584=all 585=7", "j 372=AF 379=all 380=6")
     writer.ask("AD 568=all 569=0", "AQ 750=2 749=9")
@@ -192,7 +193,9 @@ def clean_logs(cluster):
         cluster.processes[name].terminate()
         assert cluster.processes[name].wait() == 0
         log = Path(f"{name}.log").read_text()
-        assert "FIX" in log, log
+        refusals = [line for line in log.splitlines() if "refused a FIX Logon from 127.0.0.1" in line]
+        for cause in ("API-key", "speaks TLS", "925", "8013", "scope", "SenderCompID"):
+            assert any(cause in line for line in refusals), (cause, log)
         forbidden = ["\nFORGED", "\x1b", "\x01", *(part[:-1] for key in cluster.keys for part in key[1:])]
         assert [text for text in forbidden if text in log] == [], name
 
