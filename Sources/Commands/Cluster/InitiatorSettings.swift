@@ -56,6 +56,12 @@ struct InitiatorSettings {
       EndTime=00:00:00
       UseDataDictionary=Y
       DataDictionary=\(dictionary ?? Self.dictionaryName)
+      # These ports have no TLS. With TLS, stock engines accept any certificate: docs/fix.md#check-the-certificate.
+      # QuickFIX needs a tunnel that checks it. QuickFIX/J needs these settings:
+      #   SocketUseSSL=Y
+      #   SocketTrustStore=trust.jks
+      #   SocketTrustStorePassword=changeit
+      #   EndpointIdentificationAlgorithm=HTTPS
 
       [SESSION]
       BeginString=FIX.4.4
