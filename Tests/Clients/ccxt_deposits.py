@@ -1,10 +1,24 @@
-"""ccxt lists an account's deposits and withdrawals: of a coin, of a state currency, and all of them."""
+"""ccxt lists an account's deposits and withdrawals: of a coin, of a state currency, and of all of either kind."""
 
 import asyncio
 from typing import Any
 
 from raw import signed, succeed
 from support import accounts, binance, run
+
+# The fields that Binance documents: its strings, and its integers.
+FIELDS = {
+    ("deposit", "BTC"): (
+        "id amount coin network address addressTag txId confirmTimes",
+        "status insertTime completeTime transferType unlockConfirm walletType travelRuleStatus",
+    ),
+    ("withdrawal", "BTC"): (
+        "id amount transactionFee coin address txId applyTime network withdrawOrderId info txKey completeTime",
+        "status transferType confirmNo walletType",
+    ),
+    ("deposit", "USD"): ("orderNo fiatCurrency indicatedAmount amount totalFee method status", "createTime updateTime"),
+}
+FIELDS["withdrawal", "USD"] = FIELDS["deposit", "USD"]
 
 
 async def transfer(node: str, kind: str, account: int, amount: float, asset: str, **more: object) -> Any:
@@ -27,7 +41,7 @@ async def deposits(nodes: list[str]) -> None:
             expected = {
                 (each["id"], each["type"].lower(), each["asset"], float(each["amount"]), each["time"] // 1000, "ok")
                 for each in transfers
-                if code in (None, each["asset"])
+                if each["asset"] == (code or "BTC")
             }
             for since in (None, transfers[0]["time"] - 1000):
                 found = [
@@ -36,7 +50,13 @@ async def deposits(nodes: list[str]) -> None:
                 ]
                 assert sorted(found) == sorted(expected), (code, since, found)
             assert await fetch(code, transfers[-1]["time"] + 1) == []
-        assert [row["id"] for row in await fetch(limit=1)] == [transfers[-1]["id"]]
+        assert [row["id"] for row in await fetch(limit=1)] == [transfers[0]["id"]]
+        both = await fetch() + await fetch(params={"fiat": True})
+        assert [row["id"] for row in both] == [each["id"] for each in transfers], both
+        for row in both:
+            for kind, names in zip((str, int), FIELDS[row["type"], row["currency"]], strict=True):
+                assert not [name for name in names.split() if type(row["info"].get(name)) is not kind], row
+    assert (await exchange.sapi_get_account_apirestrictions())["createTime"] == 0
 
 
 run(deposits)

@@ -146,6 +146,24 @@ import Testing
     }
   }
 
+  @Test func coinsAndStateCurrenciesArePagedApart() async throws {
+    try await withCluster(1) { cluster in
+      try await cluster.start("n1")
+      let client = try await cluster.connect("n1")
+      _ = try await client.openMarket()
+      _ = try await client.submit(
+        (0..<1_100).map { .transfer(Transfer(.deposit, 1, $0 % 2 == 0 ? usd : btc, of: 3, id: "d\($0)")) })
+      try await client.done(.transfer(Transfer(.withdrawal, 1, of: 3, id: "w")))
+      try await cluster.withGateway(at: "n1") { http in
+        // Both pages span two of the node's.
+        let coins = try await http.ask("GET", "/sapi/v1/capital/deposit/hisrec", "offset=499&limit=2", as: 3)
+        #expect(coins.column("id") == ["d101", "d99"])
+        let fiat = try await http.ask("GET", "/sapi/v1/fiat/orders", "transactionType=0&page=167&rows=3", as: 3)
+        #expect(fiat["total"] == "550" && fiat.column("orderNo", in: "data") == ["d102", "d100", "d98"])
+      }
+    }
+  }
+
   @Test func depositsAreFoundBehindAFloodOfPayments() async throws {
     try await withCluster(1) { cluster in
       try await cluster.start("n1")
@@ -158,16 +176,18 @@ import Testing
       _ = try await client.execute(.transfer(Transfer(.withdrawal, 99_999, of: 2, id: "refused")))
       try await cluster.withGateway(at: "n1") { http in
         for (query, ids) in [
-          ("", ["c", "7", "a", "second"]), ("coin=BTC", ["second"]), ("offset=1&limit=2", ["7", "a"]),
+          ("", ["second"]), ("coin=BTC", ["second"]), ("coin=USD&offset=1&limit=2", ["7", "a"]),
           ("txId=7", ["7"]),
           ("status=0", []), ("endTime=5", []), ("startTime=9999999999999", []),
         ] {
           let reply = try await http.ask("GET", "/sapi/v1/capital/deposit/hisrec", query, as: 2)
           #expect(reply.status == 200 && reply.column("id") == ids, "\(query): \(reply)")
         }
-        #expect(try await http.ask("GET", "/sapi/v1/capital/withdraw/history", as: 2).column("id") == ["w"])
-        let fiat = try await http.ask("GET", "/sapi/v1/fiat/orders", "transactionType=0&page=2&rows=3", as: 2)
-        #expect(fiat["total"] == "4" && fiat.description.contains(#""data":[{"orderNo":"second""#))
+        let withdrawals = "/sapi/v1/capital/withdraw/history"
+        #expect(try await http.ask("GET", withdrawals, "coin=USD", as: 2).column("id") == ["w"])
+        #expect(try await http.ask("GET", withdrawals, as: 2).warning?.contains("fiat/orders") == true)
+        let fiat = try await http.ask("GET", "/sapi/v1/fiat/orders", "transactionType=0&page=2&rows=2", as: 2)
+        #expect(fiat["total"] == "3" && fiat.column("orderNo", in: "data") == ["a"])
 
         let rows = try await http.ask("GET", Self.route, "account=2&format=csv", as: 0).description.split(
           separator: "\n")

@@ -142,6 +142,8 @@ final class Access: @unchecked Sendable {
     let scopes = call.account?.scopes ?? []
     let hasFIX = configuration.fix != nil && call.account?.hasSecret == true
     return JSON.object { json in
+      // A gateway is not told when a key was added.
+      json["createTime"] = 0
       json["enableReading"] = true
       json["enableSpotAndMarginTrading"] = scopes.allows(.orders)
       json["enableInternalTransfer"] = scopes.contains(.trade)

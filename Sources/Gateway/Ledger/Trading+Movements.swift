@@ -16,29 +16,24 @@ extension Trading {
     // Only completed transfers are listed.
     let status: UInt64 = isDeposit ? 1 : 6
     guard try parameters.integer("status") ?? status == status else { return .raw("[]") }
-    let records = try await find(search, call, size: "limit", paging: "offset").records
-    return JSON.array { rows in
-      for record in records {
-        rows.element { json in
-          let (id, time) = (record.transfer.id.description, record.stamp.milliseconds)
-          json["id"] = id
-          json["txId"] = id
-          json["coin"] = record.transfer.asset.description
-          json["amount"] = record.transfer.amount.description
-          json["status"] = status
-          if isDeposit {
-            json[time: "insertTime"] = time
-          } else {
-            json["withdrawOrderId"] = id
-            json["transactionFee"] = "0"
-            json["applyTime"] = UTCTime(milliseconds: time).text("%Y-%m-%d %H:%M:%S")
-          }
-        }
+    let found: TransferSelection.Page
+    // ccxt knows only some state currencies, and asks here for the others by name.
+    if search.asset != nil || search.id != nil {
+      found = try await find(search)
+    } else {
+      let coins = try await select(search, ofStateCurrencies: false)
+      if coins.hasSkippedAny {
+        parameters.warn("State currencies are left out. Ask /sapi/v1/fiat/orders for them, or name one in 'coin'.")
       }
+      found = coins.page
+    }
+    parameters.warnOfOlderRows(than: found, size: "limit", paging: "offset")
+    return JSON.array { rows in
+      for record in found.records { rows.element { record.writeCapitalRow(status: status, to: &$0) } }
     }
   }
 
-  /// `fiat/orders`. Rialto does not know which assets are state currencies, so it lists all.
+  /// `fiat/orders`.
   func fiatOrders(_ call: Call) async throws(APIError) -> JSON {
     let parameters = call.parameters
     guard let isDeposit = try parameters.word("transactionType", ["0": true, "1": false]) else {
@@ -52,9 +47,14 @@ extension Trading {
       throw .invalid("rows", because: "Send 1 to \(Self.fiatRows.max).")
     }
     (search.offset, search.count) = (min(page - 1, UInt64(Limits.transfersForWithdrawalsMax)) * rows, Int(rows))
-    // ccxt picks one currency from the rows of all assets, and asks for no second page.
+    // ccxt picks one currency from the rows of all, and asks for no second page.
     if parameters["rows"] == nil, parameters["page"] == nil { search.count = TransferPage.countMax }
-    let found = try await find(search, call, size: "rows", paging: "page")
+    let selection = try await select(search, ofStateCurrencies: true)
+    let found = selection.page
+    if !selection.hasReadAll {
+      parameters.warn("'total' counts only among the newest \(TransferSelection.readMax) transfers of the period.")
+    }
+    parameters.warnOfOlderRows(than: found, size: "rows", paging: "page")
     return JSON.object { json in
       json["code"] = "000000"
       json["message"] = "success"
@@ -64,19 +64,20 @@ extension Trading {
     }
   }
 
-  /// Warns a caller that has sent neither paging parameter, and does not get all rows.
-  private func find(
-    _ search: ExternalTransferSearch, _ call: Call, size: String, paging: String
-  ) async throws(APIError) -> (records: [TransferRecord], total: UInt64) {
+  private func select(
+    _ search: ExternalTransferSearch, ofStateCurrencies: Bool
+  ) async throws(APIError) -> TransferSelection {
+    var selection = TransferSelection(search, ofStateCurrencies: ofStateCurrencies)
+    while let next = try selection.next() { selection.take(try await find(next)) }
+    return selection
+  }
+
+  private func find(_ search: ExternalTransferSearch) async throws(APIError) -> TransferSelection.Page {
     let answer = try await ask(search.account) { (client) throws(ClientError) in
       try await client.askAboutMovements(.externalTransfers(search))
     }
     guard case .externalTransfers(let records, let total) = answer else {
       throw .unavailable("The node's answer does not match the question.")
-    }
-    if total > records.count, call.parameters[size] == nil, call.parameters[paging] == nil {
-      call.parameters.warn(
-        "These are the newest \(records.count) of \(total) rows. Send '\(size)' and '\(paging)' for older ones.")
     }
     return (records, total)
   }
@@ -100,13 +101,53 @@ extension ExternalTransferSearch {
   }
 }
 
+extension Parameters {
+  /// Warns a caller that has sent neither paging parameter, and does not get all rows.
+  fileprivate func warnOfOlderRows(than page: TransferSelection.Page, size: String, paging: String) {
+    guard page.total > page.records.count, self[size] == nil, self[paging] == nil else { return }
+    warn("These are only the newest \(page.records.count) rows. Send '\(size)' and '\(paging)' for older ones.")
+  }
+}
+
+/// Rialto knows no chain or bank. Their fields are empty or 0, since clients with fixed types demand them.
 extension TransferRecord {
+  fileprivate func writeCapitalRow(status: UInt64, to json: inout JSON) {
+    let id = transfer.id.description
+    json["id"] = id
+    json["txId"] = id
+    json["coin"] = transfer.asset.description
+    json["amount"] = transfer.amount.description
+    json["status"] = status
+    json["network"] = ""
+    json["address"] = ""
+    json["transferType"] = 0
+    json["walletType"] = 0
+    if transfer.kind == .deposit {
+      json[time: "insertTime"] = stamp.milliseconds
+      json[time: "completeTime"] = stamp.milliseconds
+      json["addressTag"] = ""
+      json["confirmTimes"] = "0/0"
+      json["unlockConfirm"] = 0
+      json["travelRuleStatus"] = 0
+    } else {
+      let time = UTCTime(milliseconds: stamp.milliseconds).text("%Y-%m-%d %H:%M:%S")
+      json["withdrawOrderId"] = id
+      json["transactionFee"] = "0"
+      json["applyTime"] = time
+      json["completeTime"] = time
+      json["info"] = ""
+      json["confirmNo"] = 0
+      json["txKey"] = ""
+    }
+  }
+
   fileprivate func writeFiatOrder(to json: inout JSON) {
     json["orderNo"] = transfer.id.description
     json["fiatCurrency"] = transfer.asset.description
     json["indicatedAmount"] = transfer.amount.description
     json["amount"] = transfer.amount.description
     json["totalFee"] = "0"
+    json["method"] = ""
     json["status"] = "Successful"
     json[time: "createTime"] = stamp.milliseconds
     json[time: "updateTime"] = stamp.milliseconds
