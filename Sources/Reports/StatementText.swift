@@ -14,16 +14,18 @@ package struct StatementText {
 
   private let statement: AccountStatement
   private let format: Format
+  private let warnings: [String]
   private let assetWidth: Int
   private var count = 0
   /// Most movements have the time of the one before.
   private var lastTime = (milliseconds: UInt64.max, text: "")
 
+  /// - Parameter warnings: about the request. Only JSON has a place for them.
   /// - Throws: the errors of `write`, and `ClientError`.
   package static func write(
-    _ statement: AccountStatement, as format: Format, _ write: ([UInt8]) async throws -> Void
+    _ statement: AccountStatement, as format: Format, warnings: [String] = [], _ write: ([UInt8]) async throws -> Void
   ) async throws {
-    var (text, movements) = (StatementText(statement, format), statement.makeAsyncIterator())
+    var (text, movements) = (StatementText(statement, format, warnings), statement.makeAsyncIterator())
     try await write(Array(text.head.utf8))
     while let page = try await movements.nextPage() {
       if !page.isEmpty { try await write(text.rows(page)) }
@@ -31,8 +33,8 @@ package struct StatementText {
     try await write(Array(text.foot.utf8))
   }
 
-  private init(_ statement: AccountStatement, _ format: Format) {
-    (self.statement, self.format) = (statement, format)
+  private init(_ statement: AccountStatement, _ format: Format, _ warnings: [String]) {
+    (self.statement, self.format, self.warnings) = (statement, format, warnings)
     assetWidth = statement.opening.reduce("asset".count) { max($0, $1.asset.description.count) }
   }
 
@@ -62,7 +64,9 @@ package struct StatementText {
       let check = statement.isVerified ? "The account's whole history adds up to the ledger." : Self.unverified
       return closing + "\nEnd of the statement: \(count.counted("movement")). \(check)\n"
     case .csv: return closing + row(until, "end")
-    case .json: return "],\"closing\":\(closing)}\n"
+    case .json:
+      let list = JSON.array { json in for text in warnings { json.element(text) } }
+      return "],\"closing\":\(closing)" + (warnings.isEmpty ? "" : ",\"warnings\":" + list.text) + "}\n"
     }
   }
 

@@ -70,7 +70,7 @@ import Testing
     case .placeOCO, .placeDeprecatedOCO, .placeOTO, .placeOTOCO: return listExamples(of: operation)
     case .orderList: return ["orderListId=LIST&origClientOrderId=NAME"]
     case .cancelList: return ["symbol=AB&orderListId=LIST&listClientOrderId=NAME&newClientOrderId=c&finalWithin=10000"]
-    case .allLists: return ["startTime=1&endTime=2&limit=5", "fromId=1"]
+    case .allLists: return ["startTime=1795287243000&endTime=1795287244000&limit=5", "fromId=1"]
     case .allOrders: return [rows + "&orderId=NUMBER"]
     case .accountTrades: return [rows + "&orderId=NUMBER&fromId=1"]
     case .changes: return ["before=3&limit=5"]
@@ -158,6 +158,24 @@ import Testing
           #expect(reply.status == 200, "\(operation): \(reply)")
           #expect(sent.filter { reply.warning?.contains("'\($0)'") == true } == [], "\(operation)")
         }
+      }
+    }
+  }
+
+  @Test func everyOperationSaysHowItHasReadAnUnlikelyTime() async throws {
+    try await withMarket { http in
+      for operation in Operation.allCases {
+        let request = operation.request.split(separator: " ").map(String.init)
+        for name in operation.parameters.intersection(["startTime", "beginTime", "endTime", "since", "until"]) {
+          let others = Self.examples(of: operation)[0].split(separator: "&").filter { !$0.hasPrefix(name) }
+          let query = others.joined(separator: "&").replacing("NUMBER", with: "1") + "&\(name)=1795287243"
+          let reply = try await http.ask(request[0], request[1], query, as: 0)
+          #expect(reply.warning?.contains("1795287243 means 1970-01-21") == true, "\(operation) \(name): \(reply)")
+        }
+      }
+      for (time, year) in [("20261201", 1970), ("202612011200", 1976), ("20261201120000", 2612)] {
+        let reply = try await http.ask("GET", "/rialto/v1/statement", "until=" + time, as: 7)
+        #expect(reply["warnings"].contains("means \(year)-"), "\(reply)")
       }
     }
   }

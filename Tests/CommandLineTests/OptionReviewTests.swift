@@ -28,6 +28,8 @@ import Testing
     ("log a:1", "--genesis g"), ("diff a:1 b:1", "--genesis g"), ("top --to a", "--dir d"),
     ("node --data d --peer a --peer b --keep 30d", "--every 1s --symbol A-B"), ("book --to a", "--to=b"),
     ("node --data d", "--keep 6m --remove-after=3m"), ("order place buy 1 --price 1", "--expire 3m"),
+    ("log / --to 1795287243123.4", "--from 1795287243.123"), ("log /", "--to 1795287243.0@1"),
+    ("replay /", "--until 1795287243.5"), ("book", "--at-least 20261201.0"),
   ])
   func aWarningNamesTheOption(line: String, added: String) throws {
     #expect(try warnings(line) == [])

@@ -129,6 +129,7 @@ struct ReplayCommand: ParsableCommand, ReviewsOptions {
   }
 
   func review(_ options: inout OptionReview) {
+    options.doubtsStamps(of: "until")
     options.ignores(
       "format", "tick", "lot", "reuse-ids", if: DataDirectory.isDirectory(file), "with a node's directory")
   }

@@ -43,6 +43,7 @@ struct LogCommand: AsyncParsableCommand, ReviewsOptions {
   }
 
   func review(_ options: inout OptionReview) {
+    options.doubtsStamps(of: "from", "to")
     options.ignores("genesis", if: !DataDirectory.isDirectory(place), "with an address")
     options.ignores("cluster-secret", if: DataDirectory.isDirectory(place), "with a directory")
   }

@@ -11,7 +11,7 @@ extension Stamp: ExpressibleByArgument {
   }
 }
 
-struct ReadOptions: ParsableArguments {
+struct ReadOptions: ParsableArguments, ReviewsOptions {
   @Flag(help: "Show only final state, which is never rolled back.") var final = false
   @Flag(help: "Show the current state, which may still be rolled back.") var tentative = false
   @Option(
@@ -30,6 +30,8 @@ struct ReadOptions: ParsableArguments {
     guard wait == nil || atLeast != nil else { throw ValidationError("--wait is for --at-least.") }
     try Self.check(wait, "--wait")
   }
+
+  func review(_ options: inout OptionReview) { options.doubtsStamps(of: "at-least") }
 
   static func check(_ wait: TimeSpan?, _ name: String) throws {
     guard wait?.milliseconds ?? 1 <= ClientLimits.waitMillisecondsMax else {

@@ -1,4 +1,6 @@
 import ArgumentParser
+import Reports
+import RialtoClient
 
 /// A command, or a group of options, in which an option may have no effect or a default may surprise.
 package protocol ReviewsOptions {
@@ -41,6 +43,17 @@ package struct OptionReview {
       let time = TimeSpan(argument: text)
     else { return }
     warn("--\(name) \(text) means \(time.words); for as many months, give \(time.milliseconds / 60_000 * 30)d")
+  }
+
+  /// Warns of a stamp that is more likely seconds with a fraction.
+  mutating func doubtsStamps(of names: String...) {
+    for name in names {
+      guard let text = given.last(where: { $0.name == name })?.value,
+        let stamp = Stamp(argument: String(text.prefix { $0 != "@" }))
+      else { continue }
+      let time = UTCTime(milliseconds: stamp.milliseconds)
+      if time.isDoubtful { warn("--\(name) \(text) means \(time); a stamp is milliseconds since 1970 and a counter") }
+    }
   }
 
   private mutating func findRepeats(in command: any ParsableCommand.Type) {

@@ -79,11 +79,19 @@ final class Parameters: @unchecked Sendable {
     return value
   }
 
-  /// Milliseconds since 1970; a value of 10^14 and more is microseconds.
+  /// Milliseconds since 1970; a value of 10^14 and more is microseconds. An unlikely time causes a warning.
   /// - Parameter roundsUp: for a lower bound. A client that pages on from the last row's time plus a microsecond must
   ///   not get that row again.
   func time(_ name: String, roundsUp: Bool = false) throws(APIError) -> UInt64? {
-    try integer(name).map { $0 >= 100_000_000_000_000 ? ($0 + (roundsUp ? 999 : 0)) / 1_000 : $0 }
+    guard let value = try integer(name) else { return nil }
+    let isMicroseconds = value >= 100_000_000_000_000
+    let time = UTCTime(milliseconds: isMicroseconds ? (value + (roundsUp ? 999 : 0)) / 1_000 : value)
+    if time.isDoubtful {
+      warn(
+        "Parameter '\(name)' was assumed to be \(isMicroseconds ? "microseconds" : "milliseconds") since 1970, "
+          + "so \(value) means \(time). Convert seconds or a date to milliseconds.")
+    }
+    return time.milliseconds
   }
 
   /// `true` or `false` in either case, since Python writes `True`.

@@ -46,6 +46,8 @@ actor StatementDownloads {
     let statement = try await AccountStatement(of: request.account, since: request.since, until: request.until) {
       [trading] (question) async throws(ClientError) in try await trading.askForStatement(question, as: request.signer)
     }
+    // People ask with curl, which shows no headers. The body has the caveats in fields of their own.
+    let warnings = responder.parameters.warnings().texts
     for text in statement.caveats(askedUntil: request.until) { responder.parameters.warn(text) }
     if responder.unit != .millisecond {
       responder.parameters.warn(ignoring: TimeUnit.header, because: "a statement has its times as text")
@@ -57,7 +59,9 @@ actor StatementDownloads {
     response.add(warningsOf: responder.parameters)
     guard let body = responder.connection.beginDownload(response) else { return }
     do {
-      try await StatementText.write(statement, as: request.format) { @Sendable in try await body.write($0) }
+      try await StatementText.write(statement, as: request.format, warnings: warnings) { @Sendable in
+        try await body.write($0)
+      }
       try await body.write([])
       responder.connection.end()
     } catch {
