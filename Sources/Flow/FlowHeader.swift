@@ -129,13 +129,13 @@ struct FlowHeader {
     .map { FlowFileError(line: line, column: names[$0.position], value: names[$0.position], .repeatedColumn) }
   }
 
-  func notes(_ isRead: (LedgerColumn) -> Bool) -> [String] {
+  func notes(_ isKnown: (LedgerColumn) -> Bool) -> [String] {
     var notes: [String] = []
     if linesAbove > 0 {
       notes.append("skipped \(linesAbove.counted("line")) above the header")
     }
-    let read = ledgerPositions.filter { isRead($0.column) }.map(\.position)
-    let unknown = columns.indices.filter { columns[$0] == nil && !read.contains($0) }
+    let known = ledgerPositions.filter { isKnown($0.column) }.map(\.position)
+    let unknown = columns.indices.filter { columns[$0] == nil && !known.contains($0) }
     if !unknown.isEmpty {
       let listed = unknown.prefix(Self.listedMax)
         .map { names[$0].isEmpty ? "column \($0 + 1), which has no name" : "'\(names[$0])'" }

@@ -27,12 +27,16 @@ struct FlowParser {
   private var assetNote: String?
   /// About the row `T`.
   private var unitNotes: [String] = []
-  /// By the raw value of an operation: a bit for each column in which it has skipped a value, and the first such line.
-  private var skipped = [(columns: UInt16, line: Int)](repeating: (0, 0), count: 128)
+  /// By the raw value of an operation: the columns in which it has skipped a value, and the first such line.
+  private var skipped = [(columns: UInt16, ledgerColumns: [LedgerColumn], line: Int)](repeating: (0, [], 0), count: 128)
+  /// About the first `expire` that looks like a point in time.
+  private var lifetimeNote: String?
 
   /// Memory of what an operation keeps apart: an account, a stop price and so on.
   private static let furtherBytes = 96
   private static let unitNotesMax = 4
+  /// Over 31 years.
+  private static let doubtfulLifetimeMilliseconds: Int64 = 1_000_000_000_000
   private static let columnCount = FlowColumn.allCases.count
   private static let cancelAfterMax = Int64(Limits.cancelAfterMillisecondsMax)
   static let unitsLetter = UInt8(ascii: "T")
@@ -51,17 +55,31 @@ struct FlowParser {
   }
 
   var notes: [String] {
-    header.notes(isRead) + unitNotes + [assetNote, numbers.note].compactMap(\.self)
-      + skipped.enumerated().filter { $0.element.columns != 0 }.map { letter, found in
-        let names = FlowColumn.allCases.filter { found.columns & 1 << $0.index != 0 }.map(\.rawValue)
-        let word = FlowOperation.Kind(rawValue: UInt8(letter))?.word ?? "T"
-        return "op \(word) ignores \(names.joined(separator: ", ")); first in line \(found.line)"
-      }
+    let named = skipped.flatMap(\.ledgerColumns)
+    let unknown = header.notes { isRead($0) || named.contains($0) }
+    return unknown + unitNotes + [assetNote, lifetimeNote, numbers.note].compactMap(\.self)
+      + skipped.indices.compactMap { note(ofSkipsBy: UInt8($0)) }
+  }
+
+  private func note(ofSkipsBy letter: UInt8) -> String? {
+    let (found, kind) = (skipped[Int(letter)], FlowOperation.Kind(rawValue: letter))
+    guard found.line != 0 else { return nil }
+    let further = LedgerColumn.allCases.filter { found.ledgerColumns.contains($0) }
+    let names = FlowColumn.allCases.filter { found.columns & 1 << $0.index != 0 }.map(\.rawValue)
+    let list = (names + further.map(\.rawValue)).joined(separator: ", ")
+    let note = "op \(kind?.word ?? "T") ignores \(list); first in line \(found.line)"
+    guard kind?.isOrder == true, further.contains(.trail) else { return note }
+    return note + ". Such an order does not trail, and without a stop it enters at once; a trailing stop is op TS"
   }
 
   private mutating func skip(_ column: FlowColumn, of letter: UInt8) {
-    if skipped[Int(letter)].columns == 0 { skipped[Int(letter)].line = rows.line }
+    if skipped[Int(letter)].line == 0 { skipped[Int(letter)].line = rows.line }
     skipped[Int(letter)].columns |= 1 << column.index
+  }
+
+  private mutating func skip(ledgerColumn column: LedgerColumn, of letter: UInt8) {
+    if skipped[Int(letter)].line == 0 { skipped[Int(letter)].line = rows.line }
+    if !skipped[Int(letter)].ledgerColumns.contains(column) { skipped[Int(letter)].ledgerColumns.append(column) }
   }
 
   mutating func parse(memoryBytesMax: Int) throws(FlowFileError) -> ContiguousArray<FlowOperation> {
@@ -155,6 +173,7 @@ struct FlowParser {
     let ledger = ledgerRow(fields)
     units.funding = try ledger.funding(&numbers)
     strays = ledger.strays(besides: LedgerColumn.ofDefinition, op: "T")
+    for stray in strays { skip(ledgerColumn: stray.column, of: Self.unitsLetter) }
     guard units.funding != nil else { return }
     hasLedgerRows = true
     if row.count < header.columns.count {
@@ -225,6 +244,9 @@ struct FlowParser {
     if kind == .cancelAfter, isMissing(fields, .expire) || !(0...Self.cancelAfterMax).contains(lifetime) {
       throw lacking(.expire, fields, expected: "milliseconds from 0 to \(Self.cancelAfterMax)")
     }
+    if kind.isOrder, lifetime >= Self.doubtfulLifetimeMilliseconds, lifetimeNote == nil {
+      lifetimeNote = "line \(rows.line): expire \(lifetime) counts milliseconds from the order on, not from 1970"
+    }
     if !kind.isOrder {
       if timeInForce != nil { skip(.timeInForce, of: kind.rawValue) }
       if lifetime != 0, kind != .cancelAfter { skip(.expire, of: kind.rawValue) }
@@ -284,9 +306,14 @@ extension FlowParser {
   }
 
   @inline(never) private mutating func checkLedgerColumns(_ kind: FlowOperation.Kind, _ fields: Fields) {
-    guard hasTrailColumn || strays.allSatisfy(\.column.isControl), !fields[firstLedgerSlot...].allSatisfy(\.isEmpty)
-    else { return }
-    strays += ledgerRow(fields).strays(besides: kind.ledgerColumns + strays.map(\.column), op: kind.word)
+    for (place, (column, _)) in header.ledgerPositions.enumerated() {
+      let field = fields[firstLedgerSlot + place]
+      guard !field.isEmpty, !skipped[Int(kind.rawValue)].ledgerColumns.contains(column), !rows.isMissing(field),
+        !kind.ledgerColumns.contains(column)
+      else { continue }
+      skip(ledgerColumn: column, of: kind.rawValue)
+      strays += ledgerRow(fields).strays(besides: kind.ledgerColumns + strays.map(\.column), op: kind.word)
+    }
   }
 
   private mutating func ledgerOperation(

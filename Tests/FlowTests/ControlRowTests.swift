@@ -62,7 +62,7 @@ struct ControlRowTests {
 
   @Test func aFileWithoutControlsKeepsItsOwnColumnsOfTheseNames() throws {
     let text = "op,id,side,price,qty,account,frozen,asset,amount,frozen\nD,d,,,,7,0.5,USD,1,x\n"
-    #expect(try read(text).notes == ["skipped unknown columns: 'frozen', 'frozen'"])
+    #expect(try read(text).notes == ["op D ignores frozen; first in line 2"])
     let error = #expect(throws: FlowFileError.self) { try read(text + "L,1,B,1,1,7,0,USD,,\n") }
     #expect(error?.column == "asset")
   }
@@ -70,7 +70,7 @@ struct ControlRowTests {
   @Test(arguments: ["5", "0.01", "none"]) func anUpdateSkipsAColumnOfSteps(value: String) throws {
     let content = try read("op,id,side,price,qty,status,price_step\nU,,,,,trading,\(value)\nL,1,B,1,1,,\(value)\n")
     #expect(content.operations[0].terms == .change(InstrumentChange(instrument: .none, status: TradingStatus.trading)))
-    #expect(content.notes.count == 1 && content.notes[0].hasSuffix("'price_step'"))
+    #expect(!content.notes.isEmpty && content.notes.allSatisfy { $0.contains("price_step") })
   }
 
   private func term<Value>(

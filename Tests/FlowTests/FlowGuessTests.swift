@@ -30,6 +30,19 @@ import Testing
     #expect(try read("T|||1|1,000").notes.first?.hasPrefix("line 2: '1,000' may have") == true)
   }
 
+  @Test(arguments: ["T,,,1,1", "L,1,B,5,1", "M,1,S,,1", "I,1,B,5,1", "C,1,,,", "A,1,,5,", "P,1,,,1", "X,,,,"])
+  func aRowNamesEveryColumnOfOtherRows(row: String) throws {
+    for column in LedgerColumn.allCases where !row.hasPrefix("T") || !LedgerColumn.ofDefinition.contains(column) {
+      let notes = try FlowFile.read(Array("op,id,side,price,qty,\(column.rawValue)\n\(row),7\n".utf8)).notes
+      #expect(notes.first?.hasPrefix("op \(row.prefix(1)) ignores \(column.rawValue); first in line 2") == true)
+    }
+  }
+
+  @Test func aDateInPlaceOfALifetimeIsNamed() throws {
+    let text = "op,id,side,price,qty,tif,expire\nL,1,B,5,1,GTD,60000\nL,2,B,5,1,GTD,1795287243000\n"
+    #expect(try FlowFile.read(Array(text.utf8)).notes.first?.hasPrefix("line 3: expire") == true)
+  }
+
   @Test func ignoredValuesAreNamed() throws {
     #expect(
       try read("M|1|B|0|1", "M|2|B|5|1", "A|1|B|5|1||4", "C|1|||3").notes == [

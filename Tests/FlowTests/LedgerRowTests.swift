@@ -112,6 +112,6 @@ struct LedgerRowTests {
   @Test func anExportOfOrdersKeepsItsOwnAmountAndStatus() throws {
     let content = try read("op,id,side,price,qty,amount,status,amount\nL,1,B,5,2,10,FILLED,x\n")
     #expect(content.operations == [FlowOperation(.limit, id: 1, priceTicks: 5, quantityLots: 2, line: 2)])
-    #expect(content.notes == ["skipped unknown columns: 'amount', 'status', 'amount'"])
+    #expect(content.notes == ["op L ignores amount, status; first in line 2"])
   }
 }

@@ -79,7 +79,8 @@ struct ProtectiveRowTests {
 
   @Test func aFileWithoutTheseRowsKeepsItsOwnColumnOfThatName() throws {
     let content = try read("op,id,side,price,qty,trail_bps,take_profit\nM,1,S,,5,150,110\nL,2,B,9,1,x,\n")
-    #expect(content.notes == ["skipped unknown columns: 'trail_bps', 'take_profit'"])
+    try #require(content.notes.count == 3 && content.notes[0] == "skipped unknown columns: 'take_profit'")
+    #expect(content.notes[2].hasPrefix("op M ignores trail_bps; first in line 2") && content.notes[2].hasSuffix("TS"))
     #expect(try content.operations == read("op,id,side,price,qty\nM,1,S,,5\nL,2,B,9,1\n").operations)
   }
 
