@@ -196,6 +196,18 @@ import Testing
     }
   }
 
+  @Test func reopeningABlockedMarketWarns() async throws {
+    try await withMarket { http in
+      for terms in ["SELL&price=100", "BUY&price=100", "SELL&price=90"] {
+        try await done(http, "POST", "order", Self.limit + "&quantity=1&side=" + terms)
+      }
+      try await done(http, "PUT", Self.instruments, "symbol=AB&status=CANCEL_ONLY&priceBand=0.05")
+      let reply = try await http.ask("PUT", Self.instruments, "symbol=AB&status=TRADING", as: 0)
+      #expect(reply["warnings"].contains("Nobody can buy A-B") && reply.warning?.contains("bidLimitMultDown") == true)
+      try await done(http, "PUT", Self.instruments, "symbol=AB&bidLimitMultDown=0.9")
+    }
+  }
+
   @Test func anEmptyValueCountsAsAbsent() async throws {
     try await withMarket { http in
       for (method, path, query, words) in [

@@ -58,6 +58,9 @@ struct ControlsCommandTests {
       let changed = try await cluster.command("\(set) --status post-only --limit-bid-down none --json").json()
       let fields = ["status", "price_band", "limit_bid_down", "fill_ask_up"].map { changed[$0] as? String }
       #expect(fields == ["post-only", nil, nil, "1.05"])
+      #expect((changed["warnings"] as? [String])?.first?.hasPrefix("Nobody can sell BTC-USD") == true)
+      try await expect("\(set) --min-notional 1001", says: "warning: No buy of BTC-USD can meet the minimum")
+      try await cluster.command("\(set) --min-notional 0")
       try await expect("\(sell) 1 --market", code: 1, says: "is post-only now")
 
       try await expect("\(terms) 8 --frozen yes --max-open-orders none", says: "0, no cap")

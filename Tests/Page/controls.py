@@ -126,7 +126,10 @@ def steps_and_bands(screen: Screen) -> None:
 def phones(screen: Screen) -> None:
     """A phone shows the chart, the order button and the order's fate without scrolling. Post-only takes no taker."""
     view(screen, "Operator")
+    save(screen, "instrument", askLimitMultDown="0.96")
+    expect(screen("#instrument-note.warn")).to_contain_text("Nobody can sell SOL-USD: the best bid, 90.00")
     save(screen, "instrument", status="POST_ONLY", priceBand="none")
+    expect(screen("#instrument-note")).to_have_class("note good")
     for width, height in PHONES:
         screen.page.set_viewport_size({"width": width, "height": height})
         for name in ["Operator", "Trade"]:

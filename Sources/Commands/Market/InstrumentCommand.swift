@@ -1,4 +1,5 @@
 import ArgumentParser
+import Reports
 import RialtoClient
 
 struct InstrumentCommand: AsyncParsableCommand {
@@ -85,7 +86,8 @@ struct InstrumentCommand: AsyncParsableCommand {
 
         A step is a multiple of the tick or lot. A band's bound is a factor of the last trade's price, or none; before \
         the first trade it binds nothing. The book rejects a limit price outside its band, and cancels an incoming \
-        order before it fills outside. Resting orders stay as they are.
+        order before it fills outside. Resting orders stay as they are. The command warns if the new terms keep \
+        the market from trading.
 
         An instrument that was defined before all nodes had exact fees rounds each fee up: a buyer's to a lot, a \
         seller's to tick × lot. --fees exact ends that, and cannot be undone.
@@ -128,12 +130,17 @@ struct InstrumentCommand: AsyncParsableCommand {
       let outcome = try await final.outcome(check: "instrument list --all") {
         try await client.execute(.change(change), timeoutMilliseconds: $0)
       }
-      if outcome.rejectCause == nil { listing.apply(change) }
-      if !change.terms.isEmpty { await warnOfIdleBand(listing, at: client) }
+      var warnings: [String] = []
+      if outcome.rejectCause == nil {
+        listing.apply(change)
+        warnings = await MarketReview.warnings(after: change, of: listing, at: client) { "--" + $0.word }
+      }
       await client.close()
       var line = listing.json
       line.add("reason", outcome.rejectCause.map { "\($0)" })
+      line.add("warnings", warnings)
       Output.result(asJSON: final.json, line, [listing.line])
+      warnings.forEach(Output.warning)
       if let reason = outcome.rejectCause {
         Output.errorLine(reason.explanation(account: client.account) ?? CommandError("rejected: \(reason)"))
         throw ExitCode.notGood
@@ -141,13 +148,6 @@ struct InstrumentCommand: AsyncParsableCommand {
       if change.makerFee ?? change.takerFee != nil, let warning = listing.instrument.roundedFeesWarning {
         Output.note(warning)
       }
-    }
-
-    private func warnOfIdleBand(_ listing: Listing, at client: RialtoClient) async {
-      guard !listing.terms.bands.isEmpty,
-        (try? await client.conditions(of: nil, in: listing.dot, level: .final))?.lastTradeTicks == 0
-      else { return }
-      Output.note("warning: \(listing.instrument.symbol) has had no trade; its band binds only after the first one")
     }
   }
 

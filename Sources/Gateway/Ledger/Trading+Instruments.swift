@@ -29,7 +29,14 @@ extension Trading {
     }
     // The change has happened, so no error may say that nothing has.
     do { try await marketData.synchronize(withInstruments: true) } catch { throw .timeout }
-    return try listing(of: change.instrument)
+    guard let market = catalog.markets[change.instrument], let client = try? await client(of: call.signer()) else {
+      throw .timeout
+    }
+    var changed = Listing(dot: market.dot, instrument: market.instrument, status: market.status)
+    changed.terms = market.terms
+    let warnings = await MarketReview.warnings(after: change, of: changed, at: client) { "\($0.apiName)" }
+    for text in warnings { call.parameters.warn(text) }
+    return market.listing(with: call.parameters.warnings())
   }
 
   private func listing(of dot: Dot) throws(APIError) -> JSON {
@@ -132,7 +139,9 @@ extension TradingStatus {
 }
 
 extension Market {
-  fileprivate var listing: JSON {
+  fileprivate var listing: JSON { listing(with: Warnings()) }
+
+  fileprivate func listing(with warnings: Warnings) -> JSON {
     JSON.object { json in
       json["symbol"] = instrument.symbol.description
       json["name"] = name
@@ -151,6 +160,7 @@ extension Market {
       json["quantityStep"] = quantity(terms.quantityStepLots)
       json["priceBand"] = terms.bands.width?.description
       for bound in PriceBound.allCases { json[bound.apiName] = terms.bands[bound]?.description }
+      warnings.write(to: &json)
     }
   }
 }

@@ -22,7 +22,9 @@ async function runTask(noteId, task) {
   note.isBusy = true;
   show(note, "Working…", "note");
   try {
-    show(note, await task() ?? "", "note good");
+    // Sentences after the first are warnings.
+    const sentences = [await task() ?? ""].flat();
+    show(note, sentences.join(" "), sentences.length > 1 ? "note warn" : "note good");
   } catch (error) {
     show(note, explainTask(error), "note bad");
   }

@@ -198,10 +198,11 @@ const saveInstrument = () => runTask("instrument-note", async () => {
   const edits = editsOf(form, { priceStep: tick, quantityStep: lot, minNotional: "0" });
   const consequences = "This cancels all its orders and cannot be undone. To pause trading, choose cancel-only.";
   if (edits.status === "DELISTED" && !await confirmed(`Delist ${name}?`, consequences, "Delist")) return;
-  Object.assign(instrument, fromListing(await sendChange(form, "PUT", "instruments", { symbol: name, ...edits })));
+  const { warnings = [], ...listing } = await sendChange(form, "PUT", "instruments", { symbol: name, ...edits });
+  Object.assign(instrument, fromListing(listing));
   discardEdits(form);
   drawNow(drawInstrumentForm, drawTicket);
-  return `The new terms of ${name} are final.`;
+  return [`The new terms of ${name} are final.`, ...warnings];
 });
 
 function drawInstrumentForm() {
