@@ -2,14 +2,13 @@
 
 import sys
 
+from manual import follow, recipe
 from nautilus_trader.adapters.binance import (
     BINANCE,
-    BinanceDataClientConfig,
-    BinanceExecClientConfig,
     BinanceLiveDataClientFactory,
     BinanceLiveExecClientFactory,
 )
-from nautilus_trader.config import InstrumentProviderConfig, TradingNodeConfig
+from nautilus_trader.config import TradingNodeConfig
 from nautilus_trader.live.node import TradingNode
 from nautilus_trader.model.data import BarType
 from nautilus_trader.model.enums import OrderSide
@@ -64,18 +63,8 @@ class BuyOnce(Strategy):
         self.heard("bar")
 
 
-rialto = {
-    "api_key": "demo-2",
-    "api_secret": "demo-2",
-    "base_url_http": "http://127.0.0.1:8080",
-    "instrument_provider": InstrumentProviderConfig(load_all=True),
-}
-node = TradingNode(
-    TradingNodeConfig(
-        data_clients={BINANCE: BinanceDataClientConfig(base_url_ws="ws://127.0.0.1:8080", **rialto)},
-        exec_clients={BINANCE: BinanceExecClientConfig(base_url_ws="ws://127.0.0.1:8080/ws-api/v3", **rialto)},
-    )
-)
+setup = follow(recipe("nautilus_trader", key="demo-2"))
+node = TradingNode(TradingNodeConfig(data_clients={BINANCE: setup["data"]}, exec_clients={BINANCE: setup["execution"]}))
 node.add_data_client_factory(BINANCE, BinanceLiveDataClientFactory)
 node.add_exec_client_factory(BINANCE, BinanceLiveExecClientFactory)
 node.trader.add_strategy(BuyOnce())

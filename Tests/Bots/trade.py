@@ -13,10 +13,12 @@ import sys
 from decimal import Decimal
 from pathlib import Path
 
+from manual import recipe
 from raw import signed, succeed, wait_for
 
 HERE = Path(__file__).parent
 GATEWAY = "127.0.0.1:8080"
+PYTHON = (sys.executable, HERE.parent / "Clients/loopback_only.py")
 RIALTO = os.environ["RIALTO"]
 
 
@@ -110,15 +112,16 @@ def main():
     assert not routes, "bots default to real exchanges: run this through Scripts/bots, which cuts them off"
     Path("user_data").mkdir()
     strategy = ["--strategy", "RoundTrip", "--strategy-path", HERE, "--config", HERE / "freqtrade.json"]
+    Path("exchange.json").write_text("{" + recipe("freqtrade") + "}")
     with running("demo", RIALTO, "demo", "--json") as demo:
         wait_for("the demo runs", lambda: demo.poll() is not None or Path("demo.log").read_text().endswith("}\n"))
         start = json.loads(Path("demo.log").read_text())
         before = holdings("demo-7")
         with (
-            running("freqtrade", sys.executable, "-m", "freqtrade", "trade", *strategy) as freqtrade,
+            running("freqtrade", *PYTHON, "freqtrade", "trade", *strategy, "--config", "exchange.json") as freqtrade,
             running("bot", "sh", "-c", "exec " + start["commands"]["bot"][0]),
         ):
-            with running("nautilus", sys.executable, HERE / "nautilus.py") as nautilus:
+            with running("nautilus", *PYTHON, HERE / "nautilus.py") as nautilus:
                 check_nautilus(nautilus)
             check_own_bot()
             check_freqtrade(freqtrade, before)

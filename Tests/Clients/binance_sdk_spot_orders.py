@@ -2,24 +2,14 @@
 
 import asyncio
 
-from binance_common.configuration import (
-    ConfigurationRestAPI,
-    ConfigurationWebSocketAPI,
-    ConfigurationWebSocketStreams,
-)
-from binance_sdk_spot import Spot
+from manual import follow, recipe
 from support import eventually, new_key, run
 
 SYMBOL = "ETHUSD"
 
 
 def connect(node):
-    key = new_key()
-    return Spot(
-        config_rest_api=ConfigurationRestAPI(key, key, base_path=f"http://{node}", timeout=10_000),
-        config_ws_api=ConfigurationWebSocketAPI(key, key, stream_url=f"ws://{node}/ws-api/v3"),
-        config_ws_streams=ConfigurationWebSocketStreams(stream_url=f"ws://{node}"),
-    )
+    return follow(recipe("binance-sdk-spot", node, new_key()))["spot"]
 
 
 async def until(what, events, is_so):

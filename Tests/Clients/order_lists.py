@@ -3,8 +3,7 @@
 import asyncio
 
 from binance.exceptions import BinanceAPIException
-from binance_common.configuration import ConfigurationRestAPI, ConfigurationWebSocketAPI
-from binance_sdk_spot import Spot
+from manual import follow, recipe
 from python_binance_client import connect, until
 from raw import signed, succeed
 from support import accounts, binance, eventually, run
@@ -85,10 +84,7 @@ async def with_python_binance(node, market):
 
 async def with_connector(node, market):
     key = await market.customer(1)
-    client = Spot(
-        config_rest_api=ConfigurationRestAPI(key, key, base_path=f"http://{node}", timeout=10_000),
-        config_ws_api=ConfigurationWebSocketAPI(key, key, stream_url=f"ws://{node}/ws-api/v3"),
-    )
+    client = follow(recipe("binance-sdk-spot", node, key))["spot"]
     socket, events = await client.websocket_api.create_connection(), []
     account = await socket.user_data_stream_subscribe_signature()
     account.stream.on("message", lambda event: events.append(event.actual_instance))

@@ -3,20 +3,16 @@
 import asyncio
 
 from binance import AsyncClient, BinanceSocketManager
+from manual import follow, recipe
 
 
 async def connect(node, key):
     """A client and its sockets. The library has its addresses in its classes."""
-
-    class Client(AsyncClient):
-        API_URL = f"http://{node}/api"
-        WS_API_URL = f"ws://{node}/ws-api/v3"
-
-    class Sockets(BinanceSocketManager):
-        STREAM_URL = f"ws://{node}/"
-
-    client = await Client.create(key, key)
-    return client, Sockets(client)
+    follow(recipe("python-binance", node))
+    client = await AsyncClient.create(key, key)
+    # Another task may have pointed the classes at its own node meanwhile.
+    follow(recipe("python-binance", node))
+    return client, BinanceSocketManager(client)
 
 
 async def until(socket, is_so):

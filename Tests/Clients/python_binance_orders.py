@@ -2,6 +2,7 @@
 
 import asyncio
 
+from binance import Client
 from python_binance_client import connect, until
 from support import new_key, run
 
@@ -33,7 +34,17 @@ async def trade(node, price):
             symbol=SYMBOL, side="BUY", type="LIMIT", timeInForce="GTC", quantity="0.5", price=price
         )
         await client.ws_cancel_order(symbol=SYMBOL, orderId=by_socket["orderId"])
+        assert await client.get_deposit_history() == await client.get_withdraw_history() == []
+        assert (await client.get_fiat_deposit_withdraw_history(transactionType=0))["data"] == []
+        await asyncio.to_thread(ask_without_async, client.API_KEY)
     await client.close_connection()
+
+
+def ask_without_async(key):
+    """The other client has addresses of its own."""
+    client = Client(key, key)
+    assert client.get_deposit_history() == [] and client.futures_exchange_info()["symbols"] == []
+    assert client.WS_API_URL.startswith("ws://127.0.0.1:"), client.WS_API_URL
 
 
 async def python_binance(nodes):

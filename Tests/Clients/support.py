@@ -10,6 +10,8 @@ import subprocess
 import sys
 import time
 
+from manual import follow, recipe
+
 # Accounts that nobody has used: a program can run again on the same nodes.
 accounts = itertools.count(time.time_ns() // 1000)
 exchanges = []
@@ -32,14 +34,8 @@ def binance(address, key=None):
     # Here, since it takes seconds: it brings all of its exchanges.
     import ccxt.pro
 
-    def moved(value):
-        if isinstance(value, dict):
-            return {name: moved(inner) for name, inner in value.items()}
-        return ("ws" if value.startswith("ws") else "http") + f"://{address}/" + value.split("/", 3)[3]
-
-    key = key or new_key()
-    exchange = ccxt.pro.binance({"apiKey": key, "secret": key})
-    exchange.urls["api"] = moved(exchange.urls["api"])
+    code = recipe("ccxt", address, key or new_key())
+    exchange = follow(code.replace("ccxt.binance", "ccxt.pro.binance"))["exchange"]
     exchanges.append(exchange)
     return exchange
 
