@@ -101,8 +101,8 @@ extension CancelCause {
     case .workingOrderEnded: "the working order of its list ended before it was completely filled"
     case .releaseUnfunded: "the account's free money did not cover the held orders when they were released"
     case .releaseRefused:
-      "the held orders failed a check when they were released: the instrument's status, price band or minimum, or "
-        + "post-only"
+      "a held post-only order could not rest at its release; before rules 5, the price band or minimum can also "
+        + "refuse held orders"
     default: nil
     }
   }
