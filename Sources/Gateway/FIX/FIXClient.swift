@@ -108,8 +108,6 @@ final class FIXClient: @unchecked Sendable {
   }
 
   func noteSent(_ request: FIXRequest) { unanswered.noteSent(request) }
-  /// Its cancels and replaces that were sent, and are unanswered.
-  func changeCount(of order: Dot) -> Int { unanswered.changeCount(of: order) }
 
   /// - Parameter answer: nil if it has been sent, as the reports of a command's entry have.
   func finish(_ request: FIXRequest, _ answer: FIXBody? = nil) {

@@ -191,36 +191,17 @@ extension Trading {
   ) async throws(APIError) {
     if cause == .repeated || request.repeatsEnding(of: order) { return try await answerRepeat(request, of: order) }
     if cause == .duplicateID, await hasReplaced(order, request) { return try await answerRepeat(request, of: order) }
-    if cause == .offPriceStep || cause == .offQuantityStep, try await resendChangedTerms(of: order, request, market) {
-      return
-    }
     request.order = (try? await reported(order)) ?? order
     guard let cause, cause.apiError != .unknownToCancel else { throw .unknownToCancel }
     throw cause == .duplicateID ? .duplicate : .rejected(cause.fixText)
   }
 
-  /// A replace restates all terms, but the book's steps bind every term that an amend names.
-  /// - Returns: false if the replace repeats no term, or if a second try could undo a later change.
-  private func resendChangedTerms(
-    of order: AccountOrder, _ request: FIXRequest, _ market: Market
-  ) async throws(APIError) -> Bool {
-    let session = try await session(for: request, market)
-    guard var amend = request.amend, let now = session.book[.dot(order.dot)], now.name == order.name,
-      request.client.changeCount(of: order.dot) == 1
-    else { return false }
-    if amend.priceTicks == now.detail.priceTicks { amend.priceTicks = nil }
-    if amend.quantityLots == now.detail.quantityLots { amend.quantityLots = nil }
-    guard exchange(&request.amend, with: amend) != amend else { return false }
-    try sendChange(of: now, request, market, session)
-    return true
-  }
-
-  /// Whether an earlier copy of a replace has taken effect. After `resendChangedTerms` the book cannot tell.
+  /// Whether a replace with PossResend (97) has taken effect before, even with other terms.
   private func hasReplaced(_ order: AccountOrder, _ request: FIXRequest) async -> Bool {
-    guard request.id != request.message.clientOrderID(.origClOrdID),
-      let owner = try? await find([.client(request.id)], of: request.client.account), owner.dot == order.dot
-    else { return false }
-    return request.message.isSet(.possResend) || request.amend?.gives(owner.detail) == true
+    guard request.message.isSet(.possResend), request.id != request.message.clientOrderID(.origClOrdID) else {
+      return false
+    }
+    return (try? await find([.client(request.id)], of: request.client.account))?.dot == order.dot
   }
 
   // MARK: OrderMassCancelRequest

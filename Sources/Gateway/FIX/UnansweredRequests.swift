@@ -13,7 +13,6 @@ struct UnansweredRequests {
   private var changing: [Dot: [FIXRequest]] = [:]
 
   func gives(_ id: ClientOrderID) -> Bool { naming[id] != nil }
-  func changeCount(of order: Dot) -> Int { changing[order]?.count ?? 0 }
 
   mutating func insert(_ request: FIXRequest) {
     count += 1
@@ -50,7 +49,7 @@ struct UnansweredRequests {
 }
 
 extension Amend {
-  func gives(_ order: OrderDetail) -> Bool {
+  fileprivate func gives(_ order: OrderDetail) -> Bool {
     (newClientOrderID, priceTicks ?? order.priceTicks, quantityLots ?? order.quantityLots)
       == (order.clientOrderID, order.priceTicks, order.quantityLots)
   }

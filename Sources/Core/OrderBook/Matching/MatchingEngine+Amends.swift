@@ -20,11 +20,13 @@ extension MatchingEngine {
     }
     let open = amend.openLots(openLots: order.openLots, filledLots: order.filledLots)
     if open <= 0 { return cancel(withList: slot, .requested, &tape) }
-    if let reason = books[book(of: slot)].terms.stepRefusal(ticks: amend.priceTicks ?? 0, lots: amend.quantityLots ?? 0)
-    {
+    let ticks = amend.priceTicks ?? ticksBefore
+    // Under rules 5 an amend may repeat a price or quantity that lies between steps.
+    let newTicks = hasBudgets && ticks == ticksBefore ? nil : amend.priceTicks
+    let newLots = hasBudgets && open == order.openLots ? nil : amend.quantityLots
+    if let reason = books[book(of: slot)].terms.stepRefusal(ticks: newTicks ?? 0, lots: newLots ?? 0) {
       return tape.refuse(dot, reason, order.dot)
     }
-    let ticks = amend.priceTicks ?? ticksBefore
     if isNotionalTooLarge(ticks, open) { return tape.refuse(dot, .notionalOverflow, order.dot) }
     let keepsPlace = ticks == ticksBefore && open <= order.openLots && !amend.forfeitsPriority
     let terms = order.terms == noSlot ? OrderTerms() : orders.terms[order.terms]
