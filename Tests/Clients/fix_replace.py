@@ -142,6 +142,18 @@ def newer_steps(cluster):
     client.ask("G 11=e 41=stop 40=4 38=1.5 44=121 99=110.01", "8 150=5 38=1.5 44=121")
 
 
+def a_stop_at_the_edge_keeps_its_own_terms(cluster):
+    market = Market(cluster)
+    client = Socket(cluster.nodes[0], market.symbol).log_on(market.customer())
+    client.place("11=stop 40=4 38=2 44=130 99=100")
+    for price in (100, 120):
+        market.order("SELL", 1, price)
+    market.call("PUT", "/rialto/v1/instruments", cluster.admin, priceBand=0.05)
+    market.order("BUY", 1, 100)
+    client.expect("8 11=stop 150=D 58=triggered", "8 11=stop 150=D 378=3 44=105 38=2")
+    client.ask("F 11=end 41=stop 40=4 38=2 44=130 99=100", "8 11=end 150=4")
+
+
 run(
     __doc__,
     [
@@ -153,5 +165,6 @@ run(
         a_fill_overtakes_a_reduction,
         every_id_finds_its_order,
         newer_steps,
+        a_stop_at_the_edge_keeps_its_own_terms,
     ],
 )

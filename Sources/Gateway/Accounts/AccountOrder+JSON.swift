@@ -43,16 +43,20 @@ extension AccountOrder {
   /// Orders are sorted by time, then by number.
   var age: (milliseconds: UInt64, number: UInt64) { (detail.stamp.milliseconds, dot.orderNumber) }
 
-  /// Whether both orders have the same terms.
+  /// Whether it has the terms of a new order, apart from what the book may have adjusted since.
   func hasTerms(of other: AccountOrder) -> Bool {
     let (own, its) = (detail, other.detail)
+    let isNearer = own.side == .sell ? own.priceTicks > its.priceTicks : own.priceTicks < its.priceTicks
+    let isAtEdge = own.isTriggeredStop && own.priceTicks != 0 && (its.priceTicks == 0 || isNearer)
+    let mayHaveShrunk = isAtEdge && own.side == .buy || own.protection.role?.isHeldAtFirst == true && !own.isHeld
+    let hasLots = mayHaveShrunk ? originalLots <= other.originalLots : originalLots == other.originalLots
     // The book works out the quantity of an order for an amount.
-    let hasSize = own.quoteValue == its.quoteValue && (own.quoteValue != 0 || originalLots == other.originalLots)
-    return hasSize
+    let hasSize = own.quoteValue == its.quoteValue && (own.quoteValue != 0 || hasLots)
+    return hasSize && (isAtEdge || own.priceTicks == its.priceTicks)
       && (own.symbol, own.side, own.type, own.timeInForce, own.postOnly, own.selfTradePrevention)
         == (its.symbol, its.side, its.type, its.timeInForce, its.postOnly, its.selfTradePrevention)
-      && (own.priceTicks, own.stopPriceTicks, own.displayLots, own.expiry, own.protection)
-        == (its.priceTicks, its.stopPriceTicks, its.displayLots, its.expiry, its.protection)
+      && (own.stopPriceTicks, own.displayLots, own.expiry, own.protection)
+        == (its.stopPriceTicks, its.displayLots, its.expiry, its.protection)
   }
 
   // MARK: Members
@@ -246,4 +250,8 @@ extension AccountTrade {
     json["commissionAsset"] = commissionAsset(market)
     json["tradeId"] = number
   }
+}
+
+extension OrderDetail {
+  var isTriggeredStop: Bool { (type == .stop || type == .stopLimit) && !isWaiting }
 }

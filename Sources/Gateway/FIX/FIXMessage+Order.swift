@@ -48,12 +48,17 @@ extension FIXMessage {
       if type == .cancel { throw .value(of: tag, mustBe: "that of the order") }
       throw .rejected("A replace cannot change \(tag.label); cancel the order instead.")
     }
-    if type == .cancel { try keep(.price, ticks(.price, instrument, applies: false), detail.priceTicks) }
+    // The book may have moved a triggered stop to the edge of a band, and a snapshot lacks its stop price.
+    if type == .cancel, !detail.isTriggeredStop {
+      try keep(.price, ticks(.price, instrument, applies: false), detail.priceTicks)
+    }
     if has(.ordType) { try keep(.ordType, orderType(), detail.type) }
     try keep(.timeInForce, timeInForce(), detail.timeInForce)
     try keep(.expireTime, expiry, detail.expiry)
     try keep(.execInst, isPostOnly(), detail.postOnly)
-    try keep(.stopPx, ticks(.stopPx, instrument, applies: detail.stopPriceTicks != 0), detail.stopPriceTicks)
+    if !detail.isTriggeredStop || detail.stopPriceTicks != 0 {
+      try keep(.stopPx, ticks(.stopPx, instrument, applies: detail.stopPriceTicks != 0), detail.stopPriceTicks)
+    }
     try keep(.maxFloor, count(.maxFloor, of: instrument.lot), detail.displayLots)
     try keep(.selfMatchPreventionInstruction, prevention(), detail.selfTradePrevention)
   }
@@ -62,7 +67,7 @@ extension FIXMessage {
     let (detail, instrument) = (order.detail, market.instrument)
     var amend = try Amend(
       account: detail.account, target: .dot(order.dot), targetStamp: detail.stamp,
-      priceTicks: ticks(.price, instrument, applies: detail.priceTicks != 0),
+      priceTicks: ticks(.price, instrument, applies: APINames.Kind(type: detail.type).hasPrice),
       quantityLots: count(.orderQty, of: instrument.lot))
     amend.newClientOrderID = id
     return amend
