@@ -55,6 +55,8 @@ struct FlowProfile: Sendable, CustomTestStringConvertible {
   var withControls = false
   /// Rules 5 are adopted early, with a budget of a few steps, and ticks serve the queues.
   var withBudgets = false
+  /// `StopsFlow` adopts rules 5, and aims at stops and brackets. It needs `lists`.
+  var endangersStops = false
 
   var testDescription: String { name }
 
@@ -189,6 +191,16 @@ struct FlowProfile: Sendable, CustomTestStringConvertible {
   ].map { plain in
     var profile = plain
     (profile.name, profile.withBudgets) = ("\(plain.name) with budgets", true)
+    return profile
+  }
+
+  /// Stops and exits among fees, bands, steps, minimums and tight balances; also without money, and at huge prices.
+  static let endangered = [controlledLists, fundedLists, bands, far].map { plain in
+    var profile = plain
+    (profile.name, profile.endangersStops) = ("\(plain.name) with endangered stops", true)
+    profile.lists = 80
+    profile.money?.changes = 8
+    profile.money?.cancelAfters = 2
     return profile
   }
 

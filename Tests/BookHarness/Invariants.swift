@@ -44,7 +44,7 @@ extension MatchingEngine {
     try ensure(isProtectionSound && undecidedLegs.count == 0, "a list or an extreme is impossible")
     let found = seen.resting + seen.waiting
     try ensure(seen.resting == restingOrders && seen.waiting == waitingStops, "orders are lost")
-    try ensure(orders.count >= found && triggered.count == 0, "slots are lost")
+    try ensure(orders.count >= found && triggered.count == 0 && dueExitLots.isEmpty, "slots are lost")
     try ensure(seen.queued == queuedOrders, "queued orders are miscounted")
     try ensure(accounts.groups.count <= 2 * found, "the index of accounts keeps empty groups")
     try ladder.pages.check()
@@ -175,6 +175,10 @@ extension MatchingEngine {
     if terms.expiry != 0 { seen.expiring += 1 }
     try ensure((terms.expiry != 0) == (order.flags.timeInForce == .goodTillDate), "an order's expiry is not its own")
     try ensure((terms.expiryPlace != 0) == (terms.expiry != 0), "an order's expiry is not awaited")
+    let awaitsRelease = terms.protection.role?.isWorking == true || isHeld(slot)
+    try ensure(terms.reducedLots == 0 || terms.reducedLots > 0 && awaitsRelease, "reductions are kept for no release")
+    let isDelayed = order.isWaiting && queue(ofWaiting: slot).isAfterTrigger && terms.stopPriceTicks == 0
+    try ensure(!terms.hasEntered || isDelayed, "an order that has entered waits for its trigger")
     seen.refer(to: terms.secondRecord)
     var group = terms.group
     while group != noSlot, seen.groups.insert(group).inserted { group = extremes[group].parent }
@@ -184,6 +188,8 @@ extension MatchingEngine {
         switch queue {
         case .held: protection.role?.isHeldAtFirst == true
         case .triggered: terms.isQueued && ticks <= books[book(of: slot)].turns.newest
+        case .stalled:
+          terms.hasEntered && !terms.isQueued && ticks == 1 && order.flags.isStop && order.flags.timeInForce.rests
         case Queue(trailing: order.side): protection.trailingBasisPoints == ticks
         default: queue == Queue(rises: protection.waitsForRise(order.side)) && terms.stopPriceTicks == ticks
         }

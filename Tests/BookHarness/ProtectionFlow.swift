@@ -30,6 +30,13 @@ struct ProtectionFlow {
     unsent[origin].isEmpty ? nil : unsent[origin].removeFirst()
   }
 
+  /// Sends commands as consecutive entries of one origin.
+  /// - Returns: the first of them.
+  mutating func begin(_ commands: [EngineCommand], at origin: Int) -> EngineCommand? {
+    unsent[origin] = commands
+    return continueList(of: origin)
+  }
+
   /// Begins a list, or aims at one.
   /// - Returns: nil if the entry is the other flow's.
   mutating func command(_ dot: Dot, _ stamp: Stamp, _ instrument: Dot, _ account: AccountID) -> EngineCommand? {
@@ -49,8 +56,7 @@ struct ProtectionFlow {
       let target = Dot(origin: dot.origin, sequence: dot.sequence + UInt64(generator.pick(1...commands.count)))
       commands.insert(.cancel(Cancel(account: list.orders[0].account, target: .dot(target))), at: 0)
     }
-    unsent[dot.origin.int] = commands
-    return continueList(of: dot.origin.int)
+    return begin(commands, at: dot.origin.int)
   }
 
   /// Makes most stops take-profits or trailing stops, and a few other orders too, which is wrong.

@@ -28,6 +28,7 @@ struct RandomFlow {
   private var shares: SharesFlow?
   private var controls: ControlsFlow?
   private var protection: ProtectionFlow?
+  private var stops: StopsFlow?
   /// The newest orders, and the newest that show less than they have or wait.
   private var placed: [(dot: Dot, order: Order)] = []
   private var special: [(dot: Dot, order: Order)] = []
@@ -41,6 +42,7 @@ struct RandomFlow {
     if profile.money != nil || profile.withShares { shares = SharesFlow(seed: seed) }
     if profile.withControls { controls = ControlsFlow(seed: seed) }
     if profile.lists > 0 { protection = ProtectionFlow(seed: seed, profile) }
+    if profile.endangersStops { stops = StopsFlow(seed: seed) }
   }
 
   mutating func entries(_ count: Int) -> [Entry] { (0..<count).map { _ in next() } }
@@ -49,7 +51,9 @@ struct RandomFlow {
     advance()
     sequences[origin] += 1
     let dot = Dot(origin: OriginIndex(UInt32(origin)), sequence: sequences[origin])
-    return Entry(command: command(dot), dot: dot, stamp: stamp)
+    let entry = Entry(command: command(dot), dot: dot, stamp: stamp)
+    stops?.follow(entry)
+    return entry
   }
 
   /// To a later key; now and then minutes later, now and then the same stamp for the next origin.
@@ -106,6 +110,7 @@ struct RandomFlow {
     if profile.idLimits > 0, happens(profile.idLimits) {
       return .rememberIDs(atMost: [0, 1, 2, 3, 5, 8, 20, 10_000_000, 10_000_001][generator.pick(0...8)])
     }
+    if let aimed = stops?.commands(), let command = protection?.begin(aimed, at: origin) { return command }
     if protection != nil {
       let (instrument, account) = (instrument(), account())
       if let command = protection?.command(dot, stamp, instrument, account) { return command }

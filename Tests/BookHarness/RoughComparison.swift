@@ -24,6 +24,7 @@ struct RoughComparison: ~Copyable {
     var short = 0
     /// Audits in steps during which the sums have changed.
     var audits = 0
+    var branches: [StopBranch: Int] = [:]
   }
 
   private var engine: MatchingEngine
@@ -55,6 +56,7 @@ struct RoughComparison: ~Copyable {
     tally.queued += run.oracle.tally.queued
     tally.interrupted += run.oracle.tally.interrupted
     tally.unsliced += run.oracle.tally.unsliced
+    tally.branches.merge(run.oracle.tally.branches, uniquingKeysWith: +)
     return run.differenceInOneBatch(entries)
   }
 

@@ -18,13 +18,21 @@ extension LotTracker {
     var servesQueue = true
     /// The previous event has reduced a taker.
     var followsDecrement = false
+    /// The order that has made the newest fills, and the last trade before them.
+    var sweep: (taker: Dot, referenceTicks: Int64?)?
+    var amended: Dot?
+    /// The stalled stops that have had no reason to stall since the last trade. Looked up only.
+    var woken: Set<Dot> = []
+    /// How often a trade may have woken a stop.
+    var wakes = 0
   }
 
   var mayHaveSpentBudget: Bool { progress.steps + progress.unseenStepsMax >= budget.stepsMax }
 
-  /// The orders that are due to take in an instrument, oldest first.
+  /// The orders that are certainly due to take in an instrument, oldest first.
   func due(in instrument: Dot) -> [Account] {
     openIndices.filter { accounts[$0].isDue && accounts[$0].order.instrument == instrument }.map { accounts[$0] }
+      .filter { !$0.mayBeStalled }
   }
 
   /// The order whose turn to take this event belongs to, if the event names it.
@@ -34,7 +42,8 @@ extension LotTracker {
     case .filled(let fill): return self[fill.taker]
     case .triggered(let dot), .rested(let dot, _): return self[dot]
     case .cancelled(_, let cause, _) where !Self.takersEnds.contains(cause): return nil
-    case .cancelled(let dot, _, _), .reduced(let dot, _, _): return self[dot].flatMap { $0.place == nil ? $0 : nil }
+    case .cancelled(let dot, _, _), .reduced(let dot, _, _), .adjusted(let dot, _, _, _):
+      return self[dot].flatMap { $0.place == nil ? $0 : nil }
     default: return nil
     }
   }
@@ -54,8 +63,13 @@ extension LotTracker {
       progress.steps += 1
       try change(taker.dot, event) { $0.isQueued = false }
     }
+    if let taker, taker.mayBeStalled {
+      progress.fillsByTaker[taker.dot] = nil
+      try change(taker.dot, event) { $0.mayBeStalled = false }
+    }
     switch event {
-    case .accepted, .amended: (progress.servesQueue, progress.recentMatches, progress.fillsByTaker) = (false, 0, [:])
+    case .accepted, .amended:
+      (progress.servesQueue, progress.recentMatches, progress.fillsByTaker, progress.sweep) = (false, 0, [:], nil)
     case .triggered:
       try expect(progress.steps < budget.stepsMax, "\(event) after \(progress.steps) steps, beyond the budget")
       if taker?.isWaiting == true { progress.steps += 1 }
@@ -126,11 +140,16 @@ extension LotTracker {
 
   /// An upper bound on the slices within the taker's limit.
   private func stepsToClearBook(for taker: Account) -> Int {
-    open.reduce(0) { steps, maker in
-      guard !maker.isWaiting, maker.place != nil, maker.order.instrument == taker.order.instrument,
-        maker.order.side != taker.order.side, taker.allows(maker.priceTicks)
-      else { return steps }
-      return steps + (maker.order.displayLots == 0 ? 1 : Int(maker.open / maker.order.displayLots) + 2)
+    makers(for: taker).reduce(0) { steps, maker in
+      steps + (maker.order.displayLots == 0 ? 1 : Int(maker.open / maker.order.displayLots) + 2)
+    }
+  }
+
+  /// The resting orders within the taker's limit.
+  func makers(for taker: Account) -> [Account] {
+    open.filter {
+      !$0.isWaiting && $0.place != nil && $0.order.instrument == taker.order.instrument
+        && $0.order.side != taker.order.side && taker.allows($0.priceTicks)
     }
   }
 
@@ -138,13 +157,14 @@ extension LotTracker {
 
   /// Marks the due orders whose delay the budget explains. `checkAtRest` objects to the others.
   mutating func markQueued() {
-    for index in openIndices where accounts[index].isDue && !accounts[index].isQueued {
+    for index in openIndices where accounts[index].isDue && !accounts[index].isQueued && !accounts[index].mayBeStalled {
       let order = accounts[index]
       accounts[index].isQueued =
-        if order.isTriggered || order.lots.filled > 0 {
+        if order.isTriggered || order.lots.filled > 0, order.dot != progress.amended {
           progress.matches >= budget.stepsMax
         } else {
           mayHaveSpentBudget || due(in: order.order.instrument).contains(where: \.isQueued)
+            || progress.matches == 0 && hasStalled(in: order.order.instrument)
         }
       if order.extremeTicks != nil { accounts[index].extremeTicks = 0 }
     }

@@ -96,6 +96,9 @@ extension LotTracker {
       try expect(order.isHeld ? !working.isTerminal : working == .filled, "\(order), its working order is \(working)")
     }
     guard let other = otherLeg(of: order) else { return }
+    // Under rules 5 a stop-loss outlives a target that has ended at their release.
+    let isStopLoss = order.order.isStop && !order.order.protection.isTakeProfit
+    if budget != .unlimited, isStopLoss, !order.isHeld, other.isHeld, other.status.isTerminal { return }
     // Like a fill, a decrement wins against a trigger by the same incoming order.
     let hasWon =
       order.isTriggered || order.isQueued || order.lots.filled > 0

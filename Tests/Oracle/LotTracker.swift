@@ -27,6 +27,8 @@ package struct LotTracker: Sendable {
     var keepsRest = false
     /// An entry's budget has ended before this order could enter, or finish taking.
     package internal(set) var isQueued = false
+    /// A band may have stalled it since it last took. If not, it is queued.
+    var mayBeStalled = false
 
     package internal(set) var open: Int64 {
       get { Int64(lots.open) }
@@ -59,6 +61,8 @@ package struct LotTracker: Sendable {
   /// Where in `accounts` those are that are open or pending, rising.
   private(set) var openIndices: [Int] = []
   private(set) var lastTrade: [Dot: Int64] = [:]
+  /// Of the instruments that have ever had any.
+  private(set) var bands: [Dot: PriceBands] = [:]
   private var entries = 0
   private(set) var budget = StepBudget.unlimited
   var progress = Progress()
@@ -82,7 +86,7 @@ package struct LotTracker: Sendable {
   ) throws(Mistake) {
     let entry = Entry(command: command, dot: dot, stamp: stamp)
     entries += 1
-    progress = Progress()
+    progress = Progress(unseenStepsMax: stalled.count)
     if case .adoptRules(.budgets(let adopted)) = command, budget == .unlimited { budget = adopted }
     if case .order(let order) = command {
       try expect(indices[dot] == nil, "\(entry) comes again")
@@ -92,16 +96,27 @@ package struct LotTracker: Sendable {
       accounts.append(Account(dot: dot, order: order, priceTicks: order.priceTicks, lots: lots))
     }
     try checkExpiries(events, entry)
+    markStalled()
     for (step, event) in events.enumerated() {
       try judge(self, event)
       try countSteps(of: event)
       try follow(event, entry, Place(entry: entries, step: step))
+      markStalled()
     }
+    if case .change(let change) = command, events.contains(.done(entry: dot)) { setBands(change) }
+    try checkWoken()
     markQueued()
     for index in openIndices {
       try Self.checkAtRest(accounts[index], entry)
       try checkList(of: accounts[index])
     }
+  }
+
+  private mutating func setBands(_ change: InstrumentChange) {
+    var terms = TradingTerms()
+    terms.bands = bands[change.instrument] ?? terms.bands
+    let changed = change.terms.applied(to: terms).bands
+    if changed != terms.bands { bands[change.instrument] = changed }
   }
 
   /// Changes one order's account; it must balance afterwards, and its status may only go forward.
@@ -147,6 +162,8 @@ package struct LotTracker: Sendable {
     case .tracking(let dot): try track(dot, event)
     case .held(let dot): try hold(dot, event, place)
     case .released(let dot): try release(dot, event)
+    case .adjusted(let dot, let ticks, let lots, let reduced):
+      try adjust(dot, event, ticks: ticks, lots: lots, reduced: reduced)
     case .rested(let dot, let lots):
       let order = try account(dot, event)
       try expect(order.open == lots && order.place == nil && order.mayRest, "\(event): \(order)")
@@ -216,6 +233,8 @@ package struct LotTracker: Sendable {
     _ dot: Dot, _ event: EngineEvent, _ entry: Entry, _ price: Int64, _ lots: Int64
   ) throws(Mistake) {
     guard case .amend(let amend) = entry.command else { throw Mistake(text: "\(event) at \(entry)") }
+    let hasBudgets = budget != .unlimited
+    progress.amended = dot
     try change(dot, event) {
       let keepsPlace = price == $0.priceTicks && lots <= $0.open && !amend.forfeitsPriority
       if lots <= $0.open {
@@ -227,8 +246,8 @@ package struct LotTracker: Sendable {
       $0.open = lots
       $0.visible = min($0.visible, lots)
       if !keepsPlace {
-        $0.place = nil
-        $0.isWaiting = false
+        ($0.place, $0.isWaiting, $0.visible) = (nil, false, 0)
+        $0.keepsRest = hasBudgets && $0.isTriggered
       }
     }
   }
@@ -275,7 +294,9 @@ package struct LotTracker: Sendable {
       let isBefore = other.priceTicks == maker.priceTicks ? otherPlace < place : other.isBetter(than: maker)
       try expect(!isBefore, "\(event), but \(other.dot) comes first")
     }
+    if progress.sweep?.taker != fill.taker { progress.sweep = (fill.taker, lastTrade[fill.instrument]) }
     lastTrade[fill.instrument] = fill.priceTicks
+    wakeStalled(in: fill.instrument)
     for order in [maker, taker] { try checkOtherLeg(of: order, event) }
     showToStops(fill, now)
     for (dot, left) in [(fill.maker, fill.makerOpenLots), (fill.taker, fill.takerOpenLots)] {
@@ -300,9 +321,9 @@ package struct LotTracker: Sendable {
       return
     }
     try expect(order.status != .pending, "\(dot) was neither accepted nor rejected")
-    try expect((order.place != nil || order.isQueued) && order.open > 0, "\(dot) hangs in the air: \(order)")
+    try expect((order.place != nil || order.isDelayed) && order.open > 0, "\(dot) hangs in the air: \(order)")
     try expect(!order.order.isDue(at: stamp), "\(dot) should have expired")
-    if order.isQueued { return }
+    if order.isDelayed { return }
     if order.isWaiting {
       try expect(order.reached == nil, "\(dot) should have been triggered")
     } else {
@@ -317,7 +338,7 @@ package struct LotTracker: Sendable {
       if Int128(found.openLots) != order.lots.open || Int128(found.filledLots) != order.lots.filled
         || found.isWaiting != order.isWaiting || found.priceTicks != order.priceTicks
         || !order.isWaiting && found.visibleLots != order.visible || found.isHeld != order.isHeld
-        || (found.isTracking ? found.extremeTicks : nil) != order.extremeTicks || found.isQueued != order.isQueued
+        || (found.isTracking ? found.extremeTicks : nil) != order.extremeTicks || found.isQueued != order.isDelayed
       {
         return "\(found), but should be \(order)"
       }
@@ -336,13 +357,14 @@ extension LotTracker.Account {
   /// The entry that accepts it.
   fileprivate var placingEntry: Dot { order.protection.role?.list(of: dot) ?? dot }
 
+  fileprivate var isDelayed: Bool { isQueued || mayBeStalled }
+
   fileprivate var mayRest: Bool {
-    (order.type == .limit || order.type == .stopLimit)
-      && (order.timeInForce == .goodTillCancel || order.timeInForce == .goodTillDate)
+    priceTicks != 0 && (order.timeInForce == .goodTillCancel || order.timeInForce == .goodTillDate)
   }
 
   func allows(_ price: Int64) -> Bool {
-    if order.type == .market || order.type == .stop { return true }
+    if priceTicks == 0 { return true }
     return order.side == .buy ? price <= priceTicks : price >= priceTicks
   }
 

@@ -6,6 +6,7 @@ extension Oracle {
   struct CurrentEntry: Sendable {
     var key = OrderKey.zero
     var steps = 0
+    var woken = 0
     var isServing = false
     var mayTake = true
   }
@@ -37,6 +38,7 @@ extension Oracle {
     if queue(book).isEmpty { books[book].rota = Rota(stamp: current.key.stamp) }
     let ticket = isInterrupted ? 1 : queue(book).first { $0.order.account == order.account && $0.ticket != 1 }?.ticket
     if ticket == nil { books[book].rota.lastDrawn += 1 }
+    if isInterrupted { entered.insert(order.dot) }
     var order = order
     (order.isQueued, order.extremeTicks) = (true, 0)
     wait(order, book, current.key, ticket: ticket ?? books[book].rota.lastDrawn)

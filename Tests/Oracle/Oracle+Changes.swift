@@ -109,6 +109,7 @@ extension Oracle {
   /// Cancels open or triggered orders, by dot.
   mutating func cancel(_ orders: [RestingOrder], _ reason: CancelCause) {
     for order in orders.sorted(by: { $0.dot < $1.dot }) {
+      count(.stalledCancelled, if: isStalled(order))
       if let place = place(of: order.dot) { remove(place) }
       steps.removeAll { if case .enter(let other) = $0.step { other.dot == order.dot } else { false } }
       events.append(.cancelled(order: order.dot, reason: reason, openLots: order.openLots))
@@ -120,7 +121,7 @@ extension Oracle {
     let found = find(amend.target, amend.account, dot) { $0.reject(dot, .unknownOrder, $1) }
     guard let place = found else { return }
     var order = self[place]
-    let hasLimit = order.type == .limit || order.type == .stopLimit
+    let hasLimit = order.priceTicks != 0
     if let price = amend.priceTicks, !hasLimit || !Self.isPlausible(price) {
       return reject(dot, .invalidPrice, order.dot)
     }
@@ -163,12 +164,15 @@ extension Oracle {
       events.append(
         .amended(
           order: order.dot, by: dot, priceTicks: order.priceTicks, openLots: open, reducedLots: openBefore - open))
+      noteReduction(of: order, by: openBefore - open, order.isHeld ? .heldAmended : .workingAmended)
+      count(.stalledReduced, if: open < openBefore && isStalled(order))
       order.visibleLots = min(order.visibleLots, open)
       if keepsPlace, let place = self.place(of: order.dot) { self[place] = order }
     }
     if amend.renames, takeID(of: amend, for: order.dot) { return cancel([order], .tombstone) }
     if keepsPlace { return }
     remove(place)
+    if hasBudgets, order.isStop, !place.isWaiting { return reenter(stop: order, place.book) }
     guard place.isWaiting else { return enter(order, place.book, depth: 0) }
     wait(order, place.book, key)
     events.append(.waiting(order: order.dot, openLots: open))
@@ -199,12 +203,12 @@ extension Oracle {
     return books[book].resting[side.int].filter { $0.priceTicks == priceTicks }
   }
 
-  /// Stop-losses, take-profits, tracking stops, held and queued orders, each in the order of their queue.
+  /// Stop-losses, take-profits, tracking stops, held, queued and stalled orders, each in the order of their queue.
   package func stops(of instrument: Dot, _ side: Side) -> [RestingOrder] {
     guard let book = book(instrument) else { return [] }
     let queues: [WaitingQueue] =
       side == .buy ? [.rising, .falling, .trailingBuys] : [.falling, .rising, .trailingSells]
-    return (queues + [.held, .triggered]).flatMap { books[book].waiting(in: $0) }.map(\.order).filter {
+    return (queues + [.held, .triggered, .stalled]).flatMap { books[book].waiting(in: $0) }.map(\.order).filter {
       $0.side == side
     }
   }

@@ -91,7 +91,7 @@ extension Oracle.Book {
   }
 
   func allowsLimit(of order: RestingOrder) -> Bool {
-    if order.type == .market || order.type == .stop { return true }
+    if order.priceTicks == 0 { return true }
     return order.side == .buy
       ? has(order.priceTicks, between: .limitBidDown, .limitBidUp, of: lastTrade)
       : has(order.priceTicks, between: .limitAskDown, .limitAskUp, of: lastTrade)

@@ -85,14 +85,21 @@ extension Oracle {
       for bound in PriceBound.allCases { node.put(optional: book.terms.bands[bound].map { UInt64($0.millionths) }) }
     }
     putProtection(of: book, &node)
-    guard !book.waiting(in: .triggered).isEmpty else { return node.hash }
+    putQueue(of: book, &node)
+    guard !book.waiting(in: .stalled).isEmpty else { return node.hash }
+    node.writer.write(UInt8(27))
+    node.writer.write(sideNode(.stalled, book))
+    return node.hash
+  }
+
+  private func putQueue(of book: Book, _ node: inout HashNode) {
+    guard !book.waiting(in: .triggered).isEmpty else { return }
     node.writer.write(UInt8(22))
     node.writer.write(sideNode(.triggered, book))
     for ticket in [book.rota.lastServed, book.rota.lastOfRound, book.rota.lastDrawn, book.rota.highestServed] {
       node.writer.writeFixed(ticket)
     }
     node.writer.writeFixed(book.rota.stamp.value)
-    return node.hash
   }
 
   private func putProtection(of book: Book, _ node: inout HashNode) {
@@ -189,11 +196,13 @@ extension Oracle {
     if !order.protection.isNone { flags += 8192 }
     let newID = newID(of: order.dot)
     if newID != nil { flags += 16_384 }
+    if reducedLots[order.dot] != nil { flags += 32_768 }
     node.put(order.dot)
     node.writer.writeFixed(order.account.value)
     node.writer.writeFixed(order.openLots)
     node.writer.writeFixed(order.filledLots)
     node.writer.writeFixed(flags)
+    if let lots = reducedLots[order.dot] { node.writer.writeFixed(lots) }
     if order.displayLots != 0 {
       node.writer.writeFixed(order.displayLots)
       node.writer.writeFixed(order.visibleLots)
@@ -208,6 +217,7 @@ extension Oracle {
       node.writer.writeFixed(Self.word(order.protection))
     }
     if key != nil && !order.protection.isNone || order.isQueued { node.writer.writeFixed(order.stopPriceTicks) }
+    if order.isQueued { node.writer.write(UInt8(entered.contains(order.dot) ? 1 : 0)) }
     if !order.list.isNone {
       node.put(order.listClientID)
       if !order.listClientID.isNone, let name = self.names(of: order.list).first {

@@ -39,12 +39,14 @@ extension Oracle {
     for leg in triggered where triggered.contains(leg) { endOtherLeg(of: leg) }
   }
 
-  /// The list's working order is filled: its held orders are judged and placed like new ones.
-  mutating func release(_ list: Dot, _ key: OrderKey, depth: Int) {
-    var held = members(of: list).filter(\.isHeld)
+  /// The list's working order is filled: its held orders are placed. Before rules 5 they are judged like new ones.
+  mutating func release(after working: RestingOrder, _ key: OrderKey, depth: Int) {
+    var held = members(of: working.list).filter(\.isHeld)
     guard let book = held.first.flatMap({ book($0.instrument) }) else { return }
     for index in held.indices { held[index].isHeld = false }
-    if let reason = refusal(ofStarting: held, book) {
+    if hasBudgets {
+      held = fit(held, after: working, book)
+    } else if let reason = refusal(ofStarting: held, book) {
       return cancel(held, reason == .insufficientFunds ? .releaseUnfunded : .releaseRefused)
     }
     for order in held {

@@ -99,15 +99,28 @@ extension Oracle {
   /// Why the instrument's minimum or the account's money forbids a new order.
   /// - Parameter quoteValue: as the order names it; `order` has the quantity that follows from it.
   func refusal(of order: RestingOrder, quoteValue: Int64, _ book: Int) -> RejectCause? {
-    let instrument = books[book].instrument
-    guard let asset = instrument.asset(paidBy: order.side) else { return nil }
-    let best = books[book].resting[order.side.opposite.int].first?.priceTicks
     if isBelowMinimum(order, quoteValue: quoteValue, book) { return .belowMinimum }
+    return lacksFunds(order, quoteValue: quoteValue, book) ? .insufficientFunds : nil
+  }
+
+  func lacksFunds(_ order: RestingOrder, quoteValue: Int64, _ book: Int) -> Bool {
+    let instrument = books[book].instrument
+    guard let asset = instrument.asset(paidBy: order.side) else { return false }
+    let best = books[book].resting[order.side.opposite.int].first?.priceTicks
     var needed = instrument.lock(order)
     if order.type == .market && order.side == .buy {
       needed = instrument.worth(quoteValue != 0 ? quoteValue : best ?? 0, 1)
     }
-    return needed > free(order.account, asset) ? .insufficientFunds : nil
+    return needed > free(order.account, asset)
+  }
+
+  /// How many of these lots the order could lock.
+  func covered(_ lots: Int64, of order: RestingOrder, _ book: Int) -> Int64 {
+    let instrument = books[book].instrument
+    guard let asset = instrument.asset(paidBy: order.side) else { return lots }
+    let one = order.side == .buy ? instrument.worth(order.priceTicks, 1) : instrument.size(1)
+    let money = free(order.account, asset)
+    return one > money ? 0 : one.times(lots) <= money ? lots : Int64(money.narrow / one.narrow)
   }
 
   /// False for a new order that has no price to count at.
@@ -132,7 +145,7 @@ extension Oracle {
     if !books[book].allowsLimit(of: order) { return .outsidePriceBand }
     guard let funding = instrument.funding, let asset = instrument.asset(paidBy: order.side) else { return nil }
     let worth = instrument.worth(order.priceTicks, order.openLots + order.filledLots)
-    if order.type != .stop && worth < Wide(funding.minNotional) { return .belowMinimum }
+    if order.priceTicks != 0 && worth < Wide(funding.minNotional) { return .belowMinimum }
     return instrument.lock(order) > free(order.account, asset) + instrument.lock(old) ? .insufficientFunds : nil
   }
 
@@ -162,7 +175,7 @@ extension Oracle {
 
   /// The money that an order may spend now; nil if it was checked for all that it can cost, or needs none.
   func budget(of order: RestingOrder, _ book: Int) -> Wide? {
-    guard order.side == .buy, order.type == .market || order.type == .stop else { return nil }
+    guard order.side == .buy, order.priceTicks == 0 else { return nil }
     return books[book].instrument.funding.map { free(order.account, $0.quote) }
   }
 

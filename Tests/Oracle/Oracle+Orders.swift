@@ -33,7 +33,10 @@ extension Oracle {
       open.openLots = lots
     }
     if let reason = refusal(of: open, quoteValue: order.quoteValue, book) { return reject(dot, reason) }
-    if exceedsUnbackedShare([open], held: 0, book) { return reject(dot, .tooManyOrders) }
+    if exceedsUnbackedShare([open], held: 0, book) {
+      count(.noRoomToStall, if: triggersAtOnce(open, book) && mayEnter(book))
+      return reject(dot, .tooManyOrders)
+    }
     if order.postOnly && wouldTrade(open, book) { return reject(dot, .wouldTrade) }
     if order.quoteValue != 0 { events.append(.sized(order: dot, quantityLots: open.openLots)) }
     events.append(.accepted(order: dot))
@@ -99,11 +102,7 @@ extension Oracle {
 
   /// May an order trade at this price?
   static func isWithinLimit(_ order: RestingOrder, _ price: Int64) -> Bool {
-    switch (order.type, order.side) {
-    case (.market, _), (.stop, _): true
-    case (.limit, .buy), (.stopLimit, .buy): price <= order.priceTicks
-    case (.limit, .sell), (.stopLimit, .sell): price >= order.priceTicks
-    }
+    order.priceTicks == 0 || (order.side == .buy ? price <= order.priceTicks : price >= order.priceTicks)
   }
 
   /// Would the order meet another one's price, if it entered now?
@@ -123,7 +122,7 @@ extension Oracle {
       let isFilled = events.contains {
         if case .filled(let fill) = $0 { fill.taker == order.dot && fill.takerOpenLots == 0 } else { false }
       }
-      if isFilled { steps.append((.release(list: order.list), depth + 1)) } else { endDependants(of: order) }
+      if isFilled { steps.append((.release(working: after), depth + 1)) } else { endDependants(of: order) }
     }
     decideTriggeredLegs()
   }
@@ -133,22 +132,29 @@ extension Oracle {
     if order.timeInForce == .fillOrKill, let reason = obstacle(toFilling: order, book) {
       return cancel([order], reason)
     }
+    let reference = books[book].lastTrade
     switch match(&order, book, depth: depth) {
     case .cancelled: return
+    case .outsideBand: return holdBack(order, book, reference: reference)
     case .outOfSteps: return keepsRest ? enqueue(order, book, isInterrupted: true) : cancel([order], .tooManySteps)
     case .done: if order.openLots == 0 { return }
     }
-    if order.type == .market || order.type == .stop {
+    if order.priceTicks == 0 {
       events.append(.cancelled(order: order.dot, reason: .market, openLots: order.openLots))
     } else if order.timeInForce == .immediateOrCancel {
       events.append(.cancelled(order: order.dot, reason: .immediateOrCancel, openLots: order.openLots))
     } else if books[book].isTooGoodToTake(order) {
-      events.append(.cancelled(order: order.dot, reason: .priceBand, openLots: order.openLots))
+      holdBack(order, book, reference: reference)
     } else {
-      order.visibleLots = Self.shown(order)
-      insert(order, book)
-      events.append(.rested(order: order.dot, openLots: order.openLots))
+      rest(order, book)
     }
+  }
+
+  mutating func rest(_ order: RestingOrder, _ book: Int) {
+    var order = order
+    order.visibleLots = Self.shown(order)
+    insert(order, book)
+    events.append(.rested(order: order.dot, openLots: order.openLots))
   }
 
   /// A fill-or-kill order that ends costs its entry the steps that it would have taken without bands.
@@ -219,8 +225,9 @@ extension Oracle {
   private enum MatchEnd {
     /// It is filled, or finds nothing more within its limit.
     case done
-    /// By the band, by self-trade prevention or for lack of money.
+    /// By self-trade prevention or for lack of money.
     case cancelled
+    case outsideBand
     case outOfSteps
   }
 
@@ -239,10 +246,7 @@ extension Oracle {
         traded = nil
       }
       if !Self.isWithinLimit(taker, maker.priceTicks) { return .done }
-      if !books[book].allowsFill(at: maker.priceTicks, by: taker.side, reference: reference) {
-        events.append(.cancelled(order: taker.dot, reason: .priceBand, openLots: taker.openLots))
-        return .cancelled
-      }
+      if !books[book].allowsFill(at: maker.priceTicks, by: taker.side, reference: reference) { return .outsideBand }
       if current.steps - stepsBefore == stepsMax { return .outOfSteps }
       let isSelfTrade = taker.selfTradePrevention != .none && maker.account == taker.account
       let filledBefore = taker.filledLots
@@ -297,7 +301,7 @@ extension Oracle {
     }
     events.append(.filled(fill))
     settle(fill, maker: maker.account, taker: taker.account, book)
-    if maker.isWorking && maker.openLots == 0 { steps.append((.release(list: maker.list), depth + 1)) }
+    if maker.isWorking && maker.openLots == 0 { steps.append((.release(working: maker), depth + 1)) }
     return lots < wanted
   }
 
@@ -317,6 +321,8 @@ extension Oracle {
       maker.openLots -= lots
       maker.visibleLots -= lots
       taker.openLots -= lots
+      noteReduction(of: maker, by: lots, .workingMakerDecremented)
+      noteReduction(of: taker, by: lots, .workingTakerDecremented)
       events.append(.reduced(order: maker.dot, lots: lots, openLots: maker.openLots))
       events.append(.reduced(order: taker.dot, lots: lots, openLots: taker.openLots))
       if maker.openLots == 0 || isReducedTooFar(maker, book) {

@@ -23,8 +23,8 @@ extension Oracle {
 
   /// Would more of an account's orders wait without locking anything than it may have, with these new ones?
   func exceedsUnbackedShare(_ orders: [RestingOrder], held: Int, _ book: Int) -> Bool {
-    let new =
-      held + orders.count { $0.type == .stop && $0.side == .buy && !(triggersAtOnce($0, book) && mayEnter(book)) }
+    let mayWait = !mayEnter(book) || hasBudgets && !books[book].terms.bands.isEmpty
+    let new = held + orders.count { $0.type == .stop && $0.side == .buy && (mayWait || !triggersAtOnce($0, book)) }
     guard hasShares, books[book].instrument.funding != nil, new > 0 else { return false }
     return unbackedOrders(of: orders[0].account) + new > terms(of: orders[0].account).unbackedOrdersMax
   }

@@ -6,7 +6,7 @@ extension Oracle {
   /// What an entry still has to do when its incoming order is done.
   enum Step: Sendable {
     case enter(RestingOrder)
-    case release(list: Dot)
+    case release(working: RestingOrder)
   }
 
   /// Stops that were triggered and have not entered yet.
@@ -65,6 +65,7 @@ extension Oracle {
 
   /// An incoming order has made its trades at one price: extremes move, and the stops that it reaches stand in line.
   mutating func trigger(_ book: Int, at price: Int64, depth: Int) {
+    wakeStalled(book, depth: depth)
     var reached: [Waiting] = []
     for side in 0...1 {
       for index in books[book].stops[side].indices {
@@ -97,11 +98,12 @@ extension Oracle {
       let (step, depth) = steps.removeFirst()
       tally.deepestCascade = max(tally.deepestCascade, depth)
       switch step {
-      case .release(let list):
+      case .release(let working):
         current.steps += 1
-        release(list, key, depth: depth)
+        release(after: working, key, depth: depth)
       case .enter(let order):
         guard let book = book(order.instrument) else { continue }
+        count(.wokenJoinsQueue, if: order.isQueued && !mayEnter(book))
         if mayEnter(book) { enter(triggered: order, book, depth: depth) } else { enqueue(order, book) }
       }
     }
@@ -119,7 +121,7 @@ extension Oracle {
 /// The queues in which the book hash and the queries have waiting orders.
 enum WaitingQueue: UInt8 {
   case rising = 2
-  case falling, trailingBuys, trailingSells, held, triggered
+  case falling, trailingBuys, trailingSells, held, triggered, stalled
 }
 
 extension Oracle.Book {
@@ -139,6 +141,7 @@ extension Oracle.Waiting {
 extension RestingOrder {
   var waitingPlace: (queue: WaitingQueue, level: Int64) {
     if isHeld { return (.held, 1) }
+    if isQueued { return (.stalled, 1) }
     if isTracking { return (side == .buy ? .trailingBuys : .trailingSells, Int64(protection.trailingBasisPoints)) }
     return (waitsForRise ? .rising : .falling, stopPriceTicks)
   }

@@ -6,14 +6,14 @@ import Primitives
 /// Written from the rules, not from the engine. It undoes nothing: taking back is keeping a copy. It forgets nothing
 /// either: an order leaves half a kilobyte. Dictionaries answer questions here; nothing goes through one.
 package struct Oracle: Sendable {
-  /// A stop that has not been triggered, a held order, or a queued one.
+  /// A stop that has not been triggered, a held order, or a queued or stalled one.
   package struct Waiting: Equatable, Sendable {
     package var order: RestingOrder
     /// Key of the entry by which it began to wait where it waits now.
     package var key: OrderKey
     /// Rises with each order that begins to wait or to track.
     var arrival: Int
-    /// Set while it is queued.
+    /// Set while it waits for a budget. A stalled stop has none.
     var ticket: Int64?
   }
   /// One instrument.
@@ -112,6 +112,10 @@ package struct Oracle: Sendable {
   /// In the order of their entries.
   var parts: [Part] = []
   var arrivals = 0
+  /// What amends and decrements have taken off working and held orders under rules 5.
+  var reducedLots: [Dot: Int64] = [:]
+  /// The orders that were interrupted, stalled, or entered again by an amend.
+  var entered: Set<Dot> = []
   /// First in, first out; each with its depth in the cascade.
   var steps: [(step: Step, depth: Int)] = []
   /// Of the last entry.
@@ -306,6 +310,7 @@ extension Oracle {
     package var interrupted = 0
     /// Fills and decrements that took more than an iceberg showed.
     package var unsliced = 0
+    package var branches: [StopBranch: Int] = [:]
 
     package init() {}
   }

@@ -10,7 +10,7 @@ package struct OrderLots: Equatable, Sendable {
   package var cancelled: Int128 = 0
   package var expired: Int128 = 0
   package var rejected: Int128 = 0
-  /// By self-trade prevention or by amends.
+  /// By self-trade prevention, by amends, or by the book itself.
   package var reduced: Int128 = 0
 
   package init(placed: Int128) { self.placed = placed }
@@ -64,7 +64,7 @@ extension Oracle {
           $0.open -= Int128(open)
           $0.expired += Int128(open)
         }
-      case .reduced(let dot, let taken, _):
+      case .reduced(let dot, let taken, _), .adjusted(let dot, _, _, let taken):
         change(dot) {
           $0.open -= Int128(taken)
           $0.reduced += Int128(taken)

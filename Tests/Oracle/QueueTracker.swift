@@ -53,6 +53,8 @@ package struct QueueTracker: Sendable {
       try Self.checkRotation(event, lots, &turns)
     }
     self.turns = turns
+    // An amend may queue a resting stop again.
+    for case .rested(let order, _) in events { self.singles[order] = nil }
     queued = lots.openIndices.filter { lots.accounts[$0].isQueued }.map { lots.accounts[$0] }
     if !queued.isEmpty { noteSingles(before: before, events) }
     if case .change(let change) = command, let status = change.tradingStatus, events.contains(.done(entry: dot)) {
@@ -66,7 +68,7 @@ package struct QueueTracker: Sendable {
   /// Leaves out accounts that may have had a turn already.
   private mutating func noteSingles(before: [LotTracker.Account], _ events: [EngineEvent]) {
     let named = events.flatMap { [$0.subjects.first, $0.subjects.second] }.compactMap { $0.flatMap { lots[$0] } }
-    let known = Set((before + named).map { Member($0.order) })
+    let known = Set((before + named + lots.stalled).map { Member($0.order) })
     for (member, orders) in Dictionary(grouping: queued, by: { Member($0.order) })
     where orders.count == 1 && !known.contains(member) {
       singles[orders[0].dot] = lots.accounts.count
@@ -77,7 +79,7 @@ package struct QueueTracker: Sendable {
   private static func checkLaterStop(_ event: EngineEvent, _ lots: LotTracker, _ singles: [Dot: Int]) throws(Mistake) {
     guard case .triggered(let dot) = event, !singles.isEmpty, let own = lots[dot]?.order else { return }
     let others = lots.due(in: own.instrument).filter { $0.isQueued && $0.order.account != own.account }
-    guard others.allSatisfy({ singles[$0.dot] != nil }) else { return }
+    guard others.allSatisfy({ singles[$0.dot] != nil }), !lots.hasStalled(in: own.instrument) else { return }
     for other in others {
       let later = lots.accounts.dropFirst(singles[other.dot] ?? .max)
       try expect(!later.contains { $0.dot == dot }, "the later stop \(dot) enters before \(other.dot)")
@@ -98,8 +100,9 @@ package struct QueueTracker: Sendable {
       } else if !lots.mayHaveSpentBudget {
         turns.objection = text + ", without spending a budget on the queue"
       }
-    case .cancelled(_, .stopsWaiting, _):
-      try expect(turns.objection != nil, "\(event), but its account holds nobody back")
+    case .cancelled(let dot, .stopsWaiting, _):
+      let isUncertain = lots[dot].map { lots.hasStalled(in: $0.order.instrument) } ?? false
+      try expect(turns.objection != nil || isUncertain, "\(event), but its account holds nobody back")
     default:
       if case .filled = event, let text = turns.objection { throw Mistake(text: text) }
       if let taker = lots.taker(in: event) { turns.served.insert(taker.order.account) }
@@ -110,6 +113,8 @@ package struct QueueTracker: Sendable {
     guard let order = lots.taker(in: event) ?? event.subjects.first.flatMap({ lots[$0] }), order.isDue else { return }
     turns.ahead[Member(order.order)] = nil
     guard case .triggered = event else { return }
+    // A stop that stalls again uses a turn without an event.
+    for stop in lots.stalled { turns.ahead[Member(stop.order)] = nil }
     let account = order.order.account
     var seen: Set = [account]
     for other in lots.due(in: order.order.instrument) where other.isQueued && seen.insert(other.order.account).inserted

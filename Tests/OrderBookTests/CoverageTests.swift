@@ -15,7 +15,7 @@ import Testing
 
   private static let events = [
     "accepted", "waiting", "triggered", "rested", "refreshed", "filled", "cancelled", "expired", "reduced", "amended",
-    "rejected", "instrumentDefined", "sized", "done", "tracking", "held", "released",
+    "rejected", "instrumentDefined", "sized", "done", "tracking", "held", "released", "adjusted",
   ]
   private static let situations = [
     "cascade of 3", "iceberg refreshed 3 times by one order", "fill-or-kill filled",
@@ -72,6 +72,11 @@ import Testing
         var flow = RandomFlow(seed: seed, profile)
         Self.run(flow.entries(400), &counts)
       }
+    }
+    // `StopOracleTests` demands each branch of these flows.
+    for profile in FlowProfile.endangered {
+      var flow = RandomFlow(seed: 1, profile)
+      Self.run(flow.entries(400), &counts)
     }
     Self.run(Self.tooManyInstruments, &counts)
     let rare = Self.required.filter { counts.counts[$0, default: 0] < ($0.hasSuffix("tooManyInstruments") ? 1 : 5) }
@@ -159,6 +164,7 @@ import Testing
     case .tracking: counts.see("tracking")
     case .held: counts.see("held")
     case .released: counts.see("released")
+    case .adjusted: counts.see("adjusted")
     }
   }
 

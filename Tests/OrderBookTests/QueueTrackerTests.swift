@@ -28,7 +28,7 @@ import Testing
     return tracker.lots.difference(book)
   }
 
-  @Test(arguments: FlowProfile.budgeted) func theEngineIsFair(on profile: FlowProfile) {
+  @Test(arguments: FlowProfile.budgeted + FlowProfile.endangered) func theEngineIsFair(on profile: FlowProfile) {
     let failure = explore(profile, seeds: 43_001...43_006, entries: 400) { entries, _ in problem(entries) }
     #expect(failure == nil, "\(failure ?? "")")
   }

@@ -1,0 +1,27 @@
+/// The branches by which rules 5 keep a stop alive. The oracle counts them, so a test can demand that it meets each.
+package enum StopBranch: CaseIterable, Sendable {
+  // Reductions that a release takes into account
+  case workingAmended, heldAmended, workingMakerDecremented, workingTakerDecremented
+
+  // Releases
+  case heldBeforeAdoption, releasedBelowMinimum, releasedOutsideBand, releasedOffStep
+  case targetCrosses, targetBlocks, loneLeg
+  case shrunkInProportion, shrunkToOneLot, shrunkAfterOwnReduction, sellShrunkToBalance, buyShrunkToBalance
+  case exitsUnfunded, stopLossUnfunded, otherMemberUnfunded
+
+  // Bands
+  case restsWithoutLimit, restsWithLimit, restsInsteadOfBlocking, restsAfterFills, buyCut, buyCutToNothing
+  case stallsCrossing, stallsBlocking, stallsOverflowing, immediateStopEnds
+
+  // Stalled stops
+  case woken, severalWoken, leftStalled, wokenJoinsQueue, stalledReduced, stalledCancelled
+
+  // Amends of a resting stop, and the share of unbacked orders
+  case amendEnters, amendOfEdgePrice, amendJoinsQueue, amendInterrupted, noRoomToStall
+}
+
+extension Oracle {
+  mutating func count(_ branch: StopBranch, if isTaken: Bool = true) {
+    if isTaken { tally.branches[branch, default: 0] += 1 }
+  }
+}
