@@ -175,6 +175,16 @@ package enum Defect: Sendable {
   /// Releases held orders although their working order was not filled.
   case releasesUnfilled
 
+  // Stops that must protect
+  /// A band cancels a triggered stop.
+  case bandEndsStop
+  /// Exits do not shrink to the balance.
+  case keepsExitSize
+  /// A release judges held orders like new ones: by the minimum, the band of limit prices and their whole cost.
+  case judgesTwice
+  /// A target that is refused at its release ends the stop too.
+  case targetEndsStop
+
   // Queues of triggered stops
   /// A later order neither serves the queue nor waits for it.
   case overtakesQueue
@@ -351,6 +361,11 @@ package enum Defect: Sendable {
     case .cancelsOneOfList: return [.listCancel: no]
     case .undoKeepsExtreme: return [.extremeUndo: no]
     case .releasesUnfilled: return [.release: no]
+
+    case .bandEndsStop: return [.stopRest: no]
+    case .keepsExitSize: return [.exitSize: no]
+    case .judgesTwice: return [.judgedOnce: no]
+    case .targetEndsStop: return [.loneStop: no]
 
     case .overtakesQueue: return [.queueFirst: no]
     case .keepsTurn: return [.queueTurns: no]

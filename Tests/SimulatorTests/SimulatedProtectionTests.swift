@@ -1,3 +1,4 @@
+import OrderBook
 import Primitives
 import Testing
 
@@ -30,6 +31,8 @@ import Testing
     (.dropsLegLock, "funds", "its open orders need"), (.repeatsLists, "one leg", "under the list id"),
     (.repeatsLists, "double entry", "and again as"), (.cancelsOneOfList, "whole lists", "stays open"),
     (.undoKeepsExtreme, "triggers", "extreme"), (.releasesUnfilled, "held orders", "is not filled"),
+    (.bandEndsStop, "stops", "ends as priceBand"), (.keepsExitSize, "stops", "ends as releaseUnfunded"),
+    (.judgesTwice, "stops", "ends as release"), (.targetEndsStop, "stops", "ends as releaseRefused"),
   ])
   func aDefectIsSeen(_ defect: Defect, by name: String, words: String) throws {
     let checker = try #require(Checkers.all(nodes: 4).first { $0.name == name })
@@ -44,5 +47,37 @@ import Testing
       return
     }
     Issue.record("no seed shows \(defect)")
+  }
+
+  /// A stop that trades had no reason to end just before, and an adjusted one had none to lose another lot.
+  @Test func aForgedEndOfAStopIsSeen() {
+    let world = run(1, seconds: 4, only: StopsChecker())
+    var (checker, orders) = (StopsChecker(), FinalOrders())
+    var (ends, cuts) = (0, 0)
+    for entry in world.history.entries {
+      for (index, event) in entry.events.enumerated() {
+        var lies: [EngineEvent] = []
+        if case .filled(let fill) = event, ends < 20, orders.hasRules5, let stop = orders[fill.taker],
+          stop.order.isStop, stop.order.timeInForce.rests, stop.order.selfTradePrevention == .none
+        {
+          lies = CancelCause.allCases.map { .cancelled(order: stop.dot, reason: $0, openLots: stop.openLots) }
+          lies.append(.expired(order: stop.dot, openLots: stop.openLots))
+          lies.append(.reduced(order: stop.dot, lots: 1, openLots: stop.openLots - 1))
+          ends += 1
+        } else if case .adjusted(let dot, let ticks, let lots, let cut) = event, orders[dot]?.order.isStop == true {
+          lies = [.adjusted(order: dot, priceTicks: ticks, openLots: lots - 1, reducedLots: cut + 1)]
+          cuts += 1
+        }
+        for lie in lies {
+          var (forged, judge) = (entry, checker)
+          forged.events = entry.events.prefix(index) + [lie]
+          #expect(judge.finalised(forged, world.nodes[0], world) != nil, "\(lie)")
+        }
+        orders.follow(event, of: entry)
+      }
+      orders.finish(entry)
+      #expect(checker.finalised(entry, world.nodes[0], world) == nil)
+    }
+    #expect(ends == 20 && cuts > 0)
   }
 }

@@ -84,6 +84,7 @@ package enum Checkers {
       ResubmissionChecker(nodes: nodes), OutcomesChecker(), ExtentChecker(), LimitsChecker(), StructureChecker(),
       FinalityChecker(nodes: nodes), MajorityChecker(nodes: nodes), DamageChecker(), SharesChecker(),
       TallyChecker(nodes: nodes), OneLegChecker(), HeldOrdersChecker(), WholeListsChecker(), TriggersChecker(),
+      StopsChecker(),
     ]
   }
 }

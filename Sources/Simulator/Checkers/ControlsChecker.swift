@@ -34,10 +34,6 @@ struct ControlsChecker: Checker {
     for event in item.events {
       if let text = follow(event, of: item) { return "\(item.dot): \(text)" }
     }
-    // A stop that triggers at once and runs out of steps stays open without an event.
-    for (dot, order) in item.placed where world.isQueued(dot) && ownerByOpenOrder[dot] == nil {
-      if let text = open(dot, order) { return "\(item.dot): \(text)" }
-    }
     return item.rejection == nil ? carryOut(item).map { "\(item.dot): \($0)" } : nil
   }
 
@@ -64,7 +60,8 @@ struct ControlsChecker: Checker {
 
   private mutating func follow(_ event: EngineEvent, of item: FinalEntry) -> String? {
     switch event {
-    case .rested(let dot, _), .waiting(let dot, _), .held(let dot):
+    // A stop that triggers at once may stall or run out of steps, and then stays open without another event.
+    case .rested(let dot, _), .waiting(let dot, _), .held(let dot), .triggered(let dot):
       guard ownerByOpenOrder[dot] == nil, let order = item.order(dot) else { return nil }
       return escapedFreeze(item) ?? open(dot, order)
     case .cancelled(let order, _, _), .expired(let order, _): close(order)

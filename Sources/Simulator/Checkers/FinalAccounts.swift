@@ -56,6 +56,14 @@ struct FinalAccounts {
   func owner(ofOpen order: Dot) -> AccountID? { openOrderByDot[order]?.account }
   func openOrders(of account: AccountID) -> Int { openCountByAccount[account] ?? 0 }
 
+  /// How many lots the free balance of the order's account covers at a price; `.max` if they need nothing.
+  func coveredLots(of order: Order, at ticks: Int64) -> Int64 {
+    guard let terms = termsByInstrument[order.instrument], order.side == .sell || ticks != 0 else { return .max }
+    let key = Key(account: order.account, asset: order.side == .buy ? terms.funding.quote : terms.funding.base)
+    let free = holdingByKey[key].map { holdings[$0].owned - holdings[$0].needed } ?? 0
+    return Int64(clamping: free / (order.side == .buy ? Int128(ticks) * terms.valueUnits : terms.lotUnits))
+  }
+
   // MARK: Events
 
   /// Takes the next event of an entry.
@@ -67,6 +75,7 @@ struct FinalAccounts {
     case .cancelled(let dot, _, _), .expired(let dot, _): set(dot, lots: 0)
     case .reduced(let dot, _, let lots): set(dot, lots: lots)
     case .amended(let dot, _, let ticks, let lots, _): set(dot, lots: lots, ticks: ticks)
+    case .adjusted(let dot, let ticks, let lots, _): change(dot) { ($0.limitTicks, $0.lots) = (ticks, lots) }
     case .filled(let fill): return settle(fill) ?? overdraft()
     case .instrumentDefined, .done: carryOut(item)
     case .held(let dot): change(dot) { $0.isHeld = true }

@@ -63,7 +63,8 @@ struct FinalLists {
     case .expired(let dot, _): change(dot) { $0.isOpen = false }
     case .triggered(let dot): change(dot) { $0.isTriggered = true }
     case .released(let dot): change(dot) { $0.isReleased = true }
-    case .reduced(let dot, _, let lots), .amended(let dot, _, _, let lots, _): change(dot) { $0.openLots = lots }
+    case .reduced(let dot, _, let lots), .amended(let dot, _, _, let lots, _), .adjusted(let dot, _, let lots, _):
+      change(dot) { $0.openLots = lots }
     case .accepted, .waiting, .tracking, .held, .rested, .refreshed, .rejected, .instrumentDefined, .sized, .done: break
     }
   }

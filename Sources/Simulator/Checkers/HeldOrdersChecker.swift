@@ -28,6 +28,8 @@ struct HeldOrdersChecker: Checker {
       case .released:
         if list.working?.isFilled != true { return "\(held.dot) is released, but its working order is not filled" }
         if held.isReleased || !held.isOpen { return "\(held.dot) is released, but it is not held" }
+      case .adjusted:
+        if list.working?.isFilled != true { return "\(held.dot) is adjusted, but its working order is not filled" }
       case .filled, .triggered, .tracking, .waiting, .rested:
         if !held.isReleased { return "\(held.dot) is held, and takes part in \(event)" }
       default: break

@@ -76,7 +76,9 @@ struct TriggersChecker: Checker {
       for index in stops.indices where stops[index].order.instrument == fill.instrument {
         stops[index].follow(tradeAt: fill.priceTicks)
       }
-    case .held, .released, .rested, .refreshed, .reduced, .amended, .rejected, .instrumentDefined, .sized, .done: break
+    case .held, .released, .rested, .refreshed, .reduced, .amended, .rejected, .instrumentDefined, .sized, .done,
+      .adjusted:
+      break
     }
     return nil
   }

@@ -2,7 +2,8 @@ import OrderBook
 import Primitives
 
 /// A list is placed all or none, and a void one never. It ends whole: a cancel leaves none of its orders, and a leg
-/// that trades, triggers or ends leaves no other leg. Two open legs have one quantity.
+/// that trades, triggers or ends leaves no other leg. Only a target that ends at its release leaves its stop-loss. Two
+/// open legs have one quantity.
 struct WholeListsChecker: Checker {
   let name = "whole lists"
   /// The causes that are meant for every order of a list.
@@ -80,6 +81,8 @@ struct WholeListsChecker: Checker {
     }
     func hasWon(_ leg: FinalLists.Member) -> Bool { leg.hasTraded || leg.isTriggered || world.isQueued(leg.dot) }
     for (leg, other) in zip(list.legs, list.legs.reversed()) where other.isOpen {
+      let isTarget = leg.order.postOnly || leg.order.protection.isTakeProfit
+      if isTarget, other.isReleased, [.releaseRefused, .releaseUnfunded].contains(leg.cancelCause) { continue }
       if hasWon(leg) || !leg.isOpen && !hasWon(other) {
         return "\(other.dot) stays open, although its other leg has traded, triggered or ended"
       }

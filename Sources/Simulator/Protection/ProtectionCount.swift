@@ -13,6 +13,21 @@ package enum ProtectionCount: String, CaseIterable, Sendable {
   case releases
   case unfundedReleases = "unfunded_releases"
 
+  // Rules 5 have kept these alive.
+  /// Exits that shrank after a whole entry, and after a reduced one.
+  case shrunkExits = "shrunk_exits"
+  case scaledExits = "scaled_exits"
+  /// Released without their target.
+  case loneStops = "lone_stops"
+  /// Came to rest at a band's edge: whole, and cut to the balance.
+  case edgeStops = "edge_stops"
+  case cutStops = "cut_stops"
+  /// Counted only under the standard budget, where no stop is queued; like the next.
+  case stalledStops = "stalled_stops"
+  case wokenStops = "woken_stops"
+  /// Resting stops that an amend gave another price.
+  case movedStops = "moved_stops"
+
   // Each of these has met an open list.
   case amends
   case cancels
@@ -47,7 +62,7 @@ struct ProtectionMoments {
 extension Simulation {
   /// - Complexity: O(final events).
   package var protectionCounts: [ProtectionCount: Int] {
-    var tally = ProtectionTally()
+    var tally = ProtectionTally(countsStalls: stopQueues == nil)
     for (index, item) in history.entries.enumerated() {
       tally.follow(item)
       guard tally.lists.openCount > 0 else { continue }
@@ -62,23 +77,50 @@ extension Simulation {
 private struct ProtectionTally {
   private(set) var counts: [ProtectionCount: Int] = [:]
   private(set) var lists = FinalLists()
+  private var orders = FinalOrders()
   /// Looked up only.
-  private var orderByDot: [Dot: Order] = [:]
+  private var stalled: Set<Dot> = []
+  private let countsStalls: Bool
+
+  init(countsStalls: Bool) { self.countsStalls = countsStalls }
 
   mutating func add(_ name: ProtectionCount, _ count: Int = 1) {
     if count > 0 { counts[name, default: 0] += count }
   }
 
   mutating func follow(_ item: FinalEntry) {
-    for (dot, order) in item.placed { orderByDot[dot] = order }
     for event in item.events {
       lists.follow(event, of: item)
       if let name = name(of: event, item) { add(name) }
+      if let name = rescue(in: event) { add(name) }
+      orders.follow(event, of: item)
+      if case .filled(let fill) = event, stalled.remove(fill.taker) != nil { add(.wokenStops) }
+      if case .rested(let dot, _) = event, stalled.remove(dot) != nil { add(.wokenStops) }
       // Each list counts once, with its last order.
       guard case .cancelled(let order, let cause, _) = event, lists.list(of: order)?.isOpen == false else { continue }
       if cause == .requested { add(.cancels) }
       if cause == .frozen { add(.freezes) }
       if cause == .cancelAfter { add(.cancelAfters) }
+    }
+    orders.finish(item)
+    for case .triggered(let dot) in item.events where countsStalls {
+      guard let stop = orders[dot], stop.isOpen, stop.phase == .taking else { continue }
+      stalled.insert(dot)
+      add(.stalledStops)
+    }
+  }
+
+  /// - Precondition: `orders` has not followed the event yet.
+  private func rescue(in event: EngineEvent) -> ProtectionCount? {
+    guard orders.hasRules5, let item = event.subjects.first.flatMap({ orders[$0] }) else { return nil }
+    switch event {
+    case .adjusted(_, _, _, let cut):
+      guard let working = orders.workingOrder(of: item) else { return cut > 0 ? .cutStops : .edgeStops }
+      return working.reducedLots > 0 ? .scaledExits : .shrunkExits
+    case .released: return orders.otherLeg(of: item)?.isOpen == false ? .loneStops : nil
+    case .amended(_, _, let ticks, _, _):
+      return item.order.isStop && item.phase == .resting && ticks != item.limitTicks ? .movedStops : nil
+    default: return nil
     }
   }
 
@@ -90,7 +132,7 @@ private struct ProtectionTally {
       return list.firstDot.isNone ? .resends : .voidResends
     case (.rejected(item.dot, let cause, _), .list?): return cause == .sealed ? .sealedLists : .refusedLists
     case (.triggered(let dot), _):
-      guard let protection = orderByDot[dot]?.protection else { return nil }
+      guard let protection = orders[dot]?.order.protection else { return nil }
       return protection.isTrailing ? .trailingStops : protection.isTakeProfit ? .takeProfits : nil
     case (.cancelled(_, .otherLeg, _), _): return .endedLegs
     case (.cancelled(_, .releaseUnfunded, _), _): return .unfundedReleases
@@ -98,7 +140,7 @@ private struct ProtectionTally {
     case (.amended(let dot, _, _, _, _), _): return lists.list(of: dot) == nil ? nil : .amends
     case (.filled(let fill), _):
       let dots = [fill.maker, fill.taker]
-      let hasCopy = dots.contains { orderByDot[$0]?.firstDot.isNone == false }
+      let hasCopy = dots.contains { orders[$0]?.order.firstDot.isNone == false }
       return hasCopy && dots.contains { lists.list(of: $0) != nil } ? .voidFills : nil
     default: return nil
     }

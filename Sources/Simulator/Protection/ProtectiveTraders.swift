@@ -27,6 +27,7 @@ struct ProtectiveTraders {
 
   private var generator: SeededGenerator
   private let ordinaryAccounts: Int
+  private var exits: ExitTraders
   /// As in the final state.
   private var markets: [Market] = []
   private var hasRules4 = false
@@ -40,6 +41,7 @@ struct ProtectiveTraders {
   init(seed: UInt64, accounts: Int) {
     generator = SeededGenerator(seed: seed ^ 0x4C_4953_5453)
     ordinaryAccounts = accounts
+    exits = ExitTraders(seed: seed)
   }
 
   // MARK: What the nodes say
@@ -54,6 +56,8 @@ struct ProtectiveTraders {
     switch item.entry.command {
     case .adoptRules?: hasRules4 = true
     case .instrument(let instrument)?:
+      exits.saw(instrument, at: item.dot)
+      guard instrument.symbol != ExitTraders.symbol else { return }
       markets.append(Market(dot: item.dot, funding: instrument.funding))
       if let funding = instrument.funding { fund([funding.base, funding.quote]) }
     case .change(let change)? where change.tradingStatus == .delisted: markets.removeAll { $0.dot == change.instrument }
@@ -87,6 +91,7 @@ struct ProtectiveTraders {
   mutating func next(nowMilliseconds now: UInt64) -> [Request] {
     guard hasRules4, !markets.isEmpty else { return [] }
     guard deposits.isEmpty else { return [Request(commands: exchange(&deposits, with: []))] }
+    if let round = exits.next(nowMilliseconds: now) { return [round] }
     switch generator.below(20) {
     case 0..<2 where !names.isEmpty:
       let name = pick(names)

@@ -253,6 +253,8 @@ extension ScenarioRecorder: Checker {
     case .expired(let order, _): "expires \(name(order))"
     case .reduced(let order, let lots, _): "reduces \(name(order)) by \(lots)"
     case .amended(let order, _, let price, let open, _): "amends \(name(order)) to \(open) @ \(price)"
+    case .adjusted(let order, let price, let open, _):
+      "adjusts \(name(order)) to \(open)" + (price == 0 ? "" : " @ \(price)")
     // The entry of a list gives the same reason after those of its orders.
     case .rejected(let entry, _, _) where entry != dot: nil
     case .rejected(_, let reason, let order):
