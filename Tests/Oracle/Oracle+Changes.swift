@@ -132,9 +132,10 @@ extension Oracle {
       open = Int64(total) - order.filledLots
     }
     if open <= 0 { return cancel(withList: order, .requested) }
-    if let cause = books[place.book].offStep(amend.priceTicks ?? 0, amend.quantityLots ?? 0) {
-      return reject(dot, cause, order.dot)
-    }
+    var named = (price: amend.priceTicks ?? 0, lots: amend.quantityLots ?? 0)
+    if hasBudgets, named.price == order.priceTicks { named.price = 0 }
+    if hasBudgets, open == order.openLots { named.lots = 0 }
+    if let cause = books[place.book].offStep(named.price, named.lots) { return reject(dot, cause, order.dot) }
     let price = amend.priceTicks ?? order.priceTicks
     if hasLimit && Self.overflows(price, open) { return reject(dot, .notionalOverflow, order.dot) }
     let keepsPlace = price == order.priceTicks && open <= order.openLots && !amend.forfeitsPriority
