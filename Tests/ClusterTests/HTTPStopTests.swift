@@ -76,6 +76,14 @@ import Testing
     }
   }
 
+  @Test func aReplacementThatFindsNoBuyerNamesTheLostStop() async throws {
+    try await withMarket { market in
+      let old = try await market.send("POST order", stop("first"))["orderId"]
+      let reply = try await market.replace("first", by: "side=SELL&type=MARKET&quantity=2")
+      #expect(reply.warning?.contains("stop \(old) is not open") == true, "\(reply)")
+    }
+  }
+
   @Test func aReplacementMayUseTheCreditThatItsCancelFrees() async throws {
     try await withMarket { market in
       let old = try await market.http.place("SELL", 150, at: 9, as: 9)["orderId"]

@@ -253,5 +253,5 @@ extension AccountTrade {
 }
 
 extension OrderDetail {
-  var isTriggeredStop: Bool { (type == .stop || type == .stopLimit) && !isWaiting }
+  var isTriggeredStop: Bool { isStop && !isWaiting }
 }

@@ -89,7 +89,7 @@ extension Trading {
       parameters.warn(of: answer.missingStops, market)
       outcome.placed = CancelReplace.result(of: answer, market)
       // The client has chosen what replaces the order that it named, but may not think of the rest of its list.
-      let named = try? old.get().dot
+      let named = answer.hasEndedUnfilled ? nil : try? old.get().dot
       lost.removeAll { $0.dot == named || order.order.isStopLoss && $0.side == order.order.side }
     } catch {
       outcome.placed = .failure(error)

@@ -21,6 +21,7 @@ final class Placement: Sendable {
 
   func answer(_ state: AccountOrder, _ trades: [AccountTrade], isRepeat: Bool) -> Answer {
     var answer = Answer(state.placed(market, responseType, trades), orderCount: orderCount)
+    answer.hasEndedUnfilled = state.detail.hasEndedUnfilled
     if order.isStop { answer.missingStops = MissingStop.all(in: [state.detail], asked: [order], isRepeat: isRepeat) }
     return answer
   }

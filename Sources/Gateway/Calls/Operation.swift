@@ -233,6 +233,8 @@ struct Answer: Sendable {
   var orderCount: Int?
   /// Of a request for one order. Its route turns them into warnings.
   var missingStops: [MissingStop] = []
+  /// Likewise: the order has ended before it was filled.
+  var hasEndedUnfilled = false
 
   init(_ json: JSON, orderCount: Int? = nil) {
     self.json = json
