@@ -254,8 +254,8 @@ def standard_tags(cluster):
         client.ask(f"D 11=c 38=1 44=1 {field}", f"8 150=8 {cause}")
         for kind in "FG":
             client.ask(f"{kind} 11=d 41=b 38=1 {field}", f"9 39=0 {cause}")
-    client.ask("F 11=e 41=b 44=2", "9 39=0 58=~44")
-    client.ask(f"F 11=f 41=b 40=2 44=1 586={replaced[60][:-4]} {named}", "8 150=4")
+    client.ask("F 11=e 41=b 59=3", "9 39=0 58=~59")
+    client.ask(f"F 11=f 41=b 40=2 44=2 586={replaced[60][:-4]} {named}", "8 150=4")
     legs = {"aboveType": "LIMIT_MAKER", "abovePrice": 9, "belowType": "STOP_LOSS", "belowStopPrice": 2}
     market.call("POST", "orderList/oco", key, side="SELL", quantity=1, **legs)
     leg = client.expect("8 150=0", "8 150=0")

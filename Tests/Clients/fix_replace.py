@@ -111,6 +111,18 @@ def a_fill_overtakes_a_reduction(cluster):
         client.ask(request, f"{filled} 150=I 58=~requested")
 
 
+def a_replace_cannot_end_a_list(cluster):
+    market = Market(cluster)
+    key = market.customer()
+    entry = {"Type": "LIMIT_MAKER", "Side": "BUY", "Price": 100, "Quantity": 10, "ClientOrderId": "a"}
+    stop = {"pendingType": "STOP_LOSS", "pendingSide": "SELL", "pendingQuantity": 10, "pendingStopPrice": 90}
+    client = Socket(cluster.nodes[0], market.symbol).log_on(key)
+    market.call("POST", "orderList/oto", key, **{f"working{name}": value for name, value in entry.items()}, **stop)
+    market.order("SELL", 4, 100)
+    client.expect("8 150=0", "8 150=0", "8 150=F")
+    client.ask("G 11=b 41=a 38=4 44=100", "9 39=1 58=~onlyReducible")
+
+
 def every_id_finds_its_order(cluster):
     market = Market(cluster)
     client = Socket(cluster.nodes[0], market.symbol).log_on(market.customer())
@@ -163,6 +175,7 @@ run(
         priority_trades_and_ends,
         refusals,
         a_fill_overtakes_a_reduction,
+        a_replace_cannot_end_a_list,
         every_id_finds_its_order,
         newer_steps,
         a_stop_at_the_edge_keeps_its_own_terms,

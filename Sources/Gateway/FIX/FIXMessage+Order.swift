@@ -41,21 +41,19 @@ extension FIXMessage {
     return order
   }
 
-  /// - Throws: if a cancel has other terms than its order, or a replace asks for more than a new price and quantity.
+  /// Price and quantity may differ even in a cancel: a replace may have failed, or the book may have adjusted them.
+  /// - Throws: if a cancel or replace has other terms than its order.
   func checkKeptTerms(of detail: OrderDetail, in instrument: Instrument) throws(APIError) {
     func keep<Term: Equatable>(_ tag: FIXTag, _ asked: Term?, _ term: Term) throws(APIError) {
       guard asked ?? term != term else { return }
       if type == .cancel { throw .value(of: tag, mustBe: "that of the order") }
       throw .rejected("A replace cannot change \(tag.label); cancel the order instead.")
     }
-    // The book may have moved a triggered stop to the edge of a band, and a snapshot lacks its stop price.
-    if type == .cancel, !detail.isTriggeredStop {
-      try keep(.price, ticks(.price, instrument, applies: false), detail.priceTicks)
-    }
     if has(.ordType) { try keep(.ordType, orderType(), detail.type) }
     try keep(.timeInForce, timeInForce(), detail.timeInForce)
     try keep(.expireTime, expiry, detail.expiry)
     try keep(.execInst, isPostOnly(), detail.postOnly)
+    // A snapshot lacks the stop price of a triggered stop.
     if !detail.isTriggeredStop || detail.stopPriceTicks != 0 {
       try keep(.stopPx, ticks(.stopPx, instrument, applies: detail.stopPriceTicks != 0), detail.stopPriceTicks)
     }

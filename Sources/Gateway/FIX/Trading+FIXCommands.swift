@@ -159,6 +159,10 @@ extension Trading {
       throw .rejected("OrderID (37) and OrigClOrdID (41) name different orders.")
     }
     if request.kind == .replace {
+      // The book would take a reduction to CumQty for a cancel, and end the list's stop with it.
+      if !order.detail.list.isNone, !order.detail.status.isTerminal {
+        throw .rejected(RejectCause.onlyReducible.fixText)
+      }
       // Even if the order has ended, only the book knows whether this is a repeat.
       try checkName(request.newID, in: session)
       request.amend = try message.amend(order, in: own, renamingTo: request.newID)
