@@ -151,7 +151,9 @@ struct OrderPlaceCommand: AsyncParsableCommand, ReviewsOptions {
     try await submission.submit(.order(order), to: client, advice: advice) { told in
       var fills = FillsText(told.fills, side: side, instrument: record.instrument)
       await fills.lookUpRates(of: told.isFinal ? told.dot : nil, in: record.dot, at: client)
-      if order.isStop, told.update?.state.isTerminal == true {
+      if order.isStop, let update = told.update,
+        update.state.isTerminal || update.openLots + update.filledLots < order.quantityLots
+      {
         let placed = told.repeated ?? told.dot
         await told.warnOfStops(among: [placed], asked: [order], lot: record.instrument.lot, at: client)
       }

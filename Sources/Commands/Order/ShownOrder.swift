@@ -56,7 +56,11 @@ struct ShownOrder {
 
   /// Continues the status; empty if the order does not wait.
   private var waitText: String {
-    guard detail.isWaiting else { return "" }
+    guard detail.isWaiting else {
+      let isOutside =
+        detail.type == .stop && detail.priceTicks == 0 && [.open, .partiallyFilled].contains(detail.status)
+      return isOutside ? ", triggered, waits outside the book for the next trade or its turn" : ""
+    }
     if isHeld, let working { return ", held until \(working) is filled" }
     if let tracked { return ", triggers at \(tracked.trigger) (\(detail.side.extremeWords) \(tracked.extreme))" }
     if isTracking { return ", tracks the \(detail.side.extremeWords)" }
