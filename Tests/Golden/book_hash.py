@@ -89,6 +89,8 @@ def named(record: Record | None) -> bytes:
 
 def order_bytes(order: Order) -> bytes:
     out = dot_bytes(order.dot) + pack("<QQQH", order.account, order.open, order.filled, order.flags)
+    if order.reduced:
+        out += u64(order.reduced)
     if order.flags & saved.ICEBERG:
         out += u64(order.display, order.visible)
     if order.expiry is not None:
@@ -97,10 +99,12 @@ def order_bytes(order: Order) -> bytes:
         out += pack("<QQI", order.limit, *order.since)
     if order.protection:
         out += pack("<I", order.protection) + (u64(order.stop) if order.since else b"")
-        if order.role:
-            out += named(order.list_id) or b"\0"
-    elif order.side == saved.QUEUED:
+    elif order.side >= saved.QUEUED:
         out += u64(order.stop)
+    if order.side >= saved.QUEUED:
+        out += bytes([order.has_entered])
+    if order.role:
+        out += named(order.list_id) or b"\0"
     out += named(order.new_id) + named(order.first_name)
     if order.other_names:
         out += counted([name_bytes(record.name)[1:] for record in order.other_names])
@@ -143,6 +147,8 @@ def instrument_hash(book: Book, rules: int) -> bytes:
         out += bytes([20]) + b"".join(sides[4:7]) + extremes(book.sides[4], rules) + extremes(book.sides[5], rules)
     if book.sides[7]:
         out += bytes([22]) + sides[7] + u64(*book.turns)
+    if book.sides[8]:
+        out += bytes([27]) + sides[8]
     return digest(5, out)
 
 

@@ -32,6 +32,7 @@ def lacking(state: saved.SavedBook) -> list[str]:
         "list with an id": any(order.list_id for order in orders),
         "list without an id": any(order.role and not order.list_id for order in orders),
         "covered leg": any(order.covered for order in orders),
+        "reduced order": any(order.reduced for order in orders),
         "list parts": state.parts,
         "funded instrument": any(book.funding for book in books),
         "unfunded instrument": any(not book.funding for book in books),

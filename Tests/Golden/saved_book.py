@@ -12,10 +12,11 @@ T = TypeVar("T")
 Dot = tuple[int, int]  # origin, sequence
 Name = tuple[int, int | bytes | Dot]  # kind, value
 
-SIDES = ["bids", "asks", "rising", "falling", "tracking buys", "tracking sells", "held", "queued"]
-BIDS, ASKS, RISING, FALLING, TRACKING_BUYS, TRACKING_SELLS, HELD, QUEUED = range(8)
+SIDES = ["bids", "asks", "rising", "falling", "tracking buys", "tracking sells", "held", "queued", "stalled"]
+BIDS, ASKS, RISING, FALLING, TRACKING_BUYS, TRACKING_SELLS, HELD, QUEUED, STALLED = range(9)
 LISTS = ["tombstones", "own tombstones", "own names", "losses"]
 SELL, ICEBERG, WAITS, NAMED, OTHER_NAMES, PROTECTED, RENAMED = 1, 512, 1024, 2048, 4096, 8192, 16384
+REDUCED = 32768
 
 
 class Reader(decode.Reader):
@@ -92,6 +93,8 @@ class Order:
         self.dot, self.account, self.flags = reader.pair(), reader.number(), reader.number()
         self.open, self.filled = reader.pair()
         flags = self.flags
+        self.reduced = reader.number() if flags & REDUCED else 0
+        self.has_entered = reader.fixed(1) if side >= QUEUED else 0
         self.display = reader.number() if flags & ICEBERG else 0
         self.visible = reader.number() if flags & ICEBERG and not flags & WAITS else 0
         self.expiry = reader.number() if flags >> 2 & 3 == 3 else None
@@ -208,7 +211,7 @@ class SavedBook:
         self.assets = dict(reader.each(lambda: read_asset(reader))) if has_ledger else {}
         self.transfers = reader.each(lambda: Transfer(reader)) if has_ledger else []
         self.deadlines = reader.each(lambda: (reader.number(), reader.number(), reader.pair())) if has_ledger else []
-        sides = [*range(QUEUED if has_parts else TRACKING_BUYS), *([QUEUED] if rules_5 else [])]
+        sides = [*range(QUEUED if has_parts else TRACKING_BUYS), *([QUEUED, STALLED] if rules_5 else [])]
         self.books = reader.each(lambda: Book(reader, self.window, has_ledger, sides))
         start = reader.at
         self.parts = reader.each(lambda: Part(reader)) if has_parts else []

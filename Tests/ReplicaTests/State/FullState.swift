@@ -55,7 +55,9 @@ struct FullState {
     }
     _ = apply([.adoptRules(rules)])
     if withIncidents { _ = apply(incidents) }
-    _ = apply([FullState(milliseconds: stamp.milliseconds, apply: apply).pendingOrder])
+    let state = FullState(milliseconds: stamp.milliseconds, apply: apply)
+    if rules != .shares { state.stallAndReduce(apply: apply) }
+    _ = apply([state.pendingOrder])
     engine.settle(through: engine.undoMark)
     return exchange(&engine, with: MatchingEngine())
   }
@@ -87,6 +89,19 @@ struct FullState {
     return orders.map { .order($0) } + [
       .change(InstrumentChange(instrument: instrument, status: TradingStatus.cancelOnly))
     ]
+  }
+
+  /// Leaves a stop that uneven bounds have stalled, and a working order that an amend has reduced.
+  private func stallAndReduce(apply: ([EngineCommand]) -> Dot) {
+    let instrument = apply([.instrument(Instrument(symbol: Symbol("BANDED")!))])
+    var bands = InstrumentChange(instrument: instrument, status: TradingStatus.trading)
+    bands.terms[.fillBidDown] = .set(Multiplier(millionths: 950_000)!)
+    var orders = trade(at: 100) + [stop(.trader, .sell, at: 100, limit: 80)]
+    for place in orders.indices { orders[place].instrument = instrument }
+    _ = apply([.change(bands)] + orders.map { .order($0) })
+    let list = apply(OrderList.oto(order(.trader, .buy, 860), then: order(.trader, .sell, 1_410)).commands)
+    let working = OrderReference.dot(ListRole.otoWorking.order(of: list))
+    _ = apply([.amend(Amend(account: Owner.trader.id, target: working, priceTicks: nil, quantityLots: 4))])
   }
 
   private var money: [EngineCommand] {
