@@ -142,8 +142,10 @@ struct OrderPlaceTests {
     #expect(ShownOrder(detail, record.instrument).terms == ["100.25 gtc"])
     detail.type = .stop
     detail.stopPriceTicks = 1_980
+    #expect(ShownOrder(detail, record.instrument).terms == ["100.25 gtc", "stop 99.00"], "at the edge of a band")
+    detail.priceTicks = 0
     #expect(ShownOrder(detail, record.instrument).terms == ["market gtc", "stop 99.00"])
-    detail.type = .stopLimit
+    (detail.type, detail.priceTicks) = (.stopLimit, 2_005)
     detail.timeInForce = .goodTillDate
     detail.expiry = Stamp(milliseconds: 1_795_284_000_250)
     detail.displayLots = 2

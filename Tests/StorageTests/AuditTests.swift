@@ -453,7 +453,7 @@ import Testing
         "\(reduced < 0 ? "-" : "")\(reduced.magnitude / 1_000)."
         + String(repeating: "0", count: 3 - thousandths.count) + thousandths
       #expect(row["reduced"] == (reduced == 0 ? nil : text))
-      if expected.order.type == .market || expected.order.type == .stop {
+      if expected.order.type == .market || expected.order.type == .stop && expected.order.priceTicks <= 0 {
         #expect(row["price"] == nil)
         continue
       }

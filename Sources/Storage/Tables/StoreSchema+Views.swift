@@ -17,7 +17,7 @@ extension StoreSchema {
 
   /// Without indentation, and without spaces around operators. No quoted text of a view has either.
   private static func compact(_ sql: String) -> String {
-    let (space, tight) = (UInt8(ascii: " "), Array("\n|*/%".utf8))
+    let (space, tight) = (UInt8(ascii: " "), Array("\n|*/%=".utf8))
     var bytes: [UInt8] = []
     for byte in sql.utf8 {
       if byte == space, let last = bytes.last, tight.contains(last) { continue }
