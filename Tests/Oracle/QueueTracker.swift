@@ -105,6 +105,9 @@ package struct QueueTracker: Sendable {
       try expect(turns.objection != nil || isUncertain, "\(event), but its account holds nobody back")
     default:
       if case .filled = event, let text = turns.objection { throw Mistake(text: text) }
+      // A release is no turn: an exit shrinks, and a target rests, without joining the queue.
+      if case .adjusted(let dot, _, _, _) = event, lots[dot]?.isHeld == true { return }
+      if case .rested(let dot, _) = event, let own = lots[dot], !own.order.isStop, !own.isQueued { return }
       if let taker = lots.taker(in: event) { turns.served.insert(taker.order.account) }
     }
   }
