@@ -231,7 +231,7 @@ struct Answer: Sendable {
   var json: JSON
   /// New orders of the account in these ten seconds, after one was taken.
   var orderCount: Int?
-  /// Of a request for one order. Its route turns them into warnings.
+  /// The stop that a request for one order asked for, if it is missing. Its route turns that into a warning.
   var missingStops: [MissingStop] = []
   /// Likewise: the order has ended before it was filled.
   var hasEndedUnfilled = false

@@ -20,7 +20,7 @@ struct ExitTraders {
   private var market = Dot.none
   private var dueMilliseconds: UInt64 = 0
   private var ids = 0
-  /// Of this round, and of its exits.
+  /// The account that trades in this round, and the side of its exits.
   private var (trader, side) = (ExitTraders.stranger, Side.sell)
 
   init(seed: UInt64) { generator = SeededGenerator(seed: seed ^ 0x45_5849_5453) }

@@ -116,8 +116,8 @@ public struct CancelCause: OpenEnum {
   public static let workingOrderEnded = Self(rawValue: 14)
   /// It was held, and the account's free balance did not cover it when it was released.
   public static let releaseUnfunded = Self(rawValue: 15)
-  /// It was held and post-only, and could not rest when it was released. Before rules 5, any other refusal of it or
-  /// of its other leg.
+  /// It was held and post-only, and could not rest when it was released. Before rules 5, it also means that
+  /// the band or the minimum refused one of its list's held orders.
   public static let releaseRefused = Self(rawValue: 16)
   /// Remainder of an order that has met as many resting orders as one order may; or a fill-or-kill that needs more.
   public static let tooManySteps = Self(rawValue: 17)

@@ -72,8 +72,8 @@ public enum EntryState: UInt8, Hashable, Sendable, CaseIterable {
   case reduced(order: Dot, lots: Int64, openLots: Int64)
   /// The amend took effect. If it entered the order again, fills and `rested` follow.
   case amended(order: Dot, by: Dot, priceTicks: Int64, openLots: Int64, reducedLots: Int64)
-  /// The book itself has changed the order: it shrank an exit, and `released` follows; or it moved a stop to the edge
-  /// of a band, and `rested` follows.
+  /// The book itself has changed the order. If it shrank an exit, `released` follows.
+  /// If it moved a stop to the edge of a band, `rested` follows.
   case adjusted(order: Dot, priceTicks: Int64, openLots: Int64, reducedLots: Int64)
   /// `entry` had no effect; `order` is the order concerned, if one is known (the first one, for `repeated`).
   case rejected(entry: Dot, reason: RejectCause, order: Dot)
