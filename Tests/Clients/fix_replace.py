@@ -80,7 +80,7 @@ def priority_trades_and_ends(cluster):
         client.expect("8 11=second 150=F 39=2")
         market.order("SELL", 1, 105)
         client.ask("G 11=crosses 41=larger 38=6 44=105", "8 11=crosses 150=5 14=1", "8 11=crosses 150=F 851=2 14=2")
-        client.ask("G 11=ends 41=crosses 38=2 44=105", "8 11=ends 41=crosses 150=5 39=2 38=2 14=2")
+        client.ask("G 11=ends 41=crosses 38=2 44=105", "8 11=ends 41=crosses 150=5 39=2 38=2 14=2 58=requested")
 
 
 def refusals(cluster):

@@ -15,7 +15,10 @@ extension FIXBody {
       add(.execRestatementReason, event.restatementReason)
       add(.text, event.restatement)
     case .amended: add(.origClOrdID, news.formerNames[order.dot] ?? order.name)
-    case .cancelled where ending != nil: add(.origClOrdID, order.name)
+    case .cancelled where ending != nil:
+      add(.origClOrdID, order.name)
+      // Only this text tells such an order from one that a trade has filled.
+      if ending?.isReplace == true { add(remarkOn: order) }
     case .traded:
       guard let trade = event.trade else { break }
       add(priceAndQuantityOf: trade, market)
