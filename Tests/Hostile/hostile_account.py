@@ -15,6 +15,8 @@ from loads import LOADS, withstand
 from raw import PATIENCE_SECONDS
 from venue import Venue, new_venue
 
+faults: list[str] = []
+
 
 async def passes(name, step):
     start, fault, figures = time.monotonic(), None, None
@@ -25,6 +27,8 @@ async def passes(name, step):
         fault = f"FAILED in {', '.join(f'{frame.name}:{frame.lineno}' for frame in frames[1:])}: {error!r:.600}"
     result = fault or (f"passed; {figures}" if figures else "passed")
     print(f"hostile: {name}, {time.monotonic() - start:.1f} s: {result}", flush=True)
+    if fault:
+        faults.append(f"hostile: {name}: {fault}")
     return fault is None
 
 
@@ -65,7 +69,7 @@ def main(program, *names):
     # A load leaves the tables behind, and their work would slow the next load's quiet orders.
     results += [on_new_nodes(program, run_load, name) for name in names or known if name in LOADS]
     if not all(results):
-        sys.exit("hostile: FAILED")
+        sys.exit("\n".join(faults))
 
 
 main(*sys.argv[1:])

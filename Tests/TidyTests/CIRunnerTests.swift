@@ -74,8 +74,15 @@ struct CIRunnerTests {
   @Test("a part that is named does its background work before the next one")
   func named() throws {
     let result = try run("b c", work: "false", inBackground: true)
-    #expect(result.output.matches(of: /ran:(\w)/).map { String($0.1) } == ["b", "c"])
+    #expect(result.output.matches(of: /\nran:(\w)/).map { String($0.1) } == ["b", "c"])
     #expect(result.code == 1)
+  }
+
+  @Test("the run ends with the last lines of each part that failed", arguments: [false, true])
+  func repeatsCauses(inBackground: Bool) throws {
+    let result = try run("--all", work: "seq 100; echo the cause >&2; false", inBackground: inBackground)
+    #expect(result.output.hasSuffix("  b: 100\n  b: the cause\nFAILED. To repeat: .ci/run b\n"))
+    #expect(!result.output.contains("  b: 1\n") && !result.output.contains("  c: "))
   }
 
   @Test("background work runs in order beside later parts, which can wait for it")
