@@ -5,6 +5,7 @@ import json
 import secrets
 import ssl
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from fix_client import timestamp
@@ -145,6 +146,26 @@ def account_limits(cluster, node, market):
     client.ask("F 11=cancel 41=order0", "8 150=4")
 
 
+def stops_move_at_a_limit(cluster):
+    """The gateway in front does not know that the account has just used its orders at the node."""
+    market, (front, node) = Market(cluster), cluster.nodes
+    key = market.customer(cluster.new_key(ordersPerSecond=2))
+    stop = {"symbol": market.symbol, "side": "SELL", "type": "STOP_LOSS", "quantity": 1, "stopPrice": 90}
+
+    def place():
+        return node.attempt("POST", "order", key, **stop, newClientOrderId=next(numbers))[1].get("orderId")
+
+    def move(order):
+        old = {"cancelReplaceMode": "STOP_ON_FAILURE", "cancelOrderId": order}
+        return front.attempt("POST", "order/cancelReplace", key, **stop, **old)[0]
+
+    orders = [wait_for("the limit admits a stop", place) for _ in range(6)]
+    with ThreadPoolExecutor(len(orders)) as pool:
+        statuses = list(pool.map(move, orders))
+    assert set(statuses) - {429} == {200}, statuses
+    assert len(market.call("GET", "openOrders", key, at=0)) == len(orders)
+
+
 @at_node_and_gateway
 def freezes_and_caps(cluster, node, market):
     key = market.customer()
@@ -203,6 +224,7 @@ def clean_logs(cluster):
 run(
     __doc__,
     [wrong_keys, misplaced_secrets, scopes, account_limits, freezes_and_caps, removed_keys, duplicate_names],
+    [stops_move_at_a_limit],
     [clean_logs],
     kind=SecureCluster,
 )

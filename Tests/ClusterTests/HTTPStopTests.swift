@@ -84,6 +84,30 @@ import Testing
     }
   }
 
+  @Test func aStopOutlastsAShortWaitAndANodeWithoutAMajority() async throws {
+    try await withCluster(2) { cluster in
+      for name in cluster.names { try await cluster.start(name, peers: name == "n1" ? [] : ["n1"]) }
+      _ = try await cluster.defineInstrument()
+      try await cluster.withGateway(at: "n1") { http in
+        let (market, symbol) = (Market(http: http), "symbol=\(TestCluster.symbol)&")
+        func replace(_ old: String, by new: String) async throws -> HTTPTrader.Reply {
+          let terms = "finalWithin=0&cancelReplaceMode=STOP_ON_FAILURE&cancelOrigClientOrderId=\(old)&"
+          return try await http.ask("POST", "order/cancelReplace", symbol + terms + stop(new), as: 7)
+        }
+        _ = try await http.ask("POST", "order", symbol + stop("first"), as: 7)
+        try #require(try await replace("first", by: "second").status == 200)
+        _ = try await http.place("BUY", 1, at: 5, as: 7, "&newClientOrderId=plain")
+
+        try await cluster.partition([["n1"], ["n2"]])
+        #expect(try await replace("second", by: "third").status == 503)
+        let unknown = try await replace("plain", by: "fourth")
+        #expect(unknown.status == 504 && unknown.warning?.contains("No new order was placed") == true, "\(unknown)")
+        try await cluster.partition([])
+        try await eventually("only the stop is open") { try await market.open() == ["second"] }
+      }
+    }
+  }
+
   @Test func aReplacementMayUseTheCreditThatItsCancelFrees() async throws {
     try await withMarket { market in
       let old = try await market.http.place("SELL", 150, at: 9, as: 9)["orderId"]

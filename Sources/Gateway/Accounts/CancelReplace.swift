@@ -49,13 +49,21 @@ struct CancelReplace {
   }
 }
 
+extension AccountOrder {
+  /// Whether its cancel may leave the account without a stop.
+  var mayEndStop: Bool { detail.isStopLoss || !detail.list.isNone }
+}
+
 extension Trading {
+  /// A key allows at least one order a second, so these pauses outlast the wait for one.
+  private static let limitPausesMilliseconds = [10, 20, 40, 80, 160, 320, 640]
+
   func cancelReplace(_ call: Call) async throws(APIError) -> Answer {
     let market = try await marketData.market(call)
     let (account, parameters) = (try call.signer(), call.parameters)
     let stopsOnFailure = try parameters.word("cancelReplaceMode", ["STOP_ON_FAILURE": true, "ALLOW_FAILURE": false])
     guard let stopsOnFailure else { throw .missing("cancelReplaceMode") }
-    let cancel = try CancelRequest(parameters, of: .replacedOrder)
+    var cancel = try CancelRequest(parameters, of: .replacedOrder)
     // Parse the order first, so that a malformed request cancels nothing.
     let order = try orderRequest(call, market)
     let cancelsAtLimit = try parameters.word("orderRateLimitExceededMode", ["DO_NOTHING": false, "CANCEL_ONLY": true])
@@ -67,12 +75,10 @@ extension Trading {
     }
     try await check(order.order, replacing: try? old.get(), in: market, parameters)
     // The new order counts before the cancel is sent, whatever becomes of it.
-    let count = Result { () throws(APIError) in try access.countOrders(1, of: account) }
+    let count = Result { () throws(APIError) in try countReplacement(of: account) }
     if case .failure(let error) = count, cancelsAtLimit != true { throw error }
-    if cancelsAtLimit != true, let limit = access.accountLimits[account]?.ordersPerSecond,
-      let refusal = accounts.all[account]?.pace.refusal(of: account, perSecond: limit, now: .now())
-    {
-      throw .refused(refusal)
+    if (try? old.get())?.mayEndStop == true {
+      cancel.finalWithinMilliseconds = max(cancel.finalWithinMilliseconds, Parameters.finalWithinMillisecondsDefault)
     }
     var outcome: CancelReplace
     var lost: [OrderDetail] = []
@@ -82,10 +88,14 @@ extension Trading {
       lost = cancellation.orders.map(\.detail).filter(\.isStopLoss)
     } catch {
       outcome = CancelReplace(cancelled: .failure(error))
+      if error == .timeout, let number = try? old.get().dot.orderNumber {
+        let rest = stopsOnFailure ? "No new order was placed." : "The new order may still fail."
+        parameters.warn("The cancel of order \(number) may still take effect, even if it is shown as open. " + rest)
+      }
       if stopsOnFailure { return try outcome.answer() }
     }
     do throws(APIError) {
-      let answer = try await place(order, market, counted: try count.get())
+      let answer = try await placeReplacement(order, market, counted: try count.get(), insists: !lost.isEmpty)
       parameters.warn(of: answer.missingStops, market)
       outcome.placed = CancelReplace.result(of: answer, market)
       // The client has chosen what replaces the order that it named, but may not think of the rest of its list.
@@ -96,5 +106,32 @@ extension Trading {
     }
     parameters.warn(of: MissingStop.all(in: lost), market)
     return try outcome.answer()
+  }
+
+  /// - Returns: the account's orders in these ten seconds.
+  private func countReplacement(of account: AccountID) throws(APIError) -> Int {
+    let count = try access.countOrders(1, of: account)
+    guard let session = accounts.all[account], let limit = access.accountLimits[account]?.ordersPerSecond else {
+      return count
+    }
+    if let refusal = session.pace.refusal(of: account, perSecond: limit, now: .now()) { throw .refused(refusal) }
+    countPace(in: session)
+    return count
+  }
+
+  /// - Parameter insists: retries at a limit of the account's keys. The node counts later than the gateway, and also
+  ///   counts the orders of other connections.
+  private func placeReplacement(
+    _ order: OrderRequest, _ market: Market, counted: Int, insists: Bool
+  ) async throws(APIError) -> Answer {
+    for pause in insists ? Self.limitPausesMilliseconds : [] {
+      do throws(APIError) {
+        return try await place(order, market, counted: counted)
+      } catch {
+        guard error.status == 429 else { throw error }
+      }
+      try? await Task.sleep(for: .milliseconds(pause))
+    }
+    return try await place(order, market, counted: counted)
   }
 }

@@ -53,7 +53,7 @@ struct CancelRequest: Sendable {
   let name: String?
   /// The status that the order must have; nil for any.
   private let requiredStatus: String?
-  let finalWithinMilliseconds: UInt64
+  var finalWithinMilliseconds: UInt64
 
   init(_ parameters: Parameters, of target: Target = .order) throws(APIError) {
     order =

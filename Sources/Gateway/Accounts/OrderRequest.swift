@@ -42,7 +42,7 @@ struct OrderRequest: Sendable {
 
 extension Parameters {
   static let finalWithinMillisecondsMax: UInt64 = 10_000
-  private static let finalWithinMillisecondsDefault: UInt64 = 5_000
+  static let finalWithinMillisecondsDefault: UInt64 = 5_000
 
   /// For how many milliseconds a request waits for its effect to be final.
   func finalWithin() throws(APIError) -> UInt64 {

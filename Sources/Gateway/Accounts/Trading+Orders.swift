@@ -130,7 +130,7 @@ extension Trading {
     // An open order that is sent again has been paid for, and the book rejects any other one with its id.
     if hold == nil, session.book[.client(order.clientOrderID)] == nil { return nil }
     let count = if let counted { counted } else { try access.countOrders(1, of: order.account) }
-    countPace(in: session)
+    if counted == nil { countPace(in: session) }
     // With an id it can be sent again.
     if order.clientOrderID.isNone { order.clientOrderID = accounts.makeClientOrderID() }
     return Placement(order, of: request, in: market, hold: hold ?? (0, 0), orderCount: count)

@@ -27,8 +27,11 @@ extension Trading {
     _ order: Order, replacing old: AccountOrder?, in market: Market, _ parameters: Parameters
   ) async throws(APIError) {
     let question = PreviewQuestion(order, replacing: old?.dot ?? .none)
+    // A node without a majority would log the cancel, which takes effect later, but could not place the new order.
+    let risksStop = old?.mayEndStop == true
+    if risksStop { try await requireMajority(for: order.account) }
     var verdict = try await verdict(on: question, in: market)
-    if old != nil, verdict.dependsOnOtherOrders || verdict.cancelled.isEmpty {
+    if old != nil, !risksStop, verdict.dependsOnOtherOrders || verdict.cancelled.isEmpty {
       // The book may still lack the old order, or a deposit or a cancel that is final at another node.
       try await requireMajority(for: order.account)
       verdict = try await self.verdict(on: question, in: market)
