@@ -186,8 +186,9 @@ import Testing
         }
         let early = try questions.map { try lists($0.account, $0.window, present, reader) }
         try store.tables.writeAudit(run)
+        let (orders, fills) = try (everyOrder(store), store.reader.fills(from: 1, count: .max))
         for (question, early) in zip(questions, early) {
-          for (list, truth) in zip(early, try truth(question.account, question.window, store)) {
+          for (list, truth) in zip(early, truth(question.account, question.window, orders, fills)) {
             if list == nil { refused += 1 } else { answered += 1 }
             #expect(list ?? truth == truth, "\(question), \(lag) behind")
           }
@@ -232,13 +233,15 @@ import Testing
   }
 
   /// The same lists from complete tables, row by row and without an index.
-  private func truth(_ account: AccountID, _ window: HistoryWindow, _ store: Store) throws -> [[AnyHashable]] {
+  private func truth(
+    _ account: AccountID, _ window: HistoryWindow, _ allOrders: [OrderState], _ allFills: [StoredFill]
+  ) -> [[AnyHashable]] {
     func page<Row: Hashable>(_ rows: [Row]) -> [AnyHashable] {
       Array(window.isFromEnd ? rows.suffix(window.count) : rows.prefix(window.count))
     }
-    let orders = try everyOrder(store).filter { $0.order.account == account && $0.rejectCause != .repeated }
+    let orders = allOrders.filter { $0.order.account == account && $0.rejectCause != .repeated }
       .filter { $0.status != .pending }
-    let (dots, fills) = (Set(orders.map(\.dot)), try store.reader.fills(from: 1, count: .max).filter(window.holds))
+    let (dots, fills) = (Set(orders.map(\.dot)), allFills.filter(window.holds))
     let inTime = orders.filter { (window.since...window.until).contains($0.stamp.milliseconds) }
     let byNumber = orders.sorted { ($0.name.orderNumber, $0.dot) < ($1.name.orderNumber, $1.dot) }
     return [
