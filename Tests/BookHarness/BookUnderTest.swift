@@ -1,7 +1,6 @@
 import Oracle
 import Primitives
 
-@testable import BookHarness
 @testable import OrderBook
 
 /// What the engine and the oracle have in common.
