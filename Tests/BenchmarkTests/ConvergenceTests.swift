@@ -204,7 +204,8 @@ struct ConvergenceTests {
     #expect(cells["real"] == "1" && cells["max_us"] == "30000" && cells["payload_bytes"] == "")
     // 3 batches came twice, of 96; 4 MB and 8,000 frames for 4 entries of 256 bytes.
     #expect(cells["copies_percent"] == "103" && cells["frames_per_entry_tenths"] == "20000")
-    #expect(cells["all_bytes_percent"] == "\(4_000_000 * 100 / (4 * 24 * 256))")
+    let percent: Int = 4_000_000 * 100 / (4 * 24 * 256)
+    #expect(cells["all_bytes_percent"] == "\(percent)")
     #expect(cells["final_max_us"] == "30000" && cells["load_hundredths"] == "123")
     let svg = try #require(good.ownPicture)
     #expect(svg.contains("processes on loopback") && svg.contains("load before it 1.23"))

@@ -61,7 +61,8 @@ import Testing
       let nodes = try #require(known["nodes"] as? [[String: Any]])
       #expect(nodes.count == 4)
       #expect(nodes.allSatisfy { ($0["from"] as? String == "") == ($0["name"] as? String == "n1") }, "\(nodes)")
-      #expect(life.output.split(separator: "\n").filter { $0.contains("a client") }.map { $0.prefix(2) } == ["n2"])
+      let arrivals: [Substring] = life.output.split(separator: "\n").filter { $0.contains("a client") }
+      #expect(arrivals.map { $0.prefix(2) } == ["n2"])
       #expect(try await rialto("explain", "0-999999", "--to", address).code == 1)
       let empty = try await rialto("explain", "", "--to", address)
       #expect(empty.code == 2 && empty.errors.contains("ORDER is empty"), "\(empty)")
@@ -83,8 +84,8 @@ import Testing
       _ = try await cluster.stop("n2")
       let alone = try await rialto("diff", address, "--cluster", "--json")
       #expect(alone.code == 2, "\(alone.errors)")
-      #expect(
-        try alone.output.jsonLines().map { $0["right"] as? String }.compactMap { $0 }.sorted() == ["n2", "n3", "n4"])
+      let compared = try alone.output.jsonLines().compactMap { $0["right"] as? String }
+      #expect(compared.sorted() == ["n2", "n3", "n4"])
     }
   }
 }

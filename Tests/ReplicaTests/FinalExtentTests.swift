@@ -16,7 +16,7 @@ struct FinalExtentTests {
   }
 
   @Test func aNodeThatIsBehindIsNoContradiction() {
-    let all = (1...300).map { UInt64($0 * $0 / 7 + $0) }
+    let all = (1...300).map { (number: UInt64) -> UInt64 in number * number / 7 + number }
     let ahead = extent(all, through: 20_000)
     for count in 1..<all.count {
       let behind = extent(Array(all.prefix(count)), through: all[count] - 1)

@@ -30,7 +30,9 @@ import Testing
     let outcome = ScaleRun.run(plan)
     #expect(outcome.failure == nil && outcome.dropped.isEmpty)
     let sent = try #require(outcome.steady).sent.batchesBySender
-    #expect(3 * sent.sorted().suffix(3).reduce(0, +) <= sent.reduce(0, +), "\(sent)")
+    let busiest = sent.sorted().suffix(3).reduce(0, +)
+    let all = sent.reduce(0, +)
+    #expect(3 * busiest <= all, "\(sent)")
   }
 
   /// At a low rate, batches cannot hide the heartbeats.
