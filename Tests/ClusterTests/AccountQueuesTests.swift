@@ -119,6 +119,20 @@ import Testing
     #expect([send(), send()] == [[0..<1], []])
   }
 
+  @Test(arguments: [(2_000, true, 2_000), (1_000, true, 50), (2_000, false, 100)])
+  func aLargeEntryRestsForTheStopsThatItLeavesQueued(surplus: Int, isQueued: Bool, restMilliseconds: Int) {
+    finalize(honest)
+    var activity = AccountActivity()
+    activity.note(hostile, surplus: surplus)
+    activity.hasQueuedOrders = isQueued
+    pass(milliseconds: 1, activity)
+    add(1, of: hostile)
+    pass(milliseconds: Int64(restMilliseconds) - 6)
+    #expect(send().isEmpty)
+    pass(milliseconds: 1)
+    #expect(send() == [0..<1])
+  }
+
   @Test func plainCommandsThatDelayFinalityEarnARestUntilTheyAreOverdue() {
     add(1, of: honest)
     _ = send()

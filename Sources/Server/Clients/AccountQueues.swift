@@ -29,6 +29,9 @@ struct AccountQueues {
   static let overdueTime = TimeAmount.seconds(6)
   static let overdueShare = 4_096
   static let restMax = TimeAmount.seconds(2)
+  /// An entry worth so many commands earns the longest rest if it leaves stops queued. Ticks then do its remaining
+  /// work, and no account rests for a tick.
+  static let unfinishedSurplusMin = 2_000
   /// A shorter rest is only remembered.
   static let restMin = TimeAmount.milliseconds(5)
   /// For so long after it has earned a rest, all commands of an account get a trial.
@@ -223,7 +226,9 @@ struct AccountQueues {
     company = (newest, until, otherUntil)
     for (account, surplus) in activity.charges {
       let queue = queue(of: account)
-      if rest(queue, for: Self.restPerCommand * surplus, at: now) { queue.expensiveUntil = now + Self.expensiveTime }
+      let isUnfinished = activity.hasQueuedOrders && surplus >= Self.unfinishedSurplusMin
+      let time = isUnfinished ? Self.restMax : Self.restPerCommand * surplus
+      if rest(queue, for: time, at: now) { queue.expensiveUntil = now + Self.expensiveTime }
     }
   }
 
