@@ -13,7 +13,7 @@ extension SimulateCommand {
       result = try ScenarioRun.run(text)
     } catch {
       throw CommandError(
-        "\(path): \(error)", advice: "Scenarios in Tests/SimulatorTests/Scenarios show what can be written.")
+        "\(path): \(error)", advice: "Scenarios in Tests/Suites/SimulatorTests/Scenarios show what can be written.")
     }
     for line in result.transcript { if json { Output.note(line) } else { Output.result(line) } }
     if let failure = result.failure { Output.note("failed: \(failure)") }

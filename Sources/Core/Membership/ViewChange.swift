@@ -71,7 +71,7 @@ public enum ViewEffect: Hashable, Sendable {
 /// DECIDED            → base held; view durable; beats and acks start in v + 1
 /// ```
 /// A durable promise wedges, also after a restart. A member that stays wedged for 200 ms proposes by itself.
-/// Source: `docs/internals/views.md`; Lamport, "Paxos Made Simple", 2001; the rules are those that `Tests/Model`
+/// Source: `docs/internals/views.md`; Lamport, "Paxos Made Simple", 2001; the rules are those that `Tests/Models/Spin`
 /// checks.
 public struct ViewChange: Sendable {
   public struct Configuration: Sendable {

@@ -11,7 +11,7 @@ struct NamedOrder {
 /// A name refers to the order that has it. If a new order brings a name that another order of its account has, it is
 /// that order, sent twice: it has no effect, and its names become further names of the other. Ids, first dots and the
 /// dots of repeats are records of `ClientIDIndex`; an order's own dot needs none.
-/// - Source: Docs, "Sealing"; `Tests/Model/resubmission.pml`.
+/// - Source: Docs, "Sealing"; `Tests/Models/Spin/resubmission.pml`.
 extension MatchingEngine {
   /// Remembers the names of an order; or rejects the order and returns none.
   /// - Parameter isEntombed: a cancel waited for the order's own dot.

@@ -4,7 +4,7 @@ import Primitives
 ///
 /// The book decides what becomes of such an order at its new place in the order of entries, so all nodes agree. The
 /// order takes effect only if no cancel of it and no later cancel-all has come, and none can have been forgotten.
-/// - Source: `Tests/Model/resubmission.pml`.
+/// - Source: `Tests/Models/Spin/resubmission.pml`.
 extension MatchingEngine {
   /// Ends an order that can no longer take effect. It takes its first dot as a name, but not its client order id: the
   /// client may place it again.

@@ -108,7 +108,7 @@ struct Resubmitter: Sendable {
 ///
 /// Every order comes again with its first dot and its age, and the book decides whether it takes effect. So every node
 /// learns how it ended. Under the first rules an entry has no age: its node decides, and logs only what takes effect.
-/// - Source: `Tests/Model/resubmission.pml`.
+/// - Source: `Tests/Models/Spin/resubmission.pml`.
 extension Replica {
   /// A node sends nothing while it may have missed a copy this old: the book must still know a second copy for one.
   private static let unseenCopyMillisecondsMax = Limits.clientOrderIDWindowMilliseconds / 2

@@ -1,1 +1,0 @@
-../Dependent/Sources/switches/Switches.swift

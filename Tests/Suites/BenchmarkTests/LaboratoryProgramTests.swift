@@ -1,0 +1,45 @@
+import Foundation
+import Histories
+import Laboratory
+import TestSupport
+import Testing
+
+@testable import Commands
+
+/// `rialto` hands the laboratory's commands over to `rialto-lab`.
+@Suite struct LaboratoryProgramTests {
+  @Test func everyHelpFitsEightyColumns() {
+    let helps = HelpText.all(of: RialtoLab.self, wrapping: wrappingUsage)
+    #expect(helps.count > 10)
+    #expect(helps.flatMap(\.faults) == [])
+  }
+
+  @Test(arguments: ["README.md", "docs/convergence.md"]) func theBenchmarksOfAPageExist(_ page: String) throws {
+    let commands = try Repository.text(of: page).matches(of: /rialto (bench [^`#\n]+)/)
+    #expect(!commands.isEmpty)
+    for command in commands { _ = try RialtoLab.parseAsRoot(command.1.split(separator: " ").map(String.init)) }
+  }
+
+  @Test func helpKnowsEveryCommand() async throws {
+    let known = try await rialto(["help", "bench", "replicate"])
+    #expect(known.code == 0 && known.output.contains("--window"), "\(known)")
+    let unknown = try await rialto(["help", "bench", "replicat"])
+    #expect(unknown.code == 2 && unknown.output.isEmpty, "\(unknown)")
+    #expect(unknown.errors.contains("there is no command") && unknown.errors.contains("Similar: "), "\(unknown)")
+  }
+
+  /// The measurements, small: directories, and nodes that run on long histories.
+  @Test(arguments: [false, true]) func benchDiffRunsSmall(_ isRunning: Bool) async throws {
+    let arguments = ["bench", "diff", "--entries", "6000", "--runs", "2", "--scale", "3000", "--json"]
+    let said = try await rialto(arguments + (isRunning ? ["--running"] : []))
+    let line = try said.json()
+    // How long it takes on a busy machine is nobody's fault.
+    #expect(said.code == 0 || isRunning && said.code == 1, "\(said.errors)")
+    #expect((line["wrong"] as? [Any])?.isEmpty == true, "\(said.output)")
+    let kinds = try #require(line["kinds"] as? [[String: Any]])
+    #expect(kinds.count == (isRunning ? 2 * BuiltHistory.Twist.allCases.count : FileFault.Kind.allCases.count))
+    #expect(kinds.allSatisfy { $0["right"] as? Int == 2 }, "\(said.output)")
+    let goals = try #require(line["goals"] as? [[String: Any]]).filter { $0["name"] as? String != "milliseconds" }
+    #expect(goals.count == 2 && goals.allSatisfy { $0["met"] as? Bool == true }, "\(said.output)")
+  }
+}

@@ -1,0 +1,1 @@
+../../Outside/Dependent/Sources/switches/Switches.swift

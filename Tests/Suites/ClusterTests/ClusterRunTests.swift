@@ -1,0 +1,58 @@
+import Foundation
+import TestSupport
+import Testing
+
+/// `rialto cluster run`: its summary, its faults, and the buttons of its page.
+@Suite(.endsIfItHangs) struct ClusterRunTests {
+  @Test func aPacedRunReportsItsLatencyAndTheWorstLag() async throws {
+    try await BackgroundCluster.with { cluster in
+      let run = try await cluster.run("run", "--nodes", "2", "--pace", "tables", "--seconds", "2")
+      #expect(run.code == 0 && run.output.contains("a second, final after"), "\(run.output)")
+      #expect(run.output.contains("ms behind)") && run.output.contains("writers dropped: "), "\(run.output)")
+      #expect(try await cluster.run("run", "--pace", "tables", "--rate", "5").errors.contains("leave --rate out"))
+    }
+  }
+
+  /// Runs the README's command for a fault, with a shorter flow.
+  private func example(_ fault: String) async throws -> String {
+    let readme = try Repository.text(of: "README.md")
+    let line = try #require(
+      readme.split(separator: "\n").first { $0.hasPrefix("$ rialto") && $0.hasSuffix("--chaos " + fault) })
+    let run = try await rialto(line.split(separator: " ").dropFirst(2).map(String.init) + ["--seconds", "1"])
+    #expect(run.code == 0, "\(run)")
+    return run.output
+  }
+
+  /// Both mostly wait, so they run side by side.
+  @Test func theFaultsOfTheReadmeEndWell() async throws {
+    async let mismatch = example("corrupt")
+    expectSurvival(in: try await example("partition"))
+    try expectExplanation(in: await mismatch)
+  }
+
+  private func expectSurvival(in output: String) {
+    let books = output.matches(of: /\nn[14], .* ([0-9a-f]{8})/).map(\.1)
+    #expect(Set(books).count == 2 && !output.contains("writers dropped: 0"), "\(output)")
+    #expect(output.contains("missing anywhere: 0") && output.contains("all 5 nodes hold the same book"), "\(output)")
+  }
+
+  private func expectExplanation(in output: String) throws {
+    let flipped = try #require(output.firstMatch(of: /filled quantity of order (\d+-\d+)/)?.1, "\(output)")
+    #expect(output.firstMatch(of: /\norder +(\S+)/)?.1 == flipped, "\(output)")
+    #expect(Set(output.matches(of: /n[12]  ([0-9a-f]{16})\n/).map(\.1)).count == 2, "\(output)")
+    #expect(output.hasSuffix("diff now finds both equal\n"), "\(output)")
+  }
+
+  @Test func aNodeThatWasKilledAndRestartedGetsOrdersAgain() async throws {
+    try await BackgroundCluster.with { cluster in
+      let run = try cluster.start("run", "--nodes", "3", "--rate", "100", "--seconds", "600")
+      try await eventually("the flow runs") { (run.output + run.errors).contains("lag ms") }
+      #expect(try await cluster.run("kill", "n3").code == 0)
+      try await eventually("the flow misses n3") { run.errors.contains("n3 takes no orders") }
+      #expect(try await cluster.run("restart", "n3").code == 0)
+      try await eventually("the flow uses n3") { run.errors.contains("n3 takes orders again") }
+      run.signal(SIGINT)
+      #expect(try await run.outcome().errors.contains("all nodes have been stopped"))
+    }
+  }
+}
