@@ -1,18 +1,18 @@
 import OrderBook
 import Primitives
 
-/// The checkpoints that are kept: the newest ones all, older ones the more thinly the older they are.
+/// The checkpoints that a replica keeps: all recent ones, and older ones at gaps that grow with their age.
 ///
-/// Two replicas that differ look for the first checkpoint in which they do, by bisection; they need ones that both
-/// have. So what is kept is a function of which checkpoints there are and of the newest number, and of nothing else:
-/// not of when they were closed, nor of restarts.
+/// Two replicas find the first checkpoint at which they differ by bisection, so they must keep the same ones. The
+/// choice therefore depends only on the checkpoints' numbers. Restarts and the time of closing do not affect it.
 ///
 /// ```
 /// age  a = newest - number
 /// kept if it is one of the newest `recentMax`, or the newest of its block of 2^j numbers, 2^j · 8 ≤ a < 2^j · 16
 /// ```
-/// Blocks begin at multiples of their size. The newest of a block is that of its half, too; so nothing that was dropped
-/// is ever missed, and a replica that is behind has everything that one ahead of it still has.
+/// Blocks begin at multiples of their size, so the newest checkpoint of a block is also the newest of its half. When
+/// two blocks merge, the rule therefore never asks for a dropped checkpoint. For the same reason a replica that lags
+/// has, up to its newest number, every checkpoint that a replica ahead of it still keeps.
 public struct CheckpointList: Hashable, Sendable {
   /// How many of the newest are all kept.
   public static let recentMax = 64

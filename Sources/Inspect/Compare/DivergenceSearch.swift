@@ -21,16 +21,16 @@ public struct DivergenceSearch: Sendable {
   let options: Options
   let signatures: any Signatures
   var divergence: Divergence
-  /// A book could not be compared: that nothing else differs does not make the two equal.
+  /// A book could not be compared. The replicas then do not count as equal, even if nothing else differs.
   var isBookUnknown = false
   /// Set once running nodes must copy more of their large books than they did at first.
   var closerHashing: BookHashing?
 
   public struct Options: Sendable {
-    /// Works hashes of logs and books out from what is stored instead of believing those that are kept beside it. What
-    /// a running node would find by its scrubber is found now, at a cost that grows with the history.
+    /// Recomputes the hashes of logs and books from the data, instead of trusting the stored hashes. This finds at once
+    /// the damage that a running node's scrubber would find later. The cost grows with the history.
     public var isDeep = false
-    /// How much later than now a point for comparing the books of running nodes is at first.
+    /// Running nodes compare their books at a future stamp. The first attempt chooses one this far ahead.
     public var leadMilliseconds: UInt64 = 40
     public var attemptsMax = 6
     /// Entries that a node has found to be damaged in its log: they are compared first.

@@ -27,9 +27,11 @@ extension LeaseBallot: ByteRecord {
 
 /// One member's part of the join mutex: to whom it has lent its vote, and until when.
 ///
-/// The mutex keeps joiners from duelling; what is decided does not rest on it. So it lives in memory: a member that has
-/// restarted lends nothing for the length of a lease, as it may have lent before, unless it has never promised anything
-/// in its life. A lease is one view's.
+/// A node holds the mutex while a majority of the members has lent it their votes. A lease is valid in one view only.
+///
+/// The mutex only keeps joiners from duelling, and no decision's safety depends on it. So it lives in memory. A
+/// restarted member may have forgotten a lease, and lends nothing for the length of one. A member that has never
+/// promised anything need not wait.
 /// Source: `docs/internals/views.md`.
 public struct JoinMutex: Sendable {
   public enum Answer: Hashable, Sendable {
@@ -39,7 +41,7 @@ public struct JoinMutex: Sendable {
     case denied(highest: LeaseBallot, leftMicroseconds: UInt64)
   }
 
-  /// The highest ballot that was granted: what is asked under a lower one is refused.
+  /// The highest ballot that was granted. Requests under a lower one are refused.
   public private(set) var highest: LeaseBallot?
   /// The highest that was given back, granted or not: its request may come late, and is refused.
   private var released: LeaseBallot?
@@ -91,7 +93,7 @@ public struct JoinMutex: Sendable {
     released = max(released ?? ballot, ballot)
   }
 
-  /// Whether a later ballot was granted: what is asked under this one is refused.
+  /// Whether a later ballot was granted. Requests under this one are then refused.
   func isStale(_ ballot: LeaseBallot) -> Bool {
     guard let highest else { return false }
     return ballot < highest

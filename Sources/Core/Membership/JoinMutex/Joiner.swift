@@ -7,8 +7,9 @@ import Primitives
 ///    ▲               │ no majority in 200 ms        │ lease over
 ///    └───────────────┴──────────────────────────────┘
 /// ```
-/// It rests a while, but no longer than until a majority of the votes is free again, as far as those who refused have
-/// said for how long theirs are lent; and a little more, each joiner by its own name.
+/// After a failed attempt the joiner backs off for a random time. Members that refuse say how long their votes stay
+/// lent. If a majority of the votes is free before the back-off ends, the joiner retries then. It adds a short delay
+/// that depends on its node id, so that joiners do not all retry at once.
 struct Joiner: Sendable {
   enum State: Sendable {
     /// Can transition to: asking.
@@ -69,16 +70,16 @@ struct Joiner: Sendable {
   /// Waits for the next attempt.
   /// - Parameter left: see `leftMicroseconds`.
   mutating func rest(leftMicroseconds left: UInt64?, nowMicroseconds now: UInt64, _ generator: inout SeededGenerator) {
-    // The more often somebody else was faster, the longer: as many as there are then find their turns.
+    // Each failed attempt doubles the spread, so that even many joiners find a turn each.
     let spread = ViewLimits.leaseBackoffMicroseconds << min(attempts, ViewLimits.leaseBackoffDoublingsMax)
     var wait = ViewLimits.leaseBackoffMicroseconds + generator.below(spread)
-    // But no longer than votes are lent, if that is why. They may come back before, so it asks meanwhile, too.
+    // The end of the leases only shortens the wait: their holder may release them earlier.
     if let left { wait = min(wait, left + jitter(ViewLimits.leaseReturnMicroseconds)) }
     attempts += 1
     state = .resting(untilMicroseconds: now + wait)
   }
 
-  /// How long it takes until a majority of the votes can be had; nil if nothing that was said stands in the way.
+  /// How long it takes until a majority of the votes can be had; nil if the denials leave a majority free.
   /// - Complexity: O(electors²).
   func leftMicroseconds(of electors: [OriginIndex], needed: Int, nowMicroseconds now: UInt64) -> UInt64? {
     let ends = electors.map { elector in denials.first { $0.member == elector }?.untilMicroseconds ?? 0 }
@@ -86,7 +87,7 @@ struct Joiner: Sendable {
     return last > now ? last - now : nil
   }
 
-  /// From 1 up to `bound`: joiners that one lease has kept out come back at different times, others at each attempt.
+  /// A delay from 1 to `bound`. It differs from joiner to joiner, and from attempt to attempt.
   private func jitter(_ bound: UInt64) -> UInt64 {
     var bits: UInt64 = 0xCBF2_9CE4_8422_2325 ^ attempts
     for byte in ballot.node.hash.bytes { bits = (bits ^ UInt64(byte)) &* 0x100_0000_01B3 }

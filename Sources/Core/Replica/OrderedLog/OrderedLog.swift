@@ -2,10 +2,13 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// Applies entries to the book in key order, and takes them back when an earlier one arrives.
+/// Applies entries to the book in key order, and rolls them back when an earlier one arrives.
 ///
 /// The book is the replay of all visible entries in key order; nothing else decides anything. Entries between the final
 /// frontier and the applied tail can be undone; what happened to each is on the tape until it is final.
+///
+/// Each writer appends to its `OwnLog`, and receives the others' entries as `IncomingBatches`. This type holds one
+/// `OriginLog` for each author, and merges them. The module `EventLog` defines entries, batches and their bytes.
 struct OrderedLog: ~Copyable {
   /// After a rollback, tentative application rests this long for each plain entry that was undone.
   static let rollbackRestMicroseconds: UInt64 = 20
