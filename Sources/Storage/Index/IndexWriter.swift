@@ -2,7 +2,7 @@ import OrderBook
 import Primitives
 
 /// Keeps the index by account: adds the postings of new rows, and builds it in steps for rows that lack them.
-/// - Source: `docs/internals/account-index.md`.
+/// - Source: `docs/internals/storage.md#the-index-by-account`.
 final class IndexWriter {
   private let reader: StoreReader
   private var database: SQLiteConnection { reader.database }

@@ -20,7 +20,7 @@ struct IndexSizes {
 /// more. So nothing is inserted into the middle of a large tree, and nothing is only in memory.
 /// - Precondition: in a transaction.
 /// - Throws: `StoreError.damagedIndex`, besides SQLite's errors.
-/// - Source: `docs/internals/account-index.md`.
+/// - Source: `docs/internals/storage.md#the-index-by-account`.
 struct PostingChunks {
   let list: PostingList
   /// Only writing needs them.
