@@ -14,10 +14,13 @@ import Testing
     #expect(helps.flatMap(\.faults) == [])
   }
 
-  @Test(arguments: ["README.md", "docs/convergence.md"]) func theBenchmarksOfAPageExist(_ page: String) throws {
-    let commands = try Repository.text(of: page).matches(of: /rialto (bench [^`#\n]+)/)
-    #expect(!commands.isEmpty)
-    for command in commands { _ = try RialtoLab.parseAsRoot(command.1.split(separator: " ").map(String.init)) }
+  @Test func theCommandsOfEveryPageExist() throws {
+    let commands = try ManualPage.all().flatMap(\.commands).filter(\.needsLaboratory)
+    // These pages give whole commands in their sentences and tables too.
+    let whole: Set = ["README.md", "docs/convergence.md"]
+    #expect(whole.isSubset(of: commands.map(\.page)))
+    let faults = commands.compactMap { $0.fault(in: RialtoLab.self, isWhole: $0.isInBlock || whole.contains($0.page)) }
+    #expect(faults == [])
   }
 
   @Test func helpKnowsEveryCommand() async throws {
