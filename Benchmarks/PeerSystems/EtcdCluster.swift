@@ -95,10 +95,13 @@ public final class EtcdCluster: PeerServers, SteadyPeer, @unchecked Sendable {
     }
   }
 
-  public func connectToAll() async throws {
+  public func connectToAll() async throws { try await connect(to: Array(clientPorts.indices)) }
+
+  /// Replaces the connection to the leader with one to each of these members.
+  public func connect(to members: [Int]) async throws {
     connections = try await retry("a member of etcd takes no writes") {
-      try clientPorts.map { port in
-        let connection = try GRPCConnection(port: port)
+      try members.map { member in
+        let connection = try GRPCConnection(port: clientPorts[member])
         _ = try connection.call("/etcdserverpb.KV/Put", request(Self.value))
         return connection
       }
@@ -117,14 +120,12 @@ public final class EtcdCluster: PeerServers, SteadyPeer, @unchecked Sendable {
   }
 
   public func receive(on connection: Int, _ answer: (Range<Int>, Bool) -> Void) throws {
-    for (stream, message) in try connections[connection].takeEnded(waitMilliseconds: 0) {
+    for (stream, message) in try connections[connection].takeEnded() {
       if let numbers = calls[connection].removeValue(forKey: stream) { answer(numbers, message != nil) }
     }
   }
 
   public func ping() throws { _ = try connected().status() }
-
-  public func client(of member: Int) throws -> EtcdClient { try EtcdClient(port: clientPorts[member]) }
 }
 
 extension GRPCConnection {

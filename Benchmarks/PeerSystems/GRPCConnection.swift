@@ -84,14 +84,10 @@ final class GRPCConnection {
     return message
   }
 
-  /// Reads the frames that have come, after waiting that long for the first.
+  /// Reads the frames that have come, without waiting for more.
   /// - Returns: the calls that have ended.
-  func takeEnded(waitMilliseconds: Int32) throws -> [(stream: UInt32, message: [UInt8]?)] {
-    var wait = ended.isEmpty ? waitMilliseconds : 0
-    while socket.hasInput(waitMilliseconds: wait) {
-      try readFrame()
-      wait = 0
-    }
+  func takeEnded() throws -> [(stream: UInt32, message: [UInt8]?)] {
+    while socket.hasInput(waitMilliseconds: 0) { try readFrame() }
     defer { ended = [] }
     return ended
   }

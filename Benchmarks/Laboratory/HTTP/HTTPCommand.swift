@@ -89,8 +89,8 @@ extension BenchCommand {
 
     private func measuresFIX() throws -> Bool {
       guard !skipped.contains(.fix), ![.latency, .rate].allSatisfy(skipped.contains) else { return false }
-      guard accounts <= FIXLoad.sessionsMax else {
-        Output.note("FIX is left out: each account needs a session, and \(FIXLoad.sessionsMax.grouped) is the most")
+      guard accounts <= FIXChannel.sessionsMax else {
+        Output.note("FIX is left out: each account needs a session, and \(FIXChannel.sessionsMax.grouped) is the most")
         return false
       }
       guard let program else { return true }
@@ -192,7 +192,9 @@ struct HTTPRun {
       if done < 0 { times = HTTPReport.Times() }
       let due = times.http.count - times.fix.count
       guard let fix, due * Self.fixTurns >= options.orders || times.http.count == options.orders else { continue }
-      times.fix += try await FIXLoad.with(fix.orders, at: fix.address) { try $0.trade(Self.block + due) }.suffix(due)
+      times.fix += try await FIXChannel.with(fix.orders, at: fix.address) {
+        try ClosedLoop.latencies(of: $0, count: Self.block + due)
+      }.suffix(due)
     }
     return times
   }
@@ -203,17 +205,18 @@ struct HTTPRun {
     _ = try await poll(seconds: Self.tablesSeconds, everyMilliseconds: 200) {
       try await cluster.statuses(isBrief: true).allSatisfy { $0.auditLag == 0 } ? true : nil
     }
-    return try await FIXLoad.with(fix.orders, at: fix.address) { [options] in
-      try $0.rate(pid: pid, inFlight: inFlight, warmUp: options.warmUp, seconds: options.seconds)
+    return try await FIXChannel.with(fix.orders, at: fix.address) { [options] in
+      try ClosedLoop.rate(of: $0, pid: pid, inFlight: inFlight, warmUp: options.warmUp, seconds: options.seconds)
     }
   }
 
   private func rate(_ address: Address, _ pid: Int32, _ orders: SignedOrders, repeats: Bool) async throws -> ServerRate
   {
     try await onThread { [options] in
-      try ServerRate(
-        address, pid: pid, connections: options.connections, warmUp: options.warmUp, seconds: options.seconds,
-        order: repeats ? orders.repeating() : { orders.next() })
+      let channel = try HTTPChannel(
+        address, connections: options.connections, order: repeats ? orders.repeating() : { orders.next() })
+      return try ClosedLoop.rate(
+        of: channel, pid: pid, inFlight: options.connections, warmUp: options.warmUp, seconds: options.seconds)
     }
   }
 

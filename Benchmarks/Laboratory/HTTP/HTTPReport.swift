@@ -39,7 +39,7 @@ struct HTTPReport: BenchReport, Sendable {
   }
 
   var stalled: Int { sockets / 10 }
-  var fixInFlight: Int { min(connections, accounts * FIXLoad.unansweredMax) }
+  var fixInFlight: Int { min(connections, accounts * FIXChannel.unansweredMax) }
 
   /// Rounds up, so that a narrow miss does not pass for a goal that is met.
   private static func percent(_ part: UInt64, of whole: UInt64) -> UInt64 {

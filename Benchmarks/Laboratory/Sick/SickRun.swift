@@ -91,14 +91,14 @@ extension BenchCommand.Sick {
   private func measure(_ run: SickReport.Run, _ etcd: EtcdCluster) async throws -> SickReport.Run {
     try await etcd.start()
     let victim = run.victim == .etcdLeader ? etcd.leader : (etcd.leader + 1) % EtcdCluster.memberCount
-    let clients = try (0..<EtcdCluster.memberCount).filter { $0 != victim }.map(etcd.client)
-    let load = EtcdLoad()
-    async let times = load.run(clients, rate: Self.rate)
-    let healthy = try await healthyPeriod()
-    let sick = try await Timing.period { try await run.fault.last(seconds: seconds) { etcd.signal(victim, $0) } }
-    load.stop()
+    try await etcd.connect(to: (0..<EtcdCluster.memberCount).filter { $0 != victim })
+    var (healthy, sick) = (UInt64(0)..<0, UInt64(0)..<0)
+    let times = try await OpenLoop.answerTimes(of: etcd, rate: Self.rate) {
+      healthy = try await healthyPeriod()
+      sick = try await Timing.period { try await run.fault.last(seconds: seconds) { etcd.signal(victim, $0) } }
+    }
     var result = run
-    result.take(try await times, healthy: healthy, sick: sick)
+    result.take(times, healthy: healthy, sick: sick)
     return result
   }
 }

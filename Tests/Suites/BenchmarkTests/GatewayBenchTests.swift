@@ -47,12 +47,12 @@ struct GatewayBenchTests {
       guard case .message(let message) = decoder.next() else { throw BenchError("the report is garbled") }
       return message
     }
-    #expect(throws: BenchFailure.self) { try FIXLoad.check(report("8", status: "8")) }
-    #expect(throws: BenchFailure.self) { try FIXLoad.check(report("I", status: "2")) }
+    #expect(throws: BenchFailure.self) { try FIXChannel.check(report("8", status: "8")) }
+    #expect(throws: BenchFailure.self) { try FIXChannel.check(report("I", status: "2")) }
     for (type, status, ends) in [("0", "0", false), ("F", "1", false), ("F", "2", true), ("4", "4", true)] {
       let message = try report(type, status: status)
-      try FIXLoad.check(message)
-      #expect(FIXLoad.endsOrder(message) == ends)
+      try FIXChannel.check(message)
+      #expect(FIXChannel.endsOrder(message) == ends)
     }
   }
 }

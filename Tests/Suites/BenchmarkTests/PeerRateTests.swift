@@ -38,7 +38,7 @@ struct PeerRateTests {
 
   @Test("at a steady rate, a value counts from when it was due, also if it is refused or never sent")
   func steady() {
-    var load = PeerSteadyRate.Progress(
+    var load = OpenLoop(
       schedule: ReplicateSchedule(start: 0, perSecond: 100_000), window: 20..<70, result: PeerSteadyRate(rate: 100_000))
     (load.sent, load.unanswered) = (6, Set(0..<6))
     load.take(0..<3, isStored: true, now: 45)
@@ -48,7 +48,7 @@ struct PeerRateTests {
     #expect(load.stored == 3 && load.result.latency.longest == 40 && load.result.failed == 1 && !load.isDone)
     load.giveUp()
     #expect(load.result.failed == 3 && load.result.latency.count == 4)
-    #expect(load.result.latency.longest == PeerSteadyRate.patienceMicroseconds + 30)
+    #expect(load.result.latency.longest == OpenLoop.patienceMicroseconds + 30)
     load.result.writesPerSecond = 100_000
     #expect(!load.result.reachesRate)
     #expect(PeerSteadyRate.reaches(3_000, perSecond: 2_950) && !PeerSteadyRate.reaches(3_000, perSecond: 2_900))

@@ -5,7 +5,7 @@ import Primitives
 import RialtoClient
 
 /// One FIX session for each account, served by one thread that reads all their reports.
-package final class FIXLoad {
+package final class FIXChannel: OrderChannel {
   package static let sessionsMax = 8_000
   /// A gateway reads no more requests of a session.
   package static let unansweredMax = 256
@@ -29,14 +29,14 @@ package final class FIXLoad {
 
   /// Logs on, runs `work` and logs out. An open session would get reports of the orders of other measurements.
   package static func with<Value: Sendable>(
-    _ orders: FIXOrders, at address: Address, _ work: @escaping @Sendable (FIXLoad) throws -> Value
+    _ orders: FIXOrders, at address: Address, _ work: @escaping @Sendable (FIXChannel) throws -> Value
   ) async throws -> Value {
     try await onThread {
-      let load = try FIXLoad(orders)
-      try load.logOn(at: address)
-      let value = try work(load)
-      for index in load.sessions.indices { try load.send(FIXBody(.logout), on: index) }
-      for index in load.sessions.indices { try load.read(until: .logout, on: index) }
+      let channel = try FIXChannel(orders)
+      try channel.logOn(at: address)
+      let value = try work(channel)
+      for index in channel.sessions.indices { try channel.send(FIXBody(.logout), on: index) }
+      for index in channel.sessions.indices { try channel.read(until: .logout, on: index) }
       return value
     }
   }
@@ -44,31 +44,6 @@ package final class FIXLoad {
   private init(_ orders: FIXOrders) throws { (self.orders, poller) = (orders, try Poller()) }
 
   deinit { for session in sessions { close(session.descriptor) } }
-
-  /// Places one order at a time.
-  /// - Returns: the nanoseconds until each one's last report.
-  package func trade(_ count: Int) throws -> [UInt64] {
-    try (0..<count).map { _ in
-      let start = Timing.nanoseconds()
-      var end: UInt64?
-      try place(at: start / 1_000)
-      while end == nil { try readAnswers { _, _ in end = Timing.nanoseconds() } }
-      return (end ?? start) - start
-    }
-  }
-
-  /// Keeps `inFlight` orders under way, each on the session of a random account.
-  package func rate(pid: Int32, inFlight: Int, warmUp: Int, seconds: Int) throws -> ServerRate {
-    var meter = ServerRate.Meter(pid: pid, warmUp: warmUp, seconds: seconds)
-    for _ in 0..<inFlight { try place(at: Timing.microseconds()) }
-    var underWay = inFlight
-    while underWay > 0 {
-      try readAnswers { sent, now in
-        if try meter.record(sent: sent, answered: now) { try place(at: now) } else { underWay -= 1 }
-      }
-    }
-    return try meter.rate()
-  }
 
   // MARK: Sending
 
@@ -92,7 +67,8 @@ package final class FIXLoad {
     }
   }
 
-  private func place(at microseconds: UInt64) throws {
+  /// Uses the session of a random account.
+  package func place(at microseconds: UInt64) throws {
     let order = orders.next(at: Self.now)
     sessions[order.key].unanswered.append((order.id, order.rests, microseconds))
     try send(order.body, on: order.key)
@@ -110,7 +86,7 @@ package final class FIXLoad {
   // MARK: Reading
 
   /// Reads once from each session that has input, and calls `answered` for each order whose last report has come.
-  private func readAnswers(_ answered: (_ sent: UInt64, _ now: UInt64) throws -> Void) throws {
+  package func readAnswers(_ answered: (_ sent: UInt64, _ now: UInt64) throws -> Void) throws {
     let readable = poller.readable(waitMicroseconds: Self.patienceMicroseconds)
     guard !readable.isEmpty else { throw BenchFailure("an order over FIX got no final report") }
     let now = Timing.microseconds()

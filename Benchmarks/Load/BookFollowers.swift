@@ -1,39 +1,7 @@
 import Foundation
 import Measuring
-import Primitives
 import RialtoClient
 import Synchronization
-
-extension ServerRate {
-  /// Keeps one order under way on each HTTP connection.
-  /// - Throws: `BenchFailure` at the first answer that is no final order.
-  package init(_ address: Address, pid: Int32, connections: Int, warmUp: Int, seconds: Int, order: () -> [UInt8]) throws
-  {
-    let sockets = try HTTPSockets(address, count: connections)
-    var meter = Meter(pid: pid, warmUp: warmUp, seconds: seconds)
-    var sent = [UInt64](repeating: Timing.microseconds(), count: connections)
-    for index in 0..<connections { try sockets.send(order(), on: index) }
-    var underWay = connections
-    while underWay > 0 {
-      let readable = sockets.readable(waitMilliseconds: 15_000)
-      guard !readable.isEmpty else { throw BenchFailure("\(underWay.counted("order")) got no answer") }
-      let now = Timing.microseconds()
-      for index in readable {
-        guard let answer = try sockets.receive(on: index) else { continue }
-        guard answer.isFinalOrder else {
-          throw BenchFailure("an order was answered with \(answer.status) \(answer.text)")
-        }
-        guard try meter.record(sent: sent[index], answered: now) else {
-          underWay -= 1
-          continue
-        }
-        sent[index] = now
-        try sockets.send(order(), on: index)
-      }
-    }
-    self = try meter.rate()
-  }
-}
 
 /// WebSockets that follow the changes of a book. Some of them never read.
 package final class BookFollowers: Sendable {
