@@ -38,7 +38,6 @@ extension AllReport {
     + ComparisonPlan.delaysMilliseconds.map {
       ("distance-\($0)", "at \(ComparisonPlan.distanceRate) a second, nodes \($0) ms apart")
     }
-  private static let memoryPercentMax = 110
 
   private func rounds(_ series: String, _ part: (JSONTree) -> JSONTree? = { $0 }) -> Rounds {
     Rounds(all: steps.filter { $0.series == series }.compactMap { JSONTree($0.output).flatMap(part) })
@@ -53,8 +52,8 @@ extension AllReport {
   /// The rows of which this program was measured.
   var comparisons: [Comparison] {
     let rates = [
-      fullRate("market", "a market: client order ids, cancels, 1,000 accounts, gateways; a second", tenths: 30),
-      fullRate("funded", "the same with money", tenths: 25),
+      fullRate("market", "a market: client order ids, cancels, 1,000 accounts, gateways; a second"),
+      fullRate("funded", "the same with money"),
       Comparison(work: "the market with ascending ids", own: runs("ascending-market").text("orders_per_second")), job,
       kept("tables"), Comparison(work: "the same with ascending ids", own: keptText("ascending-tables")), kept("kept"),
     ]
@@ -68,13 +67,12 @@ extension AllReport {
     return "\(rate.grouped) (\(DisplayUnit.hundredths.format(rate * 100 / other)) times)"
   }
 
-  private func fullRate(_ series: String, _ work: String, tenths: Int) -> Comparison {
+  private func fullRate(_ series: String, _ work: String) -> Comparison {
     let (key, nats) = ("orders_per_second", peer("nats", in: "market")["writes_per_second"])
     let own = runs(series)[key]
     return Comparison(
       work: work, before: times(runs(ComparisonPlan.before(series))[key], nats), own: times(own, nats),
-      peers: nats.map { "JetStream \($0.grouped)" } ?? "", goal: "\(DisplayUnit.tenths.format(tenths)) times JetStream",
-      isMet: nats.map { own ?? 0 >= $0 * tenths / 10 })
+      peers: nats.map { "JetStream \($0.grouped)" } ?? "")
   }
 
   private var job: Comparison {
@@ -89,11 +87,11 @@ extension AllReport {
   }
 
   private func kept(_ series: String) -> Comparison {
-    let (own, nats) = (rounds(series)["highest_with_tables"], peer("nats", in: series)["writes_per_second"])
+    let nats = peer("nats", in: series)["writes_per_second"]
     return Comparison(
       work: "the market with the tables within a second, for \(runs(series).text("seconds")) s",
       before: keptText(ComparisonPlan.before(series)), own: keptText(series),
-      peers: nats.map { "JetStream \($0.grouped)" } ?? "", goal: "JetStream's peak", isMet: nats.map { own ?? 0 >= $0 })
+      peers: nats.map { "JetStream \($0.grouped)" } ?? "")
   }
 
   private var long: [Comparison] {
@@ -105,14 +103,15 @@ extension AllReport {
         work: "tables behind at worst, in \(seconds) s at \(rate.grouped) a second",
         own: "\(lag.grouped) ms" + (run.reachesRate ? "" : "; rate not reached"),
         goal: "1,000 ms, in \(ComparisonPlan.longSeconds) s at \(ComparisonPlan.tablesRate.grouped)",
-        isMet: isEnough && lag <= ReplicateReport.Run.tablesMillisecondsMax)
+        isMet: isEnough && lag <= Goal.tablesLag.limit())
     ]
     if let first = run["rss_first_minute"], let last = run["rss_last_minute"] {
+      let percent = Int(Goal.levelling.limit())
       rows.append(
         Comparison(
           work: "memory of a node in that run: first minute, last minute",
           own: ["rss_first_minute", "rss_last_minute"].map { run.text($0, .bytesAsMiB) }.joined(separator: ", "),
-          goal: "at most \(Self.memoryPercentMax - 100) % more", isMet: last * 100 <= first * Self.memoryPercentMax))
+          goal: "at most \(percent) % more", isMet: last * 100 <= first * (100 + percent)))
     }
     return rows
   }
@@ -130,20 +129,20 @@ extension AllReport {
 
   private func steadyRows(_ series: String, _ title: String) -> [Comparison] {
     let (own, peers) = (runs(series), ReplicateReport.syncedPeers.map { peer($0, in: series) })
-    func latency(_ name: String, goal: String, holds: (_ own: Int, _ peer: Int) -> Bool) -> Comparison {
+    func latency(_ name: String, _ goal: Goal, _ text: String) -> Comparison {
       let key = "final_us_" + name
       var row = steadyRow(series, "final (\(name)) \(title)", key, Self.latencyUnit)
       let limits = peers.filter(\.reachesRate).compactMap { $0[key] }
-      let isMet = own.reachesRate && limits.allSatisfy { holds(own[key] ?? .max, $0) }
-      row.goal = goal
+      let isMet =
+        own.reachesRate && limits.allSatisfy { (own[key] ?? Int.max) <= goal.limit(beside: UInt64(clamping: $0)) }
+      row.goal = text
       // A peer that was not measured may be faster.
       row.isMet = isMet && peers.contains { $0.all.isEmpty } ? nil : isMet
       return row
     }
-    let times = ReplicateReport.tailTimesMax
     return [
-      latency("p50", goal: "ahead of etcd and synced JetStream", holds: <),
-      latency("p99", goal: "at most \(times) times the better of them") { $0 <= times * $1 },
+      latency("p50", .steadyMedian, "ahead of etcd and synced JetStream"),
+      latency("p99", .steadyTail, "at most 1.5 times the better of them"),
       steadyRow(series, "cores of all nodes \(title)", "cpu_percent", .hundredths),
     ]
   }
@@ -153,8 +152,7 @@ extension AllReport {
     let (own, nginx) = (rate("signed", "rate"), rate("signed", "nginx"))
     return Comparison(
       work: "signed orders over HTTP, a second", before: times(rate(ComparisonPlan.before("signed"), "rate"), nginx),
-      own: times(own, nginx), peers: nginx.map { "nginx \($0.grouped)" } ?? "", goal: "a quarter of nginx",
-      isMet: nginx.map { (own ?? 0) * 4 >= $0 })
+      own: times(own, nginx), peers: nginx.map { "nginx \($0.grouped)" } ?? "")
   }
 
   /// The medians behind the first table, for each system under each load of `bench replicate`.

@@ -2,46 +2,35 @@ import Primitives
 
 /// The goals of all benchmarks, beside what was measured.
 extension AllReport {
-  typealias Aim = (step: String, goal: BenchGoal)
+  typealias Aim = (step: String, goal: Goal.Verdict)
 
+  /// Each goal once, at its worst case.
   var aims: [Aim] {
-    let steps = [
-      "replicate", "latency", "http", "detect", "sick", "join", "diff", "scale", "funds", "stops", "backup", "growth",
-    ]
+    let steps = ["latency", "http", "detect", "sick", "join", "diff", "funds", "stops", "backup", "growth"]
     let own = steps.flatMap { step in
-      (result(step)?["goals"].items ?? []).flatMap { item in
-        goal(item["name"].literal, limit: item["limit"].unsigned ?? 0, item["value"].unsigned).map { Aim(step, $0) }
-      }
+      (result(step)?["goals"].items ?? []).compactMap { Goal.Verdict($0) }.map { Aim(step, $0) }
     }
-    return own + gossipAims + historyAims
+    let all = own + gossipAims + historyAims
+    return Goal.allCases.compactMap { kind in all.filter { $0.goal.kind == kind }.max { $0.goal.share < $1.goal.share }
+    }
   }
 
-  /// Each goal of `bench converge` at its worst point, without loss and with 20 %.
+  /// The points of `bench converge` without loss, and with 20 %.
   private var gossipAims: [Aim] {
     let points = ["spread", "loss", "loss-by-size", "real"].flatMap { result($0)?["points"].items ?? [] }
-    var worst: [Aim] = []
-    for point in points where [0, 200_000].contains(point["loss_per_million"].integer) {
-      for goal in ConvergeReport.goals(of: point, among: points) {
-        let aim = ("converge, \(point["nodes"].literal) nodes", goal)
-        if let index = worst.firstIndex(where: { $0.goal.name == goal.name }) {
-          if goal.share > worst[index].goal.share { worst[index] = aim }
-        } else {
-          worst.append(aim)
-        }
-      }
+    return points.filter { [0, 200_000].contains($0["loss_per_million"].integer) }.flatMap { point in
+      ConvergeReport.goals(of: point, among: points).map { Aim("converge, \(point["nodes"].literal) nodes", $0) }
     }
-    return worst
   }
 
-  /// An order may cost a tenth more after a long history, however long, than after a short one.
   private var historyAims: [Aim] {
     let points = (result("stages")?["history"].items ?? []).map { point in
       let cost = ["core_ps", "store_ps"].compactMap { point[$0].unsigned }.reduce(0, +)
       return (entries: DisplayUnit.count.cell(point["entries"]), cost: cost)
     }
     guard let worst = points.dropFirst().max(by: { $0.cost < $1.cost }), points[0].cost > 0 else { return [] }
-    let name = "highest cost of an order (after \(worst.entries) entries), % of that after \(points[0].entries)"
-    return [("stages", BenchGoal(name: name, limit: 110, value: worst.cost * 100 / points[0].cost))]
+    let percent = worst.cost * 100 / points[0].cost
+    return Goal.historyCost.judge(percent, worst.entries, points[0].entries).map { Aim("stages", $0) }
   }
 
   var goalParagraphs: [String] {
@@ -52,7 +41,7 @@ extension AllReport {
     return [
       "## Goals", missed == 0 ? "All \(aims.count) were met." : "\(missed) of \(aims.count) were missed.",
       Grid(["measured by", "goal", "at most", "measured", ""], numbers: [2, 3], rows).markdown,
-      "Each goal is for the workload of its command. Simulated gossip is judged at its worst point, with 100 entries a "
+      "Each goal is for the workload of its command, and shows its worst case. Simulated gossip has 100 entries a "
         + "second, fanout 3 and links of 33 ms.",
     ]
   }

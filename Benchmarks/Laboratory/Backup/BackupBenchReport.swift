@@ -43,19 +43,19 @@ struct BackupBenchReport: BenchReport, Sendable {
     [("backup", \.backup), ("verify", \.verify), ("restore", \.restore)]
   }
 
-  var goals: [BenchGoal] {
+  var goals: [Goal.Verdict] {
     func percent(_ value: UInt64, of base: UInt64) -> UInt64 { value * 100 / max(1, base) }
     let rate = percent(during.finalPerSecond, of: without.finalPerSecond)
     let latency = percent(during.medianMicroseconds, of: without.medianMicroseconds)
-    var goals = goal("percent fewer orders during a backup", limit: 20, 100 - min(100, rate))
-    goals += goal("percent more latency during a backup", limit: 20, max(100, latency) - 100)
+    var goals = Goal.backupRate.judge(100 - min(100, rate))
+    goals += Goal.backupLatency.judge(max(100, latency) - 100)
     guard let first = sizes.first, let last = sizes.last else { return goals }
     for (name, run) in Self.commands {
       let (small, large) = (first[keyPath: run], last[keyPath: run])
       let time = percent(large.microseconds, of: small.microseconds)
       let memory = percent(large.peakBytes, of: small.peakBytes)
-      goals += goal("\(name) of ten times the history, percent of the time", limit: 1_200, time)
-      goals += goal("\(name) of ten times the history, percent of the memory", limit: 120, memory)
+      goals += Goal.backupTime.judge(time, name)
+      goals += Goal.backupMemory.judge(memory, name)
     }
     return goals
   }

@@ -83,7 +83,7 @@ extension BenchCommand {
         "Measure anti-entropy as well: repairing 1, 1,000 and 1,000,000 entries, and a round between equals; "
           + "simulated, with links of unlimited bandwidth and no time for CPU or disk."))
     var repair = false
-    @Flag(help: "Compare with the goals (see the Gossip page) where a point has one.") var check = false
+    @Flag(help: "Compare with the goals where a point has one.") var check = false
     @Option(
       name: .customLong("skip"), help: ArgumentHelp("With --real: leave a part out; once for each.", valueName: "part"))
     var skipped: [Part] = []

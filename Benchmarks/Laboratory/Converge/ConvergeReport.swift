@@ -46,29 +46,28 @@ struct ConvergeReport: BenchReport {
 
   /// The goals that apply to a point of the JSON. `--check` and `bench all` both judge by them.
   /// - Parameter points: those of the same run, among which a point with loss finds its like without loss.
-  static func goals(of point: JSONTree, among points: [JSONTree]) -> [BenchGoal] {
+  static func goals(of point: JSONTree, among points: [JSONTree]) -> [Goal.Verdict] {
     guard let nodes = point["nodes"].unsigned, nodes >= 25, point["partition_entries"].unsigned == nil else {
       return []
     }
     guard point["real"].unsigned != 1 else {
-      return goal("µs until 25 processes have the median entry", limit: 10_000, point["p50_us"].unsigned)
-        + goal("µs until 25 processes have the slowest entry", limit: 30_000, point["max_us"].unsigned)
+      return Goal.realMedian.judge(point["p50_us"].unsigned)
+        + Goal.realSlowest.judge(point["max_us"].unsigned)
     }
     guard point["topology"].text == "full", point["fanout"].unsigned == 3 else { return [] }
     guard let loss = point["loss_per_million"].number, loss > 0 else {
-      let rounds: UInt64 = nodes <= 25 ? 5 : nodes <= 100 ? 7 : 9
-      return goal("rounds until all \(nodes) have 99 % of entries", limit: rounds, point["p99_rounds"].unsigned)
-        + goal("copies of a payload that a node gets, in hundredths", limit: 120, point["copies_percent"].unsigned)
-        + goal("bytes on the wire, % of one copy for each node", limit: 130, point["bytes_percent"].unsigned)
+      let rounds: Goal = nodes <= 25 ? .roundsOf25 : nodes <= 100 ? .roundsOf100 : .roundsOfMore
+      return rounds.judge(point["p99_rounds"].unsigned, "\(nodes)")
+        + Goal.copies.judge(point["copies_percent"].unsigned)
+        + Goal.wireBytes.judge(point["bytes_percent"].unsigned)
     }
     let lossless = points.first { other in
       other["loss_per_million"].unsigned == 0
         && ["nodes", "topology", "fanout", "latency_us", "rate"].allSatisfy { other[$0].literal == point[$0].literal }
     }
     // Times are compared, since rounds are too coarse.
-    let name =
-      "µs for 99 % of entries with \(Panel.number(loss / 10_000)) % of frames lost (twice the time without loss)"
-    return lossless?["p99_us"].unsigned.map { goal(name, limit: 2 * $0, point["p99_us"].unsigned) } ?? []
+    guard let base = lossless?["p99_us"].unsigned else { return [] }
+    return Goal.loss.judge(point["p99_us"].unsigned, Panel.number(loss / 10_000), beside: base)
   }
 
   var failures: [String] {

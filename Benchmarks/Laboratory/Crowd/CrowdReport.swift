@@ -4,8 +4,6 @@ import Workloads
 
 /// The result of `bench crowd`.
 struct CrowdReport: BenchReport, Sendable {
-  static let turnMicrosecondsMax: UInt64 = 20_000
-
   let accounts: Int
   var run: ReplicateReport.Run
   /// When the load began, in microseconds since 1970.
@@ -31,10 +29,8 @@ struct CrowdReport: BenchReport, Sendable {
 
   private var longestTurnMicroseconds: UInt64? { nodes.compactMap { $0.longest?.processorMicroseconds }.max() }
 
-  var goals: [BenchGoal] {
-    goal("longest turn, µs of CPU", limit: Self.turnMicrosecondsMax, longestTurnMicroseconds)
-      + goal(
-        "tables behind, ms", limit: ReplicateReport.Run.tablesMillisecondsMax, run.samples.tablesBehindMillisecondsMax)
+  var goals: [Goal.Verdict] {
+    Goal.crowdTurn.judge(longestTurnMicroseconds) + Goal.crowdTablesLag.judge(run.samples.tablesBehindMillisecondsMax)
   }
 
   private var minutes: [(number: Int, bytes: UInt64, behind: UInt64)] {

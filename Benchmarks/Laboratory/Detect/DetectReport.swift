@@ -75,9 +75,9 @@ struct DetectReport: BenchReport, Sendable {
   private var givenUp: [UInt64] { milliseconds(\.givenUpMicroseconds) }
   private var known: [UInt64] { milliseconds(\.knownMicroseconds) }
 
-  var goals: [BenchGoal] {
+  var goals: [Goal.Verdict] {
     if rounds.isEmpty { return [] }
-    return goal("noticed_ms_median", limit: 1_500, noticed.median) + goal("known_ms_median", limit: 2_000, known.median)
+    return Goal.noticed.judge(noticed.median) + Goal.known.judge(known.median)
   }
 
   var failures: [String] {

@@ -46,12 +46,10 @@ struct DiffBenchReport: BenchReport {
   var failures: [String] { wrong.prefix(10).map { "\($0.kind), seed \($0.seed): \($0.done); but \($0.found)" } }
   var isGood: Bool { wrong.isEmpty && (!isRunning || goals.allSatisfy(\.isMet)) }
 
-  var goals: [BenchGoal] {
-    func goal(_ name: String, _ limit: UInt64, _ value: (Row) -> Int) -> BenchGoal {
-      BenchGoal(name: name, limit: limit, value: UInt64((rows + scale).map(value).max() ?? 0))
-    }
-    let goals = [goal("exchanges", 40, \.exchangesMax), goal("bytes", 65_536, \.bytesMax)]
-    return isRunning ? goals + [goal("milliseconds", 200, \.slowest)] : goals
+  var goals: [Goal.Verdict] {
+    func worst(_ value: (Row) -> Int) -> UInt64 { UInt64((rows + scale).map(value).max() ?? 0) }
+    let goals = Goal.diffExchanges.judge(worst(\.exchangesMax)) + Goal.diffBytes.judge(worst(\.bytesMax))
+    return isRunning ? goals + Goal.diffTime.judge(worst(\.slowest)) : goals
   }
 
   /// Covers everything but times: histories, faults and searches follow from the seed.

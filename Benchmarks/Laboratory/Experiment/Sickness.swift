@@ -18,11 +18,11 @@ enum Sickness: String, CaseIterable, ExpressibleByArgument, Sendable {
   static let syncMilliseconds: UInt64 = 200
 
   /// The goal for the longest gap in final answers.
-  var gapMillisecondsMax: UInt64 {
+  var gapGoal: Goal {
     switch self {
-    case .term: 40
-    case .kill: 60
-    case .stop, .cutIn, .cutOut, .stutter, .slowDisk: 120
+    case .term: .termGap
+    case .kill: .killGap
+    case .stop, .cutIn, .cutOut, .stutter, .slowDisk: .gap
     }
   }
 

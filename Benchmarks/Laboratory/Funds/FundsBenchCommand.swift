@@ -64,8 +64,8 @@ struct FundsBenchReport: BenchReport {
       + ledgers.filter { !$0.isCorrect }.map { "the ledger of \($0.accounts) accounts failed its audit or snapshot" }
   }
 
-  var goals: [BenchGoal] {
-    flows.map { BenchGoal(name: "percent slower with money, \($0.name)", limit: 30, value: 100 - min(100, $0.percent)) }
+  var goals: [Goal.Verdict] {
+    flows.flatMap { Goal.money.judge(100 - min(100, $0.percent), $0.name) }
   }
 
   static func describe(_ fields: inout Fields<Self>) {

@@ -56,15 +56,15 @@ struct GrowthReport: BenchReport, Sendable {
     return workload
   }
 
-  var goals: [BenchGoal] {
+  var goals: [Goal.Verdict] {
     let costs = sizes.compactMap { $0.perOperation(\.cpuNanoseconds) }
     let percent = costs.dropFirst().max().map { $0 * 100 / max(1, costs[0]) }
     let bytes = sizes.compactMap { $0.perOperation(\.tablesBytes) }
     let times = sizes.flatMap(\.questions).map(\.microseconds)
-    return goal("CPU an operation, percent of that at the first size", limit: 120, percent)
-      + goal("bytes an operation written to the tables", limit: 399, bytes.max())
-      + goal("slowest first answer, µs", limit: 50_000, times.compactMap(\.first).max())
-      + goal("slowest median answer, µs", limit: 50_000, times.map(\.median).max())
+    return Goal.growthCost.judge(percent)
+      + Goal.growthBytes.judge(bytes.max())
+      + Goal.firstAnswer.judge(times.compactMap(\.first).max())
+      + Goal.medianAnswer.judge(times.map(\.median).max())
   }
 
   private var questions: [(orders: Int, times: QuestionTimes)] {

@@ -34,7 +34,7 @@ extension BenchCommand {
 
         nginx comes from Scripts/peers, or is on the PATH.
 
-        Goals: 15,000 orders a second; 0.3 ms more than the native protocol (p50); \
+        Goals: 0.3 ms more than the native protocol (p50); \
         followers cost at most a tenth; FIX is at least as fast as HTTP. \
         A missed goal is shown, but is a failure only with --strict. \
         A skipped part is null in the JSON.

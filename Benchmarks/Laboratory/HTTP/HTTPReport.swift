@@ -5,8 +5,6 @@ import Workloads
 
 /// The result of `bench http`.
 struct HTTPReport: BenchReport, Sendable {
-  static let ordersPerSecondMin = 15_000
-
   /// Nanoseconds of single orders.
   struct Times {
     var native: [UInt64] = []
@@ -63,13 +61,11 @@ struct HTTPReport: BenchReport, Sendable {
     rounds.isEmpty ? nil : 1_000 - min(1_000, rounds.map { $0.with * 1_000 / max(1, $0.without) }.median)
   }
 
-  var goals: [BenchGoal] {
-    let nanoseconds = rate.map { UInt64(1_000_000_000 / max(1, $0.perSecond)) }
-    return goal("ns an order at the full rate", limit: UInt64(1_000_000_000 / Self.ordersPerSecondMin), nanoseconds)
-      + goal("µs more than the native protocol (p50)", limit: 300, addedMicroseconds)
-      + goal("cost of followers, per mille", limit: 100, costPerMille)
-      + goal("FIX: time an order at the full rate, % of HTTP's", limit: 100, fixTimePercent)
-      + goal("FIX: one order at a time (p50), % of HTTP's", limit: 100, fixLatencyPercent)
+  var goals: [Goal.Verdict] {
+    Goal.httpDelay.judge(addedMicroseconds)
+      + Goal.followers.judge(costPerMille)
+      + Goal.fixRate.judge(fixTimePercent)
+      + Goal.fixLatency.judge(fixLatencyPercent)
   }
 
   static func describe(_ fields: inout Fields<Self>) {

@@ -84,10 +84,10 @@ struct JoinReport: BenchReport, Sendable {
     nextJoinedMicroseconds.map { $0 / 1_000 }.map { $0 - min($0, joined.median) }
   }
 
-  var goals: [BenchGoal] {
-    goal("joined_ms_median", limit: 1_000, joined.median) + goal("accepted_ms_max", limit: 100, accepted)
-      + goal("lease, delay_ms", limit: 2_000, delay)
-      + goal("decided, pause_ms", limit: 1_000, decidedPauseMicroseconds.map { $0 / 1_000 })
+  var goals: [Goal.Verdict] {
+    Goal.joined.judge(joined.median) + Goal.acceptedDuringJoin.judge(accepted)
+      + Goal.leaseDelay.judge(delay)
+      + Goal.deadJoinerPause.judge(decidedPauseMicroseconds.map { $0 / 1_000 })
   }
 
   var failures: [String] {

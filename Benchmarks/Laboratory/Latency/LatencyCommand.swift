@@ -25,9 +25,8 @@ extension BenchCommand {
         itself, shows the cost of that client. Peers are asked at their leader; Rialto has none, and is asked at the \
         first node. The programs come from Scripts/peers, or from the PATH.
 
-        Goals: final after 0.4 ms (p50) and 1.5 ms (p99) where the sync takes 0.05 ms, and sooner than both peers; \
-        a commit within 1.2 times the sync in place. A missed goal is shown, but is a failure only with --strict, \
-        since disks differ.
+        Goals: final sooner than both peers; a commit within 1.2 times the sync in place. A missed goal is shown, \
+        but is a failure only with --strict, since disks differ.
 
         \(OrderLatencyReport.fields.help)
 

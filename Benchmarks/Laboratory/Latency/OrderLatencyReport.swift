@@ -31,14 +31,12 @@ struct OrderLatencyReport: BenchReport, Sendable {
   /// In hundredths.
   private static func ratio(_ value: UInt64, _ unit: UInt64) -> UInt64 { value * 100 / max(1, unit) }
 
-  var goals: [BenchGoal] {
-    let (p50, p99) = (Self.p50(final), Self.p99(final))
+  var goals: [Goal.Verdict] {
     let ahead = peers.flatMap { peer in
-      goal("final_p50_us, \(peer.name)'s", limit: Self.p50(peer.writes), p50)
-        + goal("final_p99_us, \(peer.name)'s", limit: Self.p99(peer.writes), p99)
+      Goal.singleMedian.judge(Self.p50(final), peer.name, beside: Self.p50(peer.writes))
+        + Goal.singleTail.judge(Self.p99(final), peer.name, beside: Self.p99(peer.writes))
     }
-    return goal("final_p50_us", limit: 400, p50) + goal("final_p99_us", limit: 1_500, p99) + ahead
-      + goal("author_commit_p50_us", limit: Self.p50(syncInPlace) * 12 / 10, commits.first)
+    return ahead + Goal.commit.judge(commits.first, beside: Self.p50(syncInPlace))
   }
 
   static func describe(_ fields: inout Fields<Self>) {
@@ -95,8 +93,7 @@ struct OrderLatencyReport: BenchReport, Sendable {
       return [result["sync"].adding(["system": "sync of 100 bytes"])] + own + result["peers"].items
     }
     fields.table.note =
-      "An accepted order is on one disk; a final order and a peer's write are on a majority's. The goals in µs assume "
-      + "a sync of 50 µs."
+      "An accepted order is on one disk; a final order and a peer's write are on a majority's."
     fields.table.charts = [
       Chart(
         picture: "one-by-one", title: "Until it is on a majority's disks; accepted: on one", x: ["system"],

@@ -11,7 +11,7 @@ protocol BenchReport {
   var workload: Workload { get }
   /// One line for each thing that must hold and did not.
   var failures: [String] { get }
-  var goals: [BenchGoal] { get }
+  var goals: [Goal.Verdict] { get }
   var isGood: Bool { get }
   /// A picture of more than the JSON holds; nil draws the charts of the tables.
   var ownPicture: String? { get }
@@ -20,7 +20,7 @@ protocol BenchReport {
 }
 
 extension BenchReport {
-  var goals: [BenchGoal] { [] }
+  var goals: [Goal.Verdict] { [] }
   var isGood: Bool { failures.isEmpty }
   var ownPicture: String? { nil }
   var ownLines: [String] { [] }
@@ -60,19 +60,4 @@ extension Fields where Subject: BenchReport {
     addFailures()
     addGood()
   }
-}
-
-/// A limit that a figure should not exceed.
-struct BenchGoal: Hashable, Sendable {
-  var name: String
-  var limit: UInt64
-  var value: UInt64
-  var isMet: Bool { value <= limit }
-  var share: Double { Double(value) / Double(limit) }
-  var text: String { "\(name) \(value.grouped), goal \(limit.grouped): \(isMet ? "met" : "MISSED")" }
-}
-
-/// The goal for a figure; none if the figure was not measured.
-func goal(_ name: String, limit: UInt64, _ value: UInt64?) -> [BenchGoal] {
-  value.map { [BenchGoal(name: name, limit: limit, value: $0)] } ?? []
 }

@@ -7,8 +7,6 @@ import Workloads
 /// The result of `bench sick`.
 struct SickReport: BenchReport, Sendable {
   static let longGapMicroseconds: UInt64 = 50_000
-  /// The goal for the median latency, in per cent of the healthy one.
-  static let medianPercentMax: UInt64 = 150
 
   /// The system, and which of its members gets the fault.
   enum Victim: String, CaseIterable, Sendable {
@@ -107,11 +105,11 @@ struct SickReport: BenchReport, Sendable {
 
   var failures: [String] { runs.flatMap(\.failures) }
 
-  var goals: [BenchGoal] {
+  var goals: [Goal.Verdict] {
     rows.flatMap { row in
-      goal("\(row.fault.rawValue), gap_ms", limit: row.fault.gapMillisecondsMax, row.gapMilliseconds(.rialto))
-        + goal("\(row.fault.rawValue), long_gaps", limit: 1, row.fault == .slowDisk ? row.median(\.longGaps) : nil)
-        + goal("\(row.fault.rawValue), p50_percent", limit: Self.medianPercentMax, row.median(\.medianPercent))
+      row.fault.gapGoal.judge(row.gapMilliseconds(.rialto), row.fault.rawValue)
+        + Goal.longGaps.judge(row.fault == .slowDisk ? row.median(\.longGaps) : nil, row.fault.rawValue)
+        + Goal.sickMedian.judge(row.median(\.medianPercent), row.fault.rawValue)
     }
   }
 
@@ -134,7 +132,7 @@ struct SickReport: BenchReport, Sendable {
   private static func describeRow(_ fields: inout Fields<Row>) {
     fields.add("fault", "fault", .text) { $0.fault.rawValue }
     fields.add("gap_ms", "Rialto", .ms) { $0.gapMilliseconds(.rialto) }
-    fields.add("goal_ms", "goal", .ms) { $0.fault.gapMillisecondsMax }
+    fields.add("goal_ms", "goal", .ms) { $0.fault.gapGoal.limit() }
     fields.add("etcd_follower_gap_ms", "etcd follower", .ms) { $0.gapMilliseconds(.etcdFollower) }
     fields.add("etcd_leader_gap_ms", "etcd leader", .ms) { $0.gapMilliseconds(.etcdLeader) }
     fields.add("long_gaps", "long gaps", help: "Rialto's gaps above 50 ms") { $0.median(\.longGaps) }

@@ -10,7 +10,6 @@ struct SoakReport: BenchReport, Sendable {
   static let levelSecondsMin = 2 * fillingSeconds
   /// The end of a long run, in which faults restart the first node and the gateway too.
   private static let restartingSeconds = 600
-  private static let growthPercentMax: UInt64 = 10
 
   let nodes: Int
   let seconds: Int
@@ -58,7 +57,7 @@ struct SoakReport: BenchReport, Sendable {
     }
   }
 
-  var goals: [BenchGoal] {
+  var goals: [Goal.Verdict] {
     let samples = samples.prefix(Self.measuredSeconds(of: seconds))
     guard samples.count >= Self.levelSecondsMin else { return [] }
     // As far apart as the run allows, so that slow growth adds up.
@@ -68,7 +67,7 @@ struct SoakReport: BenchReport, Sendable {
     return SoakSample.measures.enumerated().flatMap { place, measure in
       let (before, last) = (max(1, medians[0].values[place]), medians[1].values[place])
       let growth = (last - min(last, before)) * 100 / before
-      return goal("\(measure.label), % more at the end", limit: Self.growthPercentMax, growth)
+      return Goal.levelling.judge(growth, measure.label)
     }
   }
 

@@ -45,8 +45,6 @@ struct CascadeReport: Sendable {
 struct StopsReport: BenchReport {
   private typealias Stretch = (name: String, costs: (TrailingReport) -> TrailingReport.Costs)
 
-  /// A hundred times the stops may cost this much of the time: they no longer fit the processor's caches.
-  private static let percentMax: UInt64 = 200
   private static var stretches: [Stretch] { [("passing", \.passing), ("beyond", \.beyond)] }
 
   /// By ascending number of stops.
@@ -65,16 +63,15 @@ struct StopsReport: BenchReport {
       + (cascade?.failures ?? [])
   }
 
-  var goals: [BenchGoal] {
+  var goals: [Goal.Verdict] {
     guard let many = books.last, let few = books.dropLast().last else { return [] }
     let ways: [(String, (TrailingReport.Costs) -> UInt64)] = [
       ("at intervals", \.hashedAtIntervals), ("each time", \.hashedEachTime),
     ]
     return Self.stretches.flatMap { stretch in
-      ways.map { way, cost in
-        BenchGoal(
-          name: "\(stretch.name), hashed \(way): percent of the cost beside \(few.stops.counted("stop"))",
-          limit: Self.percentMax, value: cost(stretch.costs(many)) * 100 / max(1, cost(stretch.costs(few))))
+      ways.flatMap { way, cost in
+        let percent = cost(stretch.costs(many)) * 100 / max(1, cost(stretch.costs(few)))
+        return Goal.stops.judge(percent, stretch.name, way, few.stops.counted("stop"))
       }
     }
   }

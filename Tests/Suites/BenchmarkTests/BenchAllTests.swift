@@ -242,7 +242,7 @@ struct BenchAllTests {
       "stages": stages, "spread": Self.points([(10, 0, 1), (25, 0, 130_000), (100, 0, 250_000)]),
       "loss": Self.points([(100, 0, 250_000), (100, 10_000, 260_000), (100, 200_000, 530_000)]),
     ])
-    func aim(_ words: String) throws -> BenchGoal {
+    func aim(_ words: String) throws -> Goal.Verdict {
       try #require(report.aims.first { $0.goal.name.contains(words) }).goal
     }
     let history = try aim("cost of an order")
@@ -276,6 +276,14 @@ struct BenchAllTests {
     let history = try #require(report.aims.first { $0.goal.name.contains("cost of an order") })
     #expect(history.goal.value == 120 && !history.goal.isMet)
     #expect(join.step == "join" && join.goal.value == 1_300 && !join.goal.isMet)
+  }
+
+  @Test("a goal stands once, at its worst case; a stored goal that no longer exists is left out")
+  func storedAims() {
+    let goals = [("stop, gap_ms", 56), ("cut-in, gap_ms", 160), ("kill, gap_ms", 12), ("final_p50_us", 900)]
+      .map { #"{"name":"\#($0)","limit":120,"value":\#($1)}"# }.joined(separator: ",")
+    let aims = Self.report(adding: ["sick": #"{"goals":[\#(goals)]}"#], isQuick: false).aims
+    #expect(aims.filter { $0.step == "sick" }.map(\.goal.name) == ["kill, gap_ms", "cut-in, gap_ms"])
   }
 
   @Test("what a command said itself is why it failed")

@@ -194,7 +194,7 @@ struct ClusterBenchCommandTests {
     report.syncInPlace = [100_000]
     #expect(report.lines.contains { $0.contains("at the author") && $0.hasSuffix(" 120") })
     #expect(report.lines.contains { $0.contains("fastest other node") && $0.hasSuffix(" 230") })
-    #expect(report.goals.map(\.isMet) == [true, true, true, false, true])
+    #expect(report.goals.map(\.isMet) == [true, false, true])
     let object = try Self.object(report.json)
     #expect((object["rialto"] as? [String: Any])?["final_per_sync"] as? Int == 600)
     let peer = try #require((object["peers"] as? [[String: Any]])?.first)

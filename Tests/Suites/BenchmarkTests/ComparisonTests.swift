@@ -37,7 +37,7 @@ struct ComparisonTests {
     #expect(try BenchCommand.All.parse(["--only", "long"]).plan(peers: []).last?.command.contains("100000") == true)
   }
 
-  @Test("a figure is the median of the rounds that gave one, and its goal is held against the peer's median")
+  @Test("a figure is the median of the rounds that gave one, and stands beside the peer's median")
   func medians() {
     let report = Self.report([
       "market/1": Self.peak(900, nats: 100), "market/2": Self.peak(600, nats: 200),
@@ -45,9 +45,8 @@ struct ComparisonTests {
       "market-before/1": "", "market-before/2": Self.peak(250), "funded/1": Self.peak(499),
       "signed/1": #"{"rate":{"orders_per_second":24},"nginx":{"orders_per_second":100}}"#,
     ])
-    #expect(report.comparisons.map(\.isMet) == [true, false, false])
-    #expect(
-      report.readme.contains("| 250 (1.25 times) | 600 (3.00 times) | JetStream 200 | 3.0 times JetStream | met |"))
+    #expect(report.comparisons.map(\.own) == ["600 (3.00 times)", "499 (2.49 times)", "24 (0.24 times)"])
+    #expect(report.readme.contains("| 250 (1.25 times) | 600 (3.00 times) | JetStream 200 |  |  |"))
     #expect(report.figuresText.contains("| market | Rialto | 900; 600; 100 |"))
     #expect(Self.report(["market/1": Self.peak(5)]).comparisons.map(\.isMet) == [nil])
     #expect(Self.report(["diff": "{}"]).comparisonParagraphs.isEmpty)
@@ -66,19 +65,19 @@ struct ComparisonTests {
     #expect(Self.report(["steady-3000/1": Self.steady(1, [])]).comparisons.last?.goal == "", "cores have no goal")
   }
 
-  @Test("p99 may be twice the better peer's", arguments: ["steady-30000/1", "distance-20/1"])
+  @Test("p99 may be 1.5 times the better peer's", arguments: ["steady-30000/1", "distance-20/1"])
   func tails(step: String) {
-    for (own, isMet) in [(12, true), (13, false)] {
+    for (own, isMet) in [(9, true), (10, false)] {
       let output = Self.steady(own, [("etcd", 9, true), ("nats-synced", 6, true)]).replacing("p50", with: "p99")
       #expect(Self.report([step: output]).comparisons.first?.isMet == isMet)
     }
   }
 
-  @Test("the rate that the tables follow is held against JetStream's peak")
+  @Test("the rate that the tables follow stands beside JetStream's peak")
   func kept() throws {
-    for (own, isMet) in [(100, true), (99, false), (0, false)] {
+    for (own, text) in [(100, "100"), (99, "99"), (0, "tables fell behind")] {
       let output = #"{"highest_with_tables":\#(own),"peers":[{"system":"nats","writes_per_second":100}]}"#
-      #expect(Self.report(["kept": output]).comparisons.map(\.isMet) == [isMet])
+      #expect(Self.report(["kept": output]).comparisons.map { [$0.own, $0.peers] } == [[text, "JetStream 100"]])
     }
     let step = try BenchCommand.All.parse(["--only", "kept"]).plan(peers: ["nats"]).last
     #expect(step?.command.contains("--seconds 300 --peer nats") == true)

@@ -67,7 +67,7 @@ struct PeerRateTests {
       return report.goals.map(\.isMet)
     }
     #expect(verdicts("etcd", 21) == [true, true] && verdicts("etcd", 20) == [false, true])
-    #expect(verdicts("nats-synced", 10) == [false, true] && verdicts("nats-synced", 9) == [false, false])
+    #expect(verdicts("nats-synced", 14) == [false, true] && verdicts("nats-synced", 13) == [false, false])
     #expect(verdicts("nats", 9).isEmpty && verdicts("etcd", 9, stored: 50).isEmpty)
   }
 
