@@ -61,11 +61,14 @@ let system = modules(
 let laboratory = modules(
   in: "Benchmarks",
   program("rialto-lab", on: "Laboratory"),
-  tool("Laboratory", on: "Commands", "Load", "EngineBenchmark", "Histories"),
-  hot("Load", on: "Convergence", "PeerSystems", "Pipeline", "Workloads", "FIX"),
+  program("rialto-converge", on: "ConvergeBenchmark"),
+  tool("Laboratory", on: "ConvergeBenchmark", "Load", "EngineBenchmark", "Histories"),
+  tool("ConvergeBenchmark", on: "Experiments", "Convergence"),
+  tool("Experiments", on: "Commands", "PeerSystems", "Plots"),
+  hot("Load", on: "PeerSystems", "Pipeline", "Workloads", "FIX"),
   hot("Pipeline", on: "Measuring", "Simulator", "Storage", "Flow", "RialtoClient"),
   hot("EngineBenchmark", on: "Measuring", "Workloads", "CBenchmark", "ReferenceBook"),
-  hot("Convergence", on: "Gossip", "Measuring", "Plots", "HeapModule"),
+  hot("Convergence", on: "Gossip", "RialtoClient", "Measuring", "Plots", "HeapModule"),
   hot("Histories", on: "Inspect"),
   hot("PeerSystems", on: "Measuring"),
   hot("Measuring", on: "Resources", "NIOCore"),
@@ -109,6 +112,8 @@ let package = Package(
     .executable(name: "rialto", targets: ["rialto"]),
     // Simulations, benchmarks, injected faults: `rialto` hands it the commands that need it.
     .executable(name: "rialto-lab", targets: ["rialto-lab"]),
+    // Only `bench converge`, for a checkout that has not built the laboratory.
+    .executable(name: "rialto-converge", targets: ["rialto-converge"]),
     // Trades with a node from another program: `import RialtoClient`. The rest is for programs that name those modules.
     .library(name: "RialtoClient", targets: ["RialtoClient", "Client", "OrderBook", "Primitives", "Wire"]),
     // The engine as a shared library for flash1-dev/matching-engine-benchmark.

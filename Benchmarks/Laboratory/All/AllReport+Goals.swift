@@ -1,3 +1,5 @@
+import ConvergeBenchmark
+import Experiments
 import Primitives
 
 /// The goals of all benchmarks, beside what was measured.

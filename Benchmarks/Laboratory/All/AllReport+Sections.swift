@@ -1,4 +1,6 @@
 import Commands
+import ConvergeBenchmark
+import Experiments
 import Pipeline
 import Plots
 
@@ -104,7 +106,8 @@ extension AllReport {
         return Self.tables(of: step.benchmark).flatMap { $0.panels(result) }.filter { $0.picture == picture }.map(
           \.panel)
       }
-      return panels.isEmpty ? nil : (picture + ".svg", Figure(section.title, panels, footer: footer(names)))
+      let footer = names.compactMap(step).footer(machine: machine, seed: seed)
+      return panels.isEmpty ? nil : (picture + ".svg", Figure(section.title, panels, footer: footer))
     }
   }
 

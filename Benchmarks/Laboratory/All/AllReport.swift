@@ -1,4 +1,6 @@
 import Commands
+import Experiments
+import Formats
 import Foundation
 import Plots
 import RialtoClient
@@ -27,18 +29,13 @@ extension AllReport {
   /// - Throws: `CommandError` if it is something else.
   init(results text: String) throws {
     guard let tree = JSONTree(text), let command = tree["command"].text, let seed = tree["seed"].integer,
-      let processor = tree["machine"]["processor"].text, let kernel = tree["machine"]["kernel"].text,
-      !tree["steps"].items.isEmpty
+      let machine = Machine(tree["machine"]), !tree["steps"].items.isEmpty
     else {
       throw CommandError(
         "this is not the results.json of a report",
         advice: "Give --from the results.json of one, or name another --out.")
     }
-    let machine = tree["machine"]
-    self.machine = Machine(
-      processor: processor, processors: machine["processors"].integer ?? 0,
-      memoryBytes: machine["memory_bytes"].integer ?? 0, kernel: kernel,
-      architecture: machine["architecture"].text ?? "", isOptimised: machine["release_build"].integer != 0)
+    self.machine = machine
     self.command = command
     self.seed = UInt64(clamping: seed)
     isQuick = tree["quick"].integer == 1
@@ -96,16 +93,6 @@ extension AllReport {
 
   /// A step's output; nil if that is not JSON.
   func result(_ name: String) -> JSONTree? { step(name).flatMap { JSONTree($0.output) } }
-
-  /// The lines under a picture: the machine, then each step's command, load, result and workload.
-  func footer(_ names: [String]) -> [String] {
-    var lines = ["rialto \(Rialto.configuration.version) on \(machine.text); seed \(seed)"]
-    for step in names.compactMap(step) {
-      lines.append("\(step.command)   (load before it \(step.loadText)\(step.hash.map { ", result \($0)" } ?? ""))")
-      if let line = step.workload.map({ "workload: " + $0 }), !lines.contains(line) { lines.append(line) }
-    }
-    return lines
-  }
 
   // MARK: Writing
 

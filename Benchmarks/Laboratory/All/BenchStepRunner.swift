@@ -1,4 +1,5 @@
 import Commands
+import Experiments
 import Foundation
 import Synchronization
 
@@ -10,8 +11,6 @@ final class BenchStepRunner: Sendable {
   private static let outputBytesMax = 16 << 20
   /// How long a command may take to exit after SIGTERM.
   private static let endSeconds = 20
-
-  static let interrupted = "interrupted"
 
   private let directory: String
   private let peers: String?
@@ -34,7 +33,7 @@ final class BenchStepRunner: Sendable {
   func run(_ step: BenchStep) async -> BenchStepResult {
     var result = BenchStepResult(name: step.name, command: step.command, loadHundredths: Machine.loadHundredths())
     guard !isInterrupted.withLock({ $0 }) else {
-      result.error = "not run: \(Self.interrupted)"
+      result.error = "not run: \(BenchStepResult.interrupted)"
       return result
     }
     // Earlier commands' writes must not slow this one.
@@ -75,7 +74,7 @@ final class BenchStepRunner: Sendable {
 
   /// Why a command's result is not good, in one line: what it said itself, if it said something.
   static func error(_ ended: Ended, secondsMax: Int) -> String? {
-    if ended.isInterrupted { return interrupted }
+    if ended.isInterrupted { return BenchStepResult.interrupted }
     if ended.isLate { return "ended after \(secondsMax) s" }
     guard ended.exitCode != 0 else { return ended.output.isEmpty ? "it printed nothing" : nil }
     let reason = ended.exitCode.map { "exit code \($0)" } ?? "ended by a signal"

@@ -1,5 +1,6 @@
 import ArgumentParser
 import Commands
+import Experiments
 import Histories
 import Load
 import Measuring

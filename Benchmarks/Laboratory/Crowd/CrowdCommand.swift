@@ -1,5 +1,6 @@
 import ArgumentParser
 import Commands
+import Experiments
 import Flow
 import Load
 import Measuring

@@ -1,3 +1,4 @@
+import Experiments
 import Measuring
 import RialtoClient
 import Workloads

@@ -1,6 +1,7 @@
 import ArgumentParser
 import Commands
 import EventLog
+import Experiments
 import Foundation
 import Histories
 import Inspect

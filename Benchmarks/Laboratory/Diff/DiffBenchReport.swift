@@ -1,4 +1,6 @@
 import Commands
+import Experiments
+import Formats
 import Inspect
 import Measuring
 import Primitives

@@ -1,5 +1,6 @@
 import Commands
 import EventLog
+import Experiments
 import Foundation
 import Histories
 import Inspect

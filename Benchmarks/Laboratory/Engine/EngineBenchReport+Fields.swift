@@ -1,4 +1,6 @@
 import EngineBenchmark
+import Experiments
+import Formats
 import Measuring
 import Primitives
 import RialtoClient

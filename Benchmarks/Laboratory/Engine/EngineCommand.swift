@@ -1,6 +1,7 @@
 import ArgumentParser
 import Commands
 import EngineBenchmark
+import Experiments
 import Glibc
 
 extension BenchCommand {

@@ -1,5 +1,6 @@
 import ArgumentParser
 import Commands
+import Experiments
 import Load
 import Measuring
 import RialtoClient

@@ -1,5 +1,7 @@
 import ArgumentParser
 import Commands
+import Experiments
+import Formats
 import Load
 import Measuring
 import PeerSystems

@@ -1,3 +1,4 @@
+import Experiments
 import Load
 import Measuring
 import RialtoClient

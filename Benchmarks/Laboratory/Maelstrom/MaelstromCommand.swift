@@ -1,6 +1,7 @@
 import ArgumentParser
 import Commands
 import Convergence
+import Formats
 import Glibc
 
 /// `rialto maelstrom`: the gossip of a node behind the Maelstrom protocol.

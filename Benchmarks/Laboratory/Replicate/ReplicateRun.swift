@@ -1,4 +1,5 @@
 import Commands
+import Experiments
 import Flow
 import Load
 import Measuring

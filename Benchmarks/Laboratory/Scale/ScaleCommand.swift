@@ -1,5 +1,7 @@
 import ArgumentParser
 import Commands
+import ConvergeBenchmark
+import Experiments
 import Membership
 import Primitives
 import Simulator
@@ -78,7 +80,7 @@ extension BenchCommand {
     }
 
     private func plans() throws -> [ScalePlan] {
-      try Set(Converge.values("members", members, 3...Limits.membersMax)).sorted().map { count in
+      try Set(ConvergeCommand.values("members", members, 3...Limits.membersMax)).sorted().map { count in
         var plan = ScalePlan(members: count)
         (plan.ordersPerSecond, plan.measuredMicroseconds) = (rate, UInt64(seconds) * 1_000_000)
         (plan.delayMicroseconds, plan.rules, plan.outage, plan.seed) = (delayUs, Rules(rawValue: rules), fault, seed)

@@ -1,4 +1,5 @@
 import Commands
+import Experiments
 import Foundation
 import Gossip
 import Measuring

@@ -1,4 +1,5 @@
 import Commands
+import Experiments
 import Load
 import Measuring
 import PeerSystems

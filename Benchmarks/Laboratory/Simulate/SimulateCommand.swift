@@ -1,5 +1,7 @@
 import ArgumentParser
 import Commands
+import Experiments
+import Formats
 import Foundation
 import Plots
 import Simulator

@@ -1,12 +1,13 @@
+import Experiments
 import Pipeline
 import Workloads
 
 extension CostReport: BenchReport {
-  var workload: Workload { .stages(flow, seed: seed, operations: operations) }
+  package var workload: Workload { .stages(flow, seed: seed, operations: operations) }
   /// A measurement that fails throws instead.
-  var failures: [String] { [] }
+  package var failures: [String] { [] }
 
-  static func describe(_ fields: inout Fields<Self>) {
+  package static func describe(_ fields: inout Fields<Self>) {
     fields.add("operations", "operations") { $0.operations }
     fields.add("seed", "seed", .text) { $0.seed }
     fields.add("flow", "flow", .text) { $0.flow.rawValue }

@@ -1,5 +1,6 @@
 import ArgumentParser
 import Commands
+import Experiments
 import Pipeline
 
 extension BenchCommand {

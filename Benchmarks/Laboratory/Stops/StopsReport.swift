@@ -1,4 +1,5 @@
 import EngineBenchmark
+import Experiments
 import RialtoClient
 import Workloads
 

@@ -4,6 +4,7 @@ import TestSupport
 import Testing
 
 @testable import Commands
+@testable import Experiments
 @testable import Laboratory
 @testable import Plots
 @testable import Workloads

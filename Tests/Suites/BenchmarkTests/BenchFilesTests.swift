@@ -1,10 +1,13 @@
 import ArgumentParser
+import Formats
 import Foundation
 import RialtoClient
 import TestSupport
 import Testing
 
 @testable import Commands
+@testable import ConvergeBenchmark
+@testable import Experiments
 @testable import Laboratory
 
 @Suite("rialto bench … --csv --svg")
@@ -82,7 +85,7 @@ struct BenchFilesTests {
 
   @Test("one declaration of a field gives its JSON, its cell, its Markdown, its bars and its line of help")
   func fields() throws {
-    let fields = Fields<[Int]>(Laboratory.Table("", isTransposed: true) { [$0] }) { fields in
+    let fields = Fields<[Int]>(Experiments.Table("", isTransposed: true) { [$0] }) { fields in
       fields.add("seed", "seed", .text) { _ in UInt64.max }
       fields.add("absent", "absent", isOptional: true) { _ in nil }
       fields.list("runs", "Runs", of: { $0 }) { fields in
@@ -138,7 +141,7 @@ struct BenchFilesTests {
   @Test("files of bench converge are written when everything is measured, repairs included")
   func repairs() async throws {
     let files = try await Self.written { csv, svg in
-      let command = try BenchCommand.Converge.parse([
+      let command = try ConvergeCommand.parse([
         "--nodes", "2,3", "--entries", "3", "--repair", "--csv", csv, "--svg", svg,
       ])
       try await command.run()

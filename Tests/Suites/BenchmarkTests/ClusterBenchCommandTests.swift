@@ -1,3 +1,4 @@
+import Formats
 import Foundation
 import Measuring
 import RialtoClient
@@ -5,6 +6,7 @@ import TestSupport
 import Testing
 
 @testable import Commands
+@testable import Experiments
 @testable import Laboratory
 @testable import Load
 

@@ -1,5 +1,6 @@
 import Testing
 
+@testable import Experiments
 @testable import Laboratory
 
 @Suite("The first table of rialto bench all")

@@ -4,7 +4,9 @@ import Measuring
 import Primitives
 import Testing
 
+@testable import ConvergeBenchmark
 @testable import Convergence
+@testable import Experiments
 @testable import Laboratory
 
 @Suite("rialto bench converge")
@@ -125,7 +127,7 @@ struct ConvergenceTests {
 
   @Test("lists are swept, each value with each; what is no list is refused")
   func lists() throws {
-    let command = try BenchCommand.Converge.parse([
+    let command = try ConvergeCommand.parse([
       "--nodes", "3..24,100", "--loss", "0,0.5,20", "--topology", "full,tree-3", "--members", "10",
     ])
     let plans = try command.plans()
@@ -139,15 +141,15 @@ struct ConvergenceTests {
       ["--nodes", "2..2000", "--fanout", "1..64", "--rate", "1..1000"], ["--entries", "0"],
       ["--check", "--loss", "20"], ["--partition-start", "3s", "--partition-length", "1s"],
     ] {
-      #expect(throws: (any Error).self) { try BenchCommand.Converge.parse(wrong) }
+      #expect(throws: (any Error).self) { try ConvergeCommand.parse(wrong) }
     }
   }
 
   @Test("real nodes: what is of simulations is refused")
   func realArguments() throws {
-    let plans = try BenchCommand.Converge.parse(["--real"]).plans()
+    let plans = try ConvergeCommand.parse(["--real"]).plans()
     #expect(plans.map(\.nodes) == [25] && plans[0].isReal && plans[0].rate == 10 && plans[0].latencyMicroseconds == 0)
-    let swept = try BenchCommand.Converge.parse([
+    let swept = try ConvergeCommand.parse([
       "--real", "--nodes", "3..24", "--fanout", "3,24", "--partition-start", "1s", "--partition-length", "1s",
     ]).plans()
     #expect(swept.count == 8 && swept.allSatisfy { $0.isReal && $0.members == $0.nodes })
@@ -156,7 +158,7 @@ struct ConvergenceTests {
       ["--members", "3"], ["--repair"], ["--partition-start", "1s", "--partition-length", "2s"],
       ["--round-milliseconds", "2000"],
     ] {
-      #expect(throws: (any Error).self, "\(wrong)") { try BenchCommand.Converge.parse(["--real"] + wrong) }
+      #expect(throws: (any Error).self, "\(wrong)") { try ConvergeCommand.parse(["--real"] + wrong) }
     }
   }
 
@@ -174,7 +176,7 @@ struct ConvergenceTests {
 
   @Test("real nodes have a table, columns and goals of their own")
   func realReport() throws {
-    var plan = try BenchCommand.Converge.parse(["--real", "--entries", "4"]).plans()[0]
+    var plan = try ConvergeCommand.parse(["--real", "--entries", "4"]).plans()[0]
     plan.partition = nil
     func outcome(_ times: [UInt32]) -> ConvergenceOutcome {
       var outcome = ConvergenceOutcome(plan: plan)

@@ -3,6 +3,7 @@ import Measuring
 import TestSupport
 import Testing
 
+@testable import Experiments
 @testable import Laboratory
 @testable import Load
 

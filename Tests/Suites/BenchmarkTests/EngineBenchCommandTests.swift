@@ -1,4 +1,5 @@
 import EngineBenchmark
+import Formats
 import Foundation
 import Primitives
 import RialtoClient

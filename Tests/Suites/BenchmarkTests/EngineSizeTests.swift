@@ -5,6 +5,7 @@ import Resources
 import Testing
 
 @testable import EngineBenchmark
+@testable import Experiments
 @testable import Laboratory
 
 @Suite("Engine benchmark: large books, run small")

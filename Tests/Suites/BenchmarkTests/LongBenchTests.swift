@@ -2,6 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import Experiments
 @testable import Laboratory
 
 @Suite("rialto bench growth and crowd")

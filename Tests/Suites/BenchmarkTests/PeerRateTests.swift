@@ -3,6 +3,7 @@ import PeerSystems
 import Synchronization
 import Testing
 
+@testable import Experiments
 @testable import Laboratory
 @testable import Load
 

@@ -1,8 +1,11 @@
 import Convergence
+import Formats
 import Foundation
 import Measuring
 import Testing
 
+@testable import ConvergeBenchmark
+@testable import Experiments
 @testable import Laboratory
 @testable import PeerSystems
 
@@ -22,7 +25,7 @@ struct RealConvergenceTests {
 
   /// One entry on two nodes, with costs in proportion to `cost`.
   private static func outcome(cost: UInt64) throws -> ConvergenceOutcome {
-    let command = try BenchCommand.Converge.parse(["--real", "--nodes", "2", "--entries", "1"])
+    let command = try ConvergeCommand.parse(["--real", "--nodes", "2", "--entries", "1"])
     var outcome = ConvergenceOutcome(plan: try command.plans()[0])
     (outcome.written, outcome.knew) = ([0], [1_000, 2_000])
     var real = ConvergenceOutcome.Real()
@@ -109,17 +112,17 @@ struct RealConvergenceTests {
 
   @Test("options choose the parts, and are refused where they have no effect")
   func options() throws {
-    let plain = try BenchCommand.Converge.parse(["--real", "--nodes", "5,25", "--skip", "serf"])
+    let plain = try ConvergeCommand.parse(["--real", "--nodes", "5,25", "--skip", "serf"])
     #expect(plain.includes(.cut) && !plain.includes(.serf))
     #expect(try plain.plans().map(\.entries) == [300, 300])
-    let short = try BenchCommand.Converge.parse([
+    let short = try ConvergeCommand.parse([
       "--real", "--nodes", "5", "--partition-start", "20s", "--partition-length", "1s",
     ])
     #expect(!short.includes(.cut) && !short.includes(.serf))
     for wrong in [
       ["--skip", "cut"], ["--before", "/bin/sh"], ["--real", "--rounds", "2"], ["--real", "--before", "/"],
     ] {
-      #expect(throws: (any Error).self, "\(wrong)") { try BenchCommand.Converge.parse(wrong) }
+      #expect(throws: (any Error).self, "\(wrong)") { try ConvergeCommand.parse(wrong) }
     }
   }
 

@@ -1,6 +1,7 @@
 import TestSupport
 import Testing
 
+@testable import Experiments
 @testable import Laboratory
 
 @Suite("rialto bench scale")

@@ -3,6 +3,7 @@ import RialtoClient
 import TestSupport
 import Testing
 
+@testable import Experiments
 @testable import Laboratory
 
 @Suite("The disks and links of a soak")

@@ -1,3 +1,5 @@
+import Experiments
+import Formats
 import Measuring
 import RialtoClient
 

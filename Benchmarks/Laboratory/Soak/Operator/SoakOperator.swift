@@ -1,3 +1,4 @@
+import Experiments
 import Foundation
 import Measuring
 import RialtoClient

@@ -1,5 +1,6 @@
 import ArgumentParser
 import CSQLite
+import Experiments
 import Foundation
 import Measuring
 import RialtoClient

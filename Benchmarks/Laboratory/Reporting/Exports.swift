@@ -1,2 +1,0 @@
-// Every report has a form in JSON.
-@_exported import Formats
