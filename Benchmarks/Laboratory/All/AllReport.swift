@@ -135,7 +135,7 @@ extension AllReport {
         ? "All \(steps.count) commands were good: they passed their checks. Missed goals are in the first table and "
           + "[below](#goals)."
         : "\(bad.count) of \(steps.count) commands were not good:\n" + bad.joined())
-    page += comparisonParagraphs + goalParagraphs + Self.sections.flatMap(paragraphs)
+    page += comparisonParagraphs + goalParagraphs + Self.sections.flatMap(paragraphs) + [Self.methods]
     return page.joined(separator: "\n\n") + "\n"
   }
 
