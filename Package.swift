@@ -62,7 +62,7 @@ let laboratory = modules(
   in: "Benchmarks",
   program("rialto-lab", on: "Laboratory"),
   program("rialto-converge", on: "ConvergeBenchmark"),
-  tool("Laboratory", on: "ConvergeBenchmark", "Load", "EngineBenchmark", "Histories"),
+  tool("Laboratory", on: "ConvergeBenchmark", "Load", "EngineBenchmark", "Histories", "Scenarios"),
   tool("ConvergeBenchmark", on: "Experiments", "Convergence"),
   tool("Experiments", on: "Commands", "PeerSystems", "Plots"),
   hot("Load", on: "PeerSystems", "Pipeline", "Workloads", "FIX"),
@@ -78,7 +78,10 @@ let laboratory = modules(
   c("CEngineABI", except: "engines.cpp"),
   c("ReferenceBook"))
 
-let simulator = modules(in: "Sources", hot("Simulator", on: "Runtime", "Journal", "Oracle", "HeapModule"))
+let simulator = modules(
+  in: "Sources",
+  tool("Scenarios", on: "Simulator"),
+  hot("Simulator", on: "Runtime", "Journal", "Oracle", "HeapModule"))
 let models = modules(in: "Tests/Models", hot("Oracle", on: "OrderBook"))
 
 let suites = modules(
@@ -91,7 +94,7 @@ let suites = modules(
   tests("GatewayTests", on: "Gateway", "NIOEmbedded"),
   tests("ClientTests", on: "TestSupport"),
   tests("StorageTests", on: "Storage", "TestSupport"),
-  tests("SimulatorTests", on: "Simulator", except: "Scenarios"),
+  tests("SimulatorTests", on: "Scenarios", except: "Scenarios"),
   tests("ReplicaTests", on: "Inspect", "Simulator", "TestSupport"),
   tests("MembershipTests", on: "MembershipHarness"),
   tests("FIXTests", on: "FIX"),

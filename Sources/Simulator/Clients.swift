@@ -5,14 +5,19 @@ import Primitives
 package struct ClientSubmission {
   var client: Int
   var commands: [EngineCommand]
-  var after: Stamp
+  package var after: Stamp
   var node: Int
-  var attempts = 0
+  var attempts: Int
   var isAnswered = false
   /// Whether it may be sent again when no answer comes: every command in it is safe to repeat.
   var isRepeatable: Bool
   /// Every other client follows what becomes of its commands.
   var wantsReports: Bool { client % 2 == 0 }
+
+  package init(client: Int, commands: [EngineCommand], after: Stamp, node: Int, attempts: Int = 0, isRepeatable: Bool) {
+    (self.client, self.commands, self.after) = (client, commands, after)
+    (self.node, self.attempts, self.isRepeatable) = (node, attempts, isRepeatable)
+  }
 }
 
 /// An entry that a node has acknowledged to a client.
@@ -36,7 +41,7 @@ extension EngineCommand {
 ///
 /// They place orders of every type, some of them through two nodes at once; cancel and amend their own orders by id,
 /// sometimes before the order itself has arrived anywhere; and send again what was not answered.
-struct Clients {
+package struct Clients {
   static let attemptsMax = 6
   static let patienceMicroseconds: UInt64 = 1_000_000
 
@@ -44,7 +49,7 @@ struct Clients {
   let accounts: Int
   let nodes: Int
   /// The unfunded one.
-  var instrument = Dot.none
+  package var instrument = Dot.none
   /// Nil in a run without money.
   var funds: ClientFunds?
   /// Nil in a run without controls.
@@ -64,7 +69,7 @@ struct Clients {
   private var taken: [(account: AccountID, dot: Dot, stamp: Stamp)] = []
   /// Newest stamp that each client was told.
   private var newest: [Stamp]
-  var submissions: [ClientSubmission] = []
+  package var submissions: [ClientSubmission] = []
   var commandsSent = 0
   var ordersSent = 0
 
@@ -108,14 +113,14 @@ struct Clients {
     return submissions.count - 1
   }
 
-  mutating func add(_ commands: [EngineCommand], client: Int, node: Int, isRepeatable: Bool) -> Int {
+  package mutating func add(_ commands: [EngineCommand], client: Int, node: Int, isRepeatable: Bool) -> Int {
     // Every other submission asks to be later than what its client has seen.
     let after = generator.chance(1, of: 2) ? newest[client] : .zero
     return add(
       ClientSubmission(client: client, commands: commands, after: after, node: node, isRepeatable: isRepeatable))
   }
 
-  mutating func add(_ submission: ClientSubmission) -> Int {
+  package mutating func add(_ submission: ClientSubmission) -> Int {
     submissions.append(submission)
     commandsSent += submission.commands.count
     for command in submission.commands { if case .order = command { ordersSent += 1 } }

@@ -27,7 +27,7 @@ extension Simulation {
   }
 
   /// A submission arrives at a node.
-  func receive(_ submission: Int, at index: Int) {
+  package func receive(_ submission: Int, at index: Int) {
     guard let boot = nodes[index].process?.boot else { return }
     whenFree(.request(node: index, submission: submission), index, boot) { node, process in
       let entry = clients.submissions[submission]

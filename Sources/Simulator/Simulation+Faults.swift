@@ -4,7 +4,7 @@ import Primitives
 
 /// Faults begin and end.
 extension Simulation {
-  func begin(_ fault: Fault, _ index: Int) {
+  package func begin(_ fault: Fault, _ index: Int) {
     guard !isHealing else { return }
     let node = nodes[fault.node]
     hash.mix(UInt64(index))
@@ -115,7 +115,7 @@ extension Simulation {
     }
   }
 
-  func end(_ fault: Fault) {
+  package func end(_ fault: Fault) {
     guard !isHealing else { return }
     let node = nodes[fault.node]
     switch fault.kind {
@@ -148,7 +148,7 @@ extension Simulation {
   }
 
   /// A paused process handles everything that arrived meanwhile.
-  func resume(_ node: SimulatedNode) {
+  package func resume(_ node: SimulatedNode) {
     node.timeline.note(.said("resumes"), at: now)
     for event in exchange(&node.parked, with: []) { schedule(event, after: 0) }
   }

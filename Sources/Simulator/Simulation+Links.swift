@@ -152,7 +152,7 @@ extension Simulation {
   private static func isOfFirstRules(_ type: UInt8) -> Bool { type <= 0x2b || (0x30...0x34).contains(type) }
 
   /// Delivers the messages that streams held back on paths that work again.
-  func releaseStalled() {
+  package func releaseStalled() {
     for connection in network.connections {
       let ends = [connection.dialler.node, connection.listener.node]
       for (from, to) in zip(ends, ends.reversed()) where network.hears(from: from, to: to) {

@@ -12,7 +12,7 @@ extension Simulation {
 
   // MARK: Starting and ending
 
-  func start(_ node: SimulatedNode) {
+  package func start(_ node: SimulatedNode) {
     guard node.condition == .down, node.process == nil, node.isWanted || !isHealing else { return }
     // The supervisor tries again.
     guard !node.disk.isUnreadable, !node.disk.isFull else { return schedule(.start(node: node.index), after: 500_000) }
@@ -72,7 +72,7 @@ extension Simulation {
   }
 
   /// Asks the process to hand over and stop. The next one starts after the delay, or as soon as this one has ended.
-  func restart(_ node: SimulatedNode, after delay: UInt64) {
+  package func restart(_ node: SimulatedNode, after delay: UInt64) {
     guard let process = node.process else { return schedule(.start(node: node.index), after: delay) }
     defer { process.restartAt = now + delay }
     guard process.restartAt == nil else { return }
@@ -92,7 +92,7 @@ extension Simulation {
   }
 
   /// The process is gone, with everything that was not synced; a commit under way may have reached the disk.
-  func end(_ node: SimulatedNode, _ why: String, isOut: Bool = false, awaitsDisk: Bool = false) {
+  package func end(_ node: SimulatedNode, _ why: String, isOut: Bool = false, awaitsDisk: Bool = false) {
     guard let process = node.process else { return }
     process.end()
     let isWritten = node.disk.pending != nil && (awaitsDisk || generator.chance(1, of: 2))

@@ -3,15 +3,15 @@ import Primitives
 import Replica
 
 /// The views of the whole world, which no single node knows.
-struct WorldViews {
+package struct WorldViews {
   /// The newest view that any node has entered.
-  private(set) var newest: ViewValue
+  package private(set) var newest: ViewValue
   /// The machine that each origin is, by place.
   private(set) var machines: [Int]
   /// Values by number, as the first node that entered the view had it.
   private(set) var values: [UInt64: ViewValue]
   /// How often each machine has ceased to be a writer and stayed a member.
-  private(set) var drops: [Int]
+  package private(set) var drops: [Int]
   /// The latest end at which each log was closed, even if it is open again. Looked up only.
   private var closings: [OriginIndex: UInt64] = [:]
   private let keys: [PublicKey]
@@ -47,7 +47,7 @@ struct WorldViews {
   }
 
   /// Frees the values of all but the newest views, once there are twice as many.
-  mutating func forgetValues(keeping count: Int) {
+  package mutating func forgetValues(keeping count: Int) {
     guard values.count > 2 * count else { return }
     // The numbers that are kept have no gap.
     let end = newest.number + 1
@@ -68,7 +68,7 @@ struct WorldViews {
   func wasClosed(after dot: Dot) -> Bool { !newest.isWriter(dot.origin) || dot.sequence <= closings[dot.origin] ?? 0 }
 
   /// Whether an entry counts for nothing: its log ends before it. A closed log with such an entry never reopens.
-  func isVoid(_ dot: Dot) -> Bool { newest.cut(of: dot.origin).map { dot.sequence > $0 } ?? false }
+  package func isVoid(_ dot: Dot) -> Bool { newest.cut(of: dot.origin).map { dot.sequence > $0 } ?? false }
 }
 
 extension ViewValue {
@@ -98,7 +98,7 @@ extension Simulation {
     origin.int < views.machines.count ? views.machines[origin.int] : nil
   }
 
-  func node(of member: ViewMember) -> SimulatedNode { nodes[views.machines[member.origin.int]] }
+  package func node(of member: ViewMember) -> SimulatedNode { nodes[views.machines[member.origin.int]] }
 
   /// Whether every node that should run does.
   var isEverybodyRunning: Bool { nodes.allSatisfy { $0.condition == .running || !$0.isWanted } }

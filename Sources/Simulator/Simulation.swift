@@ -25,17 +25,17 @@ package final class Simulation {
   static let retransmissionMicroseconds: UInt64 = 200_000
 
   package let seed: UInt64
-  package internal(set) var profile: SimulationProfile
+  package var profile: SimulationProfile
   let genesis: Genesis
   let keys: [SimulatedSignatures]
-  private(set) var now: UInt64 = 0
+  package private(set) var now: UInt64 = 0
   var generator: SeededGenerator
   var queue = EventQueue()
-  var network: SimulatedNetwork
-  var nodes: [SimulatedNode] = []
-  var clients: Clients
+  package var network: SimulatedNetwork
+  package var nodes: [SimulatedNode] = []
+  package var clients: Clients
   var hostility: Hostility?
-  var views: WorldViews
+  package var views: WorldViews
   var history: FinalHistory
   /// Nil under the standard budget, which no simulated entry can spend.
   var stopQueues: FinalQueues?
@@ -45,7 +45,7 @@ package final class Simulation {
   /// Places of the checkers that hear every message.
   let listeners: [Int]
   /// Follows what nodes tell their clients; then nobody sends again what was refused.
-  var recorder: ScenarioRecorder?
+  package var recorder: (any ScriptedClient)?
   /// Every entry that a machine acknowledged to a client, by machine.
   package private(set) var acknowledged: [[Acknowledged]]
   package private(set) var violation: Violation?
@@ -121,11 +121,19 @@ package final class Simulation {
     schedule(.sample, after: Self.sampleMicroseconds)
   }
 
-  var lastMicrosecond: UInt64 { profile.seconds * 1_000_000 }
+  /// By node.
+  package var publicKeys: [PublicKey] { keys.map(\.publicKey) }
+  package var lastMicrosecond: UInt64 { profile.seconds * 1_000_000 }
   /// Milliseconds since 1970 by a clock that is right.
-  var wallMilliseconds: UInt64 { SimulatedClock.wallStartMilliseconds + now / 1_000 }
+  package var wallMilliseconds: UInt64 { SimulatedClock.wallStartMilliseconds + now / 1_000 }
 
   func schedule(_ event: WorldEvent, after delay: UInt64) { queue.schedule(event, at: now + delay) }
+
+  package func scheduleRequest(_ submission: Int, at node: Int) {
+    schedule(.request(node: node, submission: submission), after: 0)
+  }
+
+  package func scheduleStart(of node: Int, after delay: UInt64) { schedule(.start(node: node), after: delay) }
 
   // MARK: Running
 
@@ -301,7 +309,7 @@ package final class Simulation {
   }
 
   /// Asks each checker in turn, until one reports a violation.
-  @inline(__always) func check(_ node: SimulatedNode?, _ ask: (inout any Checker) -> String?) {
+  @inline(__always) package func check(_ node: SimulatedNode?, _ ask: (inout any Checker) -> String?) {
     // Taken out, as each access to a class's property costs more than most checks.
     var checkers: [any Checker] = []
     swap(&checkers, &self.checkers)
@@ -398,7 +406,7 @@ package final class Simulation {
     releaseStalled()
   }
 
-  func count(_ kind: FaultKind) { faultCounts[kind, default: 0] += 1 }
+  package func count(_ kind: FaultKind) { faultCounts[kind, default: 0] += 1 }
 }
 
 /// Something that must never be, and was.

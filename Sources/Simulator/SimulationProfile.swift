@@ -63,7 +63,7 @@ package enum FaultKind: String, CaseIterable, Sendable {
   case restore
 
   /// Whether it is in force until something ends it. The others happen at once.
-  var lasts: Bool {
+  package var lasts: Bool {
     switch self {
     case .partition, .oneWayPartition, .cutLink, .oneWayCut, .pause, .slow, .clockAhead, .clockBack, .clocksBack,
       .slowDisk, .fullDisk, .readError, .leave:
@@ -95,10 +95,14 @@ package struct Fault: Hashable, Sendable, CustomStringConvertible {
   /// Depends on the kind: the members of one side, the other end of a link, or the milliseconds of a jump.
   package var detail: UInt64
 
+  package init(kind: FaultKind, at: UInt64, microseconds: UInt64, node: Int, detail: UInt64) {
+    (self.kind, self.at, self.microseconds, self.node, self.detail) = (kind, at, microseconds, node, detail)
+  }
+
   package var description: String { "\(VirtualTime(at)) for \(microseconds / 1000) ms: \(what)" }
 
   /// The description without the time.
-  var what: String {
+  package var what: String {
     switch kind {
     case .partition, .oneWayPartition:
       "\(kind.rawValue) of " + (0..<64).filter(isOnFirstSide).map { "n\($0 + 1)" }.joined(separator: ",")
@@ -142,7 +146,7 @@ package struct SimulationProfile: Hashable, Sendable {
   /// Machines that may join later; each has a `join` fault.
   package var spares = 0
   /// Members and spares.
-  var machines: Int { nodes + spares }
+  package var machines: Int { nodes + spares }
   package var seconds: UInt64 = 20
   package var fanout = 3
   package var transport = Transport.stream

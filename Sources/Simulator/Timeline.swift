@@ -2,16 +2,16 @@ import Primitives
 import Replica
 
 /// The last frames and events of one node, for debugging.
-struct Timeline {
+package struct Timeline {
   static let momentsMax = 64
   static let eventsMax = 256
 
-  struct Moment {
-    var at: UInt64
-    var what: What
+  package struct Moment {
+    package var at: UInt64
+    package var what: What
   }
 
-  enum What {
+  package enum What {
     case received(from: Int, type: UInt8, bytes: Int)
     case sent(to: Int, type: UInt8, bytes: Int)
     case submitted(submission: Int, commands: Int)
@@ -31,7 +31,7 @@ struct Timeline {
   private var other = Ring(placesMax: Self.eventsMax)
   private var count = 0
   /// Called for each moment.
-  var listener: ((What) -> Void)?
+  package var listener: ((What) -> Void)?
 
   mutating func note(_ what: What, at: UInt64) {
     listener?(what)
@@ -41,12 +41,12 @@ struct Timeline {
   }
 
   /// Oldest first.
-  var ordered: [Moment] {
+  package var ordered: [Moment] {
     (traffic.places + other.places).sorted { $0.count < $1.count }.map(\.moment)
   }
 
   /// Without frames, syncs and orders, oldest first.
-  var events: [Moment] { other.places.sorted { $0.count < $1.count }.map(\.moment) }
+  package var events: [Moment] { other.places.sorted { $0.count < $1.count }.map(\.moment) }
 
   private struct Ring {
     let placesMax: Int
@@ -75,7 +75,7 @@ extension Timeline.What {
 
   private static func name(_ type: UInt8) -> String { frameNames[type] ?? "frame \(type)" }
 
-  var text: String {
+  package var text: String {
     switch self {
     case .received(let from, let type, let bytes): "← n\(from + 1) \(Self.name(type)) (\(bytes.byteText))"
     case .sent(let to, let type, let bytes): "→ n\(to + 1) \(Self.name(type)) (\(bytes.byteText))"

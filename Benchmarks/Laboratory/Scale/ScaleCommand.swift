@@ -4,6 +4,7 @@ import ConvergeBenchmark
 import Experiments
 import Membership
 import Primitives
+import Scenarios
 import Simulator
 
 extension ScalePlan.Outage: ExpressibleByArgument {}

@@ -4,6 +4,7 @@ import Foundation
 import Gossip
 import Measuring
 import Primitives
+import Scenarios
 import Simulator
 import Workloads
 

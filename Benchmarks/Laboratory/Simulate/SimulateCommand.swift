@@ -4,6 +4,7 @@ import Experiments
 import Formats
 import Foundation
 import Plots
+import Scenarios
 import Simulator
 
 extension SimulationProfile.Name: ExpressibleByArgument {}

@@ -3,6 +3,7 @@ import Commands
 import Experiments
 import Formats
 import RialtoClient
+import Scenarios
 import Simulator
 
 /// `rialto simulate --origins N`: a cluster that grows old.

@@ -1,4 +1,5 @@
 import Glibc
+import Scenarios
 import Simulator
 import Synchronization
 

@@ -3,6 +3,7 @@ import Commands
 import Formats
 import Primitives
 import RialtoClient
+import Scenarios
 import Simulator
 import Workloads
 

@@ -3,6 +3,7 @@ import Experiments
 import Foundation
 import Measuring
 import Primitives
+import Scenarios
 import Simulator
 import Synchronization
 

@@ -2,6 +2,7 @@ import ArgumentParser
 import Commands
 import Formats
 import RialtoClient
+import Scenarios
 import Simulator
 
 /// `rialto simulate --scenario FILE`: a script instead of what a seed draws.

@@ -57,14 +57,14 @@ extension Checker {
 
 extension Entry {
   /// The client's command; nil for a fill or an attestation, which only makes due orders expire.
-  var command: EngineCommand? {
+  package var command: EngineCommand? {
     if case .command(let command) = payload { command } else { nil }
   }
 }
 
 extension EngineCommand {
   /// The first dot of an order or a list that comes again; nil for any other command.
-  var copiedDot: Dot? {
+  package var copiedDot: Dot? {
     switch self {
     case .order(let order) where !order.firstDot.isNone: order.firstDot
     case .list(let list) where !list.firstDot.isNone: list.firstDot
@@ -75,6 +75,11 @@ extension EngineCommand {
 
 /// All checkers of a run.
 package enum Checkers {
+  /// For runs with too many members for the others.
+  package static var ofBooks: [any Checker] { [ConvergenceChecker(), ConservationChecker()] }
+  /// For runs with too many origins for the others.
+  package static var ofLimits: [any Checker] { [LimitsChecker()] }
+
   package static func all(nodes: Int) -> [any Checker] {
     [
       ConvergenceChecker(), DurabilityChecker(nodes: nodes), DoubleEntryChecker(), ConservationChecker(),

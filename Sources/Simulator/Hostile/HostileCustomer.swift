@@ -4,14 +4,14 @@ import Primitives
 /// Floods each table that accounts share, in turn: one round from an account without money, the next from one with it.
 ///
 /// It begins once rules 4 are final. The operator then sets limits so low that a flood reaches them.
-struct HostileCustomer {
+package struct HostileCustomer {
   enum Flood: CaseIterable {
     case clientIDs, cancelsByID, cancelsByDot, cancelAlls, stops, payments, cancelAfters, icebergs, tentativeEntries
   }
 
   static let poor = AccountID(2_001)
   static let rich = AccountID(2_002)
-  static let tentativeEntriesMax = 400
+  package static let tentativeEntriesMax = 400
   private static let idsMax: UInt64 = 48
   private static let unbackedOrdersMax: UInt64 = 20
   private static let paymentsMax: UInt64 = 30

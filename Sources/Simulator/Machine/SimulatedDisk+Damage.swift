@@ -95,3 +95,16 @@ extension SimulatedDisk {
     return newest.info.number
   }
 }
+
+extension SimulatedDisk {
+  /// The argument that makes `flipBit` choose the batch with an entry, and a bit somewhere in it.
+  package func choice(of dot: Dot) -> UInt64? {
+    guard dot.origin.int < logs.count,
+      let row = logs[dot.origin.int].firstIndex(where: {
+        $0.firstSequence <= dot.sequence && dot.sequence <= $0.lastSequence
+      })
+    else { return nil }
+    let place = UInt64(logs[..<dot.origin.int].reduce(0) { $0 + $1.count } + row)
+    return place + (UInt64(logs.reduce(0) { $0 + $1.count }) * 5) << 20
+  }
+}

@@ -27,7 +27,7 @@ package final class SimulatedDisk: Disk {
   var isUnreadable = false
   var failsNextSync = false
   /// Added to each sync, in microseconds.
-  var slowness: UInt64 = 0
+  package var slowness: UInt64 = 0
 
   /// Takes over each write. Without it, every write is durable at once.
   package var onWrite: ((DiskWrite) -> DiskProgress)?

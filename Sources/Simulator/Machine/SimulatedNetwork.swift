@@ -31,7 +31,7 @@ final class SimulatedConnection {
 }
 
 /// Which machines hear each other now.
-struct SimulatedNetwork {
+package struct SimulatedNetwork {
   let count: Int
   private(set) var connections: [SimulatedConnection] = []
   /// How many faults cut the direction from the row to the column now.
@@ -44,8 +44,8 @@ struct SimulatedNetwork {
 
   func hears(from: Int, to: Int) -> Bool { cuts[from][to] == 0 }
 
-  mutating func cut(from: Int, to: Int) { cuts[from][to] += 1 }
-  mutating func restore(from: Int, to: Int) { cuts[from][to] = max(0, cuts[from][to] - 1) }
+  package mutating func cut(from: Int, to: Int) { cuts[from][to] += 1 }
+  package mutating func restore(from: Int, to: Int) { cuts[from][to] = max(0, cuts[from][to] - 1) }
   mutating func restoreAll() { cuts = Array(repeating: Array(repeating: 0, count: count), count: count) }
 
   mutating func connect(dialler: Int, listener: Int) -> SimulatedConnection {

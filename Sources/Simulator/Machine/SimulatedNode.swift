@@ -4,7 +4,7 @@ import Replica
 
 /// One machine: its disk and clocks stay, its processes come and go.
 package final class SimulatedNode {
-  enum Condition: Equatable {
+  package enum Condition: Equatable {
     case running
     /// Not running; it will be started again.
     case down
@@ -12,17 +12,17 @@ package final class SimulatedNode {
     case out(String)
   }
 
-  let index: Int
-  private(set) var disk = SimulatedDisk()
+  package let index: Int
+  package private(set) var disk = SimulatedDisk()
   var journal: SimulatedJournal
   var clock: SimulatedClock
-  var condition = Condition.down
-  var process: SimulatedProcess?
-  var timeline = Timeline()
+  package var condition = Condition.down
+  package var process: SimulatedProcess?
+  package var timeline = Timeline()
   /// The newest rules that the program of its next start knows.
   var rulesMax = Rules.newest
   /// How often it was started.
-  var boots: UInt64 = 0
+  package var boots: UInt64 = 0
   /// A part of what it held is not what was written, its own or others'.
   var hasDamage = false
   /// Its key has signed two logs under these names.
@@ -32,16 +32,16 @@ package final class SimulatedNode {
   /// It has signed two logs, and has the disk still with which it did: what it made final may be its own story alone.
   var isLiar = false
   /// Its own log was damaged or wiped: what it held is no longer promised.
-  var hasLostData = false
+  package var hasLostData = false
   /// Faults that hold it now.
-  var pauses = 0
-  var slowness: UInt64 = 0
+  package var pauses = 0
+  package var slowness: UInt64 = 0
   /// The view that it was in when it ran last.
-  var viewNumber: UInt64 = 0
+  package var viewNumber: UInt64 = 0
   /// The member admitted under this token has acknowledged entries that its disk has lost since.
   var weakToken: StoreToken?
   /// It is to run: not one that joins later, nor one that has left for now.
-  var isWanted = true
+  package var isWanted = true
   /// Its book is not what it should be, and it does not serve right or nothing yet.
   var damage: SimulatedDamage?
   var wasDamaged = false
@@ -65,7 +65,7 @@ package final class SimulatedNode {
     disk.onWrite = onWrite
   }
 
-  var name: String { "n\(index + 1)" }
+  package var name: String { "n\(index + 1)" }
   /// The disk's store token; `none` for an empty disk.
   var token: StoreToken { if case .store(let token)? = disk.viewRecord(.store) { token } else { .none } }
   /// The origin whose batches may leave before their sync, according to the disk.

@@ -6,7 +6,7 @@ import Replica
 import Runtime
 
 /// One run of a node, from its start to its end: the runtime that ships, on a virtual disk, clock and network.
-final class SimulatedProcess {
+package final class SimulatedProcess {
   let boot: UInt64
   let runtime: Runtime<SimulatedProcess>
   unowned let node: SimulatedNode
@@ -55,10 +55,12 @@ final class SimulatedProcess {
     runtime.host = self
   }
 
-  var replica: Replica {
+  package var replica: Replica {
     _read { yield runtime.replica }
     _modify { yield &runtime.replica }
   }
+
+  package func isLinked(to peer: Int) -> Bool { links[peer] != nil }
 
   func end() { hasEnded = true }
 
@@ -85,47 +87,47 @@ final class SimulatedProcess {
 }
 
 extension SimulatedProcess: Host {
-  var disk: SimulatedDisk { node.disk }
-  var isRunning: Bool { !hasEnded }
-  func now() -> LogicalTime { node.clock.read(world.now) }
-  func newToken() -> StoreToken { StoreToken(world.generator.next() | 1) }
+  package var disk: SimulatedDisk { node.disk }
+  package var isRunning: Bool { !hasEnded }
+  package func now() -> LogicalTime { node.clock.read(world.now) }
+  package func newToken() -> StoreToken { StoreToken(world.generator.next() | 1) }
 
-  func readSoon(_ reading: LogReading) {
+  package func readSoon(_ reading: LogReading) {
     world.schedule(.logRead(node: node.index, boot: boot, reading), after: Simulation.readMicroseconds)
   }
 
   // MARK: Network
 
-  func send(_ message: PeerMessage, to peer: PeerIndex) {
+  package func send(_ message: PeerMessage, to peer: PeerIndex) {
     let message = world.defect?.falsified(message, of: self) ?? message
     world.heard(message, of: node)
     world.send(message, to: peer.int, node, self)
   }
 
-  func dial(_ address: String) { world.dial(address, node, self) }
+  package func dial(_ address: String) { world.dial(address, node, self) }
 
-  func disconnect(_ peer: PeerIndex, reason: String) {
+  package func disconnect(_ peer: PeerIndex, reason: String) {
     if let connection = links[peer.int] { world.close(connection, at: node.index, reason) }
   }
 
-  func flush() {}
+  package func flush() {}
 
-  func accepted(_ session: SessionID, firstRequest: UInt64, first: Dot, stamps: [Stamp]) {
+  package func accepted(_ session: SessionID, firstRequest: UInt64, first: Dot, stamps: [Stamp]) {
     node.timeline.note(.accepted(first: first, count: stamps.count), at: world.now)
     world.accepted(firstRequest, first, stamps, node)
     world.recorder?.accepted(firstRequest, first, stamps, node)
   }
 
-  func refused(_ session: SessionID, firstRequest: UInt64, count: Int, _ reason: RefusalReason) {
+  package func refused(_ session: SessionID, firstRequest: UInt64, count: Int, _ reason: RefusalReason) {
     node.timeline.note(.refused("\(reason)"), at: world.now)
     world.refused(firstRequest, reason, node)
   }
 
-  func report(_ reports: [OrderReport], to session: SessionID) { world.reported(reports, node) }
+  package func report(_ reports: [OrderReport], to session: SessionID) { world.reported(reports, node) }
 
   // MARK: Events of the node
 
-  func becameFinal() {
+  package func becameFinal() {
     guard replica.finalRunCount > 0 else { return }
     let run = runtime.takeRederivedRun()
     if let key = run.lastKey {
@@ -134,15 +136,15 @@ extension SimulatedProcess: Host {
     world.finalised(run, node)
   }
 
-  func willReadLog() {}
+  package func willReadLog() {}
 
-  func noticed(_ notice: Notice) {
+  package func noticed(_ notice: Notice) {
     if case .injected(let flip) = notice { node.damage?.text = "\(flip)" }
     node.timeline.note(.noticed(notice), at: world.now)
     world.noticed(notice, node)
   }
 
-  func noticed(_ event: RuntimeEvent) {
+  package func noticed(_ event: RuntimeEvent) {
     let text: String
     switch event {
     case .logRead: return
@@ -156,12 +158,12 @@ extension SimulatedProcess: Host {
     node.timeline.note(.said(text), at: world.now)
   }
 
-  func mustRecover() {
+  package func mustRecover() {
     world.end(node, "reloads from disk")
     if node.isWanted { world.schedule(.start(node: node.index), after: 1_000) }
   }
 
-  func halt(_ reason: String) { world.halt(node, reason) }
-  func handedOver() { world.schedule(.stop(node: node.index, boot: boot), after: 0) }
-  func left() { world.end(node, "left") }
+  package func halt(_ reason: String) { world.halt(node, reason) }
+  package func handedOver() { world.schedule(.stop(node: node.index, boot: boot), after: 0) }
+  package func left() { world.end(node, "left") }
 }

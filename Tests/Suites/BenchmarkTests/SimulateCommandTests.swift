@@ -8,6 +8,7 @@ import Testing
 
 @testable import Commands
 @testable import Laboratory
+@testable import Scenarios
 
 /// What `rialto simulate` takes, prints and returns.
 @Suite("Simulate")

@@ -1,6 +1,8 @@
 import Simulator
 import Testing
 
+@testable import Scenarios
+
 @Suite struct AgingTests {
   @Test func anOldClusterRestartsJoinsAndCatchesUpAsANewOneDoes() {
     let result = AgingRun.run(origins: 300, seed: 1)

@@ -2,6 +2,8 @@ import Primitives
 import Simulator
 import Testing
 
+@testable import Scenarios
+
 /// Who dies while somebody joins, and when, makes no difference: orders are taken all the time, finality resumes soon,
 /// and the next joiner comes in.
 ///

@@ -2,6 +2,8 @@ import Primitives
 import Simulator
 import Testing
 
+@testable import Scenarios
+
 /// Runs that once failed, each with what was wrong then. Longer ones are in `.ci/run`.
 @Suite struct FailedSeedsTests {
   struct Run: Sendable, CustomTestStringConvertible {

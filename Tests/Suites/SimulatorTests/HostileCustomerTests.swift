@@ -1,6 +1,7 @@
 import Membership
 import Testing
 
+@testable import Scenarios
 @testable import Simulator
 
 /// A customer floods the shared tables: they do fill, and the checkers notice if an honest account suffers.

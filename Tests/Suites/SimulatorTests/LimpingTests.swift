@@ -1,6 +1,7 @@
 import Primitives
 import Testing
 
+@testable import Scenarios
 @testable import Simulator
 
 /// Which writers are dropped when pauses are short, and after a partition.

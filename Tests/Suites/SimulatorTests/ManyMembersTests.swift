@@ -1,6 +1,7 @@
 import Gossip
 import Testing
 
+@testable import Scenarios
 @testable import Simulator
 
 /// Clusters that are large enough for tallies.

@@ -4,6 +4,8 @@ import Primitives
 import Simulator
 import Testing
 
+@testable import Scenarios
+
 /// Every file in Scenarios runs as its golden transcript says; its expectations hold, and no checker objects.
 ///
 /// With `RIALTO_RECORD=1` in the environment the transcripts are written instead. Explain every changed line in the

@@ -2,6 +2,7 @@ import Membership
 import Primitives
 import Testing
 
+@testable import Scenarios
 @testable import Simulator
 
 /// Runs with a small budget of steps: they reach the queues, and the checker of queues alone sees each planted defect.

@@ -1,6 +1,7 @@
 import Primitives
 import Testing
 
+@testable import Scenarios
 @testable import Simulator
 
 /// Runs with an operator: every control stops something, and one checker alone sees each planted defect.

@@ -1,6 +1,7 @@
 import Primitives
 import Testing
 
+@testable import Scenarios
 @testable import Simulator
 
 /// Runs with money: they meet the cases that they are for, and their checkers see planted defects by themselves.

@@ -2,6 +2,7 @@ import OrderBook
 import Primitives
 import Testing
 
+@testable import Scenarios
 @testable import Simulator
 
 /// Runs with protective orders: every fault meets an open list, and one checker alone sees each planted defect.

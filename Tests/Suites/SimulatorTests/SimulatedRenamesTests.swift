@@ -2,6 +2,7 @@ import OrderBook
 import Primitives
 import Testing
 
+@testable import Scenarios
 @testable import Simulator
 
 /// Runs in which amends give orders new client order ids.

@@ -1,6 +1,7 @@
 import Primitives
 import Testing
 
+@testable import Scenarios
 @testable import Simulator
 
 /// A run is a function of its seed and its profile, and unbroken code gives no violation.

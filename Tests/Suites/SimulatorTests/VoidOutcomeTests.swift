@@ -1,6 +1,8 @@
 import Simulator
 import Testing
 
+@testable import Scenarios
+
 /// A command takes effect at one node, and its client sends it again to a node that is cut off.
 @Suite struct VoidOutcomeTests {
   private func script(_ command: String, settings: String = "") -> String {

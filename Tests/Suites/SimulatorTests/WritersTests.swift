@@ -2,6 +2,7 @@ import Membership
 import Primitives
 import Testing
 
+@testable import Scenarios
 @testable import Simulator
 
 /// Restarts cost no origin, slow links no writer, and the profiles reach what they are for.

@@ -1,6 +1,7 @@
 import OrderBook
 import Primitives
 import Replica
+import Simulator
 
 /// Runs a scenario: one cluster, no clients and no faults but those of the script, all checkers.
 ///
@@ -92,7 +93,7 @@ package struct ScenarioRun {
       let members = simulation.nodes.prefix(scenario.settings.nodes)
       let isReady = members.allSatisfy { node in
         guard let process = node.process else { return false }
-        let isLinked = members.indices.allSatisfy { $0 == node.index || process.links[$0] != nil }
+        let isLinked = members.indices.allSatisfy { $0 == node.index || process.isLinked(to: $0) }
         return isLinked && process.replica.status.isReady
       }
       guard isReady else { continue }
@@ -145,14 +146,14 @@ package struct ScenarioRun {
     case .fault(let fault): begin(fault, step)
     case .start(let node):
       simulation.nodes[node].isWanted = true
-      simulation.schedule(.start(node: node), after: 0)
+      simulation.scheduleStart(of: node, after: 0)
     case .heal:
       let faults = lasting
       lasting.removeAll()
       for fault in faults { end(fault.fault, nil) }
       for node in simulation.nodes where node.condition == .down && node.boots > 0 {
         node.isWanted = true
-        simulation.schedule(.start(node: node.index), after: 0)
+        simulation.scheduleStart(of: node.index, after: 0)
       }
     case .expect(let expectation): if let text = contradiction(to: expectation) { fail(step, text) }
     }
@@ -220,18 +221,5 @@ extension Scenario.ScenarioFault {
     case .flippedBit: false
     case .world(let kind): kind.lasts
     }
-  }
-}
-
-extension SimulatedDisk {
-  /// The argument that makes `flipBit` choose the batch with an entry, and a bit somewhere in it.
-  fileprivate func choice(of dot: Dot) -> UInt64? {
-    guard dot.origin.int < logs.count,
-      let row = logs[dot.origin.int].firstIndex(where: {
-        $0.firstSequence <= dot.sequence && dot.sequence <= $0.lastSequence
-      })
-    else { return nil }
-    let place = UInt64(logs[..<dot.origin.int].reduce(0) { $0 + $1.count } + row)
-    return place + (UInt64(logs.reduce(0) { $0 + $1.count }) * 5) << 20
   }
 }

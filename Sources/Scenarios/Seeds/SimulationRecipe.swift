@@ -1,6 +1,7 @@
 import Membership
 import OrderBook
 import Primitives
+import Simulator
 
 /// A run as a command line describes it: a seed, the name of a profile, and changes to what the seed draws.
 ///

@@ -1,5 +1,6 @@
 import OrderBook
 import Primitives
+import Simulator
 
 /// The words of a script that make an order.
 extension Scenario.OrderRequest {

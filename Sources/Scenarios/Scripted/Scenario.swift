@@ -1,6 +1,7 @@
 import Membership
 import OrderBook
 import Primitives
+import Simulator
 
 /// A script of what happens to a cluster, in a few readable lines.
 ///

@@ -3,6 +3,7 @@ import Membership
 import OrderBook
 import Primitives
 import Replica
+import Simulator
 
 /// Ages a cluster of three until it has a given number of origins, and measures a restart before and after.
 ///
@@ -53,7 +54,7 @@ package final class AgingRun {
     // Only the instrument.
     profile.commandsMax = 1
     profile.scrubMicroseconds = 600_000_000
-    let checkers = origins <= Self.checkedOriginsMax ? Checkers.all(nodes: profile.machines) : [LimitsChecker()]
+    let checkers = origins <= Self.checkedOriginsMax ? Checkers.all(nodes: profile.machines) : Checkers.ofLimits
     world = Simulation(seed: seed, profile: profile, checkers: checkers + [traffic])
   }
 
@@ -84,7 +85,7 @@ package final class AgingRun {
       stop: measure(.stop, node) { world.restart(node, after: 50_000) },
       kill: measure(.crash, node) {
         world.end(node, "killed")
-        world.schedule(.start(node: node.index), after: 50_000)
+        world.scheduleStart(of: node.index, after: 50_000)
       })
   }
 
@@ -117,7 +118,7 @@ package final class AgingRun {
 
   private func start(_ node: SimulatedNode) {
     node.isWanted = true
-    world.schedule(.start(node: node.index), after: 0)
+    world.scheduleStart(of: node.index, after: 0)
     wait("the start of \(node.name)") { true }
   }
 

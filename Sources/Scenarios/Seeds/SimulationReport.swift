@@ -1,28 +1,13 @@
 import Primitives
+import Simulator
 
-extension RunHash {
-  /// Takes in another run's hash: the hash of many runs, in order.
-  package mutating func mix(_ run: RunHash) {
-    mix(run.first)
-    mix(run.second)
-  }
-}
-
-/// Results and failure reports of a run.
+/// The report of a failed run.
 extension Simulation {
   /// Steps of all nodes that a report shows.
   package static let reportedStepsMax = 60
   private static let earlierStepsMax = 30
   /// Faults that ended so long before a failure are told with those in force.
   private static let aftermathMicroseconds: UInt64 = 1_000_000
-
-  /// Hash of everything that happened: equal for equal runs.
-  package var runHash: RunHash { hash }
-  /// Virtual time that has passed.
-  package var virtualMicroseconds: UInt64 { now }
-  package var commandsSent: Int { clients.commandsSent }
-  package var ordersSent: Int { clients.ordersSent }
-  package var acknowledgedCount: Int { acknowledged.reduce(0) { $0 + $1.count } }
 
   /// The last steps of all nodes, for debugging.
   package var report: String { timeline().joined(separator: "\n") }
@@ -170,7 +155,7 @@ extension Simulation {
       let role = status.me.map { "\(process.replica.isWriter ? "writer" : "member") \($0)" } ?? "no member"
       words.append("\(role) in view \(status.view)\(status.isWedged ? " (wedged)" : "")")
       words.append("holds \(status.vector.sequences), applied \(status.applied), tentative \(status.tentative)")
-      let peers = process.links.indices.filter { process.links[$0] != nil }.map { "n\($0 + 1)" }
+      let peers = nodes.indices.filter { process.isLinked(to: $0) }.map { "n\($0 + 1)" }
       words.append("linked to \(peers.isEmpty ? "nobody" : peers.joined(separator: " "))")
     }
     return words[0] + " " + words.dropFirst().joined(separator: ", ")

@@ -4,6 +4,7 @@ import Membership
 import OrderBook
 import Primitives
 import Replica
+import Simulator
 
 /// Writes down what a reader of a scenario wants to know, and keeps what expectations ask for.
 final class ScenarioRecorder {
@@ -265,7 +266,7 @@ extension ScenarioRecorder: Checker {
 
 // MARK: Events of the simulation
 
-extension ScenarioRecorder {
+extension ScenarioRecorder: ScriptedClient {
   func noted(_ what: Timeline.What, _ node: SimulatedNode) {
     switch what {
     case .linkUp(let peer):

@@ -1,5 +1,6 @@
 import OrderBook
 import Primitives
+import Simulator
 
 /// The clients of a script: their requests, and the names by which it knows their entries.
 extension ScenarioRun {
@@ -35,7 +36,7 @@ extension ScenarioRun {
     if simulation.nodes[node].process == nil {
       recorder.write(simulation.nodes[node], "does not run: \(sending.text) is lost")
     }
-    simulation.schedule(.request(node: node, submission: submission), after: 0)
+    simulation.scheduleRequest(submission, at: node)
   }
 
   private func sending(_ request: Scenario.Request) throws(TooEarly) -> Sending {

@@ -1,5 +1,6 @@
 import OrderBook
 import Primitives
+import Simulator
 
 /// One line of a scenario, word by word.
 struct ScenarioWords {

@@ -1,4 +1,5 @@
 import Primitives
+import Simulator
 
 /// Finds a smaller run that fails in the same way: fewer faults, an earlier end, fewer commands, a quieter world, fewer
 /// nodes.

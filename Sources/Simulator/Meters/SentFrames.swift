@@ -3,7 +3,7 @@ import Gossip
 /// The frames that nodes have sent to each other in a span of virtual time.
 package struct SentFrames: Sendable {
   /// A frame begins with its length and its type.
-  static let headerBytes = 5
+  package static let headerBytes = 5
 
   package struct Count: Sendable {
     package private(set) var frames = 0
@@ -20,14 +20,14 @@ package struct SentFrames: Sendable {
   package private(set) var batchesBySender: [Int]
   private var byKind = PeerMessage.Kind.allCases.map { _ in Count() }
 
-  init(nodes: Int) {
+  package init(nodes: Int) {
     bySender = Array(repeating: Count(), count: nodes)
     batchesBySender = Array(repeating: 0, count: nodes)
   }
 
   package subscript(kind: PeerMessage.Kind) -> Count { byKind[kind.rawValue] }
 
-  mutating func add(type: UInt8, bodyBytes: Int, from node: Int) {
+  package mutating func add(type: UInt8, bodyBytes: Int, from node: Int) {
     total.add(bodyBytes: bodyBytes)
     bySender[node].add(bodyBytes: bodyBytes)
     if type == PeerMessage.FrameType.batch { batchesBySender[node] += 1 }

@@ -3,6 +3,7 @@ import Membership
 import OrderBook
 import Primitives
 import Replica
+import Simulator
 
 /// Whether the world is as a script expects it.
 extension ScenarioRun {

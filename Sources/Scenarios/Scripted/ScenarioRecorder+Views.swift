@@ -1,6 +1,7 @@
 import Membership
 import Primitives
 import Replica
+import Simulator
 
 /// How membership changes, as far as a reader wants to know.
 extension ScenarioRecorder {
@@ -18,7 +19,7 @@ extension ScenarioRecorder {
   }
 
   private func name(_ node: NodeID) -> String {
-    world?.keys.firstIndex { $0.publicKey.nodeID == node }.map { "n\($0 + 1)" } ?? "\(node)"
+    world?.publicKeys.firstIndex { $0.nodeID == node }.map { "n\($0 + 1)" } ?? "\(node)"
   }
 
   func show(_ notice: Notice, of node: SimulatedNode) {
@@ -61,7 +62,7 @@ extension ScenarioRecorder {
     case .accept(_, let ballot, let value):
       // Whom it admits has no number that others know before it is decided.
       let members = value.members.filter { value.isWriter($0.origin) }.compactMap { member in
-        world?.keys.firstIndex { $0.publicKey == value.origins[member.origin.int].publicKey }
+        world?.publicKeys.firstIndex { $0 == value.origins[member.origin.int].publicKey }
       }
       text = "proposes view \(value.number) of \(names(of: members.sorted()))"
       attempt = "\(ballot)"

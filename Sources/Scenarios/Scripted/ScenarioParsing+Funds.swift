@@ -1,4 +1,5 @@
 import OrderBook
+import Simulator
 
 /// The words of a script that are about money and accounts.
 extension ScenarioWords {

@@ -2,6 +2,7 @@ import Membership
 import OrderBook
 import Primitives
 import Replica
+import Simulator
 
 /// The settings of a `ScaleRun`.
 package struct ScalePlan: Sendable {
@@ -82,8 +83,7 @@ package final class ScaleRun {
     (self.plan, self.progress) = (plan, progress)
     generator = SeededGenerator(seed: ~plan.seed)
     sent = SentFrames(nodes: plan.members)
-    world = Simulation(
-      seed: plan.seed, profile: profile, checkers: [ConvergenceChecker(), ConservationChecker(), timer])
+    world = Simulation(seed: plan.seed, profile: profile, checkers: Checkers.ofBooks + [timer])
     for index in world.nodes.indices {
       world.nodes[index].timeline.listener = { [unowned self] in
         if case .sent(_, let type, let bytes) = $0 { sent.add(type: type, bodyBytes: bytes, from: index) }

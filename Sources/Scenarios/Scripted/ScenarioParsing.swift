@@ -1,6 +1,7 @@
 import Membership
 import OrderBook
 import Primitives
+import Simulator
 
 extension Scenario {
   /// Reads a script.
