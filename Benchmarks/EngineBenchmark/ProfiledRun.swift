@@ -21,7 +21,9 @@ public enum ProfiledRun {
   /// The flow's prelude runs outside of the two functions, and grows every table; the measured steps run within. The
   /// levels that they changed are taken once, at the end.
   /// - Returns: the book hash at the end.
-  public static func run(_ flow: EngineFlow) -> Hash256 {
+  public static func run(_ makeFlow: @autoclosure () -> EngineFlow) -> Hash256 {
+    rialto_bench_pause_profiler()
+    let flow = makeFlow()
     let lane = UnsafeMutablePointer<EngineLane>.allocate(capacity: 1)
     lane.initialize(to: EngineLane())
     defer {
@@ -29,6 +31,7 @@ public enum ProfiledRun {
       lane.deallocate()
     }
     for range in flow.batches {
+      if range.lowerBound == flow.preludeSteps { rialto_bench_resume_profiler() }
       lane.pointee.prepare(flow, range)
       if range.lowerBound < flow.preludeSteps {
         lane.pointee.applyBatch()

@@ -11,6 +11,10 @@ extern "C" {
 void rialto_bench_engine_apply(void (*_Nonnull work)(void *_Nonnull), void *_Nonnull context);
 void rialto_bench_engine_levels(void (*_Nonnull work)(void *_Nonnull), void *_Nonnull context);
 
+/// Callgrind slows a program down outside of those scopes too, unless it is paused.
+void rialto_bench_pause_profiler(void);
+void rialto_bench_resume_profiler(void);
+
 #ifdef __cplusplus
 }
 #endif

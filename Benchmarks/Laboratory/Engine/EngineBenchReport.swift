@@ -25,6 +25,8 @@ struct EngineBenchReport {
     var operations: Int
     var profile: CallgrindProfile
     var bookHash: String
+    /// The hash of the same run without valgrind.
+    var plainBookHash: String
   }
 
   let plan: EngineBenchPlan
@@ -57,11 +59,8 @@ struct EngineBenchReport {
           "\(run.flow): \(run.profile.applying.allocations.grouped) memory allocations in \(run.operations.grouped) "
             + "operations: \(callers.joined(separator: ", "))")
       }
-      let same = flows.first { flow in
-        flow.name == run.flow && flow.preludeSteps == plan.preludeOperations && flow.steps == run.operations
-      }
-      if let flow = same, flow.bookHash.description != run.bookHash {
-        found.append("\(run.flow): book hash \(run.bookHash) under valgrind, \(flow.bookHash) without")
+      if run.bookHash != run.plainBookHash {
+        found.append("\(run.flow): book hash \(run.bookHash) under valgrind, \(run.plainBookHash) without")
       }
     }
     return found

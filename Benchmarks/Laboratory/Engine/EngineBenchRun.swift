@@ -27,13 +27,14 @@ struct EngineBenchPlan {
     hashRepetitions = max(hashRepetitions, repetitions)
   }
 
-  /// A fraction of everything. The prelude stays: without it no table has grown.
+  /// A fraction of everything.
   mutating func makeQuick() {
     isQuick = true
-    flowOperations = 200_000
+    preludeOperations = 100_000
+    flowOperations = 100_000
     latencyRepetitions = 1
     scaleOrders = [10_000, 100_000, 1_000_000]
-    roundOperations = 200_000
+    roundOperations = 100_000
     hashOrders = 100_000
   }
 

@@ -27,6 +27,7 @@ extension EngineBenchRun {
     return try children.map { try $0.result() }
   }
 
+  /// Even a quick run has the whole prelude here: a table that still grows would count as an allocation.
   func countInstructions(of shape: FlowShape, valgrind: String) throws -> EngineBenchReport.Instructions {
     let directory = FileManager.default.temporaryDirectory.appendingPathComponent("rialto-bench-\(UUID().uuidString)")
     try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
@@ -38,13 +39,15 @@ extension EngineBenchRun {
       "instructions of \(shape.rawValue)", executable: valgrind,
       ProfiledRun.valgrindArguments(outputPath: output) + [
         "--log-file=\(log)", program, "bench", "engine-child", "instructions", "--flow", shape.rawValue, "--prelude",
-        "\(plan.preludeOperations)", "--operations", "\(plan.flowOperations)", "--seed", "\(plan.seed)",
+        "\(FlowModel.preludeSteps)", "--operations", "\(plan.flowOperations)", "--seed", "\(plan.seed)",
       ])
     do {
+      let plainHash = ProfiledRun.run(FlowModel.flow(shape, seed: plan.seed, measuredSteps: plan.flowOperations))
       let hash: String = try child.result()
       let text = String(decoding: try Files.read(output), as: UTF8.self)
       return EngineBenchReport.Instructions(
-        flow: shape.rawValue, operations: plan.flowOperations, profile: try CallgrindProfile(text), bookHash: hash)
+        flow: shape.rawValue, operations: plan.flowOperations, profile: try CallgrindProfile(text), bookHash: hash,
+        plainBookHash: plainHash.description)
     } catch let error as CommandError {
       let lines = (try? Files.read(log)).map { String(decoding: $0, as: UTF8.self).split(separator: "\n").suffix(5) }
       throw CommandError(error.message, quoted: lines?.map(String.init) ?? [], advice: error.advice)

@@ -30,7 +30,7 @@ extension BenchCommand {
 
         The undo log and the tracking of changed levels are on. Times are CPU time of one thread unless \
         stated otherwise; engine and reference take turns, and medians are given. A whole run takes one or two \
-        minutes and up to 2 GB of memory; --quick takes less of both and gives rougher figures.
+        minutes and up to 2 GB of memory; --quick takes less of both, times smaller books and gives rougher figures.
 
         A workload file is one of flash1-dev/matching-engine-benchmark.
 
@@ -131,8 +131,8 @@ extension BenchCommand {
 
       func run() throws {
         guard let shape = FlowShape(rawValue: flow) else { return }
-        let flow = FlowModel.flow(shape, seed: seed, preludeSteps: prelude, measuredSteps: operations)
-        try BenchChild.print(result: ProfiledRun.run(flow).description)
+        let hash = ProfiledRun.run(FlowModel.flow(shape, seed: seed, preludeSteps: prelude, measuredSteps: operations))
+        try BenchChild.print(result: hash.description)
       }
     }
   }

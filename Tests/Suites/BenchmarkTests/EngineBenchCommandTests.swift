@@ -70,7 +70,7 @@ struct EngineBenchCommandTests {
       """
     report.instructions = [
       EngineBenchReport.Instructions(
-        flow: "normal", operations: 10, profile: try CallgrindProfile(text), bookHash: "")
+        flow: "normal", operations: 10, profile: try CallgrindProfile(text), bookHash: "", plainBookHash: "")
     ]
     #expect(report.failures == ["normal: 4 memory allocations in 10 operations: 4 by grow"])
     #expect(report.lines.contains { $0.hasPrefix("all checks passed") && $0.hasSuffix(" no") })
@@ -80,21 +80,22 @@ struct EngineBenchCommandTests {
     #expect(report.lines.contains { $0.contains("10  ") && $0.contains("96.0") })
   }
 
-  @Test("another book hash under valgrind is a failure, if it is of the same flow")
+  @Test("another book hash under valgrind is a failure")
   func otherHash() throws {
     var plan = Self.plan()
     plan.parts = [.flows]
     var report = try EngineBenchRun(plan: plan, progress: { _ in }).run()
     let profile = try CallgrindProfile("events: Ir\nsummary: 1\nfn=(1) f'rialto_bench_engine_apply\n1 1\n")
-    func failures(_ operations: Int, _ hash: Hash256) -> Int {
+    func failures(_ hash: Hash256) -> Int {
       report.instructions = [
-        EngineBenchReport.Instructions(flow: "normal", operations: operations, profile: profile, bookHash: "\(hash)")
+        EngineBenchReport.Instructions(
+          flow: "normal", operations: 1, profile: profile, bookHash: "\(hash)",
+          plainBookHash: "\(ProfiledRun.run(plan.flow(.normal)))")
       ]
       return report.failures.count
     }
-    #expect(failures(plan.flowOperations, .zero) == 1)
-    #expect(failures(plan.flowOperations, report.flows[0].bookHash) == 0)
-    #expect(failures(1, .zero) == 0)
+    #expect(failures(.zero) == 1)
+    #expect(failures(report.flows[0].bookHash) == 0)
   }
 
   @Test("a file that is no workload is named, and nothing is measured")
