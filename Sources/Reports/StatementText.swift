@@ -8,7 +8,13 @@ package struct StatementText {
     case text, csv, json
   }
 
-  private static let columns = "time,account,type,asset,amount,balance,entry,id,other_account,trade,symbol"
+  private static let csvColumns = [
+    "time", "account", "type", "asset", "amount", "balance", "entry", "id", "other_account", "trade", "symbol",
+  ]
+  private static let jsonColumns = [
+    "time", "type", "asset", "amount", "balance", "entry", "id", "other_account", "other_account_text", "trade",
+    "symbol",
+  ]
   /// In the text for people. A longer number shifts the rest of its line.
   private static let numberWidth = 26
 
@@ -17,8 +23,7 @@ package struct StatementText {
   private let warnings: [String]
   private let assetWidth: Int
   private var count = 0
-  /// Most movements have the time of the one before.
-  private var lastTime = (milliseconds: UInt64.max, text: "")
+  private var writer: RowWriter
 
   /// - Parameter warnings: about the request. Only JSON has a place for them.
   /// - Throws: the errors of `write`, and `ClientError`.
@@ -36,6 +41,8 @@ package struct StatementText {
   private init(_ statement: AccountStatement, _ format: Format, _ warnings: [String]) {
     (self.statement, self.format, self.warnings) = (statement, format, warnings)
     assetWidth = statement.opening.reduce("asset".count) { max($0, $1.asset.description.count) }
+    writer =
+      format == .json ? RowWriter(.jsonElements, columns: Self.jsonColumns) : RowWriter(.csv, columns: Self.csvColumns)
   }
 
   private var since: String { UTCTime(milliseconds: statement.sinceMilliseconds).description }
@@ -48,7 +55,7 @@ package struct StatementText {
       let start = statement.sinceMilliseconds == 0 ? "its beginning" : since
       return "Statement of account \(statement.account), from \(start) until \(until)\n\n"
         + line("time", "type", "asset", "amount", "balance", "reference") + opening
-    case .csv: return Self.columns + "\n" + row(since, "start") + opening
+    case .csv: return Self.csvColumns.joined(separator: ",") + "\n" + row(since, "start") + opening
     case .json:
       return """
         {"account":\(statement.account),"account_text":"\(statement.account)","since":"\(since)","until":"\(until)",\
@@ -79,7 +86,7 @@ package struct StatementText {
     let texts = totals.map { (asset: $0.asset.description, balance: $0.amount.description) }
     switch format {
     case .text: return texts.map { line("", type, $0.asset, "", $0.balance, "") }.joined()
-    case .csv: return texts.map { row(time, type, [$0.asset.csvField, nil, $0.balance]) }.joined()
+    case .csv: return texts.map { row(time, type, asset: $0.asset, balance: $0.balance) }.joined()
     case .json: return JSON.array(texts.map { JSON(JSONLine(["asset": $0.asset, "balance": $0.balance])) }).text
     }
   }
@@ -87,43 +94,37 @@ package struct StatementText {
   // MARK: Movements
 
   private mutating func rows(_ movements: [AccountStatement.Movement]) -> [UInt8] {
-    var all = ""
+    var lines = ""
     for movement in movements {
-      let milliseconds = movement.stamp.milliseconds
-      if lastTime.milliseconds != milliseconds {
-        lastTime = (milliseconds, UTCTime(milliseconds: milliseconds).description)
+      let time = writer.time(milliseconds: movement.stamp.milliseconds)
+      let amount = (movement.isCredit ? "" : "-") + movement.amount.description
+      if format == .text {
+        lines += line(
+          time, movement.kind.description, movement.asset.description, amount, movement.balance.description,
+          Self.reference(of: movement).printable)
+      } else {
+        put(movement, at: time, amount: amount)
       }
-      if format == .json, count > 0 { all += "," }
-      all += text(movement, at: lastTime.text)
-      count += 1
     }
-    return Array(all.utf8)
+    count += movements.count
+    return Array((lines + writer.takeText()).utf8)
   }
 
-  private func text(_ movement: AccountStatement.Movement, at time: String) -> String {
-    let (type, asset, balance) = (movement.kind.description, movement.asset.description, movement.balance.description)
-    let amount = (movement.isCredit ? "" : "-") + movement.amount.description
-    let (entry, id) = (movement.entry?.description, movement.transferID?.description)
-    let symbol = movement.symbol?.description
-    switch format {
-    case .text: return line(time, type, asset, amount, balance, Self.reference(of: movement).printable)
-    case .csv:
-      let (other, trade) = (movement.otherAccount?.description, movement.trade?.description)
-      return row(time, type, [asset.csvField, amount, balance, entry, id?.csvField, other, trade, symbol?.csvField])
-    case .json:
-      return JSON.object { json in
-        json["time"] = time
-        json["type"] = type
-        json["asset"] = asset
-        json["amount"] = amount
-        json["balance"] = balance
-        json["entry"] = entry
-        json["id"] = id
-        json.write(movement.otherAccount, as: "other_account", text: "other_account_text")
-        json[orNull: "trade"] = movement.trade
-        json["symbol"] = symbol
-      }.text.printable
-    }
+  private mutating func put(_ movement: AccountStatement.Movement, at time: String, amount: String) {
+    let other = movement.otherAccount?.description
+    writer.put(time)
+    if format == .csv { writer.put(bare: statement.account.description) }
+    writer.put(movement.kind.description)
+    writer.put(text: movement.asset.description)
+    writer.put(amount)
+    writer.put(movement.balance.description)
+    writer.put(movement.entry?.description)
+    writer.put(text: movement.transferID?.description)
+    writer.put(bare: other)
+    if format == .json { if let other { writer.put(other) } else { writer.omit() } }
+    writer.put(bare: movement.trade?.description)
+    writer.put(text: movement.symbol?.description)
+    writer.endRow()
   }
 
   /// The id comes last, so that its text cannot pass for another part.
@@ -138,15 +139,13 @@ package struct StatementText {
     return parts.joined(separator: ", ")
   }
 
-  /// A line of CSV.
-  /// - Parameter rest: the first of the eight columns from `asset` on.
-  private func row(_ time: String, _ type: String, _ rest: [String?] = []) -> String {
-    var text = time + "," + statement.account.description + "," + type
-    for column in 0..<8 {
-      text += ","
-      if column < rest.count, let field = rest[column] { text += field }
-    }
-    return text + "\n"
+  /// A line of CSV that is no movement.
+  private func row(_ time: String, _ type: String, asset: String? = nil, balance: String? = nil) -> String {
+    var row = RowWriter(.csv, columns: Self.csvColumns)
+    let values = [time, statement.account.description, type, asset, nil, balance]
+    for place in Self.csvColumns.indices { row.put(text: place < values.count ? values[place] : nil) }
+    row.endRow()
+    return row.takeText()
   }
 
   /// A line for people.

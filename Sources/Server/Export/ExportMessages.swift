@@ -1,3 +1,4 @@
+import Formats
 import Primitives
 import RialtoClient
 
@@ -124,18 +125,12 @@ package struct ExportPage: Hashable, Sendable, ByteRecord {
     (hasMore, completeThrough, finalStamp) = try (field(\.hasMore), field(\.completeThrough), field(\.finalStamp))
     stall = try field.text(\.stall, "stall", max: Limits.reasonBytesMax)
     text = try field.text(\.text, "rows", max: ClientLimits.inspectionBytesMax)
-    try field.require(Self.isLines(text), "rows")
+    try field.require(RowWriter.isLines(text), "rows")
     guard field.isReading ? field.reader.remaining > 0 : !field.write(\.omission, using: { _, _ in }).isEmpty else {
       return
     }
     omission = try field.text(\.omission, "omission", max: Limits.reasonBytesMax)
     try field.require(!omission.isEmpty, "omission")
-  }
-
-  /// The text goes to a terminal as it is.
-  private static func isLines(_ text: String) -> Bool {
-    let newline = UInt8(ascii: "\n")
-    return text.utf8.last ?? newline == newline && text.utf8.allSatisfy { $0 >= 0x20 || $0 == newline }
   }
 }
 

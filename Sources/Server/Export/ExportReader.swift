@@ -1,3 +1,4 @@
+import Formats
 import OrderBook
 import Primitives
 import RialtoClient
@@ -89,7 +90,8 @@ package struct ExportReader: Sendable {
       // A later entry may define the instrument that such an order named.
       let isUnknown = row.rejectCause == .unknownInstrument
       let list = question.addsProtection && !row.takenList.isNone ? try store.list(row.takenList) : nil
-      text.add(row, cursor, isUnknown ? nil : try instruments.known(row.order.instrument), list)
+      let instrument = isUnknown ? nil : try instruments.known(row.order.instrument)
+      text.add(row, cursor, instrument, list, addsProtection: question.addsProtection)
       return RowKey(row)
     }
   }
@@ -139,13 +141,13 @@ package struct ExportReader: Sendable {
   /// - Parameter add: writes a row, and returns its key if it has one. A `Detour` ends the page before that row.
   private func page<Row>(
     of rows: [Row], _ question: ExportQuestion, mark: ExportMark?, span: HistorySpan? = nil, _ store: StoreReader,
-    stamp: (Row) -> Stamp, add: (inout ExportText, Row, ExportCursor) throws -> RowKey?
+    stamp: (Row) -> Stamp, add: (inout RowWriter, Row, ExportCursor) throws -> RowKey?
   ) throws -> ExportPage {
     var page = ExportPage(last: question.after, mark: mark)
-    var text = ExportText(question)
+    var text = RowWriter(question)
     var taken = 0
     for row in rows {
-      guard stamp(row) <= releasedThrough, text.bytes.count < ExportPage.textBytesTarget else { break }
+      guard stamp(row) <= releasedThrough, text.byteCount < ExportPage.textBytesTarget else { break }
       let cursor = lineage.cursor(page.last.number + 1, at: stamp(row))
       do {
         page.mark = try add(&text, row, cursor).map { ExportMark(cursor.number, $0) }
@@ -155,7 +157,7 @@ package struct ExportReader: Sendable {
       page.last = cursor
       taken += 1
     }
-    page.text = String(decoding: text.bytes, as: UTF8.self)
+    page.text = text.takeText()
     page.finalStamp = final.stamp
     // The first row that is left, or else the last of a full read: others may share its stamp.
     if let next = rows.dropFirst(taken).first ?? (rows.count == rowsMax ? rows.last : nil) {

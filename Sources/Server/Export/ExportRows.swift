@@ -38,26 +38,9 @@ extension ExportQuestion {
   package var columns: [String] { table.columns + (addsProtection ? Self.protectionColumns : []) }
 }
 
-/// Writes rows as lines of JSON or CSV. A row's text depends on nothing that changes later, or differs between nodes.
-struct ExportText {
-  private(set) var bytes: [UInt8] = []
-  private let format: ExportFormat
-  private let addsProtection: Bool
-  /// The bytes before each column's value.
-  private let prefixes: [[UInt8]]
-  private var column = 0
-  /// Times without their fraction, by second.
-  private var seconds: [UInt64: String] = [:]
-
-  init(_ question: ExportQuestion) {
-    (format, addsProtection) = (question.format, question.addsProtection)
-    prefixes = question.columns.enumerated().map { place, name in
-      switch question.format {
-      case .jsonl: Array("\(place == 0 ? "{" : ",")\"\(name)\":".utf8)
-      case .csv: Array((place == 0 ? "" : ",").utf8)
-      }
-    }
-  }
+/// The rows of an export. A row's text depends on nothing that changes later, or differs between nodes.
+extension RowWriter {
+  init(_ question: ExportQuestion) { self.init(question.format == .csv ? .csv : .jsonLines, columns: question.columns) }
 
   // MARK: Rows
 
@@ -89,13 +72,15 @@ struct ExportText {
         put(text: fee?.asset.description)
       }
     }
-    end()
+    endRow()
   }
 
   /// - Parameters:
   ///   - instrument: nil if the order named none that existed. Its ticks and lots then have no meaning.
   ///   - list: nil unless the book took the order's list, and the question asks for it.
-  mutating func add(_ state: OrderState, _ cursor: ExportCursor, _ instrument: Instrument?, _ list: ListState?) {
+  mutating func add(
+    _ state: OrderState, _ cursor: ExportCursor, _ instrument: Instrument?, _ list: ListState?, addsProtection: Bool
+  ) {
     let order = state.order
     func price(_ ticks: Int64) -> String? { ticks == 0 ? nil : instrument?.tick.decimal(ticks) }
     begin(cursor, state.changedStamp)
@@ -121,7 +106,7 @@ struct ExportText {
     put("\(state.status)")
     put(state.rejectCause.map { "\($0)" } ?? state.cancelCause.map { "\($0)" })
     if addsProtection { putProtection(of: state, list) }
-    end()
+    endRow()
   }
 
   private mutating func putProtection(of state: OrderState, _ list: ListState?) {
@@ -148,7 +133,7 @@ struct ExportText {
     put(transfer.amount.description)
     put(record.rejectCause == nil ? "done" : "rejected")
     put(record.rejectCause.map { "\($0)" })
-    end()
+    endRow()
   }
 
   mutating func add(_ row: AdminEntry, _ cursor: ExportCursor) {
@@ -168,7 +153,7 @@ struct ExportText {
     put(text: row.terms)
     put(row.rejectCause == nil ? "done" : "rejected")
     put(row.rejectCause.map { "\($0)" })
-    end()
+    endRow()
   }
 
   private mutating func begin(_ cursor: ExportCursor, _ stamp: Stamp) {
@@ -177,42 +162,12 @@ struct ExportText {
     put(time: stamp)
   }
 
-  private mutating func end() {
-    precondition(column == prefixes.count)
-    column = 0
-    if format == .jsonl { bytes.append(UInt8(ascii: "}")) }
-    bytes.append(UInt8(ascii: "\n"))
-  }
-
   // MARK: Values
-
-  /// A value that needs no quotes. Nil is `null`, or an empty field.
-  private mutating func put(bare value: String?) {
-    bytes += prefixes[column]
-    column += 1
-    bytes += (value ?? (format == .jsonl ? "null" : "")).utf8
-  }
-
-  /// A string that needs no escapes.
-  private mutating func put(_ word: String?) {
-    guard let word, format == .jsonl else { return put(bare: word) }
-    put(bare: "\"")
-    bytes += word.utf8
-    bytes.append(UInt8(ascii: "\""))
-  }
-
-  /// A string that a client has chosen.
-  private mutating func put(text: String?) {
-    guard let text else { return put(bare: nil) }
-    put(bare: format == .csv ? text.csvField : JSON(string: text).text.printable)
-  }
 
   /// Zero is no time.
   private mutating func put(time stamp: Stamp) {
     guard stamp != .zero else { return put(bare: nil) }
-    let second = seconds[stamp.second] ?? UTCTime.text(seconds: stamp.second, "%Y-%m-%dT%H:%M:%S")
-    seconds[stamp.second] = second
-    put("\(second).\(String(1_000 + stamp.milliseconds % 1_000).dropFirst())Z")
+    put(time(milliseconds: stamp.milliseconds))
   }
 
   /// Ticks × lots in the quote asset.
