@@ -3,12 +3,12 @@ import Foundation
 /// An open file, read and written at offsets. It closes when the last reference goes.
 ///
 /// Closing any descriptor of a file drops this process's SQLite locks on that file.
-final class RawFile {
+package final class RawFile {
   private let path: String
   private let descriptor: Int32
 
   /// - Returns: nil if the file cannot be opened; `errno` says why.
-  static func open(_ path: String, _ flags: Int32) -> RawFile? {
+  package static func open(_ path: String, _ flags: Int32) -> RawFile? {
     let descriptor = Foundation.open(path, flags | O_CLOEXEC, 0o644)
     return descriptor < 0 ? nil : RawFile(path, descriptor)
   }
@@ -20,7 +20,7 @@ final class RawFile {
   var length: Int { Int(lseek(descriptor, 0, SEEK_END)) }
 
   /// Returns fewer bytes only at the end of the file.
-  func read(_ count: Int, at offset: Int) throws(StoreError) -> [UInt8] {
+  package func read(_ count: Int, at offset: Int) throws(StoreError) -> [UInt8] {
     var bytes = [UInt8](repeating: 0, count: count)
     var filled = 0
     while filled < count {
@@ -35,7 +35,7 @@ final class RawFile {
     return bytes
   }
 
-  func write(_ bytes: ArraySlice<UInt8>, at offset: Int) throws(StoreError) {
+  package func write(_ bytes: ArraySlice<UInt8>, at offset: Int) throws(StoreError) {
     var written = 0
     while written < bytes.count {
       let count = bytes.dropFirst(written).withUnsafeBytes {
@@ -46,7 +46,7 @@ final class RawFile {
     }
   }
 
-  func sync() throws(StoreError) {
+  package func sync() throws(StoreError) {
     guard fdatasync(descriptor) == 0 else { throw .system(path) }
   }
 }

@@ -1,5 +1,3 @@
-import CSQLite
-import EventLog
 import Foundation
 import Primitives
 import Resources
@@ -20,7 +18,7 @@ public struct StoreIdentity: Hashable, Sendable {
 /// One node's SQLite file: its log, its protocol records, and the audit tables derived from final entries.
 ///
 /// While a node runs, commits go into its journal first and are copied ("filed") from there. Anyone may read the file
-/// with `sqlite3` meanwhile; only one `Store` may write. It opens the file and hands out its parts.
+/// with `sqlite3` meanwhile; only one `Store` may write. It hands out the parts of the file.
 /// - Important: used from one thread at a time.
 public final class Store {
   public static let fileName = "node.sqlite"
@@ -28,33 +26,32 @@ public final class Store {
   /// Kept in `user_version`.
   public static let formatVersion = 8
   /// Replaces `formatVersion` while the journal may hold commits that the file lacks.
-  static let journalFormat = 9
+  package static let journalFormat = 9
   /// Replaces both for good once the file holds an entry of money, or old rows were dropped from its tables.
-  static let moneyFormat = 10
+  package static let moneyFormat = 10
   /// Replaces all of them for good once an operator has set the limit of client order ids.
   static let idLimitFormat = 11
   /// Replaces all of them for good once the cluster follows rules 4.
   static let sharesFormat = 12
   /// The same for rules 5.
-  static let budgetsFormat = 13
+  package static let budgetsFormat = 13
   /// The oldest format of a file that can be opened.
-  static let oldestFormat = 8
+  package static let oldestFormat = 8
   /// "Rial", kept in `application_id`.
   public static let applicationID: Int32 = 0x5269_616C
   /// The page size of a new file. A commit writes every page it touches, so large pages cost small commits and audit
   /// runs more than they save on batches of 8 to 35 kB. Measured from 4 to 32 kB, this size is best or nearly best for
   /// all three.
-  static let pageBytes = 8_192
-  static let cacheKilobytes = ControlGroup.own.fit(65_536, unitBytes: 1_024, parts: 32)
+  package static let pageBytes = 8_192
+  package static let cacheKilobytes = ControlGroup.own.fit(65_536, unitBytes: 1_024, parts: 32)
 
   public let file: StoreFile
   /// Shares the writers' connection, so it sees each of their commits at once.
   public let reader: StoreReader
   public let log: StoreLog
   public let tables: TableWriter
-  public var faults: FaultInjector { FaultInjector(file: file, reader: reader, log: log) }
 
-  private init(_ file: StoreFile, identity: StoreIdentity) {
+  package init(_ file: StoreFile, identity: StoreIdentity) {
     self.file = file
     reader = StoreReader(file.database, identity: identity, lender: file)
     let index = IndexWriter(reader)
@@ -62,166 +59,13 @@ public final class Store {
     tables = TableWriter(file, reader, index, log)
   }
 
-  /// Runs once, before the first connection; later it would have no effect.
-  static let settings: Void = {
-    _ = rialto_sqlite_no_memory_statistics()
-    // A file that may not grow is a failed write, not the end of the process.
-    signal(SIGXFSZ, SIG_IGN)
-  }()
-
-  /// Opens a node's file, or creates it and its directory.
-  ///
-  /// It never changes another node's file. Everything read from the store is durable, even if an earlier sync failed.
-  /// Commits that are only in the journal are filed.
-  /// - Throws: `StoreError`; its description says what to do.
-  /// - Complexity: O(origins), plus what it takes to read the write-ahead log and the journal, and to write both again.
-  public static func open(directory: String, identity: StoreIdentity) throws(StoreError) -> Store {
-    let path = directory + "/" + fileName
-    do {
-      try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
-    } catch {
-      let number = ((error as NSError).userInfo[NSUnderlyingErrorKey] as? NSError)?.code ?? 0
-      if SQLiteFailure.isFull(systemError: Int32(clamping: number)) { throw .full(path: directory) }
-      throw .notWritable(path: directory, reason: "it could not be created")
-    }
-    let lock = try StoreLock(path: directory + "/" + lockFileName, protecting: path)
-    guard access(directory, W_OK) == 0, access(path, F_OK) != 0 || access(path, R_OK | W_OK) == 0 else {
-      throw .notWritable(path: path, reason: "permission denied")
-    }
-    Self.settings
-    let database = try SQLiteConnection(path, flags: SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE)
-    try StoreSchema.check(database, identity: identity)
-    // Before the first table, so that a new file is born with its page size, and synced from its first byte.
-    try setDurability(database)
-    // A node that is told to stop must not first copy its write-ahead log; the next start reads it.
-    _ = rialto_sqlite_no_checkpoint_on_close(database.handle)
-    // The triggers record only what other programs change.
-    _ = rialto_sqlite_no_triggers(database.handle)
-    // In a transaction, so that nobody else writes to the log meanwhile.
-    try database.transaction { try WriteAheadLog.settle(path + "-wal") }
-    try StoreSchema.complete(database, identity: identity)
-    try StoreSchema.refreshViews(database)
-    // A new file is durable only once its directories are synced.
-    for place in [directory, directory + "/.."] { try syncDirectory(place) }
-    let store = Store(StoreFile(database, lock: lock), identity: identity)
-    do throws(StoreError) {
-      try store.reader.load()
-      try store.log.load()
-      try store.file.write { try database.accountFills?.catchUp(through: store.reader.counts().fills) }
-      try store.tables.index.noteState()
-      try store.tables.settleHistoryStart()
-      try store.log.settleJournal(in: directory)
-    } catch {
-      store.close()
-      throw database.damage ?? error
-    }
-    return store
-  }
-
-  /// Opens a file read-only, whether or not its node runs. For a running node it sees the commits that were filed; for
-  /// a stopped node it also sees the journal.
-  /// - Parameter holdingStill: sees only what is committed now and ignores later writes. A running node cannot truncate
-  ///   its write-ahead log meanwhile.
-  public static func openReadOnly(directory: String, holdingStill: Bool = false) throws(StoreError) -> StoreReader {
-    let path = directory + "/" + fileName
-    guard access(path, F_OK) == 0 else {
-      throw errno == EACCES ? .notReadable(path: directory) : .missing(path: path)
-    }
-    for part in ["", "-wal", "-shm"].map({ path + $0 }) where access(part, F_OK) == 0 && access(part, R_OK) != 0 {
-      throw .notReadable(path: part)
-    }
-    let database = try openForReading(path)
-    // Must come before `holdStill`: a query for a table's columns also reads attached files, and would freeze them in
-    // their current state.
-    let reader = try StoreReader(
-      database, identity: StoreSchema.readIdentity(database), lender: nil,
-      countsPrevented: StoreSchema.countsPrevented(database))
-    try StoreSchema.shadowMissingTables(database)
-    if holdingStill { try reader.holdStill() }
-    try reader.load()
-    let shadow = StoreLog(StoreFile(database, lock: nil), reader, IndexWriter(reader))
-    try shadow.loadCheckpoints()
-    if !isInUse(directory: directory) { try shadow.shadowJournal() }
-    return reader
-  }
-
-  /// Whether a store has the directory open for writing.
-  package static func isInUse(directory: String) -> Bool { StoreLock.isHeld(directory + "/" + lockFileName) }
-
   /// Ends the use of the file. Every later call throws `closed`.
   ///
   /// Fast: the write-ahead log stays where it is and is read at the next opening.
   /// - Parameter checkpointingWAL: first moves the write-ahead log into the main file, which may take seconds.
   public func close(checkpointingWAL: Bool = false) { file.close(checkpointingWAL: checkpointingWAL) }
 
-  // MARK: Changes to several parts
-
-  /// Installs a snapshot that was fetched from peers, in one synced transaction.
-  ///
-  /// A log that reaches the end of the snapshot stays. Any other log is deleted and restarts where the snapshot ends.
-  /// Rows beyond the end of a sealed log move into `void_log`. The audit tables continue from `seed`, and keep
-  /// their older rows as a `HistorySpan`.
-  /// - Parameters:
-  ///   - ends: after which sequence an origin's log ends for ever.
-  ///   - checkpoints: the snapshot's; they replace the stored ones.
-  /// - Throws: `io` stops all writing.
-  public func install(
-    _ snapshot: Snapshot, ends: [(origin: OriginIndex, sequence: UInt64)],
-    records: [(key: String, value: [UInt8])], seed: AuditSeed, checkpoints: CheckpointList, isBookWrong: Bool = false
-  ) throws(StoreError) {
-    try file.write {
-      try log.skip(to: snapshot, ends: ends)
-      for record in records { try log.put(record.key, record.value) }
-      try tables.skipTables(to: seed, checkpoints, isBookWrong: isBookWrong)
-      try log.replace(with: checkpoints)
-    }
-    reader.restartAudit(at: seed.state)
-    try log.beginAgain(with: [snapshot.info], checkpoints)
-  }
-
-  /// Moves the whole log into `void_log` and empties the audit tables. A compacted log is useless without its snapshot.
-  /// - Throws: `io` stops all writing.
-  public func forgetLog() throws(StoreError) {
-    try file.write {
-      try log.setAllAside()
-      try tables.deleteAuditRows()
-      try log.replace(with: CheckpointList())
-    }
-    reader.restartAudit(at: AuditState())
-    try log.beginAgain(with: [], CheckpointList())
-  }
-
-  /// Gives the file to another node, and closes the store.
-  /// - Parameters:
-  ///   - records: are written after `removing` is deleted.
-  package func handOver(
-    to node: NodeID, removing keys: [String], records: [(key: String, value: [UInt8])]
-  ) throws(StoreError) {
-    try file.write {
-      for key in keys { try file.database.run("DELETE FROM records WHERE key = ?", [key]) }
-      for record in records { try log.put(record.key, record.value) }
-      try file.database.run("UPDATE identity SET value = ? WHERE name = 'node'", [node.description])
-    }
-    try file.database.checkpointWAL()
-    close()
-  }
-
   // MARK: Opening
-
-  /// Whose file a directory has, if its first pages can be read.
-  public static func identity(of directory: String) throws(StoreError) -> StoreIdentity {
-    try StoreSchema.readIdentity(openForReading(directory + "/" + fileName))
-  }
-
-  /// Runs `body` while SQLite keeps its temporary files in a directory, in the whole process. They grow as large as a
-  /// table, and a container may have no other place for them.
-  package static func withTemporaryFiles<Value>(in directory: String, _ body: () throws -> Value) throws -> Value {
-    settings
-    let database = try SQLiteConnection(":memory:")
-    try? database.execute("PRAGMA temp_store_directory = '\(directory.replacing("'", with: "''"))'")
-    defer { try? database.execute("PRAGMA temp_store_directory = ''") }
-    return try body()
-  }
 
   package static func syncDirectory(_ path: String) throws(StoreError) {
     let descriptor = Foundation.open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
@@ -230,34 +74,5 @@ public final class Store {
     defer { _ = Foundation.close(descriptor) }
     guard fsync(descriptor) != 0, errno != EINVAL else { return }
     throw .system(path)
-  }
-
-  static func openForReading(_ path: String) throws(StoreError) -> SQLiteConnection {
-    do throws(StoreError) {
-      let database = try SQLiteConnection(path, flags: SQLITE_OPEN_READONLY)
-      // SQLite opens the file when it first reads from it.
-      _ = try database.integer("SELECT count(*) FROM sqlite_master")
-      return database
-    } catch {
-      // A write-ahead log needs a file for shared memory, which a directory that cannot be written to does not get.
-      // Without anything in that log the main file is all there is, and may be read as it stands.
-      let size = try? FileManager.default.attributesOfItem(atPath: path + "-wal")[.size] as? Int
-      guard case .io(_, let code, _) = error, code & 0xff == SQLITE_CANTOPEN, (size ?? 0) == 0,
-        let escaped = path.addingPercentEncoding(withAllowedCharacters: .urlPathAllowed)
-      else { throw error }
-      return try SQLiteConnection(path, uri: "file:\(escaped)?immutable=1", flags: SQLITE_OPEN_READONLY)
-    }
-  }
-
-  /// Applies the settings that make a commit durable.
-  private static func setDurability(_ database: SQLiteConnection) throws(StoreError) {
-    try database.set("journal_mode", "WAL", reads: "wal")
-    try database.set("synchronous", "FULL", reads: "2")
-    try database.set("foreign_keys", "OFF", reads: "0")
-    try database.set("cache_size", "-\(cacheKilobytes)", reads: "-\(cacheKilobytes)")
-    // Debian compiles SQLite so that it overwrites what it deletes; nothing here is secret enough to pay for that.
-    try database.set("secure_delete", "OFF", reads: "0")
-    try database.set("cell_size_check", "ON", reads: "1")
-    try database.set("journal_size_limit", "67108864", reads: "67108864")
   }
 }

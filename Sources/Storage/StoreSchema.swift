@@ -1,137 +1,20 @@
-import Primitives
-
-/// Tables, views and the marks that say whose file it is.
-enum StoreSchema {
-  /// Checks that the file is ours, or empty.
-  ///
-  /// Looks before it touches: neither page size nor journal mode of somebody else's database is changed.
-  static func check(_ database: SQLiteConnection, identity: StoreIdentity) throws(StoreError) {
-    if try isEmpty(database) {
-      // Only before the first table; auto-vacuum would cost a map of pointers.
-      return try database.execute("PRAGMA page_size = \(Store.pageBytes); PRAGMA auto_vacuum = NONE")
-    }
-    let found = try readIdentity(database, supported: identity.formatVersion)
-    guard found.cluster == identity.cluster else {
-      throw .otherCluster(path: database.path, found: found.cluster, expected: identity.cluster)
-    }
-    guard found.node == identity.node else {
-      throw .otherNode(path: database.path, found: found.node, expected: identity.node)
-    }
-  }
-
-  /// Makes the tables of a new file that passed `check`, and what files of earlier versions lack.
-  ///
-  /// It uses one transaction, so an interrupted first start leaves an empty file or a complete one. Earlier versions
-  /// can still write to a completed file: the columns that they do not know have defaults.
-  static func complete(_ database: SQLiteConnection, identity: StoreIdentity) throws(StoreError) {
-    let isNew = try isEmpty(database)
-    let notesChanges = try hasTable(RowChanges.table, database)
-    let countsPrevented = try countsPrevented(database)
-    let keepsPresent = try hasTable("present_pieces", database)
-    let keepsMoney = try hasMoneyTables(database)
-    let hasIndexes = try hasExportIndexes(database) ? hasTransferLists(database) : false
-    let marksHistory = try hasTable(spansTable, database)
-    let missing = try missingLaterTables(database)
-    if notesChanges && countsPrevented && keepsPresent && keepsMoney && hasIndexes && marksHistory && missing.isEmpty {
-      return
-    }
-    try database.transaction {
-      if isNew {
-        try makeTables(database, identity: identity)
-      } else if !countsPrevented {
-        try database.execute(addingPreventedSQL)
-      }
-      try database.execute(hasIndexTables(database) ? presentSQL : olderAccountsSQL)
-      if !keepsMoney {
-        if !isNew { try database.execute(freeingSymbolsSQL) }
-        try database.execute(moneySQL)
-      }
-      try database.execute(exportSQL)
-      try database.execute(transferListsSQL)
-      try database.execute(historySQL)
-      try database.execute(spansSQL)
-      for table in missing { try database.execute(table.sql) }
-      if notesChanges && !countsPrevented { try database.execute(wideningChangedRowsSQL) }
-      try database.execute(RowChanges.sql)
-    }
-  }
-
-  /// The derived tables that the files of 0.3.0 lack.
-  static let laterTables: [(name: String, sql: String)] = [
-    (DerivedTable.accountTerms.name, accountTermsSQL), (DerivedTable.instrumentTerms.name, instrumentTermsSQL),
-    (DerivedTable.adminEntries.name, adminEntriesSQL), (DerivedTable.adminCount.name, adminCountSQL),
-    (adoptionsTable, adoptionsSQL), (DerivedTable.protection.name, protectionSQL), (DerivedTable.lists.name, listsSQL),
-    (DerivedTable.renamedOrders.name, renamedOrdersSQL),
-  ]
-
+/// The tables of a node's file.
+package enum StoreSchema {
   // `DerivedTable` has the tables that follow from the log.
   static let log = TableSQL("log", in: logSQL)
   static let records = TableSQL("records", in: logSQL)
-  static let voidLog = TableSQL("void_log", in: voidSQL)
+  package static let voidLog = TableSQL("void_log", in: voidSQL)
   static let voidOrders = TableSQL("void_orders", in: voidSQL)
-  static let snapshots = TableSQL("snapshots", in: snapshotSQL)
-  static let snapshotPieces = TableSQL("snapshot_pieces", in: snapshotSQL)
-  static let snapshotBases = TableSQL("snapshot_bases", in: snapshotSQL)
-  static let logBase = TableSQL("log_base", in: snapshotSQL)
+  package static let snapshots = TableSQL("snapshots", in: snapshotSQL)
+  package static let snapshotPieces = TableSQL("snapshot_pieces", in: snapshotSQL)
+  package static let snapshotBases = TableSQL("snapshot_bases", in: snapshotSQL)
+  package static let logBase = TableSQL("log_base", in: snapshotSQL)
   static let checkpoints = TableSQL("checkpoints", in: checkpointsSQL)
   static let presentPieces = TableSQL("present_pieces", in: presentSQL)
-  static let historySpans = TableSQL("history_spans", in: spansSQL)
 
-  static let preventedSQL = "prevented INTEGER NOT NULL DEFAULT 0"
+  package static let preventedSQL = "prevented INTEGER NOT NULL DEFAULT 0"
 
-  private static func makeTables(_ database: SQLiteConnection, identity: StoreIdentity) throws(StoreError) {
-    for sql in [logSQL, voidSQL, snapshotSQL, checkpointsSQL, auditSQL] {
-      try database.execute(sql)
-    }
-    try database.run(
-      "INSERT INTO identity (name, value) VALUES ('cluster', ?), ('node', ?)",
-      [identity.cluster.description, identity.node.description])
-    // Earlier versions make the tables unless this says that they are there.
-    try database.execute(
-      """
-      CREATE TABLE IF NOT EXISTS \(migrationsTable) (identifier TEXT NOT NULL PRIMARY KEY);
-      INSERT INTO \(migrationsTable) VALUES ('format 8');
-      PRAGMA application_id = \(Store.applicationID); PRAGMA user_version = 8
-      """)
-  }
-
-  /// - Parameter supported: newest format that may be read.
-  static func readIdentity(
-    _ database: SQLiteConnection, supported: Int = Store.formatVersion
-  ) throws(StoreError) -> StoreIdentity {
-    let path = database.path
-    if try isEmpty(database) { throw .unfinished(path: path) }
-    let application = Int32(truncatingIfNeeded: try database.integer("PRAGMA application_id") ?? 0)
-    guard application == Store.applicationID else { throw .otherProgram(path: path, applicationID: application) }
-    let stored = Int(try database.integer("PRAGMA user_version") ?? 0)
-    let version = (Store.journalFormat...Store.budgetsFormat).contains(stored) ? Store.formatVersion : stored
-    guard version >= Store.oldestFormat else {
-      throw .olderFormat(path: path, found: version, needed: Store.oldestFormat)
-    }
-    guard version <= supported else {
-      let newest = supported == Store.formatVersion ? Store.budgetsFormat : supported
-      throw .newerFormat(path: path, found: version, supported: newest)
-    }
-    func value(_ name: String) throws(StoreError) -> Hash256 {
-      let text = try database.string("SELECT value FROM identity WHERE name = ?", [name])
-      guard let hash = Hash256(hex: text ?? "") else { throw database.corrupt("no \(name) in table identity") }
-      return hash
-    }
-    return StoreIdentity(cluster: try value("cluster"), node: NodeID(try value("node")), formatVersion: version)
-  }
-
-  private static let migrationsTable = "grdb_migrations"
-
-  /// Whether nothing is in the file. Earlier versions made a list of migrations, in a commit of its own, before the
-  /// tables: an interrupted first start has left it empty.
-  private static func isEmpty(_ database: SQLiteConnection) throws(StoreError) -> Bool {
-    let others = "SELECT count(*) FROM sqlite_master WHERE tbl_name <> '\(migrationsTable)'"
-    guard try database.integer(others) == 0, try database.integer("PRAGMA application_id") == 0 else { return false }
-    guard try hasTable(migrationsTable, database) else { return true }
-    return try database.integer("SELECT count(*) FROM \(migrationsTable)") == 0
-  }
-
-  static func hasTable(_ name: String, _ database: SQLiteConnection) throws(StoreError) -> Bool {
+  package static func hasTable(_ name: String, _ database: SQLiteConnection) throws(StoreError) -> Bool {
     try database.integer("SELECT count(*) FROM sqlite_master WHERE type = 'table' AND name = ?", [name]) != 0
   }
 
@@ -139,7 +22,7 @@ enum StoreSchema {
   ///
   /// A rowid table: without one, batches of 20 kB would move around in the key's tree. The index holds all that is
   /// needed to merge the origins in key order; an index on stamps alone would cost another page at each commit.
-  private static let logSQL = """
+  package static let logSQL = """
     CREATE TABLE identity (name TEXT PRIMARY KEY, value TEXT NOT NULL) WITHOUT ROWID;
     CREATE TABLE log (
       origin INTEGER NOT NULL,          -- place in the cluster's register of origins
@@ -161,7 +44,7 @@ enum StoreSchema {
     """
 
   /// Rows that were removed from the log. They are kept as evidence, and for orders that are resubmitted.
-  private static let voidSQL = """
+  package static let voidSQL = """
     CREATE TABLE void_log (
       origin INTEGER NOT NULL, first_sequence INTEGER NOT NULL, last_sequence INTEGER NOT NULL,
       first_stamp INTEGER NOT NULL, last_stamp INTEGER NOT NULL, view INTEGER NOT NULL, hash BLOB NOT NULL,
@@ -178,7 +61,7 @@ enum StoreSchema {
     """
 
   /// Snapshots, and where each compacted log begins.
-  private static let snapshotSQL = """
+  package static let snapshotSQL = """
     CREATE TABLE snapshots (
       number INTEGER PRIMARY KEY,       -- of the checkpoint
       checkpoint_hash BLOB NOT NULL,
@@ -200,7 +83,7 @@ enum StoreSchema {
     """
 
   /// The checkpoints that are kept, the older the fewer; each hash chains all before it.
-  private static let checkpointsSQL = """
+  package static let checkpointsSQL = """
     CREATE TABLE checkpoints (
       number INTEGER PRIMARY KEY,       -- boundary in seconds since 1970
       hash BLOB NOT NULL,
@@ -213,12 +96,12 @@ enum StoreSchema {
     """
 
   /// The node's saved present.
-  static let presentSQL = "CREATE TABLE IF NOT EXISTS present_pieces (place INTEGER PRIMARY KEY, bytes BLOB NOT NULL);"
+  package static let presentSQL = "CREATE TABLE IF NOT EXISTS present_pieces (place INTEGER PRIMARY KEY, bytes BLOB NOT NULL);"
 
   /// It grows at the end of each origin. A condition with `IN` would cost every statement a temporary tree.
   static let openOrdersSQL = "CREATE INDEX IF NOT EXISTS orders_still_open ON orders (dot) WHERE status < 3"
 
-  static let instrumentsSQL = """
+  package static let instrumentsSQL = """
     CREATE TABLE instruments (
       dot INTEGER PRIMARY KEY,
       origin INTEGER GENERATED ALWAYS AS (dot / \(AuditDot.originFactor)) VIRTUAL,
@@ -234,7 +117,7 @@ enum StoreSchema {
 
   /// The effects of final entries. A dot is one integer, origin × 10^14 + sequence, which is readable and serves as the
   /// rowid.
-  static let auditSQL = """
+  package static let auditSQL = """
     CREATE TABLE audit_state (
       id INTEGER PRIMARY KEY CHECK (id = 1),
       stamp INTEGER NOT NULL,           -- (stamp, origin): newest entry whose consequences are in these tables
@@ -304,4 +187,16 @@ enum StoreSchema {
       target_client_order_id
     );
     """
+
+  /// Without indentation, and without spaces around operators. No quoted text of a view has either.
+  package static func compact(_ sql: String) -> String {
+    let (space, tight) = (UInt8(ascii: " "), Array("\n|*/%=".utf8))
+    var bytes: [UInt8] = []
+    for byte in sql.utf8 {
+      if byte == space, let last = bytes.last, tight.contains(last) { continue }
+      if bytes.last == space, tight.contains(byte) { bytes.removeLast() }
+      bytes.append(byte)
+    }
+    return String(decoding: bytes, as: UTF8.self)
+  }
 }

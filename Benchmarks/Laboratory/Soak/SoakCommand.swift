@@ -3,6 +3,7 @@ import Commands
 import Experiments
 import Foundation
 import Storage
+import StoreMaintenance
 
 extension BenchCommand {
   struct Soak: AsyncParsableCommand {

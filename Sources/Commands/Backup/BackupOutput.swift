@@ -5,6 +5,7 @@ import Primitives
 import RialtoClient
 import Server
 import Storage
+import StoreMaintenance
 
 /// Shows the progress of long work on stderr: ten times a second in a terminal, else a line every ten seconds.
 struct ProgressLine {

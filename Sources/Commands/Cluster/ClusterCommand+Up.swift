@@ -1,6 +1,7 @@
 import ArgumentParser
 import RialtoClient
 import Storage
+import StoreMaintenance
 import Synchronization
 
 extension ClusterCommand {

@@ -5,6 +5,7 @@ import Gateway
 import RialtoClient
 import Server
 import Storage
+import StoreMaintenance
 import Workloads
 
 struct ClusterRun {

@@ -4,6 +4,8 @@ import Inspect
 import Primitives
 import Server
 import Storage
+import StoreMaintenance
+import StoreQueries
 
 /// Exports from a node's file, whether the node runs or not.
 struct DirectoryExport {

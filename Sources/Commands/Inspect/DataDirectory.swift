@@ -3,6 +3,7 @@ import Inspect
 import Membership
 import Server
 import Storage
+import StoreMaintenance
 
 enum DataDirectory {
   /// Whether an argument names a directory, as against a file or an address.

@@ -4,6 +4,7 @@ import Inspect
 import RialtoClient
 import Server
 import Storage
+import StoreMaintenance
 
 /// Answers the questions of an export, for one side of a comparison.
 struct ExportSource {

@@ -7,6 +7,7 @@ import Resources
 import RialtoClient
 import Server
 import Storage
+import StoreMaintenance
 import Workloads
 
 struct VerifyCommand: AsyncParsableCommand, ReviewsOptions {

@@ -1,6 +1,7 @@
 import Foundation
 import Server
 import Storage
+import StoreMaintenance
 
 /// The record that a running node keeps in its data directory.
 package struct RunningNode: Codable, Hashable {

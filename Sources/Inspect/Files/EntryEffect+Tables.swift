@@ -1,6 +1,7 @@
 import OrderBook
 import Primitives
 import Storage
+import StoreQueries
 
 extension EntryEffect {
   /// Reads an entry's effect from the tables.

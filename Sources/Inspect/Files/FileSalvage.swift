@@ -3,6 +3,7 @@ import Membership
 import Primitives
 import Replica
 import Storage
+import StoreMaintenance
 
 /// Rebuilds a node's file that has damaged pages from its readable parts.
 public enum FileSalvage {

@@ -3,6 +3,7 @@ import EventLog
 import Membership
 import Primitives
 import Storage
+import StoreQueries
 
 /// Checks every stored batch, alone and in its chain: bytes, hashes, columns, stamps and signatures.
 ///

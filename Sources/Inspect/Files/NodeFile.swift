@@ -3,6 +3,7 @@ import Membership
 import Primitives
 import Replica
 import Storage
+import StoreMaintenance
 
 /// Why a directory could not be checked. It says nothing about the contents.
 public struct Inconclusive: Error, Equatable, Sendable, CustomStringConvertible {

@@ -3,6 +3,7 @@ import Membership
 import Primitives
 import Replica
 import Storage
+import StoreMaintenance
 
 /// Turns a copy of a node's file into that of the only member of a new cluster.
 ///

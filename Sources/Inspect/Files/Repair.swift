@@ -2,6 +2,7 @@ import EventLog
 import Membership
 import Primitives
 import Storage
+import StoreMaintenance
 
 /// Repairs the damage that a verification found in a stopped node's file.
 ///

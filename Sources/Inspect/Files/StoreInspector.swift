@@ -3,6 +3,7 @@ import Membership
 import OrderBook
 import Primitives
 import Storage
+import StoreQueries
 
 /// Answers what a node's file alone can answer about its history.
 public struct StoreInspector {

@@ -4,6 +4,7 @@ import OrderBook
 import Primitives
 import Replica
 import Storage
+import StoreMaintenance
 
 /// Checks everything in a node's file against everything else in it, without its node.
 ///

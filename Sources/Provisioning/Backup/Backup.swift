@@ -2,6 +2,7 @@ import Foundation
 import Membership
 import Primitives
 import Storage
+import StoreMaintenance
 
 /// How far the unpacking of a backup has come.
 package enum BackupProgress: Equatable, Sendable {

@@ -4,6 +4,7 @@ import Inspect
 import Membership
 import Primitives
 import Storage
+import StoreMaintenance
 
 /// Makes the bytes of a backup from a node's directory, which it sees as it was at one moment.
 /// - Important: used from one thread at a time.

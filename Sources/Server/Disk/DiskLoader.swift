@@ -6,6 +6,7 @@ import Primitives
 import Replica
 import Runtime
 import Storage
+import StoreMaintenance
 
 /// Opens a node's files and reads the settings of its replica.
 ///

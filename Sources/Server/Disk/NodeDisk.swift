@@ -9,6 +9,8 @@ import Primitives
 import Replica
 import Runtime
 import Storage
+import StoreMaintenance
+import StoreQueries
 
 /// A node's journal and its SQLite file, as its runtime uses them. It reports failed writes to the node, which
 /// decides what follows.

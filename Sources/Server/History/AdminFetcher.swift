@@ -4,6 +4,7 @@ import OrderBook
 import Primitives
 import RialtoClient
 import Storage
+import StoreQueries
 
 /// Fetches the admin entries that this node's tables lack from the other members, newest first.
 ///

@@ -4,6 +4,7 @@ import OrderBook
 import Primitives
 import RialtoClient
 import Storage
+import StoreMaintenance
 
 /// Fetches the history that this node's tables lack from the other members, one page at a time.
 ///

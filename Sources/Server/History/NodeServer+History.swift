@@ -3,6 +3,7 @@ import Primitives
 import Replica
 import RialtoClient
 import Storage
+import StoreQueries
 
 /// Keeps the node's history between its bounds, and serves it to members that lack it.
 extension NodeServer {

@@ -3,6 +3,7 @@ import Primitives
 import Replica
 import RialtoClient
 import Storage
+import StoreQueries
 import Synchronization
 
 /// Serves the pages of statements, and the lists of deposits and withdrawals, from the tables and off the loop.

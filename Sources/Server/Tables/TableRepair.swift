@@ -7,6 +7,7 @@ import Primitives
 import Replica
 import RialtoClient
 import Storage
+import StoreMaintenance
 
 /// Derives the tables and the present again after a repair of the book. Other threads do the work.
 ///

@@ -5,8 +5,12 @@ package struct HistoryMark: Hashable, Sendable {
   package var fills: UInt64 = 0
   package var stamp = Stamp.zero
 
+  package init(fills: UInt64 = 0, stamp: Stamp = .zero) {
+    (self.fills, self.stamp) = (fills, stamp)
+  }
+
   /// Before the first entry.
-  static let start = HistoryMark()
+  package static let start = HistoryMark()
 }
 
 /// The steps of a fetch of older history, in their order.
@@ -20,10 +24,14 @@ package enum HistoryPart: UInt8, CaseIterable, Sendable, ByteCodable {
 
 /// The place of a row within its part. Only ended orders, which come in the order of their ends, use the first two.
 package struct HistoryCursor: Hashable, Comparable, Sendable {
-  var stamp: Int64 = 0
-  var entry: Int64 = 0
+  package var stamp: Int64 = 0
+  package var entry: Int64 = 0
   /// A dot, or the number of a fill or a checkpoint.
-  var key: Int64 = 0
+  package var key: Int64 = 0
+
+  package init(stamp: Int64 = 0, entry: Int64 = 0, key: Int64 = 0) {
+    (self.stamp, self.entry, self.key) = (stamp, entry, key)
+  }
 
   package static func < (left: Self, right: Self) -> Bool {
     (left.stamp, left.entry, left.key) < (right.stamp, right.entry, right.key)
@@ -31,25 +39,33 @@ package struct HistoryCursor: Hashable, Comparable, Sendable {
 }
 
 /// How far a fetch has come. It is saved with each page, so a restart continues it.
-struct HistoryFetch: Hashable, Sendable {
-  var part: HistoryPart
-  var after = HistoryCursor()
+package struct HistoryFetch: Hashable, Sendable {
+  package var part: HistoryPart
+  package var after = HistoryCursor()
   /// Where the history will begin: every page so far was whole after this point.
-  var reaches = HistoryMark.start
+  package var reaches = HistoryMark.start
+
+  package init(part: HistoryPart, after: HistoryCursor = HistoryCursor(), reaches: HistoryMark = .start) {
+    (self.part, self.after, self.reaches) = (part, after, reaches)
+  }
 }
 
 /// Asks another member for a page of its rows.
 package struct HistoryRequest: Hashable, Sendable {
   /// The room for dots, so that a request fits into a client's question. Each takes its distance from the one before.
-  static let dotBytesMax = 900
+  package static let dotBytesMax = 900
 
-  var part: HistoryPart
-  var after: HistoryCursor
+  package var part: HistoryPart
+  package var after: HistoryCursor
   /// Rows after this stamp are wanted, up to where the history of the asking node begins.
-  var since: Stamp
+  package var since: Stamp
   package var through: HistoryMark
   /// For `seededOrders`: the orders, ascending.
-  var dots: [Int64] = []
+  package var dots: [Int64] = []
+
+  package init(part: HistoryPart, after: HistoryCursor, since: Stamp, through: HistoryMark, dots: [Int64] = []) {
+    (self.part, self.after, self.since, self.through, self.dots) = (part, after, since, through, dots)
+  }
 }
 
 /// Rows of one table, as they are stored.
@@ -59,20 +75,20 @@ package struct HistoryPage: Hashable, Sendable {
   static let textBytesMax = 1_024
   private static let columnsMax = 64
 
-  enum Value: Hashable, Sendable {
+  package enum Value: Hashable, Sendable {
     case null
     case integer(Int64)
     case text([UInt8])
   }
 
   /// The page is whole after this point: the later of the request's `since` and the start of the member's history.
-  var begins: HistoryMark
+  package var begins: HistoryMark
   /// How far the member's tables go.
-  var position: Stamp
+  package var position: Stamp
   /// Where the next page continues; nil after the last one.
-  var next: HistoryCursor?
+  package var next: HistoryCursor?
   /// The key, then `DerivedTable.columns`; for an order also its `AttachedRows`.
-  var rows: [[Value]] = []
+  package var rows: [[Value]] = []
 }
 
 // MARK: - Bytes. `docs/internals/history.md` has the layouts.
@@ -97,7 +113,7 @@ extension HistoryCursor: ByteRecord {
 }
 
 extension HistoryFetch: ByteRecord, ByteMessage {
-  init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(part: field(\.part), after: field(\.after), reaches: field(\.reaches))
   }
 }
@@ -123,7 +139,7 @@ extension HistoryPage: ByteRecord, ByteMessage {
 }
 
 extension HistoryPage.Value: ByteCodable {
-  func write(to writer: inout ByteWriter) {
+  package func write(to writer: inout ByteWriter) {
     switch self {
     case .null: writer.write(0)
     case .integer(let value): writer.writeKind(1, value)
@@ -131,7 +147,7 @@ extension HistoryPage.Value: ByteCodable {
     }
   }
 
-  init(from reader: inout ByteReader) throws(CodecError) {
+  package init(from reader: inout ByteReader) throws(CodecError) {
     switch try reader.readVarint("type of value", max: 2) {
     case 0: self = .null
     case 1: self = .integer(try reader.readField())

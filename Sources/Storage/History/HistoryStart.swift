@@ -8,14 +8,20 @@ import Primitives
 package struct HistoryStart: Equatable, Sendable {
   package var mark = HistoryMark.start
   /// Some orders may be as a snapshot gave them, without a stamp.
-  var lacksStamps = false
+  package var lacksStamps = false
   /// The hash of all trades up to a fill at or after `mark`.
-  var savedHash: TradesHashState?
+  package var savedHash: TradesHashState?
   /// How far the fetch of older rows has come; nil if none is under way.
-  var fetch: HistoryFetch?
+  package var fetch: HistoryFetch?
+
+  package init(
+    mark: HistoryMark = .start, lacksStamps: Bool = false, savedHash: TradesHashState? = nil, fetch: HistoryFetch? = nil
+  ) {
+    (self.mark, self.lacksStamps, self.savedHash, self.fetch) = (mark, lacksStamps, savedHash, fetch)
+  }
 
   /// Where the hash of all trades continues; nil if only another member can tell.
-  var hash: TradesHashState? { mark.fills == 0 ? TradesHashState() : savedHash }
+  package var hash: TradesHashState? { mark.fills == 0 ? TradesHashState() : savedHash }
   package var lacksTradesHash: Bool { hash == nil }
 
   /// Whether another member may have rows that belong here.
@@ -24,9 +30,9 @@ package struct HistoryStart: Equatable, Sendable {
 }
 
 extension StoreSchema {
-  static let historyTable = "history_start"
+  package static let historyTable = "history_start"
 
-  static let historySQL = """
+  package static let historySQL = """
     CREATE TABLE IF NOT EXISTS \(historyTable) (  -- without a row, and with a whole log, the tables are whole
       id INTEGER PRIMARY KEY CHECK (id = 1),
       stamp INTEGER NOT NULL DEFAULT 0,        -- the tables have everything after this stamp
@@ -58,7 +64,7 @@ extension StoreReader {
     return try inferredStart()
   }
 
-  fileprivate func storedStart() throws(StoreError) -> HistoryStart? {
+  package func storedStart() throws(StoreError) -> HistoryStart? {
     if isReadOnly, try !StoreSchema.hasTable(StoreSchema.historyTable, database) { return nil }
     return try database.first("SELECT fills, stamp, lacks_stamps, trades_hash, fetch FROM history_start") { row in
       HistoryStart(
@@ -68,7 +74,7 @@ extension StoreReader {
   }
 
   /// For tables without the row: an earlier version has written them, or a salvage has seeded them again.
-  fileprivate func inferredStart() throws(StoreError) -> HistoryStart {
+  package func inferredStart() throws(StoreError) -> HistoryStart {
     guard !logBases.isEmpty,
       try database.integer("SELECT count(*) FROM orders WHERE stamp <> 0") ?? 0 < audit.counts.orders
     else { return HistoryStart() }
@@ -78,38 +84,10 @@ extension StoreReader {
   }
 
   /// - Precondition: the tables have every fill after the stamp, up to their position.
-  func mark(at stamp: Stamp) throws(StoreError) -> HistoryMark {
+  package func mark(at stamp: Stamp) throws(StoreError) -> HistoryMark {
     // The search may end in a gap.
     let bound = try firstFill(notBefore: Stamp(stamp.value &+ 1))
     let first = try database.integer("SELECT min(number) FROM fills WHERE number >= ?", [bound])
     return HistoryMark(fills: first.map { UInt64(clamping: $0 - 1) } ?? audit.counts.fills, stamp: stamp)
-  }
-}
-
-extension TableWriter {
-  /// Gives a compacted file its row, so that nobody has to infer it again.
-  func settleHistoryStart() throws(StoreError) {
-    guard !reader.logBases.isEmpty, try reader.storedStart() == nil else { return }
-    try file.write { try save(reader.inferredStart()) }
-  }
-
-  /// - Precondition: in a transaction, as for the following.
-  func save(_ start: HistoryStart) throws(StoreError) {
-    try database.run(
-      "INSERT OR REPLACE INTO history_start VALUES (1, ?, ?, ?, ?, ?)",
-      [start.mark.stamp, start.mark.fills, start.lacksStamps ? 1 : 0, start.savedHash?.bytes, start.fetch?.bytes])
-  }
-
-  func forgetHistoryStart() throws(StoreError) {
-    try database.run("DELETE FROM history_start")
-    try save(spans: [])
-  }
-}
-
-extension AuditSeed {
-  /// Where tables begin that have nothing but this seed.
-  var historyStart: HistoryStart {
-    guard counts.orders > 0 else { return HistoryStart() }
-    return HistoryStart(mark: HistoryMark(fills: counts.fills, stamp: state.position.stamp), lacksStamps: !open.isEmpty)
   }
 }

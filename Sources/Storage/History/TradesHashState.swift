@@ -8,7 +8,7 @@ package struct TradesHashState: Equatable, Sendable, ByteMessage {
   private static let blockBytes: UInt64 = 64
 
   /// The number of the last fill that it has taken.
-  package internal(set) var number: UInt64 = 0
+  package var number: UInt64 = 0
   /// `count` is in bits, and `buf` begins with the input that does not fill a block yet.
   private var sha = crypto_hash_sha256_state()
 
@@ -18,7 +18,7 @@ package struct TradesHashState: Equatable, Sendable, ByteMessage {
   mutating func update(_ bytes: [UInt8]) { crypto_hash_sha256_update(&sha, bytes, UInt64(bytes.count)) }
 
   /// The hash of the input so far.
-  var value: Hash256 {
+  package var value: Hash256 {
     var (copy, hash) = (sha, [UInt8](repeating: 0, count: Hash256.byteCount))
     crypto_hash_sha256_final(&copy, &hash)
     return hash.withUnsafeBytes { Hash256(bytes: $0) }

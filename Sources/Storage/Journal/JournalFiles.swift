@@ -12,12 +12,12 @@ package final class JournalFiles: @unchecked Sendable {
   /// Free segments that are kept.
   private static let segmentsKept = 8
 
-  let path: String
+  package let path: String
   /// The segment that was written last. Only the writing thread uses it.
   private var open: (segment: Int, file: RawFile)?
 
   /// - Parameter directory: the node's.
-  init(in directory: String) { path = directory + "/" + Self.directoryName }
+  package init(in directory: String) { path = directory + "/" + Self.directoryName }
 
   private func path(of segment: Int) -> String { "\(path)/\(segment)" }
 
@@ -65,7 +65,7 @@ package final class JournalFiles: @unchecked Sendable {
 
   /// With a sync, the bytes are on disk when this returns.
   /// - Throws: `full`; `io`, after which the bytes may or may not be on disk.
-  func write(_ bytes: [UInt8], to segment: Int, at offset: Int, syncs: Bool = true) throws(StoreError) {
+  package func write(_ bytes: [UInt8], to segment: Int, at offset: Int, syncs: Bool = true) throws(StoreError) {
     let file = try file(of: segment)
     try file.write(bytes[...], at: offset)
     if syncs { try file.sync() }
@@ -114,7 +114,7 @@ package final class JournalFiles: @unchecked Sendable {
   /// Finds the commits after one, as `JournalScan` does.
   /// - Returns: with them, `damagedJournal` or `missingJournal` if there may have been more.
   /// - Complexity: O(bytes of all segments).
-  func scan(id: UInt64, after filed: UInt64) throws(StoreError) -> (places: [JournalPlace], fault: StoreError?) {
+  package func scan(id: UInt64, after filed: UInt64) throws(StoreError) -> (places: [JournalPlace], fault: StoreError?) {
     var scan = JournalScan(id: id, after: filed)
     let segments = try segments()
     for segment in segments { try read(segment, nil).withUnsafeBytes { scan.read(segment: segment, $0) } }

@@ -1,17 +1,17 @@
-import EventLog
-import Foundation
 import Journal
 import Primitives
 
 /// How far the tables have come in a journal. It is a record of the file, there for as long as the journal counts.
-struct JournalMark {
-  static let key = "journal"
+package struct JournalMark {
+  package static let key = "journal"
 
-  let id: UInt64
+  package let id: UInt64
   /// The newest commit that the tables have.
-  var filed: UInt64 = 0
+  package var filed: UInt64
 
-  var bytes: [UInt8] {
+  package init(id: UInt64, filed: UInt64 = 0) { (self.id, self.filed) = (id, filed) }
+
+  package var bytes: [UInt8] {
     var writer = ByteWriter(reserving: 16)
     writer.writeFixed(id)
     writer.writeFixed(filed)
@@ -51,13 +51,15 @@ extension StoreLog {
   }
 
   /// The active journal, as the store that files it sees it.
-  struct JournalFiler {
-    var mark: JournalMark
+  package struct JournalFiler {
+    package var mark: JournalMark
     let files: JournalFiles
     /// The segment of the newest filed commit.
     var segment = 0
     /// The newest commit that no power cut takes from the tables.
     var synced: UInt64 = 0
+
+    package init(mark: JournalMark, files: JournalFiles) { (self.mark, self.files) = (mark, files) }
   }
 
   /// Files those of these commits that are not filed yet.
@@ -82,72 +84,6 @@ extension StoreLog {
       journal = filing
       try inserted(commits)
     }
-  }
-
-  // MARK: After a crash
-
-  private func journalMark() throws(StoreError) -> JournalMark? {
-    guard let bytes = try reader.record(JournalMark.key) else { return nil }
-    let mark = try? bytes.withReader { (reader) throws(CodecError) in
-      JournalMark(
-        id: try reader.readFixed("id", as: UInt64.self), filed: try reader.readFixed("filed", as: UInt64.self))
-    }
-    guard let mark else { throw .damagedRecord(key: JournalMark.key) }
-    return mark
-  }
-
-  /// Files the commits that an unclean shutdown left in the journal, and ends the journal.
-  /// - Parameters:
-  ///   - directory: where the journal is.
-  ///   - acceptsLoss: files what comes before damage.
-  /// - Throws: `damagedJournal` unless loss is accepted; nothing is changed then.
-  func settleJournal(in directory: String, acceptsLoss: Bool = false) throws(StoreError) {
-    guard let mark = try journalMark() else { return }
-    let files = JournalFiles(in: directory)
-    let (places, fault) = try files.scan(id: mark.id, after: mark.filed)
-    if let fault, fault.needsSalvage, !acceptsLoss { throw fault }
-    reader.note(journalFault: fault)
-    journal = JournalFiler(mark: mark, files: files)
-    try file(places)
-    try endJournal()
-  }
-
-  /// Lets a reader see what is in the journal as well, up to damage.
-  ///
-  /// SQLite looks for a name among the connection's temporary tables first. So the tables that the commits change are
-  /// copied there, and the commits are filed into the copies.
-  /// - Complexity: O(bytes of the log), if the journal has batches that the tables lack.
-  func shadowJournal() throws(StoreError) {
-    guard let mark = try journalMark() else { return }
-    let files = JournalFiles(in: reader.directory)
-    let (places, fault) = try files.scan(id: mark.id, after: mark.filed)
-    reader.note(journalFault: fault)
-    var copied: Set<String> = []
-    for first in stride(from: 0, to: places.count, by: Self.shadowedAtOnce) {
-      let commits = try files.read(places.dropFirst(first).prefix(Self.shadowedAtOnce), id: mark.id)
-      let changesLog = commits.contains { !$0.rows.isEmpty || !$0.ends.isEmpty }
-      for table in ["records", "checkpoints"] + (changesLog ? ["log", "void_log", "void_orders"] : [])
-      where copied.insert(table).inserted {
-        try shadow(table)
-      }
-      try insert(commits)
-      try inserted(commits)
-    }
-  }
-
-  private static let shadowedAtOnce = 256
-
-  private func shadow(_ table: String) throws(StoreError) {
-    let definitions = try database.rows(
-      "SELECT name, sql FROM main.sqlite_master WHERE tbl_name = ? AND type IN ('table', 'index') AND sql NOT NULL "
-        + "ORDER BY type DESC", [table]
-    ) { (name: $0.string(0), sql: $0.string(1)) }
-    for (name, sql) in definitions {
-      try database.execute(sql.replacing(" \(name) ", with: " temp.\(name) ", maxReplacements: 1))
-    }
-    // In the order of the rows: some questions go by it.
-    let order = ["log", "void_log"].contains(table) ? " ORDER BY rowid" : ""
-    try database.execute("INSERT INTO temp.\(table) SELECT * FROM main.\(table)\(order)")
   }
 }
 

@@ -1,26 +1,25 @@
 import EventLog
 import Journal
-import OrderBook
 import Primitives
 
 /// Writes the part of a node's file that cannot be derived: batches, records, snapshots and checkpoints.
 public final class StoreLog {
-  let file: StoreFile
-  let reader: StoreReader
+  package let file: StoreFile
+  package let reader: StoreReader
   /// A new mark may change the file's kind of index.
-  let index: IndexWriter
-  var database: SQLiteConnection { file.database }
+  package let index: IndexWriter
+  package var database: SQLiteConnection { file.database }
   /// The journal that is being filed.
-  var journal: JournalFiler?
+  package var journal: JournalFiler?
   /// Number and hash of the rows in `checkpoints`, ascending. A damaged row has a hash of zeros.
-  var checkpointRows: [(number: UInt64, hash: Hash256)] = []
+  package var checkpointRows: [(number: UInt64, hash: Hash256)] = []
 
-  init(_ file: StoreFile, _ reader: StoreReader, _ index: IndexWriter) {
+  package init(_ file: StoreFile, _ reader: StoreReader, _ index: IndexWriter) {
     (self.file, self.reader, self.index) = (file, reader, index)
   }
 
   /// Loads the checkpoints, and drops the pieces of unfinished snapshots.
-  func load() throws(StoreError) {
+  package func load() throws(StoreError) {
     try file.write {
       try database.run("DELETE FROM snapshot_pieces WHERE number NOT IN (SELECT number FROM snapshots)")
     }
@@ -52,7 +51,7 @@ public final class StoreLog {
   }
 
   /// Call in a transaction, and call `inserted` after it.
-  func insert(_ commits: [JournalCommit]) throws(StoreError) {
+  package func insert(_ commits: [JournalCommit]) throws(StoreError) {
     for commit in commits {
       try insert(commit.rows)
       for end in commit.ends { try setAside(end.origin, from: end.sequence + 1, .sealed) }
@@ -61,13 +60,13 @@ public final class StoreLog {
     if let checkpoints = commits.compactMap(\.checkpoints).last { try replace(with: checkpoints) }
   }
 
-  func inserted(_ commits: [JournalCommit]) throws(StoreError) {
+  package func inserted(_ commits: [JournalCommit]) throws(StoreError) {
     for commit in commits { for row in commit.rows { reader.note(head: row.head, of: row.originIndex) } }
     if let checkpoints = commits.compactMap(\.checkpoints).last { noteRows(checkpoints) }
     if commits.contains(where: { !$0.ends.isEmpty }) { try reader.loadHeads() }
   }
 
-  func put(_ key: String, _ value: [UInt8]) throws(StoreError) {
+  package func put(_ key: String, _ value: [UInt8]) throws(StoreError) {
     try database.run(StoreSchema.records.insertOrReplace, [key, value, reader.recordHash(key, value)])
   }
 
@@ -76,7 +75,7 @@ public final class StoreLog {
     try file.write { try database.run("DELETE FROM records WHERE key = ?", [key]) }
   }
 
-  func insert(_ rows: [LogRow]) throws(StoreError) {
+  package func insert(_ rows: [LogRow]) throws(StoreError) {
     if rows.isEmpty { return }
     let insert = try database.statement(StoreSchema.log.insert)
     for row in rows {
@@ -89,7 +88,7 @@ public final class StoreLog {
   }
 
   /// Moves an origin's rows from `sequence` on into `void_log`, where they remain as evidence.
-  func setAside(
+  package func setAside(
     _ origin: OriginIndex, from sequence: UInt64, through last: UInt64 = .max, _ reason: VoidReason
   ) throws(StoreError) {
     let rows = "FROM log WHERE origin = ?1 AND first_sequence BETWEEN ?2 AND ?3"
@@ -102,7 +101,7 @@ public final class StoreLog {
 
   /// Writes down the client order ids of orders that were just cut off, in the transaction that does it.
   /// - Complexity: O(bytes of the tail).
-  func nameVoidOrders(of origin: OriginIndex, from first: UInt64) throws(StoreError) {
+  package func nameVoidOrders(of origin: OriginIndex, from first: UInt64) throws(StoreError) {
     for batch in LogRow.voidBatches(try reader.sealedRows(of: origin, from: first), after: nil, reader.sha) {
       for (place, entry) in batch.entries.enumerated() {
         guard case .command(.order(let order)) = entry.payload, !order.clientOrderID.isNone else { continue }
@@ -110,21 +109,6 @@ public final class StoreLog {
         try database.run(StoreSchema.voidOrders.insertOrReplace, [order.account, order.clientOrderID, dot])
       }
     }
-  }
-
-  /// - Returns: whether it has dropped `count` of them.
-  func dropVoidBatches(through stamp: Stamp, _ count: Int) throws(StoreError) -> Bool {
-    try database.run(
-      "DELETE FROM void_log WHERE rowid IN (SELECT rowid FROM void_log WHERE last_stamp <= ? LIMIT ?)", [stamp, count])
-    let dropped = database.changes
-    guard dropped > 0 else { return false }
-    try database.run(
-      """
-      DELETE FROM void_orders WHERE dot % \(AuditDot.originFactor) < coalesce(
-        (SELECT min(first_sequence) FROM void_log WHERE origin = dot / \(AuditDot.originFactor)
-          AND reason = \(VoidReason.sealed.rawValue)), \(AuditDot.originFactor))
-      """)
-    return dropped == count
   }
 }
 
@@ -146,9 +130,9 @@ extension JournalCommit {
 
 extension LogRow {
   /// The columns of `log` and `void_log`, in the order in which rows are read and inserted.
-  static let columns = StoreSchema.log.columnList
+  package static let columns = StoreSchema.log.columnList
 
-  init(_ row: SQLiteStatement) {
+  package init(_ row: SQLiteStatement) {
     self.init(
       origin: row.int(0), firstSequence: row.bits(1), lastSequence: row.bits(2), firstStamp: row.stamp(3),
       lastStamp: row.stamp(4), view: row.bits(5), hash: row.hash(6), signature: Signature(bytes: row.bytes(7)),
@@ -157,7 +141,7 @@ extension LogRow {
 }
 
 /// Why rows are kept in `void_log`.
-enum VoidReason: Int64 {
+package enum VoidReason: Int64 {
   /// The origin was sealed before them.
   case sealed = 1
   /// They, or an earlier row, are damaged.

@@ -1,5 +1,5 @@
 import CSQLite
-import Primitives
+import OrderBook
 
 /// Reads history for a member that lacks it. Each answer takes bounded work, and the store keeps nothing in between.
 /// - Precondition: in `withTables`.
@@ -96,14 +96,14 @@ extension StoreReader {
 
 extension DerivedTable {
   /// The place of a column in a row of a page.
-  func place(of column: String) -> Int { (columns.firstIndex(of: column) ?? -1) + 1 }
+  package func place(of column: String) -> Int { (columns.firstIndex(of: column) ?? -1) + 1 }
 
-  func values(_ row: SQLiteStatement) -> [HistoryPage.Value] {
+  package func values(_ row: SQLiteStatement) -> [HistoryPage.Value] {
     (0...columns.count).map { HistoryPage.Value(row, CInt($0)) }
   }
 
   /// - Precondition: the row has every column.
-  func cursor(of row: [HistoryPage.Value], in part: HistoryPart) -> HistoryCursor {
+  package func cursor(of row: [HistoryPage.Value], in part: HistoryPart) -> HistoryCursor {
     var cursor = HistoryCursor(key: row[0].integer ?? 0)
     if part == .orders {
       cursor.stamp = row[place(of: "changed_stamp")].integer ?? 0
@@ -114,7 +114,7 @@ extension DerivedTable {
 }
 
 extension HistoryPart {
-  var table: DerivedTable? {
+  package var table: DerivedTable? {
     switch self {
     case .seededOrders, .orders: .orders
     case .quoteOrders: .quoteOrders
@@ -133,10 +133,10 @@ extension HistoryPage.Value: SQLiteValue {
     self = row.isNull(column) ? .null : row.isInteger(column) ? .integer(row.int(column)) : .text(row.bytes(column))
   }
 
-  var integer: Int64? { if case .integer(let value) = self { value } else { nil } }
+  package var integer: Int64? { if case .integer(let value) = self { value } else { nil } }
 
   /// At least as many as it takes in a page.
-  var byteCount: Int {
+  package var byteCount: Int {
     switch self {
     case .null: 1
     case .integer(let value): 2 + (65 - value.magnitude.leadingZeroBitCount) / 7
@@ -144,11 +144,31 @@ extension HistoryPage.Value: SQLiteValue {
     }
   }
 
-  func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
+  package func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
     switch self {
     case .null: sqlite3_bind_null(statement, place)
     case .integer(let value): value.bind(to: statement, at: place)
     case .text(let text): bindText(text, to: statement, at: place)
     }
+  }
+}
+
+extension StoreReader {
+  /// An order's row for a page.
+  func attachingRows(to order: [HistoryPage.Value]) throws(StoreError) -> [HistoryPage.Value] {
+    let rename = try row(order[0], of: .renamedOrders) ?? []
+    return try attachingProtection(to: order) + rename
+  }
+
+  private func attachingProtection(to order: [HistoryPage.Value]) throws(StoreError) -> [HistoryPage.Value] {
+    guard let protection = try row(order[0], of: .protection) else { return order }
+    // As `OrderState.takenList`.
+    let status = order[DerivedTable.orders.place(of: "status")].integer
+    if [OrderStatus.pending, .rejected].contains(where: { $0.rawValue.stored == status }) { return order + protection }
+    return order + protection + (try row(protection[DerivedTable.protection.place(of: "list")], of: .lists) ?? [])
+  }
+
+  package func row(_ key: HistoryPage.Value, of table: DerivedTable) throws(StoreError) -> [HistoryPage.Value]? {
+    try database.first("\(table.sql.select) WHERE dot = ?", [key]) { table.values($0) }
   }
 }

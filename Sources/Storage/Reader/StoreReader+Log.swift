@@ -66,7 +66,7 @@ extension StoreReader {
     return sealed
   }
 
-  func hashBefore(_ origin: OriginIndex, _ first: UInt64) throws(StoreError) -> Hash256? {
+  package func hashBefore(_ origin: OriginIndex, _ first: UInt64) throws(StoreError) -> Hash256? {
     if first <= 1 { return chainStarts[origin] }
     let before = try database.first(
       """
@@ -123,23 +123,8 @@ extension StoreReader {
   }
 
   /// Columns: origin, sequence, hash, stamp.
-  static func base(_ row: SQLiteStatement) -> (origin: Int64, base: LogBase?) {
+  package static func base(_ row: SQLiteStatement) -> (origin: Int64, base: LogBase?) {
     (row.int(0), row.hash(2).map { LogBase(head: Head(sequence: row.bits(1), hash: $0), stamp: row.stamp(3)) })
-  }
-
-  /// The first and the last sequence of an origin's last batch that begins at or before a stamp. Without such a batch,
-  /// both are where the stored log begins.
-  /// - Complexity: O(later batches).
-  package func lastBatch(
-    of origin: OriginIndex, through stamp: Stamp
-  ) throws(StoreError) -> (first: UInt64, last: UInt64) {
-    let base = logBases[origin]?.head.sequence ?? 0
-    return try database.first(
-      """
-      SELECT first_sequence, last_sequence FROM log
-      WHERE origin = ? AND first_stamp <= ? ORDER BY first_sequence DESC LIMIT 1
-      """, [origin, Int64(clamping: stamp.value)]
-    ) { ($0.bits(0), $0.bits(1)) } ?? (base, base)
   }
 
   /// Rows of an origin's log, by first sequence, whatever they hold.
@@ -168,25 +153,29 @@ extension StoreReader {
     }
   }
 
-  /// How many batches the log has, and how many are kept aside.
-  public func batchCounts() throws(StoreError) -> (log: UInt64, aside: UInt64) {
-    try database.first("SELECT (SELECT count(*) FROM log), (SELECT count(*) FROM void_log)") {
-      ($0.bits(0), $0.bits(1))
-    } ?? (0, 0)
+  package func sealedRows(
+    of origin: OriginIndex, from first: UInt64, through last: UInt64 = .max
+  ) throws(StoreError) -> [LogRow] {
+    try database.rows(
+      """
+      SELECT \(LogRow.columns) FROM void_log
+      WHERE origin = ? AND first_sequence BETWEEN ? AND ? AND reason = ? ORDER BY first_sequence
+      """, [origin, Int64(clamping: first), Int64(clamping: last), VoidReason.sealed.rawValue]
+    ) { LogRow($0) }
   }
 
-  /// The newest order of an origin that the derived tables know, by its sequence; nil if they know none.
-  public func newestOrder(of origin: OriginIndex) throws(StoreError) -> UInt64? {
-    let last = Dot(origin: origin, sequence: AuditDot.sequenceMax)
-    let newest = try database.integer(
-      "SELECT max(dot) FROM orders WHERE dot BETWEEN ? AND ?", [Dot(origin: origin, sequence: 0), last])
-    return newest.flatMap { AuditDot.decode($0)?.sequence }
-  }
-
-  /// Whether the newest entry that the derived tables know is in its log.
-  public func holdsNewestAudited() throws(StoreError) -> Bool {
-    try database.integer(
-      "SELECT 1 FROM log WHERE origin = ?1 AND first_stamp <= ?2 AND last_stamp >= ?2",
-      [auditPosition.origin, auditPosition.stamp]) != nil
+  /// The first and the last sequence of an origin's last batch that begins at or before a stamp. Without such a batch,
+  /// both are where the stored log begins.
+  /// - Complexity: O(later batches).
+  package func lastBatch(
+    of origin: OriginIndex, through stamp: Stamp
+  ) throws(StoreError) -> (first: UInt64, last: UInt64) {
+    let base = logBases[origin]?.head.sequence ?? 0
+    return try database.first(
+      """
+      SELECT first_sequence, last_sequence FROM log
+      WHERE origin = ? AND first_stamp <= ? ORDER BY first_sequence DESC LIMIT 1
+      """, [origin, Int64(clamping: stamp.value)]
+    ) { ($0.bits(0), $0.bits(1)) } ?? (base, base)
   }
 }

@@ -15,33 +15,33 @@ public final class StoreReader {
   /// The lowest possible head of each log: the end of the snapshot that the replica started from.
   private var covered: [OriginIndex: Head] = [:]
   /// Where each compacted log begins.
-  private(set) var logBases: [OriginIndex: LogBase] = [:]
+  package private(set) var logBases: [OriginIndex: LogBase] = [:]
   /// Chain starts from recovery. They allow checking the first batch of an origin, too.
-  private(set) var chainStarts: [OriginIndex: Hash256] = [:]
+  package private(set) var chainStarts: [OriginIndex: Hash256] = [:]
   /// Complete snapshots, oldest first.
   public private(set) var snapshots: [SnapshotInfo] = []
-  private(set) var audit = AuditState()
+  package private(set) var audit = AuditState()
   /// Newest final key whose orders and fills are in the audit tables.
   public var auditPosition: OrderKey { audit.position }
   /// Where to derive the tables again for comparison; nil unless the file was opened with `holdingStill`.
-  public private(set) var derived: ScratchTables?
+  package var derived: ScratchTables?
   /// The first error that reported damaged pages; nil if there was none.
   public var pageDamage: StoreError? { database.damage }
   /// Why commits may be missing that were in the journal when the file was opened.
   public private(set) var journalFault: StoreError?
 
-  let database: SQLiteConnection
+  package let database: SQLiteConnection
   /// Keeps a connection open that belongs to the writers; nil if the reader has its own.
   private let lender: AnyObject?
-  var isReadOnly: Bool { lender == nil }
+  package var isReadOnly: Bool { lender == nil }
   /// False for a read-only file that only earlier versions have written.
-  let countsPrevented: Bool
+  package let countsPrevented: Bool
   /// SQLite's change counter at the last `beginReading`.
   private var dataVersion: Int64?
   var tape = TradesHasher()
-  let sha = SHA256()
+  package let sha = SHA256()
 
-  init(_ database: SQLiteConnection, identity: StoreIdentity, lender: AnyObject?, countsPrevented: Bool = true) {
+  package init(_ database: SQLiteConnection, identity: StoreIdentity, lender: AnyObject?, countsPrevented: Bool = true) {
     (self.database, self.identity, self.lender, self.countsPrevented) = (database, identity, lender, countsPrevented)
   }
 
@@ -66,7 +66,7 @@ public final class StoreReader {
 
   /// Begins a read transaction unless one is under way.
   /// - Returns: whether the caller must call `endReading`.
-  func beginReadingIfNeeded() throws(StoreError) -> Bool {
+  package func beginReadingIfNeeded() throws(StoreError) -> Bool {
     if database.isInTransaction { return false }
     try database.run("BEGIN")
     return true
@@ -93,36 +93,28 @@ public final class StoreReader {
     try load()
   }
 
-  func holdStill() throws(StoreError) {
-    let scratch = try ScratchTables()
-    // Before the transaction, in which nothing can be attached. It sees the file as it is when it first reads.
-    try database.run("ATTACH DATABASE ? AS derived", [scratch.store.reader.path])
-    try database.run("BEGIN")
-    derived = scratch
-  }
-
   /// Drops SQLite's page cache, so that the next reads come from the file.
   public func forgetPages() throws(StoreError) { try database.execute("PRAGMA shrink_memory") }
 
   // MARK: Commits on the same connection
 
-  func note(head: Head, of origin: OriginIndex) { heads[origin] = head }
-  func note(base: LogBase, of origin: OriginIndex) { logBases[origin] = base }
-  func note(snapshots kept: [SnapshotInfo]) { snapshots = kept }
-  func note(journalFault fault: StoreError?) { journalFault = fault }
-  func noteChainStarts(_ start: (OriginIndex) -> Hash256) { for key in heads.keys { chainStarts[key] = start(key) } }
+  package func note(head: Head, of origin: OriginIndex) { heads[origin] = head }
+  package func note(base: LogBase, of origin: OriginIndex) { logBases[origin] = base }
+  package func note(snapshots kept: [SnapshotInfo]) { snapshots = kept }
+  package func note(journalFault fault: StoreError?) { journalFault = fault }
+  package func noteChainStarts(_ start: (OriginIndex) -> Hash256) { for key in heads.keys { chainStarts[key] = start(key) } }
   func advanceAudit(to state: AuditState) { audit = state }
-  func forgetTradesHash() { tape = TradesHasher() }
+  package func forgetTradesHash() { tape = TradesHasher() }
 
   /// Call after a transaction that removed or replaced rows.
-  func restartAudit(at state: AuditState) {
+  package func restartAudit(at state: AuditState) {
     audit = state
     tape = TradesHasher()
   }
 
   // MARK: Loading the summary
 
-  func load() throws(StoreError) {
+  package func load() throws(StoreError) {
     try refresh()
     try loadAuditState()
   }
@@ -144,7 +136,7 @@ public final class StoreReader {
     try loadBases()
   }
 
-  func loadBases() throws(StoreError) {
+  package func loadBases() throws(StoreError) {
     var bases: [OriginIndex: LogBase] = [:]
     for (origin, base) in try database.rows(StoreSchema.logBase.select, [], Self.base) {
       guard let origin = UInt32(exactly: origin), let base else {
@@ -157,7 +149,7 @@ public final class StoreReader {
 
   /// Reads the heads of all origins.
   /// - Complexity: O(origins × log batches).
-  func loadHeads() throws(StoreError) {
+  package func loadHeads() throws(StoreError) {
     // A fully compacted log has only its base.
     var heads = logBases.mapValues(\.head)
     // One search an origin, in one statement: a node may write meanwhile.
@@ -185,7 +177,7 @@ public final class StoreReader {
     self.heads = heads
   }
 
-  func loadAuditState() throws(StoreError) {
+  package func loadAuditState() throws(StoreError) {
     let state = try database.first("SELECT stamp, origin, entries, orders, fills FROM audit_state") { row in
       UInt32(exactly: row.int(1)).map { origin in
         AuditState(

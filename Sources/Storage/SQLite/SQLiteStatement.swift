@@ -3,8 +3,8 @@ import OrderBook
 import Primitives
 
 /// A compiled statement, and the row of its result that was stepped to last.
-final class SQLiteStatement {
-  let handle: OpaquePointer
+package final class SQLiteStatement {
+  package let handle: OpaquePointer
   private unowned let connection: SQLiteConnection
 
   init(_ sql: String, _ connection: SQLiteConnection) throws(StoreError) {
@@ -35,7 +35,7 @@ final class SQLiteStatement {
   }
 
   /// - Returns: whether there is a row.
-  @inline(__always) func step() throws(StoreError) -> Bool { try hasRow(sqlite3_step(handle)) }
+  @inline(__always) package func step() throws(StoreError) -> Bool { try hasRow(sqlite3_step(handle)) }
 
   private func hasRow(_ code: CInt) throws(StoreError) -> Bool {
     if code == SQLITE_ROW { return true }
@@ -46,14 +46,14 @@ final class SQLiteStatement {
   }
 
   /// Runs a statement that gives no rows.
-  func run(_ values: [any SQLiteValue]) throws(StoreError) {
+  package func run(_ values: [any SQLiteValue]) throws(StoreError) {
     bind(values)
     _ = try step()
     sqlite3_reset(handle)
   }
 
   /// Runs a statement that takes integers and NULL, for rows that are written by the million.
-  func run(integers: [Int64?]) throws(StoreError) {
+  package func run(integers: [Int64?]) throws(StoreError) {
     var place: CInt = 0
     for value in integers {
       place += 1
@@ -64,7 +64,7 @@ final class SQLiteStatement {
   }
 
   /// Runs a statement whose last value is large: it is the one thing that is worth not copying.
-  func run(_ values: [any SQLiteValue], blob: [UInt8]) throws(StoreError) {
+  package func run(_ values: [any SQLiteValue], blob: [UInt8]) throws(StoreError) {
     bind(values)
     let place = CInt(values.count + 1)
     let code = blob.withUnsafeBytes { raw in
@@ -76,15 +76,15 @@ final class SQLiteStatement {
     sqlite3_bind_null(handle, place)
   }
 
-  func reset() { sqlite3_reset(handle) }
+  package func reset() { sqlite3_reset(handle) }
 
   // MARK: Columns, from 0
 
-  @inline(__always) func int(_ column: CInt) -> Int64 { sqlite3_column_int64(handle, column) }
+  @inline(__always) package func int(_ column: CInt) -> Int64 { sqlite3_column_int64(handle, column) }
   /// The bit pattern: SQLite has no unsigned integers. Stamps stay positive until the year 6429.
-  @inline(__always) func bits(_ column: CInt) -> UInt64 { UInt64(bitPattern: int(column)) }
-  @inline(__always) func isNull(_ column: CInt) -> Bool { sqlite3_column_type(handle, column) == SQLITE_NULL }
-  @inline(__always) func isInteger(_ column: CInt) -> Bool { sqlite3_column_type(handle, column) == SQLITE_INTEGER }
+  @inline(__always) package func bits(_ column: CInt) -> UInt64 { UInt64(bitPattern: int(column)) }
+  @inline(__always) package func isNull(_ column: CInt) -> Bool { sqlite3_column_type(handle, column) == SQLITE_NULL }
+  @inline(__always) package func isInteger(_ column: CInt) -> Bool { sqlite3_column_type(handle, column) == SQLITE_INTEGER }
 
   /// Valid until the next step or reset.
   @inline(__always) func raw(_ column: CInt) -> UnsafeRawBufferPointer {
@@ -93,12 +93,12 @@ final class SQLiteStatement {
     return UnsafeRawBufferPointer(start: base, count: Int(sqlite3_column_bytes(handle, column)))
   }
 
-  func bytes(_ column: CInt) -> [UInt8] { [UInt8](raw(column)) }
-  func string(_ column: CInt) -> String { String(decoding: raw(column), as: UTF8.self) }
-  func stamp(_ column: CInt) -> Stamp { Stamp(bits(column)) }
+  package func bytes(_ column: CInt) -> [UInt8] { [UInt8](raw(column)) }
+  package func string(_ column: CInt) -> String { String(decoding: raw(column), as: UTF8.self) }
+  package func stamp(_ column: CInt) -> Stamp { Stamp(bits(column)) }
 
   /// Nil unless there are 32 bytes.
-  func hash(_ column: CInt) -> Hash256? {
+  package func hash(_ column: CInt) -> Hash256? {
     let raw = raw(column)
     return raw.count == Hash256.byteCount ? Hash256(bytes: raw) : nil
   }
@@ -107,7 +107,7 @@ final class SQLiteStatement {
 // MARK: Values
 
 /// A value that can be bound to a statement.
-protocol SQLiteValue {
+package protocol SQLiteValue {
   func bind(to statement: OpaquePointer, at place: CInt) -> CInt
 }
 
@@ -117,40 +117,40 @@ protocol SQLiteInteger: SQLiteValue {
 }
 
 extension SQLiteInteger {
-  func bind(to statement: OpaquePointer, at place: CInt) -> CInt { sqlite3_bind_int64(statement, place, stored) }
+  package func bind(to statement: OpaquePointer, at place: CInt) -> CInt { sqlite3_bind_int64(statement, place, stored) }
 }
 
-extension Int64: SQLiteInteger { var stored: Int64 { self } }
-extension Int: SQLiteInteger { var stored: Int64 { Int64(self) } }
-extension UInt8: SQLiteInteger { var stored: Int64 { Int64(self) } }
+extension Int64: SQLiteInteger { package var stored: Int64 { self } }
+extension Int: SQLiteInteger { package var stored: Int64 { Int64(self) } }
+extension UInt8: SQLiteInteger { package var stored: Int64 { Int64(self) } }
 /// The bit pattern, as `SQLiteStatement.bits` reads it. A bound of a range must be clamped instead.
-extension UInt64: SQLiteInteger { var stored: Int64 { Int64(bitPattern: self) } }
-extension Stamp: SQLiteInteger { var stored: Int64 { Int64(bitPattern: value) } }
-extension AccountID: SQLiteInteger { var stored: Int64 { Int64(bitPattern: value) } }
-extension OriginIndex: SQLiteInteger { var stored: Int64 { Int64(value) } }
-extension Dot: SQLiteInteger { var stored: Int64 { AuditDot.encode(self) } }
+extension UInt64: SQLiteInteger { package var stored: Int64 { Int64(bitPattern: self) } }
+extension Stamp: SQLiteInteger { package var stored: Int64 { Int64(bitPattern: value) } }
+extension AccountID: SQLiteInteger { package var stored: Int64 { Int64(bitPattern: value) } }
+extension OriginIndex: SQLiteInteger { package var stored: Int64 { Int64(value) } }
+extension Dot: SQLiteInteger { package var stored: Int64 { AuditDot.encode(self) } }
 
 extension Optional: SQLiteValue where Wrapped: SQLiteValue {
-  func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
+  package func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
     self?.bind(to: statement, at: place) ?? sqlite3_bind_null(statement, place)
   }
 }
 
 extension String: SQLiteValue {
-  func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
+  package func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
     var text = self
     return text.withUTF8 { bindText(UnsafeRawBufferPointer($0), to: statement, at: place) }
   }
 }
 
 extension [UInt8]: SQLiteValue {
-  func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
+  package func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
     withUnsafeBytes { $0.bind(to: statement, at: place, copying: true) }
   }
 }
 
 extension Hash256: SQLiteValue {
-  func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
+  package func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
     withUnsafeBytes(of: (word0.bigEndian, word1.bigEndian, word2.bigEndian, word3.bigEndian)) {
       $0.bind(to: statement, at: place, copying: true)
     }
@@ -158,12 +158,12 @@ extension Hash256: SQLiteValue {
 }
 
 extension Signature: SQLiteValue {
-  func bind(to statement: OpaquePointer, at place: CInt) -> CInt { bytes.bind(to: statement, at: place) }
+  package func bind(to statement: OpaquePointer, at place: CInt) -> CInt { bytes.bind(to: statement, at: place) }
 }
 
 /// An integer where one fits, else text; NULL for no id.
 extension ClientOrderID: SQLiteValue {
-  func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
+  package func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
     if isNone { return sqlite3_bind_null(statement, place) }
     if let fitting = integer.flatMap({ Int64(exactly: $0) }) { return fitting.bind(to: statement, at: place) }
     return withText { bindText($0, to: statement, at: place) }

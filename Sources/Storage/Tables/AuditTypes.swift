@@ -5,20 +5,20 @@ import Primitives
 /// A dot as one integer: origin × 10^14 + sequence, so that a person can read it off.
 ///
 /// Table `orders` needs no second tree to find a row by it, and each index on dots holds one integer.
-enum AuditDot {
-  static let originFactor: Int64 = 100_000_000_000_000
-  static let sequenceMax = UInt64(originFactor - 1)
+package enum AuditDot {
+  package static let originFactor: Int64 = 100_000_000_000_000
+  package static let sequenceMax = UInt64(originFactor - 1)
 
   /// Whether a dot can be written; a million entries a second reach the end after three years.
-  static func canEncode(_ dot: Dot) -> Bool { dot.sequence <= sequenceMax && dot.origin.int < Limits.originsMax }
+  package static func canEncode(_ dot: Dot) -> Bool { dot.sequence <= sequenceMax && dot.origin.int < Limits.originsMax }
 
   /// - Returns: 0, which names nothing, for a dot that no entry has: clients may name whatever they like.
-  static func encode(_ dot: Dot) -> Int64 {
+  package static func encode(_ dot: Dot) -> Int64 {
     guard canEncode(dot) else { return 0 }
     return Int64(dot.origin.value) * originFactor + Int64(dot.sequence)
   }
 
-  static func decode(_ value: Int64) -> Dot? {
+  package static func decode(_ value: Int64) -> Dot? {
     guard value >= 0, let origin = UInt32(exactly: value / originFactor) else { return nil }
     return Dot(origin: OriginIndex(origin), sequence: UInt64(value % originFactor))
   }
@@ -51,28 +51,28 @@ public struct AuditCounts: Equatable, Sendable {
 /// The parts of a snapshot from which the audit tables start.
 public struct AuditSeed: Sendable {
   /// For each origin, the end of the log that the snapshot covers.
-  let bases: [LogBase]
-  let counts: AuditCounts
-  let instruments: [(dot: Dot, instrument: Instrument)]
-  let open: [RestingOrder]
+  package let bases: [LogBase]
+  package let counts: AuditCounts
+  package let instruments: [(dot: Dot, instrument: Instrument)]
+  package let open: [RestingOrder]
   /// The orders that await the entry of their list.
-  var pending: [OrderState] = []
+  package var pending: [OrderState] = []
   /// The renamed ones of `open`, with the client order ids with which they were placed.
   var placedIDs: [(order: Dot, id: ClientOrderID)] = []
-  var money = Money()
+  package var money = Money()
   var accounts: [(account: AccountID, terms: AccountTerms)] = []
   var sharesSince: Stamp?
-  var adminEntries: UInt64 = 0
+  package var adminEntries: UInt64 = 0
 
   /// A snapshot has all of these, so their tables are whole on a node that joined from it.
-  struct Money {
+  package struct Money {
     /// Those that are funded, have terms or are not trading.
     var listings: [Listing] = []
-    var transfers: [TransferRecord] = []
-    var balances: [Balance] = []
+    package var transfers: [TransferRecord] = []
+    package var balances: [Balance] = []
     var deadlines: [Deadline] = []
 
-    var isEmpty: Bool { listings.isEmpty && transfers.isEmpty && balances.isEmpty && deadlines.isEmpty }
+    package var isEmpty: Bool { listings.isEmpty && transfers.isEmpty && balances.isEmpty && deadlines.isEmpty }
   }
 
   /// - Complexity: O(n log n) for n orders and balances, and O(transfers).
@@ -98,10 +98,10 @@ public struct AuditSeed: Sendable {
   }
 
   /// The dots of the orders that it has.
-  var orderDots: [Dot] { open.map(\.dot) + pending.map(\.dot) }
+  package var orderDots: [Dot] { open.map(\.dot) + pending.map(\.dot) }
 
   /// The state of tables that hold everything that the snapshot covers.
-  var state: AuditState {
+  package var state: AuditState {
     let newest = bases.map(\.stamp).max() ?? .zero
     let position = OrderKey(stamp: newest, origin: OriginIndex(UInt32(Limits.originsMax - 1)))
     return AuditState(position: position, counts: counts)
@@ -109,7 +109,11 @@ public struct AuditSeed: Sendable {
 }
 
 /// The row of `audit_state`.
-struct AuditState {
-  var position = OrderKey.zero
-  var counts = AuditCounts()
+package struct AuditState {
+  package var position = OrderKey.zero
+  package var counts = AuditCounts()
+
+  package init(position: OrderKey = .zero, counts: AuditCounts = AuditCounts()) {
+    (self.position, self.counts) = (position, counts)
+  }
 }

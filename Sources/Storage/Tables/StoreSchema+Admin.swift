@@ -1,8 +1,6 @@
-import OrderBook
-
 /// The tables of admin entries. Pruning leaves them alone.
 extension StoreSchema {
-  static let adminEntriesSQL = """
+  package static let adminEntriesSQL = """
     CREATE TABLE admin_entries (        -- the commands of admins since rules 4, rejected ones too
       \(dotSQL),
       number INTEGER NOT NULL,          -- from 1, in the order of entries
@@ -17,19 +15,10 @@ extension StoreSchema {
     CREATE INDEX admin_entries_by_number ON admin_entries (number)
     """
 
-  static let adminCountSQL = """
+  package static let adminCountSQL = """
     CREATE TABLE admin_count (          -- how many admin entries there are, whether or not this file has them all
       name TEXT PRIMARY KEY,
       entries INTEGER NOT NULL
     ) WITHOUT ROWID
-    """
-
-  static let readableAdminSQL = """
-    SELECT
-      number, \(time("stamp")) AS time, \(dot("dot")) AS entry, author, author_fingerprint, via, via_fingerprint,
-      action, \(unsigned("account")) AS account, \(unsigned("to_account")) AS to_account, symbol, asset, amount,
-      \(printable("id")) AS id, terms, CASE reason WHEN 0 THEN 'done' ELSE 'rejected' END AS status,
-      \(name("reason", RejectCause.self)) AS reason
-    FROM admin_entries ORDER BY number
     """
 }

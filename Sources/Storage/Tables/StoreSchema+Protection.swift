@@ -1,8 +1,8 @@
 import OrderBook
 
-/// The tables and views of take-profits, trailing stops and order lists. Other orders have no row in them.
+/// The tables of take-profits, trailing stops and order lists. Other orders have no row in them.
 extension StoreSchema {
-  static let protectionSQL = """
+  package static let protectionSQL = """
     CREATE TABLE order_protection (     -- each take-profit, trailing stop and order of a list; `orders` has the rest
       \(dotSQL),
       stamp INTEGER NOT NULL,           -- as in orders
@@ -16,7 +16,7 @@ extension StoreSchema {
     )
     """
 
-  static let listsSQL = """
+  package static let listsSQL = """
     CREATE TABLE order_lists (          -- those that the book took; their orders have the dots before theirs
       \(dotSQL),
       stamp INTEGER NOT NULL,           -- 0 if a snapshot gave it
@@ -32,40 +32,9 @@ extension StoreSchema {
     """
 
   /// Follows a dot: it is that of an order of the list `l`.
-  static let isOfListSQL = "BETWEEN l.dot - CASE l.kind WHEN \(ListKind.otoco.rawValue) THEN 3 ELSE 2 END AND l.dot - 1"
+  package static let isOfListSQL = "BETWEEN l.dot - CASE l.kind WHEN \(ListKind.otoco.rawValue) THEN 3 ELSE 2 END AND l.dot - 1"
   /// Completes `SELECT …` to read the orders `o` of the list `l`.
-  static let ordersOfListSQL = "FROM orders o WHERE o.dot \(isOfListSQL)"
-
-  static let protectionViews = [
-    ("order_protection_readable", readableProtectionSQL), ("order_lists_readable", readableListsSQL),
-  ]
-
-  private static let readableProtectionSQL = """
-    SELECT
-      \(dot("p.dot")) AS id,
-      CASE WHEN o.stamp > 0 THEN \(time("o.stamp")) END AS time,
-      \(unsigned("o.account")) AS account,
-      CASE WHEN take_profit THEN 'take-profit' WHEN o.type IN (2, 3) THEN 'stop-loss' END AS kind,
-      nullif(trail, 0) AS trail_bps,
-      CASE WHEN tracking > 0 THEN \(time("tracking")) END AS tracking,
-      CASE held WHEN 0 THEN 'no' ELSE 'yes' END AS held,
-      CASE WHEN list > 0 THEN \(dot("list")) END AS list,
-      CASE role \(ListRole.allCases.map { "WHEN \($0.rawValue) THEN '\($0.word)' " }.joined())END AS role
-    FROM order_protection p JOIN orders o ON o.dot = p.dot
-    """
-
-  private static let readableListsSQL = """
-    SELECT
-      \(dot("l.dot")) AS id,
-      CASE WHEN l.stamp > 0 THEN \(time("l.stamp")) END AS time,
-      \(unsigned("l.account")) AS account,
-      \(printable("l.client_id")) AS client_id,
-      i.symbol AS symbol,
-      CASE l.kind WHEN 1 THEN 'oco' WHEN 2 THEN 'oto' ELSE 'otoco' END AS kind,
-      CASE WHEN EXISTS (SELECT 1 \(ordersOfListSQL) AND o.status < 3) THEN 'open' ELSE 'done' END AS status,
-      (SELECT \(time("max(o.changed_stamp)")) \(ordersOfListSQL)) AS changed
-    FROM order_lists l LEFT JOIN instruments i ON i.dot = l.instrument
-    """
+  package static let ordersOfListSQL = "FROM orders o WHERE o.dot \(isOfListSQL)"
 }
 
 extension ListRole {

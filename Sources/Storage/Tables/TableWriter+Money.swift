@@ -32,7 +32,7 @@ extension TableWriter {
   }
 
   /// - Precondition: in a transaction; the tables that a snapshot holds whole are empty.
-  func insert(_ money: AuditSeed.Money) throws(StoreError) {
+  package func insert(_ money: AuditSeed.Money) throws(StoreError) {
     if money.isEmpty { return }
     try file.setFormat(Store.moneyFormat)
     for listing in money.listings { try put(listing) }
@@ -310,7 +310,7 @@ extension Transfer {
   }
 }
 
-extension FeeRate: SQLiteInteger { var stored: Int64 { Int64(word) } }
+extension FeeRate: SQLiteInteger { package var stored: Int64 { Int64(word) } }
 
 extension Amount: SQLiteValue {
   private static let unitsInOne: UInt128 = 1_000_000_000_000_000_000
@@ -318,7 +318,7 @@ extension Amount: SQLiteValue {
   private static let textBytesMax = 21 + decimals
 
   /// Binds `description`, without a `String` between: this runs twice a fill and three times a balance.
-  func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
+  package func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
     let (quotient, remainder) = units.quotientAndRemainder(dividingBy: Self.unitsInOne)
     guard var whole = UInt64(exactly: quotient) else { return description.bind(to: statement, at: place) }
     return withUnsafeTemporaryAllocation(of: UInt8.self, capacity: Self.textBytesMax) { text in
@@ -347,5 +347,5 @@ extension Amount: SQLiteValue {
 }
 
 extension Asset: SQLiteValue {
-  func bind(to statement: OpaquePointer, at place: CInt) -> CInt { description.bind(to: statement, at: place) }
+  package func bind(to statement: OpaquePointer, at place: CInt) -> CInt { description.bind(to: statement, at: place) }
 }

@@ -2,13 +2,13 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// Writes the tables that follow from the log. It also prunes them, rewinds them, and completes them from peers.
+/// Writes the tables that follow from the log. `StoreMaintenance` prunes, rewinds and completes them.
 public final class TableWriter {
-  let file: StoreFile
-  let reader: StoreReader
-  let index: IndexWriter
-  let log: StoreLog
-  var database: SQLiteConnection { file.database }
+  package let file: StoreFile
+  package let reader: StoreReader
+  package let index: IndexWriter
+  package let log: StoreLog
+  package var database: SQLiteConnection { file.database }
 
   init(_ file: StoreFile, _ reader: StoreReader, _ index: IndexWriter, _ log: StoreLog) {
     (self.file, self.reader, self.index, self.log) = (file, reader, index, log)
@@ -54,32 +54,10 @@ public final class TableWriter {
     if restored > 0 { reader.forgetTradesHash() }
   }
 
-  /// Empties the audit tables, so that they can be written again from the log.
-  public func eraseAudit() throws(StoreError) {
-    try file.writeUnsynced { try deleteAuditRows() }
-    reader.restartAudit(at: AuditState())
-  }
-
-  /// - Precondition: in a transaction.
-  func deleteAuditRows(keepingAdminEntriesThrough kept: Stamp? = nil) throws(StoreError) {
-    for table in DerivedTable.all.map(\.name) + [RowChanges.table] {
-      if let kept, table == DerivedTable.adminEntries.name {
-        try database.run("DELETE FROM \(table) WHERE stamp > ?", [kept])
-      } else {
-        try database.run("DELETE FROM \(table)")
-      }
-    }
-    try database.accountFills?.forget()
-    try index.restart()
-    try forgetHistoryStart()
-    try dropPresent()
-    try writeState(AuditState())
-  }
-
   /// Writes a snapshot's instruments, open orders and money, and moves the position to its end. A snapshot does not
   /// know when an order arrived or what amends took off, so these orders have no stamp.
   /// - Precondition: in a transaction.
-  func insert(_ seed: AuditSeed) throws(StoreError) {
+  package func insert(_ seed: AuditSeed) throws(StoreError) {
     let stamp = seed.state.position.stamp
     for (dot, instrument) in seed.instruments { try writeInstrument(dot, instrument, stamp) }
     try Self.newOrders.run(seed.open.count, in: database) { $1.put(OrderState(seed.open[$0], at: stamp)) }
@@ -92,47 +70,12 @@ public final class TableWriter {
   }
 
   /// Writes the tables that a snapshot holds whole, and the position.
-  func insertState(of seed: AuditSeed) throws(StoreError) {
+  package func insertState(of seed: AuditSeed) throws(StoreError) {
     try insert(seed.money)
     for (account, terms) in seed.accounts { try put(terms, of: account) }
     if let stamp = seed.sharesSince { try insert(sharesSince: stamp) }
     try save(adminCount: seed.adminEntries)
     try writeState(seed.state)
-  }
-
-  /// Rolls tables that have lost rows back to a snapshot; the log supplies the rest. Older rows stay.
-  /// - Throws: `io` stops all writing.
-  package func resumeAudit(from seed: AuditSeed) throws(StoreError) {
-    try file.write {
-      // The snapshot replaces these rows.
-      for table in DerivedTable.all where table.scope == .state || table.name == "instruments" {
-        try database.run("DELETE FROM \(table.name)")
-      }
-      for dot in seed.orderDots { try database.run("DELETE FROM orders WHERE dot = ?", [dot]) }
-      try deleteEntryRows(after: seed.bases)
-      for table in DerivedTable.all where table.scope == .fills {
-        try database.run("DELETE FROM \(table.name) WHERE number > ?", [Int64(clamping: seed.counts.fills)])
-      }
-      try database.accountFills?.forget()
-      try forgetHistoryStart()
-      try insert(seed)
-    }
-    reader.restartAudit(at: seed.state)
-  }
-
-  /// Deletes the rows of the entries that a snapshot does not cover.
-  func deleteEntryRows(after bases: [LogBase]) throws(StoreError) {
-    for table in DerivedTable.all where table.scope == .entries {
-      var next: Int64 = 0
-      for (place, base) in bases.enumerated() {
-        let origin = OriginIndex(UInt32(place))
-        // Delete from the end of the previous origin's covered part to the start of this origin.
-        try database.run(
-          "DELETE FROM \(table.name) WHERE dot >= ? AND dot < ?", [next, Dot(origin: origin, sequence: 0)])
-        next = AuditDot.encode(Dot(origin: origin, sequence: base.head.sequence)) + 1
-      }
-      try database.run("DELETE FROM \(table.name) WHERE dot >= ?", [next])
-    }
   }
 
   // MARK: One transaction
@@ -155,7 +98,7 @@ public final class TableWriter {
     return (parts, key)
   }
 
-  private func writeState(_ state: AuditState) throws(StoreError) {
+  package func writeState(_ state: AuditState) throws(StoreError) {
     try database.run(
       "UPDATE audit_state SET stamp = ?, origin = ?, entries = ?, orders = ?, fills = ? WHERE id = 1",
       [state.position.stamp, state.position.origin, state.counts.entries, state.counts.orders, state.counts.fills])
@@ -199,7 +142,7 @@ public final class TableWriter {
   }
 
   /// Nil also for a damaged row: the node keeps running, and `verify` reports the consequences.
-  func soundOrder(_ dot: Dot) throws(StoreError) -> OrderState? {
+  package func soundOrder(_ dot: Dot) throws(StoreError) -> OrderState? {
     do {
       return try reader.order(dot)
     } catch {
@@ -303,12 +246,12 @@ extension BulkInsert.Row {
   }
 
   /// As `StoredFill.columns`.
-  mutating func put(_ fill: StoredFill) {
+  package mutating func put(_ fill: StoredFill) {
     put(fill.number.stored, fill.maker.stored, fill.taker.stored, fill.takerSide.rawValue.stored)
     put(fill.priceTicks, fill.quantityLots, fill.stamp.stored, fill.instrument.stored)
   }
 
-  @inline(__always) mutating func put(_ first: Int64, _ second: Int64, _ third: Int64, _ fourth: Int64) {
+  @inline(__always) package mutating func put(_ first: Int64, _ second: Int64, _ third: Int64, _ fourth: Int64) {
     put(first)
     put(second)
     put(third)

@@ -3,7 +3,7 @@ import Primitives
 
 /// The present terms of accounts and instruments. A snapshot has them all, so they are neither fetched nor pruned.
 extension StoreSchema {
-  static let accountTermsSQL = """
+  package static let accountTermsSQL = """
     CREATE TABLE account_terms (        -- each account whose terms an admin has set, as they are now
       account INTEGER PRIMARY KEY,
       frozen INTEGER NOT NULL,
@@ -16,7 +16,7 @@ extension StoreSchema {
     )
     """
 
-  static let instrumentTermsSQL = """
+  package static let instrumentTermsSQL = """
     CREATE TABLE instrument_terms (     -- each instrument that has a step or a band now
       dot INTEGER PRIMARY KEY,
       price_step INTEGER NOT NULL,      -- ticks
@@ -52,7 +52,7 @@ extension TableWriter {
     try put(change.applied(to: before ?? AccountTerms()), of: change.account)
   }
 
-  func put(_ terms: AccountTerms, of account: AccountID) throws(StoreError) {
+  package func put(_ terms: AccountTerms, of account: AccountID) throws(StoreError) {
     try database.run(
       DerivedTable.accountTerms.sql.insertOrReplace,
       [
@@ -61,7 +61,7 @@ extension TableWriter {
       ])
   }
 
-  func put(_ terms: TradingTerms, of instrument: Dot) throws(StoreError) {
+  package func put(_ terms: TradingTerms, of instrument: Dot) throws(StoreError) {
     if terms.isDefault { return try database.run("DELETE FROM instrument_terms WHERE dot = ?", [instrument]) }
     var values: [any SQLiteValue] = [instrument, terms.priceStepTicks, terms.quantityStepLots]
     for bound in PriceBound.allCases { values.append(terms.bands[bound]) }
@@ -69,7 +69,7 @@ extension TableWriter {
   }
 }
 
-extension Multiplier: SQLiteInteger { var stored: Int64 { Int64(millionths) } }
+extension Multiplier: SQLiteInteger { package var stored: Int64 { Int64(millionths) } }
 
 extension AccountTerms {
   fileprivate init(_ row: SQLiteStatement) throws(StoreError) {

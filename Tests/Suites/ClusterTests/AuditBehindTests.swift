@@ -4,6 +4,7 @@ import OrderBook
 import Primitives
 import RialtoClient
 import Storage
+import StoreMaintenance
 import Testing
 
 @testable import Server

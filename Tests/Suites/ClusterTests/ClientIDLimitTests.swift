@@ -3,6 +3,7 @@ import Membership
 import OrderBook
 import RialtoClient
 import Storage
+import StoreMaintenance
 import Testing
 
 @testable import Server

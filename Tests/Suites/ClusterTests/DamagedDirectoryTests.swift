@@ -5,6 +5,7 @@ import Primitives
 import RialtoClient
 import Server
 import Storage
+import StoreMaintenance
 import Testing
 import Wire
 

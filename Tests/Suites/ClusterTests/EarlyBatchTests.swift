@@ -3,6 +3,7 @@ import OrderBook
 import Primitives
 import RialtoClient
 import Storage
+import StoreMaintenance
 import Testing
 
 /// A node that catches up stores the batches of a new origin before the view that admits that origin. It may be killed

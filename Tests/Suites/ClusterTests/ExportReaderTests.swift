@@ -6,6 +6,7 @@ import Testing
 
 @testable import Server
 @testable import Storage
+@testable import StoreMaintenance
 
 /// Exports from tables that a real engine has filled.
 @Suite struct ExportReaderTests {

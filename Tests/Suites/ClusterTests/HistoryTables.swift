@@ -7,6 +7,7 @@ import Testing
 
 @testable import Server
 @testable import Storage
+@testable import StoreMaintenance
 
 /// The tables of a node, which can skip to a snapshot, drop old rows and fetch them from other tables.
 final class HistoryTables {

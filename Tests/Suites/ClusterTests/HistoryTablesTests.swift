@@ -7,6 +7,7 @@ import Testing
 
 @testable import Server
 @testable import Storage
+@testable import StoreQueries
 
 /// Tables that drop old rows, or fetch them from other tables, say what whole tables say.
 @Suite(.endsIfItHangs) struct HistoryTablesTests {

@@ -9,6 +9,7 @@ import Testing
 
 @testable import Server
 @testable import Storage
+@testable import StoreMaintenance
 
 /// Statements from tables that a real engine has filled.
 @Suite struct MovementReaderTests {

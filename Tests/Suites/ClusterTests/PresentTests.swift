@@ -5,6 +5,7 @@ import Present
 import Primitives
 import RialtoClient
 import Storage
+import StoreMaintenance
 import Testing
 
 @testable import Server

@@ -6,6 +6,7 @@ import Primitives
 import RialtoClient
 import Server
 import Storage
+import StoreMaintenance
 import Testing
 
 /// Snapshots of real nodes: a restart reads only what came after one, and who comes too late for the log starts from

@@ -1,6 +1,7 @@
 import Foundation
 import RialtoClient
 import Storage
+import StoreMaintenance
 import Testing
 import Wire
 

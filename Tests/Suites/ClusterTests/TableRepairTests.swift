@@ -6,6 +6,7 @@ import Testing
 
 @testable import Replica
 @testable import Storage
+@testable import StoreMaintenance
 
 /// A real node whose damaged book has written false rows.
 @Suite(.endsIfItHangs) struct TableRepairTests {

@@ -3,6 +3,7 @@ import TestSupport
 import Testing
 
 @testable import Storage
+@testable import StoreMaintenance
 
 /// Where files go that nobody needs later.
 struct ScratchPlaceTests {

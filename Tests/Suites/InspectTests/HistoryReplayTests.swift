@@ -5,6 +5,7 @@ import OrderBook
 import Primitives
 import Replica
 import Storage
+import StoreMaintenance
 import TestSupport
 import Testing
 

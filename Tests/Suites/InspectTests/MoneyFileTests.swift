@@ -9,6 +9,7 @@ import TestSupport
 import Testing
 
 @testable import Storage
+@testable import StoreMaintenance
 
 /// Verification, repair, comparison and printing of a history with money.
 @Suite struct MoneyFileTests {

@@ -6,6 +6,8 @@ import OrderBook
 import Primitives
 import Replica
 import Storage
+import StoreMaintenance
+import StoreQueries
 import TestSupport
 import Testing
 

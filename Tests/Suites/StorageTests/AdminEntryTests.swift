@@ -4,6 +4,8 @@ import Primitives
 import Testing
 
 @testable import Storage
+@testable import StoreMaintenance
+@testable import StoreQueries
 
 /// The rows of admin entries, from a real engine.
 @Suite struct AdminEntryTests {

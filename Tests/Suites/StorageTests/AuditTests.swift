@@ -4,6 +4,7 @@ import Primitives
 import Testing
 
 @testable import Storage
+@testable import StoreMaintenance
 
 @Suite struct AuditTests {
   /// Every order, fill and rejection as the naive model has it.

@@ -4,6 +4,7 @@ import Primitives
 import Testing
 
 @testable import Storage
+@testable import StoreMaintenance
 
 /// What a kill, a power cut or a failing disk leaves of the files.
 @Suite struct CrashTests {

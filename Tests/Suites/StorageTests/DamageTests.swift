@@ -4,6 +4,8 @@ import Primitives
 import Testing
 
 @testable import Storage
+@testable import StoreMaintenance
+@testable import StoreQueries
 
 @Suite struct DamageTests {
   /// Three origins, five batches each, closed.

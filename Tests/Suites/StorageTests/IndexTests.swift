@@ -5,6 +5,7 @@ import Primitives
 import Testing
 
 @testable import Storage
+@testable import StoreMaintenance
 
 /// The index by account gives the answers of a scan, whatever happens to the tables.
 @Suite struct IndexTests {

@@ -5,6 +5,7 @@ import Primitives
 import Testing
 
 @testable import Storage
+@testable import StoreMaintenance
 
 /// A store with a journal, as a node has it.
 private final class RunningStore {

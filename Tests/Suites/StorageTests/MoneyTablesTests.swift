@@ -4,6 +4,8 @@ import Primitives
 import Testing
 
 @testable import Storage
+@testable import StoreMaintenance
+@testable import StoreQueries
 
 /// A small market on a real engine, and what SQL says about it.
 @Suite struct MoneyTablesTests {

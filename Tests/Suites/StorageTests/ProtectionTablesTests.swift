@@ -4,6 +4,7 @@ import Primitives
 import Testing
 
 @testable import Storage
+@testable import StoreMaintenance
 
 /// A bracket, a refused OCO and a take-profit on a real engine, and what SQL says about them.
 @Suite struct ProtectionTablesTests {

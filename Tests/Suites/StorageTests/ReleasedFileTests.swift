@@ -5,6 +5,7 @@ import Primitives
 import Testing
 
 @testable import Storage
+@testable import StoreMaintenance
 
 /// A file of an earlier version gets the columns that came later; that version can still write it.
 @Suite struct ReleasedFileTests {

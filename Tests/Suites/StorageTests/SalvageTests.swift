@@ -4,6 +4,7 @@ import Primitives
 import Testing
 
 @testable import Storage
+@testable import StoreMaintenance
 
 /// Pages of a file are lost, of whatever kind: a new one takes its place that has all the rest.
 @Suite struct SalvageTests {

@@ -3,6 +3,7 @@ import TestSupport
 import Testing
 
 @testable import Storage
+@testable import StoreMaintenance
 
 @Suite struct TableDumpTests {
   private static let identity = StoreIdentity(cluster: .zero, node: NodeID(.zero))

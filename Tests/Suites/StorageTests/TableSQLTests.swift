@@ -1,6 +1,7 @@
 import Testing
 
 @testable import Storage
+@testable import StoreMaintenance
 
 @Suite struct TableSQLTests {
   @Test func derivedTablesHaveTheColumnsThatSQLiteFinds() throws {

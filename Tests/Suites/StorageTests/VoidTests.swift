@@ -4,6 +4,8 @@ import Primitives
 import Testing
 
 @testable import Storage
+@testable import StoreMaintenance
+@testable import StoreQueries
 
 /// What was cut off with the end of a sealed log: read back to be sent again, and asked for.
 @Suite struct VoidTests {

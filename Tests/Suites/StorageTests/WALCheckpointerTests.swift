@@ -5,6 +5,7 @@ import Primitives
 import Testing
 
 @testable import Storage
+@testable import StoreMaintenance
 
 /// The write-ahead log is moved into the main file when it is long.
 @Suite struct WALCheckpointerTests {

@@ -1,0 +1,70 @@
+import EventLog
+import Primitives
+
+extension StoreReader {
+  /// Reads the log as `recover` does, but changes nothing.
+  /// - Parameter body: returns false to stop.
+  package func readLog(
+    own: OriginIndex? = nil, chainStart: (OriginIndex) -> Hash256, base: [LogBase], _ body: (Batch) throws -> Bool
+  ) throws -> RecoveryReport {
+    do {
+      var recovery = try LogRecovery(self, own: own, chainStart: chainStart, base: base, sha)
+      while let batch = try recovery.next(), try body(batch) {}
+      return recovery.report
+    } catch let error as LogRecoveryError<StoreError> {
+      switch error {
+      case .damagedOwnLog(let damage): throw StoreError.damagedOwnLog(damage)
+      case .unknownEntry(let origin, let sequence, let detail):
+        throw StoreError.unknownEntry(origin: origin, sequence: sequence, detail: detail)
+      case .source(let error): throw error
+      }
+    }
+  }
+
+  /// Continues a scrub of the stored log.
+  /// - Parameters:
+  ///   - start: where an origin's log begins.
+  ///   - isSigned: whether the author has signed a batch.
+  ///   - bytesMax: roughly how much to read; at least one batch is read.
+  /// - Throws: `StoreError` if the store cannot be read.
+  public func scrub(
+    _ scrubber: inout LogScrubber, start: (OriginIndex) -> Head, isSigned: (OriginIndex, LogRow) -> Bool, bytesMax: Int
+  ) throws(StoreError) -> [LogHole] {
+    // In one transaction: the file is locked once, not for each row.
+    let isReading = !database.isInTransaction
+    if isReading { try database.run("BEGIN") }
+    defer { if isReading { try? database.run("COMMIT") } }
+    return try scrubber.step(self, start: start, end: { heads[$0] }, isSigned: isSigned, bytesMax: bytesMax, sha)
+  }
+}
+
+/// The table `log`, unchecked.
+extension StoreReader: LogSource {
+  public typealias Failure = StoreError
+
+  /// Ascending.
+  public func origins() -> [OriginIndex] { heads.keys.sorted() }
+
+  public func places(of origin: OriginIndex, after sequence: UInt64, max: Int) throws(StoreError) -> [LogPlace] {
+    try database.rows(
+      """
+      SELECT rowid, first_sequence, first_stamp FROM log INDEXED BY log_by_origin
+      WHERE origin = ?1 AND first_sequence > ?2 ORDER BY first_sequence LIMIT ?3
+      """, [origin, Int64(clamping: sequence), max]
+    ) { LogPlace(row: $0.int(0), firstSequence: $0.bits(1), firstStamp: $0.stamp(2)) }
+  }
+
+  public func row(_ place: LogPlace) throws(StoreError) -> LogRow? {
+    try database.first("SELECT \(LogRow.columns) FROM log WHERE rowid = ?", [place.row]) { LogRow($0) }
+  }
+
+  public func extent(
+    of origin: OriginIndex, from sequence: UInt64
+  ) throws(StoreError) -> (batches: Int, entries: UInt64) {
+    try database.first(
+      """
+      SELECT count(*), coalesce(max(last_sequence) - ?2 + 1, 0) FROM log WHERE origin = ?1 AND first_sequence >= ?2
+      """, [origin, Int64(clamping: sequence)]
+    ) { (Int($0.int(0)), UInt64(clamping: $0.int(1))) } ?? (0, 0)
+  }
+}
