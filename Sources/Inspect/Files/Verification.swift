@@ -97,7 +97,7 @@ public struct Verification {
   // MARK: Replay
 
   private mutating func replay(soundThrough: Stamp?) throws {
-    guard let derived = file.store.derived else { return }
+    guard let derived = try file.store.scratchTables() else { return }
     let position = file.store.auditPosition
     var final = try file.finalStamp()
     if let soundThrough, soundThrough < final {

@@ -23,7 +23,9 @@ public final class StoreReader {
   package private(set) var audit = AuditState()
   /// Newest final key whose orders and fills are in the audit tables.
   public var auditPosition: OrderKey { audit.position }
-  /// Where to derive the tables again for comparison; nil unless the file was opened with `holdingStill`.
+  /// Whether the file was opened with `holdingStill`.
+  package private(set) var isHeldStill = false
+  /// The tables that were derived again for comparison, if any.
   package var derived: ScratchTables?
   /// The first error that reported damaged pages; nil if there was none.
   public var pageDamage: StoreError? { database.damage }
@@ -91,6 +93,11 @@ public final class StoreReader {
   package func freeze() throws(StoreError) {
     try database.run("BEGIN")
     try load()
+  }
+
+  package func holdStill() throws(StoreError) {
+    try database.run("BEGIN")
+    isHeldStill = true
   }
 
   /// Drops SQLite's page cache, so that the next reads come from the file.

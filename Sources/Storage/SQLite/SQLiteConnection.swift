@@ -28,7 +28,7 @@ package final class SQLiteConnection {
 
   deinit { close() }
 
-  var isOpen: Bool { handle != nil }
+  package var isOpen: Bool { handle != nil }
 
   /// Rolls back a transaction that is under way. Every later call throws `closed`.
   package func close() {

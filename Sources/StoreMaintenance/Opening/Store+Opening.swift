@@ -15,9 +15,12 @@ extension Store {
   ///
   /// It never changes another node's file. Everything read from the store is durable, even if an earlier sync failed.
   /// Commits that are only in the journal are filed.
+  /// - Parameter withViews: false for a file that no person will open. Views take long to create and to parse.
   /// - Throws: `StoreError`; its description says what to do.
   /// - Complexity: O(origins), plus what it takes to read the write-ahead log and the journal, and to write both again.
-  public static func open(directory: String, identity: StoreIdentity) throws(StoreError) -> Store {
+  public static func open(
+    directory: String, identity: StoreIdentity, withViews: Bool = true
+  ) throws(StoreError) -> Store {
     let path = directory + "/" + fileName
     do {
       try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
@@ -42,7 +45,7 @@ extension Store {
     // In a transaction, so that nobody else writes to the log meanwhile.
     try database.transaction { try WriteAheadLog.settle(path + "-wal") }
     try StoreSchema.complete(database, identity: identity)
-    try StoreSchema.refreshViews(database)
+    if withViews { try StoreSchema.refreshViews(database) }
     // A new file is durable only once its directories are synced.
     for place in [directory, directory + "/.."] { try syncDirectory(place) }
     let store = Store(StoreFile(database, lock: lock), identity: identity)

@@ -11,7 +11,7 @@ extension ScratchTables {
   /// - Throws: `notWritable` if there is no room for temporary files; they grow as large as a node's tables.
   convenience init() throws(StoreError) {
     let identity = StoreIdentity(cluster: .zero, node: NodeID(.zero))
-    self.init(try Store.open(directory: ScratchPlace.path("rialto-derived"), identity: identity))
+    self.init(try Store.open(directory: ScratchPlace.path("rialto-derived"), identity: identity, withViews: false))
     try store.file.database.execute("PRAGMA cache_size = -\(Self.cacheKilobytes)")
     // Nobody asks these tables about an account.
     try store.file.writeUnsynced { [store] in while try StoreSchema.dropOlderIndex(store.file.database) {} }
@@ -39,11 +39,14 @@ extension ScratchTables {
 }
 
 extension StoreReader {
-  func holdStill() throws(StoreError) {
+  /// The place to derive the tables again for comparison. The first call creates it, because few readers need it.
+  /// - Returns: nil unless the file was opened with `holdingStill`.
+  package func scratchTables() throws(StoreError) -> ScratchTables? {
+    guard isHeldStill, database.isOpen, derived == nil else { return derived }
     let scratch = try ScratchTables()
-    // Before the transaction, in which nothing can be attached. It sees the file as it is when it first reads.
+    // The open transaction sees the attached file as it is when it first reads from it.
     try database.run("ATTACH DATABASE ? AS derived", [scratch.store.reader.path])
-    try database.run("BEGIN")
     derived = scratch
+    return scratch
   }
 }

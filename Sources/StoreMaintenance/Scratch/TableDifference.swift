@@ -37,7 +37,7 @@ extension StoreReader {
   public func compareTables(
     through: Stamp, max: Int
   ) throws(StoreError) -> (differences: [TableDifference], count: Int, rows: UInt64) {
-    guard let scratch = derived else { return ([], 0, 0) }
+    guard let scratch = try scratchTables() else { return ([], 0, 0) }
     var found: [TableDifference] = []
     var count = 0
     var rows: UInt64 = 0
