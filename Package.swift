@@ -9,20 +9,24 @@ import PackageDescription
 let product = modules(
   in: "Sources",
   program("rialto", on: "Commands"),
-  cold("Commands", on: "Gateway", "Workloads", "Server", "CZlib", "ArgumentParser"),
+  cold("Commands", on: "Gateway", "Workloads", "Services", "CZlib", "ArgumentParser"),
 
   hot("Gateway", on: "Reports", "FIX", "CPage", "NIOHTTP1", "NIOWebSocket", "Logging", except: "Page"),
   hot("Workloads", on: "RialtoClient", "Formats", "Flow"),
 
-  hot("Server", on: "Provisioning", "Runtime", "Present"),
+  cold("Services", on: "Server", "Backups", "Exporting"),
+  hot("Server", on: "Provisioning", "StoredReplica", "Runtime", "Present"),
 
   cold("Reports", on: "RialtoClient", "Formats", "Resources"),
-  cold("Provisioning", on: "RialtoClient", "Formats", "Inspect", "Transport", "Logging"),
+  cold("Backups", on: "Provisioning", "Inspect"),
+  cold("Exporting", on: "RialtoClient", "Formats", "StoreQueries", "Membership"),
+  cold("Provisioning", on: "RialtoClient", "Formats", "StoreMaintenance", "Membership", "Transport", "Logging"),
 
   hot("Client", on: "RialtoClient"),
   hot("RialtoClient", on: "OrderBook", "Wire", "DequeModule", "NIOPosix"),
   hot("Formats", on: "Primitives"),
-  cold("Inspect", on: "StoreMaintenance", "Replica"),
+  cold("Inspect", on: "StoreMaintenance", "StoredReplica"),
+  cold("StoredReplica", on: "Storage", "Replica"),
   cold("StoreMaintenance", on: "StoreQueries"),
   cold("StoreQueries", on: "Storage"),
 

@@ -96,7 +96,8 @@ package enum StoreSchema {
     """
 
   /// The node's saved present.
-  package static let presentSQL = "CREATE TABLE IF NOT EXISTS present_pieces (place INTEGER PRIMARY KEY, bytes BLOB NOT NULL);"
+  package static let presentSQL =
+    "CREATE TABLE IF NOT EXISTS present_pieces (place INTEGER PRIMARY KEY, bytes BLOB NOT NULL);"
 
   /// It grows at the end of each origin. A condition with `IN` would cost every statement a temporary tree.
   static let openOrdersSQL = "CREATE INDEX IF NOT EXISTS orders_still_open ON orders (dot) WHERE status < 3"

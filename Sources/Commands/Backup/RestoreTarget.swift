@@ -1,5 +1,7 @@
+import Backups
 import Foundation
 import Server
+import Services
 import Storage
 
 /// The directory that a restore fills. It may be a mount point, so the restore works in a folder inside it.

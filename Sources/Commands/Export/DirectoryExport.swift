@@ -1,4 +1,5 @@
 import ArgumentParser
+import Exporting
 import Glibc
 import Inspect
 import Primitives
@@ -6,6 +7,7 @@ import Server
 import Storage
 import StoreMaintenance
 import StoreQueries
+import StoredReplica
 
 /// Exports from a node's file, whether the node runs or not.
 struct DirectoryExport {

@@ -1,4 +1,5 @@
 import ArgumentParser
+import Exporting
 import RialtoClient
 import Server
 

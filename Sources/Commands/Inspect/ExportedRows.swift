@@ -1,3 +1,4 @@
+import Exporting
 import Formats
 import Foundation
 import Inspect

@@ -1,3 +1,4 @@
+import Exporting
 import Inspect
 import RialtoClient
 import Server

@@ -1,4 +1,5 @@
 import ArgumentParser
+import Backups
 import EventLog
 import Foundation
 import Inspect

@@ -1,5 +1,6 @@
 import RialtoClient
 import Server
+import Services
 
 /// Starts a node with what its directory remembers of earlier starts.
 struct NodeStart {

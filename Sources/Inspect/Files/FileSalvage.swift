@@ -4,6 +4,7 @@ import Primitives
 import Replica
 import Storage
 import StoreMaintenance
+import StoredReplica
 
 /// Rebuilds a node's file that has damaged pages from its readable parts.
 public enum FileSalvage {

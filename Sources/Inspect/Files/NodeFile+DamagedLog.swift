@@ -2,6 +2,7 @@ import EventLog
 import Primitives
 import Storage
 import StoreMaintenance
+import StoredReplica
 
 extension NodeFile {
   /// Drops the log before the newest sound snapshot that the tables have reached, and all snapshots that no start could

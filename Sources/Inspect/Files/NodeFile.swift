@@ -4,6 +4,7 @@ import Primitives
 import Replica
 import Storage
 import StoreMaintenance
+import StoredReplica
 
 /// Why a directory could not be checked. It says nothing about the contents.
 public struct Inconclusive: Error, Equatable, Sendable, CustomStringConvertible {

@@ -5,6 +5,7 @@ import Primitives
 import Replica
 import Storage
 import StoreMaintenance
+import StoredReplica
 
 /// Checks everything in a node's file against everything else in it, without its node.
 ///

@@ -71,7 +71,7 @@ extension StoreToken {
 public enum GenesisFile {
   private struct File: Codable {
     struct Member: Codable {
-      var name: String
+      package var name: String
       var publicKey: String
       var token: String
       enum CodingKeys: String, CodingKey {
@@ -110,7 +110,7 @@ public enum GenesisFile {
     [directory + "/genesis.json", directory + "/../genesis.json"].filter(FileManager.default.fileExists(atPath:))
   }
 
-  static func decode(_ data: Data, name path: String) throws(StartError) -> Genesis {
+  package static func decode(_ data: Data, name path: String) throws(StartError) -> Genesis {
     let file: File
     do {
       file = try JSONDecoder().decode(File.self, from: data)

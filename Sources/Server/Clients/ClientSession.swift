@@ -8,33 +8,35 @@ import Transport
 import Wire
 
 /// One account on a client connection, as the node sees it.
-final class ClientSession {
+package final class ClientSession {
   /// Subscriptions that one session may have.
   static let subscriptionsMax = 64
   /// The same for all sessions with the keys of one account, unless they are an admin's.
   static let accountSubscriptionsMax = 4_096
   /// Unsent bytes of all lanes of a connection together, and of all connections with the keys of one account.
   static let sharedQueueBytesMax = 8 * Limits.clientQueueBytesMax
+  /// A node recognises a forwarded query by this client name, and does not forward it again.
+  package static let peerName = "node asking for a client"
 
   let id: SessionID
   let lane: UInt64
   let link: ClientLink
-  let account: AccountID
+  package let account: AccountID
   /// Nil if it may do everything.
-  let key: AccountKey?
+  package let key: AccountKey?
   /// The only account whose money it may see; nil for an admin, and in an open cluster.
-  let confinement: AccountID?
+  package let confinement: AccountID?
   /// The client's. They do not change after its first frame.
-  private(set) var features: Features
+  package private(set) var features: Features
   private var hasSpoken: Bool
   /// Its withdrawals were paid out already, in a history that the cluster has lost.
-  var booksPaidOut = false
+  package var booksPaidOut = false
   private(set) var wantsReports = true
   /// Whether the client gets final rejections even while reports are off.
   private(set) var wantsRejections = false
   /// Whether the node has said goodbye.
-  private(set) var isDropped = false
-  private(set) var isClosed = false
+  package private(set) var isDropped = false
+  package private(set) var isClosed = false
   private var lastRequest: UInt64 = 0
   /// The subscriptions that hold a place in the `TimeSlicer`, and whether the client still wants each.
   private var waitingSubscriptions: [UInt64: Bool] = [:]
@@ -52,13 +54,13 @@ final class ClientSession {
     confinement = key.flatMap { $0.scopes.isSuperset(of: .admin) ? nil : $0.account }
   }
 
-  var connection: Connection { link.connection }
-  var name: String { link.name }
+  package var connection: Connection { link.connection }
+  package var name: String { link.name }
   /// Whether it asks for a majority by itself before it denies an order or a list. A gateway does so, once for all
   /// names of the item, and so does a node that forwards a query. Of this version's clients, only gateways reroute.
-  var confirmsDenials: Bool { features.contains(.reroutes) || name == PeerQueries.clientName }
+  package var confirmsDenials: Bool { features.contains(.reroutes) || name == ClientSession.peerName }
   /// The account whose share of the node's queues it uses. A key gains nothing by naming another account.
-  var holder: AccountID { confinement ?? account }
+  package var holder: AccountID { confinement ?? account }
 
   func close() { (isClosed, present) = (true, []) }
   func setReports(_ isOn: Bool) { wantsReports = isOn }
@@ -94,10 +96,10 @@ final class ClientSession {
   func noteArrival(of requests: Range<UInt64>) { arrivals.add(requests, at: .now()) }
   func takeArrivals(of requests: Range<UInt64>) -> [(at: NIODeadline, count: Int)] { arrivals.answer(requests) }
 
-  func hold(present bytes: [UInt8]) { present = bytes }
+  package func hold(present bytes: [UInt8]) { present = bytes }
 
   /// Releases the copy with its last piece.
-  func presentPiece(at offset: UInt64) -> [UInt8] {
+  package func presentPiece(at offset: UInt64) -> [UInt8] {
     let piece = Array(present.dropFirst(Int(clamping: offset)).prefix(PresentQuestion.pieceBytes))
     if piece.count < PresentQuestion.pieceBytes { present = [] }
     return piece
@@ -123,7 +125,7 @@ final class ClientSession {
     }
   }
 
-  func refuse(_ request: UInt64, count: Int = 1, _ refusal: RequestRefusal) {
+  package func refuse(_ request: UInt64, count: Int = 1, _ refusal: RequestRefusal) {
     send(.refused(RefusedRun(firstRequest: request, count: count, refusal: refusal)))
   }
 
@@ -150,18 +152,18 @@ final class ClientSession {
 }
 
 /// A client's request that has not been answered yet.
-struct ClientCall {
-  let session: ClientSession
-  let number: UInt64
+package struct ClientCall {
+  package let session: ClientSession
+  package let number: UInt64
 
-  var isOpen: Bool { !session.isClosed }
+  package var isOpen: Bool { !session.isClosed }
 
-  func answer(_ answer: QueryAnswer) { session.send(.answer(request: number, answer)) }
-  func refuse(_ refusal: RequestRefusal) { session.refuse(number, refusal) }
-  func refuse(_ code: RefusalCause, _ text: String) { refuse(RequestRefusal(code, text)) }
+  package func answer(_ answer: QueryAnswer) { session.send(.answer(request: number, answer)) }
+  package func refuse(_ refusal: RequestRefusal) { session.refuse(number, refusal) }
+  package func refuse(_ code: RefusalCause, _ text: String) { refuse(RequestRefusal(code, text)) }
 
   /// - Parameter answer: nil if it is too long for a frame.
-  func answerIfFits(_ answer: QueryAnswer?) {
+  package func answerIfFits(_ answer: QueryAnswer?) {
     if let answer { self.answer(answer) } else { refuse(.tooMany, "the answer is too long for a frame") }
   }
 }

@@ -72,7 +72,7 @@ final class ClientLink {
 }
 
 /// The open sessions of a node. A client connection's `tag` is the id of its first session.
-final class ClientSessions {
+package final class ClientSessions {
   /// Clients ping when idle.
   static let silenceMilliseconds: Int64 = 60_000
   /// Each lane has its own subscriptions and queue. A key of one account gets what a gateway for that account needs.
@@ -87,7 +87,7 @@ final class ClientSessions {
   init(outbox: Outbox, logger: Logger) { (self.outbox, self.logger) = (outbox, logger) }
 
   /// The first session of each connection.
-  var all: some Collection<ClientSession> { firsts.values }
+  package var all: some Collection<ClientSession> { firsts.values }
 
   subscript(id: SessionID) -> ClientSession? { sessions[id] }
 

@@ -1,6 +1,4 @@
-import Inspect
 import OrderBook
-import Primitives
 import RialtoClient
 
 // Serves clients of 0.1.0 and 0.3.0, which end their connection at a reason, rate or field that they cannot decode.
@@ -40,10 +38,10 @@ extension CancelReason {
 }
 
 extension Features {
-  fileprivate var isCurrent: Bool { contains(.budgets) }
-  fileprivate var knowsRules4: Bool { isSuperset(of: [.shares, .lists]) }
+  package var isCurrent: Bool { contains(.budgets) }
+  package var knowsRules4: Bool { isSuperset(of: [.shares, .lists]) }
 
-  fileprivate func known(_ cause: RejectCause?) -> RejectCause? {
+  package func known(_ cause: RejectCause?) -> RejectCause? {
     knowsRules4 ? cause : cause.map { RejectCause(contains(.money) ? $0.nearest : $0.nearest.withoutMoney) }
   }
 
@@ -52,7 +50,7 @@ extension Features {
     return CancelCause(contains(.money) ? cause.nearest : cause.nearest.withoutMoney)
   }
 
-  fileprivate func reason(_ rejection: RejectCause?, _ cancel: CancelCause?) -> UInt8? {
+  package func reason(_ rejection: RejectCause?, _ cancel: CancelCause?) -> UInt8? {
     known(rejection)?.rawValue ?? cancel.map { known($0).rawValue }
   }
 }
@@ -60,7 +58,7 @@ extension Features {
 // MARK: Orders
 
 extension OrderUpdate {
-  func known(to features: Features) -> OrderUpdate {
+  package func known(to features: Features) -> OrderUpdate {
     guard !features.isCurrent else { return self }
     var update = self
     update.reason = features.reason(rejectCause, cancelCause) ?? reason
@@ -87,7 +85,7 @@ extension AccountOrder {
 }
 
 extension AccountTrade {
-  func known(to features: Features) -> AccountTrade {
+  package func known(to features: Features) -> AccountTrade {
     guard !features.knowsRules4 else { return self }
     var trade = self
     trade.feeRate = features.contains(.money) ? feeRate.released : .zero
@@ -119,7 +117,7 @@ extension AccountEntry {
 }
 
 extension AccountUpdate {
-  func known(to features: Features) -> AccountUpdate {
+  package func known(to features: Features) -> AccountUpdate {
     guard !features.isCurrent else { return self }
     return switch self {
     case .open(let orders, let isTruncated, let trades, let through):
@@ -156,7 +154,7 @@ extension HistoryAnswer {
 extension ClientCall {
   /// Answers a read of orders or trades in the form that the client knows.
   /// - Precondition: a `record` holds a `HistoryAnswer`.
-  func answer(history answer: QueryAnswer) {
+  package func answer(history answer: QueryAnswer) {
     let features = session.features
     guard !features.isCurrent else { return self.answer(answer) }
     switch answer {
@@ -173,23 +171,23 @@ extension ClientCall {
 // MARK: Money
 
 extension FeeRate {
-  fileprivate var released: FeeRate { isNegative ? .zero : exact(false) }
+  package var released: FeeRate { isNegative ? .zero : exact(false) }
 }
 
 extension Listing {
-  fileprivate var released: Listing {
+  package var released: Listing {
     Listing(dot: dot, instrument: instrument.withExactFees(false), status: TradingStatus(status))
   }
 }
 
 extension TransferRecord {
-  fileprivate func known(to features: Features) -> TransferRecord {
+  package func known(to features: Features) -> TransferRecord {
     TransferRecord(transfer, entry: entry, stamp: stamp, rejection: features.known(rejectCause))
   }
 }
 
 extension MoneyAnswer {
-  func known(to features: Features) -> MoneyAnswer {
+  package func known(to features: Features) -> MoneyAnswer {
     guard !features.knowsRules4 else { return self }
     switch self {
     case .listings(let listings): return .listings(listings.map(\.released))
@@ -203,7 +201,7 @@ extension MoneyAnswer {
 }
 
 extension FundsUpdate {
-  func known(to features: Features) -> FundsUpdate {
+  package func known(to features: Features) -> FundsUpdate {
     guard !features.knowsRules4 else { return self }
     var update = self
     update.transfers = transfers.map { $0.known(to: features) }
@@ -212,58 +210,8 @@ extension FundsUpdate {
 }
 
 extension CatalogUpdate {
-  func known(to features: Features) -> CatalogUpdate {
+  package func known(to features: Features) -> CatalogUpdate {
     guard !features.knowsRules4 else { return self }
     return CatalogUpdate(listings: listings.map(\.released), assets: assets, isTruncated: isTruncated)
-  }
-}
-
-// MARK: Inspections
-
-extension Answer {
-  func known(to features: Features) -> Answer {
-    guard !features.isCurrent else { return self }
-    switch self {
-    case .orders(let orders, let isMore): return .orders(orders.map { $0.known(to: features) }, isMore: isMore)
-    case .fate(var outcome?):
-      if !features.knowsRules4 { outcome.wait = nil }
-      guard outcome.reason != 0 else { return .fate(outcome) }
-      let rejection = outcome.status == .rejected ? RejectCause(rawValue: outcome.reason) : nil
-      outcome.reason = features.reason(rejection, CancelCause(rawValue: outcome.reason)) ?? 0
-      return .fate(outcome)
-    case _ where features.knowsRules4: return self
-    case .effect(var effect):
-      (effect.listing, effect.rates) = (effect.listing?.released, effect.rates.map(\.released))
-      effect.rejection = features.known(effect.rejection)
-      effect.controls = nil
-      return .effect(effect)
-    case .batch(let batch?): return .batch(batch.withoutPrefix)
-    case .damaged(let batch?): return .damaged(batch.withoutPrefix)
-    case .past(var entry?):
-      entry.batch = entry.batch?.withoutPrefix
-      return .past(entry)
-    case .items(var items):
-      for place in items.indices { items[place].item = items[place].item.known(to: features) }
-      return .items(items)
-    default: return self
-    }
-  }
-}
-
-extension ComparedOrder {
-  fileprivate func known(to features: Features) -> ComparedOrder {
-    var order = features.knowsRules4 ? self : withoutProtection
-    order.resting.isQueued = false
-    return order
-  }
-}
-
-extension LedgerFact {
-  fileprivate func known(to features: Features) -> LedgerFact {
-    switch self {
-    case .listing(let listing): .listing(listing.released)
-    case .transfer(let number, let record): .transfer(number: number, record?.known(to: features))
-    case .balance, .deadline, .supply, .account, .item: self
-    }
   }
 }

@@ -5,12 +5,12 @@ import Runtime
 import Storage
 
 /// Takes one commit at a time to the journal's files on the sync thread, and times it.
-final class JournalSyncer {
+package final class JournalSyncer {
   private typealias Outcome = (error: StoreError?, ended: NIODeadline)
 
   let thread = SyncThread()
   /// An injected fault: each sync takes this much longer.
-  var delayMilliseconds: UInt64 = 0
+  package var delayMilliseconds: UInt64 = 0
   /// Called on the thread when a commit ends for which the loop has stopped waiting.
   var onLateEnd: @Sendable () -> Void = {}
   private(set) var times = CommitTimes()
@@ -19,10 +19,12 @@ final class JournalSyncer {
   var isBusy: Bool { underWay != nil }
 
   /// Whether the present commit or the last one has taken far longer than a healthy disk needs.
-  var isSlow: Bool { max(busyMilliseconds, times.lastMicroseconds / 1_000) >= SyncThread.stalledMilliseconds }
+  package var isSlow: Bool { max(busyMilliseconds, times.lastMicroseconds / 1_000) >= SyncThread.stalledMilliseconds }
 
   /// How long the commit that is under way has lasted; 0 if there is none.
-  var busyMilliseconds: UInt64 { underWay.map { UInt64((NIODeadline.now() - $0.began).nanoseconds / 1_000_000) } ?? 0 }
+  package var busyMilliseconds: UInt64 {
+    underWay.map { UInt64((NIODeadline.now() - $0.began).nanoseconds / 1_000_000) } ?? 0
+  }
 
   /// How long to wait for a commit that has just begun. After a slow one, waiting would only block the loop.
   var patienceMilliseconds: Int {

@@ -1,6 +1,5 @@
 import EventLog
 import Gossip
-import Inspect
 import Journal
 import Logging
 import NIOCore
@@ -11,6 +10,7 @@ import Runtime
 import Storage
 import StoreMaintenance
 import StoreQueries
+import StoredReplica
 
 /// A node's journal and its SQLite file, as its runtime uses them. It reports failed writes to the node, which
 /// decides what follows.
@@ -27,7 +27,7 @@ package final class NodeDisk {
   private static let smallFileMilliseconds = 250
   private static let closeMilliseconds = 10_000
 
-  private(set) var journal: OpenJournal
+  package private(set) var journal: OpenJournal
   private var thread: TableThread
   /// The thread's progress at the last `poll`.
   private(set) var report: TableThread.Report
@@ -37,7 +37,7 @@ package final class NodeDisk {
   private var isReading = false
   private let configuration: NodeConfiguration
   private let loop: any EventLoop
-  let syncer = JournalSyncer()
+  package let syncer = JournalSyncer()
   /// A present that waits until the journal has its entries.
   private var heldSave: (entries: UInt64, chore: TableThread.Chore)?
   /// The highest mark that was asked for.
@@ -48,7 +48,7 @@ package final class NodeDisk {
   private var present: () -> PresentImage? = { nil }
   private var logger: Logger { configuration.logger }
 
-  init(_ store: Store, _ configuration: NodeConfiguration, loop: any EventLoop) throws(StoreError) {
+  package init(_ store: Store, _ configuration: NodeConfiguration, loop: any EventLoop) throws(StoreError) {
     self.configuration = configuration
     self.loop = loop
     do throws(StoreError) {
@@ -80,7 +80,7 @@ package final class NodeDisk {
   }
 
   /// Replaces a damaged file.
-  func replace(by make: () throws -> Store) throws {
+  package func replace(by make: () throws -> Store) throws {
     _ = finishCommit(waiting: nil)
     closeStores(waiting: nil)
     (journal, reader, thread) = try Self.begin(try make(), configuration)
@@ -89,7 +89,7 @@ package final class NodeDisk {
   }
 
   /// Gives up on a commit that is stalled: nothing in it was acknowledged.
-  func close() {
+  package func close() {
     // The loop may be gone when it ends.
     syncer.onLateEnd = {}
     _ = finishCommit(waiting: Int(SyncThread.stalledMilliseconds))
@@ -108,7 +108,7 @@ package final class NodeDisk {
   }
 
   /// Writes a small file of the data directory. On a slow disk this returns first, and a failure is only logged.
-  func writeSmallFile(_ body: @escaping @Sendable () throws(StartError) -> Void) throws(StartError) {
+  package func writeSmallFile(_ body: @escaping @Sendable () throws(StartError) -> Void) throws(StartError) {
     let job = syncer.thread.start { () -> Result<Void, StartError> in
       do throws(StartError) { return .success(try body()) } catch { return .failure(error) }
     }
@@ -121,7 +121,7 @@ package final class NodeDisk {
 
   // MARK: Commits
 
-  var commits: CommitTimes { syncer.times }
+  package var commits: CommitTimes { syncer.times }
 
   /// Takes the result of the commit that is under way, if there is one.
   /// - Parameter milliseconds: how long to wait; nil for as long as it takes.
@@ -138,14 +138,14 @@ package final class NodeDisk {
   // MARK: The tables
 
   /// A lower bound of their progress.
-  var tables: StoreProgress { report.tables }
+  package var tables: StoreProgress { report.tables }
   /// Whether they have every commit.
   var isFiled: Bool { tables.filed == journal.number }
   /// Whether they know every void entry.
   var hasFiledCuts: Bool { !isCutting() && tables.filed >= journal.lastCut }
   var isJournalFull: Bool { journal.byteCount > Self.journalBytesMax || journal.batchCount > Self.unfiledBatchesMax }
   /// The first page damage that any reader or writer has met.
-  var pageDamage: StoreError? { reader.pageDamage ?? tables.pageDamage }
+  package var pageDamage: StoreError? { reader.pageDamage ?? tables.pageDamage }
 
   /// Fetches the thread's progress, unless a read transaction still shows an earlier state of the file.
   func poll() {
@@ -157,10 +157,10 @@ package final class NodeDisk {
 
   /// Has the thread do work that can wait. Snapshots and the present go first.
   /// - Returns: false if other work is waiting.
-  func offerUpkeep(_ chore: @escaping TableThread.Chore) -> Bool { heldSave == nil && thread.offer(chore) }
+  package func offerUpkeep(_ chore: @escaping TableThread.Chore) -> Bool { heldSave == nil && thread.offer(chore) }
 
   /// Whether `tables` shows the result of all work that was offered.
-  func hasReportedChores() -> Bool {
+  package func hasReportedChores() -> Bool {
     poll()
     return !isReading && !report.hasChore
   }
@@ -174,11 +174,11 @@ package final class NodeDisk {
 
   func reader(for _: Admission) -> StoreReader { store }
 
-  var path: String { reader.path }
+  package var path: String { reader.path }
   /// Where the tables begin; nil if that cannot be read.
-  var historyStart: HistoryStart? { try? store.historyStart() }
+  package var historyStart: HistoryStart? { try? store.historyStart() }
   /// The newest rows that a gap separates from the rest of the tables.
-  var olderHistory: HistorySpan? { try? store.historySpans().last }
+  package var olderHistory: HistorySpan? { try? store.historySpans().last }
 
   /// Undoes what other programs have changed in the tables, also while this node was stopped.
   func restoreChangedRows() {
@@ -191,7 +191,9 @@ package final class NodeDisk {
   }
 
   /// Damages the file, for a demonstration.
-  func inject<Value>(_ fault: (FaultInjector) throws -> Value) throws -> Value { try withFile { try fault($0.faults) } }
+  package func inject<Value>(_ fault: (FaultInjector) throws -> Value) throws -> Value {
+    try withFile { try fault($0.faults) }
+  }
 
   /// The file, for reading. It shows one consistent state until the loop's current task ends.
   fileprivate var store: StoreReader {

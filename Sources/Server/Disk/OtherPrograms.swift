@@ -4,7 +4,7 @@ import Primitives
 import Storage
 
 /// Watches for other programs that lock the node's file or keep a read transaction open, and logs them.
-struct OtherPrograms {
+package struct OtherPrograms {
   /// Nearly all locks are released sooner.
   private static let lockMilliseconds: Int64 = 500
   /// The node's own reads end sooner.
@@ -13,7 +13,7 @@ struct OtherPrograms {
   private let disk: NodeDisk
   private let configuration: NodeConfiguration
   /// Whether one has held the write lock for long.
-  private(set) var holdsLock = false
+  package private(set) var holdsLock = false
   /// Since when a reader keeps much in the write-ahead log.
   private var readingSince: NIODeadline?
   private var hasLongReader = false
@@ -22,10 +22,10 @@ struct OtherPrograms {
 
   init(_ disk: NodeDisk, _ configuration: NodeConfiguration) { (self.disk, self.configuration) = (disk, configuration) }
 
-  var lockText: String? { holdsLock ? disk.report.lock.map { "\($0.error)" } : nil }
+  package var lockText: String? { holdsLock ? disk.report.lock.map { "\($0.error)" } : nil }
 
   /// Says that a reader makes the write-ahead log grow, and what to do; nil if none does.
-  var longReaderText: String? {
+  package var longReaderText: String? {
     guard hasLongReader else { return nil }
     return "a reader keeps a transaction open on \(Store.fileName), so its write-ahead log has grown to "
       + "\((disk.tables.walBytes / 1_000_000).grouped) MB and grows with every order; end that query (`fuser -v "

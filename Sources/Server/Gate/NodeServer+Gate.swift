@@ -2,7 +2,6 @@ import NIOCore
 import Primitives
 import Replica
 import RialtoClient
-import Storage
 
 /// Tells the gate how far each stage has come, and clients why it has refused them.
 extension NodeServer: GateHost {
@@ -88,7 +87,7 @@ extension NodeServer: GateHost {
   }
 
   /// The reads that wait for a stamp, the final book or its hash.
-  var readsAwaitingBook: Int {
+  package var readsAwaitingBook: Int {
     let ofStamps = reads.gate.count(at: .confirmed) + reads.gate.count(at: .final)
     return ReadWorker.onLoop.reduce(ofStamps) { $0 + reads.gate.count(at: $1) }
   }
@@ -104,7 +103,7 @@ extension NodeServer: GateHost {
 
   // MARK: Refusals
 
-  func refusal(for obstacle: ReadObstacle) -> RequestRefusal {
+  package func refusal(for obstacle: ReadObstacle) -> RequestRefusal {
     switch obstacle {
     case .book(.wrong): .rebuilding
     case .book(.fetching), .book(.whole): fetchingRefusal ?? .fetchingLog
@@ -146,7 +145,16 @@ extension RequestRefusal {
   static let noTurn = crowded("for their turn")
 
   /// A queue of reads has no place for the account.
-  static func crowded(_ purpose: String) -> RequestRefusal {
+  package static func crowded(_ purpose: String) -> RequestRefusal {
     RequestRefusal(.busy, "too many reads are already waiting \(purpose); wait for answers, or try another node")
+  }
+}
+
+extension NodeServer {
+  /// Called at the end of every turn.
+  func serveReads() {
+    serveBookHash()
+    wakeReads()
+    lookIfDue()
   }
 }

@@ -4,43 +4,51 @@ import Primitives
 import RialtoClient
 
 /// What a read needs before it may be answered. `ReadGate` checks the fields in this order.
-struct ReadNeeds: Equatable {
+package struct ReadNeeds: Equatable {
   /// How long a client waits for the disk.
   static let diskPatience = TimeAmount.seconds(5)
 
   /// A position that a stage must reach.
-  struct Step: Equatable {
+  package struct Step: Equatable {
     let stage: ReadStage
     /// Nil for the stage's newest position at the moment when the earlier steps are done.
     var position: UInt64?
 
-    init(_ stage: ReadStage, _ position: UInt64? = nil) { (self.stage, self.position) = (stage, position) }
+    package init(_ stage: ReadStage, _ position: UInt64? = nil) { (self.stage, self.position) = (stage, position) }
   }
 
   /// The worst book that will do.
   var book: BookState
-  var steps: [Step] = []
+  var steps: [Step]
   /// For all steps together; nil for no limit.
-  var patience: TimeAmount? = diskPatience
+  var patience: TimeAmount?
   /// The answer says what it lacks, so the read is admitted even if a step fails.
-  var toleratesLag = false
+  var toleratesLag: Bool
   var worker: ReadWorker?
+
+  package init(
+    book: BookState, steps: [Step] = [], patience: TimeAmount? = diskPatience, toleratesLag: Bool = false,
+    worker: ReadWorker? = nil
+  ) {
+    (self.book, self.steps, self.patience) = (book, steps, patience)
+    (self.toleratesLag, self.worker) = (toleratesLag, worker)
+  }
 }
 
 extension ReadNeeds {
   /// The node has all that is final anywhere now.
-  static func majority(book: BookState) -> ReadNeeds {
+  package static func majority(book: BookState) -> ReadNeeds {
     ReadNeeds(book: book, steps: [Step(.confirmed)], patience: .milliseconds(Int64(FreshnessAnswer.waitMilliseconds)))
   }
 
   /// The tables have so many final entries and fills, and know every void entry.
-  static func tables(entries: UInt64, fills: UInt64) -> ReadNeeds {
+  package static func tables(entries: UInt64, fills: UInt64) -> ReadNeeds {
     ReadNeeds(book: .fetching, steps: [Step(.entriesInTables, entries), Step(.fillsInTables, fills), Step(.cutsFiled)])
   }
 }
 
 /// How far a node's book can be trusted, from worst to best.
-enum BookState: Comparable, CaseIterable {
+package enum BookState: Comparable, CaseIterable {
   /// It has failed verification.
   case wrong
   /// It is right, but the node has started without a log and is fetching it.
@@ -49,7 +57,7 @@ enum BookState: Comparable, CaseIterable {
 }
 
 /// Something that advances by itself, and that a read can wait for. Each case names the unit of its positions.
-enum ReadStage: CaseIterable {
+package enum ReadStage: CaseIterable {
   /// Stamps. The newest one is not final anywhere yet, so only a majority can bring the node there.
   case confirmed
   /// Stamps.
@@ -82,7 +90,7 @@ enum ReadStage: CaseIterable {
 }
 
 /// Something that serves only a few reads at a time. Accounts take turns at it.
-enum ReadWorker: CaseIterable {
+package enum ReadWorker: CaseIterable {
   /// The next look at the final book.
   case ledgerLook
   /// The same for price levels. Each such read rolls the tail back by itself, and lengthens the pause for all.

@@ -90,7 +90,7 @@ public struct NodeConfiguration: Sendable {
   }
 
   /// The credential for this node's own requests; nil if the cluster needs none.
-  func credential(expecting peer: PublicKey? = nil) -> Credential? {
+  package func credential(expecting peer: PublicKey? = nil) -> Credential? {
     isSecure || keys != nil ? Credential(node: key, expected: peer) : nil
   }
 

@@ -1,5 +1,5 @@
 /// Why a node cannot write to its disk. Meanwhile it takes no orders and has no links, but it still answers reads.
-enum DiskOutage {
+package enum DiskOutage {
   /// Lasts until the node is restarted.
   case full
   /// Another program has held the write lock for too long. Ends when the lock is released.
@@ -10,7 +10,7 @@ enum DiskOutage {
   /// Whether the node resumes without a restart.
   var isTemporary: Bool { self != .full }
 
-  var text: String {
+  package var text: String {
     switch self {
     case .full:
       "this node's disk is full: it takes no orders and serves only final data; free space, then restart it"
@@ -27,7 +27,7 @@ enum DiskOutage {
 /// The life cycle of a node.
 ///
 /// A disk outage can begin during a reload or a stop, and it outlasts both. So these phases carry it along.
-enum NodePhase: Equatable {
+package enum NodePhase: Equatable {
   /// Can transition to: `readOnly`, `reloading`, `stopping`, `halted`, `stopped` (if the start fails).
   case running
   /// The replica stands still. To its peers the node looks as if it had crashed.
@@ -51,7 +51,7 @@ enum NodePhase: Equatable {
   /// Can transition to: nothing.
   case stopped
 
-  var outage: DiskOutage? {
+  package var outage: DiskOutage? {
     switch self {
     case .running, .stopped: nil
     case .readOnly(let outage): outage
@@ -60,14 +60,14 @@ enum NodePhase: Equatable {
   }
 
   /// Whether the replica may take inputs, write and send.
-  var isActive: Bool {
+  package var isActive: Bool {
     switch self {
     case .running, .stopping(nil): true
     case .readOnly, .reloading, .stopping(.some), .halted, .stopped: false
     }
   }
 
-  var isStopping: Bool {
+  package var isStopping: Bool {
     switch self {
     case .running, .readOnly, .reloading: false
     case .stopping, .halted, .stopped: true
@@ -77,7 +77,7 @@ enum NodePhase: Equatable {
   var isReloading: Bool { if case .reloading = self { true } else { false } }
 
   /// Whether the node is neither reloading nor stopping.
-  var isServing: Bool { !isReloading && !isStopping }
+  package var isServing: Bool { !isReloading && !isStopping }
 
   // MARK: Transitions
 

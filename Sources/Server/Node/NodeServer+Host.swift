@@ -1,9 +1,7 @@
 import Glibc
 import Gossip
-import Logging
 import Membership
 import NIOCore
-import Present
 import Primitives
 import Replica
 import RialtoClient
@@ -44,7 +42,7 @@ extension NodeServer: Host {
   package func flush() { outbox.flush() }
 
   /// Crashes, for `--die-at`.
-  private func die() -> Never {
+  package func die() -> Never {
     kill(getpid(), SIGKILL)
     // The signal may take a moment, and nothing may be sent meanwhile.
     while true { pause() }
@@ -83,77 +81,9 @@ extension NodeServer: Host {
 
   package func halt(_ reason: String) { stopForGood(reason, hasFailed: true) }
 
-  package func willReadLog() {
-    tableRepair.reset(isRepairing: replica.findings.openOfBook != nil)
-    pruner.reset()
-    fetcher.reset()
-    adminFetcher.reset()
-    if tableRepair.isUnderWay { return present.reset(to: PresentState(), needsSaving: false) }
-    reads.admitOwn { [self] in
-      if present.load(restoredEntries: replica.restoredEntries, $0, logger: logger) { return }
-      present.reset(to: PresentState(finalBookOf: &replica), needsSaving: false)
-    }
-  }
-
-  package func noticed(_ notice: Notice) {
-    if configuration.diesAt == .decided, health.history.isAdmitted(by: notice), replica.leases.used > 0 { die() }
-    health.note(notice)
-    if case .entered = notice { reportDepartures() }
-    if case .finding(let finding) = notice {
-      return reads.admitOwn { [self] admission in
-        logger.error("\(FindingFormatter(replica, admission).text(of: finding))")
-      }
-    }
-    let peers = Dictionary(uniqueKeysWithValues: links.all.map { ($0.peer, name(of: $0.peer)) })
-    let text = notice.text(NoticeNames(register: replica.viewValue.register, peers: peers))
-    logger.log(level: notice.level, "\(text)")
-    if case .dropped = notice, !leaving.isHandingOver {
-      let sync = max(disk.commits.microseconds(perMille: 1_000) / 1_000, disk.syncer.busyMilliseconds)
-      meter.explainDrop(syncMilliseconds: sync)
-    }
-    if case .olderProgram(let peer) = notice { disconnect(peer, reason: "its program is too old") }
-  }
-
-  package func noticed(_ event: RuntimeEvent) {
-    switch event {
-    case .snapshotDamaged(let number, let reason):
-      logger.error("snapshot \(number) is damaged and not used: \(reason)")
-    case .baseLost: logger.error("the log is compacted and no usable snapshot is left: both are set aside")
-    case .logDamaged(let damage):
-      logger.error("log damaged, fetching it again from peers", metadata: ["damage": "\(damage)"])
-    case .earlyBatches(let origin, let count):
-      logger.info(
-        "this node stopped while catching up; fetching \(count.counted("batch")) of origin \(origin) again")
-    case .nameLost: logger.error("acknowledged entries are missing from disk: rejoining as a new origin")
-    case .logRead(let report, let snapshot):
-      logger.info(
-        "log read",
-        metadata: [
-          "entries": "\(report.entries)", "batches": "\(report.batches)", "snapshot": "\(snapshot)",
-          "address": "\(address)",
-        ])
-    case .unreadable(let reason): logger.error("cannot reread the log: \(reason)")
-    case .snapshotKept(let info):
-      logger.info("snapshot kept", metadata: ["number": "\(info.number)", "bytes": "\(info.byteCount)"])
-    case .snapshotInstalled(let info):
-      logger.notice("starting from snapshot \(info.number), which covers \(info.entries.counted("entry"))")
-    }
-  }
-}
-
-extension Notice {
-  fileprivate var level: Logger.Level {
-    switch self {
-    case .dropping(_, .stopping): .notice
-    case .bookMismatch, .fork, .attestationDiffers, .checkpointChanged, .checkpointContradicted, .fillDiffers,
-      .badSnapshot, .forkUndecided, .finding, .noOriginsLeft, .clusterFull:
-      .error
-    case .badBatch, .badSignature, .badWord, .badAddress, .quarantined, .unbelieved, .unprovenClaim, .gaveUp, .sealed,
-      .voided, .diskLost, .fillMissing, .voidTailLost, .injected, .leftOut, .sentTwice, .termOver, .dropping,
-      .dropped, .removing, .olderProgram:
-      .warning
-    case .deepRollback, .entered, .resubmitted, .needsSnapshot, .fetchesSnapshot: .notice
-    case .suspected, .heardAgain, .wedged: .info
-    }
-  }
+  package func dial(_ text: String) { delegate?.dial(text) }
+  package func left() { delegate?.left() }
+  package func willReadLog() { delegate?.willReadLog() }
+  package func noticed(_ notice: Notice) { delegate?.noticed(notice) }
+  package func noticed(_ event: RuntimeEvent) { delegate?.noticed(event) }
 }

@@ -1,5 +1,4 @@
 import NIOCore
-import Primitives
 import Replica
 import Runtime
 
@@ -20,17 +19,17 @@ extension NodeServer {
   // MARK: Turns
 
   /// Gives the replica one input. Its effects follow at the end of this turn, or at the next tick if none is urgent.
-  func input(_ input: Input) {
+  package func input(_ input: Input) {
     guard phase.isActive else { return }
     if runtime.input(input) || runtime.isWriteHeld { scheduleTurn() } else { hastenTick() }
   }
 
-  func scheduleTurn() {
+  package func scheduleTurn() {
     // Runs when everything that is readable now has been read.
     if timer.requestTurn() { loop.execute { [self] in turn() } }
   }
 
-  func turn() {
+  package func turn() {
     timer.beginTurn()
     meter.begin(.orders)
     switch phase {
@@ -38,7 +37,7 @@ extension NodeServer {
     case .readOnly, .stopping(.some):
       if resumeIfUnlocked() { return }
       serveReads()
-      serveInspections()
+      delegate?.serveInspections()
       outbox.release()
       outbox.flush()
     case .reloading, .halted, .stopped: break
@@ -53,9 +52,9 @@ extension NodeServer {
     if runtime.hasEffects || replica.hasBacklog || !awaitsBatches() { stepReplica(now: started) }
     meter.commitMicroseconds = disk.commits.lastMicroseconds
     if health.endTurn(replica) { distrustBook() }
-    compareWaitingExtents()
+    if parted.hasWaiting { delegate?.compareWaitingExtents() }
     serveReads()
-    serveInspections()
+    delegate?.serveInspections()
     let ended = NIODeadline.now()
     orders.finalize(through: replica.hasBacklog ? replica.viewStamp : replica.finalStamp, now: ended)
     outbox.flush()
@@ -115,7 +114,7 @@ extension NodeServer {
   /// Whether something besides the replica advances one step with each tick.
   private var hasWorkForTicks: Bool {
     !market.subscriptions.isEmpty || followers.hasWaiting || orders.waitingCommands > 0 || tables.isCatchingUp
-      || backup?.isUnderWay == true || fetcher.isFetching || pruner.isPruning || inspector.isWaiting
+      || delegate?.hasWorkForTicks == true
   }
 
   /// New work should not wait for an idle tick.
@@ -125,7 +124,7 @@ extension NodeServer {
     scheduleTick(milliseconds: Self.tickMilliseconds)
   }
 
-  func scheduleTick(milliseconds: Int64) {
+  package func scheduleTick(milliseconds: Int64) {
     timer.scheduleTick(milliseconds: milliseconds) { [self] in
       tick()
       if !phase.isStopping { scheduleTick(milliseconds: tickPauseMilliseconds) }
@@ -137,7 +136,7 @@ extension NodeServer {
     meter.begin(.tick)
     // Before the turn, which may take long: the loop has just read all sockets.
     closeSilentConnections()
-    shareKeys()
+    delegate?.shareKeys()
     present.tendImage()
     guard phase.outage == nil else {
       tendTables()
@@ -146,7 +145,7 @@ extension NodeServer {
     // The store records page damage seen by any reader.
     if let damage = disk.pageDamage, salvages(after: damage) { return }
     health.tick(
-      &replica, now: now(), awaitedByReads: stampAwaited(byReads: awaitedStamp),
+      &replica, now: now(), awaitedByReads: delegate?.stampAwaited(byReads: awaitedStamp),
       refusesOrders: !lostDisks.names.isEmpty)
     checkMemory()
     runtime.input(.tick)
@@ -157,7 +156,7 @@ extension NodeServer {
     meter.begin(.present)
     if isRunning { tendPresent() }
     meter.begin(.history)
-    if isRunning { tendHistory() }
+    if isRunning { delegate?.tendHistory() }
     meter.begin(.tables)
     tendTables()
     if isRunning, disk.isJournalFull {

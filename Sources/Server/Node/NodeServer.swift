@@ -6,13 +6,14 @@ import Replica
 import RialtoClient
 import Runtime
 import Storage
-import Transport
 import Wire
 
 /// One running node: a runtime on a file, sockets and the system's clock.
 ///
 /// Each part owns its state, and none refers back to the server. The extensions pass events to the parts and carry out
 /// what they return. Only this file changes the phase. Everything runs on one event loop.
+///
+/// It has the path of an order. The module `Services` starts it, and does all other work as its `NodeDelegate`.
 ///
 /// A write to a socket can close it, and the server hears of that during the write. So code that borrows the replica
 /// must not write to a socket: it returns its answer instead.
@@ -23,65 +24,50 @@ public final class NodeServer: @unchecked Sendable {
   // First, so that its offset does not change when other parts change size.
   /// Where a command on this host reaches this node.
   public let address: Address
-  let configuration: NodeConfiguration
-  let cluster: Hash256
-  let group: MultiThreadedEventLoopGroup
-  let loop: any EventLoop
-  let logger: Logger
-  /// Tells this process from others with the same key.
-  let boot = UInt64.random(in: 1 ... .max)
-  let started = NIODeadline.now()
+  package let configuration: NodeConfiguration
+  package let cluster: Hash256
+  package let group: MultiThreadedEventLoopGroup
+  package let loop: any EventLoop
+  package let logger: Logger
   private let stopped: EventLoopPromise<String?>
-  private(set) var phase = NodePhase.running
+  package private(set) var phase = NodePhase.running
+  /// Set at the start. It refers back to the server, which lets go of it when the files are closed.
+  package var delegate: (any NodeDelegate)?
 
-  let runtime: Runtime<NodeServer>
+  package let runtime: Runtime<NodeServer>
   let timer: TurnTimer
-  let meter: TurnMeter
-  let health: HealthMonitor
-  let inspector: NodeInspector
-  var memory = MemoryGuard()
+  package let meter: TurnMeter
+  package let health: HealthMonitor
+  package var memory = MemoryGuard()
 
   package let disk: NodeDisk
-  let tables: TableKeeper
-  let tableRepair: TableRepair
-  let present = NodePresent()
-  let pruner: HistoryPruner
-  let fetcher: HistoryFetcher
-  let adminFetcher: AdminFetcher
+  package let tables: TableKeeper
+  package let present = NodePresent()
 
-  let addresses: NodeAddresses
+  package let addresses: NodeAddresses
   let outbox = Outbox()
-  let connections: ConnectionTable
-  let links: PeerLinks
-  let dials: DialHistory
-  let access: AccessControl
-  let keyExchange: SharedKeyExchange?
-  let leaving = PendingLeave()
-  /// The content of the node's `AddressFile`; nil if it keeps none.
-  var savedAddresses: AddressFile?
+  package let connections: ConnectionTable
+  package let links: PeerLinks
+  package let access: AccessControl
+  package let leaving = PendingLeave()
   /// Whether the node has stopped for a cause that a restart would meet again. Read it after `waitUntilStopped`.
   package private(set) var needsOperator = false
-  let lostDisks = LostDisks()
-  let parted = PartedPeers()
-  let incidents: KnownIncidents
+  package let lostDisks = LostDisks()
+  package let parted = PartedPeers()
+  package let incidents: KnownIncidents
 
-  let sessions: ClientSessions
-  let orders: OrderIntake
+  package let sessions: ClientSessions
+  package let orders: OrderIntake
   let market = MarketSubscriptions()
-  let followers: FinalSubscriptions
-  let reads: Gatekeeper
-  var looks = FinalLooks()
+  package let followers: FinalSubscriptions
+  package let reads: Gatekeeper
+  package var looks = FinalLooks()
   var hashPause = HashPause()
-  let auditor = FundsAuditor()
-  var tradesHash = TradesHashReader()
+  package let auditor = FundsAuditor()
+  package var tradesHash = TradesHashReader()
   let slicer: TimeSlicer
-  let peerQueries: PeerQueries
-  /// The newest backup that a client has asked for.
-  var backup: BackupSender?
-  /// The content of the node's `LastBackupFile`.
-  var lastBackupMilliseconds: UInt64 = 0
 
-  private init(
+  package init(
     configuration: NodeConfiguration, group: MultiThreadedEventLoopGroup, meter: TurnMeter, disk: NodeDisk,
     settings: ReplicaConfiguration, addresses: NodeAddresses, expelled: [PublicKey], incidents: KnownIncidents
   ) {
@@ -96,22 +82,14 @@ public final class NodeServer: @unchecked Sendable {
     self.meter = meter
     slicer = TimeSlicer(on: loop)
     health = HealthMonitor(configuration)
-    inspector = NodeInspector(name: configuration.name)
     sessions = ClientSessions(outbox: outbox, logger: logger)
     orders = OrderIntake(gatherMicroseconds: configuration.gatherMicroseconds) { [sessions] in sessions[$0]?.holder }
     connections = ConnectionTable(sessions: sessions, logger: logger)
     links = PeerLinks(outbox: outbox)
-    dials = DialHistory(logger: logger)
     access = AccessControl(configuration, expelled: expelled, sessions: sessions)
-    keyExchange = SharedKeyExchange(configuration, access: access)
     reads = Gatekeeper(directory: configuration.dataDirectory, on: loop)
     tables = TableKeeper(disk, configuration)
     followers = FinalSubscriptions(present: present)
-    peerQueries = PeerQueries(configuration, group: group)
-    tableRepair = TableRepair(disk, tables, reads, peerQueries, logger: logger)
-    pruner = HistoryPruner(disk, configuration)
-    adminFetcher = AdminFetcher(disk, peerQueries, logger: logger)
-    fetcher = HistoryFetcher(disk, peerQueries, logger: logger)
     runtime.host = self
     reads.node = self
     links.isHeardByOthers = { [unowned self] in runtime.isHeardByOthers($0, inLast: $1) }
@@ -134,98 +112,9 @@ public final class NodeServer: @unchecked Sendable {
   /// The credential for this node's own requests; nil if the cluster needs none.
   package var credential: Credential? { configuration.credential() }
 
-  var replica: Replica {
+  package var replica: Replica {
     _read { yield runtime.replica }
     _modify { yield &runtime.replica }
-  }
-
-  // MARK: Starting
-
-  /// Opens the store, reads the log and listens.
-  /// - Throws: `StartError`; nothing is left running.
-  public static func start(_ configuration: NodeConfiguration) async throws -> NodeServer {
-    let meter = TurnMeter(logger: configuration.logger)
-    let group = MultiThreadedEventLoopGroup(numberOfThreads: 1, metricsDelegate: meter)
-    let relay = AcceptRelay()
-    do {
-      let listeners: Listeners
-      do {
-        listeners = try await Listeners.open(
-          on: configuration.listen, group: group, onFailure: { relay.server?.cannotAccept($0) }
-        ) { relay.accept($0) }
-      } catch {
-        throw StartError(
-          "cannot listen on \(configuration.listen): \(Sockets.reason(error)). Try another --listen, or port 0",
-          isOfAddress: true)
-      }
-      let opening = group.next().submit {
-        let server = try open(
-          configuration, group: group, meter: meter, addresses: NodeAddresses(listeners, configuration))
-        relay.server = server
-        return server
-      }
-      return try await opening.get()
-    } catch {
-      try? await group.shutdownGracefully()
-      throw error
-    }
-  }
-
-  /// Runs on the event loop, because a store belongs to one thread.
-  private static func open(
-    _ configuration: NodeConfiguration, group: MultiThreadedEventLoopGroup, meter: TurnMeter, addresses: NodeAddresses
-  ) throws -> NodeServer {
-    let expelled = try ExpelledFile.load(configuration.dataDirectory)
-    let incidents = try KnownIncidents(configuration)
-    if configuration.isSecure { try SecureFile(in: configuration.dataDirectory).create() }
-    let (disk, settings) = try DiskLoader(configuration, addresses).open(on: group.next())
-    let server = NodeServer(
-      configuration: configuration, group: group, meter: meter, disk: disk, settings: settings, addresses: addresses,
-      expelled: expelled, incidents: incidents)
-    do {
-      try server.recoverAtStart(settings)
-    } catch {
-      _ = server.closeFiles()
-      server.stopped.fail(error)
-      throw error
-    }
-    server.health.start(isNew: disk.tables.heads.isEmpty && server.replica.member == nil)
-    addresses.warnIfOnlyLoopback()
-    server.endTransitionIfDone()
-    if server.access.policy.isInTransition {
-      server.logger.warning("this node admits members without --secure until it has seen all members secure")
-    }
-    if configuration.remembersAddresses {
-      server.savedAddresses = AddressFile.load(from: configuration.dataDirectory) ?? AddressFile(port: 0)
-      server.rememberAddresses()
-    }
-    server.lastBackupMilliseconds = LastBackupFile(in: configuration.dataDirectory).load()
-    server.beginSharingKeys()
-    server.scheduleTick(milliseconds: 0)
-    return server
-  }
-
-  /// Page damage may show only while the log is read.
-  private func recoverAtStart(_ settings: ReplicaConfiguration) throws {
-    do {
-      try recover(settings)
-    } catch {
-      guard let damage = DiskLoader.damage(error) ?? disk.pageDamage else { throw error }
-      try replaceStore(after: damage)
-      phase.endReload()
-      try recover(try loader.settings(from: disk))
-    }
-  }
-
-  private var loader: DiskLoader { DiskLoader(configuration, addresses) }
-
-  private func recover(_ settings: ReplicaConfiguration) throws {
-    restoreChangedRows()
-    try runtime.begin(without: try runtime.recover(settings))
-    replica.beginTurn()
-    meter.onPoll = { [weak runtime] in runtime?.replica.beginTurn() }
-    health.resetHistory(replica.status)
-    reportDepartures()
   }
 
   // MARK: Reloading
@@ -234,6 +123,9 @@ public final class NodeServer: @unchecked Sendable {
     phase.beginReload()
     loop.execute { [self] in reloadFromDisk() }
   }
+
+  /// The start has salvaged the file itself, so a reload that was scheduled for that has nothing to do.
+  package func cancelReload() { phase.endReload() }
 
   /// Replaces the replica with one that is loaded from disk, as a restart would.
   func reloadFromDisk() {
@@ -248,7 +140,7 @@ public final class NodeServer: @unchecked Sendable {
     followers.removeAll()
     phase.endReload()
     do {
-      try recover(try loader.settings(from: disk))
+      try delegate?.recover()
     } catch {
       fail("cannot read the log: \(error)")
     }
@@ -256,7 +148,7 @@ public final class NodeServer: @unchecked Sendable {
 
   /// Schedules a salvage of the file and a reload, if the error means that pages are damaged.
   /// - Returns: whether it does.
-  func salvages(after error: StoreError) -> Bool {
+  package func salvages(after error: StoreError) -> Bool {
     // After page damage a store refuses all writes, and that error hides the cause.
     let error = disk.pageDamage ?? error
     guard error.needsSalvage, !phase.isStopping else { return false }
@@ -266,19 +158,13 @@ public final class NodeServer: @unchecked Sendable {
       // The start may have salvaged the file meanwhile.
       guard phase.isReloading else { return }
       do {
-        try replaceStore(after: error)
+        try delegate?.replaceStore(after: error)
       } catch {
         return fail("\(error)")
       }
       reloadFromDisk()
     }
     return true
-  }
-
-  private func replaceStore(after error: StoreError) throws {
-    runtime.dropEverything()
-    reads.forgetFile()
-    try disk.replace { try loader.salvage(after: error) }
   }
 
   // MARK: Disk outages
@@ -346,7 +232,7 @@ public final class NodeServer: @unchecked Sendable {
   private func handOver() {
     guard !phase.isStopping, leaving.beginHandOver() else { return }
     guard phase == .running else { return stopNow(nil) }
-    rememberAddresses()
+    delegate?.rememberAddresses()
     // Orders that were gathered are taken while the node still writes.
     if orders.waitingCommands > 0 { turn() }
     input(.handOver)
@@ -361,13 +247,13 @@ public final class NodeServer: @unchecked Sendable {
   func fail(_ reason: String) { stopNow(reason, hasFailed: true) }
 
   /// Stops for a cause that only an operator can remove.
-  func stopForGood(_ reason: String, hasFailed: Bool = false) {
+  package func stopForGood(_ reason: String, hasFailed: Bool = false) {
     needsOperator = true
     stopNow(reason, hasFailed: hasFailed)
   }
 
   /// - Parameter reason: nil if the node was asked to stop.
-  func stopNow(_ reason: String?, hasFailed: Bool = false) {
+  package func stopNow(_ reason: String?, hasFailed: Bool = false) {
     if let reason { logger.critical("stopping: \(reason)") }
     guard phase.beginStop(hasFailed: hasFailed) else { return }
     // The tables may stay behind: the next start derives the missing rows from the log.
@@ -396,24 +282,20 @@ public final class NodeServer: @unchecked Sendable {
     }
   }
 
+  package func abandonStart(after error: any Error) {
+    _ = closeFiles()
+    stopped.fail(error)
+  }
+
   /// - Returns: false if they were already closed.
   private func closeFiles() -> Bool {
     guard phase.endStop() else { return false }
-    backup?.end(.shuttingDown, "this node is stopping")
+    delegate?.endBackup(.shuttingDown, "this node is stopping")
     slicer.stop()
     reads.close()
-    keyExchange?.file.close()
+    delegate?.closeFiles()
     disk.close()
+    delegate = nil
     return true
-  }
-}
-
-/// Hands accepted channels to the server. Until it exists they are closed, and the other side retries.
-private final class AcceptRelay: @unchecked Sendable {
-  /// Set and read on the event loop only.
-  weak var server: NodeServer?
-
-  func accept(_ channel: any Channel) {
-    if let server { server.accept(channel) } else { channel.close(promise: nil) }
   }
 }

@@ -1,22 +1,23 @@
 import OrderBook
 import Primitives
+import Replica
 
 /// The incidents that a node knows besides those of its book: its cluster's restore, and the set-backs in its file.
 ///
 /// The file holds a lock until its entry is final. Before rules 5 there is no such entry.
-final class KnownIncidents {
+package final class KnownIncidents {
   /// An `Incident`.
-  static let frameType: UInt8 = 0x3b
+  package static let frameType: UInt8 = 0x3b
 
   private let file: IncidentFile
   private let restore: Incident?
   /// Reconciled ones too, so that their evidence never locks again.
-  private(set) var setBacks: [Incident]
+  package private(set) var setBacks: [Incident]
   private var isSaved = true
   /// The newest open set-back that the node's log has named.
-  var announced: Incident?
+  package var announced: Incident?
 
-  init(_ configuration: NodeConfiguration) throws(StartError) {
+  package init(_ configuration: NodeConfiguration) throws(StartError) {
     file = IncidentFile(in: configuration.dataDirectory)
     restore = configuration.genesis.restores.last.map {
       Incident(since: $0.completeThrough, evidence: $0.floor, through: $0.floor, survivor: nil)
@@ -25,13 +26,13 @@ final class KnownIncidents {
   }
 
   /// - Returns: whether it is news.
-  func add(_ incident: Incident) -> Bool {
+  package func add(_ incident: Incident) -> Bool {
     guard !incident.isRestore, !setBacks.contains(incident) else { return false }
     (setBacks, isSaved) = (setBacks.suffix(IncidentRecord.countMax - 1) + [incident], false)
     return true
   }
 
-  func saveIfNeeded() throws(StartError) {
+  package func saveIfNeeded() throws(StartError) {
     if !isSaved { try file.save(setBacks) }
     isSaved = true
   }
@@ -48,5 +49,24 @@ final class KnownIncidents {
     let reconciled = covering.count
     for incident in all where !covering.contains(where: { $0.covers(incident) }) { covering.append(incident) }
     return Array(covering[reconciled...])
+  }
+}
+
+extension NodeServer {
+  /// Empty while the book is wrong: the node then takes no commands, and answers no lookups.
+  package var openIncidents: [Incident] {
+    guard replica.healthState.serves else { return [] }
+    let final = replica.finalKey.stamp
+    return replica.withBook { incidents.open(in: $0, finalThrough: final, of: cluster) }
+  }
+
+  package var openSetBacks: [Incident] { wasEverSetBack ? openIncidents.filter { !$0.isRestore } : [] }
+
+  var wasEverSetBack: Bool {
+    !incidents.setBacks.isEmpty || replica.withBook { $0.incidentRecords.contains { !$0.incident.isRestore } }
+  }
+
+  package var logsIncidents: Bool {
+    replica.adoptedRules >= .budgets && replica.withBook { $0.incidentRecords.count < IncidentRecord.countMax }
   }
 }

@@ -4,15 +4,13 @@ import NIOCore
 import Primitives
 import Replica
 import RialtoClient
-import Transport
-import Wire
 
 /// Tells a lost majority of disks from nodes that are only down: waiting helps in one case, and never in the other.
 ///
 /// A node that cannot join says so on its links. It stands for a lost disk if a member has its key or its name.
-final class LostDisks {
+package final class LostDisks {
   /// `name prefixed`. The sender is no member, wants to be one, and hears no majority.
-  static let frameType: UInt8 = 0x3d
+  package static let frameType: UInt8 = 0x3d
   /// A claim is repeated every second, and counts for this long.
   private static let claimSeconds: Int64 = 3
   /// Two members replace a lost disk by themselves, within this time.
@@ -21,11 +19,11 @@ final class LostDisks {
   private var claims: [PublicKey: (name: String, at: NIODeadline)] = [:]
   private var lostSince: NIODeadline?
   /// The words of a node of the cluster that a restore has made of this one, until a majority is heard again.
-  var replacement: String?
+  package var replacement: String?
   /// The members whose disks are gone or were set back; empty unless the others are too few for a majority.
-  private(set) var names: [String] = []
+  package private(set) var names: [String] = []
 
-  func note(_ key: PublicKey, waitsAs name: String, at now: NIODeadline) {
+  package func note(_ key: PublicKey, waitsAs name: String, at now: NIODeadline) {
     if claims[key] != nil || claims.count < Limits.membersMax { claims[key] = (name, now) }
   }
 
@@ -33,7 +31,7 @@ final class LostDisks {
   ///   - linked: the keys of the nodes that run: this one and its peers.
   ///   - setBack: peers that have continued from older copies. One is enough, because that took a majority.
   /// - Returns: whether the loss of the majority is news.
-  func review(_ view: ViewValue, linked: [PublicKey], setBack: [PublicKey], at now: NIODeadline) -> Bool {
+  package func review(_ view: ViewValue, linked: [PublicKey], setBack: [PublicKey], at now: NIODeadline) -> Bool {
     claims = claims.filter { now - $0.value.at < .seconds(Self.claimSeconds) }
     let lost = view.members.map { view.origins[$0.origin.int] }.filter { member in
       claims[member.publicKey] != nil || setBack.contains(member.publicKey)
@@ -51,7 +49,7 @@ final class LostDisks {
 
 extension NodeServer {
   /// Why no order can become final, and what helps; nil unless waiting does not.
-  var lastingObstacle: String? {
+  package var lastingObstacle: String? {
     if let replacement = lostDisks.replacement { return replacement }
     guard !lostDisks.names.isEmpty else { return nil }
     let start =
@@ -65,44 +63,8 @@ extension NodeServer {
     return text.utf8.count <= Limits.reasonBytesMax ? text : advice("DIR")
   }
 
-  /// Called every second.
-  func watchForLostDisks(at now: NIODeadline) {
-    let view = replica.viewValue
-    if replica.hearsMajority { lostDisks.replacement = nil }
-    // A joiner of a restored cluster knows only the old founders at first.
-    guard view.number > 0 || configuration.genesis.restores.isEmpty else { return }
-    if configuration.wantsMembership, replica.member == nil, !replica.hearsMajority {
-      lostDisks.note(configuration.key.publicKey, waitsAs: name, at: now)
-      var body = ByteWriter()
-      body.writeText(name)
-      // Earlier versions end a link at a frame that they do not know.
-      for (peer, link) in links.all where replica.rules(of: peer) ?? .first > .first {
-        link.write(ByteBuffer(bytes: [UInt8].frame(type: LostDisks.frameType, body: body.bytes)))
-        link.flush()
-      }
-    }
-    // They count as heard for a moment after their first frames.
-    let setBack = !replica.hearsMajority || roster.isMajority(parted.setBack) ? parted.setBack : []
-    if lostDisks.review(view, linked: connectedKeys, setBack: setBack, at: now), let text = lastingObstacle {
-      logger.critical("\(text)")
-    }
-  }
-
-  func noteIfReplaced(_ refusal: Refusal) {
-    guard refusal.code == .cluster, refusal.text.contains(Refusal.restoreWords), !replica.hearsMajority
-    else { return }
-    lostDisks.replacement = refusal.text
-  }
-
   /// The refusal of reads while a new node fetches the log; nil if it has it.
   var fetchingRefusal: RequestRefusal? {
     health.isFetchingLog(replica) ? lastingObstacle.map { RequestRefusal(.notReady, $0) } ?? .fetchingLog : nil
-  }
-
-  func receiveLostDisk(_ body: ByteBuffer, from key: PublicKey) throws(CodecError) {
-    let name = try Array(body.readableBytesView).decode { (reader) throws(CodecError) in
-      try reader.readText("name", max: Limits.nameBytesMax)
-    }
-    lostDisks.note(key, waitsAs: name, at: .now())
   }
 }

@@ -1,18 +1,17 @@
 import Logging
 import Membership
-import NIOCore
 import Primitives
 import Transport
 import Wire
 
 /// Where a node listens, and which address it advertises to whom.
-struct NodeAddresses {
-  let listeners: Listeners
+package struct NodeAddresses {
+  package let listeners: Listeners
   private let configuration: NodeConfiguration
   /// From `--advertise`.
   private let advertised: Address?
 
-  init(_ listeners: Listeners, _ configuration: NodeConfiguration) {
+  package init(_ listeners: Listeners, _ configuration: NodeConfiguration) {
     (self.listeners, self.configuration) = (listeners, configuration)
     advertised = configuration.advertise.map { Address(host: $0.host, port: $0.port == 0 ? listeners.port : $0.port) }
   }
@@ -25,7 +24,7 @@ struct NodeAddresses {
   }
 
   /// The address to advertise before there are connections; nil if they have to show it.
-  var initial: Address? {
+  package var initial: Address? {
     if let address = advertised ?? listeners.only { return address }
     // Nodes on this host see it under loopback, which other hosts cannot dial.
     return listeners.isWildcard ? HostAddress.find().map { Address(host: $0.description, port: listeners.port) } : nil
@@ -46,7 +45,7 @@ struct NodeAddresses {
   }
 
   /// Warns if the host name to listen on resolves only to loopback.
-  func warnIfOnlyLoopback() {
+  package func warnIfOnlyLoopback() {
     let host = configuration.listen.host
     guard HostReach(host: host) == .network, listeners.hosts.allSatisfy(\.isLoopback) else { return }
     configuration.logger.warning(
@@ -57,7 +56,7 @@ struct NodeAddresses {
   // MARK: Over a connection
 
   /// Where the other side of a connection can dial this node; nil if it cannot.
-  func advertised(over connection: Connection) -> Address? {
+  package func advertised(over connection: Connection) -> Address? {
     if let advertised { return isReachable(advertised, over: connection) ? advertised : nil }
     guard let seen = listeners.address(seenAs: connection.local) ?? listeners.only else { return nil }
     return isReachable(seen, over: connection) ? seen : nil
@@ -72,7 +71,7 @@ struct NodeAddresses {
   }
 
   /// The addresses of both ends, as far as a link shows them.
-  func ends(of connection: Connection) -> LinkEnds {
+  package func ends(of connection: Connection) -> LinkEnds {
     var ends = LinkEnds(isSameHost: connection.isOnSameHost, isOneOfSeveral: connection.isOneOfSeveral)
     if advertised == nil, listeners.only == nil, let seen = advertised(over: connection) {
       ends.here = seen.description
@@ -96,23 +95,8 @@ struct NodeAddresses {
 
 extension Connection {
   /// Loopback leads from one side to the other.
-  var isOnSameHost: Bool {
+  package var isOnSameHost: Bool {
     guard let remote = remote.flatMap({ IPAddress($0.host) }) else { return false }
     return remote.isLoopback || remote == local
-  }
-}
-
-extension NodeServer {
-  /// Saves the addresses if they have changed.
-  func rememberAddresses() {
-    guard let old = savedAddresses else { return }
-    var new = AddressFile(port: addresses.listeners.port)
-    for (origin, node) in roster.members where node.publicKey != configuration.key.publicKey {
-      let key = node.publicKey.description
-      new.members[key] = replica.address(of: origin) ?? old.members[key]
-    }
-    guard new != old else { return }
-    savedAddresses = new
-    new.save(in: configuration.dataDirectory, logger: logger)
   }
 }

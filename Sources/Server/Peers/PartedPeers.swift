@@ -1,27 +1,28 @@
-import EventLog
 import Gossip
-import Membership
 import NIOCore
 import Primitives
 import Replica
 import Transport
-import Wire
 
 /// The peers whose final history contradicts this node's, because a majority was set back to older copies.
 ///
 /// Both sides ignore each other's frames, so neither history gets entries or views of the other.
 /// - Source: `docs/internals/views.md`, rule 40.
-final class PartedPeers {
+package final class PartedPeers {
   /// The extent of one process of a member.
-  struct Testimony {
-    let key: PublicKey
-    let boot: UInt64
-    let origin: OriginIndex
-    let extent: FinalExtent
+  package struct Testimony {
+    package let key: PublicKey
+    package let boot: UInt64
+    package let origin: OriginIndex
+    package let extent: FinalExtent
+
+    package init(key: PublicKey, boot: UInt64, origin: OriginIndex, extent: FinalExtent) {
+      (self.key, self.boot, self.origin, self.extent) = (key, boot, origin, extent)
+    }
   }
 
   /// A `FinalExtent`.
-  static let frameType: UInt8 = 0x3c
+  package static let frameType: UInt8 = 0x3c
   /// Nodes that were set back make something final soon after their start, perhaps after a link has come up.
   private static let repeatSeconds: Int64 = 30
   /// The peers that get each repeat, until one has parted. Any one node of the other side reveals the contradiction.
@@ -34,107 +35,34 @@ final class PartedPeers {
   /// The last extents that were ahead of this node. Their senders may be gone when it passes them.
   private var waiting: [PublicKey: Testimony] = [:]
 
-  var hasWaiting: Bool { !waiting.isEmpty }
+  package var hasWaiting: Bool { !waiting.isEmpty }
 
   /// The peers that lack final entries of this node.
-  var setBack: [PublicKey] { peers.filter(\.value.wasSetBack).map(\.key) }
+  package var setBack: [PublicKey] { peers.filter(\.value.wasSetBack).map(\.key) }
 
-  func contains(_ link: Connection) -> Bool {
+  package func contains(_ link: Connection) -> Bool {
     !peers.isEmpty && link.established?.publicKey.flatMap { peers[$0]?.boot } == link.tag
   }
 
   /// The peers that are told the extent again.
-  func dueRepeats(among linked: @autoclosure () -> [PeerIndex], at now: NIODeadline) -> [PeerIndex] {
+  package func dueRepeats(among linked: @autoclosure () -> [PeerIndex], at now: NIODeadline) -> [PeerIndex] {
     guard now < repeatsUntil else { return [] }
     return peers.isEmpty ? Array(linked().shuffled().prefix(Self.repeatFanout)) : linked()
   }
 
   /// - Returns: whether it is the first, so that all other peers are to be compared too.
-  func add(_ key: PublicKey, boot: UInt64, wasSetBack: Bool, at now: NIODeadline) -> Bool {
+  package func add(_ key: PublicKey, boot: UInt64, wasSetBack: Bool, at now: NIODeadline) -> Bool {
     let isFirst = peers.isEmpty
     if isFirst { repeatsUntil = now + .seconds(Self.repeatSeconds) }
     peers[key] = (boot, wasSetBack)
     return isFirst
   }
 
-  func remove(_ key: PublicKey) { peers[key] = nil }
+  package func remove(_ key: PublicKey) { peers[key] = nil }
 
-  func wait(with testimony: Testimony) { waiting[testimony.key] = testimony }
+  package func wait(with testimony: Testimony) { waiting[testimony.key] = testimony }
 
-  func hasWaiting(through stamp: Stamp) -> Bool { waiting.values.contains { $0.extent.newest <= stamp } }
+  package func hasWaiting(through stamp: Stamp) -> Bool { waiting.values.contains { $0.extent.newest <= stamp } }
 
-  func takeWaiting() -> [Testimony] { Array(exchange(&waiting, with: [:]).values) }
-}
-
-extension NodeServer {
-  /// MUST directly follow the peer's version, so that it precedes the answers to the peer's other messages.
-  func sendExtent(to peer: PeerIndex) {
-    guard mayTestify, let link = links[peer], let extent = replica.finalExtent else { return }
-    // Earlier versions end a link at a frame that they do not know. A peer's extent may precede its version.
-    guard replica.rules(of: peer) ?? .first >= .shares || parted.contains(link) else { return }
-    link.write(ByteBuffer(bytes: [UInt8].frame(type: PartedPeers.frameType, body: extent.bytes)))
-    link.flush()
-  }
-
-  /// Called every second.
-  func repeatExtent(at now: NIODeadline) {
-    for peer in parted.dueRepeats(among: replica.connectedPeers, at: now) { sendExtent(to: peer) }
-  }
-
-  func receiveExtent(_ frame: Frame, from peer: PeerIndex, over link: Connection) throws(CodecError) {
-    let theirs = try frame.decode(FinalExtent.init(from:))
-    guard let key = link.established?.publicKey, let origin = replica.origin(of: peer) else { return }
-    parted.remove(key)
-    compare(PartedPeers.Testimony(key: key, boot: link.tag, origin: origin, extent: theirs), isFresh: true)
-  }
-
-  /// Called in every turn, before reads are answered.
-  func compareWaitingExtents() {
-    guard parted.hasWaiting, parted.hasWaiting(through: replica.finalThrough) else { return }
-    for testimony in parted.takeWaiting() { compare(testimony, isFresh: false) }
-  }
-
-  /// Whether a later entry has the sequence of one that is final there. The extents alone miss that if both histories
-  /// have entries in the last second of the other one.
-  private func hasReusedSequence(of theirs: FinalExtent) -> Bool {
-    let end = max(theirs.newest, theirs.through)
-    // A peer that is only a moment behind has missed no restart.
-    guard theirs.newest > .zero, replica.newestFinalStamp.milliseconds > end.milliseconds + 100 else { return false }
-    return theirs.logs.ends.contains { replica.isFinal($0) && storedStamp(of: $0) ?? .zero > end }
-  }
-
-  private func storedStamp(of dot: Dot) -> Stamp? {
-    guard dot.sequence > disk.base(of: dot.origin)?.head.sequence ?? 0 else { return nil }
-    let range = LogRange(origin: dot.origin, from: dot.sequence, through: dot.sequence)
-    guard let sealed = disk.soundBatches(range, chainStart: replica.chainStart(of: dot.origin), bytesMax: 1).first,
-      let batch = try? Batch.decode(sealed, previous: .zero, SHA256()), batch.firstSequence <= dot.sequence
-    else { return nil }
-    return batch.entries.dropFirst(Int(dot.sequence - batch.firstSequence)).first?.stamp
-  }
-
-  private func compare(_ testimony: PartedPeers.Testimony, isFresh: Bool) {
-    guard let own = replica.finalExtent else { return parted.wait(with: testimony) }
-    let theirs = testimony.extent
-    if own.through < theirs.newest { parted.wait(with: testimony) }
-    // An extent leaves out retired logs.
-    let isCutOff = theirs.logs.ends.contains { replica.end(ofSealed: $0.origin) ?? .max < $0.sequence }
-    let isLacking = own.omits(theirs) || own.through >= theirs.newest && (isCutOff || hasReusedSequence(of: theirs))
-    let wasSetBack = isFresh && theirs.omits(own)
-    guard wasSetBack || isLacking else { return }
-    let isFirst = parted.add(testimony.key, boot: testimony.boot, wasSetBack: wasSetBack, at: .now())
-    let other = replica.registered(testimony.origin)?.name ?? "a member"
-    if wasSetBack {
-      logger.error("\(other) has continued from an older copy, without entries that are final here; it is ignored")
-    }
-    if isLacking {
-      logger.error(
-        """
-        \(other) has final entries that this node's history lacks, and is ignored. Once withdrawals are reconciled, \
-        it can rejoin with an empty directory
-        """)
-      lockPayouts(for: own.incident(shownBy: theirs, of: testimony.origin))
-    }
-    for (peer, link) in links.all where isFirst || link.established?.publicKey == testimony.key { sendExtent(to: peer) }
-    watchForLostDisks(at: .now())
-  }
+  package func takeWaiting() -> [Testimony] { Array(exchange(&waiting, with: [:]).values) }
 }

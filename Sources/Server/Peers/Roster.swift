@@ -7,14 +7,14 @@ import RialtoClient
 ///
 /// It has the form of a key that nobody holds, and is stored and passed on in the list of expelled keys. So earlier
 /// versions carry it along. It bars nobody, because a node that joins again has a new origin.
-enum Departure {
+package enum Departure {
   private static let prefix = Array("rialto: this origin has left: ".utf8)
 
-  static func mark(of origin: OriginIndex) -> PublicKey? {
+  package static func mark(of origin: OriginIndex) -> PublicKey? {
     PublicKey(bytes: prefix + [UInt8(truncatingIfNeeded: origin.int >> 8), UInt8(truncatingIfNeeded: origin.int)])
   }
 
-  static func origin(of mark: PublicKey) -> OriginIndex? {
+  package static func origin(of mark: PublicKey) -> OriginIndex? {
     guard isMark(mark) else { return nil }
     return OriginIndex(UInt32(mark.bytes[prefix.count]) << 8 | UInt32(mark.bytes[prefix.count + 1]))
   }
@@ -23,22 +23,22 @@ enum Departure {
 }
 
 /// Current, former and dropped members, as they follow from a view and the list of expelled keys.
-struct Roster {
-  typealias Node = (origin: OriginIndex, node: RegisteredOrigin)
+package struct Roster {
+  package typealias Node = (origin: OriginIndex, node: RegisteredOrigin)
 
-  let view: ViewValue
-  let expelled: [PublicKey]
+  package let view: ViewValue
+  package let expelled: [PublicKey]
   /// Lower origins are of the cluster from which this one was restored.
   var firstOrigin = OriginIndex(0)
 
   /// The members of the view that have neither left nor been expelled.
-  var members: [Node] {
+  package var members: [Node] {
     view.members.compactMap { member in view.register[member.origin].map { (member.origin, $0) } }
       .filter { !expelled.contains($0.1.publicKey) && Departure.mark(of: $0.0).map(expelled.contains) != true }
   }
 
   /// The origins that have left, and the last ones of expelled nodes.
-  var departed: [OriginIndex] {
+  package var departed: [OriginIndex] {
     expelled.compactMap { Departure.origin(of: $0) ?? view.register.index(of: $0) }
   }
 
@@ -46,7 +46,7 @@ struct Roster {
   private var nodes: [Node] { view.register.newest.filter { $0 >= firstOrigin }.map { ($0, view.origins[$0.int]) } }
 
   /// One for each key that may return, oldest first.
-  var formerMembers: [RegisteredOrigin] {
+  package var formerMembers: [RegisteredOrigin] {
     let others = Set(members.map(\.node.publicKey) + expelled)
     return nodes.map(\.node).filter { !others.contains($0.publicKey) }
   }
@@ -54,7 +54,7 @@ struct Roster {
   /// The last origin of each node that the view has removed, and that has neither left nor been expelled; newest first.
   ///
   /// A node that has joined under the name of an earlier one replaces it.
-  var dropped: [Node] {
+  package var dropped: [Node] {
     let gone = Set(expelled)
     var names = Set<String>()
     return nodes.reversed().compactMap { origin, node in
@@ -68,13 +68,13 @@ struct Roster {
   }
 
   /// The mark by which the node with this key records its own departure.
-  func departureMark(of key: PublicKey) -> PublicKey? {
+  package func departureMark(of key: PublicKey) -> PublicKey? {
     view.register.index(of: key).flatMap(Departure.mark(of:))
   }
 
   /// The marks that record the departure of a node that is down.
   /// - Parameter connected: the keys of this node and of its linked peers.
-  func departureMarks(named name: String, connected: [PublicKey]) throws(RequestRefusal) -> [PublicKey] {
+  package func departureMarks(named name: String, connected: [PublicKey]) throws(RequestRefusal) -> [PublicKey] {
     guard view.origins.contains(where: { $0.name == name }) else {
       throw RequestRefusal(.notFound, "no member ever had that name: see `rialto status --cluster`")
     }
@@ -89,14 +89,14 @@ struct Roster {
     return (named + dropped.filter { $0.node.name == name }).compactMap { Departure.mark(of: $0.origin) }
   }
 
-  func isMajority(_ keys: [PublicKey]) -> Bool {
+  package func isMajority(_ keys: [PublicKey]) -> Bool {
     members.count { keys.contains($0.node.publicKey) } > view.members.count / 2
   }
 
   /// The keys of all nodes that were ever admitted under a name, and of connected invitees with their tickets. A former
   /// member may also be named by its id.
   /// - Parameter links: the key and principal of each linked peer.
-  func keysToExpel(
+  package func keysToExpel(
     named name: String, own: PublicKey, links: [(key: PublicKey?, principal: Principal?)]
   ) throws(RequestRefusal) -> [PublicKey] {
     let named = view.origins.dropFirst(firstOrigin.int).filter { $0.name == name }
@@ -120,9 +120,9 @@ struct Roster {
 }
 
 extension Replica {
-  var isOnlyMember: Bool { member != nil && viewValue.members.count == 1 }
+  package var isOnlyMember: Bool { member != nil && viewValue.members.count == 1 }
 }
 
 extension RegisteredOrigin {
-  var shortID: String { origin.node.hash.prefix(12) }
+  package var shortID: String { origin.node.hash.prefix(12) }
 }

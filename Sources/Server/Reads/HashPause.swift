@@ -41,7 +41,9 @@ extension NodeServer {
   }
 
   /// What a read needs that names the book hash.
-  func bookHash(of book: BookState) -> ReadNeeds { ReadNeeds(book: book, worker: isBookHashReady() ? nil : .bookHash) }
+  package func bookHash(of book: BookState) -> ReadNeeds {
+    ReadNeeds(book: book, worker: isBookHashReady() ? nil : .bookHash)
+  }
 
   /// Does a slice or a read. Called in every turn.
   func serveBookHash() {

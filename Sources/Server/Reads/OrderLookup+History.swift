@@ -4,11 +4,10 @@ import Present
 import Primitives
 import Replica
 import RialtoClient
-import Storage
 
 /// Questions about final orders and trades.
 extension OrderLookup {
-  func answer(_ question: HistoryQuestion, _ replica: borrowing Replica) throws -> ReadPlan {
+  package func answer(_ question: HistoryQuestion, _ replica: borrowing Replica) throws -> ReadPlan {
     switch question {
     case .checkpoints(let last): return .answer(checkpoints(through: last, replica).answer)
     case .holdings: return .answer(try holdings().answer)
@@ -122,7 +121,9 @@ extension OrderLookup {
   }
 
   /// The newest trades, newest first. Those of the tentative tail come before the final ones, unless `isFinal`.
-  func newestTrades(_ symbol: Symbol?, _ count: Int, isFinal: Bool, _ replica: borrowing Replica) throws -> ReadPlan {
+  package func newestTrades(
+    _ symbol: Symbol?, _ count: Int, isFinal: Bool, _ replica: borrowing Replica
+  ) throws -> ReadPlan {
     let dot = symbol.flatMap { replica.instrument($0) }
     if let symbol, dot == nil { throw RequestRefusal(.unknownSymbol, "no instrument \(symbol)") }
     let tentative = (isFinal ? [] : replica.tentativeTrades(of: dot, newest: count)).map { fill, stamp in
@@ -160,9 +161,4 @@ extension MarketTrade {
 
 extension HistoryAnswer {
   fileprivate var answer: QueryAnswer { .record(bytes) }
-}
-
-extension Stamp {
-  /// `2026-11-21T22:19:07Z`, rounded up.
-  var utcText: String { UTCTime.text(seconds: milliseconds / 1_000 + 1) }
 }

@@ -1,13 +1,11 @@
 import OrderBook
-import Present
 import Primitives
 import Replica
 import RialtoClient
-import Storage
 
 /// Questions about final order lists. Memory has every open one.
 extension OrderLookup {
-  func answer(_ question: ListQuestion, _ replica: borrowing Replica) throws -> ReadPlan {
+  package func answer(_ question: ListQuestion, _ replica: borrowing Replica) throws -> ReadPlan {
     switch question {
     case .one(let reference):
       let found = try list(reference, replica).map { [$0] } ?? []
@@ -87,17 +85,5 @@ extension ListPage {
     self.init(lists.map { ListDetail($0, symbol($0.instrument)) })
   }
 
-  fileprivate var answer: QueryAnswer { .record(bytes) }
-}
-
-extension ListQuestion {
-  /// Asks a peer the same question.
-  func forward(to client: RialtoClient) async throws -> QueryAnswer {
-    let page = try await client.lists(self)
-    // The peer may be behind this node, or may know the list only from a snapshot, too.
-    if case .one = self, page.lists.first?.stamp ?? .zero == .zero {
-      throw ClientError.requestRefused(RequestRefusal(.notFound, "no such list"))
-    }
-    return page.answer
-  }
+  package var answer: QueryAnswer { .record(bytes) }
 }

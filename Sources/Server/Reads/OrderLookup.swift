@@ -1,5 +1,3 @@
-import EventLog
-import Membership
 import OrderBook
 import Present
 import Primitives
@@ -19,7 +17,7 @@ struct FoundOrder {
 }
 
 /// How to answer a read.
-enum ReadPlan {
+package enum ReadPlan {
   case answer(QueryAnswer)
   /// The answer says that the order or list does not exist.
   case deny(QueryAnswer)
@@ -30,12 +28,12 @@ enum ReadPlan {
 }
 
 /// A lookup needs rows whose search may take long. The search runs on another thread, and then the lookup runs again.
-struct TableSearch: Error {
-  let run: @Sendable (StoreReader, inout SearchedRows) throws -> Void
+package struct TableSearch: Error {
+  package let run: @Sendable (StoreReader, inout SearchedRows) throws -> Void
 }
 
 /// The results of one lookup's searches.
-struct SearchedRows: Sendable {
+package struct SearchedRows: Sendable {
   /// An order's fills in the tables.
   struct Fills {
     let all: [StoredFill]
@@ -56,17 +54,24 @@ struct SearchedRows: Sendable {
   var fills: [Dot: Fills] = [:]
   /// An order may trade faster than its fills can be searched, so the searches are limited.
   var fillSearchesLeft = 3
+
+  package init() {}
 }
 
 /// Looks up the orders and trades of one account. Memory has every open order; the tables have older ones.
 ///
 /// On the loop it reads only single rows by their keys. Its methods throw `TableSearch` for other rows, and also
 /// `HistoryGap`, `RequestRefusal` and `StoreError`.
-struct OrderLookup {
+package struct OrderLookup {
   let account: AccountID
   let present: NodePresent
   let admission: Admission
-  var searched = SearchedRows()
+  let searched: SearchedRows
+
+  package init(account: AccountID, present: NodePresent, admission: Admission, searched: SearchedRows = SearchedRows())
+  {
+    (self.account, self.present, self.admission, self.searched) = (account, present, admission, searched)
+  }
 
   func symbol(of instrument: Dot, _ replica: borrowing Replica) -> Symbol? {
     present.state.symbol(of: instrument) ?? replica.withBook { $0.listing(instrument) }?.instrument.symbol
@@ -75,9 +80,11 @@ struct OrderLookup {
   /// The account has no older order.
   var earliest: Stamp { present.state.earliestOrder(of: account) }
 
-  func missingText(isFinal: Bool) -> String { "no such order of account \(account)\(isFinal ? " is final" : "")" }
+  package func missingText(isFinal: Bool) -> String {
+    "no such order of account \(account)\(isFinal ? " is final" : "")"
+  }
 
-  func order(_ reference: OrderReference, isFinal: Bool, _ replica: borrowing Replica) throws -> ReadPlan {
+  package func order(_ reference: OrderReference, isFinal: Bool, _ replica: borrowing Replica) throws -> ReadPlan {
     if case .dot(let named) = reference, let end = replica.end(ofSealed: named.origin), named.sequence > end,
       try resolve(named, replica).dot == named, try voidOrder(named, replica) == nil
     {
@@ -100,7 +107,7 @@ struct OrderLookup {
       ? .askPeers(fallback: .order(detail)) : .answer(.order(detail))
   }
 
-  func openOrders(after: Dot, isFinal: Bool, _ replica: inout Replica) -> QueryAnswer {
+  package func openOrders(after: Dot, isFinal: Bool, _ replica: inout Replica) -> QueryAnswer {
     let (stamp, count) = (replica.viewStamp, ClientLimits.ordersPerPageMax + 1)
     let orders: [(state: OrderState, isFinal: Bool)] =
       isFinal
@@ -321,7 +328,7 @@ struct OrderLookup {
   }
 
   /// The order that a dot stands for now: another one if that was void and was sent again, or only repeats it.
-  func resolve(_ dot: Dot, _ replica: borrowing Replica) throws -> (dot: Dot, isRepetition: Bool) {
+  package func resolve(_ dot: Dot, _ replica: borrowing Replica) throws -> (dot: Dot, isRepetition: Bool) {
     let known = try present.state.order(dot)?.state ?? admission.tables.order(dot)
     let remembered = replica.withBook { $0.order(account: account, named: dot) }
     if known != nil || replica.entry(dot) != nil {

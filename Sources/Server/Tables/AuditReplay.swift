@@ -1,5 +1,4 @@
 import EventLog
-import Inspect
 import OrderBook
 import Primitives
 import Replica
@@ -42,7 +41,7 @@ struct AuditReplay: ~Copyable {
     let effortEnd = replay.effort + Self.effortMax
     while recorder.run.items.count < count, applied < 8 * count {
       let batch = try reader.next()
-      if let damage = reader.report.damages.first { throw Inconclusive("it is damaged: \(damage)") }
+      if let damage = reader.report.damages.first { throw ReplayFailure(description: "it is damaged: \(damage)") }
       guard let batch, batch.firstKey <= final else {
         // Nothing that is final comes before what is read later.
         let end = OrderKey(stamp: final.stamp, origin: OriginIndex(final.origin.value + 1))
@@ -68,4 +67,9 @@ struct AuditReplay: ~Copyable {
       run.append(dot: dot, entry: entry, events: events)
     }
   }
+}
+
+/// Why the tables cannot be derived from the log yet.
+struct ReplayFailure: Error, CustomStringConvertible {
+  let description: String
 }

@@ -1,7 +1,4 @@
-import EventLog
-import Inspect
 import Primitives
-import Replica
 import Resources
 import Storage
 
@@ -57,7 +54,7 @@ struct AuditWriter: ~Copyable {
       if let state = try? store.reader.contents(of: snapshot) { return AuditReplay(from: state) }
     }
     guard store.reader.logBase.isEmpty else {
-      throw Inconclusive("the log does not reach back to the end of the tables")
+      throw ReplayFailure(description: "the log does not reach back to the end of the tables")
     }
     return AuditReplay(from: nil)
   }

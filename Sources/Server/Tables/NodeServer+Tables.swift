@@ -1,8 +1,4 @@
-import EventLog
-import Inspect
 import NIOCore
-import Present
-import Primitives
 import Replica
 import RialtoClient
 import Storage
@@ -10,16 +6,12 @@ import Storage
 /// Passes final entries to the present, the subscribers and the tables.
 extension NodeServer {
   /// A read-only node cannot undo the changes of other programs.
-  func restoreChangedRows() { if phase.outage == nil { disk.restoreChangedRows() } }
+  package func restoreChangedRows() { if phase.outage == nil { disk.restoreChangedRows() } }
 
-  func collectFinal() {
+  package func collectFinal() {
     guard replica.finalRunCount > 0 else { return }
     let run = replica.takeFinalRun()
-    if let rewind = run.rewind { tableRepair.begin(at: rewind.snapshot) }
-    guard !tableRepair.isUnderWay else {
-      _ = tables.append(run)
-      return tableRepair.keep(run)
-    }
+    if delegate?.takeForRepair(run) == true { return }
     present.bounds.areTablesNear = tables.backlog.isKeeping
     present.bounds.stored = (disk.tables.counts.entries, disk.tables.counts.fills)
     let encoded = present.take(run, room: followers.room)
@@ -35,21 +27,8 @@ extension NodeServer {
   func distrustBook() {
     market.dropTrades()
     disk.forgetPresent()
-    backup?.end(.rebuilding, RequestRefusal.rebuilding.text)
+    delegate?.endBackup(.rebuilding, RequestRefusal.rebuilding.text)
     for session in market.removeAll() + followers.removeAll() { session.drop(ClientError.wrongBookGoodbye) }
-  }
-
-  private func tendRepair() {
-    let peers = replica.isOnlyMember ? nil : reachablePeers
-    let isLogSound = !replica.findings.findings.contains { $0.cause == .logDamage && $0.state.isOpen }
-    switch tableRepair.tend(finalEntries: replica.finalEntries, peers: peers, isLogSound: isLogSound) {
-    case nil: break
-    case .lostSnapshot?: input(.rewindFailed)
-    case .corrected(let rows)?: input(.rowsCorrected(rows))
-    case .finished(let state)?:
-      present.reset(to: state ?? PresentState(finalBookOf: &replica), needsSaving: true)
-      replica.noteTablesDerived()
-    }
   }
 
   // MARK: Ticks
@@ -57,14 +36,9 @@ extension NodeServer {
   /// Saves the present, and fetches a complete one from a peer if this one began with a snapshot.
   func tendPresent() {
     collectFinal()
-    if replica.isBookProven, isRunning { tendRepair() }
+    if replica.isBookProven, isRunning { delegate?.tendRepair() }
     guard replica.healthState.serves, isRunning else { return }
-    if present.beginAsking(at: .now()) {
-      peerQueries.fetchPresent(from: reachablePeers) { [self] fetched in
-        present.endAsking(with: fetched, at: .now())
-        scheduleTurn()
-      }
-    }
+    if present.beginAsking(at: .now()) { delegate?.fetchPresent() }
     if let before = present.adopt() {
       logger.info("balances, candles and the times of open orders have come from another member")
       followers.resubscribe(after: before)
@@ -87,7 +61,7 @@ extension NodeServer {
     wakeReads()
     if isDiskAwaited { tables.hurry() }
     if tables.takeCheck(at: now) { restoreChangedRows() }
-    let stored = tendBackup(at: now)
+    let stored = delegate?.tendBackup(at: now) ?? runtime.storedFinal
     disk.releaseSave(storedEntries: stored.entries)
     var onProgress: (@Sendable () -> Void)?
     if isDiskAwaited {

@@ -10,7 +10,7 @@ import Storage
 ///
 /// No order waits for it. It has no clock, and works when the node wakes it. For rare changes the node borrows the
 /// store.
-final class TableThread: @unchecked Sendable {
+package final class TableThread: @unchecked Sendable {
   /// How far it has come.
   struct Report: Sendable {
     var tables: StoreProgress
@@ -40,7 +40,7 @@ final class TableThread: @unchecked Sendable {
   /// On full processors the event loop goes first. With a much lower priority, other programs could starve the tables.
   private static let niceness: Int32 = 5
 
-  typealias Chore = @Sendable (Store) throws(StoreError) -> Void
+  package typealias Chore = @Sendable (Store) throws(StoreError) -> Void
 
   // Used by this thread, or by the node while it has borrowed them.
   private let store: Store

@@ -4,23 +4,25 @@ import Transport
 import Wire
 
 /// Authenticates one connection during its handshake, and remembers its principal.
-final class Authenticator: HandshakeGate, @unchecked Sendable {
+package final class Authenticator: HandshakeGate, @unchecked Sendable {
   private unowned let connection: Connection
   private unowned let access: AccessControl
   private let cluster: () -> (view: ViewValue, now: UInt64)
-  private(set) var principal = Principal.anonymous
+  package private(set) var principal = Principal.anonymous
   private(set) var isDenied = false
 
   /// - Parameter cluster: the current view, and the cluster's time in milliseconds since 1970.
-  init(_ connection: Connection, _ access: AccessControl, cluster: @escaping () -> (view: ViewValue, now: UInt64)) {
+  package init(
+    _ connection: Connection, _ access: AccessControl, cluster: @escaping () -> (view: ViewValue, now: UInt64)
+  ) {
     (self.connection, self.access, self.cluster) = (connection, access, cluster)
   }
 
-  func evidence(for peer: Hello, binding: Hash256) -> [UInt8] {
+  package func evidence(for peer: Hello, binding: Hash256) -> [UInt8] {
     peer.sender.role == .member ? access.policy.evidence : []
   }
 
-  func examine(_ peer: Hello, _ evidence: [UInt8], binding: Hash256?) throws(Refusal) -> [UInt8] {
+  package func examine(_ peer: Hello, _ evidence: [UInt8], binding: Hash256?) throws(Refusal) -> [UInt8] {
     let (policy, (view, now)) = (access.policy, cluster())
     var reply: [UInt8] = []
     do throws(Denial) {
@@ -40,7 +42,7 @@ final class Authenticator: HandshakeGate, @unchecked Sendable {
     return reply
   }
 
-  func confirm(_ reply: [UInt8], of peer: Hello, binding: Hash256?) throws(Refusal) {}
+  package func confirm(_ reply: [UInt8], of peer: Hello, binding: Hash256?) throws(Refusal) {}
 
   /// Checks that the connection may stay, and updates its principal.
   func review(_ view: ViewValue, now: UInt64) throws(Denial) {
@@ -50,5 +52,5 @@ final class Authenticator: HandshakeGate, @unchecked Sendable {
 }
 
 extension Connection {
-  var authenticator: Authenticator? { gate as? Authenticator }
+  package var authenticator: Authenticator? { gate as? Authenticator }
 }

@@ -114,7 +114,8 @@ package final class JournalFiles: @unchecked Sendable {
   /// Finds the commits after one, as `JournalScan` does.
   /// - Returns: with them, `damagedJournal` or `missingJournal` if there may have been more.
   /// - Complexity: O(bytes of all segments).
-  package func scan(id: UInt64, after filed: UInt64) throws(StoreError) -> (places: [JournalPlace], fault: StoreError?) {
+  package func scan(id: UInt64, after filed: UInt64) throws(StoreError) -> (places: [JournalPlace], fault: StoreError?)
+  {
     var scan = JournalScan(id: id, after: filed)
     let segments = try segments()
     for segment in segments { try read(segment, nil).withUnsafeBytes { scan.read(segment: segment, $0) } }

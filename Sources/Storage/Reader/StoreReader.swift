@@ -43,7 +43,8 @@ public final class StoreReader {
   var tape = TradesHasher()
   package let sha = SHA256()
 
-  package init(_ database: SQLiteConnection, identity: StoreIdentity, lender: AnyObject?, countsPrevented: Bool = true) {
+  package init(_ database: SQLiteConnection, identity: StoreIdentity, lender: AnyObject?, countsPrevented: Bool = true)
+  {
     (self.database, self.identity, self.lender, self.countsPrevented) = (database, identity, lender, countsPrevented)
   }
 
@@ -109,7 +110,9 @@ public final class StoreReader {
   package func note(base: LogBase, of origin: OriginIndex) { logBases[origin] = base }
   package func note(snapshots kept: [SnapshotInfo]) { snapshots = kept }
   package func note(journalFault fault: StoreError?) { journalFault = fault }
-  package func noteChainStarts(_ start: (OriginIndex) -> Hash256) { for key in heads.keys { chainStarts[key] = start(key) } }
+  package func noteChainStarts(_ start: (OriginIndex) -> Hash256) {
+    for key in heads.keys { chainStarts[key] = start(key) }
+  }
   func advanceAudit(to state: AuditState) { audit = state }
   package func forgetTradesHash() { tape = TradesHasher() }
 

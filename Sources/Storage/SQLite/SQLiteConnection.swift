@@ -77,7 +77,9 @@ package final class SQLiteConnection {
     return statement
   }
 
-  package func run(_ sql: String, _ values: [any SQLiteValue] = []) throws(StoreError) { try statement(sql).run(values) }
+  package func run(_ sql: String, _ values: [any SQLiteValue] = []) throws(StoreError) {
+    try statement(sql).run(values)
+  }
 
   /// All rows of the result.
   package func rows<Value>(

@@ -84,7 +84,9 @@ package final class SQLiteStatement {
   /// The bit pattern: SQLite has no unsigned integers. Stamps stay positive until the year 6429.
   @inline(__always) package func bits(_ column: CInt) -> UInt64 { UInt64(bitPattern: int(column)) }
   @inline(__always) package func isNull(_ column: CInt) -> Bool { sqlite3_column_type(handle, column) == SQLITE_NULL }
-  @inline(__always) package func isInteger(_ column: CInt) -> Bool { sqlite3_column_type(handle, column) == SQLITE_INTEGER }
+  @inline(__always) package func isInteger(_ column: CInt) -> Bool {
+    sqlite3_column_type(handle, column) == SQLITE_INTEGER
+  }
 
   /// Valid until the next step or reset.
   @inline(__always) func raw(_ column: CInt) -> UnsafeRawBufferPointer {
@@ -117,7 +119,9 @@ protocol SQLiteInteger: SQLiteValue {
 }
 
 extension SQLiteInteger {
-  package func bind(to statement: OpaquePointer, at place: CInt) -> CInt { sqlite3_bind_int64(statement, place, stored) }
+  package func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
+    sqlite3_bind_int64(statement, place, stored)
+  }
 }
 
 extension Int64: SQLiteInteger { package var stored: Int64 { self } }

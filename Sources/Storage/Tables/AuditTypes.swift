@@ -10,7 +10,9 @@ package enum AuditDot {
   package static let sequenceMax = UInt64(originFactor - 1)
 
   /// Whether a dot can be written; a million entries a second reach the end after three years.
-  package static func canEncode(_ dot: Dot) -> Bool { dot.sequence <= sequenceMax && dot.origin.int < Limits.originsMax }
+  package static func canEncode(_ dot: Dot) -> Bool {
+    dot.sequence <= sequenceMax && dot.origin.int < Limits.originsMax
+  }
 
   /// - Returns: 0, which names nothing, for a dot that no entry has: clients may name whatever they like.
   package static func encode(_ dot: Dot) -> Int64 {

@@ -32,7 +32,8 @@ extension StoreSchema {
     """
 
   /// Follows a dot: it is that of an order of the list `l`.
-  package static let isOfListSQL = "BETWEEN l.dot - CASE l.kind WHEN \(ListKind.otoco.rawValue) THEN 3 ELSE 2 END AND l.dot - 1"
+  package static let isOfListSQL =
+    "BETWEEN l.dot - CASE l.kind WHEN \(ListKind.otoco.rawValue) THEN 3 ELSE 2 END AND l.dot - 1"
   /// Completes `SELECT …` to read the orders `o` of the list `l`.
   package static let ordersOfListSQL = "FROM orders o WHERE o.dot \(isOfListSQL)"
 }

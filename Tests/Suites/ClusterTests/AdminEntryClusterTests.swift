@@ -4,6 +4,7 @@ import RialtoClient
 import Testing
 
 @testable import Server
+@testable import Services
 
 /// Real nodes that say who changed what.
 @Suite(.endsIfItHangs) struct AdminEntryClusterTests {

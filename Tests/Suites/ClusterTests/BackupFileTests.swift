@@ -6,6 +6,7 @@ import Primitives
 import Storage
 import Testing
 
+@testable import Backups
 @testable import Provisioning
 @testable import Server
 

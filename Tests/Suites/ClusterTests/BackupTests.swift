@@ -7,8 +7,10 @@ import Storage
 import Synchronization
 import Testing
 
+@testable import Backups
 @testable import Provisioning
 @testable import Server
+@testable import Services
 
 /// Backups of running nodes.
 @Suite(.endsIfItHangs) struct BackupTests {

@@ -6,6 +6,7 @@ import Testing
 
 @testable import Inspect
 @testable import Server
+@testable import Services
 @testable import Storage
 
 /// Keeps rules 5 from version 0.4.0, and nothing else.

@@ -4,6 +4,7 @@ import OrderBook
 import Primitives
 import Testing
 
+@testable import Exporting
 @testable import Server
 @testable import Storage
 @testable import StoreMaintenance

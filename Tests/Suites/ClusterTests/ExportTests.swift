@@ -2,6 +2,7 @@ import Foundation
 import RialtoClient
 import Testing
 
+@testable import Exporting
 @testable import Server
 
 /// `rialto export` with real nodes.

@@ -3,9 +3,12 @@ import EventLog
 import OrderBook
 import Primitives
 import RialtoClient
+import StoredReplica
 import Testing
 
+@testable import Exporting
 @testable import Server
+@testable import Services
 @testable import Storage
 @testable import StoreMaintenance
 

@@ -5,8 +5,11 @@ import Primitives
 import RialtoClient
 import Testing
 
+@testable import Exporting
 @testable import Server
+@testable import Services
 @testable import Storage
+@testable import StoreMaintenance
 @testable import StoreQueries
 
 /// Tables that drop old rows, or fetch them from other tables, say what whole tables say.

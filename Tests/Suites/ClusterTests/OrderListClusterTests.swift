@@ -5,6 +5,7 @@ import RialtoClient
 import Testing
 
 @testable import Server
+@testable import Services
 
 /// Lists and trailing stops at real nodes.
 @Suite(.endsIfItHangs) struct OrderListClusterTests {

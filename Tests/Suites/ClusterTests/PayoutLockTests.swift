@@ -6,6 +6,7 @@ import RialtoClient
 import Testing
 
 @testable import Server
+@testable import Services
 
 /// A node is handed the evidence here. `SetBackTests` lets it find that.
 @Suite(.endsIfItHangs) struct PayoutLockTests {
@@ -18,7 +19,7 @@ import Testing
   }
 
   private func lock(_ server: NodeServer, at stamp: UInt64) async throws {
-    try await server.loop.submit { server.lockPayouts(for: incident(at: stamp)) }.get()
+    try await server.loop.submit { server.services.lockPayouts(for: incident(at: stamp)) }.get()
   }
 
   @Test func aTransferIsToldOnlyOnceItsFinalityIsOnDisk() async throws {
@@ -87,5 +88,12 @@ import Testing
         await #expect(throws: ClientError.self) { try await client.execute(forged) }
       }
     }
+  }
+}
+
+extension NodeServer {
+  fileprivate var services: NodeServices {
+    guard let services = delegate as? NodeServices else { preconditionFailure("the node has stopped") }
+    return services
   }
 }

@@ -4,6 +4,7 @@ import RialtoClient
 import Testing
 
 @testable import Server
+@testable import Services
 
 @Suite(.endsIfItHangs) struct PeerQueriesTests {
   @Test func aBusyMemberIsToldFromOneThatLacksTheAnswerOrFails() async throws {

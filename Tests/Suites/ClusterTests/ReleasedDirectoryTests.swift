@@ -10,6 +10,7 @@ import Testing
 import Wire
 
 @testable import Server
+@testable import Services
 
 /// Every later version opens what a released one has written, and answers from it as that one did.
 ///

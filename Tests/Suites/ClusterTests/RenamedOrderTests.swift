@@ -4,6 +4,7 @@ import Present
 import Primitives
 import RialtoClient
 import Server
+import StoredReplica
 import Testing
 
 @testable import Storage

@@ -1,8 +1,10 @@
 import Primitives
 import Testing
 
+@testable import Backups
 @testable import RialtoClient
 @testable import Server
+@testable import Services
 
 /// The merge of the keys that members share, and their file.
 @Suite struct SharedKeyMergeTests {

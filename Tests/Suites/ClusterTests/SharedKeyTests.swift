@@ -7,6 +7,7 @@ import Wire
 
 @testable import Provisioning
 @testable import Server
+@testable import Services
 
 /// Account keys that are changed at one member, and reach the other members and the gateways.
 @Suite(.endsIfItHangs) struct SharedKeyTests {

@@ -4,6 +4,7 @@ import TestSupport
 import Testing
 
 @testable import Commands
+@testable import Exporting
 @testable import Server
 @testable import Storage
 

@@ -2,6 +2,7 @@ import Formats
 import Foundation
 import Inspect
 import RialtoClient
+import StoredReplica
 import Testing
 
 @testable import Replica

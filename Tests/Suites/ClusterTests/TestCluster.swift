@@ -10,6 +10,7 @@ import Testing
 import Wire
 
 @testable import Server
+@testable import Services
 
 /// Nodes of one cluster in this process, over loopback, in a temporary directory.
 final class TestCluster: Sendable {

@@ -3,13 +3,11 @@ import EventLog
 import Foundation
 import OrderBook
 import Primitives
+@_exported import TestSupport
 import Testing
 
 @testable import Storage
 @testable import StoreMaintenance
-
-@_exported import TestSupport
-
 
 /// A node's directory.
 extension TemporaryDirectory {

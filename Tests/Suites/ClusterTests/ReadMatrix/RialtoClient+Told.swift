@@ -2,7 +2,9 @@ import Inspect
 import Present
 import RialtoClient
 
+@testable import Exporting
 @testable import Server
+@testable import Services
 @testable import Storage
 
 /// Asks any query. A new case needs a line in these switches, and a row in `MatrixItems.queries` if it reads.

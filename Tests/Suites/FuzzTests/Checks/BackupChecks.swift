@@ -2,6 +2,7 @@ import Primitives
 import RialtoClient
 import Storage
 
+@testable import Backups
 @testable import Provisioning
 @testable import Server
 

@@ -1,3 +1,4 @@
+import Exporting
 import Primitives
 import Server
 

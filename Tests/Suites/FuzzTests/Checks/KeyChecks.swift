@@ -2,6 +2,7 @@ import Primitives
 import RialtoClient
 
 @testable import Server
+@testable import Services
 
 /// The messages with which members, administrators and gateways share account keys.
 enum KeyChecks {

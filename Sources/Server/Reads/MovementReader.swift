@@ -1,0 +1,151 @@
+import OrderBook
+import Primitives
+import RialtoClient
+import Storage
+import StoreQueries
+
+/// Reads one page of an account's movements from the tables. It merges the account's fills and its lists of transfers.
+package struct MovementReader {
+  private typealias Movement = AccountStatement.Movement
+
+  /// The next rows of one list.
+  private struct Part {
+    var rows: [(place: MovementPlace, movements: [Movement])] = []
+    /// The list may have more rows after this place; nil if it has none.
+    var reached: MovementPlace?
+  }
+
+  private static let lists: [(list: TransferList, rank: MovementPlace.Rank)] = [
+    (.deposits, .deposit), (.paymentsIn, .paymentIn), (.paymentsOut, .paymentOut), (.withdrawals, .withdrawal),
+  ]
+
+  let store: StoreReader
+  let range: MovementRange
+  /// The rows of one list that a page reads.
+  var rowsMax: Int
+
+  package init(store: StoreReader, range: MovementRange, rowsMax: Int = 600) {
+    (self.store, self.range, self.rowsMax) = (store, range, rowsMax)
+  }
+
+  /// - Returns: `movements`, or `historyBegins` if the range starts too early for these tables.
+  /// - Throws: `HistoryGap.behind`.
+  package func answer() throws -> MoneyAnswer {
+    // An account cannot trade before its first money has come.
+    let funded = range.account == .fees ? Stamp.zero : try firstCredit() ?? Stamp(.max)
+    let start = max(range.after, MovementPlace(funded))
+    guard store.counts().entries >= range.point.entries || store.auditPosition.stamp >= range.before else {
+      throw HistoryGap.behind(entries: range.point.entries)
+    }
+    guard start.stamp < range.before else { return .movements(MovementPage()) }
+    if let beginning = try store.historyBeginning(asking: start.stamp), beginning.fills > 0 {
+      return .historyBegins(beginning.stamp, lasting: beginning.stamp)
+    }
+    let parts = try Self.lists.map { try transfers($0.list, $0.rank) } + [fills(after: start)]
+    return .movements(Self.merge(parts))
+  }
+
+  private static func merge(_ parts: [Part]) -> MovementPage {
+    let reached = parts.compactMap(\.reached).min()
+    var page = MovementPage()
+    for row in parts.flatMap(\.rows).sorted(by: { $0.place < $1.place }) where row.place <= reached ?? row.place {
+      guard page.movements.count + row.movements.count <= MovementPage.countMax else { return page }
+      page.movements += row.movements
+      page.next = row.place
+    }
+    page.next = reached
+    return page
+  }
+
+  // MARK: Transfers
+
+  private func firstCredit() throws -> Stamp? {
+    try [TransferList.deposits, .paymentsIn].compactMap {
+      try store.transfers($0, of: range.account, after: (.zero, 0), count: 1).first?.stamp
+    }.min()
+  }
+
+  private func transfers(_ list: TransferList, _ rank: MovementPlace.Rank) throws -> Part {
+    let after = range.after
+    let dot = rank == after.rank ? after.row : rank.rawValue < after.rank.rawValue ? UInt64.max : 0
+    var part = Part()
+    for record in try store.transfers(list, of: range.account, after: (after.stamp, dot), count: rowsMax) {
+      guard record.stamp < range.before, OrderKey(stamp: record.stamp, origin: record.entry.origin) <= range.point.key
+      else { break }
+      let place = MovementPlace(record.stamp, rank, row: UInt64(clamping: RowKey(record).dot))
+      part.rows.append((place, [movement(of: record)]))
+    }
+    if part.rows.count == rowsMax { part.reached = part.rows.last?.place }
+    return part
+  }
+
+  private func movement(of record: TransferRecord) -> Movement {
+    let transfer = record.transfer
+    let isCredit = transfer.to == range.account
+    let other = isCredit ? transfer.from : transfer.to
+    let kind: AccountStatement.Kind = other != nil ? .payment : isCredit ? .deposit : .withdrawal
+    var movement = Movement(record.stamp, kind, transfer.asset, transfer.amount, isCredit: isCredit)
+    (movement.entry, movement.transferID, movement.otherAccount) = (record.entry, transfer.id, other)
+    return movement
+  }
+
+  // MARK: Fills
+
+  /// - Precondition: `start` is before the end of the range.
+  private func fills(after start: MovementPlace) throws -> Part {
+    let passed: UInt64 =
+      switch start.rank {
+      case .deposit, .paymentIn: try store.firstFill(notBefore: start.stamp) - 1
+      case .fill: start.row
+      case .paymentOut, .withdrawal: try store.firstFill(notBefore: Stamp(start.stamp.value + 1)) - 1
+      }
+    let last = min(range.point.fills, try store.firstFill(notBefore: range.before) - 1)
+    guard passed < last else { return Part() }
+    let found = try store.fundedFills(of: range.account, passed + 1...last, count: rowsMax)
+    var part = Part(reached: found.reached.map { MovementPlace($0.stamp, .fill, row: $0.number) })
+    var instruments: [Dot: Instrument] = [:]
+    for owned in found.fills {
+      let (fill, dot) = (owned.fill, owned.fill.instrument)
+      if instruments[dot] == nil { instruments[dot] = try store.listing(dot)?.instrument }
+      guard let instrument = instruments[dot], let movements = movements(of: owned, in: instrument) else {
+        throw StoreError.damagedAudit(table: "fills", column: "instrument")
+      }
+      part.rows.append((MovementPlace(fill.stamp, .fill, row: fill.number), movements))
+    }
+    return part
+  }
+
+  /// The taker's come first, since the rebate is paid from its fee.
+  /// - Returns: nil if no ledger can hold such a fill.
+  private func movements(of owned: OwnedFill, in instrument: Instrument) -> [Movement]? {
+    let (fill, ticks, lots) = (owned.fill, owned.fill.priceTicks, owned.fill.quantityLots)
+    guard let funding = instrument.funding, let quantity = Amount(lots: UInt128(lots.magnitude), of: instrument.lot),
+      let value = instrument.amount(ofValue: fill.value)
+    else { return nil }
+    var all: [Movement] = []
+    func add(_ kind: AccountStatement.Kind, _ money: (asset: Asset, amount: Amount)?, isCredit: Bool, order: Dot?) {
+      guard let money, money.amount > .zero else { return }
+      var movement = Movement(fill.stamp, kind, money.asset, money.amount, isCredit: isCredit)
+      (movement.entry, movement.trade, movement.symbol) = (order, fill.number, instrument.symbol)
+      all.append(movement)
+    }
+    let (base, quote) = ((asset: funding.base, amount: quantity), (asset: funding.quote, amount: value))
+    for (owner, side, rate) in [
+      (owned.taker, fill.takerSide, fill.fees.taker), (owned.maker, fill.takerSide.opposite, fill.fees.maker),
+    ] where range.account == owner.account || range.account == .fees {
+      let fee = rate.commission(for: side, priceTicks: ticks, quantityLots: lots, in: instrument)
+      let rebate = rate.rebate(for: side, priceTicks: ticks, quantityLots: lots, in: instrument)
+      if range.account == owner.account {
+        let kind: AccountStatement.Kind = side == .buy ? .buy : .sell
+        add(kind, side == .buy ? base : quote, isCredit: true, order: owner.order)
+        add(kind, side == .buy ? quote : base, isCredit: false, order: owner.order)
+        add(.fee, fee, isCredit: false, order: owner.order)
+        add(.rebate, rebate, isCredit: true, order: owner.order)
+      }
+      guard range.account == .fees else { continue }
+      add(.fee, fee, isCredit: true, order: nil)
+      add(.rebate, rebate, isCredit: false, order: nil)
+    }
+    return all
+  }
+}

@@ -1,0 +1,37 @@
+import EventLog
+import Primitives
+import Replica
+import Storage
+
+/// Store operations that need the replica's types, which the store does not know.
+extension StoreReader {
+  /// Decodes and verifies a snapshot of this store's cluster.
+  package func contents(of snapshot: Snapshot) throws(CodecError) -> SnapshotContents {
+    try SnapshotContents(snapshot.info, snapshot.bytes, cluster: identity.cluster, origins: Limits.originsMax)
+  }
+
+  /// Whether a repair of the book has not ended, so that the tables may hold false rows.
+  package var isUnderRepair: Bool { (try? record(RecordKey.findings).map(FindingLog.init(bytes:)))?.openOfBook != nil }
+
+  /// Whether a snapshot covers every entry that the log has dropped.
+  package func isCovered(by snapshot: Snapshot) -> Bool {
+    logBase.enumerated().allSatisfy { place, dropped in
+      dropped == 0 || place < snapshot.bases.count && snapshot.bases[place].head.sequence >= dropped
+    }
+  }
+}
+
+extension StoreLog {
+  /// Replaces the table of checkpoints and the record of the newest one.
+  package func rewrite(_ checkpoints: CheckpointList) throws(StoreError) {
+    let records = checkpoints.newest.map { [(key: RecordKey.checkpoint, value: $0.bytes)] } ?? []
+    try commit(batches: [], records: records, checkpoints: checkpoints)
+  }
+}
+
+extension SnapshotContents {
+  package var auditSeed: AuditSeed {
+    let counts = AuditCounts(entries: info.entries, orders: finalOrders, fills: finalFills)
+    return AuditSeed(bases: bases, counts: counts, adminEntries: adminEntries, book: engine)
+  }
+}
