@@ -11,7 +11,8 @@ let product = modules(
   program("rialto", on: "Commands"),
   cold("Commands", on: "Gateway", "Workloads", "Services", "CZlib", "ArgumentParser"),
 
-  hot("Gateway", on: "Reports", "FIX", "CPage", "NIOHTTP1", "NIOWebSocket", "Logging", except: "Page"),
+  cold("Gateway", on: "TradingAPI", "CPage", except: "Page"),
+  hot("TradingAPI", on: "Reports", "FIX", "NIOHTTP1", "NIOWebSocket", "Logging"),
   hot("Workloads", on: "RialtoClient", "Formats", "Flow"),
 
   cold("Services", on: "Server", "Backups", "Exporting"),
@@ -243,7 +244,7 @@ func addIndirectDependencies(to targets: [Target]) {
 func replaceTestsWithFuzzer(in package: Package) {
   package.targets.removeAll { $0.isTest }
   // No check runs these, and instrumented code is slow to compile.
-  let unchecked = ["Replica", "Runtime", "Transport", "Gateway", "Reports", "Workloads"]
+  let unchecked = ["Replica", "Runtime", "Transport", "Gateway", "TradingAPI", "Reports", "Workloads"]
   for target in package.targets where unchecked.contains(target.name) { target.swiftSettings = Build.suite }
   package.targets += [
     .target(name: "CAllocations", path: "Tests/Suites/FuzzTests/Allocations"),

@@ -2,6 +2,7 @@ import Foundation
 import Gateway
 import Logging
 import RialtoClient
+import TradingAPI
 
 /// One demo from its start until its task is cancelled: nodes, money, traders and the page.
 struct DemoRun: Sendable {

@@ -3,6 +3,7 @@ import Gateway
 import Logging
 import RialtoClient
 import Server
+import TradingAPI
 
 /// Access control options, shared by nodes and gateways.
 struct AccessOptions: ParsableArguments {

@@ -4,6 +4,7 @@ import Logging
 import Resources
 import RialtoClient
 import Server
+import TradingAPI
 
 /// `--metrics`, shared by nodes and gateways.
 struct ProbeOptions: ParsableArguments {

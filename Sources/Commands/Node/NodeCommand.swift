@@ -5,6 +5,7 @@ import Gateway
 import Logging
 import RialtoClient
 import Server
+import TradingAPI
 
 struct NodeCommand: AsyncParsableCommand, ReviewsOptions {
   private static let gatherMillisecondsMax: UInt64 = 100

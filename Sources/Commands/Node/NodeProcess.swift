@@ -4,6 +4,7 @@ import Logging
 import Resources
 import RialtoClient
 import Server
+import TradingAPI
 
 /// A running node with everything else in its process: gateway, probes, watched files and the service manager.
 ///

@@ -1,4 +1,5 @@
 import RialtoClient
+import TradingAPI
 
 /// Balances and history of accounts.
 extension Trading {
@@ -52,30 +53,6 @@ extension Trading {
     let money = held.map(assets.balance)
     let known = Dictionary((money + credits(in: session, assets.onCredit)).map { ($0.asset, $0) }) { first, _ in first }
     return assets.names.map { known[$0] ?? AssetBalance(asset: $0, decimals: assets.decimals(of: $0), total: .zero) }
-  }
-
-  func credits(in session: AccountSession, _ names: [String]) -> [AssetBalance] {
-    session.book.balances(names, catalog.assets, catalog.markets, credit: configuration.credit)
-  }
-
-  /// An account's session, once the totals of its trades are known.
-  func sessionWithBalances(_ account: AccountID) async throws(APIError) -> AccountSession {
-    while true {
-      let session = try await session(account)
-      if session.book.isCounted { return session }
-      let openings = session.openings
-      session.beginCounting()
-      try await marketData.synchronize(withInstruments: true)
-      var (sums, last): ([AccountHolding], UInt64) = ([], 0)
-      // Only unfunded instruments need the totals, which a node may lack after it has joined.
-      if !catalog.markets.includingDelisted.allSatisfy(\.isFunded) {
-        (sums, last) = try await ask(account) { (client) throws(ClientError) in try await client.holdings() }
-      }
-      // After missed entries the counting has to start again.
-      guard session.openings == openings, session.phase != .closed else { continue }
-      guard session.count(sums, through: last) else { throw .timeout }
-      return session
-    }
   }
 
   // MARK: History
@@ -170,38 +147,5 @@ extension Trading {
     }
     let rows = SymbolHistory.merge(trades: pages, window)
     return JSON.array { json in for (market, trade) in rows { json.element(trade.json(market)) } }
-  }
-
-  func trades(
-    of account: AccountID, in market: Market, order: Dot, _ window: HistoryWindow
-  ) async throws(APIError) -> [AccountTrade] {
-    try await ask(account) { (client) throws(ClientError) in
-      let page = try await client.finalTrades(of: market.dot, order: order, window)
-      // A node takes one lower bound. Numbers ascend with time, so the later bound covers both.
-      guard let first = page.first, first.stamp.milliseconds < window.since else { return page }
-      let byTime = HistoryWindow(since: window.since, until: window.until, count: window.count)
-      return try await client.finalTrades(of: market.dot, order: order, byTime)
-    }
-  }
-}
-
-extension AccountTrade {
-  fileprivate func json(_ market: Market) -> JSON {
-    JSON.object { json in
-      json["symbol"] = market.name
-      json["id"] = number
-      json["orderId"] = order.orderNumber
-      json.write(list: list)
-      json["price"] = market.price(priceTicks)
-      json["qty"] = market.quantity(quantityLots)
-      json["quoteQty"] = market.money(value)
-      json["commission"] = commission(market)
-      json["commissionAsset"] = commissionAsset(market)
-      json[time: "time"] = stamp.milliseconds
-      json["isBuyer"] = side == .buy
-      json["isMaker"] = isMaker
-      json["isBestMatch"] = true
-      writeRebate(market, to: &json)
-    }
   }
 }

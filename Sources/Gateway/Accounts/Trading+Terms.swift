@@ -1,20 +1,8 @@
 import RialtoClient
+import TradingAPI
 
 /// An account's terms in the shapes of the trading API. The gateway keeps no copy of them.
 extension Trading {
-  /// Tentative, as listings are: a change may be final at another node already, and the next order will meet it.
-  func conditions(of account: AccountID, in instrument: Dot = .none) async throws(APIError) -> OrderConditions {
-    try await ask(account) { (client) throws(ClientError) in
-      try await client.conditions(of: account, in: instrument, level: .tentative)
-    }
-  }
-
-  /// The book has one reason for the cap and for the share of unbacked orders. The API has a filter for each.
-  func error(for reason: RejectCause, of order: OrderDetail) async -> APIError {
-    guard reason == .tooManyOrders, order.type == .stop, order.side == .buy else { return reason.apiError }
-    return (try? await conditions(of: order.account))?.usage.isAtCap() == true ? .orderCap : .unbackedOrders
-  }
-
   /// The signer's terms, once the node has every change that is final anywhere. Bots ask once, and keep the answer.
   private func confirmedTerms(_ call: Call) async throws(APIError) -> AccountTerms {
     let account = try call.signer()
@@ -69,11 +57,5 @@ extension Trading {
       json.array("symbolFilters", market.filters)
       json.array("assetFilters") { _ in }
     }
-  }
-}
-
-extension AccountUsage {
-  func isAtCap(without ended: Int = 0) -> Bool {
-    terms.openOrdersMax.map { max(0, openOrders - ended) >= $0 } ?? false
   }
 }

@@ -1,4 +1,5 @@
 import RialtoClient
+import TradingAPI
 
 /// Finds the changes at a node between two polls.
 struct NodeChanges {
@@ -199,9 +200,6 @@ extension CheckpointHashes {
 }
 
 extension APIError {
-  /// As `unavailable`, without the words that only trading libraries need.
-  static func notReady(_ reason: String) -> APIError { APIError(503, -1001, reason) }
-
   /// - Parameter before: the newest checkpoint before the one that was asked for.
   static func noCheckpoint(before: UInt64?) -> APIError {
     let hint = before.map { "the nearest earlier one is \($0)" } ?? "it has no earlier one either"

@@ -1,10 +1,9 @@
 import NIOHTTP1
 import RialtoClient
+import TradingAPI
 
 /// `/rialto/v1`: Rialto's own routes, which the trading API lacks.
 extension Gateway {
-  static let ownPrefix = "/rialto/v1/"
-
   /// - Parameter path: what follows the prefix.
   func answerOwn(_ path: Substring, _ request: HTTPRequest) async throws(APIError) -> JSON {
     let parts = path.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
@@ -27,7 +26,7 @@ extension Gateway {
       return JSON(await cluster.report().json)
     case ("hash", 1):
       try expect(.GET)
-      return try await cluster.hash(try caller(request, .anybody).parameters.integer("checkpoint"))
+      return try await cluster.hash(try origins.caller(request, .anybody).parameters.integer("checkpoint"))
     case ("findings", 1):
       try expect(.GET)
       let status = try await cluster.askNode { try await $0.briefStatus() }
@@ -35,7 +34,7 @@ extension Gateway {
       return JSON(JSONLine(["node": status.name, "health": status.health, "findings": findings.map(\.json)]))
     case ("orders", 2):
       try expect(.GET)
-      let (key, parameters) = try caller(request, .read)
+      let (key, parameters) = try origins.caller(request, .read)
       guard let key else { throw .noKey }
       let tracer = parameters.isOn("trace") ? cluster : nil
       return try await trading.bothStates(of: parts[1], key.account, parameters, tracedBy: tracer)
@@ -52,7 +51,7 @@ extension Gateway {
     let (wantsOrders, wantsCluster) = (request.parameters.isOn("orders"), request.parameters.isOn("cluster"))
     do throws(APIError) {
       try access.countRequest(of: connection.address)
-      let key = try caller(request, wantsOrders ? .read : .anybody).key
+      let key = try origins.caller(request, wantsOrders ? .read : .anybody).key
       if key != nil { try await trading.requireCurrent() }
       let session = if let key { try await trading.session(key.account) } else { nil as AccountSession? }
       if let key { connection.holder = .account(key.account) }
@@ -79,7 +78,8 @@ extension Gateway {
       }
       await cluster.add(stream)
     } catch {
-      responder(to: request, isSigned: wantsOrders, on: connection).send(refusal(error, to: connection.address))
+      origins.responder(to: request, isSigned: wantsOrders, on: connection).send(
+        access.refusal(error, to: connection.address))
     }
   }
 
@@ -89,7 +89,7 @@ extension Gateway {
     guard let demo = configuration.demo, access.keys.takesDemoKeys else { throw .unknownPath }
     try origins.check(request, status: 403)
     try access.checkDemoKeys(origins.demoKeyRefusal(of: request))
-    let parameters = try caller(request, .anybody).parameters
+    let parameters = try origins.caller(request, .anybody).parameters
     let action: DemoAction =
       switch name {
       case "kill": .kill(try parameters.text("node"))

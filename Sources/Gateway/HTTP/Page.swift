@@ -1,7 +1,8 @@
 import CPage
 import Primitives
+import TradingAPI
 
-/// `GET /`: market and cluster, live. `CPage` embeds the files beside this one; they are joined here.
+/// `GET /`: market and cluster, live. `CPage` embeds the files of the folder `Page`; they are joined here.
 enum Page {
   /// Without indentation and without the lines that are comments. So no string of a script may span lines.
   private static let script = Array(

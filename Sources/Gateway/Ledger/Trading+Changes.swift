@@ -1,4 +1,5 @@
 import RialtoClient
+import TradingAPI
 
 extension Trading {
   /// `GET /rialto/v1/changes`: admin entries, newest first.

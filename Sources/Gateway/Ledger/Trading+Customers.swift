@@ -1,4 +1,5 @@
 import RialtoClient
+import TradingAPI
 
 /// `/rialto/v1/account`: an account as its operator sees it.
 extension Trading {
@@ -56,10 +57,6 @@ extension AccountTerms {
 }
 
 extension AccountChange {
-  static let parameters = [
-    "frozen", "makerFee", "takerFee", "maxOpenOrders", "maxUnbackedOrders", "maxPayments", "maxRefusedPayments",
-  ]
-
   /// The account has no default, or an admin could freeze its own by mistake.
   init(_ parameters: Parameters) throws(APIError) {
     guard let account = try parameters.account("account") else { throw .missing("account") }

@@ -1,4 +1,5 @@
 import RialtoClient
+import TradingAPI
 
 /// `/rialto/v1/instruments`.
 extension Trading {

@@ -1,4 +1,5 @@
 import RialtoClient
+import TradingAPI
 
 /// The history of deposits and withdrawals in Binance's shapes, and the reads of statements.
 extension Trading {

@@ -1,4 +1,5 @@
 import RialtoClient
+import TradingAPI
 
 /// `/rialto/v1/transfers` and `/rialto/v1/audit`.
 ///
@@ -115,25 +116,6 @@ extension Transfer {
     // The book would record the refusal, and so use the id up.
     guard amount > .zero else { throw .invalid("amount", because: "It is 0.") }
     self.init(kind, amount, asset, account: account, id: id)
-  }
-}
-
-extension Call {
-  var isAdmin: Bool { account?.scopes.contains(.admin) == true }
-
-  /// Only an admin could have meant another account.
-  func warnOfDefaultAccount() {
-    guard isAdmin, let own = account?.account, parameters["account"] == nil else { return }
-    parameters.warn("Parameter 'account' was not sent, so the key's own account \(own) was assumed.")
-  }
-
-  /// The account that the parameter `account` names, or else the signer's.
-  /// - Throws: -2015 if it is another one, and the key is no admin's.
-  func subject() throws(APIError) -> AccountID {
-    let own = try signer()
-    guard let named = try parameters.account("account"), named != own else { return own }
-    guard isAdmin else { throw .permission }
-    return named
   }
 }
 

@@ -1,27 +1,10 @@
 import RialtoClient
+import TradingAPI
 
-/// Instruments and their books.
+/// Instruments and their terms.
 extension MarketData {
   /// How long a call waits for an instrument's current terms, before it takes the last known ones.
   private static let termsTimeoutMilliseconds = 500
-
-  /// The market that a call's `symbol` names, once instruments are known.
-  func market(_ call: Call) async throws(APIError) -> Market { try await market(try call.parameters.text("symbol")) }
-
-  /// The market of an instrument, which may have been defined a moment ago.
-  func market(_ instrument: InstrumentName) async throws(APIError) -> Market {
-    if catalog.markets[instrument] == nil { try await synchronize(withInstruments: true) }
-    guard let known = catalog.markets[instrument] else { throw .symbol }
-    return known
-  }
-
-  func market(_ name: String) async throws(APIError) -> Market {
-    if let known = catalog.liveMarket(name) { return known }
-    // It may have been defined a moment ago.
-    try await synchronize(withInstruments: true)
-    guard let known = catalog.markets[name] else { throw .symbol }
-    return known
-  }
 
   /// The instruments that `symbol` or `symbols` names, else all; of them those with the `symbolStatus`. Delisted ones
   /// are among them only if the call asks for them by name or by status.
@@ -110,27 +93,34 @@ extension MarketData {
     }
   }
 
-  /// The first price that a taker meets; 0 if there is none.
-  func bestTicks(of market: Market, for taker: Side) async throws(APIError) -> Int64 {
-    try await synchronizeBooks()
-    let book = book(of: market)
-    return (taker == .buy ? book.asks : book.bids).best?.priceTicks ?? 0
+  func executionRules(_ call: Call) async throws(APIError) -> JSON {
+    let asked = try await currentMarkets(call)
+    return JSON.object { json in
+      json.array("symbolRules") { json in
+        for market in asked {
+          json.element {
+            $0["symbol"] = market.name
+            $0.array("rules", market.terms.bands.writeRule)
+          }
+        }
+      }
+    }
   }
 
-  func depth(_ call: Call) async throws(APIError) -> JSON {
+  func referencePrice(_ call: Call) async throws(APIError) -> JSON {
     let asked = try await market(call)
-    guard try call.parameters.symbolStatus() ?? asked.shownStatus == asked.shownStatus else { throw .otherStatus }
-    let limit = try call.parameters.limit(default: 100, max: ClientLimits.levelsPerSideMax)
-    try await synchronizeBooks()
-    return asked.depth(of: book(of: asked), limit: limit)
+    guard let price = try await referencePrice(of: asked) else {
+      throw APIError(400, -2043, "This symbol doesn't have a reference price.")
+    }
+    return JSON.object { json in
+      json["symbol"] = asked.name
+      json["referencePrice"] = price
+      json[time: "timestamp"] = catalog.milliseconds
+    }
   }
 }
 
 extension Parameters {
-  fileprivate func symbolStatus() throws(APIError) -> TradingStatus? {
-    try word("symbolStatus", APINames.symbolStatuses, else: .symbolStatus)
-  }
-
   /// Whether `permissions`, one or a list, asks for spot instruments, as all are.
   fileprivate func wantsSpot() throws(APIError) -> Bool {
     guard let names = self["permissions"]?.split(whereSeparator: { "[\",] ".contains($0) }) else { return true }

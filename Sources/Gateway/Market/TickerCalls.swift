@@ -1,4 +1,5 @@
 import RialtoClient
+import TradingAPI
 
 /// Tickers.
 extension MarketData {

@@ -1,4 +1,5 @@
 import RialtoClient
+import TradingAPI
 
 /// `GET /metrics`. The dashboard and the alerts in `docs/monitoring` rely on these names.
 extension Gateway {

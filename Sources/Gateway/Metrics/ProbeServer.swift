@@ -3,6 +3,7 @@ import NIOHTTP1
 import NIOPosix
 import RialtoClient
 import Synchronization
+import TradingAPI
 
 /// Serves liveness, readiness and metrics, and nothing else: on a port of their own, or in place of a gateway that
 /// cannot start yet.
@@ -94,7 +95,7 @@ package final class ProbeServer: Sendable {
   /// - Parameter send: takes the answer, on any thread.
   fileprivate func answer(_ request: HTTPRequest, send: @escaping @Sendable (HTTPResponse) -> Void) {
     let isMetrics = request.path == "/metrics"
-    let (isLive, isReady) = (request.path == Gateway.ownPrefix + "live", request.path == Gateway.ownPrefix + "ready")
+    let (isLive, isReady) = (request.path == Router.ownPrefix + "live", request.path == Router.ownPrefix + "ready")
     guard isMetrics || isLive || isReady else {
       return send(HTTPResponse(standsIn ? .unavailable(state.withLock { $0.reason }) : .unknownPath))
     }

@@ -4,6 +4,7 @@ import Testing
 
 @testable import Gateway
 @testable import Server
+@testable import TradingAPI
 
 /// The gateway of a member that is no writer.
 @Suite(.endsIfItHangs) struct GatewayMoveTests {

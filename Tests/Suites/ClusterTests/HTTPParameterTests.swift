@@ -2,6 +2,7 @@ import RialtoClient
 import Testing
 
 @testable import Gateway
+@testable import TradingAPI
 
 /// Every parameter has an effect, or the answer names it.
 @Suite(.endsIfItHangs) struct HTTPParameterTests {

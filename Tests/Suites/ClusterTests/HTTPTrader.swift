@@ -4,6 +4,7 @@ import Gateway
 import Logging
 import RialtoClient
 import Testing
+import TradingAPI
 
 /// A client of a gateway that signs with the demo keys.
 struct HTTPTrader: Sendable {

@@ -5,6 +5,7 @@ import Testing
 @testable import Gateway
 @testable import RialtoClient
 @testable import Server
+@testable import TradingAPI
 
 /// Several accounts on one connection.
 @Suite(.endsIfItHangs) struct LaneTests {

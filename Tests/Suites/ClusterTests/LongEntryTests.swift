@@ -3,6 +3,7 @@ import Synchronization
 import Testing
 
 @testable import Gateway
+@testable import TradingAPI
 
 /// An account with more orders, and entries with more events, than one page or slice holds.
 @Suite(.endsIfItHangs) struct LongEntryTests {

@@ -2,6 +2,7 @@ import RialtoClient
 import Testing
 
 @testable import Gateway
+@testable import TradingAPI
 
 /// Orders whose account has a session already are answered from within that session's work.
 @Suite(.endsIfItHangs) struct PipelinedOrderTests {

@@ -6,6 +6,7 @@ import Resources
 import RialtoClient
 import Synchronization
 import Testing
+import TradingAPI
 
 @testable import Server
 

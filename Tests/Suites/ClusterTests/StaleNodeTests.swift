@@ -5,6 +5,7 @@ import TestSupport
 import Testing
 
 @testable import Gateway
+@testable import TradingAPI
 
 /// What the clients of a node that is cut off are told.
 @Suite(.endsIfItHangs) struct StaleNodeTests {

@@ -6,6 +6,7 @@ import Testing
 @testable import Commands
 @testable import Gateway
 @testable import Reports
+@testable import TradingAPI
 
 /// `rialto top`.
 @Suite(.endsIfItHangs) struct TopTests {

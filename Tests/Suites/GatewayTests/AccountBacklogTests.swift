@@ -4,6 +4,7 @@ import RialtoClient
 import Testing
 
 @testable import Gateway
+@testable import TradingAPI
 
 /// How one account's burst is spread over turns.
 struct AccountBacklogTests {

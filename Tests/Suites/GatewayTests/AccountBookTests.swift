@@ -2,6 +2,7 @@ import RialtoClient
 import Testing
 
 @testable import Gateway
+@testable import TradingAPI
 
 /// Open orders and balances, as an account's events make them.
 struct AccountBookTests {

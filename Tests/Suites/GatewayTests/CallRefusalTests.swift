@@ -2,6 +2,7 @@ import RialtoClient
 import Testing
 
 @testable import Gateway
+@testable import TradingAPI
 
 /// A request is either done as it was asked, or refused with the name of what cannot be done.
 struct CallRefusalTests {

@@ -3,6 +3,7 @@ import Testing
 
 @testable import Gateway
 @testable import Reports
+@testable import TradingAPI
 
 /// The facts that the page draws: books, links and the join mutex.
 struct ClusterPictureTests {

@@ -3,6 +3,7 @@ import Testing
 
 @testable import Gateway
 @testable import Reports
+@testable import TradingAPI
 
 /// Who agrees with whom, and what streams and metrics say of it.
 struct ClusterReportTests {

@@ -2,6 +2,7 @@ import RialtoClient
 import Testing
 
 @testable import Gateway
+@testable import TradingAPI
 
 struct FIXBoundsTests {
   @Test func aFloodOfLogonsHidesNoOtherCause() {

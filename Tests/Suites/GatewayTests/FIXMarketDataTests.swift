@@ -3,6 +3,7 @@ import RialtoClient
 import Testing
 
 @testable import Gateway
+@testable import TradingAPI
 
 struct FIXMarketDataTests {
   @Test(arguments: 1...8 as ClosedRange<UInt64>, [0, 1, 5])

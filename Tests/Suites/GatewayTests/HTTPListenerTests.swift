@@ -2,6 +2,7 @@ import RialtoClient
 import Testing
 
 @testable import Gateway
+@testable import TradingAPI
 
 /// HTTP as clients speak it, and as they should not.
 struct HTTPListenerTests {

@@ -2,6 +2,7 @@ import RialtoClient
 import Testing
 
 @testable import Gateway
+@testable import TradingAPI
 
 /// What the standards of HTTP, WebSocket and browsers ask of the gateway, and what it does behind a proxy.
 struct HTTPStandardTests {

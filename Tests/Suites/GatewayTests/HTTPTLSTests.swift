@@ -3,6 +3,7 @@ import RialtoClient
 import Testing
 
 @testable import Gateway
+@testable import TradingAPI
 @testable import Wire
 
 /// HTTPS, with the certificate that a node makes for itself.

@@ -4,6 +4,7 @@ import RialtoClient
 import Testing
 
 @testable import Gateway
+@testable import TradingAPI
 
 /// JSON that clients send, and what a signature over it covers.
 struct JsonTests {

@@ -2,6 +2,7 @@ import RialtoClient
 import Testing
 
 @testable import Gateway
+@testable import TradingAPI
 
 /// Money in requests and answers, as far as that needs no node.
 struct LedgerTests {

@@ -2,6 +2,7 @@ import RialtoClient
 import Testing
 
 @testable import Gateway
+@testable import TradingAPI
 
 /// What a new list may ask for, and which flaw is told.
 struct ListRequestTests {

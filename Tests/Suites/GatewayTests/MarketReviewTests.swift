@@ -2,6 +2,7 @@ import RialtoClient
 import Testing
 
 @testable import Gateway
+@testable import TradingAPI
 
 /// An operator hears of terms that keep a market from trading, and of no others.
 struct MarketReviewTests {

@@ -3,6 +3,7 @@ import RialtoClient
 import Testing
 
 @testable import Gateway
+@testable import TradingAPI
 
 struct MarketStreamTests {
   private static let markets = Markets(
@@ -89,17 +90,19 @@ struct MarketStreamTests {
   }
 
   @Test func aClosingSocketLeavesAllItsStreams() async throws {
-    func subscribeAndClose(_ gateway: isolated Gateway) {
-      gateway.catalog.take(Self.markets.all.map { Listing(dot: $0.dot, instrument: $0.instrument) })
+    func subscribeAndClose(_ router: isolated Router) {
+      router.catalog.take(Self.markets.all.map { Listing(dot: $0.dot, instrument: $0.instrument) })
       let session = StreamSession(ClientAddress(nil), [], isCombined: false)
       let request = #"{"method":"SUBSCRIBE","params":["btcusd@trade","btcusd@depth","gold@trade"],"id":1}"#
-      session.take(Array(request.utf8), gateway)
-      let followed = gateway.marketData.assumeIsolated { $0.followers.feeds.values.joined().count }
-      session.close(gateway)
-      let left = gateway.marketData.assumeIsolated { $0.followers.feeds.count }
+      session.take(Array(request.utf8), router)
+      let followed = router.marketData.assumeIsolated { $0.followers.feeds.values.joined().count }
+      session.close(router)
+      let left = router.marketData.assumeIsolated { $0.followers.feeds.count }
       #expect(followed == 3 && left == 0)
     }
-    try await withLonelyGateway { gateway, _ in await subscribeAndClose(gateway) }
+    try await withLonelyGateway { gateway, _ in
+      await subscribeAndClose(Router(gateway.trading, gateway.verifier, gateway.origins, sideRoutes: gateway))
+    }
   }
 
   @Test func aFeedGoesWithItsLastFollower() throws {

@@ -2,6 +2,7 @@ import RialtoClient
 import Testing
 
 @testable import Gateway
+@testable import TradingAPI
 
 /// Time zones, rolling windows and average prices, against sums over the trades themselves.
 struct MarketTickerTests {

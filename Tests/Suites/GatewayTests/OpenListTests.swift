@@ -2,6 +2,7 @@ import RialtoClient
 import Testing
 
 @testable import Gateway
+@testable import TradingAPI
 
 /// A list as the gateway derives it from the events of its orders.
 struct OpenListTests {

@@ -2,6 +2,7 @@ import RialtoClient
 import Testing
 
 @testable import Gateway
+@testable import TradingAPI
 
 /// Orders in the words of the interface.
 struct OrderAnswerTests {

@@ -2,6 +2,7 @@ import RialtoClient
 import Testing
 
 @testable import Gateway
+@testable import TradingAPI
 
 /// What a new order may ask for, and which flaw of several is told.
 struct OrderRequestTests {

@@ -4,6 +4,7 @@ import Synchronization
 import Testing
 
 @testable import Gateway
+@testable import TradingAPI
 
 /// The page, metrics and `/rialto/v1`, as far as they need no node.
 @Suite(.timeLimit(.minutes(30))) struct OwnPathTests {

@@ -4,6 +4,7 @@ import RialtoClient
 import Testing
 
 @testable import Gateway
+@testable import TradingAPI
 
 /// The readers and writers that every order passes through, against plain ones.
 struct PlainReadingTests {

@@ -5,6 +5,7 @@ import RialtoClient
 import Testing
 
 @testable import Gateway
+@testable import TradingAPI
 
 /// Keys and signatures of `timestamp=1`, as the command `openssl` has made them.
 struct PublicKeyTests {

@@ -2,6 +2,7 @@ import RialtoClient
 import Testing
 
 @testable import Gateway
+@testable import TradingAPI
 
 struct SessionPhaseTests {
   private let opened = AccountFeedEvent.opened([], through: Stamp(5))

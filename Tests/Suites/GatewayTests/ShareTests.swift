@@ -3,6 +3,7 @@ import RialtoClient
 import Testing
 
 @testable import Gateway
+@testable import TradingAPI
 
 @Suite struct ShareTests {
   @Test func anAddressLosesIdleConnectionsAndThenItsNewestSockets() {

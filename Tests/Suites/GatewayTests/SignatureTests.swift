@@ -4,6 +4,7 @@ import RialtoClient
 import Testing
 
 @testable import Gateway
+@testable import TradingAPI
 
 /// Keys, signatures and times, with the worked examples of the interface's page.
 struct SignatureTests {

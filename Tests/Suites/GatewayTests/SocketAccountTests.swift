@@ -2,6 +2,7 @@ import RialtoClient
 import Testing
 
 @testable import Gateway
+@testable import TradingAPI
 
 /// A socket that is meant for an account's events never stays silent about a key or a limit.
 struct SocketAccountTests {

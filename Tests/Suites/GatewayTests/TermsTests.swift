@@ -2,6 +2,7 @@ import RialtoClient
 import Testing
 
 @testable import Gateway
+@testable import TradingAPI
 
 /// The terms of accounts and instruments in requests and answers.
 struct TermsTests {

@@ -2,6 +2,7 @@ import RialtoClient
 import Testing
 
 @testable import Gateway
+@testable import TradingAPI
 
 /// An answer names every part of its request that had no effect.
 struct WarningTests {

@@ -2,6 +2,7 @@ import RialtoClient
 import Testing
 
 @testable import Gateway
+@testable import TradingAPI
 
 /// WebSockets as clients speak them, and as they should not.
 struct WebSocketTests {

@@ -1,0 +1,130 @@
+import RialtoClient
+import TradingAPI
+
+/// `/rialto/v1/keys`: an admin lists, adds and removes the keys of a secure cluster.
+///
+/// These requests take the market's lane, which ends with its node. An account's lane moves, and so refuses them.
+extension Gateway {
+  /// How long an answer waits until its change has reached this gateway.
+  private static let arrivalMilliseconds: Int64 = 2_000
+
+  func listKeys(_ call: Call) async throws(APIError) -> JSON {
+    let account = try call.parameters.account("account")
+    try await trading.requireCurrent()
+    let client = try await marketData.connectedClient()
+    do { return try await Self.list(of: account, from: client) } catch { throw APIError(aboutKeys: error) }
+  }
+
+  /// A long list must not hold up the event loop.
+  @concurrent
+  private static func list(of account: AccountID?, from client: RialtoClient) async throws(ClientError) -> JSON {
+    let keys = try await client.keys().filter { $0.account == account ?? $0.account }
+    return JSON.object { json in json.array("keys") { for key in keys { $0.element { key.write(to: &$0) } } } }
+  }
+
+  func addKey(_ call: Call) async throws(APIError) -> JSON {
+    let outcome = try await change(try call.parameters.newKey(caller: call.account?.name), for: call)
+    guard let key = outcome.key, let listed = outcome.listed else { throw .timeout }
+    await waitUntil(key.key, isValid: true, call)
+    return try KeyReceipt(outcome).answer { json in
+      listed.write(to: &json)
+      json["secret"] = key.secretText
+    }
+  }
+
+  func removeKey(_ call: Call) async throws(APIError) -> JSON {
+    let name = try call.parameters.text("key")
+    guard name != call.account?.key else {
+      throw .invalid("key", because: "A key cannot remove itself; sign with another admin key.")
+    }
+    let outcome = try await change(.remove(key: name, caller: call.account?.name), for: call)
+    await waitUntil(name, isValid: false, call)
+    return try KeyReceipt(outcome).answer { $0["removed"] = true }
+  }
+
+  private func change(_ request: KeyRequest, for call: Call) async throws(APIError) -> KeyOutcome {
+    if let (field, rule) = request.flaw {
+      throw .invalid(field, because: "It \(rule)" + (rule.hasSuffix(".") ? "" : "."))
+    }
+    try access.refuseReplay(call.parameters, of: try call.signer())
+    let client = try await marketData.connectedClient()
+    // The admin's own key may have been removed while the gateway looked for a node.
+    guard call.account.map(access.keys.isValid) == true else { throw .permission }
+    do { return try await client.changeKeys(request) } catch { throw APIError(aboutKeys: error) }
+  }
+
+  /// A node tells its gateways before it stores a change, so this seldom waits.
+  private func waitUntil(_ name: String, isValid: Bool, _ call: Call) async {
+    let end = Uptime.milliseconds + Self.arrivalMilliseconds
+    while (access.keys[name] != nil) != isValid {
+      guard Uptime.milliseconds < end, listener?.isClosing == false else {
+        return call.parameters.warn("The change has not reached this gateway yet.")
+      }
+      try? await Task.sleep(for: .milliseconds(1))
+    }
+  }
+}
+
+extension Parameters {
+  fileprivate func newKey(caller: KeyName?) throws(APIError) -> KeyRequest {
+    let label = try text("label")
+    guard let account = try account("account") else { throw .missing("account") }
+    let scopes = AccountKey.Scopes(words: try text("scopes")) ?? []
+    func limit(_ name: String) throws(APIError) -> Int? { try integer(name).map { Int($0) } }
+    let limits = try AccountLimits(
+      ordersPerSecond: limit("ordersPerSecond"), openOrders: limit("openOrders"), sockets: limit("sockets"))
+    return .add(
+      label: label, account, scopes, comment: self["comment"] ?? "", LimitChange.setting(limits),
+      publicKey: try publicKey(), caller: caller)
+  }
+
+  private func publicKey() throws(APIError) -> AccountPublicKey? {
+    guard let text = self["publicKey"] else { return nil }
+    do { return try AccountPublicKey(pem: text) } catch { throw .invalid("publicKey", because: error.description) }
+  }
+}
+
+extension ListedKey {
+  fileprivate func write(to json: inout JSON) {
+    json["key"] = key
+    json["label"] = label
+    json["fingerprint"] = fingerprint
+    json.write(account, as: "account", text: "accountText")
+    json.array("scopes") { for word in scopes.words { $0.element(word) } }
+    json["kind"] = kind
+    json["comment"] = comment
+    json[time: "createTime"] = addedMilliseconds
+    let named: [(StaticString, Int?)] = [
+      ("ordersPerSecond", limits.ordersPerSecond), ("openOrders", limits.openOrders), ("sockets", limits.sockets),
+    ]
+    for (name, limit) in named { if let limit { json[name] = limit } else { json[name] = nil } }
+  }
+}
+
+extension KeyReceipt {
+  /// - Throws: -1007 with the answer as its `data`, unless a majority has stored the change.
+  fileprivate func answer(_ fields: (inout JSON) -> Void) throws(APIError) -> JSON {
+    let json = JSON.object { json in
+      fields(&json)
+      json.array("storedBy") { for name in storedBy { $0.element(name) } }
+      json.array("lacking") { for name in lacking { $0.element(name) } }
+    }
+    if isStoredByMajority { return json }
+    throw APIError(
+      APIError.timeout.status, APIError.timeout.code,
+      "No majority has the change on disk. It is in force at the members that have it; bring the others back.",
+      data: json)
+  }
+}
+
+extension APIError {
+  fileprivate init(aboutKeys error: ClientError) {
+    switch error.refusalCode {
+    case .unsupported?: self = .noSharedKeys
+    case .notFound?: self = .invalid("key", because: "The cluster has no such key; give one that the list shows.")
+    case .malformed?: self = .invalid("key", because: "This gateway connects with it; give the gateway another first.")
+    case .tooMany?: self = .rejected("Refused: \(error.cause).")
+    default: self.init(executing: error)
+    }
+  }
+}

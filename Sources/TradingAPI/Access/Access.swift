@@ -1,0 +1,304 @@
+import Formats
+import Logging
+import NIOCore
+import Resources
+import RialtoClient
+
+/// Decides who may do what at the gateway, and how often. Belongs to the gateway's event loop, and never waits.
+package final class Access: @unchecked Sendable {
+  /// Calls that are not answered yet, and an account's share of them.
+  private static let callsMax = 65_536
+  private static let callsShare = CallSession.inFlightMax
+
+  private let configuration: GatewayConfiguration
+  private let upstream: Upstream
+  private var logger: Logger { configuration.logger }
+
+  package private(set) var keys: KeyRing
+  private var awaitsKeys: Bool
+  private(set) var listenKeys = ListenKeys()
+  private var signatures = SpentSignatures()
+  /// Sockets and streams that have used a key.
+  private var sockets: [ObjectIdentifier: (keys: [AccountKey], close: () -> Void)] = [:]
+  private var socketCounts: [AccountID: Int] = [:]
+
+  private var calls = SharedLimit<CommandHolder>(callsMax, share: callsShare)
+  package private(set) var limits: RateLimits
+  private(set) var accountLimits: [AccountID: AccountLimits]
+  /// Set near the memory limit. The gateway then takes no new sockets and orders, so that the kernel does not kill it.
+  package private(set) var memoryShortage: String?
+  package private(set) var refusals = RefusalTally(
+    reasons: (APIError.reasons.values + [APIError.statementsReason]).sorted())
+
+  package private(set) var tls: TLSContext?
+  /// The last fault of the certificate that was logged.
+  private var loggedCertificateFault: String?
+
+  package init(_ configuration: GatewayConfiguration, _ upstream: Upstream) {
+    (self.configuration, self.upstream) = (configuration, upstream)
+    (keys, awaitsKeys, tls) = (KeyRing(configuration.keys), configuration.awaitsKeys, configuration.tls)
+    (limits, accountLimits) = (RateLimits(configuration), AccountLimits.of(configuration.keys ?? []))
+  }
+
+  /// Why no such command would be let in; nil if one would.
+  package func obstacle(to purpose: ReadinessPurpose) -> String? {
+    certificateFault() ?? keysObstacle ?? (purpose == .orders ? shortageForOrders : nil)
+  }
+
+  /// Called once a second.
+  func tick(_ now: NIODeadline) {
+    signatures.forget(now)
+    checkCertificate()
+    if let line = refusals.takeLine() { logger.warning("the gateway has \(line)") }
+    memoryShortage = configuration.memoryUse().flatMap {
+      $0.isShort ? "This gateway is near its memory limit of \($0.limitBytes >> 20) MiB; use another one." : nil
+    }
+  }
+
+  // MARK: Keys
+
+  /// - Returns: as `KeyRing.accounts(revokedBy:)`.
+  @discardableResult
+  package func setKeys(_ table: GatewayKeyTable) -> Set<AccountID> {
+    let old = keys
+    (keys, accountLimits) = (KeyRing(table: table), table.limits)
+    endUsesOfInvalidKeys()
+    return old.accounts(revokedBy: keys)
+  }
+
+  /// As `setKeys`, for the named keys and accounts only.
+  package func changeKeys(_ changes: [String: AccountKey?], limits: [AccountID: AccountLimits]) -> Set<AccountID> {
+    accountLimits.merge(limits) { $1 }
+    let ended = keys.apply(changes)
+    if !ended.isEmpty { endUsesOfInvalidKeys() }
+    return ended.tradedAccounts
+  }
+
+  private func endUsesOfInvalidKeys() {
+    listenKeys.keep(where: keys.isValid)
+    for socket in sockets.values where !socket.keys.allSatisfy(keys.isValid) { socket.close() }
+  }
+
+  package func noteKeysArrived() { awaitsKeys = false }
+
+  /// Why this gateway cannot tell yet which keys are valid; nil if it can.
+  private var keysObstacle: String? {
+    awaitsKeys ? upstream.fault?.text ?? "This gateway has not got the cluster's account keys yet." : nil
+  }
+
+  /// - Throws: as `KeyRing.key`; but 503 while no keys have arrived, so that a client retries and keeps its key.
+  func key(_ name: String?, for scopes: AccountKey.Scopes) throws(APIError) -> AccountKey {
+    if let keysObstacle, keys.isEmpty, name?.isEmpty == false { throw .notReady(keysObstacle) }
+    return try keys.key(name, for: scopes)
+  }
+
+  /// For a protocol that carries the secret itself.
+  /// - Throws: as `key`, with one error for an unknown key and a wrong secret.
+  func key(_ name: String, secret: ArraySlice<UInt8>) throws(APIError) -> AccountKey {
+    let key = try key(name, for: [])
+    guard keys.isSecret(secret, of: key) else { throw .permission }
+    return key
+  }
+
+  /// The key for which the `SignatureVerifier` must see a request first; nil if it need not.
+  func publicKey(_ name: String?, signing parameters: Parameters) -> (key: AccountPublicKey, account: AccountID)? {
+    guard let name, let key = keys[name], let publicKey = key.publicKey, parameters.peek("signature") != nil else {
+      return nil
+    }
+    return (publicKey, key.account)
+  }
+
+  /// - Throws: -1102 without a signature, -1022 if it is not that of the payload.
+  func checkSignature(in parameters: Parameters, of payload: [ArraySlice<UInt8>], by key: AccountKey) throws(APIError) {
+    guard let publicKey = key.publicKey else { return try keys.check(parameters.signature, of: payload, by: key) }
+    guard parameters.signature != nil else { throw .missing("signature") }
+    guard let verdict = parameters.verdict, verdict.key == publicKey else { throw .signature }
+    _ = try verdict.result.get()
+  }
+
+  /// Demo keys trade for everybody, so only this machine may reach them.
+  func restrictDemoKeys(isLoopback: Bool) {
+    guard keys.takesDemoKeys else { return }
+    if isLoopback {
+      logger.info("the gateway accepts demo keys: demo-N signs for account N, with the key itself as the secret")
+    } else {
+      keys = KeyRing([])
+      logger.warning(
+        "the gateway refuses signed requests: demo keys work on loopback only. Start it with a key file"
+      )
+    }
+  }
+
+  /// - Parameter refusal: why this client may not have the demo keys, which trade for every account; nil if it may.
+  package func checkDemoKeys(_ refusal: @autoclosure () -> APIError?) throws(APIError) {
+    if keys.takesDemoKeys, let refusal = refusal() { throw refusal }
+  }
+
+  package func listenKey(_ call: Call) throws(APIError) -> JSON { try listenKeys.answer(call) }
+
+  package func keyRestrictions(_ call: Call) -> JSON {
+    let lacking: [StaticString] = [
+      "ipRestrict", "permitsUniversalTransfer", "enableMargin", "enableFutures", "enableVanillaOptions",
+      "enablePortfolioMarginTrading",
+    ]
+    let scopes = call.account?.scopes ?? []
+    let hasFIX = configuration.fix != nil && call.account?.hasSecret == true
+    return JSON.object { json in
+      // A gateway is not told when a key was added.
+      json["createTime"] = 0
+      json["enableReading"] = true
+      json["enableSpotAndMarginTrading"] = scopes.allows(.orders)
+      json["enableInternalTransfer"] = scopes.contains(.trade)
+      json["enableWithdrawals"] = scopes.contains(.admin)
+      for name in lacking { json[name] = false }
+      json["enableFixApiTrade"] = hasFIX && scopes.allows(.orders)
+      json["enableFixReadOnly"] = hasFIX
+    }
+  }
+
+  /// Notes that a socket uses a key, until `detach`. Demo keys have no limits, and never change.
+  /// - Parameter close: called if the key is removed or changed.
+  /// - Throws: -1015 if the account has all the sockets that it may have.
+  package func attach(_ key: AccountKey, to socket: AnyObject, close: @escaping () -> Void) throws(APIError) {
+    if keys.takesDemoKeys { return }
+    let used = sockets[ObjectIdentifier(socket)]?.keys ?? []
+    if used.contains(where: { $0.key == key.key }) { return }
+    if !used.contains(where: { $0.account == key.account }) {
+      if let limit = accountLimits[key.account]?.sockets, socketCounts[key.account, default: 0] >= limit {
+        throw .refused(
+          RequestRefusal(.busy, limitOf: key.account, "\(limit.counted("socket")); close one and retry"))
+      }
+      socketCounts[key.account, default: 0] += 1
+    }
+    sockets[ObjectIdentifier(socket)] = (used + [key], close)
+  }
+
+  package func detach(_ socket: AnyObject) {
+    for account in Set(sockets.removeValue(forKey: ObjectIdentifier(socket))?.keys.map(\.account) ?? []) {
+      socketCounts[account] = socketCounts[account].flatMap { $0 > 1 ? $0 - 1 : nil }
+    }
+  }
+
+  // MARK: Replays and limits
+
+  /// The signature of a request; nil with demo keys.
+  func signature(_ parameters: Parameters) -> Hash256? {
+    if case .success(let hash)? = parameters.verdict?.result { return hash }
+    return keys.takesDemoKeys ? nil : parameters.signature.flatMap { Hash256(signature: $0) }
+  }
+
+  /// For requests that would do harm a second time, and name no order.
+  /// - Throws: -1022 if this gateway has seen the request before.
+  package func refuseReplay(_ parameters: Parameters, of account: AccountID) throws(APIError) {
+    if let signature = signature(parameters) { try signatures.spend(signature, of: account, now: .now()) }
+  }
+
+  /// Counts an error, if its cause is a missing permission or an exceeded limit.
+  func note(_ error: APIError, from address: ClientAddress) {
+    if let reason = error.reason { refusals.count(reason, from: address.description) }
+  }
+
+  package func countRequest(of address: ClientAddress) throws(APIError) { try limits.countRequest(of: address) }
+  func noteRequest(of account: AccountID) { limits.noteRequest(of: account) }
+
+  /// Customers behind a proxy share an address. So at its limit, a signed request still passes within its account's
+  /// share. The caller then counts it with `noteRequest`.
+  /// - Parameter signer: authenticates the request. It is called only at the limit.
+  func countRequest(
+    of address: ClientAddress, _ operation: @autoclosure () -> Operation?, signer: (Operation) -> AccountKey?
+  ) throws(APIError) {
+    do throws(APIError) {
+      try countRequest(of: address)
+    } catch {
+      guard let operation = operation(), operation.permission != .anybody, let key = signer(operation),
+        limits.isWithinShare(key.account, cancels: operation.cancels)
+      else { throw error }
+    }
+  }
+
+  /// Counts a call as unanswered, until `end`. New orders have a limit of their own in their account's session.
+  func begin(_ operation: Operation, of account: AccountID?) throws(APIError) -> CommandHolder? {
+    if operation == .placeOrder || operation.placesList { return nil }
+    let holder = CommandHolder(account, cancels: operation.cancels)
+    guard calls.take(for: holder) else { throw .crowded }
+    return holder
+  }
+
+  func end(_ holder: CommandHolder?) { if let holder { calls.release(holder) } }
+
+  func countOrders(_ count: Int, of account: AccountID) throws(APIError) -> Int {
+    try limits.countOrders(count, of: account)
+  }
+
+  /// Inside a node, the node decides about orders: it knows whether its book has room.
+  var shortageForOrders: String? { configuration.isInNode ? nil : memoryShortage }
+
+  /// The checks that come before those of the operation itself.
+  func check(_ call: Call) throws(APIError) {
+    try call.operation.check(call.parameters)
+    try checkMemory(for: call.operation)
+  }
+
+  func checkMemory(for operation: Operation) throws(APIError) {
+    if let shortageForOrders, operation.placesOrder { throw .unavailable(shortageForOrders) }
+  }
+
+  // MARK: The certificate
+
+  package func setTLS(_ tls: TLSContext) {
+    self.tls = tls
+    checkCertificate()
+  }
+
+  /// Why clients refuse the certificate at a time, in seconds since 1970; nil if they do not, or there is none.
+  package func certificateFault(at now: Int = Int(NodeClock.machine.nowMilliseconds / 1_000)) -> String? {
+    guard let (from, until) = tls?.validity else { return nil }
+    let subject = "the certificate in --tls-cert (or its issuer's)"
+    if now > until {
+      return "\(subject) expired on \(HTTPDate.text(seconds: until)); clients refuse it until you renew it"
+    }
+    if now < from {
+      return "\(subject) is not valid before \(HTTPDate.text(seconds: from)); clients refuse it until then"
+    }
+    return nil
+  }
+
+  /// Logs when the certificate stops or starts being valid.
+  func checkCertificate() {
+    let fault = certificateFault()
+    guard fault != loggedCertificateFault else { return }
+    loggedCertificateFault = fault
+    if let fault { logger.error("\(fault)") } else { logger.warning("the certificate is valid now") }
+  }
+}
+
+extension Operation {
+  fileprivate var cancels: Bool { self == .cancelOrder || self == .cancelOpenOrders || self == .cancelList }
+}
+
+extension SocketAddress {
+  package var isLoopback: Bool {
+    switch self {
+    case .v4: ipAddress?.hasPrefix("127.") == true
+    case .v6: ipAddress == "::1" || ipAddress?.hasPrefix("::ffff:127.") == true
+    case .unixDomainSocket: true
+    }
+  }
+}
+
+extension APIError {
+  /// Names of refusals in metrics and the log, by code.
+  fileprivate static let reasons = [
+    noKey.code: "no_key", permission.code: "permission", signature.code: "signature", late.code: "time",
+    withoutTLS.code: "tls", -1003: "address_limit", -1015: "account_limit",
+  ]
+  /// That refusal shares its code with the limit of an address.
+  fileprivate static let statementsReason = "statement_limit"
+
+  fileprivate var reason: String? { self == .tooManyStatements ? Self.statementsReason : Self.reasons[code] }
+
+  package static let tooManyStatements = APIError(
+    429, -1003, "Too many statements are under way; wait until one has ended.", retryAfter: 1)
+  static let crowded = unavailable("Too many requests are unanswered; wait for their answers.")
+  static let withoutTLS = APIError(400, -1002, "This port speaks TLS: use https:// or wss://.")
+}

@@ -1,0 +1,132 @@
+import RialtoClient
+
+/// Keys and limits, ready for lookups. Many keys take long to index, so any thread may do that.
+package struct GatewayKeyTable: Sendable {
+  fileprivate let keys: [String: AccountKey]
+  fileprivate let hasPublicKeys: Bool
+  let limits: [AccountID: AccountLimits]
+
+  package init(_ keys: [AccountKey]) {
+    self.keys = Dictionary(keys.map { ($0.key, $0) }, uniquingKeysWith: { first, _ in first })
+    hasPublicKeys = keys.contains { $0.publicKey != nil }
+    limits = AccountLimits.of(keys)
+  }
+}
+
+/// Keys that may sign, and whether they have. Belongs to one thread.
+package struct KeyRing {
+  /// Nil while demo keys are taken.
+  private var keys: [String: AccountKey]?
+  /// While false, requests need not look for one.
+  private(set) var mayHavePublicKeys = false
+  private let hmac = HMAC()
+
+  /// - Parameter keys: nil takes the keys `demo-N`, each its own secret, for account N. `demo-0` is the admin.
+  init(_ keys: [AccountKey]?) { self.init(table: keys.map(GatewayKeyTable.init)) }
+
+  init(table: GatewayKeyTable?) { (keys, mayHavePublicKeys) = (table?.keys, table?.hasPublicKeys == true) }
+
+  /// - Parameter changes: by name; nil removes a key.
+  /// - Returns: the keys that are no longer valid.
+  mutating func apply(_ changes: [String: AccountKey?]) -> [AccountKey] {
+    if takesDemoKeys { keys = [:] }
+    let held = changes.keys.compactMap { keys?[$0] }
+    for (name, key) in changes {
+      keys?[name] = key
+      if key?.publicKey != nil { mayHavePublicKeys = true }
+    }
+    return held.filter { !isValid($0) }
+  }
+
+  package var takesDemoKeys: Bool { keys == nil }
+  var isEmpty: Bool { keys?.isEmpty == true }
+
+  package subscript(_ name: String) -> AccountKey? {
+    if let keys { return keys[name] }
+    guard name.hasPrefix("demo-"), let number = UInt64(name.dropFirst(5)), name == "demo-\(number)" else { return nil }
+    let scopes: AccountKey.Scopes = AccountID(number) == .fees ? .admin : [.read, .trade]
+    return AccountKey(key: name, secret: Array(name.utf8), account: AccountID(number), scopes: scopes)
+  }
+
+  /// Whether a key is still what it was when somebody signed with it.
+  package func isValid(_ key: AccountKey) -> Bool { self[key.key]?.grantsSame(as: key) == true }
+
+  /// The accounts for which a key could trade that a newer ring lacks.
+  func accounts(revokedBy newer: KeyRing) -> Set<AccountID> {
+    (keys ?? [:]).values.filter { !newer.isValid($0) }.tradedAccounts
+  }
+
+  /// - Throws: -2014 without a key; -2015 if it is unknown, or not good for this.
+  func key(_ name: String?, for scopes: AccountKey.Scopes) throws(APIError) -> AccountKey {
+    guard let name, !name.isEmpty else { throw .noKey }
+    guard let key = self[name], key.scopes.allows(scopes) else { throw .permission }
+    return key
+  }
+
+  /// Compares hashes, so that its time tells nothing about the secret.
+  func isSecret(_ given: ArraySlice<UInt8>, of key: AccountKey) -> Bool {
+    func code(_ bytes: ArraySlice<UInt8>) -> Hash256 { hmac.code(of: [bytes], secret: key.secret) }
+    return key.hasSecret && code(given).equalsInConstantTime(code(key.secret[...]))
+  }
+
+  /// - Throws: -1102 without a signature, -1022 if it is not the HMAC of the payload.
+  func check(_ signature: String?, of payload: [ArraySlice<UInt8>], by key: AccountKey) throws(APIError) {
+    guard let signature else { throw .missing("signature") }
+    guard key.hasSecret, let given = Hash256(signature: signature),
+      given.equalsInConstantTime(hmac.code(of: payload, secret: key.secret))
+    else { throw .signature }
+  }
+}
+
+extension [AccountKey] {
+  /// The accounts for which they can trade at a gateway. Even an admin's key uses only its own lane.
+  var tradedAccounts: Set<AccountID> { Set(filter { $0.scopes.allows(.orders) }.map(\.account)) }
+}
+
+extension Hash256 {
+  /// As `init(hex:)`, without its arrays.
+  init?(signature: String) {
+    guard signature.utf8.count == 2 * Self.byteCount else { return nil }
+    var text = signature
+    let words = text.withUTF8 { digits in
+      // Without a branch for each digit, which no processor could predict.
+      func word(_ place: Int) -> UInt64? {
+        var (word, valid): (UInt64, Int) = (0, 0)
+        for character in digits[(16 * place)..<(16 * place + 16)] {
+          valid &+= (character &- 48 < 10 ? 1 : 0) &+ ((character | 32) &- 97 < 6 ? 1 : 0)
+          word = word << 4 | UInt64(character & 15 &+ 9 &* (character >> 6))
+        }
+        return valid == 16 ? word : nil
+      }
+      return (word(0), word(1), word(2), word(3))
+    }
+    guard case (let first?, let second?, let third?, let fourth?) = words else { return nil }
+    self = .zero
+    (word0, word1, word2, word3) = (first, second, third, fourth)
+  }
+}
+
+extension Parameters {
+  static let windowMillisecondsMax = 60_000
+
+  /// Checks that a signed request is fresh.
+  /// - Parameter now: by this machine's clock, in milliseconds since 1970.
+  /// - Throws: -1021 if it is not; the error of a parameter that is missing or malformed.
+  func checkTime(now: UInt64) throws(APIError) {
+    guard let sent = try time("timestamp") else { throw .missing("timestamp") }
+    var windowMicroseconds: Int64 = 5_000_000
+    if let text = self["recvWindow"] {
+      let thousandth = Increment(mantissa: 1, scale: 3)!
+      guard let window = try Decimal.count(text, of: thousandth, "recvWindow") else { throw .invalid("recvWindow") }
+      guard window <= Self.windowMillisecondsMax * 1_000 else {
+        throw .invalid("recvWindow", above: Self.windowMillisecondsMax, "ms")
+      }
+      windowMicroseconds = window
+    }
+    if sent > now {
+      if sent - now >= 1_000 { throw .early }
+    } else if now - sent > windowMicroseconds / 1_000 {
+      throw .late
+    }
+  }
+}

@@ -1,0 +1,258 @@
+import Formats
+import RialtoClient
+
+extension AccountOrder {
+  /// An accepted order that is not final yet. Its outcome may still change, so none is shown.
+  init(tentative order: Order, _ acceptance: Acceptance, _ symbol: Symbol) {
+    self.init(
+      detail: OrderDetail(
+        dot: acceptance.dot, stamp: acceptance.stamp, clientOrderID: order.clientOrderID, symbol: symbol,
+        account: order.account, side: order.side, type: order.type, timeInForce: order.timeInForce,
+        postOnly: order.postOnly, priceTicks: order.priceTicks, quantityLots: order.quantityLots,
+        stopPriceTicks: order.stopPriceTicks, displayLots: order.displayLots, expiry: order.expiry,
+        selfTradePrevention: order.selfTradePrevention,
+        openLots: order.quantityLots, filledLots: 0, status: .open),
+      changed: acceptance.stamp)
+    (detail.instrument, detail.quoteValue) = (order.instrument, order.quoteValue)
+    detail.protection = order.protection
+    detail.showAsPlaced()
+  }
+
+  /// An order as its node knows it: as above, unless it is final.
+  init(_ detail: OrderDetail) {
+    self.init(detail: detail, changed: detail.stamp)
+    if detail.isFinal {
+      for fill in detail.fills { filledValue += UInt128(fill.priceTicks.magnitude) * UInt128(fill.quantityLots) }
+      return
+    }
+    self.detail.status = .open
+    self.detail.reason = 0
+    self.detail.openLots = detail.quantityLots
+    self.detail.filledLots = 0
+    self.detail.showAsPlaced()
+  }
+
+  /// The value of its fills, or -1, this API's word for "unknown", if the node has the order from a snapshot,
+  /// and lacks its earlier fills.
+  func filledMoney(_ market: Market) -> String {
+    detail.stamp == .zero && detail.filledLots > 0 ? "-1" : market.money(filledValue)
+  }
+
+  /// `origQuoteOrderQty`: 0 for an order with a quantity.
+  func originalMoney(_ market: Market) -> String { market.money(UInt128(detail.quoteValue.magnitude)) }
+
+  /// Orders are sorted by time, then by number.
+  package var age: (milliseconds: UInt64, number: UInt64) { (detail.stamp.milliseconds, dot.orderNumber) }
+
+  /// Whether it has the terms of a new order, apart from what the book may have adjusted since.
+  func hasTerms(of other: AccountOrder) -> Bool {
+    let (own, its) = (detail, other.detail)
+    let isNearer = own.side == .sell ? own.priceTicks > its.priceTicks : own.priceTicks < its.priceTicks
+    let isAtEdge = own.isTriggeredStop && own.priceTicks != 0 && (its.priceTicks == 0 || isNearer)
+    let mayHaveShrunk = isAtEdge && own.side == .buy || own.protection.role?.isHeldAtFirst == true && !own.isHeld
+    let hasLots = mayHaveShrunk ? originalLots <= other.originalLots : originalLots == other.originalLots
+    // The book works out the quantity of an order for an amount.
+    let hasSize = own.quoteValue == its.quoteValue && (own.quoteValue != 0 || hasLots)
+    return hasSize && (isAtEdge || own.priceTicks == its.priceTicks)
+      && (own.symbol, own.side, own.type, own.timeInForce, own.postOnly, own.selfTradePrevention)
+        == (its.symbol, its.side, its.type, its.timeInForce, its.postOnly, its.selfTradePrevention)
+      && (own.stopPriceTicks, own.displayLots, own.expiry, own.protection)
+        == (its.stopPriceTicks, its.displayLots, its.expiry, its.protection)
+  }
+
+  // MARK: Members
+
+  /// `clientOrderId`.
+  var name: String { APINames.name(of: dot, given: detail.clientOrderID) }
+
+  var status: String { ending.status }
+
+  /// `status`, and why an order expired.
+  var ending: (status: String, expiryReason: String?) {
+    switch detail.status {
+    case .pending, .open: (detail.isHeld ? "PENDING_NEW" : "NEW", nil)
+    case .partiallyFilled: ("PARTIALLY_FILLED", nil)
+    case .filled: ("FILLED", nil)
+    case .expired: ("EXPIRED", "GOOD_TILL_DATE")
+    case .rejected: ("REJECTED", nil)
+    case .cancelled where detail.cancelCause == .frozen: ("EXPIRED", "EXCHANGE_CANCELED")
+    case .cancelled where detail.cancelCause == .priceBand: ("EXPIRED", "EXECUTION_RULE_PRICE_RANGE_EXCEEDED")
+    case .cancelled where detail.cancelCause == .tooManySteps: ("EXPIRED", "TOO_MANY_STEPS")
+    case .cancelled where detail.cancelCause == .stopsWaiting: ("EXPIRED", "STOPS_WAITING")
+    case .cancelled where detail.cancelCause == .otherLeg: ("EXPIRED", "OCO_TRIGGER")
+    case .cancelled where detail.cancelCause == .workingOrderEnded: ("EXPIRED", "OTO_PHASE_ONE_EXPIRED")
+    case .cancelled where detail.cancelCause == .releaseUnfunded || detail.cancelCause == .releaseRefused:
+      ("EXPIRED", "REJECTED")
+    // The usual causes skip `nearest`, which is slow.
+    case .cancelled where detail.cancelCause == .requested || detail.cancelCause == .cancelAll: ("CANCELED", nil)
+    case .cancelled:
+      switch detail.cancelCause?.nearest {
+      case .immediateOrCancel: ("EXPIRED", "UNFILLED_IOC_QUANTITY_EXPIRED")
+      case .fillOrKill: ("EXPIRED", "UNFILLED_FOK_ORDER_EXPIRED")
+      case .market: ("EXPIRED", "INSUFFICIENT_LIQUIDITY")
+      case .selfTrade: ("EXPIRED_IN_MATCH", nil)
+      case .insufficientFunds: ("EXPIRED", RejectCause.insufficientFunds.word)
+      case .delisted: ("EXPIRED", "EXCHANGE_CANCELED")
+      case .requested, .cancelAll, .tombstone, .cancelAfter, nil: ("CANCELED", nil)
+      }
+    }
+  }
+
+  /// `origQty`: as placed, or as amended last.
+  var originalLots: Int64 { detail.quantityLots + preventedLots }
+
+  /// The lots that self-trade prevention removed, including the remainder if it ended the order.
+  var preventedLotsInAll: Int64 {
+    preventedLots + (detail.cancelCause == .selfTrade ? detail.quantityLots - detail.filledLots : 0)
+  }
+
+  /// Milliseconds since 1970 at which the order entered the book; -1 while a stop waits or an order is held.
+  var workingTime: Int {
+    if triggered != .zero { return Int(triggered.milliseconds) }
+    let hasWaited = detail.stopPriceTicks != 0 || detail.protection.isTrailing || detail.isHeld
+    return hasWaited ? -1 : Int(detail.stamp.milliseconds)
+  }
+
+  /// Writes a trailing stop's distance, and when it began to track or -1. Requests and events use different names.
+  func writeTrail(
+    _ deltaName: StaticString = "trailingDelta", _ timeName: StaticString = "trailingTime", to json: inout JSON
+  ) {
+    guard detail.protection.isTrailing else { return }
+    json[deltaName] = detail.protection.trailingBasisPoints
+    json[time: timeName] = detail.trackingStamp == .zero ? -1 : Int(detail.trackingStamp.milliseconds)
+  }
+
+  /// Writes what the API's own members do not tell about an order's list.
+  func writeListTerms(to json: inout JSON) {
+    guard let kind = detail.protection.listKind else { return }
+    json["listKind"] = APINames.word(kind)
+    if !detail.listClientID.isNone { json["listClientOrderId"] = detail.listClientID.description }
+    json["held"] = detail.isHeld && !detail.status.isTerminal
+  }
+
+  // MARK: Objects
+
+  /// The answer to a query for the order.
+  /// - Parameter due: an order up to this stamp is overdue unless it is final. Clients would take `NEW` for resting.
+  package func json(_ market: Market, due: Stamp = .zero) -> JSON {
+    JSON.object { json in
+      writeNames(market, to: &json)
+      writeTerms(market, isOverdue: !detail.isFinal && detail.stamp <= due, to: &json)
+      json["stopPrice"] = market.price(detail.stopPriceTicks)
+      json["icebergQty"] = market.quantity(detail.displayLots)
+      json[time: "time"] = detail.stamp.milliseconds
+      json[time: "updateTime"] = changed.milliseconds
+      json["isWorking"] = !detail.isWaiting
+      json[time: "workingTime"] = workingTime
+      writeRest(market, to: &json)
+      writeIdentity(to: &json)
+    }
+  }
+
+  /// The answer to the request that placed it. A client that accepts a tentative answer gets `NEW` for that, too.
+  /// - Parameter trades: the trades that it made on arrival.
+  func placed(_ market: Market, _ type: OrderRequest.ResponseType, _ trades: [AccountTrade]) -> JSON {
+    JSON.object { json in
+      writeNames(market, to: &json)
+      json[time: "transactTime"] = changed.milliseconds
+      // A bare acknowledgement of a stop that has ended would look like that of one that waits.
+      if type == .ack, !(detail.isStop && detail.status.isTerminal) { return writeIdentity(to: &json) }
+      writeTerms(market, to: &json)
+      writeStop(market, to: &json)
+      json[time: "workingTime"] = workingTime
+      writeRest(market, to: &json)
+      if type == .full {
+        json.array("fills") { json in
+          for trade in trades { json.element { trade.writeFill(market, to: &$0) } }
+        }
+      }
+      writeIdentity(to: &json)
+    }
+  }
+
+  /// The answer to the request that cancelled it.
+  /// - Parameter cancel: the cancel's own name.
+  func cancelled(_ market: Market, by cancel: String) -> JSON {
+    JSON.object { json in
+      json["symbol"] = market.name
+      json["origClientOrderId"] = name
+      json["orderId"] = dot.orderNumber
+      json.write(list: detail.list)
+      json["clientOrderId"] = cancel
+      json[time: "transactTime"] = changed.milliseconds
+      writeTerms(market, to: &json)
+      writeStop(market, to: &json)
+      writeRest(market, to: &json)
+      writeIdentity(to: &json)
+    }
+  }
+
+  private func writeNames(_ market: Market, to json: inout JSON) {
+    json["symbol"] = market.name
+    json["orderId"] = dot.orderNumber
+    json.write(list: detail.list)
+    json["clientOrderId"] = name
+  }
+
+  /// Writes the members from `price` to `side`.
+  private func writeTerms(_ market: Market, isOverdue: Bool = false, to json: inout JSON) {
+    json["price"] = market.price(detail.priceTicks)
+    json["origQty"] = market.quantity(originalLots)
+    json["executedQty"] = market.quantity(detail.filledLots)
+    json["origQuoteOrderQty"] = originalMoney(market)
+    json["cummulativeQuoteQty"] = filledMoney(market)
+    writeKind(isOverdue: isOverdue, to: &json)
+  }
+
+  /// Writes the members from `status` to `side`.
+  func writeKind(isOverdue: Bool = false, to json: inout JSON) {
+    json["status"] = isOverdue && status == "NEW" ? "PENDING_NEW" : status
+    json["timeInForce"] = APINames.word(detail.timeInForce)
+    json["type"] = APINames.type(of: detail)
+    json["side"] = APINames.word(detail.side)
+  }
+
+  private func writeStop(_ market: Market, to json: inout JSON) {
+    if detail.stopPriceTicks != 0 { json["stopPrice"] = market.price(detail.stopPriceTicks) }
+    if detail.displayLots != 0 { json["icebergQty"] = market.quantity(detail.displayLots) }
+  }
+
+  private func writeRest(_ market: Market, to json: inout JSON) {
+    writeTrail(to: &json)
+    json["selfTradePreventionMode"] = APINames.word(detail.selfTradePrevention)
+    if detail.expiry != .zero { json[time: "goodTillDate"] = detail.expiry.milliseconds }
+    if preventedLotsInAll != 0 { json["preventedQuantity"] = market.quantity(preventedLotsInAll) }
+    if let reason = ending.expiryReason { json["expiryReason"] = reason }
+  }
+
+  private func writeIdentity(to json: inout JSON) {
+    json.object("rialto") { json in
+      json["id"] = dot.description
+      json["final"] = detail.isFinal
+      writeListTerms(to: &json)
+    }
+  }
+}
+
+extension OrderDetail {
+  /// Forgets that it was triggered or released, or has begun to track.
+  fileprivate mutating func showAsPlaced() {
+    isHeld = protection.role?.isHeldAtFirst ?? false
+    isWaiting = isHeld || stopPriceTicks != 0 || protection.isTrailing
+    trackingStamp = .zero
+  }
+}
+
+extension AccountTrade {
+  fileprivate func writeFill(_ market: Market, to json: inout JSON) {
+    json["price"] = market.price(priceTicks)
+    json["qty"] = market.quantity(quantityLots)
+    json["commission"] = commission(market)
+    json["commissionAsset"] = commissionAsset(market)
+    json["tradeId"] = number
+  }
+}
+
+extension OrderDetail {
+  var isTriggeredStop: Bool { isStop && !isWaiting }
+}

@@ -1,0 +1,49 @@
+import Formats
+import RialtoClient
+
+/// Sentences beside an answer that say what the gateway has ignored, assumed or left out.
+package struct Warnings: Sendable {
+  /// Proxies have room for 4 KiB of headers.
+  static let countMax = 8
+  private static let bytesMax = 360
+  private static let nameBytesMax = 64
+
+  /// Printable ASCII, since they quote the client and become headers.
+  package private(set) var texts: [String] = []
+
+  package init() {}
+
+  var isFull: Bool { texts.count > Self.countMax }
+
+  mutating func add(_ text: @autoclosure () -> String) {
+    if isFull { return }
+    if texts.count == Self.countMax { return texts.append("Further warnings are left out.") }
+    let bytes = text().utf8.prefix(Self.bytesMax).map { (0x20..<0x7f).contains($0) ? $0 : UInt8(ascii: "?") }
+    texts.append(String(decoding: bytes, as: UTF8.self))
+  }
+
+  mutating func add(ignoring name: String, because reason: String) {
+    add("Parameter '\(name.clipped(utf8Max: Self.nameBytesMax))' was ignored: \(reason).")
+  }
+
+  /// Names the members of a socket's message that nobody reads.
+  mutating func add(strayMembersOf message: JSONValue) {
+    guard case .object(let members) = message.content else { return }
+    var expected = ["id", "method", "params"]
+    for member in members {
+      if let place = expected.firstIndex(of: member.name) {
+        expected.remove(at: place)
+      } else {
+        add(ignoring: member.name, because: "a message has one 'id', one 'method' and one 'params'")
+      }
+    }
+  }
+
+  /// The member `warnings`, if there are any.
+  package func write(to json: inout JSON) {
+    if !texts.isEmpty { json.array("warnings") { for text in texts { $0.element(text) } } }
+  }
+
+  /// For the header `X-Rialto-Warning`; nil if there are none.
+  var header: String? { texts.isEmpty ? nil : texts.joined(separator: " ") }
+}

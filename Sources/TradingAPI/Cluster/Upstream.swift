@@ -1,0 +1,70 @@
+import Logging
+import NIOCore
+import RialtoClient
+import Synchronization
+
+/// The gateway's one connection, for the market and for all accounts. The client library chooses its node and moves
+/// it. This type logs that, and remembers the refusals that need an operator.
+package final class Upstream: Sendable {
+  private final class Observer: Sendable {
+    let fault = Mutex<GatewayFault?>(nil)
+    /// The last line that the log has about each node that refuses.
+    private let complaints = Mutex<[Address: String]>([:])
+    private let home: Address?
+    private let logger: Logger
+
+    init(home: Address?, _ logger: Logger) { (self.home, self.logger) = (home, logger) }
+
+    func take(_ event: SharedConnection.Event) {
+      switch event {
+      case .moved(let old, home, _): logger.notice("the gateway returns from \(old) to its own node")
+      case .moved(let old, let new, let reason): logger.warning("the gateway moves from \(old) to \(new): \(reason)")
+      case .dialled(let node, nil):
+        complaints.withLock { $0[node] = nil }
+        fault.withLock { if $0 == .credential { $0 = nil } }
+      case .dialled(let node, .refused(let refusal)?): take(refusal, of: node)
+      case .dialled: break
+      }
+    }
+
+    private func take(_ refusal: Refusal, of node: Address) {
+      var text =
+        "the node at \(node) belongs to another cluster, and is not used" + (home == nil ? "; correct --to" : "")
+      if home == nil, let found = GatewayFault(refusal) {
+        fault.withLock { if $0 != .restored { $0 = found } }
+        text = found.logLine(of: refusal, at: node)
+      } else if refusal.code != .cluster {
+        return
+      }
+      if complaints.withLock({ $0.updateValue(text, forKey: node) }) != text { logger.error("\(text)") }
+    }
+  }
+
+  package let connection: SharedConnection
+  private let observer: Observer
+
+  package init(_ configuration: GatewayConfiguration, loop: any EventLoop) {
+    let (nodes, demo) = (configuration.nodes, configuration.demo)
+    let home = configuration.isInNode ? nodes[0] : nil
+    let observer = Observer(home: home, configuration.logger)
+    // The nodes of a local cluster come back on other ports.
+    let list = NodeChoice.any { demo?.nodes().filter { !$0.isPaused }.compactMap(\.address) ?? nodes }
+    connection = SharedConnection(
+      to: home.map(NodeChoice.home) ?? list, name: "gateway", credential: configuration.credential, on: loop,
+      patienceMilliseconds: Int64(configuration.moveMilliseconds)
+    ) { observer.take($0) }
+    self.observer = observer
+  }
+
+  /// A restore counts until a node of the gateway's own cluster is ready, a refused credential until a node takes it.
+  package var fault: GatewayFault? { observer.fault.withLock { $0 } }
+
+  /// Why such commands could not become final at the node in use; nil if they could.
+  /// - Parameter moves: see `SharedConnection.examine`.
+  package nonisolated(nonsending) func obstacle(to purpose: ReadinessPurpose, moves: Bool) async -> String? {
+    let (status, obstacle) = await connection.examine(moves: moves)
+    if let obstacle, !purpose.tolerates(status) { return fault?.text ?? obstacle }
+    observer.fault.withLock { $0 = nil }
+    return nil
+  }
+}

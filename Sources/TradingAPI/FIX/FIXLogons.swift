@@ -1,0 +1,101 @@
+import FIX
+import Logging
+import RialtoClient
+
+/// Admits FIX clients, and knows who is logged on. Belongs to the gateway's event loop.
+package final class FIXLogons: @unchecked Sendable {
+  /// Each report is written once for each session of its account.
+  static let sessionsPerAccountMax = 32
+
+  let trading: Trading
+  package let tasks: TradingTasks
+  let turns: FIXTurns
+  private let names = FIXOrderNames()
+  let cancelOnDisconnect: CancelOnDisconnect
+  private let makeRoom: (ConnectionHolder) throws(APIError) -> Void
+  private var clients: [AccountID: [FIXClient]] = [:]
+  /// Their Logon is not answered yet. They keep their place until then, which bounds that work.
+  private var arriving: Set<ObjectIdentifier> = []
+  private var refusals = LogonRefusals()
+  package private(set) var slowReaders: UInt64 = 0
+
+  /// - Parameter makeRoom: throws if the gateway has too many lasting connections.
+  init(_ trading: Trading, makeRoom: @escaping (ConnectionHolder) throws(APIError) -> Void) {
+    (self.trading, self.makeRoom, tasks) = (trading, makeRoom, TradingTasks(trading))
+    (turns, cancelOnDisconnect) = (FIXTurns(trading.executor.loop), CancelOnDisconnect(tasks))
+  }
+
+  package var count: Int { clients.values.reduce(0) { $0 + $1.count } }
+  func countSlowReader() { slowReaders += 1 }
+
+  func noteRefusal(_ cause: String, from address: ClientAddress) {
+    if let line = refusals.note(cause, from: address.description, atMilliseconds: Uptime.milliseconds) { log(line) }
+  }
+
+  /// Called once a second.
+  func tick() {
+    cancelOnDisconnect.tick()
+    for line in refusals.takeSummary(atMilliseconds: Uptime.milliseconds) { log(line) }
+  }
+
+  private func log(_ line: String) { trading.configuration.logger.warning("\(line)") }
+
+  /// Checks a Logon, and answers it once the account's reports flow.
+  /// - Returns: nil if its key and SenderCompID are logged on already.
+  func admit(_ logon: FIXMessage, on connection: FIXConnection) throws(APIError) -> FIXClient? {
+    let access = trading.access
+    let option = logon.text(.cancelOrdersOnDisconnect) ?? "N"
+    guard option == "Y" || option == "N" else { throw .value(of: .cancelOrdersOnDisconnect, mustBe: "Y or N") }
+    guard let name = logon.text(.username), let secret = logon[.password] else {
+      throw APIError(401, APIError.noKey.code, "Send the key as Username (553), and its secret as Password (554).")
+    }
+    // A customer must be able to log on in order to cancel.
+    try access.countRequest(of: connection.address, .cancelOrder) { _ in try? access.key(name, secret: secret) }
+    let key = try access.key(name, secret: secret)
+    access.noteRequest(of: key.account)
+    guard option == "N" || key.scopes.allows(.orders) else { throw .lacking(.orders) }
+    let (compID, others) = (logon.text(.senderCompID) ?? "", clients[key.account] ?? [])
+    if others.contains(where: { $0.key.key == name && $0.compID == compID && !$0.connection.hasEnded }) { return nil }
+    guard others.count < Self.sessionsPerAccountMax else {
+      let limit = "\(Self.sessionsPerAccountMax) FIX sessions; end one and retry"
+      throw .refused(RequestRefusal(.busy, limitOf: key.account, limit))
+    }
+    if let shortage = access.memoryShortage { throw .unavailable(shortage) }
+    try makeRoom(.account(key.account))
+    let client = FIXClient(key, compID: compID, on: connection, trading, tasks, names)
+    try access.attach(key, to: client) { connection.logOut("The key was removed or has changed.") }
+    clients[key.account, default: []].append(client)
+    arriving.insert(ObjectIdentifier(client))
+    tasks.run { await self.welcome(client, logon, cancelsOnDisconnect: option == "Y", $0) }
+    return client
+  }
+
+  private func welcome(
+    _ client: FIXClient, _ logon: FIXMessage, cancelsOnDisconnect: Bool, _ trading: isolated Trading
+  ) async {
+    do throws(APIError) {
+      _ = try await trading.sessionForEntries(client.account)
+      // Otherwise a node that lags would repeat reports that the client's last session has had.
+      try await trading.requireMajority(for: client.account)
+      try await cancelOnDisconnect.prepare(client, isWanted: cancelsOnDisconnect, trading)
+      try await trading.sessionForEntries(client.account).follow(entries: client)
+      client.connection.accept(logon)
+    } catch {
+      client.connection.logOut(error.message)
+    }
+    arriving.remove(ObjectIdentifier(client))
+    // A session that never began has not been lost.
+    if client.connection.hasEnded { remove(client, hasLoggedOut: nil) }
+  }
+
+  /// - Parameter hasLoggedOut: nil if its Logon was never accepted.
+  func remove(_ client: FIXClient, hasLoggedOut: Bool?) {
+    guard !arriving.contains(ObjectIdentifier(client)) else { return }
+    clients[client.account]?.removeAll { $0 === client }
+    if clients[client.account]?.isEmpty == true { clients[client.account] = nil }
+    trading.access.detach(client)
+    trading.assumeIsolated { $0.unfollow(client.account, client) }
+    client.subscriptions.endAll()
+    cancelOnDisconnect.remove(client, hasLoggedOut: hasLoggedOut)
+  }
+}

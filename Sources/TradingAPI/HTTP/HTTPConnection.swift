@@ -1,0 +1,308 @@
+import NIOCore
+import NIOHTTP1
+import NIOWebSocket
+import RialtoClient
+
+/// One connection that speaks HTTP: its requests are answered one after the other. Belongs to the gateway's event loop.
+package final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unchecked Sendable {
+  package typealias InboundIn = HTTPServerRequestPart
+  package typealias OutboundIn = Never
+  package typealias OutboundOut = ByteBuffer
+
+  static let headerBytesMax = 16 * 1024
+  static let bodyBytesMax = 64 * 1024
+  /// Requests that wait for earlier ones. Reading stops while any does, so two chunks and a TLS record of the
+  /// smallest requests are the most that comes: further ones end the connection.
+  static let waitingMax = 2_048
+  /// A longer body is copied to the channel over several turns.
+  static let pieceBytes = 1024 * 1024
+  static let idleSeconds: Int64 = 300
+  static let receivingSeconds: Int64 = 30
+  static let endingSeconds: Int64 = 2
+
+  private enum State {
+    /// Nothing is asked. Can transition to: `receiving`, `answering`, `draining`.
+    case idle
+    /// A request has begun to come. Can transition to: `answering`, `draining`.
+    case receiving
+    /// Can transition to: `idle`, `receiving`, `streaming`, `draining`.
+    case answering
+    /// The last answer comes in pieces. Can transition to: `draining`.
+    case streaming
+    /// The system has not taken all of the last answer yet. Can transition to: `ending`.
+    case draining
+    /// The last answer is written. Further input is dropped until the client closes, since closing first would
+    /// reset the connection, and the client might lose the answer.
+    case ending
+  }
+  private enum Arrival {
+    case request(HTTPRequest)
+    /// Unreadable input, after which nothing more can be parsed.
+    indirect case refusal(APIError)
+  }
+
+  package let address: ClientAddress
+  package var holder: ConnectionHolder
+  /// Stands before this handler.
+  let decoder: ByteToMessageHandler<RequestDecoder>
+  private let requests = RequestDecoder()
+  private let router: Router
+  let listener: Listener
+  private var context: ChannelHandlerContext?
+  private var state = State.idle {
+    didSet { since = .now() }
+  }
+  private var since = NIODeadline.now()
+  private var incoming: HTTPRequest?
+  private var waiting: [Arrival] = []
+  private var framing = HTTPResponse.Framing(nil)
+  /// Nothing more is read: after a refusal, the client's last request, or `finish`.
+  private var isLast = false
+  /// The client has said that it sends nothing more. It may still wait for answers.
+  private var isInputClosed = false
+  private var isReadHeld = false
+  private var awaitsUpgrade = false
+  private var hasHeardPart = false
+
+  init(_ router: Router, _ listener: Listener, _ address: ClientAddress) {
+    self.router = router
+    self.listener = listener
+    self.address = address
+    holder = .address(address)
+    decoder = ByteToMessageHandler(requests)
+  }
+
+  var isFromLoopback: Bool { context?.remoteAddress?.isLoopback == true }
+
+  package func handlerAdded(context: ChannelHandlerContext) { self.context = context }
+  package func handlerRemoved(context: ChannelHandlerContext) { self.context = nil }
+
+  // MARK: Receiving
+
+  package func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+    hasHeardPart = true
+    if isLast { return }
+    switch Self.unwrapInboundIn(data) {
+    case .head(let head): begin(HTTPRequest(head))
+    case .body(let bytes):
+      guard let incoming else { return }
+      incoming.append(body: bytes)
+      if incoming.bodyCount > Self.bodyBytesMax { refuse(.bodyTooLong) }
+    case .end:
+      guard let request = incoming else { return }
+      guard request.hasValidHost else { return refuse(.missing("Host")) }
+      if request.offersOtherProtocol { requests.declineUpgrade() }
+      incoming = nil
+      waiting.append(.request(request))
+      if waiting.count > Self.waitingMax { return context.close(promise: nil) }
+      answerNext()
+    }
+  }
+
+  private func begin(_ request: HTTPRequest) {
+    incoming = request
+    if state == .idle { state = .receiving }
+    if let length = request["Content-Length"].flatMap({ Int($0) }), length > Self.bodyBytesMax {
+      refuse(.bodyTooLong)
+    } else if state == .receiving, request.head.version != .http1_0, request.lists("100-continue", in: "Expect") {
+      write(ByteBuffer(staticString: "HTTP/1.1 100 Continue\r\n\r\n"))
+    }
+  }
+
+  package func channelReadComplete(context: ChannelHandlerContext) {
+    // Bytes that were no part of anything yet begin a request.
+    if !hasHeardPart, state == .idle { state = .receiving }
+    hasHeardPart = false
+    context.fireChannelReadComplete()
+  }
+
+  /// Reads nothing while a request waits: a client that sends faster than we answer waits in the system's buffers.
+  package func read(context: ChannelHandlerContext) {
+    if waiting.isEmpty, !awaitsUpgrade { context.read() } else { isReadHeld = true }
+  }
+
+  package func errorCaught(context: ChannelHandlerContext, error: any Error) {
+    switch error {
+    case HTTPParserError.headerOverflow: refuse(.headersTooLong)
+    case is HTTPParserError: refuse(.unreadable)
+    // The decoder complains of all that follows what it could not read.
+    case is ByteToMessageDecoderError: break
+    case is TLSError: router.access.note(.withoutTLS, from: address)
+    default: context.close(promise: nil)
+    }
+  }
+
+  private func refuse(_ error: APIError) {
+    if isLast { return }
+    incoming = nil
+    isLast = true
+    waiting.append(.refusal(error))
+    answerNext()
+  }
+
+  package func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+    if let settled = event as? TLSHandler.Settled, settled.binding == nil { refuse(.withoutTLS) }
+    if event as? ChannelEvent == .inputClosed {
+      (isLast, isInputClosed) = (true, true)
+      switch state {
+      case .idle, .receiving: if waiting.isEmpty { end() }
+      case .answering, .draining: break
+      case .streaming, .ending: context.close(promise: nil)
+      }
+    }
+    context.fireUserInboundEventTriggered(event)
+  }
+
+  // MARK: Answering
+
+  private func answerNext() {
+    // Answers are larger than requests: a client that takes none gets no more of them.
+    guard state == .idle || state == .receiving, !waiting.isEmpty, context?.channel.isWritable == true else {
+      return
+    }
+    state = .answering
+    switch waiting.removeFirst() {
+    case .refusal(let error):
+      framing = HTTPResponse.Framing(nil)
+      finish(router.access.refusal(error, to: address))
+    case .request(let request):
+      framing = HTTPResponse.Framing(request.head)
+      if !request.head.isKeepAlive || request.mayChangeProtocol {
+        isLast = true
+        waiting = []
+      }
+      router.assumeIsolated { $0.serve(request, on: self) }
+    }
+  }
+
+  /// Answers the request that was given to the gateway last.
+  package func finish(_ response: HTTPResponse) {
+    listener.count(response.status)
+    if context != nil { listener.queue(response, for: self) }
+  }
+
+  /// Writes the answer that `finish` has queued.
+  func send(_ response: HTTPResponse) {
+    let ends = isLast && waiting.isEmpty
+    write(response.bytes(framing, date: listener.date.now(), isLast: ends, bodyBytesMax: Self.pieceBytes))
+    send(rest: framing.hasBody ? response.body.dropFirst(Self.pieceBytes) : [])
+  }
+
+  private func send(rest: ArraySlice<UInt8>) {
+    guard let context else { return }
+    guard rest.isEmpty else {
+      context.eventLoop.afterPoll(while: { self.context != nil }) { [self] in
+        write(ByteBuffer(bytes: rest.prefix(Self.pieceBytes)))
+        send(rest: rest.dropFirst(Self.pieceBytes))
+      }
+      return
+    }
+    if isLast, waiting.isEmpty { return end() }
+    state = incoming == nil ? .idle : .receiving
+    resume(context)
+  }
+
+  package func channelWritabilityChanged(context: ChannelHandlerContext) {
+    context.fireChannelWritabilityChanged()
+    // Not at once: an answer may be being written.
+    context.eventLoop.execute { [self] in if let context = self.context { resume(context) } }
+  }
+
+  private func resume(_ context: ChannelHandlerContext) {
+    answerNext()
+    if isReadHeld, waiting.isEmpty, !awaitsUpgrade {
+      isReadHeld = false
+      context.read()
+    }
+  }
+
+  /// Answers the request that was given to the gateway last with a body that does not end.
+  /// - Returns: where to write that body; nil if the client has gone, or the gateway stops.
+  package func beginStream(_ response: HTTPResponse) -> (any Channel)? {
+    listener.count(response.status)
+    guard let context else { return nil }
+    guard !listener.isClosing else {
+      context.close(promise: nil)
+      return nil
+    }
+    write(response.bytes(framing, date: listener.date.now(), isLast: true, isEndless: true))
+    isLast = true
+    waiting = []
+    state = .streaming
+    // Only a read shows that the client has gone.
+    context.read()
+    return context.channel
+  }
+
+  /// The same for a long body that does end. Call `end` after it.
+  /// - Returns: nil also if the request wants no body.
+  package func beginDownload(_ response: consuming HTTPResponse) -> DownloadBody? {
+    if !framing.isHTTP10 { response["Transfer-Encoding"] = "chunked" }
+    guard let channel = beginStream(response) else { return nil }
+    if framing.hasBody { return DownloadBody(channel: channel, isChunked: !framing.isHTTP10) }
+    end()
+    return nil
+  }
+
+  private func write(_ buffer: ByteBuffer) { context?.writeAndFlush(Self.wrapOutboundOut(buffer), promise: nil) }
+
+  // MARK: Ending
+
+  /// Reads nothing until `upgrade`: the decoder would keep all of it.
+  func holdForUpgrade() { awaitsUpgrade = true }
+
+  /// Ends HTTP here: what comes next are frames, those included that the decoder holds already.
+  /// - Precondition: the request that was given to the gateway last asked for it.
+  func upgrade(to session: any SocketSession, _ timeUnit: TimeUnit, answer: String, _ warnings: Warnings) {
+    guard let context else { return }
+    if exchange(&awaitsUpgrade, with: false), isInputClosed || listener.isClosing { return context.close(promise: nil) }
+    var headers = "Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: \(answer)"
+    if let text = warnings.header { headers += "\r\nX-Rialto-Warning: \(text)" }
+    write(ByteBuffer(string: "HTTP/1.1 101 Switching Protocols\r\n\(headers)\r\n\r\n"))
+    let (channel, pipeline) = (context.channel, context.pipeline.syncOperations)
+    let socket = WebSocket(router, session, timeUnit)
+    do {
+      let frames = ByteToMessageHandler(WebSocketFrameDecoder(maxFrameSize: WebSocket.messageBytesMax))
+      try pipeline.addHandlers([frames, socket], position: .after(self))
+      listener.watch(channel, socket)
+      pipeline.removeHandler(self, promise: nil)
+      pipeline.removeHandler(decoder, promise: nil)
+    } catch {
+      channel.close(promise: nil)
+    }
+  }
+
+  package func end() {
+    isLast = true
+    waiting = []
+    state = .draining
+    // Closing drops what the channel still holds.
+    context?.writeAndFlush(Self.wrapOutboundOut(ByteBuffer())).whenComplete { [self] _ in
+      state = .ending
+      context?.close(mode: isInputClosed ? .all : .output, promise: nil)
+    }
+    context?.read()
+  }
+}
+
+extension HTTPConnection: ListenerConnection {
+  var waitingBytes: Int { 0 }
+  var isIdle: Bool { state == .idle }
+
+  func check(_ now: NIODeadline) {
+    let seconds =
+      switch state {
+      case .idle, .draining: Self.idleSeconds
+      case .receiving: Self.receivingSeconds
+      case .answering, .streaming: Int64.max / 1_000_000_000
+      case .ending: Self.endingSeconds
+      }
+    if now - since > .seconds(seconds) { context?.close(promise: nil) }
+  }
+
+  package func stop() {
+    isLast = true
+    waiting = []
+    if state != .answering, state != .draining { context?.close(promise: nil) }
+  }
+}

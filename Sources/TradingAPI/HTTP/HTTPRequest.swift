@@ -1,0 +1,176 @@
+import Formats
+import NIOCore
+import NIOHTTP1
+import RialtoClient
+
+/// A request, whole. Only the connection that receives it changes it.
+package final class HTTPRequest: @unchecked Sendable {
+  package let head: HTTPRequestHead
+  /// Still percent-encoded.
+  package let path: String
+  /// The query, then the body.
+  private var text: [UInt8]
+  private let queryCount: Int
+  /// Read it only once the body is whole.
+  package private(set) lazy var parameters = Parameters(Form(text, queryCount: queryCount))
+  /// A bit for the length of each header's name, modulo 64. Most headers that the gateway looks for are missing.
+  private let nameLengths: UInt64
+
+  package init(_ head: HTTPRequestHead) {
+    self.head = head
+    var target = head.uri
+    // Proxies may send a whole address: http://host/path.
+    if target.utf8.first != UInt8(ascii: "/"), let scheme = target.firstRange(of: "://") {
+      target = String(target[scheme.upperBound...].drop { $0 != "/" })
+    }
+    (path, text) = target.withUTF8 { bytes in
+      let mark = bytes.end(of: bytes.indices, at: "?")
+      return (String(decoding: bytes[..<mark], as: UTF8.self), Array(bytes[mark...].dropFirst()))
+    }
+    queryCount = text.count
+    nameLengths = head.headers.reduce(0) { $0 | 1 &<< $1.name.utf8.count }
+  }
+
+  var bodyCount: Int { text.count - queryCount }
+
+  func append(body bytes: ByteBuffer) { bytes.withUnsafeReadableBytes { text.append(contentsOf: $0) } }
+
+  /// `HEAD` is answered as `GET` is, without the body.
+  package var method: HTTPMethod { head.method == .HEAD ? .GET : head.method }
+  package subscript(_ header: String) -> String? { mayHave(header) ? head.headers.first(name: header) : nil }
+
+  /// False only if it has no such header.
+  func mayHave(_ header: String) -> Bool { nameLengths & 1 &<< header.utf8.count != 0 }
+
+  /// Whether a header's list has a token, which is given in lower case.
+  func lists(_ token: String, in header: String) -> Bool {
+    mayHave(header) && head.headers[canonicalForm: header].contains { $0.lowercased() == token }
+  }
+
+  var wantsWebSocket: Bool { lists("websocket", in: "Upgrade") }
+
+  /// It offers a protocol such as HTTP/2. The gateway declines by answering as usual.
+  var offersOtherProtocol: Bool {
+    self["Upgrade"]?.isEmpty == false && !wantsWebSocket && lists("upgrade", in: "Connection")
+      && head.method != .CONNECT
+  }
+
+  /// After these the decoder may take what comes for another protocol, and read no more requests.
+  var mayChangeProtocol: Bool {
+    head.method == .CONNECT || self["Upgrade"] != nil && !offersOtherProtocol
+  }
+
+  /// HTTP/1.1 needs exactly one (RFC 9112, section 3.2).
+  var hasValidHost: Bool {
+    let count = head.headers["Host"].count
+    return count == 1 || count == 0 && head.version == .http1_0
+  }
+}
+
+/// An answer, whole.
+package struct HTTPResponse: Sendable {
+  /// How a request's method and version shape its answer.
+  package struct Framing {
+    let hasBody: Bool
+    /// Such a client needs to be told of keep-alive, and knows no chunks.
+    let isHTTP10: Bool
+
+    /// - Parameter request: nil if it could not be read.
+    package init(_ request: HTTPRequestHead?) {
+      (hasBody, isHTTP10) = (request?.method != .HEAD, request?.version == .http1_0)
+    }
+  }
+
+  var status: Int
+  var body: [UInt8]
+  var type = "application/json"
+  /// Each as a line.
+  private var headers: [UInt8] = []
+
+  /// Room for the headers of an order's answer.
+  private static let headerBytes = 128
+  /// Room for the status line and the headers that `bytes` adds.
+  private static let ownHeaderBytes = 192
+
+  package init(_ status: Int, _ json: JSON) {
+    self.status = status
+    body = json.utf8
+  }
+
+  package init(type: String, _ body: [UInt8]) {
+    status = 200
+    self.body = body
+    self.type = type
+  }
+
+  package init(_ error: APIError) {
+    self.init(error.status, error.json)
+    if let seconds = error.retryAfter { self["Retry-After"] = "\(seconds)" }
+    if status == 401 { self["WWW-Authenticate"] = "X-MBX-APIKEY" }
+  }
+
+  package subscript(_ header: StaticString) -> String {
+    @available(*, unavailable) get { "" }
+    set {
+      if headers.isEmpty { headers.reserveCapacity(Self.headerBytes) }
+      headers.append(atMost: header.utf8CodeUnitCount + newValue.utf8.count + 4) { $0.write(header: header, newValue) }
+    }
+  }
+
+  /// Binance sends the count under both names, and libraries read either.
+  package mutating func add(usedWeight: Int) {
+    let text = String(usedWeight)
+    self["X-MBX-USED-WEIGHT"] = text
+    self["X-MBX-USED-WEIGHT-1M"] = text
+  }
+
+  /// Call it after the route has read the parameters that it uses.
+  package mutating func add(warningsOf parameters: Parameters) {
+    if let text = parameters.warnings(isRefused: status >= 400).header { self["X-Rialto-Warning"] = text }
+  }
+
+  /// As HTTP/1.1 writes it.
+  /// - Parameters:
+  ///   - isLast: whether the connection ends with it.
+  ///   - isEndless: whether more of the body follows, until the connection ends.
+  ///   - bodyBytesMax: the caller writes the body beyond it.
+  package func bytes(
+    _ framing: Framing, date: String, isLast: Bool, isEndless: Bool = false, bodyBytesMax: Int = .max
+  ) -> ByteBuffer {
+    let start = body.prefix(bodyBytesMax)
+    let bytesMax = Self.ownHeaderBytes + headers.count + date.utf8.count + type.utf8.count + start.count
+    var buffer = ByteBufferAllocator().buffer(capacity: bytesMax)
+    buffer.writeWithUnsafeMutableBytes(minimumWritableBytes: bytesMax) { room in
+      var cursor = TextCursor(room.assumingMemoryBound(to: UInt8.self))
+      cursor.write(text: "HTTP/1.1 ")
+      cursor.write(digitsOf: UInt64(status))
+      cursor.write(text: " ")
+      cursor.write(string: HTTPResponseStatus(statusCode: status).reasonPhrase)
+      cursor.write(text: "\r\n")
+      headers.withUnsafeBufferPointer { cursor.write(bytes: $0) }
+      cursor.write(header: "Date", date)
+      if isLast {
+        cursor.write(header: "Connection", "close")
+      } else if framing.isHTTP10 {
+        cursor.write(header: "Connection", "keep-alive")
+      }
+      if status != 204 {
+        cursor.write(header: "Content-Type", type)
+        if !isEndless { cursor.write(header: "Content-Length", String(body.count)) }
+      }
+      cursor.write(text: "\r\n")
+      if framing.hasBody { start.withUnsafeBufferPointer { cursor.write(bytes: $0) } }
+      return cursor.count
+    }
+    return buffer
+  }
+}
+
+extension TextCursor {
+  fileprivate mutating func write(header name: StaticString, _ value: String) {
+    write(text: name)
+    write(text: ": ")
+    write(string: value)
+    write(text: "\r\n")
+  }
+}

@@ -1,0 +1,71 @@
+import Formats
+import RialtoClient
+
+/// The sockets that follow one stream. Belongs to the gateway.
+final class Feed {
+  private final class Follower {
+    let sink: any EventSink
+    /// Everything up to here has been told.
+    var sent: UInt64
+    init(_ sink: any EventSink, _ sent: UInt64) { (self.sink, self.sent) = (sink, sent) }
+  }
+
+  let stream: Stream
+  /// Only streams of all instruments use this.
+  var tickers = TickerChanges()
+  /// Whether the node has been asked for the next event, and has not answered yet.
+  var isAsking = false
+  private var followers: [ObjectIdentifier: Follower] = [:]
+  /// No follower is left to tell up to here.
+  private var sent: UInt64 = 0
+
+  init(_ stream: Stream) { self.stream = stream }
+
+  var isEmpty: Bool { followers.isEmpty }
+  /// All followers have been told of everything up to here.
+  var sentMin: UInt64 { followers.values.reduce(.max) { min($0, $1.sent) } }
+
+  /// Whether a follower may have to be told of `now`.
+  func isBehind(_ now: UInt64) -> Bool { sent < now }
+
+  /// - Parameter sent: what it knows already; 0 for nothing.
+  /// - Returns: false if it follows already.
+  @discardableResult
+  func add(_ sink: any EventSink, sent: UInt64) -> Bool {
+    guard followers[ObjectIdentifier(sink)] == nil else { return false }
+    followers[ObjectIdentifier(sink)] = Follower(sink, sent)
+    self.sent = 0
+    return true
+  }
+
+  func remove(_ sink: any EventSink) { followers[ObjectIdentifier(sink)] = nil }
+
+  /// Tells all followers at once.
+  func publish(_ json: JSON) {
+    let event = SocketEvent(json, stream: stream.name)
+    for follower in followers.values { follower.sink.send(event) }
+  }
+
+  /// Tells each follower what is new to it, up to `now`. Followers that know the same get the same text, encoded once.
+  ///
+  /// The feed queues nothing for a socket that takes no more. It skips the socket, and tells it everything at once
+  /// later.
+  /// - Parameters:
+  ///   - isForced: tells sockets that take no more, too.
+  ///   - events: what is new to a follower that has been told of everything up to `sent`.
+  func publish(_ now: UInt64, isForced: Bool = false, _ events: (_ sent: UInt64) -> [JSON]) {
+    guard isBehind(now) else { return }
+    sent = now
+    var made: [UInt64: [SocketEvent]] = [:]
+    for follower in followers.values where follower.sent < now {
+      guard isForced || follower.sink.isWritable else {
+        sent = 0
+        continue
+      }
+      let new = made[follower.sent] ?? events(follower.sent).map { SocketEvent($0, stream: stream.name) }
+      made[follower.sent] = new
+      follower.sent = now
+      for event in new { follower.sink.send(event) }
+    }
+  }
+}

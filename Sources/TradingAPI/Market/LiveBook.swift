@@ -1,0 +1,58 @@
+import RialtoClient
+
+/// The book of one instrument as its node tells it, and what has changed since any update.
+///
+/// Each change of levels is an update with a number. A level keeps the number of the update that changed it last, even
+/// once it is gone. One scan finds what a client must hear that knows the book as of some update. Slow clients, late
+/// ones and merged events need nothing else.
+package struct LiveBook: Sendable {
+  /// Levels that are gone, kept for clients that have not heard of it. Beyond this the gateway tells those clients,
+  /// whether they read or not.
+  static let goneMax = 65_536
+
+  private(set) var bids = BookSide(isBid: true)
+  private(set) var asks = BookSide(isBid: false)
+  /// Number of the last update: the larger of the one before plus 1, and the time.
+  private(set) var update: UInt64
+  /// Number of the last update that changed the best bid or ask.
+  private(set) var bestUpdate: UInt64
+
+  /// An empty book.
+  init(milliseconds: UInt64) { (update, bestUpdate) = (milliseconds, milliseconds) }
+
+  var isEmpty: Bool { bids.best == nil && asks.best == nil }
+  var goneCount: Int { bids.goneCount + asks.goneCount }
+  var needsMore: Bool { bids.needsMore || asks.needsMore }
+
+  mutating func change(_ levels: [MarketLevelChange], milliseconds: UInt64) {
+    change(milliseconds) { book, update in
+      let hasBids = book.bids.change(levels.lazy.filter { $0.side == .buy }.map(\.level), update: update)
+      let hasAsks = book.asks.change(levels.lazy.filter { $0.side == .sell }.map(\.level), update: update)
+      return hasBids || hasAsks
+    }
+  }
+
+  /// Starts from another state of the book. To clients it is one more change.
+  mutating func replace(with sides: MarketSides, milliseconds: UInt64) {
+    change(milliseconds) { book, update in
+      let hasBids = book.bids.replace(with: sides.bids, update: update)
+      let hasAsks = book.asks.replace(with: sides.asks, update: update)
+      return hasBids || hasAsks
+    }
+  }
+
+  private mutating func change(_ milliseconds: UInt64, _ body: (inout LiveBook, _ update: UInt64) -> Bool) {
+    let next = max(update + 1, milliseconds)
+    let best = (bids.best, asks.best)
+    guard body(&self, next) else { return }
+    update = next
+    // A level that has changed has another number.
+    if best != (bids.best, asks.best) { bestUpdate = next }
+  }
+
+  /// All clients have heard of the updates up to this one.
+  mutating func forgetGone(through update: UInt64) {
+    bids.forgetGone(through: update)
+    asks.forgetGone(through: update)
+  }
+}

@@ -1,0 +1,141 @@
+import OrderBook
+import RialtoClient
+
+/// An instrument as this interface names and counts it.
+package struct Market: Hashable, Sendable {
+  package let dot: Dot
+  package private(set) var instrument: Instrument
+  /// `BTCUSD` for `BTC-USD`.
+  package let name: String
+  package let base: String
+  package let quote: String
+  package var status = TradingStatus.trading
+  package var terms = TradingTerms()
+
+  /// The API has no post-only status, and bots quote only in an instrument that is trading.
+  package var shownStatus: TradingStatus { status == .postOnly ? .trading : status }
+
+  /// Takes a newer listing of the same instrument.
+  package mutating func update(_ listing: Listing) {
+    (instrument, status, terms) = (listing.instrument, listing.tradingStatus, listing.terms)
+  }
+
+  /// Changes of prices may be below zero.
+  package func price(_ ticks: Int64) -> String { instrument.tick.decimal(ticks) }
+  package func quantity(_ lots: Int64) -> String { quantity(UInt128(lots.magnitude)) }
+  func quantity(_ lots: UInt128) -> String { instrument.lot.decimal(lots) }
+  /// - Parameter value: in ticks × lots.
+  func money(_ value: UInt128) -> String {
+    Increment.decimal(
+      value, times: UInt128(instrument.tick.mantissa) * UInt128(instrument.lot.mantissa), decimals: moneyDecimals)
+  }
+
+  var quantityDecimals: Int { Int(instrument.lot.scale) }
+  var moneyDecimals: Int { Int(instrument.tick.scale) + Int(instrument.lot.scale) }
+
+  package var isFunded: Bool { instrument.funding != nil }
+  package var makerFee: FeeRate { instrument.funding?.makerFee ?? .zero }
+  package var takerFee: FeeRate { instrument.funding?.takerFee ?? .zero }
+  package var minNotional: Amount { instrument.funding?.minNotional ?? .zero }
+}
+
+extension Symbol {
+  private static let separators = "-/_"
+
+  /// The default assets of a funded instrument: `BTC` and `USD` for `BTC-USD`. Nil unless it has exactly two parts.
+  package var assetNames: (base: String, quote: String)? {
+    pairNames.flatMap { $0.quote.contains { Self.separators.contains($0) } ? nil : $0 }
+  }
+
+  /// The parts around the first separator, for display: `A` and `B-C` for `A-B-C`. Nil if it is no pair.
+  fileprivate var pairNames: (base: String, quote: String)? {
+    let parts = description.split(maxSplits: 1, omittingEmptySubsequences: false) { Self.separators.contains($0) }
+    return parts.count == 2 && !parts[0].isEmpty && !parts[1].isEmpty ? (String(parts[0]), String(parts[1])) : nil
+  }
+}
+
+/// How an order names its instrument. A node of version 0.1.0 tells only the symbol, which is unique there.
+package enum InstrumentName: Hashable, Sendable {
+  case dot(Dot)
+  case symbol(Symbol)
+}
+
+extension AccountOrder {
+  package var instrumentName: InstrumentName {
+    detail.instrument.isNone ? .symbol(detail.symbol) : .dot(detail.instrument)
+  }
+
+  package func isIn(_ market: Market) -> Bool {
+    detail.instrument.isNone ? detail.symbol == market.instrument.symbol : detail.instrument == market.dot
+  }
+}
+
+/// All instruments, by the names that clients may use. A delisted one keeps its names until they are defined again.
+package struct Markets: Sendable {
+  /// Ascending by dot.
+  package private(set) var includingDelisted: [Market] = []
+  /// The same without the delisted ones.
+  package private(set) var all: [Market] = []
+  private var byName: [String: Int] = [:]
+  private var byDot: [Dot: Int] = [:]
+  private var bySymbol: [Symbol: Int] = [:]
+  /// Covers every listing that has had a symbol.
+  private var places: [Symbol: [Int]] = [:]
+
+  init() {}
+
+  /// - Parameter listings: where two symbols would share a name, the first has it, and the other keeps its separator.
+  ///   That holds after the first is delisted, so that no instrument changes its name.
+  init(_ listings: [Listing]) {
+    for (place, listing) in listings.enumerated() {
+      let instrument = listing.instrument
+      let symbol = instrument.symbol.description
+      let pair = instrument.symbol.pairNames
+      let short = pair.map { $0.base + $0.quote } ?? symbol
+      let name = self[short].map { $0.instrument.symbol == instrument.symbol } == false ? symbol : short
+      let freeNames = [name, symbol].filter { self[$0]?.status ?? .delisted == .delisted }
+      for key in freeNames { byName[key] = place }
+      if self[instrument.symbol]?.status ?? .delisted == .delisted { bySymbol[instrument.symbol] = place }
+      byDot[listing.dot] = place
+      places[instrument.symbol, default: []].append(place)
+      // A symbol that is no pair is quoted in ISO 4217's code for no currency.
+      includingDelisted.append(
+        Market(
+          dot: listing.dot, instrument: instrument, name: name,
+          base: instrument.funding?.base.description ?? pair?.base ?? symbol,
+          quote: instrument.funding?.quote.description ?? pair?.quote ?? "XXX", status: listing.tradingStatus,
+          terms: listing.terms))
+    }
+    all = includingDelisted.filter { $0.status != .delisted }
+  }
+
+  /// By either form of the name.
+  package subscript(_ name: String) -> Market? { byName[name].map { includingDelisted[$0] } }
+  package subscript(_ dot: Dot) -> Market? { byDot[dot].map { includingDelisted[$0] } }
+  package subscript(_ symbol: Symbol) -> Market? { bySymbol[symbol].map { includingDelisted[$0] } }
+  subscript(_ name: InstrumentName) -> Market? {
+    switch name {
+    case .dot(let dot): self[dot]
+    case .symbol(let symbol): self[symbol]
+    }
+  }
+  /// As streams call it: in lower case.
+  func stream(_ name: some StringProtocol) -> Market? { self[name.uppercased()] }
+
+  /// The other instruments that have had its symbol.
+  package func namesakes(of market: Market) -> [Market] {
+    places[market.instrument.symbol, default: []].map { includingDelisted[$0] }.filter { $0.dot != market.dot }
+  }
+
+  /// The order's own instrument if that has had the symbol of `market`; else `market`.
+  func namesake(of market: Market, with order: AccountOrder) -> Market {
+    guard let own = self[order.instrumentName], own.instrument.symbol == market.instrument.symbol else { return market }
+    return own
+  }
+
+  /// Whether another instrument has taken its symbol.
+  package func isReplaced(_ dot: Dot) -> Bool {
+    guard all.count < includingDelisted.count, let place = byDot[dot] else { return false }
+    return bySymbol[includingDelisted[place].instrument.symbol] != place
+  }
+}

@@ -1,0 +1,246 @@
+import Formats
+import NIOCore
+import RialtoClient
+
+/// The protocol of `/ws-api/v3`: requests and their answers, and events of accounts. Belongs to the gateway's event
+/// loop.
+final class CallSession: SocketSession, @unchecked Sendable {
+  /// Requests that are not answered yet. While there are as many, no more are read.
+  static let inFlightMax = 256
+  static let subscriptionsMax = 100
+
+  private let address: ClientAddress
+  private let returnsLimits: Bool
+  private let demoKeyRefusal: APIError?
+  private var socket: WebSocket?
+  private var connectedSince: UInt64 = 0
+  private var logon: (key: AccountKey, since: UInt64)?
+  private var subscriptions: [Int: (sink: AccountSink, belongsToLogon: Bool)] = [:]
+  private var subscribed = 0
+  private var inFlight = 0
+  /// The requests behind one whose signature is being verified; nil while none is.
+  private var held: CircularBuffer<CheckedContinuation<Void, Never>>?
+  private(set) var holder: ConnectionHolder
+
+  /// Side effects of a request that its answer reports, whether it succeeds or not.
+  private struct Outcome {
+    /// The account whose new orders the request counts against.
+    var trader: AccountID?
+    /// The subscriptions that it has ended.
+    var ended: [Int] = []
+  }
+
+  init(_ address: ClientAddress, returnsLimits: Bool, demoKeyRefusal: APIError?) {
+    self.address = address
+    self.demoKeyRefusal = demoKeyRefusal
+    holder = .address(address)
+    self.returnsLimits = returnsLimits
+  }
+
+  func open(_ socket: WebSocket, _ router: isolated Router) {
+    self.socket = socket
+    connectedSince = NodeClock.machineMilliseconds
+  }
+
+  func close(_ router: isolated Router) {
+    socket = nil
+    router.access.detach(self)
+    _ = end(router) { _ in true }
+  }
+
+  func check(_ router: isolated Router) {}
+  func stop(_ notice: JSON) { socket?.send(JSON.object { $0.member("event", notice) }) }
+
+  // MARK: Requests
+
+  func take(_ text: [UInt8], _ router: isolated Router) {
+    guard let request = JSONValue(text), case .object = request.content else {
+      return answer(JSON.raw("null"), 400, APIError.noRequest.json, limits: nil)
+    }
+    inFlight += 1
+    if inFlight == Self.inFlightMax { socket?.isBusy = true }
+    Task(executorPreference: router.executor) { await self.answer(request, router) }
+  }
+
+  private func answer(_ request: JSONValue, _ router: isolated Router) async {
+    var (status, result) = (200, JSON())
+    var (showsLimits, outcome) = (returnsLimits, Outcome())
+    let signed = SignedParameters(request["params"])
+    if held != nil || router.access.keys.mayHavePublicKeys { await verifyInOrder(signed, router) }
+    do throws(APIError) {
+      showsLimits = (try? signed.parameters.flag("returnRateLimits")) ?? returnsLimits
+      let method = (request["method"]?.text).map { $0.hasPrefix("v3/") ? String($0.dropFirst(3)) : $0 }
+      try router.access.countRequest(of: address, method.flatMap { Operation.byName[$0] }) {
+        try? key(signed, for: $0.permission.scopes, router)
+      }
+      _ = try signed.parameters.flag("returnRateLimits")
+      switch request["params"]?.content {
+      case nil, .null, .object: break
+      case .array(let elements) where elements.isEmpty: break
+      case .array, .string, .number, .boolean: throw .invalid("params")
+      }
+      guard let method else { throw .missing("method") }
+      result = try await answer(method, signed, &outcome, router)
+    } catch {
+      router.access.note(error, from: address)
+      (status, result) = (error.status, error.withRetryTime(now: router.catalog.milliseconds).json)
+    }
+    var warnings = signed.parameters.warnings(isRefused: status >= 400)
+    warnings.add(strayMembersOf: request)
+    answer(
+      request["id"].map { JSON(Array($0.source)) } ?? .raw("null"), status, result,
+      limits: showsLimits ? router.access.limits.json(of: outcome.trader, address) : nil, warnings)
+    for id in outcome.ended {
+      socket?.send(Self.wrap(.event("eventStreamTerminated", at: router.catalog.milliseconds), of: id))
+    }
+    inFlight -= 1
+    if inFlight == Self.inFlightMax - 1 { socket?.isBusy = false }
+  }
+
+  /// Waits for the verdict on a public key's signature. Later requests wait too: no order overtakes its logon.
+  private func verifyInOrder(_ signed: SignedParameters, _ router: isolated Router) async {
+    if held != nil { await withCheckedContinuation { held?.append($0) } }
+    let name = signed.parameters.peek("apiKey") ?? logon?.key.key
+    if let (key, account) = router.access.publicKey(name, signing: signed.parameters) {
+      if held == nil { held = [] }
+      await withCheckedContinuation { (turn: CheckedContinuation<Void, Never>) in
+        router.verifier.verify(signed.parameters, [signed.payload[...]], by: key, of: account) { turn.resume() }
+      }
+    }
+    if let next = held?.popFirst() { next.resume() } else { held = nil }
+  }
+
+  private func answer(_ id: JSON, _ status: Int, _ result: JSON, limits: JSON?, _ warnings: Warnings = Warnings()) {
+    socket?.send(
+      JSON.object {
+        $0.member("id", id)
+        $0["status"] = status
+        $0.member(status < 400 ? "result" : "error", result)
+        if let limits { $0.member("rateLimits", limits) }
+        warnings.write(to: &$0)
+      })
+  }
+
+  private func answer(
+    _ method: String, _ signed: SignedParameters, _ outcome: inout Outcome, _ router: isolated Router
+  ) async throws(APIError) -> JSON {
+    if method.hasPrefix("session.") || method.hasPrefix("userDataStream."), Operation.byName[method] == nil {
+      let own = method == "userDataStream.unsubscribe" ? ["subscriptionId"] : []
+      try signed.parameters.refuseOthers(than: Operation.commonParameters.union(own))
+    }
+    switch method {
+    case "session.logon":
+      let key = try key(signed, for: [], router)
+      try router.access.refuseReplay(signed.parameters, of: key.account)
+      logon = (key, NodeClock.machineMilliseconds)
+      return status
+    case "session.status": return status
+    case "session.logout":
+      logon = nil
+      outcome.ended = end(router) { $0.belongsToLogon }
+      return status
+    case "userDataStream.subscribe.signature":
+      return try await subscribe(try key(signed, for: .read, router), belongsToLogon: false, router)
+    case "userDataStream.subscribe":
+      return try await subscribe(try router.access.keys.key(logon?.key.key, for: .read), belongsToLogon: true, router)
+    case "userDataStream.unsubscribe":
+      let id = try signed.parameters.integer("subscriptionId").map { Int($0) }
+      if let id, subscriptions[id] == nil { throw .notSubscribed }
+      outcome.ended = end(router, only: id) { _ in true }
+      return .raw("{}")
+    case "session.subscriptions":
+      return JSON.array { for id in subscriptions.keys.sorted() { $0.element { $0["subscriptionId"] = id } } }
+    default:
+      guard let operation = Operation.byName[method] else { throw MissingFeature.refusal(of: method) }
+      var call = Call(operation: operation, parameters: signed.parameters)
+      if operation.permission != .anybody { call.account = try key(signed, for: operation.permission.scopes, router) }
+      if let key = call.account { router.access.noteRequest(of: key.account) }
+      if operation.placesOrder { outcome.trader = call.account?.account }
+      return try await router.answer(call).json
+    }
+  }
+
+  /// The key that has signed the request, or else the one that is logged on.
+  private func key(
+    _ signed: SignedParameters, for scopes: AccountKey.Scopes, _ router: isolated Router
+  ) throws(APIError) -> AccountKey {
+    let (name, signature) = (signed.parameters["apiKey"], signed.parameters.signature)
+    try router.access.checkDemoKeys(demoKeyRefusal)
+    if let logon, !router.access.keys.isValid(logon.key) { throw .permission }
+    let key = try router.access.key(name ?? logon?.key.key, for: scopes)
+    if signature != nil || key.key != logon?.key.key {
+      try router.access.checkSignature(in: signed.parameters, of: [signed.payload[...]], by: key)
+    }
+    try signed.parameters.checkTime(now: NodeClock.machineMilliseconds)
+    if socket != nil { try router.access.attach(key, to: self) { self.revoke() } }
+    holder = .account(key.account)
+    return key
+  }
+
+  private func revoke() {
+    answer(.raw("null"), APIError.permission.status, APIError.permission.json, limits: nil)
+    socket?.close(.policyViolation, "its key has changed")
+  }
+
+  private var status: JSON {
+    JSON.object {
+      $0["apiKey"] = logon?.key.key
+      if let logon { $0[time: "authorizedSince"] = logon.since } else { $0["authorizedSince"] = nil }
+      $0[time: "connectedSince"] = connectedSince
+      $0["returnRateLimits"] = returnsLimits
+      $0[time: "serverTime"] = NodeClock.machineMilliseconds
+      $0["userDataStream"] = !subscriptions.isEmpty
+    }
+  }
+
+  // MARK: Accounts
+
+  private static func wrap(_ event: JSON, of subscription: Int) -> JSON {
+    JSON.object {
+      $0["subscriptionId"] = subscription
+      $0.member("event", event)
+    }
+  }
+
+  private func subscribe(
+    _ key: AccountKey, belongsToLogon: Bool, _ router: isolated Router
+  ) async throws(APIError) -> JSON {
+    guard !subscriptions.values.contains(where: { $0.sink.account == key.account }) else { throw .subscribed }
+    guard subscriptions.count < Self.subscriptionsMax, let socket else { throw .unavailable("Too many subscriptions.") }
+    let id = subscribed
+    subscribed += 1
+    let sink = AccountSink(key.account, socket) { ByteBuffer(frame: .text, Self.wrap($0.json, of: id)) }
+    subscriptions[id] = (sink, belongsToLogon)
+    do throws(APIError) {
+      try await sink.begin(router.trading)
+    } catch {
+      subscriptions[id] = nil
+      throw error
+    }
+    return JSON.object { $0["subscriptionId"] = id }
+  }
+
+  /// - Returns: the ids of the subscriptions that it has ended, ascending.
+  private func end(
+    _ router: isolated Router, only id: Int? = nil, where isMeant: ((sink: AccountSink, belongsToLogon: Bool)) -> Bool
+  ) -> [Int] {
+    let ended = subscriptions.filter { (id ?? $0.key) == $0.key && isMeant($0.value) }.keys.sorted()
+    for id in ended { subscriptions.removeValue(forKey: id)?.sink.end(router) }
+    return ended
+  }
+}
+
+extension APIError {
+  fileprivate static let notSubscribed = APIError(400, -2036, "User Data Stream subscription not active.")
+
+  /// A socket has no header `Retry-After`, so `data` names the time.
+  fileprivate func withRetryTime(now: UInt64) -> APIError {
+    guard let retryAfter, data == nil else { return self }
+    var error = self
+    error.data = JSON.object {
+      $0[time: "serverTime"] = now
+      $0[time: "retryAfter"] = now + UInt64(retryAfter) * 1_000
+    }
+    return error
+  }
+}

@@ -1,0 +1,257 @@
+import Formats
+import NIOCore
+import RialtoClient
+
+/// The protocol of `/ws` and `/stream`: events of the streams that the client names. Belongs to the gateway's event
+/// loop.
+final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
+  static let streamsMax = 1_024
+  /// Libraries connect to paths such as `/ws/0` or `/ws/feed`, and subscribe then. A longer word is a listen key.
+  private static let labelBytesMax = 15
+  /// After so long without a control message, a shorter word that is no number is taken for a listen key, too.
+  private static let labelSeconds: Int64 = 2
+
+  private let address: ClientAddress
+  private var socket: WebSocket?
+  private var isCombined: Bool
+  /// The client's name for each stream, and the order in which it subscribed.
+  private var streams: [Stream: (name: String, place: Int)] = [:]
+  private var places = 0
+  /// Names that are no stream. Some may become one, when their instrument is defined, or known after a start.
+  private var unknown: Set<String>
+  private var marketsSeen = 0
+  private var labelsUntil: NIODeadline? = .now() + .seconds(StreamSession.labelSeconds)
+  /// By listen key.
+  private var accounts: [String: AccountSink] = [:]
+  /// Ends once all of them deliver events.
+  private var beginning: Task<Void, Never>?
+
+  init(_ address: ClientAddress, _ names: [String], isCombined: Bool) {
+    self.address = address
+    unknown = Set(names)
+    self.isCombined = isCombined
+  }
+
+  var holder: ConnectionHolder { accounts.values.first.map { .account($0.account) } ?? .address(address) }
+
+  // MARK: Events
+
+  var isWritable: Bool { socket?.isWritable ?? false }
+  func send(_ event: SocketEvent) {
+    guard let socket else { return }
+    let event = event.converted(to: socket.timeUnit)
+    socket.send(isCombined ? event.combinedFrame : event.frame)
+  }
+
+  func open(_ socket: WebSocket, _ router: isolated Router) {
+    self.socket = socket
+    router.marketData.assumeIsolated { $0.addSocket() }
+    follow(exchange(&unknown, with: []), router)
+  }
+
+  func check(_ router: isolated Router) {
+    var expired = accounts.keys.filter { router.access.listenKeys.owner(of: $0) == nil }
+    if let labelsUntil, labelsUntil < .now() {
+      self.labelsUntil = nil
+      if unknown.allSatisfy(Self.isWord), streams.isEmpty, accounts.isEmpty {
+        expired += unknown.filter { Int($0) == nil }
+      }
+    }
+    expire(expired, router)
+    if streams.contains(where: { router.catalog.markets.isReplaced($0.key.instrument) }) {
+      socket?.close(.goingAway, "an instrument was defined again; reload exchangeInfo")
+      return
+    }
+    guard !unknown.isEmpty, marketsSeen != router.catalog.markets.includingDelisted.count else { return }
+    follow(exchange(&unknown, with: []), router)
+  }
+
+  func stop(_ notice: JSON) { send(SocketEvent(notice, stream: "!serverShutdown")) }
+
+  func close(_ router: isolated Router) {
+    router.marketData.assumeIsolated {
+      for stream in streams.keys { $0.unfollow(stream, self) }
+      $0.removeSocket()
+    }
+    router.access.detach(self)
+    for sink in accounts.values { sink.end(router) }
+    accounts = [:]
+    socket = nil
+  }
+
+  private func follow(_ names: some Sequence<String>, _ router: isolated Router) {
+    marketsSeen = router.catalog.markets.includingDelisted.count
+    var expired: [String] = []
+    for name in names {
+      if let stream = Stream(name, router.catalog.markets) {
+        if streams[stream] != nil { continue }
+        places += 1
+        streams[stream] = (name, places)
+        router.marketData.assumeIsolated { $0.follow(stream, self) }
+      } else if let owner = router.access.listenKeys.owner(of: name) {
+        follow(owner, name, router)
+      } else if Self.isWord(name), name.utf8.count > Self.labelBytesMax {
+        expired.append(name)
+      } else {
+        unknown.insert(name)
+      }
+    }
+    expire(expired, router)
+  }
+
+  /// Whether a name can be no stream of the market.
+  private static func isWord(_ name: String) -> Bool { !name.contains { $0 == "@" || $0 == "!" } }
+
+  /// Tells the client that this gateway does not know these listen keys, and closes a socket that carries nothing else.
+  private func expire(_ names: [String], _ router: isolated Router) {
+    if names.isEmpty { return }
+    for name in names {
+      let event = JSON.event("listenKeyExpired", at: router.catalog.milliseconds) { $0["listenKey"] = name }
+      send(SocketEvent(event, stream: name))
+    }
+    unfollow(names, router)
+    if streams.isEmpty, accounts.isEmpty, unknown.allSatisfy(Self.isWord) {
+      socket?.close(.policyViolation, "no such listen key here; get one with POST /api/v3/userDataStream")
+    }
+  }
+
+  private func follow(_ owner: AccountKey, _ name: String, _ router: isolated Router) {
+    guard let socket, accounts[name] == nil else { return }
+    do throws(APIError) {
+      try router.access.attach(owner, to: self) { socket.close(.policyViolation, "its key has changed") }
+    } catch {
+      router.access.note(error, from: address)
+      return socket.close(.unknown(1013), "the account has reached its socket limit")
+    }
+    let sink = AccountSink(owner.account, socket) { [weak self] event in
+      self?.isCombined == true ? event.wrapped(in: name) : event.frame
+    }
+    accounts[name] = sink
+    beginning = Task { [earlier = beginning] in
+      // Without the account's events the client has to reconnect.
+      do { try await sink.begin(router.trading) } catch { socket.close(.unknown(1013), "try again later") }
+      await earlier?.value
+    }
+  }
+
+  // MARK: Control
+
+  func take(_ text: [UInt8], _ router: isolated Router) {
+    labelsUntil = nil
+    let request = JSONValue(text)
+    var id = JSON.raw("null")
+    do throws(ControlError) {
+      guard let request, case .object = request.content else { throw ControlError("no JSON object") }
+      id = try Self.id(of: request)
+      let parameters: [JSONValue] = if case .array(let elements)? = request["params"]?.content { elements } else { [] }
+      var result = JSON.raw("null")
+      var names: [String] = []
+      var warnings = Warnings()
+      warnings.add(strayMembersOf: request)
+      switch request["method"]?.text {
+      case "SUBSCRIBE":
+        names = try Self.names(in: request, router.catalog, &warnings)
+        if let name = names.first(where: Stream.isImpossible) { throw ControlError("no such stream: \(name)") }
+        if let name = names.first(where: { Self.isWord($0) && router.access.listenKeys.owner(of: $0) == nil }) {
+          throw ControlError("no such stream or listen key: \(name)")
+        }
+        guard streams.count + accounts.count + unknown.count + names.count <= Self.streamsMax else {
+          throw ControlError("more than \(Self.streamsMax) streams")
+        }
+      case "UNSUBSCRIBE": unfollow(try Self.names(in: request, router.catalog, &warnings), router)
+      case "LIST_SUBSCRIPTIONS":
+        if let given = request["params"]?.content, given != .null, given != .array([]) {
+          warnings.add(ignoring: "params", because: "this request does not use it")
+        }
+        let names = streams.values.sorted { $0.place < $1.place }.map(\.name)
+        result = JSON.array { for name in names { $0.element(name) } }
+      case "SET_PROPERTY":
+        guard parameters.count == 2, parameters[0].text == "combined", parameters[1].content == .boolean else {
+          throw ControlError("params must be [\"combined\",true] or [\"combined\",false]")
+        }
+        isCombined = parameters[1].text == "true"
+      case "GET_PROPERTY":
+        guard parameters.count == 1, parameters[0].text == "combined" else {
+          throw ControlError("params must be [\"combined\"]")
+        }
+        result = .raw(isCombined ? "true" : "false")
+      default: throw ControlError("unknown method")
+      }
+      guard !names.contains(where: Self.isWord) else {
+        // The client expects every report from the reply on.
+        follow(names, router)
+        Task { [beginning, id, warnings] in
+          await beginning?.value
+          router.assertIsolated()
+          reply("result", .raw("null"), id: id, warnings)
+        }
+        return
+      }
+      reply("result", result, id: id, warnings)
+      // Clients discard events that arrive before this reply.
+      follow(names, router)
+    } catch {
+      reply("error", APIError(400, 2, "Invalid request: \(error.reason)").json, id: id)
+    }
+  }
+
+  private func reply(_ name: StaticString, _ value: JSON, id: JSON, _ warnings: Warnings = Warnings()) {
+    socket?.send(
+      JSON.object {
+        $0.member(name, value)
+        $0.member("id", id)
+        warnings.write(to: &$0)
+      })
+  }
+
+  private func unfollow(_ names: [String], _ router: isolated Router) {
+    for name in names {
+      unknown.remove(name)
+      accounts.removeValue(forKey: name)?.end(router)
+      if let stream = Stream(name, router.catalog.markets), streams.removeValue(forKey: stream) != nil {
+        router.marketData.assumeIsolated { $0.unfollow(stream, self) }
+      }
+    }
+  }
+
+  /// An integer, a string or null, as it was written.
+  private static func id(of request: JSONValue) throws(ControlError) -> JSON {
+    guard let id = request["id"] else { return .raw("null") }
+    switch id.content {
+    case .string, .null: return JSON(Array(id.source))
+    case .number where id.source.allSatisfy { $0 == UInt8(ascii: "-") || (48...57).contains($0) }:
+      return JSON(Array(id.source))
+    case .number, .object, .array, .boolean: throw ControlError("id must be an integer, a string or null")
+    }
+  }
+
+  /// Names the streams of the market that do not exist now; nil if there is none, or the gateway cannot tell yet.
+  static func warning(of names: [String], _ catalog: MarketCatalog) -> String? {
+    let absent = names.filter { !isWord($0) && Stream($0, catalog.markets) == nil }
+    if absent.isEmpty || catalog.markets.includingDelisted.isEmpty { return nil }
+    return "No instrument has these streams now: \(absent.joined(separator: ", "))."
+  }
+
+  private static func names(
+    in request: JSONValue, _ catalog: MarketCatalog, _ warnings: inout Warnings
+  ) throws(ControlError) -> [String] {
+    guard let given = request["params"]?.content, given != .null else {
+      warnings.add("The message has no 'params', so it changes nothing.")
+      return []
+    }
+    guard case .array(let parameters) = given else { throw ControlError("params must be a list of streams") }
+    var names: [String] = []
+    for parameter in parameters {
+      guard case .string(let name) = parameter.content else { throw ControlError("params must be a list of streams") }
+      names.append(name)
+    }
+    if let text = warning(of: names, catalog) { warnings.add(text) }
+    return names
+  }
+}
+
+/// Why a control message is refused.
+private struct ControlError: Error {
+  let reason: String
+  init(_ reason: String) { self.reason = reason }
+}
