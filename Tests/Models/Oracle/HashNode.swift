@@ -4,7 +4,10 @@ import Primitives
 /// The bytes of one node of the book hash.
 struct HashNode {
   var writer = ByteWriter()
-  init(_ tag: UInt8) { writer.write(tag) }
+  init(_ tag: UInt8) {
+    writer.bytes.reserveCapacity(256)
+    writer.write(tag)
+  }
 
   mutating func put(_ dot: Dot) {
     writer.writeFixed(dot.sequence)

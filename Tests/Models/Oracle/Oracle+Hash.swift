@@ -158,6 +158,8 @@ extension Oracle {
   /// One tier at a time, every digit: a node with one child is that child, and so one level is its own top node.
   static func trieNode(_ levels: [(price: UInt64, hash: Hash256)], tier: Int) -> Hash256? {
     if levels.count < 2 { return levels.first?.hash }
+    let hasOneChild = levels.allSatisfy { ($0.price ^ levels[0].price) >> UInt64(2 * tier) & 3 == 0 }
+    if hasOneChild { return trieNode(levels, tier: tier - 1) }
     var bitmap: UInt8 = 0
     var children: [Hash256] = []
     for digit in UInt64(0)..<4 {
@@ -166,7 +168,6 @@ extension Oracle {
       bitmap |= 1 << UInt8(digit)
       children.append(child)
     }
-    if children.count == 1 { return children[0] }
     var node = HashNode(3)
     node.writer.write([UInt8(tier), bitmap])
     for child in children { node.writer.write(child) }

@@ -25,6 +25,7 @@ extension Oracle {
 
   /// Rejects the orders of an origin that does not continue its list, or has not done so for a second.
   mutating func rejectStrays(before command: EngineCommand?, _ dot: Dot, _ stamp: Stamp) {
+    if parts.isEmpty { return }
     var continues = false
     if case .order(let order) = command { continues = fits(order, dot) }
     if case .list = command { continues = true }

@@ -19,6 +19,7 @@ extension Oracle {
 
   mutating func append(_ name: Taken) {
     let before = droppedNames
+    takenByOrder[name.dot, default: []].append(taken.count)
     taken.append(name)
     keepNames(droppedFrom: before)
   }

@@ -26,7 +26,7 @@ extension Oracle {
   }
 
   /// The newest id that an amend gave an order.
-  func newID(of order: Dot) -> Taken? { taken.last { $0.dot == order && $0.content.amend != nil } }
+  func newID(of order: Dot) -> Taken? { allNames(of: order).last { $0.content.amend != nil } }
 
   private static func content(_ amend: Amend) -> Content {
     var changes = amend

@@ -83,6 +83,8 @@ package struct Oracle: Sendable {
   var taken: [Taken] = []
   /// Where in `taken` a name was taken last.
   var lastTaken: [Name: Int] = [:]
+  /// Where in `taken` the names of each order are.
+  var takenByOrder: [Dot: [Int]] = [:]
   package internal(set) var stones: [Stone] = []
   package var ownLimits = OwnListLimits()
   /// Places in `taken`. These lists have the oldest first.
@@ -249,7 +251,9 @@ package struct Oracle: Sendable {
   }
 
   /// Every name that an order has taken, oldest first, except those that amends gave.
-  func names(of dot: Dot) -> [Taken] { taken.filter { $0.dot == dot && $0.content.amend == nil } }
+  func names(of dot: Dot) -> [Taken] { allNames(of: dot).filter { $0.content.amend == nil } }
+
+  func allNames(of dot: Dot) -> [Taken] { takenByOrder[dot, default: []].map { taken[$0] } }
 
   // MARK: Tombstones
 

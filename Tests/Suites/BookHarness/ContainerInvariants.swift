@@ -113,8 +113,11 @@ extension PriceLadder {
     for tier in 0..<Self.tierWords {
       let above = bits[first + tier]
       try ensure((above != 0) == (top >> UInt64(tier) & 1 != 0), "the highest tier of bits is wrong")
+      let words = UnsafeBufferPointer(start: bits.address(first + Self.tierWords + tier * 64), count: 64)
+      // Nearly all tiers are empty, and this is much faster than the loop.
+      if words.reduce(above, |) == 0 { continue }
       for word in 0..<64 {
-        let isSet = bits[first + Self.tierWords + tier * 64 + word] != 0
+        let isSet = words[word] != 0
         try ensure(isSet == (above >> UInt64(word) & 1 != 0), "the second tier of bits is wrong")
       }
     }
