@@ -164,7 +164,7 @@ extension ScenarioRecorder: Checker {
 
   func step(_ node: SimulatedNode, _ world: Simulation) -> String? {
     guard let status = node.process?.replica.status else { return nil }
-    noteRollbacks(node)
+    if status.rollbacks > seen[node.index].rollbacks { noteRollbacks(node) }
     let before = seen[node.index].held
     guard status.vector != before else { return nil }
     seen[node.index].held = status.vector

@@ -8,13 +8,13 @@ struct OwnLogChecker: Checker {
 
   mutating func step(_ node: SimulatedNode, _ world: Simulation) -> String? {
     // A sealed log ends for each when it hears of it; the others grow where they are written first.
-    let newest = world.views.newest
-    for member in newest.members {
+    for member in world.views.newest.members {
       let author = world.node(of: member)
-      if author.hasLostData { continue }
+      if author === node || author.hasLostData { continue }
+      let (stored, own) = (node.disk.end(of: member.origin), author.disk.end(of: member.origin))
+      guard stored > own else { continue }
       // A node that is behind may still hold what a view has voided, and the author has cut off.
-      let held = min(node.disk.end(of: member.origin), newest.cut(of: member.origin) ?? .max)
-      let own = author.disk.end(of: member.origin)
+      let held = min(stored, world.views.newest.cut(of: member.origin) ?? .max)
       if held > own, author.ahead != member.origin {
         return "\(node.name) has \(held) entries of \(member.origin) on disk, \(author.name) itself has \(own)"
       }

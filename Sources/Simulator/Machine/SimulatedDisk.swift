@@ -172,7 +172,9 @@ package final class SimulatedDisk: Disk {
   package func base(of origin: OriginIndex) -> LogBase? { bases[origin] }
 
   package func end(of origin: OriginIndex) -> UInt64 {
-    max(rows(of: origin).last?.lastSequence ?? 0, bases[origin]?.head.sequence ?? 0)
+    // Checkers ask at every step, and `last` would copy the row.
+    let count = origin.int < logs.count ? logs[origin.int].count : 0
+    return max(count > 0 ? logs[origin.int][count - 1].lastSequence : 0, bases[origin]?.head.sequence ?? 0)
   }
 
   /// The batches of a range, up to the first one that does not match its stored hash.
