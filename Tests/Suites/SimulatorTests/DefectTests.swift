@@ -26,7 +26,7 @@ import Testing
     Known(
       testDescription: "acknowledges before the sync", defect: .acknowledgesBeforeSync, checkers: ["durability"]),
     Known(testDescription: "sends before the sync", defect: .sendsBeforeSync, checkers: ["own-log"]),
-    Known(testDescription: "digest of what is held", defect: .digestOfHeld, first: 11, checkers: ["convergence"]),
+    Known(testDescription: "digest of what is held", defect: .digestOfHeld, first: 12, checkers: ["convergence"]),
     Known(testDescription: "arrival order in the book", defect: .arrivalOrder, checkers: book),
     Known(testDescription: "a dropped rollback", defect: .dropsRollback, checkers: book),
     Known(testDescription: "an undo that forgets a stop", defect: .undoForgetsStop, first: 8, checkers: book),
@@ -151,7 +151,7 @@ import Testing
       burstMicroseconds: 2_000_000, checkers: ["damage", "liveness"]),
     Known(
       testDescription: "orders while the book is rebuilt", defect: .servesWhileRebuilding, profile: .damage,
-      first: 45, checkers: ["damage"]),
+      first: 46, checkers: ["damage"]),
     Known(
       testDescription: "a book that is believed without proof", defect: .believesRebuild, profile: .damage, first: 78,
       checkers: ["damage", "convergence", "checkpoint"]),

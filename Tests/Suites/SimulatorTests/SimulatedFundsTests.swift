@@ -22,7 +22,7 @@ import Testing
     _ name: SimulationProfile.Name, _ defect: Defect, _ checker: any Checker
   ) -> (seed: UInt64, violation: Violation)? {
     // This defect needs a rare sequence of trades: begin at a seed that shows it, for the test's time.
-    let first: UInt64 = defect == .freesTriggeredStops ? 249 : 1
+    let first: UInt64 = defect == .freesTriggeredStops ? 289 : 1
     for seed in first..<first + DefectTests.seedsMax {
       if let found = run(seed, name, seconds: 6, defect: defect, only: checker).violation { return (seed, found) }
     }
