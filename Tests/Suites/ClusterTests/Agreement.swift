@@ -1,6 +1,8 @@
 import RialtoClient
 import Testing
 
+@testable import Server
+
 /// All of these are members of one view, and of no other.
 func expectMembers(
   _ cluster: TestCluster, _ names: [String], _ location: SourceLocation = #_sourceLocation
@@ -24,6 +26,19 @@ func expectWriters(_ cluster: TestCluster, _ names: [String], of members: [Strin
       return status.writers?.sorted() == names.sorted() && status.members.sorted() == members ?? cluster.names
         && status.ready
     }
+  }
+}
+
+/// Waits until these nodes hold the same entries and will add none of their own, such as fills and attestations.
+func waitForRest(_ cluster: TestCluster, _ names: [String]) async throws {
+  let servers = try names.map(cluster.server)
+  try await eventually("\(names) are at rest") {
+    var counts: Set<UInt64?> = []
+    for server in servers {
+      let count = server.loop.submit { server.replica.isAtRest ? server.replica.status.entries : nil }
+      counts.insert(try await count.get())
+    }
+    return counts.count == 1 && !counts.contains(nil)
   }
 }
 

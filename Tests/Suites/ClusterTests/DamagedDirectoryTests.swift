@@ -84,7 +84,7 @@ import Wire
       try await flow.run(orders, to: client)
       clients.append(client)
     }
-    _ = try await clients.rested()
+    try await waitForRest(cluster, names)
     return try await clients.expectAgreement()
   }
 

@@ -59,7 +59,8 @@ import Testing
       try await Task.sleep(for: .milliseconds(100))
       return try await clients[1].status().snapshotEntries > 300 ? seed : nil
     }
-    _ = try await clients.rested()
+    try await waitForRest(cluster, cluster.names)
+    _ = try await clients.quiet()
   }
 
   private func repaired(_ cluster: TestCluster, _ name: String) async throws -> [NodeFinding] {
@@ -83,10 +84,8 @@ import Testing
 
   /// The file is as sound as if nothing had been.
   private func expectSound(_ cluster: TestCluster, _ name: String) async throws {
-    var clients: [RialtoClient] = []
-    for name in cluster.names { clients.append(try await cluster.connect(name)) }
-    _ = try await clients.rested()
-    _ = try await clients.expectAgreement()
+    try await waitForRest(cluster, cluster.names)
+    _ = try await agreement(cluster, cluster.names)
     // What was repaired first may not have been all.
     try await eventually("the file of \(name) is sound") {
       try await rialto("verify", cluster.directory(name)).code == 0

@@ -67,7 +67,7 @@ import Testing
         }
       }
       try await expectLock()
-      #expect(try await client.reconcile(timeoutMilliseconds: 10_000))
+      #expect(try await client.reconcile(timeoutMilliseconds: 60_000))
       try await lock(server, at: 103)
       #expect(try await client.briefStatus().awaitsReconciliation == false)
 

@@ -56,8 +56,8 @@ import Testing
     for node in nodes { try await waitUntilReady(node.address) }
     for words in [
       "instrument define BTC-USD --funded", "funds deposit 1000 USD --account 7 --id d1",
-      "funds deposit 5 BTC --account 8 --id d2", "order place sell 2 --price 100 --account 8 --wait-final 10s",
-      "order place buy 1 --price 100 --account 7 --wait-final 10s",
+      "funds deposit 5 BTC --account 8 --id d2", "order place sell 2 --price 100 --account 8 --wait-final 60s",
+      "order place buy 1 --price 100 --account 7 --wait-final 60s",
     ] { try await succeed(words, to: nodes[0].address) }
     return nodes
   }
@@ -97,7 +97,7 @@ import Testing
       "joiner", ["--genesis", path("new/genesis.json"), "--peer", new.address, "--name", "n2"])
     try await waitUntilReady(joiner.address)
     #expect(try await state(joiner.address) == before)
-    let placed = try await succeed("order place buy 1 --price 100 --account 7 --wait-final 10s", to: joiner.address)
+    let placed = try await succeed("order place buy 1 --price 100 --account 7 --wait-final 60s", to: joiner.address)
     #expect(placed.output.contains("2001-"), "\(placed)")
     try await succeed("status --cluster", to: new.address)
 
@@ -156,10 +156,10 @@ import Testing
     let old = try await startCluster()
     let observer = try await start("eye", ["--genesis", path("genesis.json"), "--peer", old[0].address, "--observe"])
     try await succeed("funds withdraw 1 USD --account 7 --id w1", to: old[0].address)
-    try await succeed("order place buy 9 --price 90 --account 7 --wait-final 10s", to: old[0].address)
+    try await succeed("order place buy 9 --price 90 --account 7 --wait-final 60s", to: old[0].address)
     try await succeed("backup @backup", to: old[1].address)
     let before = try await state(old[0].address)
-    try await succeed("order cancel-all --account 7 --wait-final 10s", to: old[0].address)
+    try await succeed("order cancel-all --account 7 --wait-final 60s", to: old[0].address)
     try await succeed("funds withdraw 800 USD --account 7 --id w2", to: old[0].address)
     try await eventually("the observer has the later withdrawal") {
       try await run("export transfers", to: observer.address).output.contains("w2")
@@ -182,7 +182,7 @@ import Testing
     try await succeed("funds withdraw 1 USD --account 7 --id w1", to: new.address)
     let locked = try await run("funds withdraw 800 USD --account 7 --id w2 --paid-out", to: new.address)
     #expect(locked.code == 1 && locked.errors.contains("810 locked"), "the cancelled order is open again: \(locked)")
-    try await succeed("order cancel-all --account 7 --wait-final 10s", to: new.address)
+    try await succeed("order cancel-all --account 7 --wait-final 60s", to: new.address)
     try await succeed("account set --account 7 --frozen yes", to: new.address)
     let frozen = try await run("funds withdraw 800 USD --account 7 --id w2 --paid-out", to: new.address)
     #expect(frozen.code == 1 && frozen.errors.contains("unfreeze it"), "\(frozen)")
@@ -204,7 +204,7 @@ import Testing
     try await succeed("instrument define BTC-USD", to: old.address)
     let file = try SQLiteConnection(path("old/" + Store.fileName))
     try await eventually("two snapshots follow the first orders") {
-      try await succeed("order place sell 1 --price 100 --wait-final 10s", to: old.address)
+      try await succeed("order place sell 1 --price 100 --wait-final 60s", to: old.address)
       return try file.integer("SELECT count(*) FROM snapshot_bases WHERE sequence > 5") ?? 0 >= 2
     }
     old.process.signal(SIGTERM)

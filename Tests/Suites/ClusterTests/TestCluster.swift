@@ -275,8 +275,9 @@ extension [RialtoClient] {
 final class LogRecorder: Sendable {
   private let lines = Mutex<[String]>([])
   func add(_ line: String) { lines.withLock { $0.append(line) } }
-  func contains(_ text: String) -> Bool { lines.withLock { $0.contains { $0.contains(text) } } }
-  func count(_ text: String) -> Int { lines.withLock { $0.count { $0.contains(text) } } }
+  func contains(_ text: String) -> Bool { count(text) > 0 }
+  /// Every connection asks this, and `strstr` is much faster than `String.contains`.
+  func count(_ text: String) -> Int { lines.withLock { $0.count { strstr($0, text) != nil } } }
   var all: [String] { lines.withLock { $0 } }
 }
 

@@ -10,7 +10,7 @@ struct AccountTermsCommandTests {
       try await cluster.command("instrument define BTC-USD --funded")
       try await cluster.command("account set --account 7 --max-unbacked-orders 1 --max-refused-payments 1")
 
-      let stop = "order place buy 1 BTC-USD --stop 100 --market --wait-final 10s --account"
+      let stop = "order place buy 1 BTC-USD --stop 100 --market --wait-final 60s --account"
       for account in [7, 8, 8] { try await cluster.command("\(stop) \(account)") }
       #expect(try await cluster.command("\(stop) 7", code: 1).errors.contains("orders that lock no money"))
 

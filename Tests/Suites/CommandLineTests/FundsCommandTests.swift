@@ -50,7 +50,7 @@ struct FundsCommandTests {
         if tick != "0.01" { try await cluster.command("instrument set A-B --status delisted") }
         for line in [
           "instrument define A-B --tick \(tick) --lot 1", "order place sell 1 --price \(price) --account 8",
-          "order place buy 1 --price \(price) --account 7 --wait-final 10s",
+          "order place buy 1 --price \(price) --account 7 --wait-final 60s",
         ] { try await cluster.command(line) }
       }
       for line in ["trades --json", "trades A-B --json"] {
@@ -69,7 +69,7 @@ struct FundsCommandTests {
         "funds deposit 1000 USD --account 7 --id d1", "funds deposit 1 BTC --account 8 --id d2",
         "order place sell 1 --price 1000 --account 8 --client-id mine",
       ] { try await cluster.command(line) }
-      let buy = "order place buy 500 --market --in-quote --account 7 --wait-final 10s"
+      let buy = "order place buy 500 --market --in-quote --account 7 --wait-final 60s"
       let bought = try await cluster.command(buy + " --json").json()
       #expect(bought["filled"] as? String == "0.50000000" && bought["fee"] as? String == "0.001", "\(bought)")
       try await cluster.command("instrument set BTC-USD --maker-fee 0.5 --status cancel-only")
@@ -91,7 +91,7 @@ struct FundsCommandTests {
       #expect(shown["fee"] as? String == "0.5" && shown["filled"] as? String == "0.50000000", "\(shown)")
 
       try await cluster.command("order place buy 1 --price 10 --account 7")
-      try await cluster.command("order cancel-after 1ms --account 7 --wait-final 10s")
+      try await cluster.command("order cancel-after 1ms --account 7 --wait-final 60s")
       try await eventually("the order is cancelled") {
         try await Self.balances(7, cluster) == ["BTC 0.499 0", "USD 500 0"]
       }

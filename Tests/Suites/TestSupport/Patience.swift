@@ -24,9 +24,11 @@ public func eventually<Value>(
 ) async throws -> Value {
   let deadline = ContinuousClock.now + .seconds(seconds)
   while true {
+    let asked = ContinuousClock.now
     if let value = try await probe() { return value }
     guard ContinuousClock.now < deadline else { throw TimedOut(description: "not within \(seconds) s: \(what)") }
-    try await Task.sleep(for: .milliseconds(10))
+    // A costly probe, such as one that starts a process, must leave the processor to the work that it waits for.
+    try await Task.sleep(for: min(max(asked.duration(to: .now), .milliseconds(10)), .milliseconds(100)))
   }
 }
 
