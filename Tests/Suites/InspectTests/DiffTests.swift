@@ -10,14 +10,16 @@ import Testing
 @Suite struct DiffTests {
   @Test(arguments: FileFault.Kind.allCases) func theFirstDifferenceIsTheFault(_ kind: FileFault.Kind) async throws {
     let history = try VerificationTests.built.get().history
+    let sound = try Self.source(history.directory, "sound")
     for seed in UInt64(1)...6 {
       try await Self.withCopy(of: history) { copy in
         let fault = try FileFaults.put(
           kind, in: copy, seed: seed, key: kind == .equivocate ? history.keys[Int(seed % 3)] : nil)
-        let found = try await Self.search(history.directory, copy)
+        let faulty = try Self.source(copy, "faulty")
+        let found = try await Self.search(sound, faulty)
         #expect(fault.disagreement(with: found) == nil, "seed \(seed): \(fault.text)")
         // Seen from the other side it is the same.
-        let mirrored = try await Self.search(copy, history.directory)
+        let mirrored = try await Self.search(faulty, sound)
         #expect(mirrored.cause == found.cause && mirrored.entry?.dot == found.entry?.dot)
         #expect(mirrored.fill?.number == found.fill?.number && mirrored.order == found.order)
         if let culprit = found.culprit, culprit != .author { #expect(mirrored.culprit != culprit) }
@@ -58,12 +60,17 @@ import Testing
     }
   }
 
+  private static func source(_ directory: String, _ label: String) throws -> DirectorySource {
+    try DirectorySource(try NodeFile(directory), label: label)
+  }
+
   private static func search(_ left: String, _ right: String) async throws -> Divergence {
+    try await search(source(left, "left"), source(right, "right"))
+  }
+
+  private static func search(_ left: DirectorySource, _ right: DirectorySource) async throws -> Divergence {
     let signatures = try #require(Ed25519(seed: [UInt8](repeating: 9, count: 32)))
-    return try await DivergenceSearch.run(
-      try DirectorySource(try NodeFile(left), label: "left"),
-      try DirectorySource(try NodeFile(right), label: "right"),
-      signatures: signatures)
+    return try await DivergenceSearch.run(left, right, signatures: signatures)
   }
 
   private static func withCopy(of history: BuiltHistory, _ body: (String) async throws -> Void) async throws {

@@ -18,10 +18,12 @@ import Testing
   }
 
   /// Repairs with what these batches hold.
-  private func repair(_ directory: String, from batches: [Batch]) async throws -> [String] {
+  private func repair(
+    _ directory: String, from batches: [Batch], after report: VerificationReport? = nil
+  ) async throws -> [String] {
     var repair = try Repair(directory)
     defer { repair.close() }
-    try await repair.repairLog(try verify(directory)) { origin, first, last in
+    try await repair.repairLog(try report ?? verify(directory)) { origin, first, last in
       let found = batches.filter { $0.origin == origin && $0.lastSequence >= first && $0.firstSequence <= last }
       return found.isEmpty ? [] : [("a peer", found.map(\.sealed))]
     }
@@ -41,8 +43,9 @@ import Testing
     let directory = copy.path
     for seed in 1...3 as ClosedRange<UInt64> {
       let fault = try FileFaults.put(kind, in: directory, seed: seed)
-      #expect(try !verify(directory).isSound)
-      let done = try await repair(directory, from: made.history.batches)
+      let before = try verify(directory)
+      #expect(!before.isSound)
+      let done = try await repair(directory, from: made.history.batches, after: before)
       #expect(!done.isEmpty)
       let after = try verify(directory)
       #expect(after.isSound, "\(fault.text); \(done); \(after.damages.map(\.text))")
@@ -79,8 +82,9 @@ import Testing
     store.close()
     // More than a report lists.
     #expect(damaged > Verification.Options().damagesMax)
-    #expect(try !verify(directory).isSound)
-    let done = try await repair(directory, from: made.history.batches)
+    let before = try verify(directory)
+    #expect(!before.isSound)
+    let done = try await repair(directory, from: made.history.batches, after: before)
     let after = try verify(directory)
     #expect(after.isSound, "\(done); \(after.damages.map(\.text))")
   }

@@ -100,7 +100,6 @@ final class VirtualCluster {
 
   struct Delivery {
     var at: UInt64
-    var number: UInt64
     var from: Int
     var to: Int
     var message: PeerMessage
@@ -112,8 +111,8 @@ final class VirtualCluster {
   var generator: SeededGenerator
   var nowMicroseconds: UInt64 = 1_000
   static let wallStartMilliseconds: UInt64 = 1_700_000_000_000
+  /// By arrival; those of one time in the order in which they were sent.
   private var queue: [Delivery] = []
-  private var deliveries: UInt64 = 0
   /// Last arrival on a link: TCP keeps the order.
   private var lastArrival: [[UInt64]]
   var latencyMicroseconds: ClosedRange<Int> = 50...2_000
@@ -243,8 +242,7 @@ final class VirtualCluster {
     let delay = UInt64(generator.pick(latencyMicroseconds))
     let at = max(nowMicroseconds + delay, lastArrival[from][to])
     lastArrival[from][to] = at
-    deliveries += 1
-    queue.append(Delivery(at: at, number: deliveries, from: from, to: to, message: message))
+    queue.insert(Delivery(at: at, from: from, to: to, message: message), at: queue.leadingCount { $0.at <= at })
   }
 
   /// Lets virtual time pass: deliveries in order, a tick of every node each 5 ms.
@@ -252,8 +250,7 @@ final class VirtualCluster {
     let end = nowMicroseconds + milliseconds * 1000
     var nextTick = nowMicroseconds
     while true {
-      let due = queue.indices.min { (queue[$0].at, queue[$0].number) < (queue[$1].at, queue[$1].number) }
-      let at = due.map { queue[$0].at } ?? UInt64.max
+      let at = queue.isEmpty ? UInt64.max : queue[0].at
       if min(at, nextTick) > end { break }
       if nextTick <= at {
         nowMicroseconds = nextTick
@@ -266,8 +263,8 @@ final class VirtualCluster {
           give(.tick, to: node.index, flush: false)
         }
         nextTick += 5_000
-      } else if let due {
-        let delivery = queue.remove(at: due)
+      } else {
+        let delivery = queue.removeFirst()
         nowMicroseconds = max(nowMicroseconds, delivery.at)
         if case .batch = delivery.message { nodes[delivery.to].batchesReceived += 1 }
         give(.message(from: peer(delivery.from), delivery.message), to: delivery.to)

@@ -113,7 +113,7 @@ extension Store {
   func auditDump() throws -> [String] {
     try (DerivedTable.all.map(\.name) + ["audit_state"]).flatMap { table in
       try file.database.texts("SELECT * FROM \(table) ORDER BY 1").map { row in
-        "\(table) \(row.sorted { $0.key < $1.key })"
+        table + " " + row.map { $0.key + "=" + $0.value }.sorted().joined(separator: "\t")
       }
     }
   }

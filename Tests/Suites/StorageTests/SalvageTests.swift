@@ -27,9 +27,8 @@ import Testing
   /// - Returns: a file with zeros in the place of some pages, the first of which is number 0.
   private func directory(_ file: [UInt8], without pages: Range<Int>) throws -> TemporaryDirectory {
     var file = file
-    for index in pages.lowerBound * Store.pageBytes..<min(file.count, pages.upperBound * Store.pageBytes) {
-      file[index] = 0
-    }
+    let lost = pages.lowerBound * Store.pageBytes..<min(file.count, pages.upperBound * Store.pageBytes)
+    file.replaceSubrange(lost, with: [UInt8](Data(count: lost.count)))
     let directory = try TemporaryDirectory()
     try write(file, to: directory.database)
     return directory
