@@ -6,11 +6,19 @@ import PackageDescription
 //
 // Orders pass through the `hot` modules. A build by Scripts/build does not optimise the `cold` ones.
 
+let executable = modules(in: "Sources", program("rialto", on: "Commands"))
+
+// Only `Commands` needs a node or a gateway, so the others compile beside those.
+let commandLine = modules(
+  in: "Sources/CommandLine",
+  cold("Commands", on: "ClusterCommands", "Gateway", "Services"),
+  cold("ClusterCommands", on: "OperatorCommands"),
+  cold("OperatorCommands", on: "TraderCommands", "Backups", "Exporting"),
+  cold("TraderCommands", on: "CommandSupport"),
+  cold("CommandSupport", on: "Workloads", "Reports", "Provisioning", "Inspect", "CZlib", "ArgumentParser"))
+
 let product = modules(
   in: "Sources",
-  program("rialto", on: "Commands"),
-  cold("Commands", on: "Gateway", "Workloads", "Services", "CZlib", "ArgumentParser"),
-
   cold("Gateway", on: "TradingAPI", "CPage", except: "Page"),
   hot("TradingAPI", on: "Reports", "FIX", "NIOHTTP1", "NIOWebSocket", "Logging"),
   hot("Workloads", on: "RialtoClient", "Formats", "Flow"),
@@ -135,7 +143,8 @@ let package = Package(
     .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.0"),
     .package(url: "https://github.com/apple/swift-log", from: "1.16.0"),
   ],
-  targets: Array([product, protocols, core, system, laboratory, simulator, models, suites].joined()),
+  targets: Array(
+    [executable, commandLine, product, protocols, core, system, laboratory, simulator, models, suites].joined()),
   swiftLanguageModes: [.v6]
 )
 

@@ -1,4 +1,4 @@
-import Commands
+import CommandSupport
 import Convergence
 import Experiments
 import Gossip

@@ -1,7 +1,9 @@
-import Commands
+import ClusterCommands
+import CommandSupport
 import Measuring
 import RialtoClient
 import Synchronization
+import TraderCommands
 
 /// The running nodes of an `Experiment`, and their state.
 package final class BenchCluster: Sendable {

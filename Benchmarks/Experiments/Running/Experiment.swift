@@ -1,4 +1,5 @@
-import Commands
+import ClusterCommands
+import CommandSupport
 import Foundation
 import Measuring
 import PeerSystems

@@ -1,4 +1,5 @@
-import Commands
+import ClusterCommands
+import CommandSupport
 import Foundation
 import Storage
 import StoreMaintenance

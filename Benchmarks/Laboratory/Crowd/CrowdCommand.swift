@@ -1,10 +1,11 @@
 import ArgumentParser
-import Commands
+import CommandSupport
 import Experiments
 import Flow
 import Load
 import Measuring
 import RialtoClient
+import TraderCommands
 
 extension BenchCommand {
   struct Crowded: AsyncParsableCommand {

@@ -1,9 +1,11 @@
-import Commands
+import ClusterCommands
+import CommandSupport
 import Experiments
 import Foundation
 import Inspect
 import Load
 import Measuring
+import OperatorCommands
 import OrderBook
 import Primitives
 import RialtoClient

@@ -1,6 +1,6 @@
-import Commands
 import EventLog
 import Inspect
+import OperatorCommands
 import OrderBook
 import Primitives
 import RialtoClient

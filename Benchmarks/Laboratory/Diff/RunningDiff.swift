@@ -1,9 +1,11 @@
-import Commands
+import ClusterCommands
+import CommandSupport
 import EventLog
 import Experiments
 import Foundation
 import Histories
 import Inspect
+import OperatorCommands
 import OrderBook
 import Primitives
 

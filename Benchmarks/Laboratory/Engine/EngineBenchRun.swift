@@ -1,4 +1,4 @@
-import Commands
+import CommandSupport
 import EngineBenchmark
 
 /// The parts and sizes of a run of `bench engine`.

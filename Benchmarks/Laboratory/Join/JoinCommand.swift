@@ -1,9 +1,10 @@
 import ArgumentParser
-import Commands
+import CommandSupport
 import Experiments
 import Flow
 import Load
 import Measuring
+import OperatorCommands
 import OrderBook
 import Primitives
 import RialtoClient

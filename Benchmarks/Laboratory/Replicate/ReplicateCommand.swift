@@ -1,4 +1,5 @@
 import ArgumentParser
+import CommandSupport
 import Commands
 import Experiments
 import Load
@@ -8,6 +9,7 @@ import PeerSystems
 import Primitives
 import RialtoClient
 import Server
+import TraderCommands
 import Workloads
 
 extension BenchCommand {

@@ -1,4 +1,4 @@
-import Commands
+import CommandSupport
 import Experiments
 import Flow
 import Load
@@ -6,6 +6,7 @@ import Measuring
 import OrderBook
 import Primitives
 import RialtoClient
+import TraderCommands
 import Workloads
 
 /// Loads on a cluster, and what they cost its processes.

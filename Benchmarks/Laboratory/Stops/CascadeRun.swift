@@ -1,9 +1,10 @@
-import Commands
+import CommandSupport
 import Experiments
 import Flow
 import Load
 import Measuring
 import RialtoClient
+import TraderCommands
 
 /// One order triggers all stops of a funded instrument, on a running cluster.
 ///

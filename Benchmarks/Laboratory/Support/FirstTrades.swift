@@ -1,8 +1,8 @@
-import Commands
 import Experiments
 import Load
 import Measuring
 import RialtoClient
+import TraderCommands
 
 /// Trades of two accounts before a load begins, so that questions about old history have known answers.
 struct FirstTrades: Sendable {

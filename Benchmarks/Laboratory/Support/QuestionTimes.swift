@@ -1,4 +1,4 @@
-import Commands
+import CommandSupport
 import Experiments
 import Measuring
 import Primitives

@@ -3,7 +3,8 @@ import Foundation
 import TestSupport
 import Testing
 
-@testable import Commands
+@testable import ClusterCommands
+@testable import CommandSupport
 @testable import Experiments
 @testable import Laboratory
 @testable import Plots

@@ -5,7 +5,7 @@ import RialtoClient
 import TestSupport
 import Testing
 
-@testable import Commands
+@testable import CommandSupport
 @testable import ConvergeBenchmark
 @testable import Experiments
 @testable import Laboratory

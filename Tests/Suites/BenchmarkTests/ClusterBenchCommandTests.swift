@@ -5,6 +5,7 @@ import RialtoClient
 import TestSupport
 import Testing
 
+@testable import CommandSupport
 @testable import Commands
 @testable import Experiments
 @testable import Laboratory

@@ -6,7 +6,7 @@ import RialtoClient
 import TestSupport
 import Testing
 
-@testable import Commands
+@testable import CommandSupport
 @testable import Laboratory
 
 @Suite("rialto bench engine")

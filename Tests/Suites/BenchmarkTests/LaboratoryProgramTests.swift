@@ -4,7 +4,7 @@ import Laboratory
 import TestSupport
 import Testing
 
-@testable import Commands
+@testable import CommandSupport
 
 /// `rialto` hands the laboratory's commands over to `rialto-lab`.
 @Suite struct LaboratoryProgramTests {

@@ -4,9 +4,10 @@ import Primitives
 import RialtoClient
 import Testing
 
-@testable import Commands
+@testable import CommandSupport
 @testable import Inspect
 @testable import Laboratory
+@testable import OperatorCommands
 
 @Suite("rialto bench diff --live")
 struct LiveDiffTests {

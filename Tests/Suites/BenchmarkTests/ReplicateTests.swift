@@ -5,7 +5,7 @@ import Primitives
 import RialtoClient
 import Testing
 
-@testable import Commands
+@testable import CommandSupport
 @testable import Laboratory
 @testable import Load
 @testable import Workloads

@@ -6,7 +6,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import Commands
+@testable import CommandSupport
 @testable import Laboratory
 @testable import Scenarios
 

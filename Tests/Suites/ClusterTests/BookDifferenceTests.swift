@@ -6,7 +6,8 @@ import Primitives
 import RialtoClient
 import Testing
 
-@testable import Commands
+@testable import CommandSupport
+@testable import OperatorCommands
 
 /// A book that is not what its log leads to, found by `diff` while the node leaves it as it is.
 @Suite struct BookDifferenceTests {

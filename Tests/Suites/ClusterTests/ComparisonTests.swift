@@ -5,7 +5,8 @@ import Primitives
 import RialtoClient
 import Testing
 
-@testable import Commands
+@testable import CommandSupport
+@testable import OperatorCommands
 
 /// What `diff` tells of nodes that run.
 @Suite struct ComparisonTests {

@@ -1,7 +1,8 @@
 import RialtoClient
 import Testing
 
-@testable import Commands
+@testable import CommandSupport
+@testable import OperatorCommands
 
 /// Accounts that a reader of JSON would round.
 @Suite(.endsIfItHangs) struct LargeAccountTests {

@@ -2,7 +2,7 @@ import Foundation
 import FoundationNetworking
 import Testing
 
-@testable import Commands
+@testable import CommandSupport
 
 /// A node that answers HTTP in its own process.
 @Suite(.endsIfItHangs) struct NodeGatewayTests {

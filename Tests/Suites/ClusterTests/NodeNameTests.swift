@@ -5,6 +5,7 @@ import Server
 import Testing
 import Wire
 
+@testable import CommandSupport
 @testable import Commands
 
 /// Two members of one name could not be told apart.

@@ -3,8 +3,9 @@ import RialtoClient
 import TestSupport
 import Testing
 
-@testable import Commands
+@testable import CommandSupport
 @testable import Exporting
+@testable import OperatorCommands
 @testable import Server
 @testable import Storage
 

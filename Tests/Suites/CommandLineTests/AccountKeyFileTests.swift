@@ -2,6 +2,7 @@ import Foundation
 import RialtoClient
 import Testing
 
+@testable import CommandSupport
 @testable import Commands
 
 /// The file of those who may sign requests, as people save it.

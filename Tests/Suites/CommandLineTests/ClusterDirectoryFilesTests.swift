@@ -3,7 +3,8 @@ import Server
 import TestSupport
 import Testing
 
-@testable import Commands
+@testable import ClusterCommands
+@testable import CommandSupport
 
 /// How a cluster's directory comes and goes, and whom it takes for its nodes.
 struct ClusterDirectoryFilesTests {

@@ -2,7 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
-@testable import Commands
+@testable import ClusterCommands
+@testable import CommandSupport
 
 /// What a cluster's directory remembers of its nodes.
 struct ClusterDirectoryTests {

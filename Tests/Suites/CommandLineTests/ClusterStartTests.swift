@@ -2,7 +2,8 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import Commands
+@testable import ClusterCommands
+@testable import CommandSupport
 
 @Suite(.endsIfItHangs) struct ClusterStartTests {
   @Test func onceThreeNodesListenTheOthersStartTogether() async throws {

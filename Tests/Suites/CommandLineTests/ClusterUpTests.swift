@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ClusterCommands
+@testable import CommandSupport
 @testable import Commands
 
 /// `rialto cluster up` and its kin, whatever comes between.

@@ -1,7 +1,8 @@
 import RialtoClient
 import Testing
 
-@testable import Commands
+@testable import ClusterCommands
+@testable import CommandSupport
 
 @Suite struct ConvergenceWatchTests {
   /// The second since which the books count as equal. The last order is applied at 0, and a look follows each second.

@@ -2,7 +2,8 @@ import OrderBook
 import Primitives
 import Testing
 
-@testable import Commands
+@testable import CommandSupport
+@testable import TraderCommands
 
 @Suite("Decimals")
 struct DecimalsTests {

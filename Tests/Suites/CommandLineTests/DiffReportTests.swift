@@ -4,8 +4,9 @@ import Primitives
 import RialtoClient
 import Testing
 
-@testable import Commands
+@testable import CommandSupport
 @testable import Inspect
+@testable import OperatorCommands
 
 /// What `diff` advises and judges, of what the search and the nodes say.
 struct DiffReportTests {

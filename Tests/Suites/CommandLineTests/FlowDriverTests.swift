@@ -6,7 +6,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import Commands
+@testable import CommandSupport
 @testable import Workloads
 
 /// A flow against nodes that do not take everything.

@@ -3,7 +3,7 @@ import OrderBook
 import Primitives
 import Testing
 
-@testable import Commands
+@testable import CommandSupport
 @testable import Workloads
 
 @Suite("Flow report")

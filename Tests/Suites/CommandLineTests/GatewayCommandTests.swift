@@ -3,7 +3,7 @@ import FoundationNetworking
 import TestSupport
 import Testing
 
-@testable import Commands
+@testable import CommandSupport
 
 /// HTTP in front of nodes: `rialto gateway`, and the addresses that nodes of a local cluster have.
 @Suite(.endsIfItHangs) struct GatewayCommandTests {

@@ -2,6 +2,7 @@ import ArgumentParser
 import TestSupport
 import Testing
 
+@testable import CommandSupport
 @testable import Commands
 
 /// What `--help` and `help` print, in a terminal of any width.

@@ -2,7 +2,7 @@ import Inspect
 import Primitives
 import Testing
 
-@testable import Commands
+@testable import CommandSupport
 
 /// Times and places in a history, as they are shown and given.
 @Suite("History text")

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-@testable import Commands
+@testable import CommandSupport
 
 /// The FIX ports of a local cluster, and the QuickFIX settings that list them.
 @Suite(.endsIfItHangs) struct InitiatorSettingsTests {

@@ -3,7 +3,8 @@ import Resources
 import TestSupport
 import Testing
 
-@testable import Commands
+@testable import CommandSupport
+@testable import TraderCommands
 @testable import Workloads
 
 @Suite("Files that do not fit into memory")

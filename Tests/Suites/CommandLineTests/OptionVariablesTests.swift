@@ -3,6 +3,7 @@ import Primitives
 import TestSupport
 import Testing
 
+@testable import CommandSupport
 @testable import Commands
 
 /// Options from the environment.

@@ -3,7 +3,8 @@ import Inspect
 import RialtoClient
 import Testing
 
-@testable import Commands
+@testable import CommandSupport
+@testable import TraderCommands
 
 /// The orders that the options for take-profits, trailing stops and lists make, and the options that are refused.
 @Suite("Order list options")

@@ -4,7 +4,8 @@ import Primitives
 import RialtoClient
 import Testing
 
-@testable import Commands
+@testable import CommandSupport
+@testable import TraderCommands
 
 /// What the options of `rialto order place` make, and what they refuse.
 @Suite("Order place")

@@ -1,7 +1,8 @@
+import Formats
 import RialtoClient
 import Testing
 
-@testable import Commands
+@testable import CommandSupport
 @testable import Workloads
 
 @Suite("Output")

@@ -2,7 +2,8 @@ import Primitives
 import RialtoClient
 import Testing
 
-@testable import Commands
+@testable import ClusterCommands
+@testable import CommandSupport
 
 /// How command lines name partitions and stamps.
 struct PartitionTests {

@@ -1,6 +1,7 @@
 import RialtoClient
 import Testing
 
+@testable import CommandSupport
 @testable import Commands
 
 /// The demo's market makers.

@@ -5,6 +5,7 @@ import Storage
 import TestSupport
 import Testing
 
+@testable import CommandSupport
 @testable import Commands
 @testable import Server
 

@@ -3,7 +3,7 @@ import FoundationNetworking
 import TestSupport
 import Testing
 
-@testable import Commands
+@testable import CommandSupport
 
 /// Nothing reads what a node or a gateway writes.
 @Suite(.endsIfItHangs) struct StalledReaderTests {

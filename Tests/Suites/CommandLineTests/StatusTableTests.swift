@@ -3,7 +3,8 @@ import RialtoClient
 import Testing
 import Wire
 
-@testable import Commands
+@testable import CommandSupport
+@testable import OperatorCommands
 
 /// Tables of nodes.
 struct StatusTableTests {

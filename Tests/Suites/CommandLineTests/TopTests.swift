@@ -3,9 +3,11 @@ import RialtoClient
 import TestSupport
 import Testing
 
-@testable import Commands
+@testable import ClusterCommands
+@testable import CommandSupport
 @testable import Gateway
 @testable import Reports
+@testable import TraderCommands
 @testable import TradingAPI
 
 /// `rialto top`.

@@ -3,6 +3,7 @@ import Replica
 import TestSupport
 import Testing
 
+@testable import CommandSupport
 @testable import Commands
 
 @Suite struct WriterOptionsTests {

@@ -15,7 +15,7 @@ struct TidyTests {
     ("every limit is used", { $0.limits() }),
     (
       "every option is read",
-      { UnreadOptions(in: $0.tree.files(of: "Commands") + $0.tree.files(under: "Benchmarks")).faults }
+      { UnreadOptions(in: $0.tree.files(under: "Sources/CommandLine") + $0.tree.files(under: "Benchmarks")).faults }
     ),
     ("pure targets iterate nothing unordered", { $0.unorderedIteration() }),
     ("scripts are sound", { $0.scripts() }),

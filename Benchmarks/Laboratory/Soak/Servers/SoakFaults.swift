@@ -1,4 +1,5 @@
-import Commands
+import ClusterCommands
+import CommandSupport
 import Experiments
 import Foundation
 import Measuring

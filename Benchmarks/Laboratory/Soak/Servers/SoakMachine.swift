@@ -1,5 +1,5 @@
 import CBenchmark
-import Commands
+import CommandSupport
 import Foundation
 import Measuring
 import RialtoClient

@@ -7,8 +7,9 @@ import Primitives
 import Server
 import Wire
 
-@testable import Commands
+@testable import CommandSupport
 @testable import Provisioning
+@testable import TraderCommands
 
 /// What people write: files, decimals, names.
 enum TextChecks {

@@ -1,0 +1,195 @@
+import ArgumentParser
+import CommandSupport
+import Flow
+import Formats
+import Foundation
+import OperatorCommands
+import RialtoClient
+import TraderCommands
+
+package struct ClusterCommand: AsyncParsableCommand {
+  package static let configuration = CommandConfiguration(
+    commandName: "cluster",
+    abstract: "Run a cluster of local processes, for demos and experiments.",
+    subcommands: [
+      Run.self, Up.self, Status.self, Add.self, Remove.self, Pause.self, Resume.self, Partition.self, Heal.self,
+      Corrupt.self,
+      Kill.self, Restart.self, Down.self,
+    ],
+    defaultSubcommand: Run.self)
+
+  package init() {}
+}
+
+extension ClusterCommand {
+  struct Run: AsyncParsableCommand, ReviewsOptions {
+    static let configuration = CommandConfiguration(
+      commandName: "run",
+      abstract: "Start nodes, trade, wait until they agree, print a summary and stop them.",
+      discussion: """
+        The flow is 'random' (it runs for --seconds) or a CSV file in the format of 'rialto replay' (it runs to the \
+        end). Operations go to the nodes in turn. Without --rate they go as fast as the nodes answer, with up to 1,000 \
+        in flight per node, and the order history falls behind. With --pace tables they go at the highest rate that \
+        the history tables of all nodes can follow, and the summary also gives the time until an operation is final. \
+        A table shows what each node holds: every second, or less often with ten nodes or more.
+
+        At the end all nodes must have the same book and the same newest checkpoint, whose hash covers all orders and \
+        fills. With a file, --chaos, --dir or --tables, their order history tables are compared instead. After a busy \
+        run, writing these takes longer than the run itself. If the flow has money, every node's audit must hold.
+
+        Faults of --chaos:
+          kill       kills and restarts each node in turn while the flow runs
+          partition  cuts a minority off for the middle third of the flow (6 s by
+                     default), which then continues until the cut has healed
+          corrupt    after the flow (2 s by default), flips a bit in the book of
+                     n2, shows what `rialto diff` finds, and awaits the repair
+        The last two send 500 operations a second, unless you give --rate, --pace tables or --causal.
+
+        Examples:
+          rialto cluster run --nodes 3 --seconds 20
+          rialto cluster run --nodes 3 --seconds 20 --pace tables
+          rialto cluster run --nodes 5 --fanout 2 --seed 7 --json
+          rialto cluster run --nodes 3 --flow orders.csv --causal
+          rialto cluster run --nodes 3 --mix all
+          rialto cluster run --nodes 3 --chaos kill
+          rialto cluster run --nodes 5 --chaos partition
+
+        Exit codes: 0 all nodes hold the same book (and, with --chaos, every acknowledged order); 1 they do not, or \
+        the run was interrupted; 2 error.
+        """)
+
+    @Option(help: "Nodes to run.") var nodes = 3
+    @Option(help: "Duration of a random flow, in seconds.") var seconds: Int?
+    @Option(help: "'random', or a CSV file of operations.") var flow = "random"
+    @Option(help: "Order types of the random flow: basic, all (from four accounts), or protective (also lists).")
+    var mix: RandomFlow.Mix = .basic
+    @Flag(help: "Run the random flow with money: deposits first, then fees, and an audit at the end.") var funded =
+      false
+    @Option(help: "Operations per second, over all nodes. (default: as fast as they answer)") var rate: Int?
+    @Option(help: FlowPace.help) var pace = FlowPace.answers
+    @Option(help: "A node gossips with twice this many random peers.") var fanout = 3
+    @Option(help: "Seed of the random flow; if omitted, one is chosen and printed.") var seed: UInt64?
+    @Flag(help: "Wait for each answer and pass its stamp on, so that the flow's order is the total order.")
+    var causal = false
+    @Option(help: "A fault to inject; see above.") var chaos: Chaos?
+    @Option(
+      help: "Keep the nodes' files in this directory. (default: a temporary one in TMPDIR or /var/tmp)",
+      transform: DirectoryOption.plain)
+    var dir: String?
+    @Flag(name: .customLong("no-http"), help: "Start the nodes without HTTP and WebSocket.")
+    var isWithoutHTTP = false
+    @Flag(help: "Wait until the nodes' tables of orders and fills are complete, and compare them.") var tables = false
+    @Option(help: "Lowest level that nodes log to their files.") var logLevel = "warning"
+    @OptionGroup(title: "Slow and silent nodes") var writers: WriterOptions
+    @OptionGroup(title: "Flow files") var flowFile: FlowFileOptions
+    @Flag(help: "Print the result as one JSON object on one line.") var json = false
+
+    func validate() throws {
+      guard (1...ClusterDirectory.nodesMax).contains(nodes) else {
+        throw ValidationError("--nodes must be between 1 and \(ClusterDirectory.nodesMax).")
+      }
+      for (name, value) in [("seconds", seconds), ("rate", rate), ("fanout", fanout)] {
+        if let value, value < 1 { throw ValidationError("--\(name) must be at least 1.") }
+      }
+      try pace.check(rate: rate, isCausal: causal)
+      if flow == "random" { try flowFile.checkUnused() }
+      if mix != .basic || funded, flow != "random" {
+        throw ValidationError("\(funded ? "--funded" : "--mix") applies only to a random flow.")
+      }
+      try chaos?.check(nodes: nodes, isRandom: flow == "random", isPlain: mix == .basic && !funded)
+    }
+
+    func review(_ options: inout OptionReview) {
+      options.ignores("mix", "seed", if: flow != "random", "with a file")
+      options.ignores("pace", if: rate != nil, "with --rate")
+      options.ignores("format", if: flow == "random", "on a random flow")
+    }
+
+    func run() async throws {
+      let summary = try await ClusterRun(options: self).run()
+      if json { Output.result(summary.json.text) } else { summary.tell() }
+      if !summary.isGood { throw ExitCode.notGood }
+    }
+  }
+
+  struct Status: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      commandName: "status", abstract: "Show the nodes of a background cluster, and whether they agree.")
+    @OptionGroup var place: DirectoryOption
+    @Flag(help: "Print the result as one JSON object on one line.") var json = false
+
+    func run() async throws {
+      let running = try place.directory.running()
+      let names = try place.directory.settings().names
+      let down = names.filter { name in !running.contains { $0.name == name } }.sorted(byName: \.self)
+      if !down.isEmpty { Output.note("not running: \(down.joined(separator: ", "))") }
+      if running.isEmpty { throw place.directory.nothingRuns }
+      var arguments = ["--to", running.map(\.address).joined(separator: ",")]
+      if json { arguments.append("--json") }
+      try await StatusCommand.parse(arguments).show(running, ended: down)
+    }
+  }
+
+  struct Kill: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      commandName: "kill", abstract: "Kill a node of a background cluster, as kill -9 does.")
+    @Argument(help: "The node, such as n2.") var name: String
+    @OptionGroup var place: DirectoryOption
+
+    func run() async throws {
+      let process = try place.claimed().signal(name, SIGKILL)
+      try await ProcessTable.waitForEnd(process.pid, seconds: 5)
+      Output.result("\(name) was killed")
+    }
+  }
+
+  struct Restart: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      commandName: "restart", abstract: "Start a node of a background cluster, stopping it first if it is running.")
+    @Argument(help: "The node, such as n2.") var name: String
+    @OptionGroup var place: DirectoryOption
+
+    func run() async throws {
+      let directory = try place.claimed([name])
+      let process = try await StopSignals.cancelling {
+        _ = try await directory.stop([name])
+        return try await directory.start(name, attached: false)
+      } cleanUp: { isInterrupted in
+        guard isInterrupted else { return }
+        _ = try await directory.stop([name])
+        Output.note("interrupted; \(name) is not running")
+      }
+      Output.result("\(name) listens on \(process.places)")
+    }
+  }
+
+  struct Down: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      commandName: "down", abstract: "Stop a background cluster; its files stay unless you give --remove.")
+    @OptionGroup var place: DirectoryOption
+    @Flag(help: "Remove the directory, too.") var remove = false
+
+    func run() async throws {
+      let directory = place.directoryWithoutDemo
+      try directory.claim()
+      let names = remove ? directory.nodesOnDisk() : try directory.settings().names
+      let ended = "\(try await directory.stop(names).count.counted("node")) stopped"
+      if !remove {
+        Output.result("\(ended); their files stay in \(directory.path)")
+      } else if try directory.removeAll() {
+        Output.result("\(ended), \(directory.path) removed")
+      } else {
+        Output.result("\(ended), their files removed; \(directory.path) stays because it holds other files")
+      }
+    }
+  }
+}
+
+extension RunningNode {
+  package var json: JSONLine { JSONLine(["name": name, "address": address, "pid": pid, "http": http, "fix": fix]) }
+
+  func connect() async throws -> RialtoClient {
+    guard let address = Address(address) else { throw CommandError("'\(address)' is not a valid address") }
+    return try await NodeConnector.connect(to: address)
+  }
+}

@@ -1,0 +1,130 @@
+import CommandSupport
+import Formats
+import Reports
+import RialtoClient
+import TraderCommands
+import Workloads
+
+struct ClusterSummary {
+  var statuses: [NodeStatus]
+  var agreement: Agreement
+  /// From the last acceptance until all books were final and the same; nil if they never were.
+  var convergence: Duration?
+  /// The same at all nodes, over all their fills; nil where the audit tables were compared instead.
+  var checkpoint: CheckpointHashes?
+  var report: FlowReport
+  var seed: UInt64 = 0
+  var kills = 0
+  var partition: PartitionDrill?
+  var corruption: CorruptionDrill?
+  /// Writers that were dropped while the nodes started.
+  var droppedBefore: UInt64 = 0
+  var missing = 0
+  /// Acknowledged orders of a node that was sealed before others had them, and which were not to be sent again. Their
+  /// clients are told.
+  var void = 0
+  /// Acknowledged orders whose content was compared in every node's file.
+  var lookedUp = 0
+  /// One for each node; none if the flow had no money.
+  var audits: [FundsAudit] = []
+
+  private var writersDropped: UInt64? { statuses.compactMap(\.writersDropped).max() }
+  private var auditLag: UInt64 { statuses.reduce(0) { $0 + $1.auditLag } }
+
+  /// More than agreement: all nodes have the same book and fills after the last order.
+  var isConverged: Bool {
+    convergence != nil && !agreement.hasFault && Set(statuses.map(\.bookHash)).count == 1
+      && (checkpoint != nil || Set(statuses.map(\.tradesHash)).count == 1)
+      && statuses.allSatisfy { $0.tentative == 0 && $0.bookMismatches == 0 }
+  }
+  var isGood: Bool {
+    isConverged && missing == 0 && report.isGood && audit?.isConserved != false && corruption?.isGood != false
+  }
+
+  private var judgement: String { agreement.sentence(isAllWell: isConverged) }
+
+  /// One that fails, if any does.
+  private var audit: FundsAudit? { audits.first { !$0.isConserved } ?? audits.first }
+
+  /// Orders that the log holds, rejected ones included; the same at every node once they agree.
+  private var orders: UInt64 { statuses.map(\.orders).max() ?? 0 }
+  private var ordersPerSecond: Int { report.duration.perSecond(Int(orders)) }
+
+  var json: JSONLine {
+    let total = report.total
+    return JSONLine([
+      "nodes": statuses.map(json), "checkpoint_hash": checkpoint?.hash.description, "converged": isConverged,
+      "convergence_ms": convergence.map { $0.microseconds / 1_000 }, "orders_per_second": ordersPerSecond,
+      "entries_per_second": report.acceptedPerSecond, "accepted": total.accepted,
+      "rejected": total.rejections.reasons.total, "rejected_by_reason": total.rejections.reasons.json,
+      "repeated": total.rejections.repeated, "refused": total.refused, "unknown": total.unknown,
+      "seconds": report.duration, "latency_us_p50": total.latency.percentile(permille: 500).microseconds,
+      "latency_us_p99": total.latency.percentile(permille: 990).microseconds, "seed": seed, "kills": kills,
+      "acknowledged_missing": missing, "acknowledged_void": void, "acknowledged_compared": lookedUp,
+      "writers_dropped": writersDropped, "writers_dropped_before": droppedBefore, "workload": report.workload.json,
+      "audit": audit?.assets.map(\.json), "conserved": audit?.isConserved, "judgement": judgement,
+      "final_us_p50": total.finality.value(permille: 500), "final_us_p99": total.finality.value(permille: 990),
+      "partition": partition?.json, "corruption": corruption?.json,
+    ])
+  }
+
+  private func json(_ status: NodeStatus) -> JSONLine {
+    JSONLine([
+      "name": status.name, "entries": status.entries, "orders": status.orders, "fills": status.fills,
+      "trades_hash": auditLag == 0 ? status.tradesHash : "", "book_hash": status.bookHash,
+      "applications": status.applications, "rollback_depth_max": status.rollbackDepthMax,
+    ])
+  }
+
+  /// Speaks of all fills, one way or the other.
+  private func fillsHash(_ status: NodeStatus) -> String { checkpoint?.hash.description ?? status.tradesHash }
+
+  func tell() {
+    let latency = report.total.latency
+    Output.result(
+      "\(report.total.accepted.grouped) operations accepted in \(report.duration.short) "
+        + "(\(report.acceptedPerSecond.short)/s, including \(ordersPerSecond.short)/s orders); "
+        + "accepted after \(latency.percentile(permille: 500).short) (p50), "
+        + "\(latency.percentile(permille: 990).short) (p99)")
+    if let paced = report.pacedText { Output.result(paced) }
+    if report.failures > 0 { Output.result("of these, \(report.total.rejections.text)") }
+    report.workload.lines.forEach(Output.result)
+    // A node that was killed has lost its count.
+    if kills == 0, let all = writersDropped {
+      Output.result(
+        "writers dropped: \(all - min(all, droppedBefore))"
+          + (droppedBefore > 0 ? ", and \(droppedBefore) more before the flow began" : ""))
+    }
+    if let partition {
+      ([""] + partition.lines(sealed: report.total.rejections.reasons[.sealed])).forEach(Output.result)
+    }
+    if kills > 0 || partition != nil || missing > 0 {
+      Output.result(
+        (kills > 0 ? "\(kills) kills; " : "")
+          + "acknowledged entries missing anywhere: \(missing) (all checked by log length, "
+          + "\(lookedUp.grouped) by content)"
+          + (void > 0 ? "; \(void) are void because their node was sealed before it had replicated them" : ""))
+    }
+    if report.total.unknown > 0 {
+      Output.result("\(report.total.unknown.grouped) operations were never answered: their outcome is unknown")
+    }
+    if let refusal = report.total.firstRefusal {
+      Output.result("refused: \(report.total.refused.grouped); the first: \(refusal)")
+    }
+    if report.isCutShort { Output.result("the flow stopped early; not sent: \(report.unsent.grouped)") }
+    if let audit { LedgerText.lines(audit.assets).forEach(Output.result) }
+    Output.result(judgement)
+    if isConverged, let convergence, let first = statuses.first {
+      Output.result(
+        "all \(statuses.count) nodes hold the same book \(first.bookHash.prefix(16))… and the same "
+          + "\(first.fills.grouped) fills \(fillsHash(first).prefix(16))…, \(convergence.short) after the last order")
+    } else if convergence != nil, !agreement.hasFault, auditLag > 0 {
+      Output.result(
+        "all hold the same book, but \(auditLag.grouped) entries are missing from the stalled audit tables: "
+          + "keep the files with --dir and look at `rialto status`")
+    } else {
+      Output.result("the nodes did NOT converge; keep their files with --dir and look at `rialto status`")
+    }
+    if let corruption { ([""] + corruption.lines).forEach(Output.result) }
+  }
+}

@@ -1,0 +1,115 @@
+import CommandSupport
+import Flow
+import Foundation
+import RialtoClient
+import Synchronization
+
+package final class LocalCluster: Sendable {
+  package let directory: ClusterDirectory
+  private let processes = Mutex<[(name: String, process: StartedNode)]>([])
+
+  package init(directory: ClusterDirectory) { self.directory = directory }
+
+  package var names: [String] { processes.withLock { $0.map(\.name) } }
+
+  /// - Parameter further: more arguments for the node of each name.
+  package func startAll(_ count: Int, further: @escaping @Sendable (String) -> [String] = { _ in [] }) async throws {
+    try await ClusterStart.run(ClusterDirectory.names(count)) { name in
+      try await self.start(name, further: further(name))
+      return true
+    }
+    processes.withLock { list in list = list.sorted(byName: \.name) }
+  }
+
+  package func start(_ name: String, further: [String] = []) async throws {
+    _ = try await directory.start(name, attached: true, further: further) { process in
+      processes.withLock { $0.append((name, process)) }
+    }
+  }
+
+  /// Starts one more node, which joins.
+  package func add(_ name: String, further: [String] = []) async throws {
+    try directory.add(name)
+    defer { directory.release() }
+    try await start(name, further: further)
+  }
+
+  package func forget(_ name: String) throws {
+    processes.withLock { list in list.removeAll { $0.name == name } }
+    try directory.remove(name)
+  }
+
+  package func process(_ name: String) -> StartedNode? {
+    processes.withLock { list in list.first { $0.name == name }?.process }
+  }
+
+  package func signal(_ name: String, _ signal: Int32) { process(name)?.kill(signal) }
+
+  package func kill(_ name: String) {
+    let process = process(name)
+    process?.kill(SIGKILL)
+    process?.wait()
+  }
+
+  package func restart(_ name: String) async throws {
+    let process = try await directory.start(name, attached: true)
+    processes.withLock { list in
+      if let place = list.firstIndex(where: { $0.name == name }) { list[place].process = process }
+    }
+  }
+
+  package func connect(_ name: String, account: AccountID) async throws -> RialtoClient {
+    // Another command may have restarted it.
+    let own = process(name)
+    let place = own?.isRunning == true ? own?.address : directory.node(name).running?.address ?? own?.address
+    guard let address = place.flatMap(Address.init) else {
+      throw CommandError("there is no node \(name)")
+    }
+    return try await NodeConnector.connect(to: address, account: account)
+  }
+
+  /// Connects to every node; waits for those that have just been started.
+  package func connectAll(account: AccountID) async throws -> [RialtoClient] {
+    var clients: [RialtoClient] = []
+    for name in names { clients.append(try await connectWhenReady(name, account: account)) }
+    return clients
+  }
+
+  /// Returns even if the node never gets ready: it then gives the reason when it refuses an order.
+  func connectWhenReady(_ name: String, account: AccountID) async throws -> RialtoClient {
+    let client = try await connect(name, account: account)
+    // A status lists all members, so it costs more in a large cluster.
+    let pause = max(10, 3 * names.count)
+    _ = try await poll(seconds: 20, everyMilliseconds: pause) { try await client.briefStatus().ready ? true : nil }
+    return client
+  }
+
+  package func end(removing: Bool) async {
+    let running = processes.withLock { $0.map(\.process) }
+    for process in running {
+      process.kill(SIGINT)
+      // A paused process would not handle the signal.
+      process.kill(SIGCONT)
+    }
+    for process in running {
+      for _ in 0..<300 where process.isRunning { try? await Task.sleep(for: .milliseconds(10)) }
+      process.kill(SIGKILL)
+      process.wait()
+    }
+    // Also stop the nodes that other commands have added or restarted, for example from the live page.
+    if !running.isEmpty, let names = try? directory.settings().names { _ = try? await directory.stop(names) }
+    if removing { try? FileManager.default.removeItem(atPath: directory.path) }
+  }
+}
+
+package final class Acknowledged: Sendable {
+  package typealias Order = (dot: Dot, account: AccountID, id: UInt64)
+  private let orders = Mutex<[Order]>([])
+
+  package var all: [Order] { orders.withLock { $0 } }
+
+  package func add(_ operation: FlowOperation, _ acceptance: Acceptance) {
+    let account = operation.account ?? ClusterRun.account
+    orders.withLock { $0 += operation.placedOrders(at: acceptance.dot).map { ($0.dot, account, $0.id) } }
+  }
+}

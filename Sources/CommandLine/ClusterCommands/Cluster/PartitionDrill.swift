@@ -1,0 +1,86 @@
+import CommandSupport
+import Formats
+import RialtoClient
+import Workloads
+
+/// `cluster run --chaos partition`: cuts the largest minority off while orders arrive, and heals the cut.
+struct PartitionDrill: Sendable {
+  /// What one side did during the cut.
+  private struct Side {
+    let names: [String]
+    let accepted: Int
+    let finalOrders: UInt64
+    /// The hash at its first node when the cut ends.
+    let bookHash: String
+
+    var label: String { names.count > 3 ? "\(names[0]) to \(names[names.count - 1])" : names.joined(separator: ", ") }
+    var json: JSONLine {
+      JSONLine(["nodes": names, "accepted": accepted, "final_orders": finalOrders, "book_hash": bookHash])
+    }
+  }
+
+  /// On a busy machine the cut lasts longer, until the majority has continued.
+  private static let finalMillisecondsMax: UInt64 = 5_000
+
+  private let sides: [Side]
+  private let cut: Duration
+  private let healing: Duration
+  /// What was still wrong when the wait for the healing ended.
+  private let obstacle: String?
+
+  /// Returns once the cut has healed.
+  /// - Parameter clients: one for each node, in the cluster's order.
+  static func run(
+    _ cluster: LocalCluster, _ clients: [RialtoClient], under driver: FlowDriver, for length: Duration
+  ) async throws -> PartitionDrill {
+    let nodes: [HealProgress.Node] = zip(cluster.names, clients).map { ($0, $1) }
+    let majority = nodes.count / 2 + 1
+    let groups = [Array(cluster.names[..<majority]), Array(cluster.names[majority...])]
+    let firsts = [clients[0], clients[majority]]
+    func accepted() -> [Int] {
+      let counts = driver.counts()
+      return groups.map { names in counts.filter { names.contains($0.name) }.reduce(0) { $0 + $1.counts.accepted } }
+    }
+
+    try await cluster.directory.enforce(PartitionPlan(groups: groups, isOneWay: false), at: nodes)
+    let (start, acceptedBefore) = (ContinuousClock.now, accepted())
+    Output.note("chaos: partition " + groups.map { $0.joined(separator: ", ") }.joined(separator: " | "))
+    let before = try await firsts.mapAtOnce { try await $0.briefStatus() }
+    try await Task.sleep(for: length)
+    _ = try? await clients[0].finalStamp(level: .atLeast(driver.newestStamp, waitMilliseconds: finalMillisecondsMax))
+    let after = try await firsts.mapAtOnce { try await $0.briefStatus() }
+    let (end, acceptedAfter) = (ContinuousClock.now, accepted())
+
+    try await cluster.directory.enforce(PartitionPlan(groups: [], isOneWay: false), at: nodes)
+    Output.note("chaos: the partition is over")
+    let obstacle = try await HealProgress(nodes: nodes).obstacle()
+    let sides = groups.indices.map { side in
+      let (first, last) = (before[side].history, after[side].history)
+      return Side(
+        names: groups[side], accepted: acceptedAfter[side] - acceptedBefore[side],
+        finalOrders: last.orders - min(last.orders, first.orders), bookHash: last.bookHash)
+    }
+    return PartitionDrill(
+      sides: sides, cut: start.duration(to: end), healing: end.duration(to: .now), obstacle: obstacle)
+  }
+
+  /// - Parameter sealed: how many orders the book rejected for coming late.
+  func lines(sealed: Int) -> [String] {
+    var table = TextTable([
+      ("cut for \(cut.short)", .left), ("operations accepted", .right), ("orders made final", .right), ("book", .left),
+    ])
+    for side in sides {
+      table.add([side.label, side.accepted.grouped, side.finalOrders.grouped, String(side.bookHash.prefix(8))])
+    }
+    let healed =
+      obstacle.map { "not healed after \(healing.short): \($0)" }
+      ?? "healed in \(healing.short): every node takes orders, and they become final"
+    let late = "\(sealed.counted("late order")) rejected (sealed): only limit orders that may rest outlast a cut"
+    return table.lines + [healed] + (sealed > 0 ? [late] : [])
+  }
+
+  var json: JSONLine {
+    let healed: Int64? = obstacle == nil ? healing.microseconds / 1_000 : nil
+    return JSONLine(["sides": sides.map(\.json), "cut_ms": cut.microseconds / 1_000, "healed_ms": healed])
+  }
+}

@@ -1,0 +1,217 @@
+import CommandSupport
+import Reports
+import RialtoClient
+import Workloads
+
+/// One picture of `rialto top`.
+struct TopScreen {
+  private static let historyRowsMax = 6
+  private static let remarkRowsMax = 5
+  /// Below this the trades are left out.
+  private static let tradesColumnsMin = 76
+
+  let cluster: ClusterReport
+  let market: TopMarket.Picture?
+  /// Cluster-wide rates per second; nil until there are two readings.
+  var rates: (orders: Int, fills: Int)?
+  /// Shown in the last row; nil if nobody can press one.
+  var keys: String?
+
+  /// At most so many, none of them wider.
+  func lines(columns: Int, rows: Int) -> [StyledText] {
+    let top = [title(columns)] + [verdict, ""] + members + remarks(columns)
+    let footer = keys.map { [StyledText($0, .dim)] } ?? []
+    let free = max(0, rows - top.count - footer.count)
+    let history = history(rows: min(Self.historyRowsMax, free / 3))
+    var body = top + marketLines(columns: columns, rows: free - history.count) + history
+    body = Array(body.prefix(max(1, rows - footer.count)))
+    if keys != nil { body += repeatElement("", count: max(0, rows - footer.count - body.count)) }
+    return (body + footer).prefix(rows).map { $0.cut(to: columns) }
+  }
+
+  // MARK: Cluster
+
+  private func title(_ columns: Int) -> StyledText {
+    var parts = ["rialto top"]
+    if let home = cluster.home, let view = cluster.view {
+      parts.append("view \(view)")
+      if let writers = cluster.writers { parts.append("\(writers.writers.count)/\(writers.members.count) write") }
+      parts.append(home.restingOrders.counted("resting order"))
+    }
+    if let rates { parts += ["\(rates.orders.short) orders/s", "\(rates.fills.short) fills/s"] }
+    let text = " " + parts.joined(separator: "   ")
+    return StyledText(text + String(repeating: " ", count: max(0, columns - text.count)), .inverse)
+  }
+
+  private var verdict: StyledText {
+    func names(_ isMeant: (ClusterReport.Node) -> Bool) -> String? {
+      let names = cluster.nodes.filter(isMeant).map(\.name)
+      return names.isEmpty ? nil : names.joined(separator: ", ")
+    }
+    guard cluster.home != nil else { return StyledText(" NO NODE ANSWERS; trying again ", .alarm) }
+    if cluster.agreement.hasFault { return StyledText(" \(cluster.judgement) ", .alarm) }
+    if let names = names({ $0.reading?.status.isFinalityStopped == true }) {
+      return StyledText(" FINALITY HAS STOPPED at \(names) ", .alarm)
+    }
+    if let names = names(\.isMissing) { return StyledText(" MISSING: \(names) ", .alarm) }
+    if cluster.writers?.hasOriginsLeft == false { return StyledText(" NO ORIGINS LEFT ", .alarm) }
+    if let names = names({ $0.reading.map { $0.status.isOutOfService && !$0.status.onlyFollows } == true }) {
+      return StyledText(" NOT READY: \(names) ", .alarm)
+    }
+    if let names = names({ $0.isMember && !$0.isWriter && $0.reading?.status.isAboutToWrite != true }) {
+      return StyledText("NOT WRITING: \(names)", .yellow)
+    }
+    if let names = names({ $0.reading?.status.onlyFollows == true }) {
+      return StyledText("starting: \(names)", .yellow)
+    }
+    return StyledText(cluster.judgement, cluster.agreement.isUnanimous ? .green : .yellow)
+  }
+
+  private var members: [StyledText] {
+    let headings = ["node", "book", "role", "state", "view", "entries", "tentative", "lag ms"].map {
+      StyledText($0, .dim)
+    }
+    let rows = cluster.nodes.map { node -> [StyledText] in
+      let book = node.bookHash.map { StyledText("██", .of(hash: $0)) + " \($0.prefix(8))" } ?? ""
+      let figures = node.reading.map { reading in
+        let status = reading.status
+        return [status.view.grouped, status.entries.grouped, status.tentative.grouped, status.lagMilliseconds.grouped]
+      }
+      let role: StyledText = node.isWriter ? "writer" : node.isMember ? "member" : ""
+      return [StyledText(node.name, .bold), book, role, Self.state(node)]
+        + (figures ?? ["", "", "", ""]).map { StyledText($0) }
+    }
+    return StyledText.table([headings] + rows, [.left, .left, .left, .left, .right, .right, .right, .right])
+  }
+
+  /// Wrapped, since the advice comes last.
+  private func remarks(_ columns: Int) -> [StyledText] {
+    var lines: [String] = []
+    for remark in cluster.remarks {
+      var line = ""
+      for word in remark.split(separator: " ") {
+        if !line.isEmpty, line.count + word.count >= columns { lines.append(exchange(&line, with: " ")) }
+        line += (line.isEmpty ? "" : " ") + word
+      }
+      lines.append(line)
+    }
+    return lines.prefix(Self.remarkRowsMax).map { StyledText($0, .yellow) }
+  }
+
+  /// The worst that can be said of it.
+  private static func state(_ node: ClusterReport.Node) -> StyledText {
+    guard let status = node.reading?.status else { return StyledText(node.state.rawValue, .red) }
+    if node.verdict == .differs { return StyledText("DIFFERS", .alarm) }
+    if status.health != "sound" { return StyledText(status.health, status.serves ? .yellow : .alarm) }
+    if !status.cutFrom.isEmpty, status.isFinalityStopped || !node.isWriter { return StyledText("cut off", .red) }
+    if status.isFinalityStopped { return StyledText("no finality", .red) }
+    if status.isAboutToWrite { return StyledText("starting", .yellow) }
+    if status.isOutOfService, !status.onlyFollows { return StyledText("not ready", .red) }
+    if status.onlyFollows || node.isMember && !node.isWriter { return StyledText("not writing", .yellow) }
+    if node.holdsUpFinality { return StyledText("holds up", .yellow) }
+    if node.verdict == .behind { return StyledText("behind", .yellow) }
+    if !node.isMember { return StyledText("not a member", .yellow) }
+    return StyledText(node.verdict == .agrees ? "agrees" : "up", .green)
+  }
+
+  /// Findings and changes of members, newest first, below a heading.
+  private func history(rows: Int) -> [StyledText] {
+    let events = cluster.home?.events ?? []
+    var all = events.compactMap { event in
+      Self.words(event, among: events).map { (at: event.at / 1_000, text: StyledText($0)) }
+    }
+    all += (cluster.home?.writerChanges ?? []).map {
+      ($0.at / 1_000, StyledText("\($0.member) \($0.writes ? "writes again" : "stopped writing"), in view \($0.view)"))
+    }
+    all += cluster.findings.map { node, finding in
+      (finding.changedAt, StyledText("\(node): \(finding.text)", finding.isOpen ? .red : .yellow))
+    }
+    guard !all.isEmpty, rows > 2 else { return [] }
+    let newest = all.sorted { $0.at < $1.at }.suffix(rows - 2).reversed()
+    return ["", StyledText("events", .dim)] + newest.map { StyledText(Self.time($0.at) + "  ", .dim) + $0.text }
+  }
+
+  /// Nil for what the next event tells better.
+  private static func words(_ event: NodeEvent, among events: [NodeEvent]) -> String? {
+    let member = event.member ?? "a member"
+    let isReplaced = [NodeEvent.Kind.removed, .added].allSatisfy { kind in
+      events.contains { $0.kind == kind && $0.view == event.view && $0.member != nil && $0.member == event.member }
+    }
+    return switch event.kind {
+    case .suspected: "\(member) does not answer"
+    case .heardAgain: "\(member) answers again"
+    case .added where isReplaced: "\(member) is back as a new origin, in view \(event.view)"
+    case .removed where isReplaced: nil
+    case .added: "\(member) joined, in view \(event.view)"
+    case .removed: "\(member) is out of the cluster, in view \(event.view)"
+    case .sealed: "the others continued without \(member)"
+    case .gaveUp, .wedged, .entered, .joined: nil
+    }
+  }
+
+  // MARK: Market
+
+  private func marketLines(columns: Int, rows: Int) -> [StyledText] {
+    guard rows >= 5 else { return [] }
+    guard let market else {
+      guard let address = cluster.nodes.first(where: { $0.state == .up })?.address else { return [] }
+      return ["", StyledText("no market to show; start one: rialto flow random --to \(address)", .dim)]
+    }
+    let place = market.place.count > 1 ? "  \(market.place.number) of \(market.place.count)" : ""
+    let heading = StyledText(market.instrument.symbol.description, .bold) + StyledText(place, .dim)
+    let trades = columns < Self.tradesColumnsMin ? [] : Self.trades(market, rows: rows - 2)
+    let width = columns - (trades.first.map { $0.columns + 3 } ?? 0)
+    let ladder = Self.ladder(market, columns: width, rows: rows - 2)
+    return ["", heading]
+      + (0..<max(ladder.count, trades.count)).map { row in
+        (row < ladder.count ? ladder[row] : "").cut(to: width).padded(to: width + 3)
+          + (row < trades.count ? trades[row] : "")
+      }
+  }
+
+  /// The best prices meet in the middle, which stays in its row.
+  private static func ladder(_ market: TopMarket.Picture, columns: Int, rows: Int) -> [StyledText] {
+    let depth = (rows - 1) / 2
+    let (asks, bids) = (market.sides.asks.prefix(depth), market.sides.bids.prefix(depth))
+    let levels: [(level: MarketLevel, name: String, style: StyledText.Style)?] =
+      repeatElement(nil, count: depth - asks.count) + asks.reversed().map { ($0, "ask", .red) }
+      + bids.map { ($0, "bid", .green) }
+    let cells = levels.map { row -> [StyledText] in
+      guard let (level, name, style) = row else { return ["", "", ""] }
+      return [
+        StyledText(name, style), StyledText(market.instrument.tick.decimal(level.priceTicks), style),
+        StyledText(market.instrument.lot.decimal(level.quantityLots)),
+      ]
+    }
+    let lines = StyledText.table(
+      [["", "price", "quantity"].map { StyledText($0, .dim) }] + cells, [.left, .right, .right])
+    let most = max(1, levels.compactMap { $0?.level.quantityLots }.max() ?? 1)
+    let room = UInt128(max(0, columns - lines[0].columns - 1))
+    return [lines[0]]
+      + zip(lines.dropFirst(), levels).map { line, row in
+        guard let row else { return line }
+        let length = Int((row.level.quantityLots * room + most - 1) / most)
+        return line + " " + StyledText(String(repeating: "▇", count: length), row.style)
+      }
+  }
+
+  private static func trades(_ market: TopMarket.Picture, rows: Int) -> [StyledText] {
+    let cells = market.trades.prefix(rows - 1).map { trade -> [StyledText] in
+      let style: StyledText.Style = trade.takerSide == .buy ? .green : .red
+      return [
+        StyledText(time(trade.stamp.milliseconds), .dim), StyledText(trade.takerSide.word, style),
+        StyledText(market.instrument.tick.decimal(trade.priceTicks), style),
+        StyledText(market.instrument.lot.decimal(trade.quantityLots)),
+      ]
+    }
+    let headings = ["trades", "", "price", "quantity"].map { StyledText($0, .dim) }
+    return StyledText.table([headings] + cells, [.left, .left, .right, .right])
+  }
+
+  /// Time of day in UTC.
+  private static func time(_ milliseconds: UInt64) -> String {
+    let seconds = milliseconds / 1_000
+    return [seconds / 3_600 % 24, seconds / 60 % 60, seconds % 60].map { "\(100 + $0)".dropFirst() }.joined(
+      separator: ":")
+  }
+}

@@ -1,0 +1,100 @@
+import ArgumentParser
+import Glibc
+import Provisioning
+import RialtoClient
+import Synchronization
+
+/// The key with which commands connect. It comes from a file, so that no list of processes shows it.
+package struct ClientKey: Sendable {
+  package static let variable = "RIALTO_KEY_FILE"
+
+  package let credential: Credential
+  /// Nil for the key of a node, and for the cluster secret.
+  let account: AccountID?
+  package private(set) var isAdmin = true
+  /// Whether a node must prove that it belongs to the cluster. A node's key asks for no proof.
+  package private(set) var checksNodes = true
+
+  package var isClusterSecret: Bool { account == nil && checksNodes }
+
+  /// The key of `--cluster-secret`, else of RIALTO_KEY_FILE, else of RIALTO_CLUSTER_SECRET, else of the `HostNode`.
+  /// - Returns: nil if none of them names a file.
+  package static func given() throws -> ClientKey? {
+    let (option, ambient) = (ClusterSecretOption.given, path(in: ClusterSecretOption.variable))
+    if option == nil || option == ambient, let path = path(in: variable) {
+      // The value is not repeated: it may be the secret itself.
+      guard access(path, F_OK) == 0 || errno == EACCES else {
+        throw CommandError("\(variable) names no file", advice: "Set it to the path of a key file, not to the key.")
+      }
+      do { return try ClientKey(path: path) } catch { throw CommandError("\(variable): \(error)") }
+    }
+    if let path = option ?? ambient { return try ClientKey(secretPath: path) }
+    return try HostNode.keyPath.map(ClientKey.init(path:))
+  }
+
+  private static func path(in variable: String) -> String? {
+    getenv(variable).map { String(cString: $0) }.flatMap { $0.isEmpty ? nil : $0 }
+  }
+
+  private init(secretPath path: String) throws {
+    (credential, account) = (try ClusterSecret(file: path).credential(following: path), nil)
+  }
+
+  private init(path: String) throws {
+    let text = try AccountKeyFile.read(path)
+    guard !text.hasPrefix("-----BEGIN ") else { throw Self.needsSecret(path) }
+    guard text.split(whereSeparator: \.isWhitespace).count > 1 else {
+      (credential, account) = (Credential(node: try KeyFile.load(path)), nil)
+      checksNodes = false
+      return
+    }
+    let first = try Self.onlyKey(in: text, path: path)
+    credential = Credential {
+      let key = Self.successor(of: first, at: path) ?? first
+      return (key.key, key.secret)
+    }
+    (account, isAdmin) = (first.account, first.scopes == .admin)
+  }
+
+  /// The key that the file has now, if it has the same scopes. So a gateway outlasts a rotation.
+  private static func successor(of first: AccountKey, at path: String) -> AccountKey? {
+    var status = stat()
+    // A pipe can be read only once.
+    guard stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG,
+      let key = try? onlyKey(in: AccountKeyFile.read(path), path: path), key.scopes == first.scopes
+    else { return nil }
+    return key
+  }
+
+  private static func onlyKey(in text: String, path: String) throws -> AccountKey {
+    let keys = try AccountKeyFile.parse(text, path: path)
+    guard keys.count == 1 else {
+      throw CommandError("\(path) has \(keys.count) keys", advice: "`rialto account add --out` writes a file with one.")
+    }
+    guard keys[0].hasSecret else { throw Self.needsSecret(path) }
+    return keys[0]
+  }
+
+  private static func needsSecret(_ path: String) -> CommandError {
+    CommandError(
+      "\(path) has a public or private key, and such keys work only over HTTP and WebSocket",
+      advice: "Commands need a key with a secret: `rialto account add --out FILE`, without --public-key.")
+  }
+}
+
+/// `--cluster-secret` of a command that connects to nodes. Parsing it is enough: `ClientKey.given` then finds it.
+package struct ClusterSecretOption: ParsableArguments {
+  static let variable = "RIALTO_CLUSTER_SECRET"
+  private static let parsed = Mutex<String?>(nil)
+
+  @Option(help: ArgumentHelp("Connect as an admin, with the cluster secret in this file.", valueName: "file"))
+  var clusterSecret: String?
+
+  package init() {}
+
+  fileprivate static var given: String? { parsed.withLock { $0 } }
+
+  package func validate() {
+    if let clusterSecret { Self.parsed.withLock { $0 = clusterSecret } }
+  }
+}

@@ -1,0 +1,36 @@
+import Foundation
+import RialtoClient
+import Synchronization
+
+/// The node that runs as a service on this host, or in this container. A command means it when it is given no node
+/// and finds no local cluster.
+package enum HostNode {
+  private static let variable = "RIALTO_DATA"
+  private static let directoryDefault = "/var/lib/rialto"
+  private static let chosen = Mutex<NodeDirectory?>(nil)
+
+  /// The file of its key, once `choose` has found it. A user who can read that key needs no other.
+  static var keyPath: String? {
+    chosen.withLock { $0?.runningKeyPath }.flatMap { FileManager.default.isReadableFile(atPath: $0) ? $0 : nil }
+  }
+
+  /// - Returns: its address; nil if this host has no such directory.
+  /// - Throws: `CommandError` if it has, and no node can be found there.
+  package static func choose() throws -> Address? {
+    let given = ProcessInfo.processInfo.environment[variable].flatMap { $0.isEmpty ? nil : $0 }
+    let files = NodeDirectory(path: given ?? directoryDefault)
+    guard given != nil || FileManager.default.fileExists(atPath: files.path) else { return nil }
+    if let address = files.running.flatMap({ Address($0.address) }) {
+      chosen.withLock { $0 = files }
+      return address
+    }
+    guard access(files.path, X_OK) == 0 || errno != EACCES else {
+      throw CommandError(
+        "no node was named, and this user may not look for one in \(files.path)",
+        advice: "Run the command with sudo, name a node with --to host:port, or start `rialto demo`.")
+    }
+    throw CommandError(
+      "no node was named, and none is running in \(files.path)" + (given == nil ? "" : ", which \(variable) names"),
+      advice: "Start that node, or retry if it is starting. Or name one with --to host:port, or start `rialto demo`.")
+  }
+}

@@ -1,0 +1,223 @@
+import Flow
+import Glibc
+import Primitives
+import Provisioning
+import Storage
+
+package enum Files {
+  private static let chunkBytes = 1 << 20
+  /// For files of keys, invitations and scenarios.
+  private static let textBytesMax = 32 << 20
+  /// Memory for a line of such a text while it is split.
+  private static let lineBytes = 128
+  /// Linux follows no longer chain of symbolic links.
+  private static let linksMax = 40
+  private static let readAdvice = "give the path of a readable file, or - for stdin"
+
+  /// The whole content of `path`, or of stdin for `-`.
+  /// - Throws: also if it has more than `bytesMax`, or does not fit into memory.
+  package static func read(_ path: String, bytesMax: Int = .max) throws -> [UInt8] {
+    guard path != "-" else { return try readAll(STDIN_FILENO, name: "stdin", bytesMax: bytesMax) }
+    let descriptor = open(path, O_RDONLY | O_CLOEXEC)
+    guard descriptor >= 0 else { throw failure("cannot read \(path)", advice: readAdvice) }
+    defer { close(descriptor) }
+    return try readAll(descriptor, name: path, bytesMax: bytesMax)
+  }
+
+  /// A file that a person may have written or packed: unpacked if it is packed with gzip.
+  package static func readSaved(_ path: String, bytesMax: Int = .max) throws -> [UInt8] {
+    let bytes = try read(path, bytesMax: bytesMax)
+    return Gzip.isPacked(bytes) ? try Gzip.unpack(bytes, name: path == "-" ? "stdin" : path, bytesMax: bytesMax) : bytes
+  }
+
+  /// The same as text: without a byte order mark, and with one kind of line end.
+  package static func readText(_ path: String) throws -> String {
+    let bytes = try readSaved(path, bytesMax: textBytesMax)
+    let lines = bytes.count { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") }
+    try AvailableMemory.require(8 * bytes.count + lines * lineBytes, "\(path) has \(bytes.count.byteText)")
+    do throws(FlowFileError) {
+      return try FlowText.lines(bytes).joined(separator: "\n")
+    } catch {
+      throw CommandError("\(path): \(error.reason)")
+    }
+  }
+
+  static func tooLong(_ name: String, bytesMax: Int) -> CommandError {
+    CommandError(
+      "\(name) has more than \(bytesMax >> 20) MiB, the limit for a file of this kind", advice: "is it the right file?")
+  }
+
+  private static func readAll(_ descriptor: Int32, name: String, bytesMax: Int) throws -> [UInt8] {
+    var bytes: [UInt8] = []
+    var status = stat()
+    if fstat(descriptor, &status) == 0, status.st_size > 0 {
+      guard status.st_size <= bytesMax else { throw tooLong(name, bytesMax: bytesMax) }
+      try AvailableMemory.reserve(Int(status.st_size), in: &bytes, "\(name) has \(Int(status.st_size).byteText)")
+    }
+    let chunk = UnsafeMutableRawBufferPointer.allocate(byteCount: chunkBytes, alignment: 16)
+    defer { chunk.deallocate() }
+    while true {
+      let count = Glibc.read(descriptor, chunk.baseAddress, chunk.count)
+      if count == 0 { return bytes }
+      if count < 0 {
+        if errno == EINTR { continue }
+        throw failure("cannot read \(name)", advice: readAdvice)
+      }
+      let before = bytes.count
+      guard before + count <= bytesMax else { throw tooLong(name, bytesMax: bytesMax) }
+      try AvailableMemory.reserve(before + count, in: &bytes, "\(name) has more than \(before.byteText)")
+      bytes.append(contentsOf: UnsafeRawBufferPointer(rebasing: chunk[..<count]))
+    }
+  }
+
+  /// Fails when nobody reads any more.
+  package static func writeToStdout(_ bytes: [UInt8]) throws {
+    guard write(bytes, to: STDOUT_FILENO) == 0 else { throw failure("cannot write stdout") }
+  }
+
+  /// - Returns: the system's error; 0 if all was written.
+  package static func write(_ bytes: [UInt8], to descriptor: Int32) -> Int32 {
+    SecretFile.write(bytes, to: descriptor) ? 0 : errno
+  }
+
+  /// The path without symbolic links; as it is, if it leads nowhere.
+  static func resolved(_ path: String) -> String {
+    guard let real = realpath(path, nil) else { return path }
+    defer { free(real) }
+    return String(cString: real)
+  }
+
+  /// The descriptor that a path leads to, as `/dev/stdout` and `/dev/fd/3` do; `-` is stdout.
+  /// - Returns: also whether it is this process's; nil if the path names a file by its folder.
+  package static func descriptor(at path: String) -> (number: Int32, isOwn: Bool)? {
+    if path == "-" { return (STDOUT_FILENO, true) }
+    var path = path.hasPrefix("/") ? path : "./" + path
+    var target = [CChar](repeating: 0, count: Int(PATH_MAX))
+    for _ in 0..<linksMax {
+      let count = readlink(path, &target, Int(PATH_MAX))
+      guard count > 0, let slash = path.lastIndex(of: "/") else { return nil }
+      let folder = resolved(String(path[...slash]))
+      if folder.hasPrefix("/proc/"), folder.hasSuffix("/fd"), let number = Int32(path[slash...].dropFirst()) {
+        return (number, folder.hasPrefix(resolved("/proc/self") + "/"))
+      }
+      let next = String(decoding: target[..<count].map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)
+      path = next.hasPrefix("/") ? next : folder + "/" + next
+    }
+    return nil
+  }
+
+  package static func isStdout(_ path: String) -> Bool {
+    descriptor(at: path).map { $0 == (STDOUT_FILENO, true) } ?? false
+  }
+
+  /// The last system call's error in words, after `what`.
+  package static func failure(_ what: String, advice: String? = nil) -> CommandError {
+    CommandError("\(what): \(String(cString: strerror(errno)))", advice: advice)
+  }
+}
+
+/// A file that appears whole or not at all: written without a name, then put in its place. A killed process leaves
+/// nothing behind.
+///
+/// A path that is not a regular file (a pipe), or that names an open file (`/dev/stdout`), is written directly;
+/// `-` is stdout.
+package final class AtomicFile {
+  /// Linux's `O_TMPFILE`, which Swift does not see.
+  private static let unnamed: Int32 = 0o20_000_000 | O_DIRECTORY
+
+  private let path: String
+  /// The name that it has for a moment, or until the end where a file system knows no files without names; nil if it is
+  /// written directly.
+  private let temporary: String?
+  private var isNamed = true
+  private var descriptor: Int32
+
+  /// Fails here rather than after the work, if the file cannot be written.
+  package convenience init(_ path: String) throws { try self.init(path, isSecret: false) }
+
+  /// - Parameter isSecret: only its owner may read it.
+  package init(_ path: String, isSecret: Bool) throws {
+    let mode: mode_t = isSecret ? 0o600 : 0o666
+    var status = stat()
+    let exists = stat(path, &status) == 0
+    // `/dev/stdout` may lead to a regular file, which somebody else holds open: never put another in its place.
+    let borrowed = Files.descriptor(at: path)
+    if borrowed != nil || exists && status.st_mode & S_IFMT != S_IFREG {
+      self.path = path == "-" ? "stdout" : path
+      temporary = nil
+      if let borrowed, borrowed.isOwn, [STDOUT_FILENO, STDERR_FILENO].contains(borrowed.number) {
+        // Opened again, it would be written from its start.
+        descriptor = dup(borrowed.number)
+      } else {
+        descriptor = open(path, O_WRONLY | O_APPEND | O_CLOEXEC)
+      }
+    } else {
+      // A link stays a link, to the new content.
+      let target = exists ? Files.resolved(path) : path
+      let temporary = "\(target).\(getpid()).partial"
+      self.path = target
+      self.temporary = temporary
+      let directory = target.lastIndex(of: "/").map { String(target[...$0]) } ?? "."
+      // By that place it gets its name.
+      let canBeNamed = access("/proc/self/fd", F_OK) == 0
+      descriptor = canBeNamed ? open(directory, O_WRONLY | Self.unnamed | O_CLOEXEC, mode) : -1
+      isNamed = descriptor < 0
+      if isNamed { descriptor = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode) }
+      if exists, !isSecret, descriptor >= 0 { fchmod(descriptor, status.st_mode & 0o777) }
+    }
+    guard descriptor >= 0 else {
+      throw Files.failure("cannot write \(path)", advice: "give a path in an existing, writable folder")
+    }
+  }
+
+  deinit {
+    if descriptor >= 0 { close(descriptor) }
+    if let temporary, isNamed { unlink(temporary) }
+  }
+
+  package static func write(_ bytes: [UInt8], to path: String) throws {
+    let file = try AtomicFile(path)
+    try file.write(bytes)
+    try file.commit()
+  }
+
+  package func write(_ bytes: [UInt8]) throws {
+    guard Files.write(bytes, to: descriptor) == 0 else { throw Files.failure("cannot write \(path)") }
+  }
+
+  /// Where the bytes so far can be read before `commit`; nil if it is written directly.
+  package var draftPath: String? { temporary.map { isNamed ? $0 : "/proc/self/fd/\(descriptor)" } }
+
+  /// Writes the bytes so far to the disk.
+  package func sync() throws {
+    guard temporary == nil || fdatasync(descriptor) == 0 else { throw Files.failure("cannot write \(path)") }
+  }
+
+  /// After `commit`: makes the file's name survive a power cut.
+  package func syncDirectory() {
+    if temporary != nil { try? Store.syncDirectory(path.lastIndex(of: "/").map { String(path[...$0]) } ?? ".") }
+  }
+
+  /// Puts the file in its place; nothing may be written after it.
+  /// - Parameter replacing: false fails if a file has the name by now.
+  package func commit(replacing: Bool = true) throws {
+    guard let temporary else { return }
+    guard fsync(descriptor) == 0, isNamed || name(temporary), close(descriptor) == 0 else {
+      throw Files.failure("cannot write \(path)")
+    }
+    descriptor = -1
+    if !replacing {
+      // Some file systems have no hard links.
+      if link(temporary, path) == 0 { return }
+      guard errno != EEXIST else { throw Files.failure("cannot write \(path)") }
+    }
+    guard rename(temporary, path) == 0 else { throw Files.failure("cannot write \(path)") }
+  }
+
+  private func name(_ temporary: String) -> Bool {
+    // One of an earlier process with this number.
+    unlink(temporary)
+    isNamed = linkat(AT_FDCWD, "/proc/self/fd/\(descriptor)", AT_FDCWD, temporary, AT_SYMLINK_FOLLOW) == 0
+    return isNamed
+  }
+}

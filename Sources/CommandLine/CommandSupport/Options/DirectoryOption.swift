@@ -1,0 +1,32 @@
+import ArgumentParser
+
+package struct DirectoryOption: ParsableArguments {
+  @Option(
+    help: """
+      Directory of the cluster. (default: RIALTO_CLUSTER, or rialto-cluster; without both, a running `rialto demo`, \
+      except for `up` and `down`)
+      """, transform: Self.plain)
+  package var dir: String?
+  package var directory: ClusterDirectory { dir.map(ClusterDirectory.init) ?? .local }
+  /// For commands that create or stop a whole cluster: they never fall back on a demo.
+  package var directoryWithoutDemo: ClusterDirectory { dir.map(ClusterDirectory.init) ?? .usual }
+
+  package init() {}
+
+  /// The cluster, which no other command changes until this one ends.
+  /// - Throws: `CommandError` if there is none, or if it lacks one of these nodes.
+  package func claimed(_ names: [String] = []) throws -> ClusterDirectory {
+    let directory = directory
+    try directory.claim()
+    for name in names { try directory.knows(name) }
+    return directory
+  }
+
+  /// Without slashes at its end; never to be taken for an option.
+  @Sendable package static func plain(_ text: String) throws -> String {
+    guard !text.isEmpty else { throw ValidationError("--dir is empty; name a directory, or leave it out.") }
+    var path = text
+    while path.count > 1, path.hasSuffix("/") { path.removeLast() }
+    return path.hasPrefix("-") ? "./" + path : path
+  }
+}

@@ -1,0 +1,40 @@
+import ArgumentParser
+import RialtoClient
+import Workloads
+
+/// Options of the commands that answer only when their outcome is final.
+package struct FinalOptions<Scope: AccountScope>: ParsableArguments {
+  @Option(
+    help: ArgumentHelp("How long to wait for the outcome to become final. (default: 10s)", valueName: "time"),
+    transform: TimeSpan.wait)
+  package var timeout = TimeSpan(milliseconds: 10_000)
+  @OptionGroup package var nodes: NodeOptions<Scope>
+  @Flag(help: "Print the result as one JSON object on one line.") package var json = false
+
+  package init() {}
+
+  /// - Parameter check: the command that shows whether an attempt without an outcome has taken effect.
+  /// - Throws: as `failure` gives it.
+  package func outcome(
+    check: String, of execute: (_ timeoutMilliseconds: UInt64) async throws -> FinalOutcome
+  ) async throws -> FinalOutcome {
+    do { return try await execute(timeout.milliseconds) } catch let error as ClientError {
+      throw failure(error, retry: "Look at `rialto \(check)`, and run the command again if needed.")
+    }
+  }
+
+  /// Says on stderr why there is no outcome.
+  /// - Parameter retry: advice for a command that may have taken effect.
+  package func failure(_ error: ClientError, retry: String) -> ExitCode {
+    if error.isRefusal { return .notGood("\(error)", advice: "This attempt had no effect.") }
+    if case .void = error { return .notGood("the node was dropped before the others had the entry", advice: retry) }
+    return .notGood("the outcome is not known: \(error.cause)", advice: retry)
+  }
+}
+
+extension ClientError {
+  /// Whether the node has certainly not taken the command.
+  package var isRefusal: Bool {
+    if case .requestRefused(let refusal) = self { refusal.code != .timedOut } else { false }
+  }
+}

@@ -1,0 +1,50 @@
+import ArgumentParser
+
+/// A time with its unit on the command line: `250ms`, `5s`, `2m`.
+///
+/// An option reads it with `parse` or `wait`, whose refusals list the units.
+package struct TimeSpan: Hashable, Sendable, CustomStringConvertible {
+  package static let advice =
+    "give a whole number above 0 and a unit: ms, s, m (minutes), h or d (days). A year is 365d"
+  private static let units: [(suffix: String, word: String, milliseconds: UInt64)] = [
+    ("ms", "millisecond", 1), ("s", "second", 1_000), ("m", "minute", 60_000), ("h", "hour", 3_600_000),
+    ("d", "day", 86_400_000),
+  ]
+
+  package var milliseconds: UInt64
+
+  package init(milliseconds: UInt64) { self.milliseconds = milliseconds }
+
+  package init?(argument: String) {
+    for (suffix, _, factor) in Self.units where argument.hasSuffix(suffix) {
+      guard let number = UInt64(argument.dropLast(suffix.count)), number > 0, number <= 86_400_000 else { continue }
+      milliseconds = number * factor
+      return
+    }
+    return nil
+  }
+
+  package var description: String { milliseconds % 1_000 == 0 ? "\(milliseconds / 1_000)s" : "\(milliseconds)ms" }
+
+  /// `6 minutes`
+  package var words: String {
+    let unit = Self.units.last { milliseconds % $0.milliseconds == 0 } ?? Self.units[0]
+    let count = milliseconds / unit.milliseconds
+    return "\(count) \(unit.word)\(count == 1 ? "" : "s")"
+  }
+
+  package static func parse(_ text: String) throws -> TimeSpan {
+    guard let span = TimeSpan(argument: text) else { throw ValidationError("'\(text)' is not a duration: \(advice).") }
+    return span
+  }
+
+  /// Parses a timeout.
+  package static func wait(_ text: String) throws -> TimeSpan {
+    let (number, unit) = (text.prefix { $0.isNumber }, text.drop { $0.isNumber })
+    if !number.isEmpty, number.allSatisfy({ $0 == "0" }), unit.isEmpty || units.contains(where: { $0.suffix == unit }) {
+      throw ValidationError(
+        "The wait must be above zero: leave the option out, or give a duration such as 500ms or 2s.")
+    }
+    return try parse(text)
+  }
+}

@@ -1,0 +1,201 @@
+import ArgumentParser
+import CommandSupport
+import Formats
+import OperatorCommands
+import RialtoClient
+import Server
+
+struct AccountCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "account", abstract: "Manage accounts: keys, limits, fees and freezes.",
+    discussion: """
+      A secure cluster keeps its keys itself. Change them at any member, as an admin; the other members and all \
+      gateways follow within two seconds, and close the connections of removed keys.
+
+      With --keys, these commands edit a file instead. Nodes and gateways load it with --keys, in addition to the \
+      cluster's keys, and reload it within a second of a change. Every host needs a copy. If a key is in both places, \
+      the cluster decides, also after a removal. Of two limits the lower applies.
+
+      Each line of the file has a key, its secret, an account, scopes and limits. `#` begins a comment. In place of \
+      the secret, `ed25519` or `rsa` and the base64 of a public key may stand.
+
+        bot-3f9a1c… 5c1e07… 7 read trade orders=100 open=1000 sockets=4
+        web-70b2e4… ed25519 MCowBQ… 7 read orders
+
+      `read` shows the account's orders; `orders` places and cancels them; `trade` may also pay other accounts. \
+      `admin` does all this for every account, and may also define instruments, read the log, invite, expel, and read \
+      and change the cluster's keys.
+
+      Commands connect with the key in the file that RIALTO_KEY_FILE names. It holds one such line, or a node's own \
+      key.
+
+      Examples:
+        rialto account add bot --account 7 --out bot.key --data n1
+        rialto account add bot --account 7 --out bot.key --keys keys
+        RIALTO_KEY_FILE=bot.key rialto book --to 10.0.0.1:7001
+
+      Exit codes: 0 done, in a cluster on the disks of a majority; 1 done at fewer members; 2 error.
+      """,
+    subcommands: [Add.self, List.self, Remove.self, Limit.self, SetTerms.self, Show.self])
+
+  struct Common: ParsableArguments, ReviewsOptions {
+    @OptionGroup var member: MemberOptions
+    @Option(help: ArgumentHelp("Use this key file instead of a cluster's keys.", valueName: "file")) var keys: String?
+    @Flag(help: "Print the result as one JSON object on one line.") var json = false
+
+    func validate() throws {
+      guard keys == nil || member.data == nil && member.to == nil else {
+        throw ValidationError("Name either a file with --keys, or a member with --data or --to.")
+      }
+    }
+
+    func review(_ options: inout OptionReview) {
+      options.ignores("cluster-secret", if: keys != nil, "with --keys")
+    }
+  }
+
+  struct List: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      commandName: "list", abstract: "List the keys of a cluster or of a file, without their secrets.",
+      discussion: """
+        A cluster's list leaves out the keys and limits that its nodes load with --keys.
+
+        Example:
+          rialto account list --data n1
+        """)
+
+    @OptionGroup var common: Common
+    @Flag(help: "Also show each key's kind and fingerprint, as --json always does.") var long = false
+
+    func run() async throws {
+      let file = try common.keys.map(AccountKeyFile.load)
+      let keys: [ListedKey] =
+        if let file { SharedKeys().keys(andOfFile: file).map { ListedKey($0) } } else {
+          try await ClusterKeys(common.member).read().listed
+        }
+      let hasComments = keys.contains { $0.comment != nil }
+      let further: [String] = (long ? ["kind", "fingerprint"] : []) + (hasComments ? ["comment"] : [])
+      var table = TextTable(
+        [("key", .left), ("account", .right), ("scopes", .left), ("limits", .left)] + further.map { ($0, .left) })
+      var objects: [JSONLine] = []
+      for key in keys {
+        let scopes = key.scopes.words.joined(separator: " ")
+        var cells = [key.key, "\(key.account)", scopes, key.limits.text ?? "-"]
+        if long { cells += [key.kind, key.fingerprint] }
+        table.add(cells + (hasComments ? [key.comment ?? ""] : []))
+        var object = key.json
+        if file == nil { object.add("comment", key.comment) }
+        objects.append(object)
+      }
+      Output.result(asJSON: common.json, JSONLine(["keys": objects]), keys.isEmpty ? ["no keys"] : table.lines)
+    }
+  }
+
+  struct Remove: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      commandName: "remove", abstract: "Remove a key. The account's orders and limits stay.",
+      discussion: """
+        Example:
+          rialto account remove bot --data n1
+        """)
+
+    @Argument(help: "The key, or its label if that is unique.") var key: String
+    @OptionGroup var common: Common
+
+    func run() async throws {
+      guard let path = common.keys else { return try await removeFromCluster() }
+      // Fail here, so that `edit` does not create the file.
+      _ = try AccountKeyFile.load(path)
+      try AccountKeyFile.edit(path) { lines, keys in
+        AccountKeyFile.remove(try find(among: keys, of: path), from: &lines, keys)
+      }
+      Output.result(asJSON: common.json, JSONLine(["removed": true]), ["removed the key from \(path)"])
+    }
+
+    private func removeFromCluster() async throws {
+      let cluster = try await ClusterKeys(common.member)
+      let shared = try await cluster.read()
+      // Removing a key again shows how far the removal has spread.
+      let isRemoved = shared.all.contains(.removal(key: key))
+      let name = isRemoved ? key : try find(among: shared.keys(andOfFile: []), of: "the cluster").key
+      let outcome = try await cluster.change(.remove(key: name))
+      try outcome.report("removed the key", asJSON: common.json, JSONLine(["removed": true]), [])
+    }
+
+    private func find(among keys: [AccountKey], of place: String) throws -> AccountKey {
+      let found = keys.first { $0.key == key }.map { [$0] } ?? keys.filter { $0.label == key }
+      if found.count == 1 { return found[0] }
+      let file = found.isEmpty && common.keys == nil ? " For a key in a file, give --keys FILE." : ""
+      throw CommandError(
+        "\(place) has \(found.isEmpty ? "no such key" : "\(found.count) keys with that label")",
+        advice: "Give a key that `rialto account list` shows." + file)
+    }
+  }
+
+  struct Limit: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      commandName: "limit", abstract: "Set or lift an account's limits in a secure cluster.",
+      discussion: """
+        Limits that you do not name stay as they are. They hold for all keys of the account, also for those in a file.
+
+        Each node enforces them by itself. To cap open orders exactly, use `rialto account set --max-open-orders`.
+
+        Example:
+          rialto account limit --account 7 --orders-per-second 100 --data n1
+        """)
+
+    struct Value: ExpressibleByArgument {
+      let number: Int?
+
+      init?(argument: String) {
+        number = Int(argument)
+        guard argument == "none" || (1...LimitChange.valueMax).contains(number ?? 0) else { return nil }
+      }
+    }
+
+    @Option(help: "The account.") var account: UInt64
+    @Option(help: "New orders per second: 1 to 1000000000, or none.") var ordersPerSecond: Value?
+    @Option(help: "Open orders, as each node estimates them: 1 to 1000000000, or none.") var openOrders: Value?
+    @Option(help: "Connections and WebSockets: 1 to 1000000000, or none.") var sockets: Value?
+    @OptionGroup var member: MemberOptions
+    @Flag(help: "Print the result as one JSON object on one line.") var json = false
+
+    private var changes: [LimitChange] {
+      let given: [(LimitChange.Kind, Value?)] = [
+        (.ordersPerSecond, ordersPerSecond), (.openOrders, openOrders), (.sockets, sockets),
+      ]
+      return given.compactMap { kind, value in value.map { LimitChange(kind, $0.number) } }
+    }
+
+    func validate() throws {
+      if changes.isEmpty { throw ValidationError("Give --orders-per-second, --open-orders or --sockets.") }
+    }
+
+    func run() async throws {
+      let outcome = try await ClusterKeys(member).change(.limit(AccountID(account), changes))
+      let done = "account \(account) has " + (outcome.limits.text.map { "the limits \($0)" } ?? "no limits")
+      try outcome.report(done, asJSON: json, outcome.limits.json(after: JSONLine(["account": AccountID(account)])), [])
+    }
+  }
+}
+
+extension ListedKey {
+  var json: JSONLine {
+    var line = limits.json(after: JSONLine(["key": key, "account": account, "scopes": scopes.words]))
+    line.add("kind", kind)
+    line.add("fingerprint", fingerprint)
+    return line
+  }
+}
+
+extension AccountLimits {
+  fileprivate var text: String? { words.isEmpty ? nil : words.joined(separator: " ") }
+
+  fileprivate func json(after start: JSONLine) -> JSONLine {
+    var line = start
+    line.add("orders_per_second", ordersPerSecond)
+    line.add("open_orders", openOrders)
+    line.add("sockets", sockets)
+    return line
+  }
+}

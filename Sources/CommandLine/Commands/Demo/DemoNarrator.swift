@@ -1,0 +1,85 @@
+import CommandSupport
+import Foundation
+import Reports
+import RialtoClient
+import TraderCommands
+
+/// Tells what happens to the demo's nodes, and keeps a line of prices up to date on a terminal.
+struct DemoNarrator {
+  private enum Condition { case sound, down, paused, cutOff }
+
+  private var conditions: [String: Condition] = [:]
+  /// When the newest finding that was told changed, in milliseconds since 1970.
+  private var toldFindings: UInt64 = 0
+
+  init(_ report: ClusterReport) {
+    for node in report.nodes { conditions[node.name] = .sound }
+  }
+
+  static func say(_ text: String) {
+    Output.progress("")
+    Output.note(text)
+  }
+
+  /// - Parameter client: for the prices; nil while no node is sound.
+  mutating func tell(_ report: ClusterReport, client: RialtoClient?) async {
+    for node in report.nodes {
+      guard let condition = Self.condition(of: node), condition != conditions[node.name] else { continue }
+      Self.say(words(node.name, condition))
+      conditions[node.name] = condition
+    }
+    for (node, finding) in report.findings where finding.changedAt > toldFindings {
+      Self.say("\(node): \(finding.text)")
+    }
+    toldFindings = report.findings.reduce(toldFindings) { max($0, $1.finding.changedAt) }
+    guard Output.isTerminal else { return }
+    let parts = await Self.prices(at: client) + [Self.summary(report)]
+    Output.progress(String(parts.joined(separator: "  ").prefix((Terminal.size?.columns ?? 80) - 1)))
+  }
+
+  /// Nil while the node is on its way from one condition to another.
+  private static func condition(of node: ClusterReport.Node) -> Condition? {
+    switch node.state {
+    case .down: .down
+    case .paused: .paused
+    case .unreachable: nil
+    case .up where node.isSound: .sound
+    case .up: node.reading?.status.cutFrom.isEmpty == false && !node.isWriter ? .cutOff : nil
+    }
+  }
+
+  private func words(_ name: String, _ condition: Condition) -> String {
+    switch condition {
+    case .sound: "\(name) \(conditions[name] == nil ? "has joined" : "is back"), with the same book as the others"
+    case .down: "\(name) is down; `rialto cluster restart \(name)` brings it back"
+    case .paused: "\(name) is paused; `rialto cluster resume \(name)` wakes it"
+    case .cutOff: "\(name) is cut off, and the others continue; `rialto cluster heal` ends that"
+    }
+  }
+
+  private static func prices(at client: RialtoClient?) async -> [String] {
+    guard let client, let instruments = try? await Instruments.known(to: client) else { return [] }
+    var prices: [String] = []
+    for market in DemoMarket.all {
+      let symbol = market.instrument.symbol
+      guard let trade = try? await client.trades(symbol: symbol, count: 1).first else { continue }
+      prices.append("\(market.base) \(instruments[symbol].price(trade.priceTicks))")
+    }
+    return prices
+  }
+
+  private static func summary(_ report: ClusterReport) -> String {
+    let sound = report.nodes.filter(\.isSound)
+    guard let fills = sound.compactMap(\.reading?.status.fills).max() else {
+      return "nothing becomes final; `rialto cluster status` says why"
+    }
+    return "\(fills.grouped) trades  \(sound.count)/\(report.nodes.count) nodes agree"
+  }
+}
+
+extension ClusterReport.Node {
+  /// Whether it has the majority's book, and orders become final there.
+  var isSound: Bool {
+    verdict == .agrees && isWriter && reading.map { $0.status.ready && !$0.status.isFinalityStopped } == true
+  }
+}

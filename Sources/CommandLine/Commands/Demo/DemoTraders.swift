@@ -1,0 +1,102 @@
+import CommandSupport
+import Foundation
+import RialtoClient
+
+/// The market maker and the taker of one node.
+///
+/// They stay with their node. When it fails, cancel-after removes the maker's quotes, and the other nodes' traders keep
+/// the markets going.
+struct DemoTraders: Sendable {
+  static let cancelAfterSeconds: UInt64 = 5
+  /// The chance that the taker trades in a round, in each of `DemoMarket.all`.
+  private static let takerChances = [0.3, 0.15, 0.1]
+
+  let directory: ClusterDirectory
+  let node: String
+  let maker: AccountID
+  let taker: AccountID
+
+  static func all(in directory: ClusterDirectory, nodes: Int) -> [DemoTraders] {
+    zip(ClusterDirectory.names(nodes), UInt64(1)...).map {
+      DemoTraders(directory: directory, node: $0, maker: AccountID(100 + $1), taker: AccountID(200 + $1))
+    }
+  }
+
+  /// Trades until the task is cancelled. After any failure it connects again.
+  func run(at prices: DemoPrices) async throws {
+    var last = Stamp.zero
+    while true {
+      if let making = try? await directory.connect(node, as: maker),
+        let taking = try? await directory.connect(node, as: taker)
+      {
+        for client in [making, taking] { client.setUpdates(false) }
+        try? await trade(making, taking, prices, after: &last)
+      }
+      try await Task.sleep(for: .milliseconds(DemoPrices.stepMilliseconds))
+    }
+  }
+
+  private func trade(
+    _ making: RialtoClient, _ taking: RialtoClient, _ prices: DemoPrices, after last: inout Stamp
+  ) async throws {
+    while true {
+      // A node that is cut off would take orders for as long as they come. Wait until the last round is final.
+      _ = try await making.finalStamp(level: .atLeast(last, waitMilliseconds: 2_000))
+      let listings = try await making.listings(level: .tentative)
+      let open = try await making.openOrders()
+      let isFrozen = open.isEmpty ? try await making.usage(of: maker).terms.isFrozen : false
+      // The deadline comes first, so that no quote is ever without one.
+      var quotes = [
+        EngineCommand.cancelAfter(CancelAfter(account: maker, milliseconds: Self.cancelAfterSeconds * 1_000))
+      ]
+      var orders: [EngineCommand] = []
+      for (market, (price, chance)) in zip(DemoMarket.all, zip(prices.all, Self.takerChances)) {
+        guard let listing = market.listing(among: listings) else { continue }
+        let quoting = DemoQuoting(
+          listing, believedTicks: listing.ticks(near: price), lastTradeTicks: try await reference(of: listing, making))
+        guard quoting.midTicks > 0 else { continue }
+        if !isFrozen { quotes += self.quotes(quoting, open: open) }
+        guard listing.tradingStatus == .trading else { continue }
+        // The first round gives every market a last price.
+        if last == .zero || .random(in: 0..<1) < chance { orders.append(.order(order(quoting))) }
+      }
+      for case .accepted(let entry) in try await making.submit(quotes) { last = max(last, entry.stamp) }
+      _ = try await taking.submit(orders)
+      try await Task.sleep(for: .milliseconds(DemoPrices.stepMilliseconds * .random(in: 50...150) / 100))
+    }
+  }
+
+  /// The last trade, if a user has changed the bands; else 0. The demo's own band never bars the way back.
+  private func reference(of listing: Listing, _ client: RialtoClient) async throws -> Int64 {
+    guard listing.terms.bands != DemoMarket.band.applied(to: TradingTerms()).bands else { return 0 }
+    return try await client.conditions(of: nil, in: listing.dot, level: .tentative).lastTradeTicks
+  }
+
+  private func quotes(_ quoting: DemoQuoting, open: [OrderDetail]) -> [EngineCommand] {
+    let own = open.filter { $0.symbol == quoting.listing.instrument.symbol }
+    // The side that the price runs into moves first, or the maker would meet its own orders.
+    let isRising = own.contains { $0.side == .sell && $0.priceTicks <= quoting.midTicks }
+    return (isRising ? [Side.sell, .buy] : [.buy, .sell]).flatMap { side in
+      QuoteLadder(quoting: quoting, account: maker, side: side).commands(for: own.filter { $0.side == side })
+    }
+  }
+
+  /// Mostly small, and sometimes several levels deep.
+  private func order(_ quoting: DemoQuoting) -> Order {
+    let side: Side = .random() ? .buy : .sell
+    let value = min(400 * exp(1.3 * .normal()), 50_000)
+    return Order(
+      instrument: quoting.listing.dot, account: taker, side: side, timeInForce: .immediateOrCancel,
+      priceTicks: quoting.takerTicks(of: side), quantityLots: quoting.listing.lots(worth: value, at: quoting.midTicks))
+  }
+}
+
+extension ClusterDirectory {
+  /// Connects to a node wherever it listens now. Another cluster's key, as in `RIALTO_KEY_FILE`, plays no part.
+  func connect(_ name: String, as account: AccountID) async throws -> RialtoClient {
+    guard let address = node(name).running.flatMap({ Address($0.address) }) else {
+      throw CommandError("\(name) is not running")
+    }
+    return try await RialtoClient.connect(to: address, account: account, name: "demo")
+  }
+}

@@ -1,0 +1,103 @@
+import ArgumentParser
+import CommandSupport
+import Foundation
+import Logging
+import Resources
+import RialtoClient
+import Server
+
+struct GatewayCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "gateway",
+    abstract: "Serve HTTP, WebSocket and FIX in front of one or more nodes.",
+    discussion: """
+      A gateway is a client of its nodes. It uses one at a time, and switches to another when orders stop becoming \
+      final there. It stays with the cluster of the first node that answers. If the nodes require a key, \
+      RIALTO_KEY_FILE must name a file with an admin key, or give --cluster-secret. The gateway then follows the \
+      account keys of a secure cluster, and needs no --keys. That requires TLS, unless it listens on loopback. After \
+      a restore it needs a restart, and /rialto/v1/live answers 503. To run a gateway inside a node instead, use \
+      `rialto node` with --http or --fix.
+
+      SIGTERM, SIGINT (Ctrl-C) and SIGHUP stop the gateway once pending requests are answered. Under `nohup` it \
+      ignores SIGHUP.
+
+      Examples:
+        rialto gateway --http 127.0.0.1:8080 --to 127.0.0.1:7001
+        rialto gateway --http 0.0.0.0:8080 --keys keys --to n1:7001,n2:7001
+        rialto gateway --fix 0.0.0.0:9878 --keys keys --to n1:7001,n2:7001 \\
+          --tls-cert cert.pem --tls-key cert.key
+      """)
+
+  @Option(help: ArgumentHelp("Serve HTTP and WebSocket here; port 0 means any free port.", valueName: "host:port"))
+  var http: String?
+  @Option(help: .fixPort) var fix: String?
+  @Option(help: ArgumentHelp("Node addresses, separated by commas.", valueName: "host:port"))
+  var to: AddressList
+  @Flag(help: "Try the nodes in random order, so that several gateways spread over them.") var shuffle = false
+  @OptionGroup var secret: ClusterSecretOption
+  @OptionGroup var access: AccessOptions
+  @OptionGroup var options: GatewayOptions
+  @OptionGroup var probing: ProbeOptions
+  @Option(help: "Lowest level to log on stderr: trace, debug, info, notice, warning, error or critical.")
+  var logLevel = "warning"
+  @Flag(help: "Print one line of JSON on stdout once the gateway listens.") var json = false
+
+  func validate() throws {
+    guard http != nil || fix != nil else { throw ValidationError("a gateway requires --http or --fix") }
+    try options.validate(hasHTTP: http != nil, hasFIX: fix != nil)
+  }
+
+  func run() async throws {
+    Output.stopWaitingForReaders()
+    let ports = try options.ports(http: http, fix: fix)
+    let key = try ClientKey.given()
+    var access = access
+    if key?.isClusterSecret == true { access.secure = true }
+    var configuration = try options.configuration(
+      ports, access, nodes: shuffle ? to.addresses.shuffled() : to.addresses, logger: .standardError(logLevel))
+    configuration.credential = key?.credential
+    // Demo keys would trade for everybody at nodes that ask for keys.
+    if key != nil { configuration.keys = configuration.keys ?? [] }
+    guard key?.isAdmin ?? !access.secure else {
+      throw CommandError(
+        "this gateway needs a key with the scope admin for its nodes",
+        advice: "Create one with `rialto account add --scopes admin --out FILE`, and name the file in RIALTO_KEY_FILE.")
+    }
+    // A false node must not be able to give this gateway keys.
+    configuration.awaitsKeys = key?.checksNodes == true && !configuration.isExposed
+    if key?.checksNodes == false {
+      Output.note("with a node's key, this gateway does not follow the cluster's account keys; give it an admin key")
+    } else if key != nil, configuration.isExposed {
+      Output.note("without --tls-cert, this gateway takes only the keys of --keys, not the cluster's account keys")
+    }
+    ConnectionLimits.raiseFilesMax()
+    let memory = MemoryWatch(logger: configuration.logger)
+    configuration.memoryUse = { memory.use }
+    let probes = try await Probes(probing, http: ports.http.map { ($0, nil) }, fix: ports.fix)
+    let open = try await RunningGateway(configuration)
+    let watches = [
+      options.watchCertificate(for: open.gateway, logger: configuration.logger),
+      access.watchKeys(logger: configuration.logger) { await open.keyring.setFile($0) },
+      open.followKeys(),
+    ]
+    let (stops, stop) = AsyncStream.makeStream(of: Never.self)
+    let signals = StopSignals { _ in stop.finish() }
+    open.tell()
+    await probes.serve(open.gateway)
+    probes.tell()
+    if json {
+      Output.result(json: [
+        "http": open.http?.description, "fix": open.fix?.description, "pid": getpid(),
+        "metrics": probes.address?.description,
+      ])
+    }
+    let manager = ServiceNotifier()
+    manager?.ready("answers \(open.places)")
+    for await _ in stops {}
+    manager?.stopping()
+    await probes.stopping()
+    await watches.end()
+    await open.gateway.stop()
+    signals.cancel()
+  }
+}

@@ -1,0 +1,175 @@
+import CommandSupport
+import Foundation
+import Gateway
+import Logging
+import Provisioning
+import Resources
+import RialtoClient
+import Server
+import TradingAPI
+
+/// A running node with everything else in its process: gateway, probes, watched files and the service manager.
+///
+/// It starts these parts and stops them, each in its order.
+final class NodeProcess: Sendable {
+  private let options: NodeCommand
+  private let logger: Logger
+  private let manager: ServiceNotifier?
+  private let probes: Probes
+  private let server: NodeServer
+  private let front: RunningGateway?
+  /// They follow the secret, the certificate and the account keys.
+  private let watches: [Task<Void, Never>?]
+  /// Handles signals if the node had to find its cluster first.
+  private let earlyStop: EarlyStop?
+  /// Ends when somebody asks the process to stop.
+  private let stopRequest = AsyncStream.makeStream(of: Never.self)
+
+  /// Finds the cluster if the node has none, reads the log and listens. That may take long.
+  init(starting options: NodeCommand) async throws {
+    let ports = try options.gateway.ports(http: options.http, fix: options.fix)
+    let tls = try options.gateway.tls()
+    let probes = try await Probes(
+      options.probing, http: ports.http.map { ($0, tls) }, fix: ports.fix)
+    earlyStop = try await options.findCluster { await probes.waiting($0) }
+    var configuration = try options.makeConfiguration()
+    let logger = configuration.logger
+    let memory = MemoryWatch(logger: logger)
+    (configuration.memoryUse, configuration.reserveMemory) = ({ memory.use }, { memory.reserve($0) })
+    let offer = try options.gatewayConfiguration(ports, beside: configuration)
+    ConnectionLimits.raiseFilesMax()
+    manager = ServiceNotifier()
+    let starting = manager?.starting()
+    defer { starting?.cancel() }
+    await probes.starting("this node is reading its log")
+    let start = NodeStart(isListenGiven: options.listen != nil, isService: options.service)
+    let server = try await start.run(configuration)
+    await probes.makeWay()
+    let front = try await Self.openGateway(offer, to: server)
+    watches = [
+      options.founding.watchSecret(for: server, logger: logger),
+      front.flatMap { options.gateway.watchCertificate(for: $0.gateway, logger: logger) },
+      options.access.watchKeys(logger: logger) { keys in
+        server.setKeys(keys)
+        await front?.keyring.setFile(keys)
+      },
+      front?.followKeys(of: server),
+    ]
+    if let front {
+      await probes.serve(front.gateway)
+    } else {
+      await probes.serve(server, logger: logger, memory: memory)
+    }
+    (self.options, self.logger, self.probes, self.server, self.front) = (options, logger, probes, server, front)
+  }
+
+  /// Announces the node, and returns once it has stopped.
+  /// - Throws: the failure that stopped it.
+  func run() async throws {
+    let signals = earlyStop?.pass(to: stop) ?? StopSignals { _ in self.stop() }
+    if options.stopWithStdin, earlyStop == nil { StdinWatch.onEnd(stop) }
+    try announce()
+    let trader = options.trading.flow.map { _ in Task { await trade() } }
+    let failure = try await server.waitUntilStopped()
+    trader?.cancel()
+    let lingers = options.linger && LeftFile(in: options.data).exists
+    let lastSignals = lingers ? StopSignals { _ in self.stopRequest.continuation.finish() } : nil
+    signals.cancel()
+    NodeDirectory(path: options.data).removeRunning()
+    AddressFile.flush()
+    if let lastSignals {
+      await probes.starting("this node has left its cluster")
+      await front?.gateway.stop()
+      Output.note("this node has left its cluster, and waits to be stopped")
+      for await _ in stopRequest.stream {}
+      lastSignals.cancel()
+    }
+    if let failure {
+      manager?.failed(failure)
+      throw server.needsOperator ? CommandError(failure) as any Error : PassingFailure(description: failure)
+    }
+  }
+
+  private func stop() {
+    stopRequest.continuation.finish()
+    manager?.stopping()
+    exitSoon { self.server.isDiskStalled }
+    Task {
+      await probes.stopping()
+      await watches.end()
+      // The answers that are under way come from the node.
+      await front?.gateway.stop()
+      server.stop()
+      exitSoon { true }
+    }
+  }
+
+  /// Ends the process in two seconds, if the stop still hangs then. Everything that was acknowledged is on disk.
+  private func exitSoon(if hangs: @escaping @Sendable () -> Bool) {
+    DispatchQueue.global().asyncAfter(deadline: .now() + .seconds(2)) {
+      guard hangs() else { return }
+      self.logger.warning("the disk is too slow for a clean stop; the next start reads the journal")
+      _exit(0)
+    }
+  }
+
+  /// - Throws: if it cannot listen; then the node has been stopped.
+  private static func openGateway(_ offer: GatewayConfiguration?, to server: NodeServer) async throws -> RunningGateway?
+  {
+    guard var offer else { return nil }
+    (offer.nodes, offer.isInNode) = ([server.address], true)
+    (offer.credential, offer.awaitsKeys) = (server.credential, server.sharesKeys)
+    do {
+      return try await RunningGateway(offer)
+    } catch {
+      server.stop()
+      _ = try await server.waitUntilStopped()
+      throw error
+    }
+  }
+
+  private func announce() throws {
+    try NodeDirectory(path: options.data).writeRunning(
+      RunningNode(
+        name: server.name, address: server.address.description, pid: getpid(), http: front?.http?.description,
+        fix: front?.fix?.description, outsideAddress: server.outsideAddress?.description, key: options.keyPathElsewhere)
+    )
+    if options.json {
+      Output.result(json: [
+        "name": server.name, "address": server.address.description, "cluster": server.clusterID.description,
+        "pid": Int(getpid()), "http": front?.http?.description, "fix": front?.fix?.description,
+        "metrics": probes.address?.description,
+      ])
+    } else {
+      Output.note("node \(server.name) of cluster \(server.clusterID.prefix(12)) listens on \(server.listening)")
+    }
+    if let exposure = server.exposure { Output.note("warning: " + exposure) }
+    front?.tell()
+    probes.tell()
+    manager?.ready("\(server.name) listens on \(server.listening)")
+  }
+
+  private func trade() async {
+    do {
+      try await SelfTrader(
+        address: server.address, credential: server.credential, symbol: options.trading.symbol,
+        every: options.trading.every, seed: options.seed ?? UInt64(getpid())
+      ).run()
+    } catch is CancellationError {
+      return
+    } catch {
+      if !Task.isCancelled { Output.errorLine("the flow has ended: \(error)") }
+    }
+  }
+}
+
+/// Detects that the parent process has exited: its end of stdin closes.
+enum StdinWatch {
+  static func onEnd(_ body: @escaping @Sendable () -> Void) {
+    Thread.detachNewThread {
+      var byte: UInt8 = 0
+      while read(STDIN_FILENO, &byte, 1) > 0 {}
+      body()
+    }
+  }
+}

@@ -1,0 +1,36 @@
+import ArgumentParser
+import CommandSupport
+import Glibc
+import Provisioning
+import Server
+import Storage
+
+/// A node has stopped for a cause that a restart may remove.
+struct PassingFailure: Error, CustomStringConvertible { let description: String }
+
+/// Tells a service manager whether starting a node again can help.
+enum ServiceExit {
+  static let flag = "--service"
+  /// `EX_CONFIG` of sysexits(3). The unit's `RestartPreventExitStatus` names it.
+  static let needsOperator = ExitCode(78)
+
+  /// Whether the same start would fail in the same way until somebody acts. An unknown error is worth a restart.
+  static func isLasting(_ error: any Error) -> Bool {
+    // Any file may be the one that finds the disk full.
+    let text = "\(error)"
+    if [ENOSPC, EDQUOT].contains(where: { text.contains(String(cString: strerror($0))) }) { return false }
+    switch error {
+    case is CommandError: return true
+    case let error as StartError: return !error.isOfAddress
+    case let error as StoreError: return isLasting(inStore: error)
+    default: return false
+    }
+  }
+
+  private static func isLasting(inStore error: StoreError) -> Bool {
+    switch error {
+    case .inUse, .locked, .full, .io, .stopped, .closed, .unfinished, .damagedBatch: false
+    default: true
+    }
+  }
+}

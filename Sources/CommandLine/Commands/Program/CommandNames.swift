@@ -1,0 +1,38 @@
+import ArgumentParser
+import CommandSupport
+
+extension ParsableCommand {
+  private static var name: String { configuration.commandName ?? "" }
+
+  /// Checks the words that name a command, and hands a question for the help of the laboratory's over to it.
+  ///
+  /// ArgumentParser by itself shows the help of the last command that it knows, and names none that somebody may have
+  /// meant.
+  /// - Throws: `CommandError` if there is no such command.
+  static func checkCommand(in arguments: [String]) throws {
+    let names = arguments.drop { $0 == "help" }
+    let isHelp = names.count < arguments.count
+    let command = try command(named: names, isWhole: isHelp)
+    if isHelp, let laboratory = command as? any LaboratoryCommand.Type { try laboratory.handOver() }
+  }
+
+  /// The command that the words before the first option name.
+  /// - Parameter isWhole: every word names a command; else the last command's arguments may follow.
+  static func command(
+    named words: some Sequence<String>, isWhole: Bool = false
+  ) throws -> any ParsableCommand.Type {
+    var (command, path): (any ParsableCommand.Type, String) = (self, name)
+    for word in words.prefix(while: { !$0.hasPrefix("-") }) where !(command is any LaboratoryCommand.Type) {
+      // A default subcommand of ours takes options only.
+      let known = command.configuration.subcommands
+      if known.isEmpty, !isWhole { break }
+      guard let next = known.first(where: { $0.name == word }) else {
+        let similar = known.filter { $0.configuration.shouldDisplay }.map { $0.name }.similar(to: word)
+        let meant = similar.isEmpty ? "" : "Similar: \(similar.map { "`\(path) \($0)`" }.joined(separator: ", ")). "
+        throw CommandError("there is no command `\(path) \(word)`", advice: "\(meant)See `\(path) --help`.")
+      }
+      (command, path) = (next, "\(path) \(word)")
+    }
+    return command
+  }
+}

@@ -1,0 +1,154 @@
+import ArgumentParser
+import Backups
+import CommandSupport
+import Formats
+import Foundation
+import Inspect
+import Membership
+import OperatorCommands
+import Provisioning
+import RialtoClient
+import Server
+
+struct RestoreCommand: ParsableCommand, ReviewsOptions {
+  static let configuration = CommandConfiguration(
+    commandName: "restore", abstract: "Found a new cluster from a backup, or from a surviving node's directory.",
+    discussion: """
+      Use it when a majority of the disks is gone. The new cluster has the same book, balances, history and account \
+      keys, and one member: start it with `rialto node --data NEW`. Other nodes join it with empty directories.
+
+      It has a new id, so nodes of the old cluster are refused, and their keys have no rights. Stop them first: a \
+      majority of them would trade on. Withdrawals wait for `rialto funds reconcile`. Whatever came after the copy is \
+      lost, cancels too: so an order that was cancelled later is open again.
+
+      The source stays unchanged. It is verified first, and no node starts in NEW until the restore has finished.
+
+      Examples:
+        rialto restore monday.backup --data /var/lib/rialto
+        rialto restore n1 --data n1-new --name n1
+
+      Exit codes: 0 restored; 1 the source is damaged; 2 error.
+      """)
+
+  @Argument(help: ArgumentHelp("A backup, - for stdin, or a stopped node's directory.", valueName: "file|dir"))
+  var source: String
+  @Option(help: "A new or empty directory for the new cluster's first node.") var data: String
+  @Option(help: "Name of that node. (default: the short host name)") var name: String?
+  @Option(help: "Member list of the old cluster, for a directory. (default: genesis.json in it, or above it)")
+  var genesis: String?
+  @Option(
+    help: ArgumentHelp(
+      """
+      The first part of the new order ids. It must be above every origin that was used since the copy, also by an \
+      earlier restore. (default: at least 1,000 above those in the copy)
+      """, valueName: "origin"))
+  var firstOrigin: Int?
+  @Flag(help: "Restore a damaged copy without the log before its newest sound snapshot, if the rest is sound.")
+  var unverified = false
+  @Flag(help: "Print the result as one JSON object on one line.") var json = false
+
+  func validate() throws {
+    guard (1...Limits.nameBytesMax).contains(name?.utf8.count ?? 1) else {
+      throw ValidationError("--name must have 1 to \(Limits.nameBytesMax) bytes")
+    }
+  }
+
+  func review(_ options: inout OptionReview) {
+    options.ignores("genesis", if: !DataDirectory.isDirectory(source), "with a backup, which has its own member list")
+  }
+
+  func run() throws {
+    let target = RestoreTarget(path: data)
+    guard source == "-" || access(source, R_OK) == 0 else { throw Files.failure("\(source) cannot be read") }
+    let start = ContinuousClock.now
+    let lock = try target.begin()
+    defer { lock.release() }
+    do {
+      let (summary, founding) = try restore(into: target.work)
+      try target.finish()
+      let hasKeys = target.hasAccountKeys
+      Output.result(
+        asJSON: json, line(summary, founding, hasKeys: hasKeys, .now - start),
+        lines(summary, founding, hasKeys: hasKeys))
+    } catch {
+      target.abandon()
+      guard let error = error as? BackupError, error.isDamage else { throw error }
+      throw ExitCode.notGood(error.description)
+    }
+  }
+
+  private func restore(into work: String) throws -> (BackupSummary, Refounding) {
+    let earlier = DataDirectory.isDirectory(source) ? try DataDirectory.genesis(genesis, near: source) : nil
+    let summary = try Backup.unpackShowingProgress(source, into: work, genesis: earlier)
+    let key = try KeyFile.loadOrCreate(work + "/key")
+    let warning = try verify(work, summary.genesis)
+    let file = try NodeFile(work, genesis: summary.genesis)
+    defer { file.store.close() }
+    let founding = try Refounding(
+      file, of: summary.genesis, key: key.publicKey, name: name ?? NodeName.ofHost, firstOrigin: firstOrigin,
+      now: Stamp(milliseconds: UInt64(Date().timeIntervalSince1970 * 1_000)))
+    file.store.close()
+    try founding.rewrite(work, founder: key, token: .random())
+    try AtomicFile.write(GenesisFile.encode(founding.genesis), to: work + "/genesis.json")
+    if let warning { Output.note(warning) }
+    return (summary, founding)
+  }
+
+  /// Leaves a sound file in `work`. Nobody could join a node whose log has a hole, so `--unverified` drops that part.
+  /// - Returns: a warning if it did.
+  private func verify(_ work: String, _ genesis: Genesis) throws -> String? {
+    var options = Verification.Options()
+    options.threads = ProcessInfo.processInfo.activeProcessorCount
+    let file = try NodeFile(work, genesis: genesis)
+    defer { file.store.close() }
+    guard let damage = try Verification.runShowingProgress(file, options).damages.first else { return nil }
+    func refusal(_ text: String, _ more: String = "") -> any Error {
+      ExitCode.notGood(
+        "\(source) is damaged, and nothing is restored: \(text)",
+        advice: "Restore from another copy, or see `rialto verify \(source.quotedForShell)`\(more).")
+    }
+    guard unverified else { throw refusal(damage.text, " and --unverified") }
+    guard let snapshot = try file.dropLogBeforeSnapshot(in: work) else {
+      throw refusal("\(damage.text); it has no sound snapshot to start from")
+    }
+    let time = EntryText.time(snapshot.lastStamp)
+    let rest = try NodeFile(work, genesis: genesis)
+    defer { rest.store.close() }
+    if let later = try Verification.runShowingProgress(rest, options).damages.first {
+      throw refusal("\(later.text); its newest sound snapshot, of \(time), does not cover that")
+    }
+    return "warning: \(source) is damaged: \(damage.text). The log before its snapshot of \(time) is left out; the "
+      + "orders and fills until then are kept, unverified"
+  }
+
+  // MARK: Output
+
+  private func lines(_ summary: BackupSummary, _ founding: Refounding, hasKeys: Bool) -> [String] {
+    let restore = founding.restore
+    let later = "\(founding.laterEntries.counted("entry")) up to \(EntryText.time(founding.newestStamp))"
+    return summary.lines
+      + [
+        founding.laterEntries == 0
+          ? nil
+          : "also kept: \(later), which the copy did not know to be final; other nodes' may be missing among them",
+        "restored as cluster \(founding.genesis.clusterID.prefix(12)), with the one member \(restore.name); new "
+          + "order ids begin at \(restore.origin)-1",
+        hasKeys
+          ? "warning: account keys that were removed since the copy are valid again; check `rialto account list` "
+            + "before clients can connect" : nil,
+        "if the old cluster was restored before, from any copy, those ids may be taken: see --first-origin",
+        "next: start it with `rialto node --data \(data.quotedForShell)`, let empty nodes join, and run `rialto funds "
+          + "reconcile`",
+      ].compactMap(\.self)
+  }
+
+  private func line(_ summary: BackupSummary, _ founding: Refounding, hasKeys: Bool, _ duration: Duration) -> JSONLine {
+    var line = JSONLine([
+      "cluster": founding.genesis.clusterID.description, "name": founding.restore.name,
+      "first_origin": founding.restore.origin.value, "later_entries": founding.laterEntries, "account_keys": hasKeys,
+      "source": summary.json,
+    ])
+    line.add("seconds", duration)
+    return line
+  }
+}

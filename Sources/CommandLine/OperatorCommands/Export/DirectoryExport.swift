@@ -1,0 +1,82 @@
+import ArgumentParser
+import CommandSupport
+import Exporting
+import Glibc
+import Inspect
+import Primitives
+import Storage
+import StoreMaintenance
+import StoreQueries
+import StoredReplica
+
+/// Exports from a node's file, whether the node runs or not.
+struct DirectoryExport {
+  /// How long the tables of a running node may stand still before they have all its stored commands.
+  private static let patienceSeconds = 5
+  private static let pauseMicroseconds: UInt32 = 100_000
+
+  private let directory: String
+  private let sink: ExportSink
+  private let store: StoreReader
+  private let lineage: ExportLineage
+
+  init(_ directory: String, _ sink: ExportSink) throws {
+    guard DataDirectory.isDirectory(directory) else {
+      throw CommandError("\(directory) is not a directory", advice: "give the data directory of a node")
+    }
+    (self.directory, self.sink) = (directory, sink)
+    store = try Store.openReadOnly(directory: directory)
+    lineage = ExportLineage(try DataDirectory.genesis(nil, near: directory))
+  }
+
+  func run() throws {
+    // The oldest files have no such table.
+    guard (try? store.hasChangedRows()) != true else {
+      throw CommandError(
+        "another program has changed the tables of \(directory)", advice: "Start its node, which restores them.")
+    }
+    let goal = try store.withTables { try store.newestCommandAfterTables() } ?? .zero
+    var progress = (position: store.auditPosition, at: ContinuousClock.now)
+    while true {
+      try exportTables()
+      if store.auditPosition >= goal { return }
+      if store.auditPosition > progress.position { progress = (store.auditPosition, .now) }
+      guard Store.isInUse(directory: directory), .now - progress.at < .seconds(Self.patienceSeconds) else { break }
+      usleep(Self.pauseMicroseconds)
+    }
+    sink.endProgress()
+    let ends = [progress.position, goal].map { EntryText.time($0.stamp) }
+    throw ExitCode.notGood(
+      "the newest rows may be missing: the tables of \(directory) end at \(ends[0]), and its log at \(ends[1])",
+      advice: "Get the rest from a running node, with --to and --after \(sink.question.after).")
+  }
+
+  /// Exports all that the tables hold.
+  private func exportTables() throws {
+    var reader = ExportReader(lineage, releasedThrough: Stamp(.max), final: (0, .zero))
+    // A transaction for each page lets a running node truncate its write-ahead log while a slow reader blocks stdout.
+    if try store.hasExportIndexes() { return try exportPages(reader) { try store.withTables($0) } }
+    try store.withTables {
+      reader.knownBeginning = try reader.beginning(of: store)
+      try exportPages(reader) { try $0() }
+    }
+  }
+
+  private func exportPages(
+    _ reader: ExportReader, within transaction: (() throws -> ExportAnswer) throws -> ExportAnswer
+  ) throws {
+    while true {
+      let answer = try transaction {
+        guard store.isUnderRepair else { return try reader.answer(sink.question, from: store) }
+        throw CommandError(
+          "the tables of \(directory) may hold rows of a wrong book",
+          advice: "Let its node finish the repair, or export from another node.")
+      }
+      if let problem = sink.problem(answer, at: directory) { throw problem }
+      if case .searching(let mark) = answer { sink.resumeSearch(at: mark) }
+      guard case .page(let page) = answer else { continue }
+      try sink.take(page)
+      if !page.hasMore { return }
+    }
+  }
+}

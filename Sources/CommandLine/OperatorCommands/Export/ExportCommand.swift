@@ -1,0 +1,104 @@
+import ArgumentParser
+import CommandSupport
+import Exporting
+import Formats
+import RialtoClient
+
+package struct ExportCommand: AsyncParsableCommand, ReviewsOptions {
+  package static let configuration = CommandConfiguration(
+    commandName: "export",
+    abstract: "Write final fills, ended orders, transfers or admin entries as JSON Lines or CSV.",
+    discussion: """
+      Rows are numbered from 1 in the order in which they happened, and never change. Every node gives the same \
+      bytes. To resume at any node, give the last row's cursor to --after. A cursor is the row's number and its \
+      cluster, as in 1234@9f3c01ab. Rows that an earlier version wrote may have only the number.
+
+      Without --follow, the export ends once it has all rows that were final at its start. If a node fails or lacks \
+      rows, the export continues at the next one of --to. A secure cluster asks for an admin key. With --data, it \
+      has only what has reached the node's file: for the newest rows of a running node, use --to.
+
+      Prices and amounts are exact decimal text. Times are UTC. An order appears once, and its `time` says when it \
+      ended. Each side of a fill pays its fee from what it receives, to account 0. A negative maker_fee is a rebate \
+      from account 0, in the asset of the taker's fee; maker_fee_asset names it. In CSV, an id that looks like a \
+      formula gets an apostrophe in front; JSON keeps it as it is.
+
+      `admin` says who changed what: instruments, terms of accounts, and the transfers of admins, rejected ones too. \
+      `author` is the label of the sender's key, and `via` names the gateway that passed the command on. \
+      `rialto account list --long` shows each key's fingerprint.
+
+      \(columns)
+
+      With --protection, orders also have \(ExportQuestion.protectionColumns.joined(separator: ", ")). Without it, a \
+      take-profit or a trailing stop looks like a stop. The cursors are the same.
+
+      Examples:
+        rialto export fills --format csv > fills.csv
+        rialto export orders --after 1200@9f3c01ab --follow --to a:7001,b:7001,c:7001
+        rialto export transfers --data rialto-cluster/n1
+        rialto export admin --follow
+
+      Exit codes: 0 exported, or the reader closed the pipe; 1 the newest rows may be missing; 2 error.
+      """)
+
+  private static let columns = ExportTable.allCases.map { "Columns of \($0): \($0.columns.joined(separator: ", "))." }
+    .joined(separator: "\n\n")
+
+  @Argument(help: ArgumentHelp("The rows to export.", valueName: "table")) var table: ExportTable
+  @Option(help: ArgumentHelp("Begin after the row with this cursor.", valueName: "cursor"))
+  var after = ExportCursor(number: 0)
+  @Flag(help: "Keep writing new rows, and wait for nodes that are down.") var follow = false
+  @Option(help: "JSON Lines, or CSV with a header. (default: jsonl)") var format: ExportFormat?
+  @Flag(help: "Leave out the header of a CSV file, to append to one.") var noHeader = false
+  @Flag(
+    help: """
+      Also export orders that the node knows only from a snapshot. They lack `placed`, and may differ from other \
+      nodes' rows.
+      """)
+  var allowIncomplete = false
+  @Flag(help: "Add the columns of take-profits, trailing stops and order lists to orders.") var protection = false
+  @Flag(help: "Repeat each account as a string, as in maker_account_text: jq and JavaScript round numbers above 2^53.")
+  var accountText = false
+  @Option(help: ArgumentHelp("Read this data directory instead of asking a node.", valueName: "dir"))
+  var data: String?
+  @Option(
+    help: ArgumentHelp(
+      "Node addresses, separated by commas. (default: the local cluster, or this host's node)", valueName: "host:port"))
+  var to: AddressList?
+  @OptionGroup var secret: ClusterSecretOption
+
+  package init() {}
+
+  package func validate() throws {
+    guard data == nil || to == nil else { throw ValidationError("Give --data or --to, not both.") }
+    guard data == nil || !follow else { throw ValidationError("--follow needs running nodes: give --to, not --data.") }
+    guard format == .csv || !noHeader else { throw ValidationError("--no-header needs --format csv.") }
+    guard format != .csv || !accountText else { throw ValidationError("--account-text is for JSON Lines only.") }
+    guard table == .orders || !allowIncomplete else { throw ValidationError("--allow-incomplete is for orders only.") }
+    guard table == .orders || !protection else { throw ValidationError("--protection is for orders only.") }
+  }
+
+  package func review(_ options: inout OptionReview) {
+    options.ignores("cluster-secret", if: data != nil, "with --data")
+  }
+
+  package func run() async throws {
+    var question = ExportQuestion(table, format ?? .jsonl, after: after, allowsIncomplete: allowIncomplete)
+    question.addsProtection = protection
+    let sink = ExportSink(question, writesHeader: format == .csv && !noHeader, addsAccountText: accountText)
+    defer { sink.endProgress() }
+    if let data { return try DirectoryExport(data, sink).run() }
+    try await NodeExport(to?.addresses ?? ClusterDirectory.localAddresses(), sink, follows: follow).run()
+  }
+}
+
+extension ExportTable: WordArgument {
+  package init?(argument: String) { self.init(word: argument) }
+}
+
+extension ExportFormat: WordArgument {
+  package init?(argument: String) { self.init(word: argument) }
+}
+
+extension ExportCursor: ExpressibleByArgument {
+  package init?(argument: String) { self.init(argument) }
+}

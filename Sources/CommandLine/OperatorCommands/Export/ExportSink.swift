@@ -1,0 +1,130 @@
+import ArgumentParser
+import CommandSupport
+import Exporting
+import Glibc
+import Inspect
+import RialtoClient
+
+/// Writes an export's pages to stdout, and keeps its place.
+final class ExportSink {
+  /// A pipe takes so many bytes whole or not at all (`PIPE_BUF`), so a killed export leaves no half line in it.
+  private static let pieceBytesMax = 4_096
+
+  /// Asks for the rows that follow those written.
+  private(set) var question: ExportQuestion
+  /// Whether a source has accepted the cursor.
+  private(set) var hasBegun = false
+  private let writesHeader: Bool
+  private let addsAccountText: Bool
+  private let first: UInt64
+  private var omission = ""
+  private let showsProgress = Output.isTerminal && isatty(STDOUT_FILENO) == 0
+
+  init(_ question: ExportQuestion, writesHeader: Bool, addsAccountText: Bool = false) {
+    self.addsAccountText = addsAccountText
+    (self.question, self.writesHeader, first) = (question, writesHeader, question.after.number)
+    signal(SIGPIPE, SIG_IGN)
+  }
+
+  /// - Throws: `ExitCode.good` if the reader has closed the pipe.
+  func take(_ page: ExportPage) throws {
+    if writesHeader, !hasBegun { try write(question.columns.joined(separator: ",") + "\n") }
+    hasBegun = true
+    if page.last.number == question.after.number, page.last != question.after {
+      note(
+        "warning: --after \(question.after) names no cluster, and is taken for \(page.last). If it comes from another "
+          + "cluster, this export skips rows; give the last row's whole cursor")
+    }
+    if !page.omission.isEmpty, exchange(&omission, with: page.omission) != page.omission {
+      note("warning: \(page.omission)")
+    }
+    try write(addsAccountText ? Self.addingAccountText(to: page.text) : page.text)
+    (question.after, question.mark) = (page.last, page.mark)
+    if showsProgress, page.last.number > first {
+      Output.progress("exported \((page.last.number - first).grouped) \(question.table.rows), up to \(page.last)")
+    }
+  }
+
+  /// Repeats each account in lines of JSON as a string. The command does this, so nodes of all versions give the same.
+  static func addingAccountText(to lines: String) -> String {
+    // Strings escape their quotes, so only a key can end with a bare quote and a colon. No account ends a row.
+    let (comma, colon, ending) = (UInt8(ascii: ","), UInt8(ascii: ":"), Array(#"account""#.utf8)[...])
+    var text: [UInt8] = []
+    for part in Array(lines.utf8).split(separator: comma, omittingEmptySubsequences: false) {
+      text += part
+      text.append(comma)
+      guard let end = part.firstIndex(of: colon), part[..<end].suffix(ending.count) == ending else { continue }
+      let key = String(decoding: part[..<(end - 1)], as: UTF8.self)
+      let value = String(decoding: part[(end + 1)...], as: UTF8.self)
+      if value != "null" { text += #"\#(key)_text":"\#(value)","#.utf8 }
+    }
+    return String(decoding: text.dropLast(), as: UTF8.self)
+  }
+
+  func resumeSearch(at mark: ExportMark) { question.mark = mark }
+
+  func endProgress() { if showsProgress { Output.progress("") } }
+
+  func note(_ line: String) {
+    endProgress()
+    Output.note(line)
+  }
+
+  /// Notices a closed pipe while there is nothing to write.
+  /// - Throws: `ExitCode.good`.
+  func checkReader() throws {
+    var watched = pollfd(fd: STDOUT_FILENO, events: 0, revents: 0)
+    if Glibc.poll(&watched, 1, 0) > 0, Int32(watched.revents) & (POLLERR | POLLHUP) != 0 { throw ExitCode.good }
+  }
+
+  private func write(_ text: String) throws {
+    var rest = Array(text.utf8)[...]
+    while !rest.isEmpty {
+      let end = rest.prefix(Self.pieceBytesMax).lastIndex(of: UInt8(ascii: "\n")).map { $0 + 1 } ?? rest.endIndex
+      let code = Files.write(Array(rest[..<end]), to: STDOUT_FILENO)
+      if code == EPIPE { throw ExitCode.good }
+      guard code == 0 else {
+        throw CommandError(
+          "cannot write stdout: \(ErrorText.system(code))",
+          advice: "The last line may be cut. Resume with --after and the cursor of the last whole line.")
+      }
+      rest = rest[end...]
+    }
+  }
+
+  /// Why a source gives no rows; nil for a page or a search.
+  func problem(_ answer: ExportAnswer, at source: String) -> CommandError? {
+    let (table, after) = (question.table.rows, question.after)
+    switch answer {
+    case .page, .searching: return nil
+    case .behind:
+      return CommandError("the tables of \(source) have not reached cursor \(after) yet", advice: "Retry later.")
+    case .beyond(let rows):
+      return CommandError(
+        "cursor \(after) is beyond the end: \(source) has \(rows.counted("row")) of \(table)",
+        advice: "Check that the cursor is of this table and this cluster.")
+    case .begins(let cursor, let stamp):
+      return CommandError(
+        "\(source) lacks the \(table) after \(after): its history begins after row \(cursor), at "
+          + EntryText.time(stamp),
+        advice: "Ask a node that has older history, or skip those rows with --after \(cursor).")
+    case .incomplete(let order):
+      return CommandError(
+        "\(source) knows order \(order), the row after \(after), only from a snapshot",
+        advice: "Ask another node, retry once this one has fetched its history, or add --allow-incomplete.")
+    case .diverged(let stamp?):
+      return CommandError(
+        "cursor \(after) names another row here: the cluster was restored to \(EntryText.time(stamp))",
+        advice: "Set aside the rows that you exported with a later time, and resume from the last one left. If the "
+          + "restored cluster wrote your last row, give its whole cursor, with the @.")
+    case .diverged(nil):
+      return CommandError(
+        "cursor \(after) is not of the history of \(source)",
+        advice: "It comes from another cluster, or from another restore of this one.")
+    }
+  }
+}
+
+extension ExportTable {
+  fileprivate var rows: String { self == .admin ? "admin entries" : "\(self)" }
+}

@@ -1,0 +1,111 @@
+import CommandSupport
+import EventLog
+import Formats
+import Inspect
+import Primitives
+import RialtoClient
+
+/// Orders that a view change cut off their node's log. They are void there, and were resubmitted or rejected.
+extension ExplainCommand {
+  /// The nodes' combined knowledge of a void entry.
+  struct VoidHistory {
+    var dot: Dot
+    var author = ""
+    /// Its last sequence that counts.
+    var end: UInt64
+    var view: UInt64?
+    /// Nil if nobody who was asked keeps it.
+    var entry: Entry?
+    var isSigned = false
+    var again: Dot?
+    var isForked = false
+    var now: Stamp
+
+    /// The outcome of a void order whose log was signed twice.
+    static let notAgain = "not sent again, since its node has signed that log twice: place it again"
+    private static let listNotAgain = "rejected (sealed): the book never takes a void list, so place it again"
+
+    /// Why there is no other entry for it; nil if there is one.
+    var reason: String? {
+      guard again == nil else { return nil }
+      guard let entry else { return "nobody who was asked keeps what it was: ask the node that took it" }
+      guard case .command(let command) = entry.payload else { return "what it says is published again" }
+      if isForked { return Self.notAgain }
+      switch command {
+      case .order(let order):
+        if order.protection.listKind != nil { return Self.listNotAgain }
+        guard order.isResubmittable else {
+          return "rejected (sealed): only limit orders that may rest are sent again"
+        }
+        if order.expiry != .zero, order.expiry <= now { return "expired before it was sent again" }
+        return "not sent again yet: its node does that as soon as it reaches a writer"
+      case .list: return Self.listNotAgain
+      case .cancel: return "sent again under another number, as all cancels are"
+      case .transfer: return "rejected (sealed): no money moved and its id is still free, so send it again"
+      case .instrument, .amend, .cancelAll, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts, .reconcile,
+        .adoptRules, .account:
+        return "rejected (sealed): only orders and cancels are sent again"
+      }
+    }
+  }
+
+  /// Asks one node, then its peers for the rest: only the author may have had the entry.
+  /// - Returns: nil if no log was ended before it.
+  func past(of dot: Dot, _ source: NodeSource, _ overview: Overview) async throws -> VoidHistory? {
+    guard case .past(let told?) = try await source.require(.past(dot)) else { return nil }
+    var past = VoidHistory(dot: dot, end: told.end, now: overview.finalStamp)
+    past.note(told, overview.cluster)
+    if case .fork(let log?) = try await source.ask(.fork(from: dot.origin)), log.origin == dot.origin {
+      past.isForked = true
+    }
+    if past.entry != nil, past.again != nil { return past }
+    for answer in try await askPeers(of: source, .past(dot)) {
+      if case .past(let more?) = answer { past.note(more, overview.cluster) }
+    }
+    return past
+  }
+
+  /// Prints an order that is no longer in any log.
+  func tell(_ past: VoidHistory, _ text: EntryText) {
+    Output.result(
+      asJSON: json,
+      JSONLine(["order": past.dot.description, "status": past.reason, "before": Self.json(past, text)]),
+      Self.lines(past, text))
+  }
+
+  static func lines(_ past: VoidHistory, _ text: EntryText) -> [String] {
+    var lines = ["order \(past.dot)   \(past.entry.map(text.text) ?? "void")"]
+    let author = past.author.isEmpty ? "its node" : past.author
+    if let entry = past.entry {
+      lines.append(
+        "entered        at \(author), stamped \(EntryText.time(entry.stamp)) (\(entry.stamp)), "
+          + (past.isSigned ? "signed by \(author), checked" : "NOT what \(author) has signed"))
+    }
+    let view = past.view.map { "since view \($0)" } ?? "since an earlier view"
+    lines.append(
+      "void           \(view), which ended the log of \(author) (member \(past.dot.origin)) at "
+        + "\(Dot(origin: past.dot.origin, sequence: past.end))")
+    lines.append("then           " + (past.again.map { "sent again as \($0), which counts" } ?? past.reason ?? ""))
+    return lines
+  }
+
+  static func json(_ past: VoidHistory, _ text: EntryText) -> JSONLine {
+    JSONLine([
+      "order": past.dot.description, "entry": past.entry.map(text.text),
+      "entered_at": past.author.isEmpty ? nil : past.author, "log_ends": past.end, "void_since_view": past.view,
+      "sent_again_as": past.again?.description,
+    ])
+  }
+}
+
+extension ExplainCommand.VoidHistory {
+  mutating func note(_ told: VoidEntry, _ cluster: Hash256) {
+    view = [view, told.view].compactMap { $0 }.min()
+    again = again ?? told.again
+    guard entry == nil, let stored = told.batch else { return }
+    let batch = Divergence.CheckedBatch(checking: stored, of: dot.origin, cluster: cluster, NodeFile.signatures)
+    author = stored.name
+    entry = batch.entry(at: dot.sequence)
+    isSigned = batch.isSigned
+  }
+}

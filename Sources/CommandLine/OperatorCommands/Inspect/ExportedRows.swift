@@ -1,0 +1,103 @@
+import Exporting
+import Formats
+import Foundation
+import Inspect
+import RialtoClient
+import Storage
+import StoreMaintenance
+
+/// Answers the questions of an export, for one side of a comparison.
+struct ExportSource {
+  let label: String
+  /// Whether its version exports admin entries and the columns of protective orders.
+  let hasAllColumns: Bool
+  let ask: (ExportQuestion) async throws -> ExportAnswer
+
+  init(_ source: any ReplicaSource) throws {
+    label = source.label
+    if let client = (source as? NodeSource)?.client {
+      hasAllColumns = client.features.contains(.shares) && client.features.contains(.lists)
+      ask = { try ExportAnswer(bytes: try await client.record(.export($0.bytes))) }
+      return
+    }
+    guard let directory = (source as? DirectorySource)?.directory else { throw SearchError("it has no tables") }
+    let store = try Store.openReadOnly(directory: directory)
+    try store.freeze()
+    var reader = ExportReader(ExportLineage(nil), releasedThrough: Stamp(.max), final: (0, .zero))
+    reader.knownBeginning = try reader.beginning(of: store)
+    (hasAllColumns, ask) = (true, { [reader] in try reader.answer($0, from: store) })
+  }
+}
+
+/// Reads the rows of one table that were final at the first question, and skips gaps in its history.
+struct ExportedRows {
+  struct Row {
+    let number: UInt64
+    let line: Substring
+
+    /// The values by column, without those that are null.
+    var values: [String: String] {
+      let fields = line.matches(of: #/"(\w+)":(?:"((?:[^"\\]|\\.)*)"|([^,}]*))/#).filter { $0.3 != "null" }
+      return Dictionary(fields.map { (String($0.1), String($0.2 ?? $0.3 ?? "")) }) { first, _ in first }
+    }
+  }
+
+  /// The rows end early, for a reason that concerns this side.
+  struct Failure: Error {
+    let label: String
+    let cause: any Error
+  }
+
+  /// A node holds a row back for three seconds at most.
+  private static let patience = Duration.seconds(5)
+  private static let pause = Duration.milliseconds(100)
+
+  let source: ExportSource
+  private var question: ExportQuestion
+  private var rows: ArraySlice<Row> = []
+  private var goal: Stamp?
+  private var isAtEnd = false
+  private var completeThrough = Stamp.zero
+
+  init(_ source: ExportSource, _ question: ExportQuestion) { (self.source, self.question) = (source, question) }
+
+  /// Whether these rows, which have ended, should include a row of the other side.
+  func shouldHave(_ row: Row) -> Bool {
+    row.number > question.after.number
+      && row.values["time"].flatMap(UTCTime.init)?.milliseconds ?? .max < completeThrough.milliseconds
+  }
+
+  mutating func next() async throws(Failure) -> Row? {
+    let deadline = ContinuousClock.now + Self.patience
+    do {
+      while rows.isEmpty, !isAtEnd {
+        guard try await !read() else { continue }
+        guard .now < deadline else { throw SearchError("its tables lack final rows") }
+        try await Task.sleep(for: Self.pause)
+      }
+    } catch {
+      throw Failure(label: source.label, cause: error)
+    }
+    return rows.popFirst()
+  }
+
+  /// - Returns: false if the node has nothing ready.
+  private mutating func read() async throws -> Bool {
+    switch try await source.ask(question) {
+    case .page(let page):
+      let lines = page.text.utf8.split(separator: UInt8(ascii: "\n"))
+      rows = zip((question.after.number + 1)..., lines).map { Row(number: $0, line: Substring($1)) }[...]
+      (question.after, question.mark, completeThrough) = (page.last, page.mark, page.completeThrough)
+      // A directory names no final stamp.
+      let goal = goal ?? page.finalStamp
+      (self.goal, isAtEnd) = (goal, goal == .zero ? !page.hasMore : completeThrough >= goal)
+      return isAtEnd || page.hasMore || !rows.isEmpty
+    case .searching(let mark): question.mark = mark
+    case .begins(let cursor, _) where cursor.number > question.after.number:
+      (question.after, question.mark) = (cursor, nil)
+    case .behind: return false
+    case .begins, .beyond, .incomplete, .diverged: throw SearchError("it cannot continue after row \(question.after)")
+    }
+    return true
+  }
+}

@@ -1,0 +1,118 @@
+import Exporting
+import Formats
+import Inspect
+import RialtoClient
+
+/// Compares the tables of two replicas through their exports.
+///
+/// An exported row never changes, and has the same number everywhere. So the tables may begin and end anywhere.
+struct TableComparison {
+  /// The first row of a table that differs.
+  struct Difference {
+    let table: ExportTable
+    let number: UInt64
+    /// The id of an order or a transfer.
+    let id: String?
+    let columns: [(name: String, left: String?, right: String?)]
+  }
+
+  private static let outcomeColumns = ["id", "time", "filled", "status", "reason"]
+
+  private(set) var differences: [Difference] = []
+  /// The parts that could not be compared.
+  private(set) var remarks: [String] = []
+  /// A side has failed to read rows that it should have.
+  private(set) var isUndetermined = false
+
+  init(_ left: any ReplicaSource, _ right: any ReplicaSource) async throws {
+    let sides = try [left, right].map(ExportSource.init)
+    let older = sides.first { !$0.hasAllColumns }
+    for table in ExportTable.allCases {
+      if table == .admin, let older {
+        remarks.append("table admin was not compared: \(older.label) runs an older version")
+        continue
+      }
+      var question = ExportQuestion(table, .jsonl, after: ExportCursor(number: 0), allowsIncomplete: true)
+      question.addsProtection = table == .orders && older == nil
+      do throws(ExportedRows.Failure) {
+        try await compare(question, sides[0], sides[1])
+      } catch {
+        let code = (error.cause as? ClientError)?.refusalCode
+        guard code != .unsupported else {
+          remarks.append("the tables were not compared: \(error.label) runs an older version")
+          return
+        }
+        remarks.append("table \(table) was not compared to its end: \(error.label): \(error.cause)")
+        isUndetermined = true
+      }
+    }
+  }
+
+  private mutating func compare(
+    _ question: ExportQuestion, _ one: ExportSource, _ other: ExportSource
+  ) async throws(ExportedRows.Failure) {
+    var (lefts, rights) = (ExportedRows(one, question), ExportedRows(other, question))
+    var (left, right) = try await (lefts.next(), rights.next())
+    var skipped = 0
+    defer {
+      let rows = skipped.counted("older row")
+      if skipped > 0 {
+        remarks.append("not compared in table \(question.table): \(rows) that only one side has in full")
+      }
+    }
+    while let first = left, let second = right {
+      if first.number != second.number {
+        skipped += 1
+      } else if Self.content(first) != Self.content(second) {
+        // A snapshot does not say when or how its orders were placed.
+        guard question.table == .orders, [first, second].contains(where: { $0.values["placed"] == nil }),
+          Self.outcomeColumns.allSatisfy({ first.values[$0] == second.values[$0] })
+        else {
+          return note(first.number, first, second, question)
+        }
+        skipped += 1
+      }
+      if first.number <= second.number { left = try await lefts.next() }
+      if second.number <= first.number { right = try await rights.next() }
+    }
+    guard let rest = left ?? right else { return }
+    let ended = left == nil ? lefts : rights
+    if ended.shouldHave(rest) { return note(rest.number, left, right, question) }
+    remarks.append(
+      "not compared in table \(question.table): the rows from \(rest.number) on, which only one side has so far"
+    )
+  }
+
+  /// The line after its number and cursor. A directory may lack the member list that a cursor's tag needs.
+  private static func content(_ row: ExportedRows.Row) -> Substring? {
+    row.line.utf8.split(separator: UInt8(ascii: ","), maxSplits: 2).last.map { Substring($0) }
+  }
+
+  private mutating func note(
+    _ number: UInt64, _ left: ExportedRows.Row?, _ right: ExportedRows.Row?, _ question: ExportQuestion
+  ) {
+    let (one, other) = (left?.values ?? [:], right?.values ?? [:])
+    let columns = question.columns.dropFirst(2).filter { one[$0] != other[$0] }.map { ($0, one[$0], other[$0]) }
+    differences.append(
+      Difference(table: question.table, number: number, id: one["id"] ?? other["id"], columns: columns))
+  }
+}
+
+extension DiffReport {
+  func tableLines(_ difference: TableComparison.Difference) -> [String] {
+    func text(_ values: [String?]) -> String? {
+      guard values.contains(where: { $0 != nil }) else { return nil }
+      return zip(difference.columns, values).map { "\($0.name) \($1 ?? "none")" }.joined(separator: ", ")
+    }
+    return section(
+      "table", "\(difference.table), row \(difference.number)" + (difference.id.map { ", id \($0)" } ?? ""))
+      + pair(text(difference.columns.map(\.left)), text(difference.columns.map(\.right)))
+  }
+}
+
+extension TableComparison.Difference {
+  var json: JSONLine {
+    let values: [JSONLine] = columns.map { JSONLine(["column": $0.name, "left": $0.left, "right": $0.right]) }
+    return JSONLine(["table": "\(table)", "row": number, "id": id, "columns": values])
+  }
+}

@@ -1,0 +1,133 @@
+import ArgumentParser
+import CommandSupport
+import Formats
+import RialtoClient
+
+package struct LeaveCommand: AsyncParsableCommand {
+  package static let configuration = CommandConfiguration(
+    commandName: "leave", abstract: "Remove a node from its cluster and stop it; its files stay.",
+    discussion: """
+      A node that is only stopped stays a member, and resumes its place when it returns. This command ends the \
+      membership. The node's orders become final first; then the others continue without it. It refuses to start \
+      again, unless `rialto node --rejoin` lets it join as a new member.
+
+      A node that is down cannot leave by itself. It stays a member and counts for the majority, and `rialto status` \
+      lists it as missing. If it will never return, give its name and the address of any member. A majority of the \
+      members must be running.
+
+      Before you scale a StatefulSet down, --from removes the nodes that will go, running or not. Give --to members \
+      that stay, with commas between them. If there are no such nodes, it does nothing and succeeds.
+
+      Examples:
+        rialto leave --to 127.0.0.1:7003
+        rialto leave n3 --to 127.0.0.1:7001
+        rialto leave --from rialto-3 --to rialto-0.rialto-peers:7001
+
+      Exit codes: 0 it has left; 1 the cluster did not release it, so it stays a member; 2 error.
+      """)
+
+  @Argument(help: "Name of a node that is permanently down. (default: the node at --to leaves)") var name: String?
+  @Option(
+    help: ArgumentHelp(
+      "Address of the leaving node or, with a name, of any member. (default: this host's node)", valueName: "host:port")
+  )
+  var to: AddressList?
+  @Option(help: ArgumentHelp("Remove this node and all of its name with a higher number.", valueName: "name"))
+  var from: ScaleDown?
+  @OptionGroup var secret: ClusterSecretOption
+  @Flag(help: "Print the result as one JSON object on one line.") var json = false
+
+  package init() {}
+
+  package func validate() throws {
+    try name.map(MemberOptions.check)
+    guard name == nil || from == nil else { throw ValidationError("give a name or --from, not both") }
+  }
+
+  package func run() async throws {
+    let client = try await connect()
+    if let from { return try await from.run(at: client, report: report) }
+    let asked = try await client.briefStatus().name
+    let name = name ?? asked
+    let refusal =
+      name == asked ? try await LeaveRequest.leave(client) : try await LeaveRequest.leave(for: name, at: client)
+    try report(name, refusal)
+  }
+
+  private func report(_ name: String, _ refusal: RequestRefusal?) throws {
+    if json {
+      var line = JSONLine(["node": name, "left": refusal == nil])
+      if let refusal { line.add("reason", refusal.text) }
+      Output.result(line.text)
+    } else if refusal == nil {
+      Output.result("\(name) has left the cluster")
+    }
+    guard let refusal else { return }
+    if !json { Output.errorLine(CommandError("\(name) has not left: \(refusal.text)")) }
+    throw ExitCode.notGood
+  }
+
+  private func connect() async throws -> RialtoClient {
+    let addresses = try to?.addresses ?? ClusterDirectory.localAddresses()
+    if name == nil, from == nil, try await leadToSeveralNodes(addresses) {
+      throw CommandError("it is not clear which node should leave", advice: "Give --to the address of that node only.")
+    }
+    return try await NodeConnector.connect(toAny: addresses, account: AccountID(1))
+  }
+
+  /// A single name may stand for a whole cluster, as that of a Kubernetes service does.
+  private func leadToSeveralNodes(_ addresses: [Address]) async throws -> Bool {
+    guard addresses.count == 1 else { return true }
+    let places = await NodeSearch.addresses(of: addresses[0])
+    guard places.count > 1 else { return false }
+    let keys = try await places.mapAtOnce { try? await NodeConnector.connect(to: $0).nodeKey }
+    return Set(keys.compactMap(\.self)).count > 1
+  }
+}
+
+/// Leaving, as a command and a measurement ask for it.
+package enum LeaveRequest {
+  private static let removalSecondsMax = 10
+
+  /// Tells a member that a node which is down has left, and waits for a view without it.
+  /// - Returns: why it is still a member; nil if it has left.
+  package static func leave(for name: String, at client: RialtoClient) async throws -> RequestRefusal? {
+    do {
+      try await client.administer(.leave(name: name))
+    } catch {
+      guard case .requestRefused(let refusal) = error else { throw error }
+      if refusal.code == .notReady { return refusal }
+      guard refusal.code == .unsupported else { throw error }
+      throw CommandError(
+        "\(client.welcome.nodeName) runs an earlier version, which does not record that a node has left",
+        advice: "Ask an upgraded member.")
+    }
+    if try await client.members(without: name, seconds: removalSecondsMax) != nil { return nil }
+    return RequestRefusal(
+      .notReady,
+      "its departure is recorded, but the members have not agreed on a view without it after \(removalSecondsMax) s")
+  }
+
+  /// - Returns: why the node was not let go; nil if it has left.
+  package static func leave(_ client: RialtoClient) async throws -> RequestRefusal? {
+    do throws(ClientError) {
+      try await client.leaveCluster()
+    } catch .requestRefused(let refusal) where refusal.code == .notReady {
+      await client.close()
+      return refusal
+    }
+    await client.close()
+    return nil
+  }
+}
+
+extension RialtoClient {
+  /// Waits for a view in which no member has this name.
+  /// - Returns: its members; nil if it does not come in time.
+  func members(without name: String, seconds: Int) async throws -> [String]? {
+    try await poll(seconds: seconds, everyMilliseconds: 20) { () -> [String]? in
+      let members = try await status().members
+      return members.contains(name) ? nil : members
+    }
+  }
+}

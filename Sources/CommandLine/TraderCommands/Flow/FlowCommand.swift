@@ -1,0 +1,287 @@
+import ArgumentParser
+import CommandSupport
+import Flow
+import RialtoClient
+import Workloads
+
+extension RandomFlow.Mix: ExpressibleByArgument {}
+
+package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
+  package static let configuration = CommandConfiguration(
+    commandName: "flow",
+    abstract: "Send an order flow to running nodes, or write a random one to a file.",
+    discussion: """
+      FLOW is 'random' or a CSV file as 'rialto replay' reads it. A random flow looks like a market: a random-walk mid \
+      price with bursts, sizes with a heavy tail, about 45 % cancels; the same --seed gives the same flow. With --mix \
+      all it also has stops, icebergs, post-only and good-till-date orders of four accounts with self-trade \
+      prevention. --mix protective adds take-profits, trailing stops and order lists, and starts at a price of 5,000 \
+      ticks. With --funded it trades a funded instrument, and first deposits enough for its accounts.
+
+      A file's numbers are ticks and lots of the instrument; with --tick and --lot, or a first row that says them, \
+      they are decimals. Partial cancels and reused ids are resolved first, as if the flow were applied in order. For \
+      an order that is not in the file, the node is asked for its open quantity.
+
+      The column 'account' names the account of an operation; the default is --account. Each account gets \
+      its own connection to each node. An order with an 'expire' expires that many milliseconds after it was sent.
+
+      A transfer or a change of terms waits for the rows above it, and must be final before the flow \
+      continues. Consecutive transfers go out together, in their order. If a node refuses one, or it does not become \
+      final, the flow stops. A secure cluster asks for an admin key.
+
+      Operations go to the given nodes in turn. Without --rate, as fast as answers come, with up to 1,000 unanswered \
+      at each node. An operation that a node could not take is retried; a client order id takes effect once. A failing \
+      node is reported and retried with backoff. The flow ends after ten seconds without any node. With --pace tables \
+      it runs at the highest rate that the history tables of the given nodes can follow. A list goes to one node \
+      with all its orders, and is one operation for --count and --rate.
+
+      Rejections are counted by reason. A random flow has some, as any market does: a cancel arrives after the trade, \
+      or a short-lived order too late. Those are not failures.
+
+      Examples:
+        rialto flow random --to 127.0.0.1:7001,127.0.0.1:7002 --seconds 10
+        rialto flow random --to 127.0.0.1:7001 --rate 500 --seed 7 --json
+        rialto flow orders.csv --to 127.0.0.1:7001,127.0.0.1:7002 --causal
+        rialto flow random --count 100000 --seed 7 --out flow.csv
+        rialto flow random --mix all --seconds 10 --to 127.0.0.1:7001
+
+      Exit codes: 0 everything was accepted; 1 something was rejected, refused or not sent, or its outcome is unknown; \
+      2 error (no node, malformed file).
+      """)
+
+  @Argument(help: ArgumentHelp("'random', or a CSV file of operations; - for stdin.", valueName: "flow"))
+  var flow: String
+  @Option(help: ArgumentHelp("Nodes to send to, with commas between them.", valueName: "host:port,…"))
+  var to: AddressList?
+  @OptionGroup var secret: ClusterSecretOption
+  @Option(help: "Operations per second to all nodes together; without it, as fast as answers come.") var rate: Int?
+  @Option(help: FlowPace.help) var pace = FlowPace.answers
+  @Option(help: "Stop after this time; random flow: 30 unless --count is given.") var seconds: Int?
+  @Option(help: "Seed of the random flow; without it, a new one that is printed.") var seed: UInt64?
+  @Option(help: "Stop after this many operations.") var count: Int?
+  @Flag(help: "Wait for each answer and pass its stamp on, so that the flow's order is the total order.")
+  var causal = false
+  @Option(help: "Which orders a random flow has: basic, all or protective.") var mix: RandomFlow.Mix = .basic
+  @Flag(help: "Run the random flow with money: deposits first, then fees of 0.1 % and 0.2 %.") var funded = false
+  @Option(
+    name: .customLong("account"),
+    help: ArgumentHelp(
+      "Account in whose name the orders are placed; the first of four, unless --mix is basic. (default: 1)",
+      valueName: "account"))
+  var givenAccount: UInt64?
+  @Option(
+    help: """
+      Instrument; defined first, with tick 0.01 and lot 0.00000001, if the cluster does not know it. (default: \
+      BTC-USD, or the assets of a funded file)
+      """)
+  var symbol: String?
+  @Option(help: ArgumentHelp("Mid price at which the random flow starts, in ticks.", valueName: "ticks"))
+  var mid: Int64?
+  @Option(help: ArgumentHelp("Id of the random flow's first order; without it, an unused one.", valueName: "id"))
+  var firstID: UInt64?
+  @Option(help: ArgumentHelp("Write the flow to this CSV file (- for stdout) and do not send it.", valueName: "file"))
+  var out: String?
+  @OptionGroup(title: "Flow files") var flowFile: FlowFileOptions
+  @Flag(help: "Print the result as one JSON object on one line.") var json = false
+
+  /// Operations that a written random flow has unless told otherwise.
+  private static let writtenCount = 100_000
+  private static let secondsDefault = 30
+
+  package init() {}
+
+  package func validate() throws {
+    if (to == nil) == (out == nil) {
+      throw ValidationError("Say either where to send the flow (--to host:port) or where to write it (--out FILE).")
+    }
+    for (name, value) in [("rate", rate), ("seconds", seconds), ("count", count)] {
+      if let value, value < 1 { throw ValidationError("--\(name) must be at least 1.") }
+    }
+    if let rate, rate > 1_000_000_000 { throw ValidationError("--rate must be at most 1,000,000,000.") }
+    try pace.check(rate: rate, isCausal: causal)
+    if !configuration.isValid {
+      let least = RandomFlow.Configuration.midPriceTicksMin
+      throw ValidationError("--mid must be \(least) to 2^60, --first-id at most 2^61, and so --account with --mix.")
+    }
+    if isRandom { try flowFile.checkUnused() }
+    if mix != .basic, !isRandom { throw ValidationError("--mix is for a random flow; a file brings its own orders.") }
+    if funded, !isRandom { throw ValidationError("--funded is for a random flow; a file has its assets in its row T.") }
+  }
+
+  package func review(_ options: inout OptionReview) {
+    options.ignores("seed", "mid", "first-id", "mix", if: !isRandom, "with a file")
+    options.ignores("format", if: isRandom, "on a random flow")
+    options.ignores(
+      "rate", "pace", "seconds", "causal", "cluster-secret", if: out != nil, "with --out, which sends nothing")
+    options.ignores("pace", if: rate != nil && out == nil, "with --rate")
+    guard let out else { return }
+    options.ignores("symbol", if: !funded, "with --out; give it when you send the file")
+    options.ignores(
+      "account", if: !funded && mix == .basic && !flowFile.reuseIds, "with --out; give it when you send the file")
+    options.ignores("json", if: out == "-", "when the flow goes to stdout")
+  }
+
+  package func run() async throws {
+    if let out {
+      try write(to: out)
+    } else {
+      try await send()
+    }
+  }
+
+  private var account: UInt64 { givenAccount ?? 1 }
+
+  private var isRandom: Bool { flow == "random" }
+
+  private var configuration: RandomFlow.Configuration {
+    var configuration = RandomFlow.Configuration(firstID: firstID ?? 1, mix: mix)
+    if mix != .basic { configuration.firstAccount = account }
+    if let mid { configuration.midPriceTicks = mid }
+    return configuration
+  }
+
+  /// - Parameter firstIDDefault: of a random flow, unless the user names one.
+  private func randomSource(firstIDDefault: UInt64, count: Int?) -> FlowSource {
+    let seed = seed ?? UInt64.random(in: 0..<1 << 32)
+    if self.seed == nil { Output.note("seed \(seed)") }
+    var configuration = configuration
+    configuration.firstID = firstID ?? firstIDDefault
+    return FlowSource(RandomFlow(seed: seed, configuration: configuration), count: count)
+  }
+
+  // MARK: To a file
+
+  private func write(to path: String) throws {
+    try OutputPaths.check(["--out": path], inputs: isRandom ? [] : [flow])
+    let content = isRandom ? nil : try contentToWrite()
+    let countMax = count ?? (isRandom ? Self.writtenCount : .max)
+    var source =
+      content.map { FlowSource($0.operations, count: count) } ?? randomSource(firstIDDefault: 1, count: countMax)
+    var units = try content?.units ?? (funded ? .funded(symbol) : FlowUnits())
+    if funded { source.fund(try units.instrument(symbol), besides: AccountID(account)) }
+    var columns = source.columns(ofFirst: countMax)
+    if units.funding != nil { columns.insert(.ledger) }
+    // Only money needs to know what a tick and a lot are worth.
+    if !columns.contains(.ledger) { units = FlowUnits() }
+    let file = try AtomicFile(path)
+    var written = 0
+    var bytes = Array((FlowFile.header(columns, units: units) + "\n").utf8)
+    while let operation = source.next() {
+      FlowFile.write(operation, columns: columns, units: units, to: &bytes)
+      written += 1
+      if bytes.count > 1 << 16 {
+        try file.write(bytes)
+        bytes.removeAll(keepingCapacity: true)
+      }
+    }
+    try file.write(bytes)
+    try file.commit()
+    Output.note("\(written.counted("operation")) written to \(path == "-" ? "stdout" : path)")
+    if json, path != "-" { Output.result(json: ["operations": written, "file": path]) }
+  }
+
+  /// Keeps partial cancels. Resolves reused ids, since a file cannot declare them.
+  private func contentToWrite() throws -> FlowContent {
+    flowFile.reuseIds ? try flowFile.readToSend(flow, account: AccountID(account)) : try flowFile.read(flow)
+  }
+
+  // MARK: To nodes
+
+  private func send() async throws {
+    _ = try symbol.map(parseSymbol)
+    guard let addresses = to else { throw CommandError("no address was given", advice: "--to host:port") }
+    let account = AccountID(account)
+    let content = isRandom ? nil : try flowFile.readToSend(flow, account: account, run: .random(in: 0 ... .max))
+    let units = try content?.units ?? (funded ? .funded(symbol) : FlowUnits())
+    // Ids of different runs must differ, or the book would treat the second run's orders as repeats.
+    var source =
+      content.map { FlowSource($0.operations, count: count) }
+      ?? randomSource(firstIDDefault: NodeClock.machine.nowMilliseconds << 20, count: count)
+    let accounts = try NodeConnector.checked(source.accounts(besides: account))
+    var nodes: [FlowNode] = []
+    for account in accounts {
+      let clients = try await NodeConnector.connect(toAll: addresses.addresses, account: account)
+      nodes += zip(clients, addresses.addresses).map { client, address in
+        FlowNode(name: client.welcome.nodeName, account: account, client: client) {
+          [cluster = client.clusterID] in
+          try await NodeConnector.connect(to: address, account: account, cluster: cluster)
+        }
+      }
+    }
+    let clients = nodes.prefix(addresses.addresses.count).map(\.client)
+    var settings = FlowDriver.Settings(instrument: .none, account: account)
+    let rows = content?.operations.prefix(count ?? .max) ?? []
+    let needsNoBook =
+      !rows.isEmpty && rows.allSatisfy { $0.kind.isTransfer || [.cancelAfter, .accountChange].contains($0.kind) }
+    if !needsNoBook || symbol != nil || units != FlowUnits() {
+      let record = try await instrument(units, at: clients)
+      if funded { source.fund(record.instrument, besides: account) }
+      settings.instrument = record.dot
+    }
+    if !isRandom { warnOfAccount(in: rows) }
+    await Instruments.warnOfUntradedAssets(in: rows.lazy.compactMap(\.transfer), at: clients[0])
+    settings.ratePerSecond = rate
+    settings.isPacedByTables = pace == .tables
+    settings.isCausal = causal
+    settings.onNotice = { Output.note($0) }
+    let driver = FlowDriver(nodes: nodes, settings: settings)
+    let signals = StopSignals { _ in driver.stop() }
+    let watcher = Task { await watch(driver) }
+    var taken = await driver.run(source)
+    watcher.cancel()
+    taken.tablesBehind = await driver.tablesBehind()
+    signals.cancel()
+    Output.progress("")
+    let report = await driver.verdicts(on: taken)
+    await noteTerms(of: settings.instrument, after: report, at: addresses.addresses)
+    report.tell(file: flow, json: json)
+    if !report.isGood || report.failures > 0 { throw ExitCode.notGood }
+  }
+
+  private func instrument(_ units: FlowUnits, at clients: [RialtoClient]) async throws -> InstrumentRecord {
+    let wanted = try units.instrument(symbol)
+    if !isRandom, symbol == nil, units.funding == nil {
+      Output.warning("no --symbol was given, so \(wanted.symbol) is assumed")
+    }
+    let record = try await Instruments.findOrDefine(wanted, at: clients, isImplicit: true)
+    if !funded {
+      try units.check(record.instrument)
+    } else if record.instrument.funding == nil {
+      throw CommandError("\(wanted.symbol) is not funded", advice: "name another --symbol; nothing was sent")
+    }
+    return record
+  }
+
+  /// Names the instrument's steps and bands, if they have caused a rejection.
+  private func noteTerms(of instrument: Dot, after report: FlowReport, at addresses: [Address]) async {
+    guard RejectCause.allCases.contains(where: { $0.isOfTradingTerms && report.total.rejections.reasons[$0] > 0 }),
+      let client = try? await NodeConnector.connect(toAny: addresses, account: AccountID(account))
+    else { return }
+    let listing = try? await client.listings(level: .tentative).first { $0.dot == instrument }
+    await client.close()
+    guard let listing, !listing.terms.isDefault else { return }
+    Output.note("\(listing.instrument.symbol) now has: \(listing.stepsAndBands.joined(separator: ", "))")
+  }
+
+  private func warnOfAccount(in rows: ArraySlice<FlowOperation>) {
+    switch (rows.first { $0.account == nil && !$0.kind.isChange }, givenAccount) {
+    case (let row?, nil): Output.warning("line \(row.line) names no account, so account \(account) is assumed")
+    case (nil, _?): Output.warning("--account has no effect on rows that name their account, as all of these do")
+    case (nil, nil), (_?, _?): break
+    }
+  }
+
+  private func watch(_ driver: FlowDriver) async {
+    let limit = seconds ?? (isRandom && count == nil ? Self.secondsDefault : .max)
+    var second = 0
+    var last = 0
+    while second < limit {
+      do { try await Task.sleep(for: .seconds(1)) } catch { return }
+      second += 1
+      let accepted = driver.counts().reduce(0) { $0 + $1.counts.accepted }
+      let line = "\(second) s  \(accepted.grouped) taken  \((accepted - last).short)/s"
+      if Output.isTerminal { Output.progress(line) } else { Output.note(line) }
+      last = accepted
+    }
+    driver.stop()
+  }
+}

@@ -1,0 +1,162 @@
+import ArgumentParser
+import CommandSupport
+import Formats
+import Inspect
+import RialtoClient
+
+extension FundsCommand {
+  private static let rules = """
+    An --id takes effect once, for ever, and its first outcome stands, a rejection too. So after any doubt, run the \
+    same command again, on any node. The command waits until the outcome is final.
+    """
+  private static let exitCodes = """
+    Exit codes: 0 the money has moved, now or the first time; 1 rejected, refused, or the outcome is not known; 2 \
+    error, and nothing was sent.
+    """
+
+  struct Deposit: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      commandName: "deposit", abstract: "Credit money from outside to an account.",
+      discussion: """
+        \(rules) All deposits and withdrawals share one set of ids. A secure cluster asks for an admin key. \
+        Here --account is required: it has no default.
+
+        Example:
+          rialto funds deposit 1000 USD --account 7 --id d1
+
+        \(exitCodes)
+        """)
+    @OptionGroup var options: TransferOptions
+
+    func validate() throws { try options.requireAccount() }
+
+    func run() async throws { try await options.send(.deposit) }
+  }
+
+  struct Withdraw: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      commandName: "withdraw", abstract: "Take free money out of an account.",
+      discussion: """
+        \(rules) All deposits and withdrawals share one set of ids. A secure cluster asks for an admin key. \
+        Here --account is required: it has no default.
+
+        Example:
+          rialto funds withdraw 250 USD --account 7 --id w1
+
+        \(exitCodes)
+        """)
+    @OptionGroup var options: TransferOptions
+    @Flag(help: "Book a lost withdrawal that was paid out; see `rialto funds reconcile`.") var paidOut =
+      false
+
+    func validate() throws { try options.requireAccount() }
+
+    func run() async throws { try await options.send(.withdrawal, isPaidOut: paidOut) }
+  }
+
+  struct Pay: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      commandName: "transfer", abstract: "Pay free money to another account.",
+      discussion: """
+        \(rules) Each paying account has its own set of ids.
+
+        Example:
+          rialto funds transfer 50 USD --account 7 --to-account 8 --id t1
+
+        \(exitCodes)
+        """)
+    @Option(help: ArgumentHelp("Account that receives the money.", valueName: "account")) var toAccount: UInt64
+    @OptionGroup var options: TransferOptions
+
+    func validate() throws {
+      guard toAccount != options.nodes.account else {
+        throw ValidationError("Account \(toAccount) cannot pay itself: --account pays, and --to-account receives.")
+      }
+    }
+
+    func run() async throws { try await options.send(.payment(to: AccountID(toAccount))) }
+  }
+}
+
+struct TransferOptions: ParsableArguments, ReviewsOptions {
+  @Argument(help: "How much: a decimal above 0, with at most 18 decimals.") var amount: String
+  @Argument(help: "Of what, such as USD.") var asset: String
+  @Option(help: "Your own id for the transfer: 1 to \(Limits.clientOrderIDBytesMax) bytes.") var id: String
+  @OptionGroup var final: FinalOptions<OneAccount>
+
+  var nodes: NodeOptions<OneAccount> { final.nodes }
+
+  /// An admin moves the money of others, so its own account is no sensible default.
+  func requireAccount() throws {
+    guard nodes.givenAccount != nil else { throw ValidationError("Name the account with --account.") }
+  }
+
+  func send(_ kind: Transfer.Kind, isPaidOut: Bool = false) async throws {
+    let transfer = Transfer(
+      kind, try parseAmount(amount, "amount", mayBeZero: false), try parseAsset(asset),
+      account: AccountID(nodes.account), id: try parseTransferID(id))
+    let client = try await nodes.connectToAny()
+    await Instruments.warnOfUntradedAssets(in: [transfer], at: client)
+    if isPaidOut { try await client.bookPaidOutWithdrawals() }
+    let outcome: TransferOutcome
+    do throws(ClientError) {
+      outcome = try await client.transfer(transfer, timeoutMilliseconds: final.timeout.milliseconds)
+    } catch {
+      if final.json { Output.result(json(transfer, nil, state: error.isRefusal ? "refused" : "unknown").text) }
+      throw final.failure(
+        error, retry: "Run the same command again, with the same --id \(id.quotedForShell): an id counts once.")
+    }
+    await client.close()
+    Output.result(
+      asJSON: final.json, json(transfer, outcome, state: outcome.rejectCause == nil ? "done" : "rejected"),
+      [line(transfer, outcome)])
+    guard let reason = outcome.rejectCause else { return }
+    guard !outcome.isRepeat else {
+      throw ExitCode.notGood("the first attempt was rejected, and that stands", advice: "Try again with a new --id.")
+    }
+    throw explained(reason, transfer, first: outcome.record)
+  }
+
+  private func json(_ transfer: Transfer, _ outcome: TransferOutcome?, state: String) -> JSONLine {
+    let record = outcome?.record
+    let own = record?.transfer == transfer ? record : nil
+    var line = transfer.json(state: state, reason: outcome?.rejectCause, record: own)
+    line.add("repeated", outcome?.isRepeat ?? false)
+    line.add("id_taken_by", own == nil ? record?.json : nil)
+    return line
+  }
+
+  private func line(_ transfer: Transfer, _ outcome: TransferOutcome) -> String {
+    let state = LedgerText.state(outcome.rejectCause)
+    guard outcome.isRepeat, let first = outcome.record else {
+      return "\(transfer.id)  \(transfer.text): \(state), final"
+    }
+    return
+      "\(transfer.id)  \(transfer.text): a repeat, which changed nothing; \(state) at \(EntryText.time(first.stamp))"
+  }
+
+  private func explained(_ reason: RejectCause, _ transfer: Transfer, first: TransferRecord?) -> ExitCode {
+    if reason == .duplicateID, let first {
+      return .notGood(
+        "the id \(transfer.id) belongs to another transfer: \(first.transfer.text), at \(EntryText.time(first.stamp))",
+        advice: "Nothing has moved. Give this transfer a new --id.")
+    }
+    let why = reason.explanation(account: transfer.account)
+    let advice = [why?.advice, first == nil ? nil : "This id stays rejected: try again with a new --id."]
+    return .notGood(why?.message ?? "rejected: \(reason)", advice: advice.compactMap { $0 }.joined(separator: " "))
+  }
+
+  func review(_ options: inout OptionReview) {
+    options.namesAccount(of: nodes)
+  }
+}
+
+func parseTransferID(_ text: String) throws -> TransferID {
+  guard let id = TransferID(text), !id.isNone else {
+    throw CommandError(
+      "'\(text)' is not a valid transfer id",
+      advice: "use 1 to \(Limits.clientOrderIDBytesMax) bytes. Do not cut a longer id, since two could become one; "
+        + "hash it: printf %s ID | sha256sum | cut -c1-32")
+  }
+  return id
+}

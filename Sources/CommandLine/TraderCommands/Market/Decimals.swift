@@ -1,0 +1,52 @@
+import CommandSupport
+import OrderBook
+import Primitives
+
+/// Why a decimal on the command line is not a price or quantity of an instrument.
+enum GridError: Error, Hashable, CustomStringConvertible {
+  case malformed(String)
+  /// Between two multiples of the increment.
+  case offGrid(String, increment: String)
+  case outOfRange(String, max: String)
+
+  var description: String {
+    switch self {
+    case .malformed(let text): "'\(text)' is not a decimal number such as 0.5 or 64250.25"
+    case .offGrid(let text, let increment): "\(text) is not a multiple of \(increment)"
+    case .outOfRange(let text, let max): "\(text) is out of range; it must be above 0 and at most \(max)"
+    }
+  }
+}
+
+/// Exact conversion between decimals, which people write, and ticks or lots, which the book holds.
+extension Increment {
+  /// How many increments `text` is: digits, perhaps with a point among them; nothing is rounded.
+  /// - Parameter max: the largest count allowed; the smallest is 1.
+  func count(of text: String, max: Int64) throws(GridError) -> Int64 {
+    guard let number = DecimalText(text), number.isPlain else { throw .malformed(text) }
+    let offGrid = GridError.offGrid(text, increment: decimal(Int64(1)))
+    guard let units = number.units(decimals: Int(scale)) else {
+      throw number.significand != nil && number.decimals > scale ? offGrid : .outOfRange(text, max: decimal(max))
+    }
+    let (count, rest) = units.quotientAndRemainder(dividingBy: UInt128(mantissa))
+    guard rest == 0 else { throw offGrid }
+    guard count > 0, count <= min(max, 1 << 62) else { throw .outOfRange(text, max: decimal(max)) }
+    return Int64(count)
+  }
+}
+
+/// The prices and quantities of options. An error begins with the option's `name`.
+extension Instrument {
+  func ticks(_ text: String?, _ name: String) throws -> Int64? { try count(text, name, tick, Limits.priceTicksMax) }
+  func lots(_ text: String?, _ name: String) throws -> Int64? { try count(text, name, lot, Limits.quantityLotsMax) }
+
+  private func count(_ text: String?, _ name: String, _ increment: Increment, _ max: Int64) throws -> Int64? {
+    guard let text else { return nil }
+    do throws(GridError) {
+      if NegativeNumbers.contain(text) { throw .outOfRange("-\(text.dropFirst())", max: increment.decimal(max)) }
+      return try increment.count(of: text, max: max)
+    } catch {
+      throw CommandError("\(name): \(error)")
+    }
+  }
+}

@@ -1,0 +1,183 @@
+import ArgumentParser
+import CommandSupport
+import Formats
+import Reports
+import RialtoClient
+
+package struct InstrumentCommand: AsyncParsableCommand {
+  package static let configuration = CommandConfiguration(
+    commandName: "instrument", abstract: "Define, change or list instruments.",
+    subcommands: [Define.self, Change.self, List.self])
+
+  package init() {}
+
+  struct Define: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      commandName: "define", abstract: "Define an instrument; the first definition of a symbol wins.",
+      discussion: """
+        The orders of a --funded instrument must be covered by the account's balance; see `rialto funds`. Its fees \
+        and its minimum are 0 unless you give them. A fee is taken from what an order receives: the rate times that \
+        amount, to 18 decimals. `rialto instrument set` adds price bands, and steps above tick and lot.
+
+        Examples:
+          rialto instrument define ETH-USD --tick 0.01 --lot 0.0001
+          rialto instrument define BTC-USD --funded --maker-fee 0.001 \\
+            --taker-fee 0.002 --min-notional 5
+
+        Exit codes: 0 it is defined like this, now or before; 1 it is defined differently; 2 error.
+        """)
+    @Argument(help: "1 to 16 of A-Z 0-9 - . _ /") var symbol: String
+    @Option(help: "Unit of all prices, in the quote currency.") var tick = "0.01"
+    @Option(help: "Unit of all quantities, in the base currency.") var lot = "0.00000001"
+    @Flag(help: "Check and settle its orders in the ledger.") var funded = false
+    @Option(help: ArgumentHelp("The asset that is traded. (default: BTC for BTC-USD)", valueName: "asset"))
+    var base: String?
+    @Option(help: ArgumentHelp("The asset that pays for it. (default: USD for BTC-USD)", valueName: "asset"))
+    var quote: String?
+    @OptionGroup var terms: TermsOptions
+    @OptionGroup(visibility: .private) var trading: TradingTermsOptions
+    @OptionGroup var nodes: NodeOptions<AllAccounts>
+    @Flag(help: "Print the result as one JSON object on one line.") var json = false
+
+    func validate() throws {
+      guard funded || base == nil && quote == nil && terms.isEmpty else {
+        throw ValidationError("Only a funded instrument has assets, fees and a minimum: add --funded.")
+      }
+    }
+
+    func instrument() throws -> Instrument {
+      guard trading.isEmpty else {
+        throw CommandError(
+          "a definition has no status, steps or price bands",
+          advice: "define \(symbol) without them, then give them to `rialto instrument set \(symbol)`")
+      }
+      var instrument = Instrument(
+        symbol: try parseSymbol(symbol), tick: try InstrumentCommand.increment(tick, "--tick"),
+        lot: try InstrumentCommand.increment(lot, "--lot"))
+      guard funded else { return instrument }
+      instrument.funding = try Funding(
+        for: instrument.symbol, base: base, quote: quote, advice: "name them with --base and --quote")
+      var listing = Listing(dot: .none, instrument: instrument)
+      listing.apply(try terms.parsed())
+      if !instrument.isValid, let error = RejectCause.invalidInstrument.explanation(account: .fees) { throw error }
+      return listing.instrument
+    }
+
+    func run() async throws {
+      let wanted = try instrument()
+      let client = try await nodes.connectToAny()
+      _ = try await Instruments.findOrDefine(wanted, at: [client])
+      let listing = try await Instruments.listing(symbol, at: client)
+      await client.close()
+      Output.result(json ? listing.json.text : listing.line)
+      if listing.instrument != wanted {
+        Output.note("\(wanted.symbol) is already defined differently; the first definition stays")
+        if funded { Output.note("`rialto instrument set` changes fees and minimum, or delists it to free its symbol") }
+        throw ExitCode.notGood
+      }
+      if let warning = listing.instrument.roundedFeesWarning { Output.note(warning) }
+    }
+  }
+
+  struct Change: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      commandName: "set", abstract: "Change an instrument's status, fees, steps or bands.",
+      discussion: """
+        While it is cancel-only, orders can be cancelled or reduced, and nothing trades. While it is post-only, \
+        orders may rest, and one that would trade is rejected. Delisting cannot be undone: it cancels all orders and \
+        frees the symbol. New fees apply to all later fills, of open orders too. The command waits until the change \
+        is final.
+
+        A step is a multiple of the tick or lot. A band's bound is a factor of the last trade's price, or none; before \
+        the first trade it binds nothing. The book rejects a limit price outside its band, and cancels an incoming \
+        order before it fills outside. Resting orders stay as they are. The command warns if the new terms keep \
+        the market from trading.
+
+        An instrument that was defined before all nodes had exact fees rounds each fee up: a buyer's to a lot, a \
+        seller's to tick × lot. --fees exact ends that, and cannot be undone.
+
+        Examples:
+          rialto instrument set BTC-USD --status cancel-only
+          rialto instrument set BTC-USD --taker-fee 0.0015 --min-notional 10
+          rialto instrument set BTC-USD --fees exact
+          rialto instrument set BTC-USD --price-band 0.05 --limit-bid-down none
+          rialto instrument set BTC-USD --price-step 0.5 --quantity-step 0.001
+
+        Exit codes: 0 changed; 1 rejected, refused, or the outcome is not known; 2 error.
+        """)
+    @Argument(help: "The instrument.") var symbol: String
+    @OptionGroup var trading: TradingTermsOptions
+    @Option(help: "Round fees only to 18 decimals from now on.") var fees: FeeRounding?
+    @OptionGroup var terms: TermsOptions
+    @OptionGroup var final: FinalOptions<AllAccounts>
+
+    func validate() throws {
+      guard !trading.isEmpty || fees != nil || !terms.isEmpty else {
+        throw ValidationError(
+          "Give a new --status, --maker-fee, --taker-fee, --fees or --min-notional, a step or a band.")
+      }
+      guard terms.makerFee != nil || terms.takerFee != nil else { return }
+      // The admin's own account, or the venue's, may only say who acts.
+      if let account = final.nodes.givenAccount, ![.fees, NodeConnector.ownAccount].contains(AccountID(account)) {
+        throw ValidationError(
+          "This would change \(symbol) for all accounts, not only for \(account): leave --account out. "
+            + "`rialto account set` gives one account its own fees.")
+      }
+    }
+
+    func run() async throws {
+      var change = try terms.parsed()
+      let client = try await final.nodes.connectToAny()
+      var listing = try await Instruments.listing(symbol, at: client)
+      (change.instrument, change.tradingStatus, change.makesFeesExact) = (listing.dot, trading.status, fees == .exact)
+      change.terms = try trading.parsed(for: listing.instrument)
+      let outcome = try await final.outcome(check: "instrument list --all") {
+        try await client.execute(.change(change), timeoutMilliseconds: $0)
+      }
+      var warnings: [String] = []
+      if outcome.rejectCause == nil {
+        listing.apply(change)
+        warnings = await MarketReview.warnings(after: change, of: listing, at: client) { "--" + $0.word }
+      }
+      await client.close()
+      var line = listing.json
+      line.add("reason", outcome.rejectCause.map { "\($0)" })
+      line.add("warnings", warnings)
+      Output.result(asJSON: final.json, line, [listing.line])
+      warnings.forEach(Output.warning)
+      if let reason = outcome.rejectCause {
+        Output.errorLine(reason.explanation(account: client.account) ?? CommandError("rejected: \(reason)"))
+        throw ExitCode.notGood
+      }
+      if change.makerFee ?? change.takerFee != nil, let warning = listing.instrument.roundedFeesWarning {
+        Output.note(warning)
+      }
+    }
+  }
+
+  struct List: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      commandName: "list", abstract: "List the instruments with their status and terms.")
+    @Flag(help: "List delisted instruments, too.") var all = false
+    @OptionGroup var nodes: NodeOptions<AllAccounts>
+    @Flag(help: "Print the result as one JSON object on one line.") var json = false
+
+    func run() async throws {
+      let client = try await nodes.connectToRead()
+      let known = try await client.listings(level: .tentative)
+      await client.close()
+      let listings = known.filter { all || $0.status != .delisted }
+      Output.result(asJSON: json, JSONLine(["instruments": listings.map(\.json)]), listings.map(\.line))
+      guard !json, listings.isEmpty else { return }
+      Output.note(
+        known.isEmpty ? "none is defined; see `rialto instrument define --help`" : "all are delisted; see --all")
+    }
+  }
+
+  static func increment(_ text: String, _ option: String) throws -> Increment {
+    guard let increment = DecimalText(String(text.trimmingPrefix("+")))?.increment else {
+      throw CommandError("\(option) \(text) is not a positive decimal with at most \(Increment.scaleMax) decimals")
+    }
+    return increment
+  }
+}

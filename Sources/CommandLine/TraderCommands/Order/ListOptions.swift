@@ -1,0 +1,70 @@
+import ArgumentParser
+import CommandSupport
+import RialtoClient
+
+/// The options and the steps that all commands share that place a list.
+struct ListOptions: ParsableArguments {
+  @Option(help: "Self-trade prevention mode of all its orders. (default: none)") var stp: SelfTradePrevention?
+  @Option(help: "Your own id for the list; the list takes effect once, however often it is sent.") var clientID: String?
+  @OptionGroup var submission: SubmissionOptions
+
+  /// A limit order of the list, still without a price.
+  func order(_ record: InstrumentRecord, _ account: AccountID, _ side: Side, lots: Int64) -> Order {
+    Order(
+      instrument: record.dot, account: account, side: side, priceTicks: 0, quantityLots: lots,
+      selfTradePrevention: stp ?? .none)
+  }
+
+  /// Places a list, and prints its immediate result.
+  /// - Throws: `ExitCode.notGood` as `SubmissionOptions.submit` does, and if the book has refused its exits already.
+  func place(in symbol: String?, _ make: (InstrumentRecord, AccountID) throws -> OrderList) async throws {
+    let id = try clientID.map(parseClientID) ?? .none
+    let client = try await submission.nodes.connectToAny()
+    let listing = try await Instruments.listing(symbol, at: client)
+    if listing.instrument.funding != nil, let assumption = submission.nodes.assumption { Output.warning(assumption) }
+    var list = try make(listing.record, client.account)
+    list.clientID = id
+    if !id.isNone { list.clientTimeMilliseconds = try await client.clock().nowMilliseconds }
+    // Before the entry changes the balances.
+    let warnings = await ExitReview(list, listing)?.warnings(at: client) ?? []
+
+    var told = try await Submission.follow(client.submit(list), at: client, waitingFor: submission.waitFinal)
+    var shown = ShownList(dot: told.repeated ?? told.dot, kind: list.kind, clientID: id)
+    // The list is placed, so a failed read must not end the command before it has printed the id.
+    do {
+      try await shown.readOrders(at: client, told.isFinal ? .final : .tentative)
+    } catch {
+      Output.note("its orders are not shown: \(error)")
+    }
+    let found = shown.orders.map(\.detail)
+    if told.repeated != nil { told.first = found.first { !$0.status.isTerminal } ?? found.last }
+    told.warnOfStops(in: found, asked: list.orders, lot: listing.instrument.lot)
+    await shown.lookUpRates(in: listing.instrument, at: client)
+    tell(told, shown)
+
+    // The last exit is the stop-loss, if there is one. It may stand although the book has refused the target.
+    let refused = found.last?.cancelCause.flatMap { $0.isOfRelease ? $0 : nil }
+    if told.isGood, told.repeated == nil { warnings.forEach(Output.warning) }
+    if let text = refused?.explanation {
+      Output.errorLine(
+        CommandError(
+          "the entry is filled, and nothing protects it: \(text)",
+          advice: "Place the exits with `rialto order oco` or `rialto order place`; do not repeat the entry."))
+    }
+    let advice = OrderAdvice(listing: listing, list: list, client: client)
+    var timed = list.orders[0]
+    timed.clientTimeMilliseconds = list.clientTimeMilliseconds
+    try await submission.finish(told, timed, at: client, advice: advice)
+    if refused != nil { throw ExitCode.notGood }
+  }
+
+  private func tell(_ told: Submission, _ shown: ShownList) {
+    var line = told.json
+    line.add("list", shown.dot.description)
+    line.add("kind", shown.kind.description)
+    line.add("orders", shown.orders.map(\.json))
+    let state = told.update?.state == .done ? "placed" : told.stateWord
+    let orders = told.isGood ? shown.orderLines(withFills: true) : []
+    Output.result(asJSON: submission.json, line, ["\(told.dot)  \(shown.kind) \(state), \(told.finalityWord)"] + orders)
+  }
+}

@@ -1,0 +1,149 @@
+import ArgumentParser
+import CommandSupport
+import RialtoClient
+
+package struct OrderCommand: AsyncParsableCommand {
+  package static let configuration = CommandConfiguration(
+    commandName: "order", abstract: "Place, amend, cancel and show orders and order lists.",
+    subcommands: [
+      OrderPlaceCommand.self, OrderOCOCommand.self, OrderBracketCommand.self, OrderCancelCommand.self,
+      OrderAmendCommand.self, OrderCancelAllCommand.self, OrderCancelAfterCommand.self, OrderShowCommand.self,
+    ])
+
+  package init() {}
+}
+
+extension Side: ExpressibleByArgument {
+  public init?(argument: String) {
+    switch argument.lowercased() {
+    case "buy", "b": self = .buy
+    case "sell", "s": self = .sell
+    default: return nil
+    }
+  }
+
+  public static var allValueStrings: [String] { ["buy", "sell"] }
+}
+
+extension TimeInForce: WordArgument {
+  package var meaning: String? {
+    switch self {
+    case .goodTillCancel: "rests until it is filled or cancelled"
+    case .immediateOrCancel: "any part that does not trade at once is cancelled"
+    case .fillOrKill: "fills completely at once, or not at all"
+    case .goodTillDate: "rests until --expire at the latest"
+    }
+  }
+}
+
+extension SelfTradePrevention: WordArgument {
+  package var meaning: String? {
+    switch self {
+    case .none: "they trade"
+    case .cancelNewest: "the incoming order is cancelled"
+    case .cancelOldest: "the resting order is cancelled"
+    case .cancelBoth: "both are cancelled"
+    case .decrement: "both lose the smaller quantity, without a trade"
+    }
+  }
+}
+
+struct OrderReferenceOptions: ParsableArguments {
+  @Argument(help: ArgumentHelp("Order id, as 'place' printed it: 2-1841.", valueName: "order")) var order: String?
+  @Option(help: "The client order id instead of the order id.") var clientID: String?
+
+  func required() throws -> OrderReference {
+    if let reference = try reference() { return reference }
+    throw CommandError("no order was named", advice: "give an order id, or --client-id")
+  }
+
+  func reference() throws -> OrderReference? {
+    switch (order, clientID) {
+    case (nil, nil): return nil
+    case (let order?, nil):
+      guard let dot = Dot(order) else {
+        throw CommandError("'\(order)' is not an order id such as 2-1841", advice: "for your own id, use --client-id")
+      }
+      return .dot(dot)
+    case (nil, let id?):
+      return .client(try parseClientID(id))
+    case (_?, _?):
+      throw CommandError("both an order id and --client-id were given", advice: "name the order by one of them")
+    }
+  }
+}
+
+func parseClientID(_ text: String) throws -> ClientOrderID {
+  guard let id = ClientOrderID(text), !id.isNone else {
+    throw CommandError(
+      "'\(text)' is not a valid client order id", advice: "use 1 to \(Limits.clientOrderIDBytesMax) bytes")
+  }
+  return id
+}
+
+// MARK: Cancel
+
+struct OrderCancelCommand: AsyncParsableCommand, ReviewsOptions {
+  static let configuration = CommandConfiguration(
+    commandName: "cancel", abstract: "Cancel an order, or a list.",
+    discussion: """
+      Only the account that placed an order may cancel it. A cancel can reach a node before its order does. So a node \
+      accepts a cancel for an unknown order id, and cancels the order when it arrives. For an unknown client order id \
+      this needs --in-advance, because a later order may reuse the id.
+
+      A list is named like an order, by its id or its client id. A cancel of one of its orders cancels all of them.
+
+      Examples:
+        rialto order cancel 2-1841 --to 127.0.0.1:7001
+        rialto order cancel --client-id my-order-7 --to 127.0.0.1:7001
+
+      Exit codes: 0 cancelled, or will be cancelled on arrival; 1 rejected (the order had ended), refused, unknown \
+      client order id, or not final in time with --wait-final; 2 error.
+      """)
+
+  @OptionGroup var target: OrderReferenceOptions
+  @Flag(help: "If the client order id is still unknown, cancel the order when it arrives.")
+  var inAdvance = false
+  @OptionGroup var submission: SubmissionOptions
+
+  func review(_ options: inout OptionReview) {
+    options.ignores("in-advance", if: target.order != nil, "with an order id, whose cancel always waits for it")
+    if target.clientID != nil { options.namesAccount(of: submission.nodes) }
+  }
+
+  func run() async throws {
+    let reference = try target.required()
+    let client = try await submission.nodes.connectToAny()
+    var answer = try await askForOrderOrList(reference, at: client)
+    // Only the book can tell whether the id is a list's. With a stamp, it rejects an unknown one.
+    let isBlind = answer.mayBeList && !inAdvance
+    if answer.order == nil, !inAdvance, !isBlind, case .client = reference {
+      try await answer.confirm(reference, at: client)
+      // A later order may reuse the id, so leave no cancel waiting for it.
+      if answer.order == nil { throw answer.explained() }
+    }
+    // With its stamp, so that the cancel comes after the order everywhere. A node that knows an order knows its list.
+    let stamp = answer.order?.stamp ?? (isBlind ? max(client.welcome.stamp, Stamp(1)) : .zero)
+    let cancel = Cancel(account: client.account, target: reference, targetStamp: stamp)
+    try await submission.submit(.cancel(cancel), to: client) { told in
+      // Meanwhile it may have come.
+      if answer.order == nil, try await !client.warnIfStale(askingMajority: true) {
+        answer = try await askForOrderOrList(reference, at: client)
+      }
+      let name = answer.dot?.description ?? target.order ?? target.clientID ?? ""
+      let list = answer.order.flatMap(ShownList.init(of:))
+      guard submission.json else {
+        let isAhead = answer.order == nil && !isBlind && told.isGood
+        let outcome = isAhead ? "\(answer.text); it is cancelled if it arrives" : "cancel \(told.stateWord)"
+        Output.result("\(name)  \(outcome), \(told.finalityWord)")
+        if let list, told.isGood { Output.note("this cancels every open order of list \(list.name)") }
+        return
+      }
+      var line = told.json
+      line.add("order", name)
+      line.add("known", answer.order != nil || isBlind && told.isGood)
+      line.add(present: ["list": list?.dot.description])
+      Output.result(line.text)
+    }
+  }
+}

@@ -1,0 +1,195 @@
+import ArgumentParser
+import CommandSupport
+import Formats
+import RialtoClient
+
+/// Options of the commands that submit an entry: the nodes, how long to wait, and the output format.
+struct SubmissionOptions: ParsableArguments {
+  @Option(
+    help: ArgumentHelp("Wait up to this long, such as 2s, for the result to become final.", valueName: "time"),
+    transform: TimeSpan.wait)
+  var waitFinal: TimeSpan?
+  @Flag(help: "Print the result as one JSON object on one line.") var json = false
+  @OptionGroup var nodes: NodeOptions<OneAccount>
+
+  func validate() throws { try ReadOptions.check(waitFinal, "--wait-final") }
+
+  /// Submits a command, and closes the connection once `tell` has printed the result.
+  /// - Parameter advice: for an order or an amend.
+  /// - Throws: `ExitCode.notGood` if it was rejected or refused, or is not final in time.
+  func submit(
+    _ command: EngineCommand, to client: RialtoClient, advice: OrderAdvice? = nil,
+    _ tell: (inout Submission) async throws -> Void
+  ) async throws {
+    var told = try await Submission.submit(command, to: client, waitingFor: waitFinal)
+    try await tell(&told)
+    let order: Order? = if case .order(let order) = command { order } else { nil }
+    try await finish(told, order, at: client, advice: advice)
+  }
+
+  /// Explains a result that is not good, and closes the connection.
+  /// - Parameter order: has the client time of the submitted order or list.
+  /// - Throws: as `submit`.
+  func finish(_ told: Submission, _ order: Order?, at client: RialtoClient, advice: OrderAdvice?) async throws {
+    told.explainIfTentative(waitFinal)
+    told.warnings.forEach(Output.warning)
+    if let order, let reason = told.update?.rejectCause,
+      let cause = ClockDifference.words(reason, of: order, stamp: told.stamp)
+    {
+      Output.errorLine("rejected: \(cause)")
+    }
+    if let cause = told.update?.rejectCause,
+      let error = await advice?.explanation(of: cause) ?? cause.explanation(account: client.account)
+    {
+      Output.errorLine(error)
+    }
+    if let cause = told.update?.cancelCause, let text = await advice?.explanation(of: cause) {
+      Output.note("cancelled: \(text)")
+    }
+    await client.close()
+    if !told.isGood || told.isLate(waitFinal) { throw ExitCode.notGood }
+  }
+}
+
+/// A node's answer to one command, with the updates that followed it.
+struct Submission {
+  var dot: Dot
+  var stamp: Stamp
+  /// The first update beyond pending, or the last one before the wait ended; nil if none came in time.
+  var update: OrderUpdate?
+  var fills: [OrderFill] = []
+  /// The connection ended before enough was said.
+  var isCutOff = false
+  /// The original order if this one is a repeat; for a list, one of its orders, an open one if there is any.
+  var first: OrderDetail?
+  /// One for each stop that the account lacks after this command.
+  private(set) var warnings: [String] = []
+
+  private static let updateMillisecondsMax = 2_000
+
+  /// - Parameter wait: how long to wait for a final update; with nil, the first update is enough.
+  static func submit(
+    _ command: EngineCommand, to client: RialtoClient, waitingFor wait: TimeSpan? = nil
+  ) async throws -> Submission {
+    var submission = try await follow(client.submit([command]).first, at: client, waitingFor: wait)
+    if let repeated = submission.repeated { submission.first = try? await client.order(.dot(repeated)) }
+    return submission
+  }
+
+  /// Waits for the updates of an entry that has been submitted.
+  static func follow(
+    _ outcome: Outcome?, at client: RialtoClient, waitingFor wait: TimeSpan?
+  ) async throws -> Submission {
+    switch outcome {
+    case .accepted(let acceptance)?:
+      var submission = Submission(dot: acceptance.dot, stamp: acceptance.stamp)
+      await submission.follow(client, wait)
+      return submission
+    case .refused(let refusal)?:
+      throw ExitCode.notGood("the node refused: \(refusal)")
+    case .unknown(let error)?: throw error
+    case nil: throw CommandError("the node did not answer")
+    }
+  }
+
+  /// Takes what the node says of the entry, until it is enough or the time is up.
+  private mutating func follow(_ client: RialtoClient, _ wait: TimeSpan?) async {
+    let dot = dot
+    let milliseconds = wait.map { Int($0.milliseconds) } ?? Self.updateMillisecondsMax
+    // Both end up here: what was said, and the end of the wait.
+    let (words, told) = AsyncStream<OrderUpdate?>.makeStream()
+    let reader = Task {
+      for await update in client.updates where update.entry == dot { told.yield(update) }
+      told.finish()
+    }
+    let clock = Task {
+      try? await Task.sleep(for: .milliseconds(milliseconds))
+      told.yield(nil)
+    }
+    defer {
+      reader.cancel()
+      clock.cancel()
+    }
+    for await word in words {
+      guard let word else { return }
+      fills = fills.prefix(Int(clamping: word.fillsStanding)) + word.newFills
+      update = word
+      if wait == nil ? word.state != .pending : word.flags.contains(.final) { return }
+    }
+    isCutOff = true
+  }
+
+  /// Warns of the stops among the orders that have ended or shrunk.
+  mutating func warnOfStops(in found: [OrderDetail], asked: [Order] = [], lot: Increment) {
+    guard isGood else { return }
+    for stop in MissingStop.all(in: found, asked: asked, isRepeat: repeated != nil && !asked.isEmpty) {
+      warnings.append(stop.text(naming: "\(stop.order.dot)", ending: ShownOrder(stop.order, nil).status, lot: lot))
+    }
+  }
+
+  /// The same for orders that have yet to be read.
+  mutating func warnOfStops(among orders: [Dot], asked: [Order] = [], lot: Increment, at client: RialtoClient) async {
+    var found: [OrderDetail] = []
+    for dot in orders where isGood {
+      do {
+        found.append(try await client.order(.dot(dot)))
+      } catch {
+        warnings.append("cannot check that \(dot) is open: \(error)")
+      }
+    }
+    warnOfStops(in: found, asked: asked, lot: lot)
+  }
+
+  var isFinal: Bool { update?.flags.contains(.final) ?? false }
+
+  /// Whether the wait for a final update timed out.
+  func isLate(_ wait: TimeSpan?) -> Bool { wait != nil && !isFinal }
+
+  var finalityWord: String { isFinal ? "final" : "tentative" }
+
+  func explainIfTentative(_ wait: TimeSpan?) {
+    guard let wait, isLate(wait) else { return }
+    if isCutOff {
+      Output.errorLine(
+        "the connection to the node was lost while waiting: the order was accepted and may become final; "
+          + "ask any node for it with `rialto order show`")
+      return
+    }
+    Output.errorLine(
+      "not final after \(wait): it was accepted and may become final later; "
+        + "check with `rialto status` that a majority of the members is connected")
+  }
+
+  /// The order that this one only repeats: same client order id, same content.
+  var repeated: Dot? { update.flatMap { $0.rejectCause == .repeated && !$0.other.isNone ? $0.other : nil } }
+
+  /// A repeat succeeds unless the original order was rejected.
+  var isGood: Bool { update?.state != .rejected || repeated != nil && first?.status != .rejected }
+
+  var reasonWord: String? {
+    if let reason = update?.rejectCause { return "\(reason)" }
+    return update?.cancelCause.map { "\($0)" }
+  }
+
+  var stateWord: String {
+    if let repeated {
+      if let first, first.status == .cancelled || first.status == .expired {
+        return "repeats \(repeated), which has ended: \(ShownOrder(first, nil).status)"
+      }
+      guard let first, first.status == .rejected else { return "repeats \(repeated), which stands" }
+      return "repeats \(repeated), which was rejected" + (first.rejectCause.map { " (\($0))" } ?? "")
+    }
+    let state = update.map { "\($0.state)" } ?? "\(EntryState.pending)"
+    return reasonWord.map { "\(state) (\($0))" } ?? state
+  }
+
+  var json: JSONLine {
+    var line = JSONLine([
+      "id": dot.description, "stamp": stamp.description,
+      "state": update.map { "\($0.state)" } ?? "\(EntryState.pending)", "reason": reasonWord,
+      "repeats": repeated?.description, "final": isFinal,
+    ])
+    if !warnings.isEmpty { line.add("warnings", warnings) }
+    return line
+  }
+}

@@ -1,2 +1,0 @@
-// Nearly every command prints JSON.
-@_exported import Formats
