@@ -1,5 +1,5 @@
 # For `promtool test rules`: the alerts whose causes take a real cluster too long.
-rule_files: [../../docs/monitoring/alerts.yml]
+rule_files: [../../../docs/monitoring/alerts.yml]
 evaluation_interval: 10s
 tests:
   - name: a member that does not write fires, but not one that restarts or is missing

@@ -1,5 +1,5 @@
 # For `promtool test rules`: an alert that takes a day, in longer steps.
-rule_files: [../../docs/monitoring/alerts.yml]
+rule_files: [../../../docs/monitoring/alerts.yml]
 evaluation_interval: 5m
 tests:
   - name: the newest backup counts, also if its node is gone
