@@ -2,33 +2,35 @@ import Foundation
 import TestSupport
 import Testing
 
-/// The inputs that fuzzing has kept, without a fuzzer: each decoder over each of its files.
+/// The inputs that fuzzing has kept, without a fuzzer: each decoder over each of its inputs.
 ///
 /// The checks are those of Scripts/fuzz.
 @Suite("Fuzz corpus")
 struct FuzzCorpusTests {
   private static let corpus = Repository.fixture("Corpus")
 
-  private static func files(in folder: URL) throws -> [URL] {
-    try FileManager.default.contentsOfDirectory(at: folder, includingPropertiesForKeys: nil)
-      .filter { !$0.lastPathComponent.hasPrefix(".") }
-      .sorted { $0.lastPathComponent < $1.lastPathComponent }
+  /// Each line of a target's file has a name or `-`, a space, and an input in base64.
+  private static func inputs(of target: String) throws -> [[UInt8]] {
+    let text = try String(contentsOf: corpus.appendingPathComponent("\(target).txt"), encoding: .utf8)
+    return try text.split(separator: "\n").map { line in
+      let bytes = Data(base64Encoded: String(line.drop { $0 != " " }.dropFirst()))
+      return [UInt8](try #require(bytes, "\(target).txt: not a name and base64: \(line)"))
+    }
   }
 
   @Test("every decoder does what it must for every kept input", arguments: FuzzTarget.all.map(\.name))
   func keeps(name: String) throws {
     let target = try #require(FuzzTarget.all.first { $0.name == name })
-    let files = try Self.files(in: Self.corpus.appendingPathComponent(name))
+    let inputs = try Self.inputs(of: name)
     var decoded = 0
-    for file in files {
-      let input = [UInt8](try Data(contentsOf: file))
+    for (line, input) in zip(1..., inputs) {
       do throws(Finding) {
         if try target.check(input) { decoded += 1 }
       } catch {
-        Issue.record("\(error): Scripts/fuzz --check \(name) Tests/Fixtures/Corpus/\(name)/\(file.lastPathComponent)")
+        Issue.record("\(error): Scripts/fuzz --check \(name) .build/fuzz/kept/\(name)/\(line)")
       }
     }
-    #expect(decoded > 0 && decoded < files.count, "\(decoded) of \(files.count) inputs decode: both kinds are needed")
+    #expect(decoded > 0 && decoded < inputs.count, "\(decoded) of \(inputs.count) inputs decode: both kinds are needed")
   }
 
   @Test("every decoder does what it must for the inputs that fuzzing starts from")
@@ -41,9 +43,10 @@ struct FuzzCorpusTests {
     }
   }
 
-  @Test("every folder of inputs belongs to a decoder")
-  func folders() throws {
-    let folders = try Self.files(in: Self.corpus).map(\.lastPathComponent)
-    #expect(folders == FuzzTarget.all.map(\.name).sorted())
+  @Test("every file of inputs belongs to a decoder")
+  func files() throws {
+    let files = try FileManager.default.contentsOfDirectory(atPath: Self.corpus.path).filter { !$0.hasPrefix(".") }
+    let expected = FuzzTarget.all.map { "\($0.name).txt" }
+    #expect(files.sorted() == expected.sorted())
   }
 }
