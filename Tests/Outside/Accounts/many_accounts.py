@@ -2,21 +2,20 @@
 
 import asyncio
 import collections
-import hmac
 import json
 import random
 import re
-import subprocess
 import sys
-import tempfile
 import time
 import urllib.parse
 from decimal import Decimal
 from pathlib import Path
 
-from raw import PATIENCE_SECONDS, TEXT, frame
+from cluster import Cluster
+from raw import TEXT, frame
 from raw_async import read_answer, read_message, upgrade
-from support import eventually
+from signing import signed_query
+from waiting import PATIENCE_SECONDS, eventually
 
 RIALTO, ACCOUNTS = sys.argv[1], range(100, 100 + int(sys.argv[2]))
 CONNECTIONS = 32
@@ -62,12 +61,9 @@ class Customers:
         self.is_trading = True
 
     async def ask(self, method, path, account=None, /, **terms):
-        query, key = urllib.parse.urlencode(terms), ""
-        if account is not None:
-            key = f"X-MBX-APIKEY: demo-{account}\r\n"
-        if account is not None and path != "userDataStream":
-            query = urllib.parse.urlencode({**terms, "recvWindow": 60000, "timestamp": int(time.time() * 1000)})
-            query += "&signature=" + hmac.new(f"demo-{account}".encode(), query.encode(), "sha256").hexdigest()
+        key = "" if account is None else f"X-MBX-APIKEY: demo-{account}\r\n"
+        is_signed = key and path != "userDataStream"
+        query = signed_query(f"demo-{account}", terms) if is_signed else urllib.parse.urlencode(terms)
         reader, writer = self.idle.pop() if self.idle else await asyncio.open_connection(*self.address.split(":"))
         path = path if path.startswith("/") else "/api/v3/" + path
         writer.write(f"{method} {path}?{query} HTTP/1.1\r\nHost: {self.address}\r\n{key}\r\n".encode())
@@ -198,7 +194,7 @@ async def run(cluster, nodes, pid, address):
         (elsewhere.placed, elsewhere.deposits, elsewhere.name) = (customers.placed, customers.deposits, customers.name)
         bystander = asyncio.create_task(elsewhere.keep_trading())
         target = name + "/" + ",".join(node["name"] for node in others) if fault == "partition" else name
-        await asyncio.to_thread(cluster, fault, target)
+        await asyncio.to_thread(cluster.rialto, "cluster", fault, target)
         start = time.monotonic()
         await customers.trade(ACCOUNTS[-1])
         say(f"{fault} {name}: an order was final {time.monotonic() - start:.1f} s later")
@@ -207,7 +203,8 @@ async def run(cluster, nodes, pid, address):
         elsewhere.is_trading = False
         await bystander
         if fault != "kill":
-            await asyncio.to_thread(cluster, *{"partition": ["heal"], "pause": ["resume", name]}[fault])
+            cure = {"partition": ["heal"], "pause": ["resume", name]}[fault]
+            await asyncio.to_thread(cluster.rialto, "cluster", *cure)
     customers.is_trading = False
     await asyncio.gather(*traders)
 
@@ -218,24 +215,14 @@ async def run(cluster, nodes, pid, address):
     say(f"all streams are open, and have each of {sum(map(len, customers.events.values())):,} events once and in order")
 
 
-def main(folder):
-    def rialto(*words):
-        return subprocess.run([RIALTO, *words], cwd=folder, check=True, stdout=subprocess.PIPE, text=True).stdout
-
-    def cluster(*words):
-        return rialto("cluster", *words)
-
-    nodes = json.loads(cluster("up", "--json").splitlines()[-1])["nodes"]
-    to = ",".join(node["address"] for node in nodes)
-    gateway = subprocess.Popen([RIALTO, "gateway", "--http", "127.0.0.1:0", "--to", to, "--json"], stdout=subprocess.PIPE)
-    try:
-        rialto("instrument", "define", "BTC-USD", "--funded", "--to", to)
-        asyncio.run(run(cluster, nodes, gateway.pid, json.loads(gateway.stdout.readline())["http"]))
-    finally:
-        gateway.terminate()
-        cluster("down", "--remove")
-    assert gateway.wait(PATIENCE_SECONDS) == 0
+def main():
+    with Cluster(RIALTO) as cluster:
+        nodes = cluster.up()["nodes"]
+        to = ",".join(node["address"] for node in nodes)
+        address = cluster.start("gateway", "gateway", "--http", "127.0.0.1:0", "--to", to)["http"]
+        cluster.rialto("instrument", "define", "BTC-USD", "--funded", "--to", to)
+        asyncio.run(run(cluster, nodes, cluster.processes["gateway"].pid, address))
+        assert cluster.stop("gateway") == 0
 
 
-with tempfile.TemporaryDirectory() as work:
-    main(work)
+main()

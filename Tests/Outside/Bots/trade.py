@@ -13,12 +13,14 @@ import sys
 from decimal import Decimal
 from pathlib import Path
 
+import programs
 from manual import recipe
-from raw import signed, succeed, wait_for
+from raw import signed, succeed
+from waiting import wait_for
 
 HERE = Path(__file__).parent
 GATEWAY = "127.0.0.1:8080"
-PYTHON = (sys.executable, HERE.parent / "Clients/loopback_only.py")
+PYTHON = (sys.executable, HERE.parent / "Kit/loopback_only.py")
 RIALTO = os.environ["RIALTO"]
 
 
@@ -26,14 +28,12 @@ RIALTO = os.environ["RIALTO"]
 def running(name, *command):
     """A process with a log of its own. A failure prints the end of the log."""
     log = Path(f"{name}.log")
-    with log.open("w") as output, subprocess.Popen(command, stdout=output, stderr=subprocess.STDOUT) as process:
+    with log.open("w") as output, programs.running(*command, stdout=output, stderr=subprocess.STDOUT) as process:
         try:
             yield process
         except BaseException:
             print(f"--- {name}", *log.read_text().splitlines()[-30:], sep="\n", file=sys.stderr)
             raise
-        finally:
-            process.kill()
 
 
 def records(key, path):

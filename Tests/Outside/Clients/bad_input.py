@@ -2,7 +2,6 @@
 
 import asyncio
 import contextlib
-import hmac
 import json
 import random
 import resource
@@ -10,8 +9,10 @@ import struct
 import time
 
 from raw import BINARY, CONTINUATION, KIB, TEXT
-from raw import Connection, ask, final_order, frame, get, metric, now, signed, succeed, wait_for
+from raw import Connection, ask, final_order, frame, get, metric, signed, succeed
+from signing import now, signed_parameters
 from support import new_key, run
+from waiting import wait_for
 
 MIB = 1024 * KIB
 CONNECTIONS = 10_000
@@ -21,7 +22,7 @@ ORDER = {"symbol": "ETHUSD", "side": "BUY", "type": "LIMIT", "timeInForce": "IOC
 PING = b"GET /api/v3/ping HTTP/1.1\r\nHost: node\r\n\r\n"
 
 
-class Cluster:
+class Health:
     """Three nodes, of which the first gets the bad input."""
 
     def __init__(self, nodes):
@@ -89,9 +90,7 @@ def hostile_client_ids(cluster):
     names = ['","status":"FILLED', "\\", "</script>", "a\r\nX-Header: 1", "\0\x1b\x7f", "\u2028\U0001f600", "%22&a=+"]
     with Connection(cluster.node) as events:
         events.upgrade("/ws-api/v3")
-        parameters = {"apiKey": key, "recvWindow": 60_000, "timestamp": now()}
-        payload = "&".join(f"{name}={value}" for name, value in parameters.items())
-        parameters["signature"] = hmac.new(key.encode(), payload.encode(), "sha256").hexdigest()
+        parameters = signed_parameters(key, {"apiKey": key})
         request = {"id": names[0], "method": "userDataStream.subscribe.signature", "params": parameters}
         events.send(frame(TEXT, json.dumps(request).encode()))
         answer = events.message()
@@ -227,7 +226,7 @@ def many_connections(cluster):
 
 
 def check_all(nodes):
-    cluster = Cluster(nodes)
+    cluster = Health(nodes)
     for case in (
         wrong_orders,
         repeated_request,

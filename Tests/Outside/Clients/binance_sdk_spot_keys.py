@@ -11,7 +11,8 @@ import aiohttp
 from binance_common.configuration import ConfigurationRestAPI, ConfigurationWebSocketAPI
 from binance_common.signature import Signers
 from binance_sdk_spot import Spot
-from support import accounts, eventually, rialto, run
+from support import accounts, rialto, run
+from waiting import eventually
 
 SYMBOL = "ETHUSD"
 ORDER = {"symbol": SYMBOL, "side": "BUY", "type": "LIMIT", "time_in_force": "GTC", "quantity": 0.5, "price": 700}

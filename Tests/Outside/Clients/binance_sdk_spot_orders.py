@@ -3,7 +3,8 @@
 import asyncio
 
 from manual import follow, recipe
-from support import eventually, new_key, run
+from support import new_key, run
+from waiting import eventually
 
 SYMBOL = "ETHUSD"
 

@@ -4,7 +4,8 @@ import asyncio
 import time
 
 import ccxt
-from support import binance, eventually, refused, run
+from support import binance, refused, run
+from waiting import eventually
 
 SYMBOL = "ETH/USD"
 

@@ -5,7 +5,8 @@ from typing import Any
 
 import ccxt
 from raw import signed, succeed
-from support import accounts, binance, eventually, refused, run
+from support import accounts, binance, refused, run
+from waiting import eventually
 
 SYMBOL = "SOL/EUR"
 ADMIN = "demo-0"

@@ -4,8 +4,9 @@ import asyncio
 import random
 
 import ccxt
-from raw import ask, wait_for
-from support import binance, eventually, new_key, rialto, run
+from raw import ask
+from support import binance, new_key, rialto, run
+from waiting import eventually, wait_for
 
 SYMBOL = "ETH/USD"
 CHANGES = 500

@@ -4,47 +4,30 @@ A program takes `rialto` from the PATH. Its arguments, if any, name the scenario
 """
 
 import contextlib
-import hmac
 import http.client
 import itertools
 import json
 import re
 import signal
 import ssl
-import subprocess
 import sys
-import tempfile
 import traceback
 import urllib.parse
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import NamedTuple
 
-from raw import PATIENCE_SECONDS, now, wait_for
+from cluster import Cluster
+from signing import demo_key, signed_query
+from waiting import PATIENCE_SECONDS, wait_for
 
 numbers = itertools.count(1000)
-
-
-def rialto(*arguments):
-    done = subprocess.run(["rialto", *arguments], capture_output=True, text=True, timeout=PATIENCE_SECONDS, check=False)
-    assert done.returncode == 0, done
-    return done.stdout
 
 
 def order_id(dot):
     """The OrderID of an order that `export` calls, for example, 2-2140."""
     origin, sequence = map(int, dot.split("-"))
     return str(sequence << 16 | origin)
-
-
-class Key(NamedTuple):
-    account: int
-    name: str
-    secret: str
-
-
-def demo_key(account):
-    return Key(account, f"demo-{account}", f"demo-{account}")
 
 
 class Node(NamedTuple):
@@ -57,9 +40,7 @@ class Node(NamedTuple):
 
     def attempt(self, method, path, key=None, /, **parameters):
         """The status and the body of the answer to an HTTP request."""
-        query = urllib.parse.urlencode(parameters | ({"timestamp": now(), "recvWindow": 60_000} if key else {}))
-        if key:
-            query += "&signature=" + hmac.new(key.secret.encode(), query.encode(), "sha256").hexdigest()
+        query = signed_query(key.secret, parameters) if key else urllib.parse.urlencode(parameters)
         if self.tls:
             connection = http.client.HTTPSConnection(self.http, timeout=PATIENCE_SECONDS, context=self.tls)
         else:
@@ -84,45 +65,32 @@ class Node(NamedTuple):
         wait_for(f"{self.http} serves {path}", lambda: self.attempt("GET", path, key, **parameters)[0] == 200)
 
 
-class Cluster:
+class FIXCluster(Cluster):
     """Three nodes of `rialto cluster up --fix`, with demo keys."""
 
     admin, tls = demo_key(0), None
     # A busy machine must not get a writer dropped: the book would reject its market orders.
     options = ("--drop-after=10s",)
 
-    def __init__(self, cleanup):
-        self.cleanup, self.processes = cleanup, {}
-
     def found(self):
-        self.cleanup.callback(rialto, "cluster", "down", "--dir=cluster")
-        self.up()
+        self.start_nodes()
 
-    def up(self):
+    def start_nodes(self):
         """Starts the nodes that do not run."""
-        said = json.loads(rialto("cluster", "up", "--fix", "--json", "--dir=cluster", *self.options))
+        said = self.up("--fix", *self.options)
         self.nodes = [Node(node["http"], node["fix"], node["address"]) for node in said["nodes"]]
         self.pids = [node["pid"] for node in said["nodes"]]
         self.settings = said["fix_settings"]
         for node in self.nodes:
             node.wait_until_it_serves("/rialto/v1/ready")
 
-    def spawn(self, name, *arguments):
-        """Starts a process that ends with the cluster, and returns its announcement."""
-        with open(f"{name}.log", "a") as log:
-            process = subprocess.Popen(["rialto", *arguments, "--json"], stdout=subprocess.PIPE, stderr=log)
-        self.processes[name] = self.cleanup.enter_context(process)
-        self.cleanup.callback(process.terminate)
-        line = process.stdout.readline()
-        assert line, Path(f"{name}.log").read_text()
-        return json.loads(line)
-
-    def start(self, name, *arguments):
-        said = self.spawn(name, *arguments, "--http=127.0.0.1:0", "--fix=127.0.0.1:0")
+    def serve(self, name, *arguments):
+        """Starts a node or a gateway with ports for HTTP and FIX."""
+        said = self.start(name, *arguments, "--http=127.0.0.1:0", "--fix=127.0.0.1:0")
         return Node(said["http"], said["fix"], said.get("address"), self.tls)
 
     def gateway(self, name, *options):
-        gateway = self.start(name, "gateway", "--to", self.nodes[-1].address, *options)
+        gateway = self.serve(name, "gateway", "--to", self.nodes[-1].address, *options)
         gateway.wait_until_it_serves("/rialto/v1/ready")
         return gateway
 
@@ -140,7 +108,7 @@ class Cluster:
         return self.nodes[-1].call(method, f"/rialto/v1/{path}", self.admin, **parameters)
 
 
-class FailingCluster(Cluster):
+class FailingCluster(FIXCluster):
     """Drops a failed writer as soon as a cluster does by default."""
 
     options = ()
@@ -184,8 +152,8 @@ class Market:
         return self.call("GET", "order", key, origClientOrderId=name)["status"]
 
     def export(self, table, at=-1):
-        rows = map(json.loads, rialto("export", table, "--to", self.cluster.nodes[at].address).splitlines())
-        return [row for row in rows if row["symbol"] == self.symbol]
+        lines = self.cluster.rialto("export", table, "--to", self.cluster.nodes[at].address).splitlines()
+        return [row for row in map(json.loads, lines) if row["symbol"] == self.symbol]
 
     def exported_order(self, name, at=-1):
         """The only row with this client order id, once the order has ended."""
@@ -206,20 +174,17 @@ def passes(scenario, cluster):
     return True
 
 
-def run(title, *stages, kind=Cluster):
+def run(title, *stages, kind=FIXCluster):
     """Runs the stages one after the other on a new cluster. The scenarios of a stage run side by side."""
     names = {scenario.__name__ for stage in stages for scenario in stage}
     chosen = set(sys.argv[1:]) or names
     assert chosen <= names, f"the scenarios are {sorted(names)}"
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-    with tempfile.TemporaryDirectory() as work, contextlib.chdir(work), contextlib.ExitStack() as cleanup:
-        cluster, results = kind(cleanup), []
-        cluster.found()
+    with kind() as cluster:
+        results = []
         for stage in stages:
             with ThreadPoolExecutor(len(stage)) as pool:
                 results += [pool.submit(passes, each, cluster) for each in stage if each.__name__ in chosen]
         if not all(result.result() for result in results):
-            for log in sorted(Path().rglob("*.log")):
-                print(f"==> {log}", *log.read_text().splitlines()[-10:], sep="\n", file=sys.stderr)
             sys.exit(1)
     print(f"good: {title.splitlines()[0]}")

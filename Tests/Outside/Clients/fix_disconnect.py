@@ -4,9 +4,9 @@ import os
 import signal
 import socket
 
-from fix_cluster import FailingCluster, Market, rialto, run
+from fix_cluster import FailingCluster, Market, run
 from fix_socket import Socket
-from raw import wait_for
+from waiting import wait_for
 
 
 class Customer:
@@ -110,17 +110,17 @@ def is_taken(node):
 
 
 def the_node_is_cut_off(cluster):
-    cluster.up()
+    cluster.start_nodes()
     market = Market(cluster)
     key = market.customer()
     client = Socket(cluster.nodes[1], market.symbol).log_on(key)
-    rialto("cluster", "partition", "n1,n3/n2", "--dir=cluster")
+    cluster.rialto("cluster", "partition", "n1,n3/n2")
     client.expect_logout()
     # Some initiators try their next address only then.
     wait_for("the port refuses connections", lambda: refuses_connections(cluster.nodes[1]))
     Socket(cluster.nodes[2]).log_on(key)
     assert is_taken(cluster.nodes[1])
-    rialto("cluster", "heal", "--dir=cluster")
+    cluster.rialto("cluster", "heal")
     wait_for("the port is open again", lambda: not refuses_connections(cluster.nodes[1]))
 
 

@@ -5,8 +5,9 @@ import subprocess
 import sys
 from pathlib import Path
 
-from fix_cluster import Cluster, run
-from raw import PATIENCE_SECONDS
+from cluster import Cluster
+from fix_cluster import run
+from waiting import PATIENCE_SECONDS
 
 EXAMPLE = Path(__file__).resolve().parents[3] / "docs/fix/trade.py"
 
@@ -15,7 +16,8 @@ class Demo(Cluster):
     def found(self):
         # The example must find the dictionary even if the demo does not.
         os.environ.pop("VIRTUAL_ENV", None)
-        self.settings = self.spawn("demo", "demo", "--port=0")["fix_settings"]
+        self.settings = self.start("demo", "demo", "--port=0")["fix_settings"]
+        self.cleanup.callback(self.stop, "demo")
 
 
 def the_example_buys(demo):

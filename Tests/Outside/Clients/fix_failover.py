@@ -6,7 +6,7 @@ import signal
 from decimal import Decimal
 
 from fix_client import OPEN, timestamp
-from fix_cluster import FailingCluster, Market, order_id, rialto, run
+from fix_cluster import FailingCluster, Market, order_id, run
 from fix_initiator import Initiator
 
 STATUSES = {"filled": "2", "cancelled": "4"}
@@ -116,8 +116,8 @@ def fail_over(cluster, isolate):
         trader.submit_orders(range(120, 140))
         trader.wait_for_answers()
 
-        rialto("cluster", "heal", "--dir=cluster")
-        cluster.up()
+        cluster.rialto("cluster", "heal")
+        cluster.start_nodes()
         # The node resubmits its void orders before it takes this one.
         market.order("SELL", 1, 900, at=0)
         client.send(f"q 11=all 530=7 60={timestamp()}")
@@ -138,7 +138,7 @@ def the_node_dies_under_orders(cluster):
 
 
 def the_node_dies_with_void_orders(cluster):
-    fail_over(cluster, lambda: rialto("cluster", "partition", "n1/n2,n3", "--dir=cluster"))
+    fail_over(cluster, lambda: cluster.rialto("cluster", "partition", "n1/n2,n3"))
 
 
 run(__doc__, [the_node_dies_under_orders], [the_node_dies_with_void_orders], kind=FailingCluster)

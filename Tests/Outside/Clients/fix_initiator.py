@@ -7,7 +7,7 @@ from pathlib import Path
 
 import quickfix
 from fix_client import DICTIONARY, Client, Message, encode
-from raw import PATIENCE_SECONDS
+from waiting import PATIENCE_SECONDS
 
 numbers = itertools.count(1)
 

@@ -3,12 +3,13 @@
 from concurrent.futures import ThreadPoolExecutor
 
 from fix_client import Message, timestamp
-from fix_cluster import Cluster, Market, run
+from fix_cluster import FIXCluster, Market, run
 from fix_socket import Socket
-from raw import KIB, wait_for
+from raw import KIB
+from waiting import wait_for
 
 
-class OneNode(Cluster):
+class OneNode(FIXCluster):
     options = ("--nodes=1",)
 
 

@@ -6,8 +6,9 @@ import socket
 import threading
 
 from fix_client import timestamp
-from fix_cluster import Key, Market, numbers, rialto, run
+from fix_cluster import Market, numbers, run
 from fix_socket import Socket
+from signing import Key
 
 
 class Link:
@@ -46,10 +47,9 @@ def trader(cluster, scopes="read,orders"):
     """A session with the orders a and b behind a link, and its drop copy at a node."""
     market, link, name = Market(cluster), Link(cluster.nodes[0]), f"gateway{next(numbers)}"
     demo = market.customer()
-    added = json.loads(
-        rialto("account", "add", name, f"--account={demo.account}", f"--scopes={scopes}", f"--keys={name}", "--json")
-    )
-    gateway = cluster.start(name, "gateway", "--to", link.address, f"--keys={name}")
+    terms = (f"--account={demo.account}", f"--scopes={scopes}", f"--keys={name}")
+    added = json.loads(cluster.rialto("account", "add", name, *terms, "--json"))
+    gateway = cluster.serve(name, "gateway", "--to", link.address, f"--keys={name}")
     gateway.wait_until_it_serves("depth", symbol=market.symbol)
     client = Socket(gateway, market.symbol).log_on(Key(demo.account, added["key"], added["secret"]))
     client.place("11=a 38=1 44=1")

@@ -5,7 +5,7 @@ from decimal import Decimal
 
 from fix_cluster import Market, run
 from fix_initiator import Initiator
-from raw import wait_for
+from waiting import wait_for
 
 BOOK, EVERYTHING = "267=2 269=0 269=1", "267=3 269=0 269=1 269=2"
 NEW, CHANGE, DELETE = "0", "1", "2"

@@ -7,7 +7,7 @@ from fix_client import timestamp
 from fix_cluster import Market, run
 from fix_initiator import Initiator
 from fix_socket import Socket
-from raw import wait_for
+from waiting import wait_for
 
 
 def the_settings_validate(cluster):

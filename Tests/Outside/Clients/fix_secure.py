@@ -4,38 +4,36 @@ import contextlib
 import json
 import secrets
 import ssl
-import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from fix_client import timestamp
-from fix_cluster import Cluster, Key, Market, demo_key, numbers, rialto, run
+from fix_cluster import FIXCluster, Market, numbers, run
 from fix_socket import Socket
-from raw import wait_for
+from programs import make_certificate, output
+from signing import Key, demo_key
+from waiting import wait_for
 
 OPTIONS = ("--cluster-secret=secret", "--tls-cert=cert.pem", "--tls-key=cert.key", "--log-level=debug")
 
 
 def openssl(arguments):
-    return subprocess.run(["openssl", *arguments.split()], check=True, capture_output=True, text=True).stdout
+    return output("openssl", *arguments.split())
 
 
-class SecureCluster(Cluster):
+class SecureCluster(FIXCluster):
     """A node, and a gateway in front of it."""
 
     def found(self):
-        openssl(
-            "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 1 -subj /CN=rialto"
-            " -addext subjectAltName=IP:127.0.0.1 -keyout cert.key -out cert.pem"
-        )
+        make_certificate("rialto")
         self.tls = ssl.create_default_context(cafile="cert.pem")
         Path("secret").touch(0o600)
         Path("secret").write_text(secrets.token_hex(32))
-        rialto("genesis", f"--member=n1={rialto('key', 'n1').strip()}")
-        node = self.start("n1", "node", "--data=n1", "--genesis=genesis.json", "--listen=127.0.0.1:0", *OPTIONS)
+        self.write_genesis(["n1"])
+        node = self.serve("n1", "node", "--data=n1", "--genesis=genesis.json", "--listen=127.0.0.1:0", *OPTIONS)
         node.wait_until_it_serves("/rialto/v1/ready")
         admin = ("admin", "--account=0", "--scopes=admin", "--json", "--cluster-secret=secret", "--to", node.address)
-        added = json.loads(rialto("account", "add", *admin))
+        added = json.loads(self.rialto("account", "add", *admin))
         self.admin = Key(0, added["key"], added["secret"])
         self.keys, self.nodes = [self.admin], [node]
         self.nodes.insert(0, self.gateway("front", "--secure", *OPTIONS))
@@ -211,8 +209,7 @@ def duplicate_names(cluster, node, market):
 
 def clean_logs(cluster):
     for name in ("front", "n1"):
-        cluster.processes[name].terminate()
-        assert cluster.processes[name].wait() == 0
+        assert cluster.stop(name) == 0
         log = Path(f"{name}.log").read_text()
         refusals = [line for line in log.splitlines() if "refused a FIX Logon from 127.0.0.1" in line]
         for cause in ("API-key", "speaks TLS", "925", "8013", "scope", "SenderCompID"):

@@ -6,7 +6,7 @@ import socket
 
 import quickfix
 from fix_client import DICTIONARY, Client, Message, encode, timestamp
-from raw import PATIENCE_SECONDS
+from waiting import PATIENCE_SECONDS
 
 numbers = itertools.count(1)
 

@@ -1,12 +1,13 @@
 """Time units, time zones, tickers and the routes that bots ask for at their start, at a real node."""
 
 import asyncio
-import hmac
 import json
 import urllib.parse
 
-from raw import TEXT, Connection, ask, frame, get, now, signed, succeed, wait_for
+from raw import TEXT, Connection, ask, frame, get, signed, succeed
+from signing import now, signed_parameters
 from support import binance, new_key, rialto, run
+from waiting import wait_for
 
 SYMBOL = {"symbol": "GOLDUSD"}
 DAY = 86_400_000
@@ -89,8 +90,7 @@ def microseconds(node):
     with Connection(node) as streams, Connection(node) as own:
         streams.upgrade(f"/stream?streams={'/'.join(names)}&timeUnit=MICROSECOND")
         own.upgrade("/ws-api/v3?timeUnit=microsecond")
-        login = {"apiKey": key, "recvWindow": 60_000, "timestamp": now()}
-        login["signature"] = hmac.new(key.encode(), urllib.parse.urlencode(login).encode(), "sha256").hexdigest()
+        login = signed_parameters(key, {"apiKey": key})
         own.send(frame(TEXT, json.dumps({"method": "userDataStream.subscribe.signature", "params": login}).encode()))
         assert own.message()["status"] == 200
 

@@ -6,7 +6,8 @@ from binance.exceptions import BinanceAPIException
 from manual import follow, recipe
 from python_binance_client import connect, until
 from raw import signed, succeed
-from support import accounts, binance, eventually, run
+from support import accounts, binance, run
+from waiting import eventually
 
 BASE, QUOTE = "DOT", "CHF"
 ADMIN = "demo-0"

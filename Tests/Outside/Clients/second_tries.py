@@ -5,7 +5,8 @@ The second address is of a gateway that checks funds, with a credit of 100. Node
 
 import asyncio
 
-from raw import Connection, ask, final_order, now, signed
+from raw import Connection, ask, final_order, signed
+from signing import now
 from support import new_key, rialto, run
 
 ORDER = {"symbol": "ETHUSD", "side": "BUY", "type": "LIMIT", "timeInForce": "GTC", "quantity": "1", "price": "0.01"}

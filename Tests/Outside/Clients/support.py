@@ -1,4 +1,4 @@
-"""What the programs in this folder share: addresses, accounts, patience.
+"""What the programs in this folder share: addresses and accounts.
 
 Each of them takes the HTTP addresses of three nodes that know ETH-USD, with a tick of 0.01 and a lot of 0.0001.
 """
@@ -38,16 +38,6 @@ def binance(address, key=None):
     exchange = follow(code.replace("ccxt.binance", "ccxt.pro.binance"))["exchange"]
     exchanges.append(exchange)
     return exchange
-
-
-async def eventually(what, ask, seconds=60):
-    """Asks again and again until the answer is true. The limit ends what hangs; it judges nothing."""
-    deadline = time.monotonic() + seconds
-    while not (answer := await ask()):
-        if time.monotonic() > deadline:
-            raise TimeoutError(f"not within {seconds} s: {what}")
-        await asyncio.sleep(0.05)
-    return answer
 
 
 async def refused(error, request):

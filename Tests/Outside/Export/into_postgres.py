@@ -7,15 +7,15 @@ import shutil
 import signal
 import subprocess
 import sys
-import tempfile
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from decimal import Decimal
 from pathlib import Path
 from typing import Any
 
-# Ends a test that hangs; it judges nothing.
-PATIENCE_SECONDS = 120
+from cluster import Cluster
+from programs import output, run
+from waiting import wait_for
+
 RECIPE = Path(__file__).resolve().parents[3] / "docs/export/postgres.sh"
 TABLES = ("fills", "orders", "transfers")
 # Quotes, a statement, psql's own syntax, and the text of an escape.
@@ -38,30 +38,17 @@ SELECT account, asset, sum(amount) FROM moves WHERE account IS NOT NULL GROUP BY
 """
 
 
-def run(*command: str, user: str | None = None) -> str:
-    done = subprocess.run(command, check=False, capture_output=True, text=True, timeout=PATIENCE_SECONDS, user=user)
-    assert done.returncode == 0, (command, done.stderr)
-    return done.stdout
-
-
 def result(*arguments: str) -> Any:
-    return json.loads(run("rialto", *arguments, "--json").splitlines()[-1])
+    return json.loads(output("rialto", *arguments, "--json").splitlines()[-1])
 
 
 def sql(statement: str) -> list[list[str]]:
-    return [line.split("|") for line in run("psql", "-XAtc", statement).splitlines()]
+    return [line.split("|") for line in output("psql", "-XAtc", statement).splitlines()]
 
 
 def count(table: str) -> int:
     """Zero while the recipe has not made the table."""
     return int(sql(f"SELECT count(*) FROM {table}")[0][0]) if sql(f"SELECT to_regclass('{table}')") != [[""]] else 0
-
-
-def wait_for(what: str, is_so: Callable[[], bool]) -> None:
-    deadline = time.monotonic() + PATIENCE_SECONDS
-    while not is_so():
-        assert time.monotonic() < deadline, f"not within {PATIENCE_SECONDS} s: {what}"
-        time.sleep(0.2)
 
 
 def wait_for_more_fills(what: str) -> None:
@@ -81,12 +68,12 @@ class Database:
         directory.mkdir()
         if self.user:
             shutil.chown(directory, self.user)
-        initdb = f"{self.programs}/initdb"
-        run(initdb, "-D", f"{directory}/data", "-U", "rialto", "-E", "UTF8", "--locale=C", "--no-sync", user=self.user)
+        initdb = (f"{self.programs}/initdb", "-D", f"{directory}/data")
+        output(*initdb, "-U", "rialto", "-E", "UTF8", "--locale=C", "--no-sync", user=self.user)
         os.environ.update(PGHOST=str(directory), PGUSER="rialto", PGDATABASE="postgres")
 
     def control(self, *arguments: str) -> None:
-        run(f"{self.programs}/pg_ctl", "-D", f"{self.directory}/data", *arguments, user=self.user)
+        output(f"{self.programs}/pg_ctl", "-D", f"{self.directory}/data", *arguments, user=self.user)
 
     def start(self) -> None:
         self.control("start", "-l", f"{self.directory}/log", "-o", f"-k {self.directory} -h '' -c fsync=off")
@@ -98,8 +85,8 @@ class Database:
 @contextlib.contextmanager
 def running(log: str, *command: str) -> Iterator[None]:
     """Ends by killing the command and all its children."""
-    with open(log, "a") as output:
-        process = subprocess.Popen(command, stdout=output, stderr=output, start_new_session=True)
+    with open(log, "a") as file:
+        process = subprocess.Popen(command, stdout=file, stderr=file, start_new_session=True)
     try:
         yield
     finally:
@@ -122,10 +109,10 @@ def trade_through_crashes(database: Database, nodes: list[str]) -> None:
     with running("flow.log", "rialto", *flow, "--to", ",".join(nodes[1:])):
         with recipe("fills", nodes):
             wait_for_more_fills("fills arrive")
-            run("rialto", "cluster", "kill", "n1")
+            output("rialto", "cluster", "kill", "n1")
             wait_for("the export moves", lambda: "continuing at" in Path("fills.log").read_text())
             wait_for_more_fills("the export continues after its node was killed")
-            run("rialto", "cluster", "restart", "n1")
+            output("rialto", "cluster", "restart", "n1")
             database.crash()
             database.start()
             wait_for_more_fills("the export continues after the database has crashed")
@@ -134,14 +121,14 @@ def trade_through_crashes(database: Database, nodes: list[str]) -> None:
 
 
 def check_rows(table: str, nodes: list[str]) -> None:
-    texts = {run("rialto", "export", *rows_of(table), "--to", node) for node in nodes}
+    texts = {output("rialto", "export", *rows_of(table), "--to", node) for node in nodes}
     assert len(texts) == 1, f"the nodes export different {table}"
     rows = [json.loads(line) for line in texts.pop().splitlines()]
     wait_for(f"all {table} arrive", lambda: count(table) >= len(rows))
     assert sql(f"SELECT count(*), min(number), max(number) FROM {table}") == [[str(len(rows)), "1", str(len(rows))]]
-    assert list(json.loads(run("psql", "-XAtc", f"SELECT to_json(t) FROM {table} t LIMIT 1"))) == list(rows[0])
+    assert list(json.loads(output("psql", "-XAtc", f"SELECT to_json(t) FROM {table} t LIMIT 1"))) == list(rows[0])
     # The other format, by COPY, must give the same table.
-    Path("rows.csv").write_text(run("rialto", "export", *rows_of(table), "--format", "csv", "--data", "cluster/n2"))
+    Path("rows.csv").write_text(output("rialto", "export", *rows_of(table), "--format=csv", "--data=rialto-cluster/n2"))
     sql(f"CREATE TABLE copied_{table} (LIKE {table})")
     sql(f"\\copy copied_{table} FROM rows.csv CSV HEADER")
     assert sql(f"(TABLE {table} EXCEPT TABLE copied_{table}) LIMIT 3") == []
@@ -189,15 +176,15 @@ def check_quiet_cluster(database: Database, nodes: list[str]) -> None:
         expect("third", "a row that a crash has lost arrives again")
 
 
-def check(database: Database) -> None:
-    nodes = [node["address"] for node in result("cluster", "up", "--no-http")["nodes"]]
+def check(cluster: Cluster, database: Database) -> None:
+    nodes = [node["address"] for node in cluster.up("--no-http")["nodes"]]
     trade_through_crashes(database, nodes)
     nodes = [node["address"] for node in result("cluster", "status")["nodes"]]
     result("funds", "deposit", "1", "BTC", "--account", "4", "--id", "protected")
     result("order", "oco", "sell", "1", "--price", "9000000", "--trail", "20%", "--account", "4")
     # Open orders could still expire while the nodes are compared.
     for account in range(1, 5):
-        subprocess.run(["rialto", "order", "cancel-all", "--account", str(account)], capture_output=True, check=False)
+        run("rialto", "order", "cancel-all", "--account", account)
     result("funds", "transfer", "1.5", "USD", "--account", "1", "--to-account", "5", "--id", "paid")
     result("funds", "withdraw", "0.25", "USD", "--account", "5", "--id", ODD_ID)
     with recipe("fills", nodes), recipe("orders", nodes), recipe("transfers", nodes):
@@ -214,21 +201,15 @@ def check(database: Database) -> None:
 def main(program: str) -> None:
     for name in [name for name in os.environ if name.startswith(("RIALTO_", "PG"))]:
         del os.environ[name]
-    with tempfile.TemporaryDirectory() as name, contextlib.chdir(name), contextlib.ExitStack() as stack:
-        directory = Path(name)
+    with Cluster(program) as cluster:
+        directory = Path.cwd()
         directory.chmod(0o711)
         (directory / "rialto").symlink_to(program)
-        os.environ.update(PATH=f"{directory}:{os.environ['PATH']}", RIALTO_CLUSTER="cluster")
+        os.environ.update(PATH=f"{directory}:{os.environ['PATH']}", RIALTO_CLUSTER="rialto-cluster")
         database = Database(directory / "database")
         database.start()
-        stack.callback(database.crash)
-        stack.callback(run, "rialto", "cluster", "down")
-        try:
-            check(database)
-        except BaseException:
-            for log in sorted(directory.glob("*.log")):
-                print(f"--- {log.name}\n{log.read_text()[-2000:]}", file=sys.stderr)
-            raise
+        cluster.cleanup.callback(database.crash)
+        check(cluster, database)
 
 
 if __name__ == "__main__":

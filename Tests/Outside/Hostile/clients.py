@@ -1,7 +1,6 @@
 """Clients for HTTP, the WebSocket API and the native protocol. Unlike libraries, they never hold a request back."""
 
 import asyncio
-import collections
 import contextlib
 import hashlib
 import hmac
@@ -11,12 +10,11 @@ import os
 import re
 import ssl
 import time
-import urllib.parse
 
 import raw
 from raw_async import read_answer, read_message, upgrade
+from signing import signed_parameters, signed_query
 
-Key = collections.namedtuple("Key", "account name secret")
 ROUTES = {
     "order.place": "POST /api/v3/order",
     "order.cancel": "DELETE /api/v3/order",
@@ -107,15 +105,10 @@ class Client:
         if not self.writer.is_closing():
             self.writer.transport.abort()
 
-    def signed(self, terms):
-        terms = dict(sorted({**terms, "recvWindow": 60000, "timestamp": time.time_ns() // 10**6}.items()))
-        text = urllib.parse.urlencode(terms).encode()
-        return {**terms, "signature": hmac.new(self.key.secret.encode(), text, "sha256").hexdigest()}
-
 
 class HTTP(Client):
     def call(self, method, **terms):
-        line = f"{ROUTES[method]}?{urllib.parse.urlencode(self.signed(terms))} HTTP/1.1"
+        line = f"{ROUTES[method]}?{signed_query(self.key.secret, terms)} HTTP/1.1"
         self.write(f"{line}\r\nHost: {self.address}\r\nX-MBX-APIKEY: {self.key.name}\r\n\r\n".encode())
         return self.expect()
 
@@ -134,7 +127,7 @@ class Socket(Client):
             raise Refused(status, text)
 
     def call(self, method, **terms):
-        terms = self.signed({**terms, "apiKey": self.key.name})
+        terms = signed_parameters(self.key.secret, {**terms, "apiKey": self.key.name})
         self.write(raw.frame(raw.TEXT, json.dumps({"id": self.number + 1, "method": method, "params": terms}).encode()))
         return self.expect()
 

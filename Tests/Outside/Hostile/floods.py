@@ -164,7 +164,7 @@ async def gateway_connections(customers):
 async def requests_of_an_address(customers):
     """All come from one address, as they do behind a proxy."""
     venue = customers.venue
-    gateway = venue.start("gateway", "--to", venue.nodes[0]["address"], f"--requests-per-minute={REQUESTS_PER_MINUTE}")
+    gateway = venue.start_gateway(f"--requests-per-minute={REQUESTS_PER_MINUTE}")
     hostile = await customers.connect(HTTP, RICH, gateway)
     honest = [await customers.connect(kind, account, gateway) for kind, account in zip((HTTP, Socket), HONEST)]
     # Once more if a minute ends in between.

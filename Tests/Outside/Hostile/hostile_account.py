@@ -5,15 +5,14 @@ import sys
 import time
 import traceback
 from collections.abc import Callable, Coroutine
-from pathlib import Path
 
 import million
 from clients import Refused
 from customers import Customers
 from floods import FLOODS
 from loads import LOADS, withstand
-from raw import PATIENCE_SECONDS
-from venue import Venue, new_venue
+from venue import Venue
+from waiting import PATIENCE_SECONDS
 
 faults: list[str] = []
 
@@ -52,9 +51,9 @@ async def run_load(venue: Venue, name: str) -> bool:
 
 
 def on_new_nodes(program: str, test: Callable[..., Coroutine], subject: object) -> bool:
-    with new_venue(program) as venue:
+    with Venue(program) as venue:
         if not (has_passed := asyncio.run(test(venue, subject))):
-            print("The nodes' log ends with:\n" + Path("log").read_text()[-1500:], file=sys.stderr)
+            venue.print_logs()
         return has_passed
 
 

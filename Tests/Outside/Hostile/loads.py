@@ -122,12 +122,12 @@ async def withstand(venue: Venue, load: Load) -> str:
     if load.accomplice:
         for number, asset in enumerate(("USD", "ETH"), start=3):
             venue.admin("funds", "deposit", 10**9, asset, "--account", POOR, "--id", number)
-        venue.rialto(*flow(venue, "ETH-USD", load.accomplice, ids, POOR), account=POOR)
+        venue.rialto(*flow(venue, "ETH-USD", load.accomplice, ids, POOR), key=f"{POOR}.key")
     before = venue.statuses()
     if load.book:
-        venue.rialto(*flow(venue, "ETH-USD", load.book, ids), account=RICH)
+        venue.rialto(*flow(venue, "ETH-USD", load.book, ids), key=f"{RICH}.key")
     rows = [START, *itertools.islice(itertools.cycle(load.rows), ROWS)]
-    flooder = venue.spawn(*flow(venue, load.symbol, rows, ids), account=RICH)
+    flooder = venue.spawn("flood", *flow(venue, load.symbol, rows, ids), key=f"{RICH}.key")
     loaded = await time_orders(customers, HONEST[1], LOAD_SECONDS, lambda: flooder.poll() is not None)
     flooder.kill()
 

@@ -17,7 +17,7 @@ from clients import HTTP, Refused, Socket
 from customers import Customers, limit
 from loads import flow
 from raw_async import PONG, read_answer, upgrade
-from venue import HONEST, POOR, RICH, Venue, new_venue
+from venue import HONEST, POOR, RICH, Venue
 
 ORDERS, OWN, SWEEP = 1_000_000, 100_000, 10_000
 BID, ASK, TOP = 999, 2_000, 200_000
@@ -57,13 +57,13 @@ class MarketStream(Stream):
 class Measurement:
     def __init__(self, venue: Venue):
         self.venue, self.customers, self.ids = venue, Customers(venue), itertools.count(1)
-        self.gateway = venue.start("gateway", "--to", venue.nodes[0]["address"])
-        self.pids = [process.pid for process in venue.processes]
+        self.gateway = venue.start_gateway()
+        self.pids = [process.pid for process in venue.processes.values()]
         self.gateway_nanoseconds = 0
 
     async def send(self, rows: Iterable[str], account: int = RICH) -> None:
         words = flow(self.venue, "BTC-USD", rows, self.ids, account)
-        await asyncio.to_thread(self.venue.rialto, *words, account=account)
+        await asyncio.to_thread(self.venue.rialto, *words, key=f"{account}.key")
 
     async def call(self, method: str, **terms: object) -> object:
         client = await self.customers.connect(HTTP, RICH, self.gateway)
@@ -108,13 +108,14 @@ class Measurement:
         drops = [status["writers_dropped"] for status in self.venue.statuses()]
         for pid in self.pids:
             Path(f"/proc/{pid}/clear_refs").write_text("5")
-        resident, logged = [mib(pid, "VmRSS") for pid in self.pids], len(Path("log").read_text())
+        resident, logged = [mib(pid, "VmRSS") for pid in self.pids], self.venue.logs()
         reports, self.gateway_nanoseconds = self.stream.reports + reports, 0
         yield
         await self.settle()
         *nodes, gateway = (mib(pid, "VmHWM") - before for pid, before in zip(self.pids, resident))
         # Nodes log turns from 20 ms on.
-        turn = max([20, *map(int, re.findall(r"\bcpu_ms=(\d+).*long turn", Path("log").read_text()[logged:]))])
+        news = "\n".join(text.removeprefix(logged[path]) for path, text in self.venue.logs().items())
+        turn = max([20, *map(int, re.findall(r"\bcpu_ms=(\d+).*long turn", news))])
         print(
             f"hostile: {name}: nodes {turn} ms, {max(nodes)} MiB beyond {max(resident)}; "
             f"gateway {self.gateway_nanoseconds // 10**6} ms, {gateway} MiB",
@@ -158,8 +159,8 @@ class Measurement:
         await self.send(BIDS, POOR)
         await self.send(ASKS)
         async with self.measured("a snapshot"):
-            kept = Path("log").read_text().count("snapshot kept") + len(self.venue.nodes)
-            while Path("log").read_text().count("snapshot kept") < kept:
+            kept = "".join(self.venue.logs().values()).count("snapshot kept") + len(self.venue.nodes)
+            while "".join(self.venue.logs().values()).count("snapshot kept") < kept:
                 await self.settle()
         async with self.measured("a freeze of 100,000", reports=OWN):
             await asyncio.to_thread(self.venue.admin, "account", "set", "--account", RICH, "--frozen", "yes")
@@ -167,5 +168,5 @@ class Measurement:
 
 
 def measure(program: str) -> None:
-    with new_venue(program, memory_mib=4096, log_level="info") as venue:
+    with Venue(program, memory_mib=4096, log_level="info") as venue:
         asyncio.run(Measurement(venue).run())

@@ -9,13 +9,14 @@ import signal
 import subprocess
 import sys
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+from waiting import PATIENCE_SECONDS, wait_for
+
 PACKAGE, BARE, WORK = (Path(word) for word in sys.argv[1:4])
 PAGE = Path(__file__).parents[3] / "docs/operations.md"
-PATIENCE_SECONDS = 90
 KEY_SECONDS_MAX = 2
 ENVIRONMENT = ["PATH=/usr/local/bin:/usr/sbin:/usr/bin", "HOME=/root", "DEBIAN_FRONTEND=noninteractive"]
 
@@ -26,15 +27,6 @@ def say(text: str) -> None:
 
 def must(*words: str | Path) -> None:
     subprocess.run(words, check=True, timeout=PATIENCE_SECONDS)
-
-
-def wait_for(what: str, is_so: Callable[[], object]) -> float:
-    """Returns the seconds that it took."""
-    began = time.monotonic()
-    while not is_so():
-        assert time.monotonic() - began < PATIENCE_SECONDS, f"not seen: {what}"
-        time.sleep(0.05)
-    return time.monotonic() - began
 
 
 @contextlib.contextmanager
@@ -166,7 +158,9 @@ def wait_for_key(client: Host, hosts: list[Host], is_valid: bool) -> float:
         done = client.run(f"RIALTO_KEY_FILE=alice.key rialto instrument list --to {host.address}:7001")
         return done.returncode == 0 if is_valid else done.returncode != 0 and "key" in done.stderr
 
-    return wait_for("all nodes know of the change", lambda: all(agrees(host) for host in hosts))
+    began = time.monotonic()
+    wait_for("all nodes know of the change", lambda: all(agrees(host) for host in hosts))
+    return time.monotonic() - began
 
 
 def main(stack: contextlib.ExitStack) -> None:

@@ -15,7 +15,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from flow import Flow
-from release import PATIENCE_SECONDS, Gateways, Release, Tunnel, run, wait_for
+from release import Gateways, Release, Tunnel, run, wait_for
+from waiting import PATIENCE_SECONDS
 
 TIMEOUT = f"--timeout={PATIENCE_SECONDS}s"
 # Version 0.3.0.

@@ -2,7 +2,7 @@
 
 import base64
 import contextlib
-import hmac
+import functools
 import http.client
 import json
 import re
@@ -10,22 +10,15 @@ import ssl
 import subprocess
 import threading
 import time
-import urllib.parse
-from collections.abc import Callable, Iterator
-from typing import Any, TypeVar
+from collections.abc import Iterator
+from typing import Any
 
-# Ends a test that hangs; it judges nothing.
-PATIENCE_SECONDS = 120
+import waiting
+from signing import signed_query
+from waiting import PATIENCE_SECONDS
 
-Value = TypeVar("Value")
-
-
-def wait_for(what: str, is_so: Callable[[], Value]) -> Value:
-    deadline = time.monotonic() + PATIENCE_SECONDS
-    while not (answer := is_so()):
-        assert time.monotonic() < deadline, f"not within {PATIENCE_SECONDS} s: {what}"
-        time.sleep(0.5)
-    return answer
+# Most questions here start kubectl, so they are asked less often.
+wait_for = functools.partial(waiting.wait_for, pause_seconds=0.5)
 
 
 def run(*command: str, given: str = "", check: bool = True) -> str:
@@ -169,8 +162,7 @@ class Gateways:
         if pod not in self.tunnels:
             self.tunnels[pod] = Tunnel(self.release, pod, self.context)
         connection = self.tunnels[pod].connection
-        query = urllib.parse.urlencode({**parameters, "timestamp": time.time_ns() // 10**6, "recvWindow": 60_000})
-        query += "&signature=" + hmac.new(key["secret"].encode(), query.encode(), "sha256").hexdigest()
+        query = signed_query(key["secret"], parameters)
         try:
             connection.request(method, f"/api/v3/{path}?{query}", headers={"X-MBX-APIKEY": key["key"]})
             answer = connection.getresponse()

@@ -7,10 +7,12 @@ import re
 import socket
 import subprocess
 import sys
-import tempfile
-import time
 import urllib.parse
 import urllib.request
+
+from cluster import Cluster
+from programs import running
+from waiting import wait_for
 
 RIALTO = sys.argv[1]
 DOCS = pathlib.Path(__file__).resolve().parents[3] / "docs"
@@ -28,27 +30,13 @@ def get(address, path):
         return got.read().decode()
 
 
-def eventually(what, ask, seconds=120):
-    """Asks until the answer is true. The limit ends what hangs; it judges nothing."""
-    deadline = time.monotonic() + seconds
-    while True:
+def eventually(what, ask):
+    def is_so():
         with contextlib.suppress(OSError):
-            if answer := ask():
-                print(f"good: {what}")
-                return answer
-        if time.monotonic() > deadline:
-            raise TimeoutError(f"not within {seconds} s: {what}")
-        time.sleep(0.2)
+            return ask()
 
-
-@contextlib.contextmanager
-def running(*command, **options):
-    process = subprocess.Popen(command, **options)
-    try:
-        yield process
-    finally:
-        process.terminate()
-        process.wait()
+    wait_for(what, is_so, pause_seconds=0.2)
+    print(f"good: {what}")
 
 
 class Prometheus:
@@ -162,8 +150,7 @@ def check_alerts(prometheus, nodes):
     eventually("the killed node remembers its backup", lambda: prometheus.value(remembered) == 1)
 
 
-def main():
-    nodes = json.loads(run(RIALTO, "cluster", "up", "--json"))["nodes"]
+def main(nodes):
     for node in nodes:
         eventually(f"{node['name']} is ready", lambda: get(node["http"], "/rialto/v1/ready"))
     check_texts(get(nodes[0]["http"], "/metrics"))
@@ -176,8 +163,5 @@ def main():
         check_alerts(prometheus, nodes)
 
 
-with tempfile.TemporaryDirectory() as work, contextlib.chdir(work):
-    try:
-        main()
-    finally:
-        subprocess.run([RIALTO, "cluster", "down", "--remove"])
+with Cluster(RIALTO) as cluster:
+    main(cluster.up()["nodes"])

@@ -6,9 +6,10 @@ import re
 import subprocess
 from urllib.parse import parse_qsl, urlsplit
 
+from cluster import Cluster
 from money import HOSTILE_ID, REFUSED, command, enter_key, move
 from playwright.sync_api import Locator, Route, expect
-from support import RIALTO, Screen, rialto
+from support import RIALTO, Screen
 
 PHONES = [(390, 664), (360, 640)]
 
@@ -174,27 +175,22 @@ def freeze(screen: Screen) -> None:
 
 def keys(screen: Screen) -> None:
     """In a secure cluster only an admin gets the view. It adds, finds and removes keys."""
-    rialto("genesis", f"--member=safe={rialto('key', 'safe').strip()}")
-    start = "node --data safe --secure --genesis genesis.json --listen 127.0.0.1:0 --http 127.0.0.1:0 --json"
-    with subprocess.Popen([RIALTO, *start.split()], stdout=subprocess.PIPE) as process:
-        try:
-            node = json.loads(process.stdout.readline())
-            other = Screen(screen.page.context.browser, http=node["http"])
-            add = f"account add root --account 0 --scopes admin --json --to {node['address']}"
-            admin = subprocess.check_output(["env", "RIALTO_KEY_FILE=safe/key", RIALTO, *add.split()])
-            define = f"instrument define BTC-USD --to {node['address']}"
-            subprocess.check_output(["env", "RIALTO_KEY_FILE=safe/key", RIALTO, *define.split()])
-            manage_keys(other, json.loads(admin))
-            # Nodes answer a trace only to an admin, so the gateway asks for the customer.
-            view(other, "Trade")
-            expect(other("#instrument")).to_contain_text("BTC-USD")
-            other.place("Buy", "1", "1", "own").click()
-            expect(other("#arrivals")).to_contain_text("a client")
-            other.expect_books("A")
-            other.expect_no_errors(allowed=REFUSED)
-            other.page.close()
-        finally:
-            process.kill()
+    with Cluster(RIALTO) as cluster:
+        cluster.write_genesis(["n1"])
+        node = cluster.start_founder("n1", "--secure", "--http", "127.0.0.1:0")
+        other = Screen(screen.page.context.browser, http=node["http"])
+        cluster.default_key = "n1/key"
+        admin = cluster.rialto("account", "add", "root", "--account", 0, "--scopes", "admin", "--json", at="n1")
+        cluster.rialto("instrument", "define", "BTC-USD", at="n1")
+        manage_keys(other, json.loads(admin))
+        # Nodes answer a trace only to an admin, so the gateway asks for the customer.
+        view(other, "Trade")
+        expect(other("#instrument")).to_contain_text("BTC-USD")
+        other.place("Buy", "1", "1", "own").click()
+        expect(other("#arrivals")).to_contain_text("a client")
+        other.expect_books("A")
+        other.expect_no_errors(allowed=REFUSED)
+        other.page.close()
 
 
 def manage_keys(screen: Screen, admin: dict[str, str]) -> None:

@@ -6,6 +6,7 @@ import shlex
 import subprocess
 
 from playwright.sync_api import Locator, Route, expect
+from programs import running
 from support import RIALTO, Screen, node, rialto
 
 REFUSED = r"status of 40[01]"
@@ -143,23 +144,20 @@ def rights(screen: Screen) -> None:
         for account, scopes in [("8", "read,trade"), (LARGE_ACCOUNT, "read,trade,admin")]
     ]
     start = [RIALTO, "gateway", "--http", "127.0.0.1:0", "--to", node("n3")["address"], "--keys", "keys", "--json"]
-    with subprocess.Popen(start, stdout=subprocess.PIPE) as gateway:
-        try:
-            other = Screen(screen.page.context.browser, http=json.loads(gateway.stdout.readline())["http"])
-            expect(other("#balance-note")).to_contain_text("does not accept this API key")
-            other("#key-summary").click()
-            enter_key(other, trader)
-            expect_balance(other, "GOLD", "0.000000000000000001")
-            expect(other("#transfer [value=DEPOSIT]")).to_be_disabled()
-            expect(other("#run-audit")).to_be_hidden()
-            enter_key(other, admin)
-            expect(other("#run-audit")).to_be_visible()
-            expect(move(other, "Deposit", "1", "GOLD")).to_contain_text(f"to account {LARGE_ACCOUNT} is final")
-            expect_balance(other, "GOLD", "1")
-            other.expect_no_errors(allowed=REFUSED)
-            other.page.close()
-        finally:
-            gateway.kill()
+    with running(*start, stdout=subprocess.PIPE) as gateway:
+        other = Screen(screen.page.context.browser, http=json.loads(gateway.stdout.readline())["http"])
+        expect(other("#balance-note")).to_contain_text("does not accept this API key")
+        other("#key-summary").click()
+        enter_key(other, trader)
+        expect_balance(other, "GOLD", "0.000000000000000001")
+        expect(other("#transfer [value=DEPOSIT]")).to_be_disabled()
+        expect(other("#run-audit")).to_be_hidden()
+        enter_key(other, admin)
+        expect(other("#run-audit")).to_be_visible()
+        expect(move(other, "Deposit", "1", "GOLD")).to_contain_text(f"to account {LARGE_ACCOUNT} is final")
+        expect_balance(other, "GOLD", "1")
+        other.expect_no_errors(allowed=REFUSED)
+        other.page.close()
 
 
 def cancel_after(screen: Screen) -> None:

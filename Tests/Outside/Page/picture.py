@@ -1,11 +1,10 @@
 """The picture of the cluster, under the live flow of a demo."""
 
-import hmac
 import json
 import re
-import time
 
 from playwright.sync_api import expect
+from signing import signed_query
 from support import Screen, demo, rialto
 
 # Counts the changes of any node's book, and the hashes that the legend shows meanwhile.
@@ -53,9 +52,8 @@ def trace_an_order(screen: Screen, address: str) -> None:
         delay = node["arrived_ms"] - began
         expect(cells.nth(1)).to_contain_text(f"+{delay} ms" if delay < 1000 else " s")
 
-    query = f"trace=true&apiKey=demo-8&recvWindow=60000&timestamp={time.time_ns() // 1_000_000}"
-    signature = hmac.new(b"demo-8", query.encode(), "sha256").hexdigest()
-    stranger = screen.page.request.get(f"{screen.url}rialto/v1/orders/{order}?{query}&signature={signature}")
+    query = signed_query("demo-8", {"trace": "true", "apiKey": "demo-8"})
+    stranger = screen.page.request.get(f"{screen.url}rialto/v1/orders/{order}?{query}")
     assert stranger.json()["code"] == -2013, stranger.text()
     screen.button("Clear").click()
     expect(screen("#hops line")).to_have_count(0)

@@ -5,6 +5,7 @@ import json
 import os
 import re
 import shutil
+import signal
 import subprocess
 import sys
 import time
@@ -12,6 +13,7 @@ import urllib.request
 from collections.abc import Iterator
 from typing import Any
 
+import programs
 from playwright.sync_api import expect, sync_playwright
 
 # This limit ends what hangs; it judges nothing.
@@ -31,26 +33,17 @@ def node(name):
     return next(node for node in nodes if node["name"] == name)
 
 
-@contextlib.contextmanager
 def running(*arguments):
     """Runs a command for as long as the block lasts."""
-    process = subprocess.Popen([RIALTO, *arguments], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-    try:
-        yield process
-    finally:
-        process.kill()
-        process.wait()
+    return programs.running(RIALTO, *arguments, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
 
 @contextlib.contextmanager
 def demo(nodes: int) -> Iterator[dict[str, Any]]:
     """Runs `rialto demo` for as long as the block lasts, and gives what it prints at its start."""
     command = [RIALTO, "demo", "--nodes", str(nodes), "--port", "0", "--json"]
-    with subprocess.Popen(command, stdout=subprocess.PIPE) as process:
-        try:
-            yield json.loads(process.stdout.readline())
-        finally:
-            process.terminate()
+    with programs.running(*command, ends_by=signal.SIGTERM, stdout=subprocess.PIPE) as process:
+        yield json.loads(process.stdout.readline())
 
 
 def flow(rate):

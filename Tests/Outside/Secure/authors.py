@@ -3,7 +3,9 @@
 import csv
 import json
 
-from cluster import FOUNDERS, TLS, wait_for
+from cluster import FOUNDERS
+from founders import TLS
+from waiting import wait_for
 
 
 def who_changed_what(cluster):

@@ -4,13 +4,15 @@ import contextlib
 import json
 import os
 import sys
-import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from authors import who_changed_what
-from cluster import FOUNDERS, PATIENCE_SECONDS, TLS, Cluster, make_certificate, relay, run, wait_for
+from cluster import FOUNDERS
+from founders import TLS, Founders, relay
+from programs import make_certificate, run
 from shared_keys import a_public_key, a_thousand_keys, keys_over_https
+from waiting import PATIENCE_SECONDS, wait_for
 
 ORDER = {"symbol": "BTCUSD", "side": "BUY", "type": "LIMIT", "timeInForce": "GTC", "quantity": "1", "price": "1"}
 
@@ -201,33 +203,26 @@ def no_secret_in_a_log(cluster):
 
 
 def main(program):
-    with tempfile.TemporaryDirectory() as directory:
-        os.chdir(directory)
-        cluster = Cluster(program)
-        try:
-            cluster.found()
-            for case in (
-                versions_and_ciphers,
-                the_certificate_that_was_given,
-                an_expired_certificate,
-                somebody_in_between,
-                commands_with_and_without_keys,
-                signed_requests,
-                who_changed_what,
-                limits_and_removal,
-                the_file_of_keys,
-                keys_over_https,
-                a_public_key,
-                a_thousand_keys,
-                joining_and_expelling,
-                a_forgotten_flag,
-                no_secret_in_a_log,
-            ):
-                case(cluster)
-                print("good:", case.__name__.replace("_", " "), flush=True)
-        finally:
-            for name in list(cluster.processes):
-                cluster.stop(name)
+    with Founders(program) as cluster:
+        for case in (
+            versions_and_ciphers,
+            the_certificate_that_was_given,
+            an_expired_certificate,
+            somebody_in_between,
+            commands_with_and_without_keys,
+            signed_requests,
+            who_changed_what,
+            limits_and_removal,
+            the_file_of_keys,
+            keys_over_https,
+            a_public_key,
+            a_thousand_keys,
+            joining_and_expelling,
+            a_forgotten_flag,
+            no_secret_in_a_log,
+        ):
+            case(cluster)
+            print("good:", case.__name__.replace("_", " "), flush=True)
 
 
 main(sys.argv[1])

@@ -1,7 +1,6 @@
 """An admin manages the cluster's keys over HTTPS."""
 
 import base64
-import hmac
 import http.client
 import json
 import ssl
@@ -9,7 +8,9 @@ import time
 import urllib.parse
 from pathlib import Path
 
-from cluster import PATIENCE_SECONDS, run
+from programs import run
+from signing import signed_query
+from waiting import PATIENCE_SECONDS
 
 KEYS = "/rialto/v1/keys"
 ORDER = {"symbol": "BTCUSD", "side": "BUY", "type": "LIMIT", "timeInForce": "GTC", "quantity": "1", "price": "1"}
@@ -33,9 +34,9 @@ class Session:
 
     def ask(self, method, path=KEYS, by=None, /, **parameters):
         key = by or self.admin
-        query = urllib.parse.urlencode({"timestamp": time.time_ns() // 1000, "recvWindow": 60_000, **parameters})
-        signature = hmac.new(key[1].encode(), query.encode(), "sha256").hexdigest()
-        return self.send(method, path, key[0], f"{query}&signature={signature}")
+        # In microseconds, so that two equal requests never look like a replay.
+        query = signed_query(key[1], {"timestamp": time.time_ns() // 1000, **parameters})
+        return self.send(method, path, key[0], query)
 
 
 def keys_over_https(cluster):

@@ -4,7 +4,7 @@ import itertools
 import socket
 import time
 
-from raw import PATIENCE_SECONDS
+from waiting import PATIENCE_SECONDS
 
 
 def timestamp():
@@ -14,11 +14,11 @@ def timestamp():
 class FIXSession:
     """A message is written as its type and its fields, such as "8 11=first 150=0"."""
 
-    def __init__(self, address, key, secret):
+    def __init__(self, address, key):
         self.numbers = itertools.count(1)
         self.socket = socket.create_connection(address.split(":"), PATIENCE_SECONDS)
         self.input = self.socket.makefile("rb")
-        self.ask(f"A 98=0 108=3600 553={key} 554={secret}", "A")
+        self.ask(f"A 98=0 108=3600 553={key.name} 554={key.secret}", "A")
 
     def close(self):
         self.input.close()

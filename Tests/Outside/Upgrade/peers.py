@@ -2,118 +2,59 @@
 
 import concurrent.futures
 import contextlib
-import hmac
 import itertools
 import json
 import os
-import subprocess
 import sys
-import tempfile
 import threading
 import time
-import urllib.parse
 from pathlib import Path
 
+from cluster import FOUNDERS, Cluster
 from fix_session import FIXSession, timestamp
-from raw import PATIENCE_SECONDS, TEXT, Connection, ask, frame, get, now, signed, succeed, wait_for
+from raw import TEXT, Connection, ask, frame, get, signed, succeed
+from signing import now, signed_parameters
+from waiting import wait_for
 
-NODES = ("n1", "n2", "n3")
 ACCOUNTS = (1, 2, 3, 4)
 STEPS_MAX = 10_000
 ORDER = {"symbol": "BTCUSD", "type": "LIMIT", "timeInForce": "GTC", "quantity": "1"}
 
 
-class Cluster:
-    """Three nodes and their gateways, on loopback and in one directory."""
+class MixedCluster(Cluster):
+    """Three nodes that know BTC-USD. One program founds them, and others come to work beside it."""
 
-    def __init__(self, directory, is_secure):
-        self.directory = Path(directory)
+    def __init__(self, program, is_secure):
+        super().__init__(program)
         self.secure = ("--secure", "--keys", "keys") if is_secure else ()
-        self.environment = {name: value for name, value in os.environ.items() if not name.startswith("RIALTO_")}
-        self.processes, self.addresses, self.keys, self.fix = {}, {}, {}, {}
 
-    def found(self, program):
-        self.rialto(program, "genesis", *(f"--member={n}={self.rialto(program, 'key', n).strip()}" for n in NODES))
-        for account in (0, *ACCOUNTS):
-            options = ("--keys", "keys", "--out", f"{account}.key", *(() if account else ("--scopes", "admin")))
-            self.rialto(program, "account", "add", f"a{account}", "--account", account, *options)
-            self.keys[account] = (self.directory / f"{account}.key").read_text().split()[:2]
+    def found(self):
+        self.write_genesis()
+        self.write_key("admin", 0, "--scopes", "admin")
+        self.keys = {account: self.write_key(f"a{account}", account) for account in ACCOUNTS}
         if self.secure:
-            self.environment["RIALTO_KEY_FILE"] = "0.key"
-        for name in NODES:
-            self.start_node(program, name)
-        self.wait_until_ready(program)
-        self.rialto(program, "instrument", "define", "BTC-USD", at="n1")
-        wait_for("BTC-USD", lambda: all("BTC" in self.rialto(program, "instrument", "list", at=n) for n in NODES))
-
-    def run(self, program, *arguments, at=None):
-        command = [program, *map(str, arguments), *(("--to", self.addresses[at]) if at else ())]
-        options = {"capture_output": True, "text": True, "timeout": PATIENCE_SECONDS}
-        return subprocess.run(command, cwd=self.directory, env=self.environment, check=False, **options)
-
-    def rialto(self, program, *arguments, at=None):
-        done = self.run(program, *arguments, at=at)
-        assert done.returncode == 0, done
-        return done.stdout
-
-    def start(self, name, *command):
-        with open(self.directory / f"{name}.log", "a") as log:
-            self.processes[name] = subprocess.Popen(
-                [*command, "--json"], cwd=self.directory, env=self.environment, stdout=subprocess.PIPE, stderr=log
-            )
-        line = self.processes[name].stdout.readline()
-        assert line, f"{name} did not start"
-        return json.loads(line)
-
-    def start_node(self, program, name):
-        peers = [f"--peer={address}" for other, address in self.addresses.items() if other != name]
-        options = ("--genesis", "genesis.json", "--listen", self.addresses.get(name, "127.0.0.1:0"), *self.secure)
-        self.addresses[name] = self.start(name, program, "node", "--data", name, *options, *peers)["address"]
+            self.default_key = "admin.key"
+        for name in FOUNDERS:
+            self.start_founder(name, *self.secure)
+        self.wait_for_members()
+        self.rialto("instrument", "define", "BTC-USD", at="n1")
+        wait_for("BTC-USD", lambda: all("BTC" in self.rialto("instrument", "list", at=name) for name in FOUNDERS))
 
     def start_gateway(self, program, name, nodes, *more):
-        options = ("--to", ",".join(self.addresses[node] for node in nodes), *(self.secure or ("--keys", "keys")))
-        started = self.start(name, program, "gateway", "--http", "127.0.0.1:0", *options, *more)
-        http, self.fix[name] = started["http"], started.get("fix")
+        options = ("--to", ",".join(map(self.address, nodes)), *(self.secure or ("--keys", "keys")))
+        http = self.using(program).start(name, "gateway", "--http", "127.0.0.1:0", *options, *more)["http"]
         depth = b"GET /api/v3/depth?symbol=BTCUSD HTTP/1.1\r\nHost: node\r\n\r\n"
         wait_for("the gateway knows the instrument", lambda: ask(http, depth)[0] == 200)
         return http
 
-    def stop(self, name):
-        self.processes[name].terminate()
-        self.processes[name].communicate(timeout=PATIENCE_SECONDS)
-        del self.processes[name]
-
-    def statuses(self, program):
-        return [json.loads(self.run(program, "status", "--json", at=name).stdout)["nodes"][0] for name in NODES]
-
-    def wait_until_ready(self, program):
-        wait_for("three members", lambda: all(s["ready"] and len(s["members"]) == 3 for s in self.statuses(program)))
-
     def request(self, account, method, path, **parameters):
-        key, secret = self.keys[account]
-        return signed(method, path, key, parameters, secret)
-
-
-@contextlib.contextmanager
-def cluster_of(program, is_secure):
-    with tempfile.TemporaryDirectory() as directory:
-        cluster = Cluster(directory, is_secure)
-        try:
-            cluster.found(program)
-            yield cluster
-        except BaseException:
-            for log in sorted(cluster.directory.glob("*.log")):
-                print(f"--- {log.name}", *log.read_text().splitlines()[-20:], sep="\n", file=sys.stderr)
-            raise
-        finally:
-            for process in cluster.processes.values():
-                process.kill()
-                process.communicate()
+        key = self.keys[account]
+        return signed(method, path, key.name, parameters, key.secret)
 
 
 def trade_by_commands(cluster, program):
     def order(node, account, *arguments):
-        return cluster.rialto(program, "order", *arguments, "--account", account, "--json", at=node)
+        return cluster.using(program).rialto("order", *arguments, "--account", account, "--json", at=node)
 
     final = ("--wait-final", "60s")
     order("n1", 1, "place", "sell", 3, "--price", 100, "--client-id", "maker", *final)
@@ -121,8 +62,8 @@ def trade_by_commands(cluster, program):
     order("n2", 1, "amend", "--client-id", "maker", "--price", 101, *final)
     order("n1", 1, "cancel", "--client-id", "maker", *final)
     assert '"cancelled"' in order("n1", 1, "show", "--client-id", "maker")
-    assert "100" in cluster.rialto(program, "trades", "BTC-USD", at="n1")
-    assert "maker" in cluster.rialto(program, "log", cluster.addresses["n1"])
+    assert "100" in cluster.using(program).rialto("trades", "BTC-USD", at="n1")
+    assert "maker" in cluster.using(program).rialto("log", cluster.address("n1"))
 
 
 def trade_by_gateway(cluster, program):
@@ -135,9 +76,8 @@ def trade_by_gateway(cluster, program):
     with contextlib.ExitStack() as stack:
         streams = {account: stack.enter_context(Connection(http)) for account in ACCOUNTS}
         for account, stream in streams.items():
-            key, secret = cluster.keys[account]
-            terms = {"apiKey": key, "recvWindow": 60_000, "timestamp": now()}
-            terms["signature"] = hmac.new(secret.encode(), urllib.parse.urlencode(terms).encode(), "sha256").hexdigest()
+            key = cluster.keys[account]
+            terms = signed_parameters(key.secret, {"apiKey": key.name})
             request = {"id": 1, "method": "userDataStream.subscribe.signature", "params": terms}
             stream.upgrade("/ws-api/v3")
             stream.send(frame(TEXT, json.dumps(request).encode()))
@@ -164,7 +104,7 @@ def trade_by_fix(cluster, new, old):
     """A new gateway serves FIX in front of a released node. Before rules 4 it refuses a replace."""
     cluster.start_gateway(new, "fix", ["n1"], "--fix", "127.0.0.1:0")
     sell, buy = (f"55=BTC-USD 54={side} 60={timestamp()}" for side in (2, 1))
-    with contextlib.closing(FIXSession(cluster.fix["fix"], *cluster.keys[1])) as session:
+    with contextlib.closing(FIXSession(cluster.said["fix"]["fix"], cluster.keys[1])) as session:
         for kind in "0I":
             session.ask(f"D 11=ask {sell} 40=2 38=3 44=300", f"8 11=ask 150={kind} 39=0")
         if not has_rules_4(cluster, old):
@@ -184,15 +124,15 @@ def trade_by_fix(cluster, new, old):
     cluster.stop("fix")
 
 
-def has_rules_4(cluster: Cluster, program: str) -> bool:
-    return not any(version in cluster.rialto(program, "--version") for version in ("0.1.0", "0.3.0"))
+def has_rules_4(cluster: MixedCluster, program: str) -> bool:
+    return not any(version in cluster.using(program).rialto("--version") for version in ("0.1.0", "0.3.0"))
 
 
 def read_newer_entries(cluster, new, old):
     """0.1.0 cannot read a cancel-all of today. 0.3.0 can."""
-    cluster.rialto(new, "order", "cancel-all", "--account", 1, "--wait-final", "60s", at="n1")
-    done = cluster.run(old, "log", cluster.addresses["n1"])
-    if "0.1.0" in cluster.rialto(old, "--version"):
+    cluster.using(new).rialto("order", "cancel-all", "--account", 1, "--wait-final", "60s", at="n1")
+    done = cluster.using(old).run("log", cluster.address("n1"))
+    if "0.1.0" in cluster.using(old).rialto("--version"):
         assert done.returncode != 0 and "upgrade this client" in done.stderr, done
         print(f"  its log says: {done.stderr.splitlines()[0]}")
     else:
@@ -201,44 +141,44 @@ def read_newer_entries(cluster, new, old):
 
 def inspect_newer_rules(cluster, new, old):
     """Released commands read a cluster whose log has entries and reasons of rules 4."""
-    nodes = [cluster.addresses[name] for name in NODES]
+    nodes = [cluster.address(name) for name in FOUNDERS]
     order = ("order", "place", "buy", 1, "--account", 1, "--wait-final", "60s", "--json")
-    placed = json.loads(cluster.rialto(new, *order, "--price", 1, at="n1"))
-    cluster.rialto(old, "explain", placed["id"], at="n1")
+    placed = json.loads(cluster.using(new).rialto(*order, "--price", 1, at="n1"))
+    cluster.using(old).rialto("explain", placed["id"], at="n1")
     deadline = time.monotonic() + 60
-    while "no common checkpoint yet" in cluster.run(new, "hash", "--cluster", "--to", nodes[0]).stdout:
+    while "no common checkpoint yet" in cluster.using(new).run("hash", "--cluster", "--to", nodes[0]).stdout:
         assert time.monotonic() < deadline, "the cluster made no checkpoint"
         time.sleep(0.1)
-    cluster.rialto(old, "hash", "--cluster", at="n1")
-    cluster.rialto(old, "diff", *nodes[:2])
-    if "0.1.0" in cluster.rialto(old, "--version"):
+    cluster.using(old).rialto("hash", "--cluster", at="n1")
+    cluster.using(old).rialto("diff", *nodes[:2])
+    if "0.1.0" in cluster.using(old).rialto("--version"):
         return
-    cluster.rialto(old, "instrument", "define", "ETH-EUR", "--funded", at="n1")
-    cluster.rialto(new, "account", "set", "--account", 1, "--max-unbacked-orders", 0, at="n1")
-    stop = json.loads(cluster.run(old, *order, "ETH-EUR", "--market", "--stop", 9, at="n1").stdout)
+    cluster.using(old).rialto("instrument", "define", "ETH-EUR", "--funded", at="n1")
+    cluster.using(new).rialto("account", "set", "--account", 1, "--max-unbacked-orders", 0, at="n1")
+    stop = json.loads(cluster.using(old).run(*order, "ETH-EUR", "--market", "--stop", 9, at="n1").stdout)
     reason = "tooManyOrders" if has_rules_4(cluster, old) else "insufficientFunds"
     assert stop["reason"] == reason, stop
-    assert reason in cluster.rialto(old, "order", "show", stop["id"], "--account", 1, at="n1")
-    cluster.rialto(old, "explain", stop["id"], at="n1")
-    deposit = cluster.rialto(old, "funds", "deposit", 1, "EUR", "--account", 1, "--id", "named", "--json", at="n1")
-    explained = cluster.rialto(old, "explain", json.loads(deposit)["entry"], "--json", at="n1")
+    assert reason in cluster.using(old).rialto("order", "show", stop["id"], "--account", 1, at="n1")
+    cluster.using(old).rialto("explain", stop["id"], at="n1")
+    deposit = cluster.using(old).rialto("funds", "deposit", 1, "EUR", "--account", 1, "--id=named", "--json", at="n1")
+    explained = cluster.using(old).rialto("explain", json.loads(deposit)["entry"], "--json", at="n1")
     assert json.loads(explained)["batch"]["signed"], explained
-    cluster.rialto(old, "funds", "audit", at="n1")
-    assert stop["id"] in cluster.rialto(old, "export", "orders", at="n1")
-    cluster.rialto(old, "backup", "backup", at="n1")
-    cluster.rialto(new, "verify", "backup")
+    cluster.using(old).rialto("funds", "audit", at="n1")
+    assert stop["id"] in cluster.using(old).rialto("export", "orders", at="n1")
+    cluster.using(old).rialto("backup", "backup", at="n1")
+    cluster.using(new).rialto("verify", "backup")
 
 
 def meet_controls(cluster, new, old):
     """Released commands and their gateway meet a rebate, steps, a band, post-only and a freeze."""
-    has_money = "0.1.0" not in cluster.rialto(old, "--version")
+    has_money = "0.1.0" not in cluster.using(old).rialto("--version")
 
     def admin(line):
-        cluster.rialto(new, *line.split(), at="n3")
+        cluster.using(new).rialto(*line.split(), at="n3")
 
     def place(account, line):
         options = ("SOL-EUR", "--account", account, "--wait-final", "60s", "--json")
-        return json.loads(cluster.run(old, "order", "place", *line.split(), *options, at="n3").stdout)
+        return json.loads(cluster.using(old).run("order", "place", *line.split(), *options, at="n3").stdout)
 
     admin("instrument define SOL-EUR --funded --taker-fee 0.002")
     admin("funds deposit 1000 EUR --account 3 --id euros")
@@ -259,28 +199,29 @@ def meet_controls(cluster, new, old):
     admin("instrument set SOL-EUR --status post-only")
     assert place(4, "sell 1 --market")["reason"] == "wouldTrade"
     assert call("POST", "order", **ORDER, side="BUY", price=99)["status"] == "NEW"
-    assert ("cancel-only" if has_money else "SOL-EUR") in cluster.rialto(old, "instrument", "list", at="n3")
+    assert ("cancel-only" if has_money else "SOL-EUR") in cluster.using(old).rialto("instrument", "list", at="n3")
     admin("account set --account 3 --frozen yes")
     assert place(3, "buy 1 --price 99")["reason"] == ("notTrading" if has_money else "unknownInstrument")
     wait_for("the gateway sees the freeze", lambda: call("GET", "openOrders") == [])
     for name, reason in (("at100", None), ("at1", "cancelAll")):
-        order = json.loads(cluster.rialto(old, "order", "show", "--client-id", name, "--account", 3, "--json", at="n3"))
+        shown = cluster.using(old).rialto("order", "show", "--client-id", name, "--account", 3, "--json", at="n3")
+        order = json.loads(shown)
         assert order["reason"] == reason, order
         if has_money:
-            cluster.rialto(old, "explain", order["id"], at="n3")
+            cluster.using(old).rialto("explain", order["id"], at="n3")
     if has_money:
-        done = cluster.run(old, "funds", "withdraw", 1, "EUR", "--account", 3, "--id", "out", at="n3")
+        done = cluster.using(old).run("funds", "withdraw", 1, "EUR", "--account", 3, "--id", "out", at="n3")
         assert done.returncode == 1 and "notTrading" in done.stdout, done
-        assert "800.2" in cluster.rialto(old, "funds", "show", "--account", 3, at="n3")
-        cluster.rialto(old, "log", cluster.addresses["n3"])
-    cluster.rialto(old, "diff", cluster.addresses["n1"], cluster.addresses["n3"])
+        assert "800.2" in cluster.using(old).rialto("funds", "show", "--account", 3, at="n3")
+        cluster.using(old).rialto("log", cluster.address("n3"))
+    cluster.using(old).rialto("diff", cluster.address("n1"), cluster.address("n3"))
 
 
 def meet_protection(cluster, new, old):
     """Released commands and their gateway see a take-profit, a trailing stop and a bracket as orders that they know."""
 
     def order(program, account, line):
-        return cluster.rialto(program, "order", *line.split(), "--account", account, "--json", at="n3")
+        return cluster.using(program).rialto("order", *line.split(), "--account", account, "--json", at="n3")
 
     def trade(price):
         for account, side in ((2, "buy"), (4, "sell")):
@@ -294,7 +235,7 @@ def meet_protection(cluster, new, old):
         orders = succeed(http, cluster.request(1, "GET", "openOrders", symbol="ADAUSD"))
         return [(o["type"], o["isWorking"]) for o in orders]
 
-    cluster.rialto(new, "instrument", "define", "ADA-USD", at="n3")
+    cluster.using(new).rialto("instrument", "define", "ADA-USD", at="n3")
     http = cluster.start_gateway(old, "protected", ["n3"])
     wait_for("the gateway knows ADA-USD", lambda: "ADAUSD" in json.dumps(get(http, "/api/v3/exchangeInfo")))
     assert seen_by_gateway() == []
@@ -315,11 +256,11 @@ def meet_protection(cluster, new, old):
     order(new, 2, "place buy 1 ADA-USD --price 150 --wait-final 60s")
     assert json.loads(order(old, 1, f"show {stop['id']}"))["reason"] == "requested"
     wait_for("the gateway sees the end of the list", lambda: len(seen_by_gateway()) == 2)
-    assert "stop at 200" in cluster.rialto(old, "log", cluster.addresses["n3"])
+    assert "stop at 200" in cluster.using(old).rialto("log", cluster.address("n3"))
     take_profit = next(
         o["id"] for o in json.loads(order(old, 1, "show"))["orders"] if o["stop"] and float(o["stop"]) == 200
     )
-    explained = json.loads(cluster.rialto(old, "explain", take_profit, "--json", at="n3"))
+    explained = json.loads(cluster.using(old).rialto("explain", take_profit, "--json", at="n3"))
     assert explained["batch"]["signed"] and "stop at 200" in explained["entry"], explained
 
 
@@ -328,13 +269,14 @@ def meet_renames(cluster, new, old):
     final = "--wait-final 60s"
 
     def order(program, line, account=3):
-        return json.loads(cluster.rialto(program, "order", *line.split(), "--account", account, "--json", at="n3"))
+        options = ("--account", account, "--json")
+        return json.loads(cluster.using(program).rialto("order", *line.split(), *options, at="n3"))
 
     def call(method, path, **parameters):
         return succeed(http, cluster.request(3, method, path, **{**parameters, "symbol": "BTCUSD"}))
 
     def explain(*name):
-        explained = json.loads(cluster.rialto(old, "explain", *name, "--json", at="n3"))
+        explained = json.loads(cluster.using(old).rialto("explain", *name, "--json", at="n3"))
         assert explained["batch"]["signed"], explained
         return explained
 
@@ -351,10 +293,10 @@ def meet_renames(cluster, new, old):
         assert succeed(newer, request)["orderId"] == number
         # A released gateway demands the newest id.
         assert ask(http, request)[1].get("orderId") == (number if name == "three" else None)
-    log = map(json.loads, cluster.rialto(old, "log", cluster.addresses["n3"], "--json").splitlines())
+    log = map(json.loads, cluster.using(old).rialto("log", cluster.address("n3"), "--json").splitlines())
     amends = [entry for entry in log if entry["kind"] == "amend"]
     assert len(amends) == 3 and all("at 51" in explain(amend["entry"])["entry"] for amend in amends), amends
-    cluster.rialto(old, "diff", cluster.addresses["n1"], cluster.addresses["n3"])
+    cluster.using(old).rialto("diff", cluster.address("n1"), cluster.address("n3"))
 
     assert order(old, f"place sell 1 BTC-USD --price 51 {final}", account=4)["state"] == "filled"
     order(old, f"amend --client-id three --quantity 4 {final}")
@@ -362,32 +304,33 @@ def meet_renames(cluster, new, old):
     assert call("GET", "openOrders") == []
     assert call("GET", "order", origClientOrderId="three")["status"] == "CANCELED"
     assert [(o["clientOrderId"], float(o["executedQty"])) for o in call("GET", "allOrders")] == [("three", 1)]
-    if "0.1.0" not in cluster.rialto(old, "--version"):
-        assert '"three"' in cluster.rialto(old, "export", "orders", at="n3")
-        cluster.rialto(old, "backup", "backup", at="n3")
-        cluster.rialto(new, "verify", "backup")
+    if "0.1.0" not in cluster.using(old).rialto("--version"):
+        assert '"three"' in cluster.using(old).rialto("export", "orders", at="n3")
+        cluster.using(old).rialto("backup", "backup", at="n3")
+        cluster.using(new).rialto("verify", "backup")
 
 
-def send_flow(cluster: Cluster, new: str, symbol: str, account: int, rows: list[str]) -> None:
+def send_flow(cluster: MixedCluster, new: str, symbol: str, account: int, rows: list[str]) -> None:
     lines = (f"{number},{row}\n" for number, row in enumerate(rows, now() * 100_000))
-    (cluster.directory / "flow.csv").write_text("id,op,side,price,qty,display,stop\n" + "".join(lines))
-    cluster.rialto(new, "flow", "flow.csv", "--symbol", symbol, "--account", account, at="n3")
+    Path("flow.csv").write_text("id,op,side,price,qty,display,stop\n" + "".join(lines))
+    cluster.using(new).rialto("flow", "flow.csv", "--symbol", symbol, "--account", account, at="n3")
 
 
-def sweep(cluster: Cluster, program: str, symbol: str) -> list[float]:
+def sweep(cluster: MixedCluster, program: str, symbol: str) -> list[float]:
     """Buys 1,100 slices of two icebergs. Returns what each has sold: rules 5 stop slicing after 1,000 fills."""
 
     def order(account: int, line: str) -> dict:
-        return json.loads(cluster.rialto(program, "order", *line.split(), "--account", account, "--json", at="n3"))
+        options = ("--account", account, "--json")
+        return json.loads(cluster.using(program).rialto("order", *line.split(), *options, at="n3"))
 
-    cluster.rialto(program, "instrument", "define", symbol, "--tick", 1, "--lot", 1, at="n3")
+    cluster.using(program).rialto("instrument", "define", symbol, "--tick", 1, "--lot", 1, at="n3")
     terms = f"{symbol} --price 100 --wait-final 60s"
     icebergs = [order(1, f"place sell 1000 --display 1 {terms}")["id"] for _ in range(2)]
     assert order(2, f"place buy 1100 {terms}")["state"] == "filled"
     return [float(order(1, f"show {iceberg}")["filled"]) for iceberg in icebergs]
 
 
-def meet_budgets(cluster: Cluster, new: str, old: str) -> None:
+def meet_budgets(cluster: MixedCluster, new: str, old: str) -> None:
     """Released commands and their gateway meet a fill beyond a slice, an order out of steps, and queued stops."""
 
     def call(account: int, method: str, path: str, **parameters: object):
@@ -395,10 +338,10 @@ def meet_budgets(cluster: Cluster, new: str, old: str) -> None:
 
     def place(line: str) -> dict:
         options = ("DOT-USD", "--market", "--account", 2, "--wait-final", "60s", "--json")
-        return json.loads(cluster.run(old, "order", "place", *line.split(), *options, at="n3").stdout)
+        return json.loads(cluster.using(old).run("order", "place", *line.split(), *options, at="n3").stdout)
 
-    assert [status["rules"] for status in cluster.statuses(new)] == [5, 5, 5]
-    cluster.rialto(new, "instrument", "define", "DOT-USD", "--tick", 1, "--lot", 1, at="n3")
+    assert [status["rules"] for status in cluster.using(new).statuses()] == [5, 5, 5]
+    cluster.using(new).rialto("instrument", "define", "DOT-USD", "--tick", 1, "--lot", 1, at="n3")
     http = cluster.start_gateway(old, "budgeted", ["n3"])
     assert sweep(cluster, old, "ICE-USD") == [600, 500]
     assert call(2, "GET", "openOrders") == call(4, "GET", "openOrders") == []
@@ -406,8 +349,8 @@ def meet_budgets(cluster: Cluster, new: str, old: str) -> None:
     send_flow(cluster, new, "DOT-USD", 3, ["L,S,101,1,,"] * (STEPS_MAX + 1))
     cut = place(f"buy {STEPS_MAX + 1}")
     assert (cut["state"], float(cut["filled"])) == ("cancelled", STEPS_MAX), cut
-    cluster.rialto(old, "order", "show", cut["id"], "--account", 2, at="n3")
-    cluster.rialto(old, "explain", cut["id"], at="n3")
+    cluster.using(old).rialto("order", "show", cut["id"], "--account", 2, at="n3")
+    cluster.using(old).rialto("explain", cut["id"], at="n3")
     wait_for("the gateway sees its end", lambda: [o["status"] for o in call(2, "GET", "allOrders")] == ["EXPIRED"])
 
     # Each stop takes two steps, so the last ones trade at a tick.
@@ -417,21 +360,21 @@ def meet_budgets(cluster: Cluster, new: str, old: str) -> None:
     assert place("sell 1")["state"] == "filled"
     wait_for("the gateway sees the stop trade", lambda: call(4, "GET", "order", orderId=last)["status"] == "FILLED")
     wait_for("all stops have traded", lambda: float(get(http, "/api/v3/depth?symbol=DOTUSD")["bids"][0][1]) == 1)
-    assert cut["id"] in cluster.rialto(old, "log", cluster.addresses["n3"])
-    cluster.rialto(old, "diff", cluster.addresses["n1"], cluster.addresses["n3"])
+    assert cut["id"] in cluster.using(old).rialto("log", cluster.address("n3"))
+    cluster.using(old).rialto("diff", cluster.address("n1"), cluster.address("n3"))
 
 
 def refuse_controls(cluster, new):
     """The cluster has a released node, which could not read these entries."""
     for line in ("account set --account 1 --frozen yes", "instrument set BTC-USD --price-band 0.05"):
-        done = cluster.run(new, *line.split(), at="n1")
+        done = cluster.using(new).run(*line.split(), at="n1")
         assert done.returncode == 1 and "version" in done.stderr and "no effect" in done.stderr, done
     for line in (
         "place sell 1 BTC-USD --trail 1%",
         "oco sell 1 BTC-USD --price 300 --stop 50",
         "amend --client-id order-0 --new-client-id renamed",
     ):
-        done = cluster.run(new, "order", *line.split(), "--account", 1, at="n1")
+        done = cluster.using(new).run("order", *line.split(), "--account", 1, at="n1")
         assert done.returncode == 1 and "version" in done.stderr, done
 
 
@@ -452,7 +395,7 @@ def place_orders(cluster, http, account, placed, is_over):
 
 def upgrade(cluster, new, old):
     """An old gateway and a new one take orders all the while. In the end every node has each order once."""
-    gateways = [cluster.start_gateway(old, "old", ["n2"]), cluster.start_gateway(new, "new", NODES)]
+    gateways = [cluster.start_gateway(old, "old", ["n2"]), cluster.start_gateway(new, "new", FOUNDERS)]
     placed, is_over = {account: [] for account in ACCOUNTS}, threading.Event()
     with concurrent.futures.ThreadPoolExecutor(len(ACCOUNTS)) as pool:
         traders = [pool.submit(place_orders, cluster, gateways[a % 2], a, placed[a], is_over) for a in ACCOUNTS]
@@ -462,42 +405,43 @@ def upgrade(cluster, new, old):
             wait_for("more orders", lambda: all(len(placed[a]) >= goals[a] or t.done() for a, t in zip(goals, traders)))
 
         try:
-            for name in NODES:
+            for name in FOUNDERS:
                 wait_for_orders()
                 if has_rules_4(cluster, old):
-                    assert [status["rules"] for status in cluster.statuses(new)] == [4, 4, 4]
+                    assert [status["rules"] for status in cluster.using(new).statuses()] == [4, 4, 4]
                     assert sweep(cluster, new, f"{name.upper()}-USD") == [550, 550], "budgets came too early"
                 else:
                     refuse_controls(cluster, new)
                 cluster.stop(name)
-                cluster.start_node(new, name)
-                cluster.wait_until_ready(new)
-            wait_for("rules 5", lambda: all(status["rules"] == 5 for status in cluster.statuses(new)))
+                cluster.using(new).start_founder(name, *cluster.secure)
+                cluster.using(new).wait_for_members()
+            wait_for("rules 5", lambda: all(status["rules"] == 5 for status in cluster.using(new).statuses()))
             deposit = ("funds", "deposit", 1, "USD", "--account", 1, "--id", "first")
-            wait_for("the cluster takes money", lambda: cluster.run(new, *deposit, at="n1").returncode == 0)
+            wait_for("the cluster takes money", lambda: cluster.using(new).run(*deposit, at="n1").returncode == 0)
             wait_for_orders()
             assert sweep(cluster, new, "ICE-USD") == [600, 500]
         finally:
             is_over.set()
     for trader in traders:
         trader.result()
-    wait_for("the nodes agree", lambda: len({(s["book_hash"], s["entries"]) for s in cluster.statuses(new)}) == 1)
-    for name in NODES:
+    statuses = cluster.using(new).statuses
+    wait_for("the nodes agree", lambda: len({(s["book_hash"], s["entries"]) for s in statuses()}) == 1)
+    for name in FOUNDERS:
         http = cluster.start_gateway(new, f"at-{name}", [name])
         for account, names in placed.items():
             orders = succeed(http, cluster.request(account, "GET", "openOrders", symbol="BTCUSD"))
             assert sorted(order["clientOrderId"] for order in orders) == sorted(names), (name, account)
             assert succeed(http, cluster.request(account, "GET", "myTrades", symbol="BTCUSD")), (name, account)
-    for name in NODES:
+    for name in FOUNDERS:
         cluster.stop(name)
-        cluster.rialto(new, "verify", name)
+        cluster.using(new).rialto("verify", name)
     return sum(map(len, placed.values()))
 
 
 def main(new, *released):
     for old, is_secure in itertools.product(released, (False, True)):
         print(f"{Path(old).name}, {'secure' if is_secure else 'open'} cluster", flush=True)
-        with cluster_of(new, is_secure) as cluster:
+        with MixedCluster(new, is_secure) as cluster:
             trade_by_commands(cluster, old)
             trade_by_gateway(cluster, old)
             print("  its commands and its gateway trade at new nodes")
@@ -506,12 +450,12 @@ def main(new, *released):
             if not has_rules_4(cluster, old):
                 meet_controls(cluster, new, old)
         # The log above has entries of 0.3.0, at which the log command of 0.1.0 stops.
-        with cluster_of(new, is_secure) as cluster:
+        with MixedCluster(new, is_secure) as cluster:
             if not has_rules_4(cluster, old):
                 meet_protection(cluster, new, old)
                 meet_renames(cluster, new, old)
             meet_budgets(cluster, new, old)
-        with cluster_of(old, is_secure) as cluster:
+        with MixedCluster(old, is_secure) as cluster:
             trade_by_commands(cluster, new)
             trade_by_gateway(cluster, new)
             trade_by_fix(cluster, new, old)

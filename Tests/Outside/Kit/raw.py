@@ -1,23 +1,17 @@
 """HTTP and WebSocket without a library, for what no library would send."""
 
 import contextlib
-import hmac
 import http.client
 import json
 import re
 import socket
 import struct
-import time
-import urllib.parse
+
+from signing import signed_query
+from waiting import PATIENCE_SECONDS, wait_for
 
 KIB = 1024
-# Ends a test that hangs; it judges nothing.
-PATIENCE_SECONDS = 120
 CONTINUATION, TEXT, BINARY, CLOSE = 0, 1, 2, 8
-
-
-def now():
-    return time.time_ns() // 1_000_000
 
 
 class Connection:
@@ -84,11 +78,9 @@ def frame(opcode, payload, is_last=True):
 
 def signed(method, path, key, parameters, secret=None):
     """The bytes of a signed request. It stays valid for a minute, unless the parameters say otherwise."""
-    query = urllib.parse.urlencode({"timestamp": now(), "recvWindow": 60_000, **parameters})
-    signature = hmac.new((secret or key).encode(), query.encode(), "sha256").hexdigest()
     headers = f"Host: node\r\nX-MBX-APIKEY: {key}\r\n"
     target = path if path.startswith("/") else f"/api/v3/{path}"
-    return f"{method} {target}?{query}&signature={signature} HTTP/1.1\r\n{headers}\r\n".encode()
+    return f"{method} {target}?{signed_query(secret or key, parameters)} HTTP/1.1\r\n{headers}\r\n".encode()
 
 
 def ask(node, request):
@@ -109,14 +101,6 @@ def get(node, path):
 
 def metric(node, name):
     return float(re.search(rf"^{name} (\S+)$", get(node, "/metrics"), re.MULTILINE)[1])
-
-
-def wait_for(what, is_so):
-    deadline = time.monotonic() + PATIENCE_SECONDS
-    while not (answer := is_so()):
-        assert time.monotonic() < deadline, f"not within {PATIENCE_SECONDS} s: {what}"
-        time.sleep(0.05)
-    return answer
 
 
 def final_order(node, key, name):
