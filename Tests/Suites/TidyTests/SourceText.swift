@@ -123,7 +123,7 @@ struct SourceTree: Sendable {
     }
     files.sort { $0.path < $1.path }
     let manifest = Manifest(try String(contentsOfFile: "\(root)/Package.swift", encoding: .utf8))
-    let pages = try ["docs", "Benchmarks", "Packaging", "Tests"].flatMap { folder in
+    let pages = try ["docs", "Benchmarks", "Packaging", "Scripts", "Tests"].flatMap { folder in
       try FileManager.default.subpathsOfDirectory(atPath: "\(root)/\(folder)")
         .filter { $0.hasSuffix(".md") && !$0.contains(".build/") }.map { "\(folder)/\($0)" }
     }

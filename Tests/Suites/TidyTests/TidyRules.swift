@@ -187,13 +187,16 @@ struct TidyRules {
 
   // MARK: Scripts and targets
 
+  /// Each script is executable bash, and Scripts/README.md links to each one of its folder.
   func scripts() -> [String] {
+    let index = (try? String(contentsOfFile: "\(tree.root)/Scripts/README.md", encoding: .utf8)) ?? ""
     var found: [String] = []
     for folder in ["Scripts", ".ci"] {
       let names = (try? FileManager.default.contentsOfDirectory(atPath: "\(tree.root)/\(folder)")) ?? []
       if names.isEmpty { found.append("\(folder) holds nothing") }
-      for name in names.sorted() {
+      for name in names.sorted() where name != "README.md" {
         let path = "\(tree.root)/\(folder)/\(name)"
+        if folder == "Scripts", !index.contains("](\(name))") { found.append("Scripts/README.md lacks \(name)") }
         if !FileManager.default.isExecutableFile(atPath: path) { found.append("\(folder)/\(name) is not executable") }
         if let complaint = Self.bashComplaint(path) { found.append("\(folder)/\(name): \(complaint)") }
       }

@@ -204,7 +204,7 @@ struct TidyMutationTests {
     #expect(rules.unorderedIteration().isEmpty == isFine, "\(text)")
   }
 
-  @Test("scripts that are not executable, or no bash, are found")
+  @Test("scripts that are not executable, not bash, or not in the index are found")
   func scripts() throws {
     let root = FileManager.default.temporaryDirectory.appendingPathComponent("tidy-\(UUID().uuidString)").path
     defer { try? FileManager.default.removeItem(atPath: root) }
@@ -219,6 +219,9 @@ struct TidyMutationTests {
     #expect(found() == 2, "empty folders")
     try write("Scripts/good", "echo good\n", mode: 0o755)
     try write(".ci/run", "echo good\n", mode: 0o755)
+    try write("Scripts/README.md", "A good [script](goods).\n", mode: 0o644)
+    #expect(found() == 1, "not in the index")
+    try write("Scripts/README.md", "[good](good), [plain](plain), [broken](broken)\n", mode: 0o644)
     #expect(found() == 0)
     try write("Scripts/plain", "echo good\n", mode: 0o644)
     #expect(found() == 1)
