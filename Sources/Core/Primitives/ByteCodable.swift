@@ -62,7 +62,8 @@ extension ByteReader {
     make(repeat try (each Value)(from: &self))
   }
 
-  @inlinable package mutating func readList<Element: ByteCodable>(
+  /// Not inlinable, so that it is compiled once. For a list that orders wait for, pass `Element.init` too.
+  package mutating func readList<Element: ByteCodable>(
     _ field: StaticName, max limit: Int
   ) throws(CodecError) -> [Element] {
     try readList(field, max: limit, Element.init(from:))
