@@ -54,19 +54,19 @@ public enum PeerMessage: Hashable, Sendable {
   case detector(DetectorMessage)
   case view(SignedViewMessage)
   case word(SignedHeartbeat)
-  case snapshot(SnapshotMessage)
+  indirect case snapshot(SnapshotMessage)
   /// "This author has signed two logs."
   indirect case proof(Equivocation)
   /// "This will be the head of my log once the next batch is on disk."
   case head(SignedHead)
   /// "My program knows these rules; what have I acked?" The first message of a link.
   case version(Rules)
-  case recall(Recall)
-  case offer(OfferToWrite)
+  indirect case recall(Recall)
+  indirect case offer(OfferToWrite)
   /// "These commands of mine became void, and I am no writer: log them."
   case voids(VoidCommands)
   case logs(ActiveLogs)
-  case archive(ArchiveMessage)
+  indirect case archive(ArchiveMessage)
   indirect case tally(Tally)
 
   public enum FrameType {

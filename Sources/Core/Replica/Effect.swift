@@ -20,7 +20,7 @@ public enum Input: Sendable {
   case sessionClosed(SessionID)
   case message(from: PeerIndex, PeerMessage)
   /// A link to the node with this key is up; `address` is the one that was dialled, empty if the other side dialled.
-  case linkUp(PeerIndex, key: PublicKey, address: String, LinkEnds = LinkEnds())
+  indirect case linkUp(PeerIndex, key: PublicKey, address: String, LinkEnds = LinkEnds())
   case linkDown(PeerIndex)
   /// An address could not be reached; `isRefused` if something answered that nobody listens there.
   case dialFailed(String, isRefused: Bool)
@@ -50,10 +50,10 @@ public enum Input: Sendable {
   /// Cancels `leave`: the node stays a member.
   case stay
   /// The asynchronous answer to `Effect.readLog`.
-  case logRead(LogPiece)
+  indirect case logRead(LogPiece)
   /// A part of the stored log is not what was written. The scrubber has found it, or the start, which has cut the log
   /// off before it; give that after `recovered`.
-  case logDamaged(LogHole)
+  indirect case logDamaged(LogHole)
   /// The scrubber has gone over the whole stored log.
   case logScrubbed
   /// The host has derived its tables again, and these rows have changed.
@@ -61,9 +61,9 @@ public enum Input: Sendable {
   /// The host cannot read the snapshot of the last `AppliedRun.Rewind`.
   case rewindFailed
   /// The result of `Effect.repairLog`.
-  case logRepaired(LogHole, Bool)
+  indirect case logRepaired(LogHole, Bool)
   /// The result of `Effect.beginLog`.
-  case logBegun(after: LogHole, Bool)
+  indirect case logBegun(after: LogHole, Bool)
   /// An injected fault, for a demo node or a simulated one.
   case inject(DamageKind)
 }
@@ -154,13 +154,13 @@ public enum Effect: Sendable {
   /// Keep this snapshot when there is time, in as many transactions as it takes, and drop those that
   /// `SnapshotInfo.kept` leaves out; then give `Input.snapshotsKept`. The entries that it covers MUST be on disk before
   /// it.
-  case keepSnapshot(Snapshot)
+  indirect case keepSnapshot(Snapshot)
   /// Send the piece at this offset of a snapshot that is kept, or an empty one.
-  case servePiece(to: PeerIndex, SnapshotInfo, offset: UInt64)
+  indirect case servePiece(to: PeerIndex, SnapshotInfo, offset: UInt64)
   /// Restart from this snapshot instead of fetching the entries below it. In one commit: store it, end the logs of
   /// origins after these sequences, drop the entries that it covers, and write the records. Then start a new replica
   /// from the disk; this one is finished.
-  case install(Snapshot, ends: [(origin: OriginIndex, sequence: UInt64)], records: [(key: String, value: [UInt8])])
+  indirect case install(Snapshot, ends: [(origin: OriginIndex, sequence: UInt64)], records: [(key: String, value: [UInt8])])
   case dial(String)
   /// Close the link: the peer broke the protocol.
   case disconnect(PeerIndex, reason: String)
@@ -172,13 +172,13 @@ public enum Effect: Sendable {
   case halt(String)
   /// Read this part of the stored log when there is time, and give `Input.logRead`. The read MUST include everything
   /// committed before; it need not include later commits.
-  case readLog(LogReading)
+  indirect case readLog(LogReading)
   /// In a transaction of its own put these batches where a part of the stored log is damaged, if they fill it; what is
   /// there is kept aside. Then give `Input.logRepaired`.
-  case repairLog(LogHole, [Batch])
+  indirect case repairLog(LogHole, [Batch])
   /// Let the stored log of the hole's origin begin after it, if a snapshot stands for what is below: drop older
   /// snapshots than that, too. Then give `Input.logBegun`.
-  case beginLog(after: LogHole)
+  indirect case beginLog(after: LogHole)
   /// Drop the snapshots later than this: they were made of a book that is not believed any more.
   case dropSnapshots(after: UInt64)
   /// This node is no member any more, as `Input.leave` asked.

@@ -102,7 +102,7 @@ public struct HistoryWindow: Hashable, Sendable, ByteRecord {
 package enum HistoryAnswer: Hashable, Sendable, ByteMessage {
   /// With the trades that the order made as it came, at most `HistoryWindow.countMax`; nil if there is none that is
   /// final.
-  case order(AccountOrder?, [AccountTrade])
+  indirect case order(AccountOrder?, [AccountTrade])
   case orders([AccountOrder])
   case accountTrades([AccountTrade])
   case trades([StoredFill])

@@ -58,7 +58,7 @@ public enum ReadLevel: Hashable, Sendable, ByteCodable {
 ///
 /// Refused with `unknownSymbol` or `notFound` where that applies (an order of another account is not found; at a final
 /// level, neither is one that is not final yet; a log that is not kept from there on any more).
-package enum Query: Equatable, Sendable, ByteMessage {
+package indirect enum Query: Equatable, Sendable, ByteMessage {
   case book(Symbol, depth: Int, ReadLevel)
   case order(OrderReference, ReadLevel)
   case openOrders(after: Dot, ReadLevel)

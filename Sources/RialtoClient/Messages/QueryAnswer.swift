@@ -21,8 +21,8 @@
 /// | 14 | JSON text of a list of `NodeFinding`, oldest first |
 /// | 15 | what a fault has done, as text of at most `ClientLimits.jsonBytesMax` bytes |
 package enum QueryAnswer: Equatable, Sendable, ByteMessage {
-  case book(BookAnswer)
-  case order(OrderDetail)
+  indirect case book(BookAnswer)
+  indirect case order(OrderDetail)
   /// Fills are not told in a list, only how many there are (`fillsOmitted`).
   case orders([OrderDetail], isTruncated: Bool)
   case trades([MarketTrade])

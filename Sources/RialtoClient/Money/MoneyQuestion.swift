@@ -67,7 +67,7 @@ package enum MoneyQuestion: Hashable, Sendable, ByteMessage {
 }
 
 /// The answer to a `MoneyQuestion`, in the bytes of a `record` answer: `kind u8 · body`.
-package enum MoneyAnswer: Hashable, Sendable, ByteMessage {
+package indirect enum MoneyAnswer: Hashable, Sendable, ByteMessage {
   /// So many listings, balances or assets fit a frame. A shorter list is the last one.
   package static let rowsMax = 1_536
 

@@ -125,7 +125,7 @@ actor ConnectionSupervisor {
     findings.candidates = findings.candidates.map { found in
       var condition = found.condition
       if found.client.address != home, condition.fitness == .reads, condition.status?.ready == false {
-        condition.fitness = .stale
+        condition = NodeCondition(fitness: .stale, reason: condition.reason)
       }
       return NodeSearch.Candidate(position: found.position, client: found.client, condition: condition)
     }

@@ -60,11 +60,15 @@ actor KnownNodes {
   /// - Returns: a connection to the home, if another node is used and the home needs none.
   func homeToReturn(from current: RialtoClient?, _ condition: NodeCondition) async -> RialtoClient? {
     let probe = current?.address == home ? nil : await probeOfHome()
-    var status = current?.address == home ? condition.status : nil
-    if let probe {
-      status = await NodeCondition.of(probe, timeoutMilliseconds: dialler.timeouts.connectMilliseconds).status
-    }
-    guard let status else { return nil }
+    var ofHome = current?.address == home ? condition : nil
+    if let probe { ofHome = await .of(probe, timeoutMilliseconds: dialler.timeouts.connectMilliseconds) }
+    guard let ofHome else { return nil }
+    return learnWriters(from: ofHome) ? probe : nil
+  }
+
+  /// - Returns: whether the home serves, and needs no writer to stand in for it.
+  private func learnWriters(from home: NodeCondition) -> Bool {
+    guard let status = home.status else { return false }
     // While a new cluster waits for a majority of its founders, no writer is worth asking.
     let isFounding = status.entries == 0 && status.peers.count(where: \.connected) < status.members.count / 2
     let searches = status.needsWriter && !isFounding
@@ -78,7 +82,7 @@ actor KnownNodes {
       guard let key = peer.publicKey.flatMap(PublicKey.init(hex:)) else { return nil }
       return Address(peer.address).map { ($0, key) }
     }
-    return status.serves && !status.needsWriter ? probe : nil
+    return status.serves && !status.needsWriter
   }
 
   func close() async {

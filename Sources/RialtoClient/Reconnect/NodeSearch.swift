@@ -17,19 +17,38 @@ enum NodeFitness: Comparable, Sendable {
 }
 
 /// A node's condition, as one of its connections shows it.
-struct NodeCondition: Sendable {
-  var fitness: NodeFitness
+///
+/// It is a class because a status is large: every copy of one compiles to kilobytes of code.
+final class NodeCondition: Sendable {
+  let fitness: NodeFitness
   /// Why it is not ready.
-  var reason = ""
+  let reason: String
   /// It is not ready only because it is an observer.
-  var observes = false
-  var status: NodeStatus?
+  let observes: Bool
+  let status: NodeStatus?
+
+  @inline(never) init(fitness: NodeFitness, reason: String = "") {
+    (self.fitness, self.reason, observes, status) = (fitness, reason, false, nil)
+  }
+
+  @inline(never) private init(_ status: NodeStatus) {
+    self.status = status
+    if let cause = status.staleness, status.serves {
+      (fitness, reason, observes) = (.stale, status.notReadyReason ?? cause, false)
+    } else if let obstacle = status.notReadyReason {
+      fitness = status.takesOnlyCancels ? .cancels : status.serves ? .reads : .answers
+      reason = obstacle
+      observes = !status.takesOnlyCancels && !status.isOutOfService && !status.isFinalityStopped
+    } else {
+      (fitness, reason, observes) = (.ready, "", false)
+    }
+  }
 
   /// Asks the node. One that answers a ping but withholds its status counts as ready.
   static func of(_ client: RialtoClient, timeoutMilliseconds: Int64) async -> NodeCondition {
     // The status may wait behind this client's own requests. A ping does not.
     let ping = Task { try await client.ping() }
-    let question = Task { try await client.briefStatus() }
+    let question = Task { NodeCondition(try await client.briefStatus()) }
     let timer = Task {
       try await Task.sleep(for: .milliseconds(timeoutMilliseconds))
       ping.cancel()
@@ -37,15 +56,7 @@ struct NodeCondition: Sendable {
     }
     defer { timer.cancel() }
     do {
-      let status = try await question.value
-      if let cause = status.staleness, status.serves {
-        return NodeCondition(fitness: .stale, reason: status.notReadyReason ?? cause, status: status)
-      }
-      guard let reason = status.notReadyReason else { return NodeCondition(fitness: .ready, status: status) }
-      if status.takesOnlyCancels { return NodeCondition(fitness: .cancels, reason: reason, status: status) }
-      return NodeCondition(
-        fitness: status.serves ? .reads : .answers, reason: reason,
-        observes: !status.isOutOfService && !status.isFinalityStopped, status: status)
+      return try await question.value
     } catch ClientError.requestRefused(let refusal) where refusal.blamesNode {
       return NodeCondition(fitness: .answers, reason: refusal.text)
     } catch {

@@ -96,12 +96,17 @@ package final class SharedConnection: @unchecked Sendable {
   /// - Returns: with the reason why an order could not become final there, if there is one.
   package nonisolated(nonsending) func examine(moves: Bool) async -> (status: NodeStatus?, obstacle: String?) {
     if moves { await supervisor.review() }
+    let (condition, obstacle) = await examineNode()
+    return (condition?.status, obstacle)
+  }
+
+  private nonisolated(nonsending) func examineNode() async -> (NodeCondition?, obstacle: String?) {
     let node: RialtoClient
     do { node = try await self.node() } catch { return (nil, connection.lastFailure ?? error.cause) }
     let condition = await NodeCondition.of(node, timeoutMilliseconds: connection.policy.silenceMilliseconds)
-    if condition.fitness == .ready { return (condition.status, nil) }
-    if connection.node !== node { return await examine(moves: false) }
-    return (condition.status, "\(node.welcome.nodeName): \(condition.reason)")
+    if condition.fitness == .ready { return (condition, nil) }
+    if connection.node !== node { return await examineNode() }
+    return (condition, "\(node.welcome.nodeName): \(condition.reason)")
   }
 
   package var isKnownCurrent: Bool { .now() < connection.currentUntil }

@@ -16,7 +16,7 @@ extension MatchingEngine {
   }
 
   /// - Precondition: nothing was applied.
-  mutating func read(_ reader: inout ByteReader) throws(CodecError) {
+  package mutating func read(_ reader: inout ByteReader) throws(CodecError) {
     let layout = try SavedLayout(from: &reader)
     for part in StateParts.saved { try part.read(&reader, layout, into: &self) }
     guard SavedLayout(of: self) == layout else { throw .invalid(field: "book version") }

@@ -229,13 +229,17 @@ extension Replica {
     install(whole.info, whole.pieces, from: peer)
   }
 
+  /// Not inlined: a function that holds a whole engine is slow to compile.
+  @inline(never) private func verifiedBases(of snapshot: Snapshot, origins: Int) throws(CodecError) -> [LogBase] {
+    try SnapshotContents(snapshot.info, snapshot.bytes, cluster: configuration.cluster, origins: origins).bases
+  }
+
   private mutating func install(_ info: SnapshotInfo, _ pieces: [[UInt8]], from peer: PeerIndex) {
     let newest = views.newestKnown
     var snapshot = Snapshot(info: info, bases: [], pieces: pieces)
     do throws(CodecError) {
-      let state = try SnapshotContents(
-        snapshot.info, snapshot.bytes, cluster: configuration.cluster, origins: newest.value.origins.count)
-      for (place, base) in state.bases.enumerated() {
+      let bases = try verifiedBases(of: snapshot, origins: newest.value.origins.count)
+      for (place, base) in bases.enumerated() {
         let origin = OriginIndex(UInt32(place))
         guard let cut = newest.value.cut(of: origin), base.head.sequence > cut else { continue }
         if newest.value.isSealed(origin) { throw .invalid(field: "log (beyond its end)") }
@@ -244,7 +248,7 @@ extension Replica {
         snapshots.fetch = nil
         return
       }
-      snapshot = Snapshot(info: info, bases: state.bases, pieces: pieces)
+      snapshot = Snapshot(info: info, bases: bases, pieces: pieces)
     } catch {
       // The hash does not tell which peer sent the bad piece, so start again with the next one.
       notify(.badSnapshot(number: snapshot.info.number, from: peer, error))

@@ -61,15 +61,29 @@ public struct SnapshotContents: ~Copyable {
 
   /// As above, of bytes whose hash nobody looked at.
   package init(_ info: SnapshotInfo, unverified bytes: [UInt8], cluster: Hash256, origins: Int) throws(CodecError) {
-    // Empty at first: Swift 6.3 does not release a value that cannot be copied when a closure assigns to it.
-    var read: MatchingEngine?
+    var engine = MatchingEngine()
+    let rest = try Self.read(bytes, into: &engine, info, cluster: cluster, origins: origins)
+    self.info = info
+    bases = rest.bases
+    self.engine = engine
+    checkpoints = rest.checkpoints
+    newestAttested = rest.newestAttested
+    finalOrders = rest.finalOrders
+    adminEntries = rest.adminEntries
+    members = rest.members
+    homes = rest.homes
+  }
+
+  /// Reads and checks. It does not own the engine, or each `throw` would compile to kilobytes that release one.
+  @inline(never) private static func read(
+    _ bytes: [UInt8], into engine: inout MatchingEngine, _ info: SnapshotInfo, cluster: Hash256, origins: Int
+  ) throws(CodecError) -> Rest {
     let rest = try bytes.withReader { (reader) throws(CodecError) -> Rest in
       guard try reader.readBytes(Self.tag.count, "snapshot tag") == Self.tag, try reader.readHash("cluster") == cluster
       else { throw .invalid(field: "snapshot tag") }
-      read = try MatchingEngine(from: &reader)
+      try engine.read(&reader)
       return try Rest(&reader)
     }
-    guard var engine = read.take() else { throw .invalid(field: "book") }
     guard let newest = rest.checkpoints.newest, newest.number == info.number, newest.hash == info.checkpointHash,
       rest.newestAttested <= newest.number, rest.bases.count <= origins
     else { throw .invalid(field: "checkpoint") }
@@ -90,15 +104,7 @@ public struct SnapshotContents: ~Copyable {
       entries == info.entries, Replica.bookHash(at: Checkpoint.boundary(newest.number), of: &engine) == newest.bookHash
     else { throw .invalid(field: "book") }
     guard rest.adminEntries <= (engine.hasShares ? entries : 0) else { throw .invalid(field: "admin entries") }
-    self.info = info
-    bases = rest.bases
-    self.engine = engine
-    checkpoints = rest.checkpoints
-    newestAttested = rest.newestAttested
-    finalOrders = rest.finalOrders
-    adminEntries = rest.adminEntries
-    members = rest.members
-    homes = rest.homes
+    return rest
   }
 
   /// The parts that follow the book.

@@ -215,7 +215,7 @@ extension Replica {
   }
 
   public enum CaptureOutcome: Sendable {
-    case ready(CapturedBook)
+    indirect case ready(CapturedBook)
     /// `takeCaptures` gives it when everything up to its stamp is final.
     case pending
     /// More than that is final already.
