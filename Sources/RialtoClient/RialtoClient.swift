@@ -183,11 +183,15 @@ extension RialtoClient {
 // MARK: - Asking
 
 extension RialtoClient {
+  @inline(never) private func answer(to query: Query) async throws(ClientError) -> QueryAnswer {
+    try await call { .query(query, $0) }
+  }
+
   /// - Parameter pick: what the answer says; nil if it is one to another question.
   private func ask<Value>(
     _ query: Query, _ pick: (QueryAnswer) -> Value?
   ) async throws(ClientError) -> Value {
-    guard let value = pick(try await call { .query(query, $0) }) else { throw .mismatchedAnswer }
+    guard let value = pick(try await answer(to: query)) else { throw .mismatchedAnswer }
     return value
   }
 

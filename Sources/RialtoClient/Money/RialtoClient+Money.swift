@@ -188,9 +188,13 @@ extension RialtoClient {
   func ask<Value>(
     _ question: MoneyQuestion, _ pick: (MoneyAnswer) -> Value?
   ) async throws(ClientError) -> Value {
-    guard keepsMoney else { throw .requestRefused(.keepsNoMoney) }
-    guard let value = pick(try await MoneyAnswer(received: record(.money(question)))) else { throw .mismatchedAnswer }
+    guard let value = pick(try await answer(to: question)) else { throw .mismatchedAnswer }
     return value
+  }
+
+  @inline(never) private func answer(to question: MoneyQuestion) async throws(ClientError) -> MoneyAnswer {
+    guard keepsMoney else { throw .requestRefused(.keepsNoMoney) }
+    return try await MoneyAnswer(received: record(.money(question)))
   }
 
   private func isLast<Row>(_ page: [Row], of all: [Row], limit: Int) throws(ClientError) -> Bool {

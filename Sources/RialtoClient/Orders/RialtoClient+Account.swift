@@ -100,9 +100,11 @@ extension RialtoClient {
   private func ask<Value>(
     _ question: HistoryQuestion, _ pick: (HistoryAnswer) -> Value?
   ) async throws(ClientError) -> Value {
-    guard let value = pick(try await HistoryAnswer(received: record(.history(question)))) else {
-      throw .mismatchedAnswer
-    }
+    guard let value = pick(try await answer(to: question)) else { throw .mismatchedAnswer }
     return value
+  }
+
+  @inline(never) private func answer(to question: HistoryQuestion) async throws(ClientError) -> HistoryAnswer {
+    try await HistoryAnswer(received: record(.history(question)))
   }
 }

@@ -68,6 +68,9 @@ actor ResumedStream<Resumer: StreamResumer> {
   }
 
   /// Opens a new feed. It waits for a connection as long as the client does.
+  ///
+  /// It runs once for each reconnect, so all kinds of streams share one compiled copy.
+  @_semantics("optimize.sil.specialize.generic.never") @inline(never)
   private func resume() async throws {
     var attempts = 0
     while !Task.isCancelled {
