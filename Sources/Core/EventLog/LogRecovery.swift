@@ -135,6 +135,6 @@ public struct LogRecovery<Source: LogSource> {
     }
     if damage.origin == own { throw .damagedOwnLog(damage) }
     report.damages.append(damage)
-    report.damages.sort { $0.origin < $1.origin }
+    report.damages = report.damages.sorted(on: \.origin)
   }
 }

@@ -175,7 +175,7 @@ extension RialtoClient {
           let changed = Set(update.listings.map(\.dot))
           let listings = known.listings.filter { !changed.contains($0.dot) } + update.listings
           known = Catalog(
-            listings: listings.sorted { $0.dot < $1.dot }, assets: (known.assets + update.assets).sorted())
+            listings: listings.sorted(on: \.dot), assets: (known.assets + update.assets).sorted())
           return known
         }
         if !update.isTruncated { tell(.success(catalog)) }

@@ -192,7 +192,7 @@ package struct NodeSearch: Sendable {
     guard !Task.isCancelled else { throw .cancelled }
     guard let best = findings.best else { throw findings.failure ?? .cancelled }
     if let other = findings.candidates.first(where: { $0.client.clusterID != best.client.clusterID }) {
-      let names = [best, other].sorted { $0.position < $1.position }.map {
+      let names = [best, other].sorted(on: \.position).map {
         "\($0.client.welcome.nodeName) (\($0.client.address))"
       }
       throw .refused(Refusal(.cluster, "\(names[0]) and \(names[1]) belong to different clusters"))

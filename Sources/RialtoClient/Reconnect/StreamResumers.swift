@@ -156,7 +156,7 @@ struct TapeResumer: StreamResumer {
         window.first = last + 1
       }
     }
-    missed.sort { $0.number < $1.number }
+    missed = missed.sorted(on: \.number)
     guard missed.map(\.number).elementsEqual(told + 1...through) else {
       throw .requestRefused(RequestRefusal(.notFound, "the node lacks some of the trades \(told + 1) to \(through)"))
     }
@@ -186,7 +186,7 @@ struct FundsResumer: StreamResumer {
     guard let told, let stamp = first.first?.stamp else { return first }
     var now = balances.mapValues { Balance(account: $0.account, asset: $0.asset, free: .zero, locked: .zero) }
     for balance in first.flatMap(\.balances) { now[balance.asset] = balance }
-    let changed = now.values.filter { balances[$0.asset] != $0 }.sorted { $0.asset < $1.asset }
+    let changed = now.values.filter { balances[$0.asset] != $0 }.sorted(on: \.asset)
     // The nodes of an idle cluster may rest at different stamps, with the same entries.
     guard stamp >= told else { return changed.isEmpty && stamp >= lastTransfer ? [] : nil }
     var missed: [TransferRecord] = []

@@ -83,7 +83,7 @@ struct Joiner: Sendable {
   /// - Complexity: O(electors²).
   func leftMicroseconds(of electors: [OriginIndex], needed: Int, nowMicroseconds now: UInt64) -> UInt64? {
     let ends = electors.map { elector in denials.first { $0.member == elector }?.untilMicroseconds ?? 0 }
-    let last = ends.sorted()[needed - 1]
+    let last = ends.sorted(on: \.self)[needed - 1]
     return last > now ? last - now : nil
   }
 

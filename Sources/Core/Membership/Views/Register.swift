@@ -101,11 +101,11 @@ public struct Genesis: Hashable, Sendable {
   public init(members: [Member]) throws(GenesisError) {
     guard !members.isEmpty else { throw .empty }
     guard members.count <= Limits.membersMax else { throw .tooMany(members.count) }
-    self.members = members.sorted { $0.publicKey.nodeID < $1.publicKey.nodeID }
+    self.members = members.sorted(on: \.publicKey.nodeID)
     for (left, right) in zip(self.members, self.members.dropFirst()) where left.publicKey == right.publicKey {
       throw .repeatedKey(left.publicKey)
     }
-    let names = members.map(\.name).sorted()
+    let names = members.map(\.name).sorted(on: \.self)
     for (left, right) in zip(names, names.dropFirst()) where left == right { throw .repeatedName(left) }
     for name in names where name.isEmpty || name.utf8.count > Limits.nameBytesMax { throw .badName(name) }
     for member in members where member.token == .none { throw .noToken(member.name) }

@@ -10,7 +10,7 @@ public struct Certificate: Hashable, Sendable, ByteRecord {
   /// Ascending by member.
   public let votes: [Vote]
 
-  init(votes: [Vote]) { self.votes = votes.sorted { $0.member < $1.member } }
+  init(votes: [Vote]) { self.votes = votes.sorted(on: \.member) }
 
   /// Whether as many as more than half of `electors` have signed `bytes`, each counted once.
   /// - Parameter tieBreaker: whose signature counts besides theirs.

@@ -49,7 +49,8 @@ extension ViewValue: ByteCodable {
     let (rules, writers) = flags & 2 == 0 ? (.first, voters) : try reader.readWriters(among: voters)
     let table =
       flags & 4 == 0 ? OriginTable(listed: listed, pageCount: 0, archiveHash: .zero) : try reader.readArchive(listed)
-    let nodes = voters.compactMap { table.position(of: $0) }.map { listed[$0].registered.origin.node }.sorted()
+    let nodes = voters.compactMap { table.position(of: $0) }.map { listed[$0].registered.origin.node }.sorted(
+      on: \.self)
     guard !nodes.isEmpty, nodes.count == voters.count, zip(nodes, nodes.dropFirst()).allSatisfy(!=) else {
       throw .invalid(field: "view members")
     }

@@ -59,7 +59,7 @@ extension ViewValue {
       admission.token != .none && admission.name.utf8.count <= Limits.nameBytesMax
         && member(publicKey: admission.publicKey, token: admission.token) == nil
     }
-    .sorted { $0.publicKey.nodeID < $1.publicKey.nodeID }
+    .sorted(on: \.publicKey.nodeID)
   }
 
   /// Without those that go, and those that a new origin of their node replaces.

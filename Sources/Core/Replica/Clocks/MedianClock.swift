@@ -103,7 +103,7 @@ struct MedianClock: Sendable {
     guard let place = samples.firstIndex(where: { $0.origin == old }), !samples.contains(where: { $0.origin == new })
     else { return }
     samples[place].origin = new
-    samples.sort { $0.origin < $1.origin }
+    samples = samples.sorted(on: \.origin)
   }
 
   /// Recomputes the median, if something was heard.

@@ -80,7 +80,7 @@ struct Equivocations: Sendable {
 /// Source: `docs/internals/integrity.md`.
 extension Replica {
   /// Proofs that authors have signed two logs: one per author, in ascending order of origin.
-  public var forkProofs: [Equivocation] { equivocations.proofs.sorted { $0.origin < $1.origin } }
+  public var forkProofs: [Equivocation] { equivocations.proofs.sorted(on: \.origin) }
 
   // MARK: Searching
 
