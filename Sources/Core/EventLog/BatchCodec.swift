@@ -2,7 +2,7 @@ import OrderBook
 import Primitives
 
 /// The header of a batch, read from its first bytes without decoding its entries.
-public struct BatchHeader: Hashable, Sendable {
+public struct BatchHeader: Equatable, Sendable {
   public let origin: OriginIndex
   public let firstSequence: UInt64
   public let count: Int

@@ -20,7 +20,7 @@ public struct CheckpointList: Hashable, Sendable {
   private static let blocksPerOctaveLog2 = 3
 
   /// The result of looking up a checkpoint number.
-  public enum Finding: Hashable, Sendable {
+  public enum Finding: Equatable, Sendable {
     case kept(Checkpoint)
     /// That second held nothing.
     case never

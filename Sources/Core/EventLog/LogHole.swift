@@ -1,7 +1,7 @@
 import Primitives
 
 /// A damaged or missing part of a stored log, between two known ends. It may be one batch or the whole log.
-public struct LogHole: Hashable, Sendable {
+public struct LogHole: Equatable, Sendable {
   public var origin: OriginIndex
   /// The end of the last batch before the hole.
   public var before: Head

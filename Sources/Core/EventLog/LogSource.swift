@@ -1,7 +1,7 @@
 import Primitives
 
 /// The index entry of a stored batch.
-public struct LogPlace: Hashable, Sendable {
+public struct LogPlace: Equatable, Sendable {
   /// The key by which the source finds the row.
   public var row: Int64
   public var firstSequence: UInt64
@@ -16,7 +16,7 @@ public struct LogPlace: Hashable, Sendable {
 /// One stored batch as it is found: bytes, and the columns beside them.
 ///
 /// It is unchecked until `verdict` is called, so it can hold values that no batch can.
-public struct LogRow: Hashable, Sendable {
+public struct LogRow: Equatable, Sendable {
   public var origin: Int64
   public var firstSequence, lastSequence: UInt64
   public var firstStamp, lastStamp: Stamp

@@ -48,7 +48,7 @@ public struct SnapshotInfo: Hashable, Sendable, ByteRecord {
 }
 
 /// A snapshot, whole: pieces of `Limits.snapshotPieceBytes`, the last one as long as it is.
-public struct Snapshot: Hashable, Sendable {
+public struct Snapshot: Equatable, Sendable {
   public let info: SnapshotInfo
   /// Up to where it stands for an origin's log, by place in the register; its bytes have the same.
   public let bases: [LogBase]
@@ -70,7 +70,7 @@ public struct Snapshot: Hashable, Sendable {
 }
 
 /// Where an origin's log begins to be kept as entries: what is below is part of a snapshot.
-public struct LogBase: Hashable, Sendable {
+public struct LogBase: Equatable, Sendable {
   /// End of the last batch below.
   public let head: Head
   public let stamp: Stamp

@@ -2,7 +2,7 @@ import EventLog
 import Primitives
 
 /// A version vector without the logs that the sender has retired: those are sealed, and it holds them to their ends.
-public struct ActiveLogs: Hashable, Sendable, ByteRecord {
+public struct ActiveLogs: Equatable, Sendable, ByteRecord {
   /// How many origins the sender knows.
   public var originCount: Int
   /// The highest contiguous sequence held of each log that is not retired, even if that is 0; ascending by origin.

@@ -36,7 +36,7 @@ import Primitives
 /// 0x38 graft      count varint, origins varint: undoes a prune
 /// 0x39 release    nothing
 /// ```
-public enum PeerMessage: Hashable, Sendable {
+public enum PeerMessage: Equatable, Sendable {
   case batch(SealedBatch)
   case heartbeat(Heartbeat)
   case announce(Announcement)

@@ -8,7 +8,7 @@ extension Head: ByteRecord {
 }
 
 /// "No entry of mine after `head` has a stamp at or below `promise`."
-public struct Beat: Hashable, Sendable, ByteRecord {
+public struct Beat: Equatable, Sendable, ByteRecord {
   public var promise: Stamp
   /// End of a batch of the promising origin.
   public var head: Head
@@ -36,7 +36,7 @@ public struct Ack: Hashable, Sendable, ByteRecord {
   }
 }
 
-public struct ClockReading: Hashable, Sendable {
+public struct ClockReading: Equatable, Sendable {
   /// The latest time that a stamp can hold.
   public static let wallMillisecondsMax: UInt64 = (1 << 48) - 1
 
@@ -61,7 +61,7 @@ public struct ClockReading: Hashable, Sendable {
 /// A member's promise and its changed acks. It sends one after a commit, and periodically.
 ///
 /// Without promise and acks it only says that the speaker is there, and in which view.
-public struct Heartbeat: Hashable, Sendable, ByteRecord {
+public struct Heartbeat: Equatable, Sendable, ByteRecord {
   public var view: UInt64
   /// The member that speaks; nil for a node that only follows.
   public var speaker: OriginIndex?
@@ -119,7 +119,7 @@ public struct Heartbeat: Hashable, Sendable, ByteRecord {
 }
 
 /// Summary of a replica's state at one instant, exchanged each round.
-public struct Digest: Hashable, Sendable, ByteRecord {
+public struct Digest: Equatable, Sendable, ByteRecord {
   public var view: UInt64
   public var finalStamp: Stamp
   /// Newest checkpoint; 0 and zero where there is none.
@@ -154,7 +154,7 @@ public struct Digest: Hashable, Sendable, ByteRecord {
   }
 }
 
-public struct LogRange: Hashable, Sendable, ByteRecord {
+public struct LogRange: Equatable, Sendable, ByteRecord {
   public var origin: OriginIndex
   public var from: UInt64
   public var through: UInt64
@@ -175,7 +175,7 @@ public struct LogRange: Hashable, Sendable, ByteRecord {
 /// It is true whenever it arrives: beats and acks only grow, and count in their own view only. So a word
 /// that comes late, twice or again means nothing new.
 /// Source: `docs/internals/protocol.md`.
-public struct SignedHeartbeat: Hashable, Sendable, ByteRecord {
+public struct SignedHeartbeat: Equatable, Sendable, ByteRecord {
   /// It names its speaker, and asks for nothing.
   public let heartbeat: Heartbeat
   public let signature: Signature
@@ -211,7 +211,7 @@ public struct SignedHeartbeat: Hashable, Sendable, ByteRecord {
 }
 
 /// "I hold these heads; ask if you lack them."
-public struct Announcement: Hashable, Sendable, ByteRecord {
+public struct Announcement: Equatable, Sendable, ByteRecord {
   /// Counts the announcements over this connection: a gap tells the receiver that frames are being lost.
   public var number: UInt64
   /// The sender misses frames from others: it wants payloads over each link of its mesh.

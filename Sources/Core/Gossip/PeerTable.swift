@@ -12,7 +12,7 @@ public struct PeerIndex: Hashable, Comparable, Sendable, CustomStringConvertible
 }
 
 /// The requests that a heartbeat carries.
-struct HeartbeatRequests: Hashable, Sendable {
+struct HeartbeatRequests: Equatable, Sendable {
   /// Members that the sender does not hear: it wants their signed heartbeats.
   var unheard: [OriginIndex] = []
   /// Somebody does not hear the receiver: it is to sign its heartbeats.

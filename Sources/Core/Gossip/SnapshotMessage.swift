@@ -11,7 +11,7 @@ import Primitives
 /// 0x34 compacted  origin varint, sequence varint: entries up to it are not kept as entries; ends the answer to a
 ///                 request
 /// ```
-public enum SnapshotMessage: Hashable, Sendable {
+public enum SnapshotMessage: Equatable, Sendable {
   case query
   case offer([SnapshotInfo])
   /// `offset` is a multiple of `Limits.snapshotPieceBytes`.

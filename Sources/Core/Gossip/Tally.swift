@@ -21,7 +21,7 @@ public struct MemberSet: OptionSet, Hashable, Sendable, ByteRecord {
 }
 
 /// One ack that several members have made.
-public struct SharedAck: Hashable, Sendable, ByteRecord {
+public struct SharedAck: Equatable, Sendable, ByteRecord {
   public var ack: Ack
   public var members: MemberSet
 
@@ -51,7 +51,7 @@ public struct WriterBeat: Hashable, Sendable, ByteRecord {
 ///
 /// Its beats and acks are true whenever it arrives: they only grow, and count in their own view only.
 /// - Source: `docs/internals/protocol.md`.
-public struct Tally: Hashable, Sendable, ByteRecord {
+public struct Tally: Equatable, Sendable, ByteRecord {
   /// For each log, one ack of each member and one that the collector cannot compare yet.
   static let acksMax = Limits.membersMax * (Limits.membersMax + 1)
 

@@ -4,7 +4,7 @@ import Primitives
 /// The answer to a version: the sender's own, and how much the receiver may have acked in the sender's view.
 ///
 /// A member that has just started compares that with its disk before it votes.
-public struct Recall: Hashable, Sendable, ByteRecord {
+public struct Recall: Equatable, Sendable, ByteRecord {
   public var rules: Rules
   public var view: UInt64
   /// The last such entry of each log.
@@ -23,7 +23,7 @@ public struct Recall: Hashable, Sendable, ByteRecord {
 }
 
 /// A member that is no writer tells a writer that it can be one in the next view.
-public struct OfferToWrite: Hashable, Sendable, ByteRecord {
+public struct OfferToWrite: Equatable, Sendable, ByteRecord {
   /// The longest that a member has to keep up before it writes again.
   public static let probationMicrosecondsMax: UInt64 = 600_000_000
 

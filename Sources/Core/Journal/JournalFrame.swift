@@ -2,7 +2,7 @@ import EventLog
 import Primitives
 
 /// Where a commit is in the journal.
-package struct JournalPlace: Hashable, Sendable {
+package struct JournalPlace: Equatable, Sendable {
   /// Commits count from 1.
   package let number: UInt64
   package let segment: Int

@@ -3,7 +3,7 @@ import OrderBook
 import Primitives
 
 /// An order as final entries have made it, with the sums of its fills.
-package struct FinalOrder: Hashable, Sendable {
+package struct FinalOrder: Equatable, Sendable {
   package var state: OrderState
   /// Price × quantity, in ticks × lots. If the order has no stamp, both sums lack the fills before the snapshot.
   package var filledValue: UInt128 = 0

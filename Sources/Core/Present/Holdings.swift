@@ -2,7 +2,7 @@ import OrderBook
 import Primitives
 
 /// An account's totals bought and sold in an unfunded instrument. Values are price × quantity, in ticks × lots.
-package struct Holding: Hashable, Sendable {
+package struct Holding: Equatable, Sendable {
   package let instrument: Dot
   package var boughtLots: UInt128 = 0
   package var boughtValue: UInt128 = 0

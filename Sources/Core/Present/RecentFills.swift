@@ -3,7 +3,7 @@ import OrderBook
 import Primitives
 
 /// Names a trade by its number and its stamp. Zero is before all trades.
-package struct TradeMark: Hashable, Sendable {
+package struct TradeMark: Equatable, Sendable {
   package var number: UInt64 = 0
   package var stamp = Stamp.zero
 

@@ -69,7 +69,7 @@ public enum Input: Sendable {
 }
 
 /// Damage that a replica does to itself, to show that it is found.
-public enum DamageKind: Hashable, Sendable {
+public enum DamageKind: Equatable, Sendable {
   /// One bit of the book in memory flips.
   case flipBookBit(seed: UInt64)
   /// The next final fill is left out of what follows from it: ledger, checkpoint, audit tables.
@@ -115,7 +115,7 @@ public struct Submission: Sendable {
 }
 
 /// Why a node does not take a request. It may be sent again, to this node or another one.
-public enum RefusalReason: Hashable, Sendable {
+public enum RefusalReason: Equatable, Sendable {
   /// It has not read its log yet, has not heard how far the others hold it, or has not sent its void tail again.
   case notReady
   /// Too much is tentative: finality has stopped.
@@ -160,7 +160,8 @@ public enum Effect: Sendable {
   /// Restart from this snapshot instead of fetching the entries below it. In one commit: store it, end the logs of
   /// origins after these sequences, drop the entries that it covers, and write the records. Then start a new replica
   /// from the disk; this one is finished.
-  indirect case install(Snapshot, ends: [(origin: OriginIndex, sequence: UInt64)], records: [(key: String, value: [UInt8])])
+  indirect case install(
+    Snapshot, ends: [(origin: OriginIndex, sequence: UInt64)], records: [(key: String, value: [UInt8])])
   case dial(String)
   /// Close the link: the peer broke the protocol.
   case disconnect(PeerIndex, reason: String)

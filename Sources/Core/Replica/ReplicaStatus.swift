@@ -4,7 +4,7 @@ import Primitives
 
 /// Figures for people and tools. Those of `work` may be asked for by name: `status.rollbacks`.
 @dynamicMemberLookup
-public struct ReplicaStatus: Hashable, Sendable {
+public struct ReplicaStatus: Equatable, Sendable {
   public var view: UInt64
   public var members: [OriginIndex]
   public var writers: [OriginIndex]
@@ -53,7 +53,7 @@ public struct ReplicaStatus: Hashable, Sendable {
 }
 
 /// How often entries were applied to the book, and undone.
-public struct ApplicationCounts: Hashable, Sendable {
+public struct ApplicationCounts: Equatable, Sendable {
   /// Entries applied, again or not.
   public var applications: UInt64 = 0
   public var rollbacks: UInt64 = 0

@@ -85,7 +85,7 @@ extension Credential: HandshakeGate {
 /// ```
 ///
 /// To kind 1 the node replies with the same code for its own role.
-package enum ClientEvidence: Hashable, Sendable, ByteMessage {
+package enum ClientEvidence: Equatable, Sendable, ByteMessage {
   case account(key: String, code: Hash256)
   case node(PublicKey, Signature)
 

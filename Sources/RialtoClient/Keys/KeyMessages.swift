@@ -26,7 +26,7 @@ extension KeyPage {
 /// An administrator's or a gateway's request: `kind u8 · …`.
 ///
 /// A gateway appends the `caller`, the admin for whom it asks.
-package enum KeyRequest: Hashable, Sendable, ByteMessage {
+package enum KeyRequest: Equatable, Sendable, ByteMessage {
   /// 1, or 5 with a public key. The node makes key and secret, so a client gives nothing away to a false node.
   case add(
     label: String, AccountID, AccountKey.Scopes, comment: String, [LimitChange], publicKey: AccountPublicKey? = nil,
@@ -98,7 +98,7 @@ package enum KeyRequest: Hashable, Sendable, ByteMessage {
 }
 
 /// The result of a change, and how far it has spread: `record, if any · limits · members`.
-package struct KeyOutcome: Hashable, Sendable, ByteMessage {
+package struct KeyOutcome: Equatable, Sendable, ByteMessage {
   package enum Progress: UInt8, Sendable, ByteCodable {
     /// It has the change on disk.
     case stored = 0

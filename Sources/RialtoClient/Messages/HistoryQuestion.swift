@@ -99,7 +99,7 @@ public struct HistoryWindow: Hashable, Sendable, ByteRecord {
 }
 
 /// The answer to a `HistoryQuestion`, in the bytes of a `record` answer: `kind u8 · body`.
-package enum HistoryAnswer: Hashable, Sendable, ByteMessage {
+package enum HistoryAnswer: Equatable, Sendable, ByteMessage {
   /// With the trades that the order made as it came, at most `HistoryWindow.countMax`; nil if there is none that is
   /// final.
   indirect case order(AccountOrder?, [AccountTrade])

@@ -5,7 +5,7 @@
 /// | 1 | the newest candles of an instrument before a period | instrument · length u8 · period |
 /// | 2 | a piece of the node's whole present | offset; 0 takes a new copy |
 /// | 3 | where logs begin and end, from an origin on | origin |
-package enum PresentQuestion: Hashable, Sendable, ByteMessage {
+package enum PresentQuestion: Equatable, Sendable, ByteMessage {
   case candles(instrument: Dot, CandleLength, before: UInt64)
   case piece(offset: UInt64)
   case logs(from: OriginIndex)
@@ -35,7 +35,7 @@ package enum PresentQuestion: Hashable, Sendable, ByteMessage {
 
 /// The answer to `PresentQuestion.candles`:
 /// `number of the last trade · stamp of the first · older u8 · list of Candle`.
-package struct CandlePage: Hashable, Sendable, ByteRecord, ByteMessage {
+package struct CandlePage: Equatable, Sendable, ByteRecord, ByteMessage {
   /// So many fit a frame.
   package static let candlesMax = 1_500
 

@@ -117,7 +117,7 @@ public struct Catalog: Hashable, Sendable {
 }
 
 /// New or changed listings, and new assets; at first all of them: `list of Listing · list of Asset · u8 1 = more`.
-package struct CatalogUpdate: Hashable, Sendable, ByteRecord, ByteMessage {
+package struct CatalogUpdate: Equatable, Sendable, ByteRecord, ByteMessage {
   /// So many listings with terms fit a frame beside as many assets. A node of 0.3.0 sends more.
   package static let rowsMax = 1_024
 

@@ -12,7 +12,7 @@
 /// | 8 | a page of an account's movements | `MovementRange` |
 /// | 9 | an account's deposits or withdrawals | `ExternalTransferSearch` |
 /// | 12 | `OrderConditions` | [account] · instrument, or none · `ReadLevel` |
-package enum MoneyQuestion: Hashable, Sendable, ByteMessage {
+package enum MoneyQuestion: Equatable, Sendable, ByteMessage {
   case listings(after: Dot, ReadLevel)
   case funds(AccountID, after: Asset?, ReadLevel)
   case conditions(AccountID?, instrument: Dot, ReadLevel)
@@ -67,7 +67,7 @@ package enum MoneyQuestion: Hashable, Sendable, ByteMessage {
 }
 
 /// The answer to a `MoneyQuestion`, in the bytes of a `record` answer: `kind u8 · body`.
-package indirect enum MoneyAnswer: Hashable, Sendable, ByteMessage {
+package indirect enum MoneyAnswer: Equatable, Sendable, ByteMessage {
   /// So many listings, balances or assets fit a frame. A shorter list is the last one.
   package static let rowsMax = 1_536
 

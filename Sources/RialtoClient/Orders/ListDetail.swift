@@ -61,7 +61,7 @@ public struct ListDetail: Hashable, Sendable, ByteRecord {
 /// | 3 | open lists, ascending by id | dot to start after, none at first |
 /// | 4 | lists, open or done | `HistoryWindow` |
 /// | 5 | the same by time, from a stamp on | `HistoryWindow` · stamp |
-package enum ListQuestion: Hashable, Sendable, ByteCodable {
+package enum ListQuestion: Equatable, Sendable, ByteCodable {
   case one(OrderReference)
   case open(after: Dot)
   case all(HistoryWindow)
@@ -93,7 +93,7 @@ package enum ListQuestion: Hashable, Sendable, ByteCodable {
 }
 
 /// The answer to a `ListQuestion`: `list of ListDetail · truncated u8`.
-package struct ListPage: Hashable, Sendable, ByteRecord, ByteMessage {
+package struct ListPage: Equatable, Sendable, ByteRecord, ByteMessage {
   /// So many of the longest lists fit a frame.
   package static let countMax = HistoryWindow.countMax
 

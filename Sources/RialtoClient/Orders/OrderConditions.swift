@@ -1,5 +1,5 @@
 /// What the book would judge a new order by, apart from money and the other orders. A node reads it in O(1).
-package struct OrderConditions: Hashable, Sendable, ByteRecord {
+package struct OrderConditions: Equatable, Sendable, ByteRecord {
   /// Its `openOrders` is 0 unless the account has terms of its own.
   package var usage = AccountUsage()
   /// Nil if the book lacks the instrument.

@@ -1,7 +1,7 @@
 import NIOCore
 
 /// A place in the final order of entries, which is the same at every node.
-package struct FeedPosition: Hashable, Sendable, ByteRecord {
+package struct FeedPosition: Equatable, Sendable, ByteRecord {
   /// How many entries are final up to here.
   package var entries: UInt64
   /// That of the last one.

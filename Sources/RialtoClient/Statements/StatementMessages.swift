@@ -1,5 +1,5 @@
 /// A point in the final history. It means the same at every node.
-package struct LedgerPoint: Hashable, Sendable, ByteRecord {
+package struct LedgerPoint: Equatable, Sendable, ByteRecord {
   /// Of the last entry.
   package var key: OrderKey
   package var entries: UInt64
@@ -16,7 +16,7 @@ package struct LedgerPoint: Hashable, Sendable, ByteRecord {
 }
 
 /// An account's totals in the book's own ledger, at an exact point.
-package struct LedgerTotals: Hashable, Sendable, ByteRecord {
+package struct LedgerTotals: Equatable, Sendable, ByteRecord {
   package var point: LedgerPoint
   /// No entry up to this stamp comes after the point.
   package var finalThrough: Stamp
@@ -34,7 +34,7 @@ package struct LedgerTotals: Hashable, Sendable, ByteRecord {
 }
 
 /// The place of a transfer or a fill in a statement.
-package struct MovementPlace: Hashable, Comparable, Sendable, ByteRecord {
+package struct MovementPlace: Comparable, Sendable, ByteRecord {
   /// Entries of several nodes can share a stamp, and a fill does not name the entry that caused it. So within a stamp
   /// money comes in first and leaves last, which keeps every running balance at or above 0.
   package enum Rank: UInt8, Sendable, ByteCodable {
@@ -61,7 +61,7 @@ package struct MovementPlace: Hashable, Comparable, Sendable, ByteRecord {
 }
 
 /// Asks for an account's next movements: after a place, before a stamp, and not beyond a point.
-package struct MovementRange: Hashable, Sendable, ByteRecord {
+package struct MovementRange: Equatable, Sendable, ByteRecord {
   package var account: AccountID
   package var after: MovementPlace
   package var before: Stamp
@@ -76,7 +76,7 @@ package struct MovementRange: Hashable, Sendable, ByteRecord {
   }
 }
 
-package struct MovementPage: Hashable, Sendable, ByteRecord {
+package struct MovementPage: Equatable, Sendable, ByteRecord {
   /// So many fit a frame: each takes less than 128 bytes.
   package static let countMax = 2_000
 
@@ -93,7 +93,7 @@ package struct MovementPage: Hashable, Sendable, ByteRecord {
 }
 
 /// Asks for an account's deposits or withdrawals that took effect, newest first.
-package struct ExternalTransferSearch: Hashable, Sendable, ByteRecord {
+package struct ExternalTransferSearch: Equatable, Sendable, ByteRecord {
   package var account: AccountID
   package var isDeposit: Bool
   /// Milliseconds since 1970, both inclusive.

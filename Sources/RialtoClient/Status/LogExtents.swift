@@ -1,7 +1,7 @@
 import Primitives
 
 /// Where the logs of consecutive origins begin and end: the answer to `PresentQuestion.logs`.
-package struct LogExtents: Hashable, Sendable, ByteRecord, ByteMessage {
+package struct LogExtents: Equatable, Sendable, ByteRecord, ByteMessage {
   /// The highest contiguous sequence held of each.
   package var held: [UInt64]
   /// Up to which sequence entries are not kept any more; without trailing zeros.

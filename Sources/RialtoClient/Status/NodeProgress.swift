@@ -1,7 +1,7 @@
 import Primitives
 
 /// The answer to `Query.progress`: the few counters of a status that a load watches. It costs a node almost nothing.
-package struct NodeProgress: Hashable, Sendable, ByteRecord, ByteMessage {
+package struct NodeProgress: Equatable, Sendable, ByteRecord, ByteMessage {
   package var finalEntries: UInt64
   /// Final entries that are not in the tables yet.
   package var behindEntries: UInt64

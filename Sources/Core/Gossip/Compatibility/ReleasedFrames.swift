@@ -23,7 +23,7 @@ extension PeerMessage {
 }
 
 /// The head that an author's log will have with its next batch. Nodes of 0.1.0 send it, and it is ignored.
-public struct SignedHead: Hashable, Sendable, ByteRecord {
+public struct SignedHead: Equatable, Sendable, ByteRecord {
   public var origin: OriginIndex
   public var view: UInt64
   public var head: Head

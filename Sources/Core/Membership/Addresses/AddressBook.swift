@@ -1,7 +1,7 @@
 import Primitives
 
 /// Where a member says that it listens, signed by it; the newest boot wins.
-public struct AddressRecord: Hashable, Sendable, ByteRecord {
+public struct AddressRecord: Equatable, Sendable, ByteRecord {
   public let origin: OriginIndex
   /// Wall-clock milliseconds at which the member started.
   public let bootMilliseconds: UInt64
@@ -154,7 +154,7 @@ extension AddressRecord {
 }
 
 /// The addresses of a connection's two ends, as the connection shows them.
-public struct LinkEnds: Hashable, Sendable {
+public struct LinkEnds: Equatable, Sendable {
   /// `host:port` at which the other side can dial this node, which listens on several addresses; empty if it tells one
   /// address to everybody.
   public var here: String

@@ -11,7 +11,7 @@ package enum WatchAction: Equatable, Sendable {
 }
 
 /// The evidence for a verdict.
-public struct Silence: Hashable, Sendable {
+public struct Silence: Equatable, Sendable {
   /// Without this node's own stalls.
   public var microseconds: UInt64
   /// The member has no link, and its addresses refuse a new one.

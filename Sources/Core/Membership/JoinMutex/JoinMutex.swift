@@ -34,7 +34,7 @@ extension LeaseBallot: ByteRecord {
 /// promised anything need not wait.
 /// Source: `docs/internals/views.md`.
 public struct JoinMutex: Sendable {
-  public enum Answer: Hashable, Sendable {
+  public enum Answer: Equatable, Sendable {
     case granted
     /// - Parameter leftMicroseconds: until another attempt may have this vote, if nobody gives it back before; 0 if the
     ///   attempt itself is too old.

@@ -1,7 +1,7 @@
 import Primitives
 
 /// The changes requested for the next view.
-public struct MembershipRequest: Hashable, Sendable {
+public struct MembershipRequest: Equatable, Sendable {
   /// Silent members. One that is heard after all stays.
   public var removals: [OriginIndex]
   /// Members that have to go although they can be heard.
@@ -57,7 +57,7 @@ public struct MembershipRequest: Hashable, Sendable {
 ///
 /// Only the member knows whether it has signed anything past its base. If it has, those batches are void, and may
 /// still be on their way: that log must never be opened again.
-public struct WriterOffer: Hashable, Sendable {
+public struct WriterOffer: Equatable, Sendable {
   public let member: OriginIndex
   /// The token of the new origin that is to take its place; nil if it continues its log.
   public let token: StoreToken?

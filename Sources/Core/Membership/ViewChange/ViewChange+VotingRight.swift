@@ -11,7 +11,7 @@ import Primitives
 ///   silent.
 /// - **Tie-breaker**, under the first rules only: `FirstRules.swift`.
 /// - Source: `docs/internals/views.md`, rules 27 and 28.
-enum VotingRight: Hashable, Sendable {
+enum VotingRight: Equatable, Sendable {
   case member(OriginIndex)
   case tieBreaker(OriginIndex)
   case successor(of: OriginIndex)

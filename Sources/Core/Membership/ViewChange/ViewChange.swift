@@ -35,7 +35,7 @@ public enum ViewInput: Sendable {
 }
 
 /// Actions that the caller must carry out, in order.
-public enum ViewEffect: Hashable, Sendable {
+public enum ViewEffect: Equatable, Sendable {
   /// Make these durable in one commit, then give `.durable`. Commits become durable in order.
   case persist(PersistNumber, [ViewRecord])
   /// MUST NOT be sent before that commit is durable.

@@ -1,7 +1,7 @@
 import Primitives
 
 /// Sender or receiver of a message of the view change: an origin that was admitted once, or a node by its key.
-public enum ViewPeer: Hashable, Sendable {
+public enum ViewPeer: Equatable, Sendable {
   case origin(OriginIndex)
   case node(PublicKey)
 }
@@ -128,7 +128,7 @@ public indirect enum ViewMessage: Hashable, Sendable {
 /// ```
 /// sender kind u8 (0 origin varint, 1 public key 32), signature 64, message
 /// ```
-public struct SignedViewMessage: Hashable, Sendable {
+public struct SignedViewMessage: Equatable, Sendable {
   public let sender: ViewPeer
   public let message: ViewMessage
   public let signature: Signature

@@ -14,7 +14,7 @@ public struct RegisteredOrigin: Hashable, Sendable {
 ///
 /// Places are given out in order of admission (the members of view 0 by node id, then those of each later view by node
 /// id) and never again, so an `OriginIndex` means the same on every replica.
-public struct Register: Hashable, Sendable {
+public struct Register: Equatable, Sendable {
   public private(set) var origins: PagedList<RegisteredOrigin> = []
   /// The newest origin of each node, ascending. A member counts as newer than the sealed origins of its node.
   public private(set) var newest: [OriginIndex] = []
@@ -53,7 +53,7 @@ public struct Register: Hashable, Sendable {
   }
 }
 
-public struct View: Hashable, Sendable {
+public struct View: Equatable, Sendable {
   public let number: UInt64
   /// Those who vote and ack, ascending.
   public let members: [OriginIndex]

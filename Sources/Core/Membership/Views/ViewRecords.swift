@@ -111,12 +111,12 @@ extension Decision: ByteRecord {
   }
 }
 
-public struct PromiseRecord: Hashable, Sendable {
+public struct PromiseRecord: Equatable, Sendable {
   public let view: UInt64
   public let ballot: Ballot
 }
 
-public struct AcceptedRecord: Hashable, Sendable {
+public struct AcceptedRecord: Equatable, Sendable {
   public let view: UInt64
   public let ballot: Ballot
   public let value: ViewValue
@@ -125,7 +125,7 @@ public struct AcceptedRecord: Hashable, Sendable {
 /// One durable record; the newest of a key counts. Those of a view that is over are not removed but ignored.
 ///
 /// Source: `docs/internals/views.md`, "State".
-public indirect enum ViewRecord: Hashable, Sendable {
+public indirect enum ViewRecord: Equatable, Sendable {
   case store(StoreToken)
   /// The member that this node is, as long as its store has this token.
   case identity(ViewMember)
@@ -199,7 +199,7 @@ public indirect enum ViewRecord: Hashable, Sendable {
   }
 }
 
-public struct ViewRecords: Hashable, Sendable {
+public struct ViewRecords: Equatable, Sendable {
   public var store: StoreToken
   public var identity: ViewMember?
   private var successor: ViewMember?
@@ -263,9 +263,9 @@ public struct ViewRecords: Hashable, Sendable {
 /// its entries precede those that are left in the older one.
 ///
 /// Source: `docs/internals/views.md`, "State" and rule 22.
-public struct ResubmissionRecord: Hashable, Sendable {
+public struct ResubmissionRecord: Equatable, Sendable {
   /// Entries of one sealed log, all of them void.
-  public struct Tail: Hashable, Sendable {
+  public struct Tail: Equatable, Sendable {
     public let origin: OriginIndex
     public let first: UInt64
     public let last: UInt64

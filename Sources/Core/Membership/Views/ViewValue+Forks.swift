@@ -2,7 +2,7 @@ import EventLog
 import Primitives
 
 /// Where a log that forks has to end.
-enum BranchChoice: Hashable, Sendable {
+enum BranchChoice: Equatable, Sendable {
   case ends(Head)
   /// Two of them may be final, as far as those who have promised know; or somebody does not know of the fork yet.
   case undecided

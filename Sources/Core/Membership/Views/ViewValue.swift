@@ -100,7 +100,7 @@ public struct ViewMember: Hashable, Sendable, ByteRecord {
 }
 
 /// A node that asks to become a member, as a new origin.
-public struct Admission: Hashable, Sendable {
+public struct Admission: Equatable, Sendable {
   public let publicKey: PublicKey
   /// At most `Limits.nameBytesMax` bytes.
   public let name: String

@@ -9,7 +9,7 @@ public struct SessionID: Hashable, Comparable, Sendable {
 }
 
 /// The outcome of an entry that a client sent through this node.
-public struct OrderReport: Hashable, Sendable {
+public struct OrderReport: Equatable, Sendable {
   public var entry: Dot
   public var state: EntryState
   /// Raw value of the `RejectCause` or `CancelCause`; 0 for none.

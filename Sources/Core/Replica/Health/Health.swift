@@ -28,7 +28,7 @@ public enum Health: UInt8, Hashable, Sendable, CaseIterable, CustomStringConvert
 }
 
 /// Something that should not be: what was noticed, by whom, where, and what was done about it.
-public struct Finding: Hashable, Sendable {
+public struct Finding: Equatable, Sendable {
   public enum Cause: UInt8, Hashable, Sendable, CaseIterable {
     /// The scrubber found memory that is not what was hashed.
     case bookDamage = 1
@@ -235,7 +235,7 @@ extension Finding: CustomStringConvertible {
 /// Numbers are varints, those that may be negative as their 64 bits. A dot is origin, sequence. Version 3 has no
 /// balances, and is written while no finding has any: 0.1.0 reads it. Version 2 also lacks the last sequence, and
 /// version 1 the fill.
-public struct FindingLog: Hashable, Sendable {
+public struct FindingLog: Equatable, Sendable {
   public static let kept = 64
   /// Oldest first.
   public private(set) var findings: [Finding] = []

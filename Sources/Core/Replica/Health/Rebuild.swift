@@ -176,7 +176,7 @@ final class Rebuild {
 }
 
 /// A replica's request to read its own log for a rebuild.
-public struct LogReading: Hashable, Sendable {
+public struct LogReading: Equatable, Sendable {
   /// Which rebuild asks; an answer to an earlier one is not looked at.
   public var rebuild: UInt64
   /// If true, start from the first readable one of `snapshots`, or from the beginning of the log. If false, continue.

@@ -3,7 +3,7 @@ import Membership
 import Primitives
 
 /// Leases of the join mutex that a majority has granted to this node since it started.
-public struct LeaseCounts: Hashable, Sendable {
+public struct LeaseCounts: Equatable, Sendable {
   public var taken: UInt64 = 0
   /// Under which it became a member. The others ran out, or ended with their view.
   public var used: UInt64 = 0
@@ -82,7 +82,7 @@ struct MembershipState: Sendable {
 }
 
 /// The nodes that this one must wait for.
-public struct AwaitedNodes: Hashable, Sendable {
+public struct AwaitedNodes: Equatable, Sendable {
   /// Nodes with a vote on the next view that are not heard: `n3 (127.0.0.1:7003)`, or the name alone.
   public var nodes: [String]
   /// How many of them would do.

@@ -15,7 +15,7 @@ public struct ArrivalHistory: Sendable {
   static let finalMilliseconds: UInt64 = 10
 
   /// A batch that came.
-  public struct Arrival: Hashable, Sendable {
+  public struct Arrival: Equatable, Sendable {
     public var origin: OriginIndex
     public var firstSequence: UInt64
     public var lastSequence: UInt64

@@ -3,7 +3,7 @@ import Membership
 import Primitives
 
 /// Why a writer is proposed for dropping.
-public enum DropReason: Hashable, Sendable, CustomStringConvertible {
+public enum DropReason: Equatable, Sendable, CustomStringConvertible {
   /// It has not answered a batch for so long, although a majority has.
   case late(microseconds: UInt64)
   /// It has held finality up so often of late.

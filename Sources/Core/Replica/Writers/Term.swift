@@ -12,7 +12,7 @@ import Primitives
 /// A crash may then lose a batch that others hold. The next start cannot know, and must not write another one in its
 /// place: so the term is over, and the node continues as a new origin.
 /// - Source: `docs/internals/views.md`, rules 29 to 31.
-enum Term: Hashable, Sendable {
+enum Term: Equatable, Sendable {
   /// Batches wait for their sync.
   case plain
   /// With this commit the disk says that batches leave ahead of it.

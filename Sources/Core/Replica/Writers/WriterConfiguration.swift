@@ -1,5 +1,5 @@
 /// When writers are dropped, and members removed. Safety rests on none of these.
-public struct WriterConfiguration: Hashable, Sendable {
+public struct WriterConfiguration: Equatable, Sendable {
   /// The least time for which a writer has held finality up when it is dropped.
   public var dropAfterMicroseconds: UInt64 = 50_000
   /// A member that is silent for this long is removed.
