@@ -163,16 +163,13 @@ enum Build {
   /// If it is set, warnings are errors. With `optimised`, all modules of `rialto` are compiled as they ship.
   static let ci = Context.environment["RIALTO_CI"]
 
-  static let hot = common + (ci == "optimised" ? [] : unverified)
-  static let cold = common + (ci == "optimised" ? [] : unoptimised)
-  static let tool = common + unoptimised
+  static let hot = warnings + inCheckout("-enable-testing") + coverage + deprecations
+  static let cold = hot + (ci == "optimised" ? [] : unoptimised)
+  static let tool = hot + unoptimised
   static let suite = warnings + unoptimised
 
   static let warnings: [SwiftSetting] = ci == nil ? [] : [.treatAllWarnings(as: .error)]
-  private static let common = warnings + inCheckout("-enable-testing") + coverage + deprecations
-  private static let unoptimised = inCheckout("-Onone") + unverified
-  // The compiler's checks of its own output do not change the code.
-  private static let unverified = inCheckout("-Xfrontend", "-sil-verify-none", "-Xfrontend", "-disable-llvm-verify")
+  private static let unoptimised = inCheckout("-Onone")
   private static let coverage: [SwiftSetting] = tests == "fuzz" ? [.unsafeFlags(["-sanitize=fuzzer"])] : []
   // The engine's and the wire's public types are deprecated only for a package that has fetched this one. SwiftPM shows
   // no warnings from within such a dependency, whereas each use in a checkout of its own would give one.

@@ -32,13 +32,26 @@ import Testing
     try await expect(steps, print: lines)
   }
 
+  @Test func progressCountsTheMissingModulesOfItsProductAndKeepsErrors() async throws {
+    let steps = #"""
+      mkdir -p host/release/Modules && touch host/release/Modules/Old.swiftmodule
+      plan() { printf '"/%s.product/Objects.LinkFileList":\ntool\n%s\n' "$@" >>release.yaml; }
+      plan other '"/Other.build/a.swift.o"'
+      plan p '"/Old.build/a.swift.o","/A.build/a.swift.o","/A.build/b.swift.o","/B.build/a.swift.o","/C.build/a.c.o"'
+      printf 'Building for production...\n[1/3] Compiling C a.c\n[2/4] Compiling A a.swift\nb.swift: error: no' |
+        Scripts/progress host/release p | sed -E 's/ [0-9]+:[0-9]+ //'
+      """#
+    try await expect(steps, print: ["p 1 of 2 modules, compiled A", "b.swift: error: no"])
+  }
+
   /// The compiler prints each program of the laboratory that it builds, and those programs print their arguments.
   private func expect(_ steps: String, print lines: [String]) async throws {
     let folder = try TemporaryDirectory()
     let script = #"""
       set -e
       mkdir -p "$1/my checkout"/{Scripts,Sources,Benchmarks,Tests/Models/Oracle,bin} && cd "$1/my checkout"
-      cp "$2" Scripts/build && cp "$0" bin/rialto && ln -s /bin/true Scripts/bootstrap && touch Package.swift
+      cp "$2"/{build,progress} Scripts && cp "$0" bin/rialto
+      ln -s /bin/true Scripts/bootstrap && ln -s /bin/true bin/swiftc && touch Package.swift
       cat >bin/swift <<'END'
       #!/bin/bash
       case ${!#} in
@@ -50,8 +63,7 @@ import Testing
       build() { RIALTO_TESTS=$1 Scripts/build >/dev/null; }
       \#(steps)
       """#
-    let build = Repository.url("Scripts/build").path
-    let run = try await shell(script, [folder.path, build])
+    let run = try await shell(script, [folder.path, Repository.url("Scripts").path])
     #expect(run.output == lines.map { $0 + "\n" }.joined(), "\(run)")
     withExtendedLifetime(folder) {}
   }
