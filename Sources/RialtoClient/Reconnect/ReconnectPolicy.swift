@@ -87,16 +87,3 @@ extension Query {
     }
   }
 }
-
-extension RequestRefusal {
-  /// Whether the reason is this node's condition, so that another node may take the request.
-  var blamesNode: Bool {
-    switch code {
-    case .notReady, .tailFull, .shuttingDown, .storage, .rebuilding: true
-    // `busy` also answers an account that exceeds its limits.
-    case .busy, .stampAhead, .timedOut, .malformed, .unknownSymbol, .notFound, .tooMany, .unsupported, .wrongAccount,
-      .notADemo:
-      false
-    }
-  }
-}

@@ -20,22 +20,3 @@ struct Backoff: Sendable {
     return ReconnectPolicy.pause(afterAttempts: attempts)
   }
 }
-
-extension RequestRefusalCode {
-  /// Whether the same request may well be accepted a little later, or elsewhere.
-  package var isPassing: Bool {
-    switch self {
-    case .notReady, .tailFull, .stampAhead, .busy, .shuttingDown, .storage, .timedOut, .rebuilding: true
-    case .malformed, .unknownSymbol, .notFound, .tooMany, .unsupported, .wrongAccount, .notADemo: false
-    }
-  }
-}
-
-extension ClientError {
-  var endsConnection: Bool {
-    switch self {
-    case .connectFailed, .connectTimedOut, .refused, .connectionLost, .goodbye, .closed, .protocolViolation: true
-    case .timedOut, .requestRefused, .void, .tooManyWaiting, .cancelled: false
-    }
-  }
-}

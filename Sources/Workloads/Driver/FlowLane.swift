@@ -38,6 +38,9 @@ struct FlowPending: Sendable {
 }
 
 /// One node's share of a flow, for one account.
+///
+/// It takes its pauses and its reading of failures from the library, but has no `ReconnectPolicy`. That would move it
+/// to another node, or hold its operations back. A flow counts by node, and gives those operations to another lane.
 final class FlowLane: Sendable {
   enum Reaction: Sendable {
     /// Leave the lane alone for so long.

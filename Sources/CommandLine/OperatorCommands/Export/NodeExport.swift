@@ -4,6 +4,9 @@ import Exporting
 import RialtoClient
 
 /// Exports from running nodes: stays with one while it delivers, and then tries the others in turn.
+///
+/// A `ReconnectPolicy` chooses the node that takes orders. An export needs the one whose tables have the next rows,
+/// and only a node's answer to the cursor shows that.
 final class NodeExport {
   /// The pause after a page that leaves nothing to fetch, and after a round in which every node failed.
   private static let pauseMilliseconds = 200
