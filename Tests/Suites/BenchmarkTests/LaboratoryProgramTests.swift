@@ -5,6 +5,7 @@ import TestSupport
 import Testing
 
 @testable import CommandSupport
+@testable import Commands
 
 /// `rialto` hands the laboratory's commands over to `rialto-lab`.
 @Suite struct LaboratoryProgramTests {
