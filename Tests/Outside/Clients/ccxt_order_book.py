@@ -148,9 +148,7 @@ async def order_book(nodes):
     is_back = True
     await asyncio.gather(*work)
 
-    for maker in makers:
-        for node in nodes:
-            await has_each_order_once(node, maker)
+    await asyncio.gather(*(has_each_order_once(node, maker) for maker in makers for node in nodes))
     books = [await eventually("a kept book equals its node's", keeper.equals) for keeper in keepers]
     assert books[0] == books[1] == books[2] and books[0][0] and books[0][1], books
     assert keepers[0].events > keepers[1].events > 1, [keeper.events for keeper in keepers]
