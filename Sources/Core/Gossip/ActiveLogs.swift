@@ -15,7 +15,7 @@ public struct ActiveLogs: Equatable, Sendable, ByteRecord {
 
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     originCount = try field.varint(\.originCount, "origin count", in: 0...Limits.originsMax)
-    ends = try field.hotList(\.ends, "active logs", max: originCount)
+    ends = try field.list(\.ends, "active logs", max: originCount)
     try field.require(zip(ends, ends.dropFirst()).allSatisfy { $0.origin < $1.origin }, "active logs")
   }
 

@@ -107,11 +107,11 @@ public struct Heartbeat: Equatable, Sendable, ByteRecord {
     let wall = try field.optional({ $0.clock?.wallMilliseconds }, if: flags & 4 != 0)
     let lead: Int64 = flags & 64 == 0 ? 0 : try field { $0.clock?.leadMilliseconds ?? 0 }
     clock = wall.map { ClockReading(wallMilliseconds: $0, leadMilliseconds: lead) }
-    unheard = flags & 8 == 0 ? [] : try field.hotList(\.unheard, "unheard count", max: Limits.membersMax)
+    unheard = flags & 8 == 0 ? [] : try field.list(\.unheard, "unheard count", max: Limits.membersMax)
     wantsWord = flags & 16 != 0
     wantsDirect = flags & 128 != 0
     awaited = flags & 32 == 0 ? .zero : try field(\.awaited)
-    acks = try field.hotList(\.acks, "ack count", max: Limits.originsMax)
+    acks = try field.list(\.acks, "ack count", max: Limits.originsMax)
     try field.require(clock?.fitsStamp != false, "clock")
     // A field that has its default value must be left out.
     try field.require(flags == self.flags, "heartbeat flags")
@@ -226,6 +226,6 @@ public struct Announcement: Equatable, Sendable, ByteRecord {
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     number = try field(\.number)
     losesFrames = try field.flags("announcement flags", known: 1) { $0.losesFrames ? 1 : 0 } == 1
-    heads = try field.hotList(\.heads, "announce count", max: Limits.originsMax)
+    heads = try field.list(\.heads, "announce count", max: Limits.originsMax)
   }
 }

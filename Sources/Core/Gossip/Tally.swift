@@ -78,7 +78,7 @@ public struct Tally: Equatable, Sendable, ByteRecord {
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(
       view: field(\.view), turn: field(\.turn), heard: field(\.heard),
-      awaited: field(\.awaited), beats: field.hotList(\.beats, "beat count", max: 2 * Limits.membersMax),
-      acks: field.hotList(\.acks, "ack count", max: Self.acksMax))
+      awaited: field(\.awaited), beats: field.list(\.beats, "beat count", max: 2 * Limits.membersMax),
+      acks: field.list(\.acks, "ack count", max: Self.acksMax))
   }
 }

@@ -96,7 +96,7 @@ extension PresentState {
     }
     for length in CandleLength.allCases {
       let isCut = try reader.readFlag("is cut")
-      let candles = try reader.readList("candles", max: length.keptMax, Candle.init)
+      let candles: [Candle] = try reader.readList("candles", max: length.keptMax)
       markets[slot].restore(MarketRecord.Series(candles: Deque(candles), isCut: isCut), length)
     }
   }

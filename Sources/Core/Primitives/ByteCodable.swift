@@ -62,8 +62,7 @@ extension ByteReader {
     make(repeat try (each Value)(from: &self))
   }
 
-  /// Not inlinable, so that it is compiled once. For a list that orders wait for, pass `Element.init` too.
-  package mutating func readList<Element: ByteCodable>(
+  @inlinable package mutating func readList<Element: ByteCodable>(
     _ field: StaticName, max limit: Int
   ) throws(CodecError) -> [Element] {
     try readList(field, max: limit, Element.init(from:))

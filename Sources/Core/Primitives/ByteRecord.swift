@@ -83,18 +83,10 @@ public struct FieldCoder<Record> {
     try isReading ? reader.readText(name, max: max) : write(get)
   }
 
-  /// Not inlinable, so that it is compiled once and not for each type of element.
-  package mutating func list<Element: ByteCodable>(
+  @inlinable package mutating func list<Element: ByteCodable>(
     _ get: (Record) -> [Element], _ name: StaticName, max: Int
   ) throws(CodecError) -> [Element] {
-    try hotList(get, name, max: max)
-  }
-
-  /// As `list`, with code of its own for this type of element. Use it in gossip, and in the messages of a stream.
-  @inlinable package mutating func hotList<Element: ByteCodable>(
-    _ get: (Record) -> [Element], _ name: StaticName, max: Int
-  ) throws(CodecError) -> [Element] {
-    try isReading ? reader.readList(name, max: max, Element.init(from:)) : write(get)
+    try isReading ? reader.readList(name, max: max) : write(get)
   }
 
   /// Refuses what was read unless `condition` holds.

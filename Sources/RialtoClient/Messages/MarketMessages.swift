@@ -215,7 +215,7 @@ public struct MarketChange: Hashable, Sendable, ByteRecord {
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(
       subscription: field(\.subscription), symbol: field(\.symbol), sequence: field.fixed(\.sequence, "sequence"),
-      bookHash: field(\.bookHash), levels: field.hotList(\.levels, "changed levels", max: ClientLimits.levelChangesMax),
+      bookHash: field(\.bookHash), levels: field.list(\.levels, "changed levels", max: ClientLimits.levelChangesMax),
       tradesWithdrawn: field(\.tradesWithdrawn))
     if field.isReading {
       trades = try field.reader.readList("trades", max: ClientLimits.tradesMax) {

@@ -101,8 +101,8 @@ public struct FundsUpdate: Hashable, Sendable, ByteRecord, ByteMessage {
 
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(
-      stamp: field(\.stamp), balances: field.hotList(\.balances, "balances", max: Self.rowsMax),
-      transfers: field.hotList(\.transfers, "transfers", max: Self.rowsMax), isTruncated: field(\.isTruncated))
+      stamp: field(\.stamp), balances: field.list(\.balances, "balances", max: Self.rowsMax),
+      transfers: field.list(\.transfers, "transfers", max: Self.rowsMax), isTruncated: field(\.isTruncated))
   }
 }
 

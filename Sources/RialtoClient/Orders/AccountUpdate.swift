@@ -54,10 +54,9 @@ public enum AccountUpdate: Hashable, Sendable, ByteMessage {
     switch try reader.readByte("account update") {
     case 1:
       self = try .open(
-        reader.readList("orders", max: Self.eventsMax, AccountOrder.init), isTruncated: reader.readField(),
-        trades: reader.readField(),
+        reader.readList("orders", max: Self.eventsMax), isTruncated: reader.readField(), trades: reader.readField(),
         through: reader.readField())
-    case 2: self = .entries(try reader.readList("entries", max: Self.eventsMax, AccountEntry.init))
+    case 2: self = .entries(try reader.readList("entries", max: Self.eventsMax))
     case let kind: throw .unknown(field: "account update", value: UInt64(kind))
     }
   }
@@ -111,7 +110,7 @@ public struct AccountEntry: Hashable, Sendable, ByteRecord {
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     entry = try field.entry(\.entry, "entry")
     stamp = try field(\.stamp)
-    events = try field.hotList(\.events, "events", max: AccountUpdate.eventsMax)
+    events = try field.list(\.events, "events", max: AccountUpdate.eventsMax)
     let reason: UInt8 = try field { $0.rejectCause?.rawValue ?? 0 }
     rejectCause = reason == 0 ? nil : RejectCause(rawValue: reason)
     target = try field.entryOrNone(\.target, "order concerned")
@@ -201,7 +200,7 @@ public struct TapeUpdate: Hashable, Sendable, ByteRecord, ByteMessage {
   }
 
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
-    try self.init(through: field(\.through), trades: field.hotList(\.trades, "trades", max: Self.tradesMax))
+    try self.init(through: field(\.through), trades: field.list(\.trades, "trades", max: Self.tradesMax))
   }
 }
 

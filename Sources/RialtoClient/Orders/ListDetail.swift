@@ -48,7 +48,7 @@ public struct ListDetail: Hashable, Sendable, ByteRecord {
     try self.init(
       dot: field.entry(\.dot, "list id"), instrument: field.entry(\.instrument, "instrument"), symbol: field(\.symbol),
       kind: field(\.kind), clientID: field(\.clientID), stamp: field(\.stamp), changedStamp: field(\.changedStamp),
-      isDone: field(\.isDone), orders: field.hotList(\.orders, "orders", max: Self.ordersMax))
+      isDone: field(\.isDone), orders: field.list(\.orders, "orders", max: Self.ordersMax))
   }
 }
 
