@@ -34,7 +34,7 @@ let product = modules(
   hot("Client", on: "RialtoClient"),
   hot("RialtoClient", on: "OrderBook", "Wire", "DequeModule", "NIOPosix"),
   hot("Formats", on: "Primitives"),
-  cold("Inspect", on: "StoreMaintenance", "StoredReplica"),
+  cold("Inspect", on: "StoreMaintenance", "StoredReplica", "Captures"),
   cold("StoredReplica", on: "Storage", "Replica"),
   cold("StoreMaintenance", on: "StoreQueries"),
   cold("StoreQueries", on: "Storage"),
@@ -58,6 +58,7 @@ let core = modules(
   hot("Membership", on: "EventLog"),
   hot("Journal", on: "EventLog"),
   hot("Present", on: "EventLog", "CMemory", "DequeModule"),
+  hot("Captures", on: "OrderBook"),
   hot("EventLog", on: "OrderBook"),
   hot("OrderBook", on: "Primitives", "CMemory"),
   hot("Primitives", on: "COpenSSL", "CSodium"))

@@ -4,6 +4,7 @@ import Experiments
 import Gossip
 import Inspect
 import Measuring
+import OperatorCommands
 import OrderBook
 import Primitives
 import RialtoClient
@@ -140,7 +141,7 @@ struct RealConvergence {
     var traces: [EntryTrace] = []
     for order in orders {
       guard let acceptance = order.acceptance else { continue }
-      guard case .trace(let trace) = try await client.compare(.trace(acceptance.dot, acceptance.stamp))
+      guard case .trace(let trace) = try await client.ask(replica: .trace(acceptance.dot, acceptance.stamp))
       else { throw BenchFailure("\(client.welcome.nodeName) does not say when it had \(acceptance.dot)") }
       traces.append(trace)
     }

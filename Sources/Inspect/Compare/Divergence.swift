@@ -1,3 +1,4 @@
+import Captures
 import EventLog
 import OrderBook
 import Primitives

@@ -1,3 +1,4 @@
+import Captures
 import OrderBook
 import Primitives
 

@@ -1,3 +1,4 @@
+import Captures
 import EventLog
 import Membership
 import OrderBook

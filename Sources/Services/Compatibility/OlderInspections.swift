@@ -1,3 +1,4 @@
+import Captures
 import Inspect
 import OrderBook
 import RialtoClient

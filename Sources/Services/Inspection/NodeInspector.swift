@@ -1,3 +1,4 @@
+import Captures
 import Inspect
 import NIOCore
 import OrderBook
@@ -133,7 +134,7 @@ final class NodeInspector {
 
   /// Frees the books whose time is up.
   func dropExpired() {
-    while let oldest = held.first?.until, oldest <= .now() { held.removeFirst() }
+    while held.count > 0, held[0].until <= .now() { held.removeFirst() }
   }
 
   /// The answers for captures that are done or have timed out.

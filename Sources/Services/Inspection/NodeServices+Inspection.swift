@@ -235,10 +235,3 @@ extension ClientCall {
     answerIfFits(bytes.count <= ClientLimits.inspectionBytesMax ? .record(bytes) : nil)
   }
 }
-
-extension RialtoClient {
-  /// - Throws: `ClientError`; `CodecError` if the answer is unreadable.
-  package func compare(_ question: Question) async throws -> Answer {
-    try Answer(bytes: try await record(.comparison(question.bytes)))
-  }
-}

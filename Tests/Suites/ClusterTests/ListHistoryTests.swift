@@ -5,6 +5,7 @@ import Primitives
 import RialtoClient
 import Testing
 
+@testable import Captures
 @testable import Inspect
 @testable import Server
 @testable import Storage

@@ -3,6 +3,7 @@ import OrderBook
 import Primitives
 import Testing
 
+@testable import Captures
 @testable import Inspect
 
 /// Two books of the same history, one of them with a bit flipped: the search names the order, or the level's sum.

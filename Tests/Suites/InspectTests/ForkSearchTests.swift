@@ -3,6 +3,7 @@ import OrderBook
 import Primitives
 import Testing
 
+@testable import Captures
 @testable import Inspect
 
 /// A log that its author has signed twice: told with both versions, and a divergence where two hold different ones.

@@ -3,6 +3,7 @@ import OrderBook
 import Primitives
 import Testing
 
+@testable import Captures
 @testable import Inspect
 
 /// Two books that differ in one fact about money: the search names it.

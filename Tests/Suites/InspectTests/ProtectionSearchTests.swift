@@ -3,6 +3,7 @@ import OrderBook
 import Primitives
 import Testing
 
+@testable import Captures
 @testable import Inspect
 
 /// Books that differ only in a tracking or a held order. Neither waits at a price, yet the search names the order.

@@ -5,7 +5,7 @@ struct TidyRules {
   /// Values in, effects out: no clock, thread, socket, file, randomness but from a seed, or unordered iteration.
   static let pureTargets = [
     "Primitives", "OrderBook", "EventLog", "Journal", "Present", "Membership", "Gossip", "Replica", "Runtime",
-    "Simulator", "Scenarios", "Flow", "FIX",
+    "Simulator", "Scenarios", "Flow", "FIX", "Captures",
   ]
   /// What a shell may use of the system, besides its arrows.
   static let systemModules = ["Foundation", "FoundationEssentials", "Dispatch", "Glibc", "Synchronization"]

@@ -1,3 +1,4 @@
+import Captures
 import CommandSupport
 import Formats
 import Inspect

@@ -128,7 +128,7 @@ extension RialtoClient {
     }
   }
 
-  func ask(replica question: Question) async throws -> Answer {
+  package func ask(replica question: Question) async throws -> Answer {
     try Answer(bytes: try await record(.comparison(question.bytes)))
   }
 }

@@ -1,7 +1,7 @@
 import Primitives
 
 /// Keeps a triggered stop open when a price band holds it back.
-/// - Source: `docs/protection.md`.
+/// - Source: `docs/reference/matching.md`.
 extension MatchingEngine {
   /// A band lets an order neither trade further nor rest at its limit. A stop rests at the edge; other orders end.
   /// - Parameter band: that of its fills when it entered. Its own fills must not move the edge.

@@ -23,7 +23,7 @@ struct Turns: Equatable {
 }
 
 /// Triggered stops and released orders that wait for a budget.
-/// - Source: `docs/protection.md`.
+/// - Source: `docs/reference/matching.md`.
 extension MatchingEngine {
   /// The level that an order has, or had when it was removed, in the queue; nil if it was not queued.
   func ticket(of slot: UInt32) -> Int64? {

@@ -9,7 +9,7 @@ import Primitives
 }
 
 /// Bounds the matching of one entry. A step is a fill, a self-trade prevention, a stop that enters, or a release.
-/// - Source: `docs/orders.md`.
+/// - Source: `docs/reference/matching.md`.
 @usableFromInline package struct StepBudget: Hashable, Sendable {
   /// After so many steps of an entry, an iceberg trades its hidden rest in one fill.
   package var slicedSteps: Int

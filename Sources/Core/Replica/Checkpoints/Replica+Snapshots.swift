@@ -6,7 +6,7 @@ import Primitives
 
 /// Snapshots: made at checkpoints, offered to those who need one, fetched from those who have one.
 ///
-/// `docs/internals/checkpoints.md` has the whole of it.
+/// `docs/internals/checkpoints.md` gives the reasons.
 extension Replica {
   // MARK: Making
 

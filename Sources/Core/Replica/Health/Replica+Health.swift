@@ -5,7 +5,7 @@ import OrderBook
 import Primitives
 
 /// Looks after the replica itself: finds out whether its book is wrong, stops serving if it is, and is back when it is
-/// proven equal. `docs/internals/integrity.md` has the whole of it.
+/// proven equal. `docs/internals/integrity.md` gives the reasons.
 extension Replica {
   // MARK: Reading
 

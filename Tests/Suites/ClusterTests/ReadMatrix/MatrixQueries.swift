@@ -1,6 +1,7 @@
 import EventLog
 import RialtoClient
 
+@testable import Captures
 @testable import Exporting
 @testable import Inspect
 @testable import Server

@@ -2,6 +2,7 @@ import Inspect
 import RialtoClient
 import Testing
 
+@testable import OperatorCommands
 @testable import Server
 
 /// Answers of the member n3 while it returns from a cut.
@@ -30,7 +31,7 @@ import Testing
         let id = try #require(ClientOrderID("void"))
         let void = try await third.accepted(.limit(instrument, .buy, 6, 1, id: id)).dot
         try await eventually("the file has the order") {
-          if case .batch(.some) = try await third.compare(.batch(void.origin, sequence: void.sequence)) {
+          if case .batch(.some) = try await third.ask(replica: .batch(void.origin, sequence: void.sequence)) {
             true
           } else {
             false
@@ -59,7 +60,7 @@ import Testing
 
   private func expectVoid(_ void: Dot, _ id: ClientOrderID, at client: RialtoClient, _ stage: DiskStage) async throws {
     async let explained = rialto("explain", "\(void)", "--to", "\(client.address)")
-    async let past = try? client.compare(.past(void))
+    async let past = try? client.ask(replica: .past(void))
     try await [OrderReference.dot(void), .client(id)].concurrently { reference in
       let code = try await refusalCode {
         let status = try await client.order(reference).status

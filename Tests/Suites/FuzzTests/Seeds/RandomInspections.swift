@@ -2,6 +2,7 @@ import EventLog
 import OrderBook
 import Primitives
 
+@testable import Captures
 @testable import Inspect
 @testable import Storage
 

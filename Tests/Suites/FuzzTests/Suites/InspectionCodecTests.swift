@@ -4,6 +4,7 @@ import Primitives
 import TestSupport
 import Testing
 
+@testable import Captures
 @testable import Inspect
 
 struct InspectionCodecTests {

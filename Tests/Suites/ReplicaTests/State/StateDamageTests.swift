@@ -5,6 +5,7 @@ import Primitives
 import TestSupport
 import Testing
 
+@testable import Captures
 @testable import Inspect
 @testable import OrderBook
 @testable import Replica

@@ -9,7 +9,7 @@ public struct BookCapture: Sendable {
   /// The orders of all levels, or only of the named ones.
   private let orders: [LevelName: [ComparedOrder]]
   private let hasAllOrders: Bool
-  private let ledger: LedgerCapture
+  package let ledger: LedgerCapture
 
   /// The balances, transfers and other items of money that it holds.
   public var ledgerItems: Int { ledger.summary.items }
@@ -83,40 +83,27 @@ public struct BookCapture: Sendable {
 
   // MARK: Answers
 
-  public func answer(_ question: Question) -> Answer {
-    switch question {
-    case .queues(_, let instrument):
-      return .queues(
-        BookQueue.allCases.map { kind in
-          let levels = queues[QueueName(instrument, kind), default: []]
-          return QueueOutline(kind: kind, range: Self.range(levels[...]))
-        })
-    case .levels(_, let queue, let prices):
-      let levels = queues[queue, default: []]
-      guard let first = prices.first else { return .levels([]) }
-      var start = Self.place(levels, after: first)
-      var ranges: [LevelRange] = []
-      for price in prices.dropFirst() {
-        let end = Self.place(levels, after: price)
-        ranges.append(Self.range(levels[start..<end]))
-        start = end
-      }
-      return .levels(ranges)
-    case .orders(_, let level, let skipping):
-      guard let found = orders[level] else {
-        return hasAllOrders || Self.place(queues[level.queue, default: []], of: level.priceTicks) == nil
-          ? .orders([], isMore: false) : .unavailable("the orders of this level were not kept with the book")
-      }
-      let page = found.dropFirst(skipping).prefix(Answer.ordersMax)
-      return .orders(Array(page), isMore: skipping + page.count < found.count)
-    case .level(_, let name):
-      let levels = queues[name.queue, default: []]
-      return .level(Self.place(levels, of: name.priceTicks).map { levels[$0] })
-    case .ledger: return .ledger(ledger.summary)
-    case .digests(_, let branch): return .digests(ledger.digests(below: branch))
-    case .items(_, let branch): return .items(ledger.items(in: branch))
-    default: return .unavailable("not a question about a book")
+  package func outlines(of instrument: Dot) -> [QueueOutline] {
+    BookQueue.allCases.map { kind in
+      QueueOutline(kind: kind, range: Self.range(queues[QueueName(instrument, kind), default: []][...]))
     }
+  }
+
+  /// The levels above each price, up to and including the next one.
+  package func ranges(in queue: QueueName, between prices: [UInt64]) -> [LevelRange] {
+    let levels = queues[queue, default: []]
+    let places = prices.map { Self.place(levels, after: $0) }
+    return zip(places, places.dropFirst()).map { Self.range(levels[$0..<$1]) }
+  }
+
+  /// Nil if the level exists, but its orders were not kept.
+  package func orders(at name: LevelName) -> [ComparedOrder]? {
+    orders[name] ?? (hasAllOrders || level(name) == nil ? [] : nil)
+  }
+
+  package func level(_ name: LevelName) -> HashedLevel? {
+    let levels = queues[name.queue, default: []]
+    return Self.place(levels, of: name.priceTicks).map { levels[$0] }
   }
 
   private static func place(_ levels: [HashedLevel], after price: UInt64) -> Int {

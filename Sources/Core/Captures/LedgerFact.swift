@@ -8,13 +8,13 @@ public enum LedgerPart: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
   case rules, markets, accountCopies, orders, clientIDs, nameLists
 
   /// Causes come before their effects.
-  static let causal: [LedgerPart] = [
+  package static let causal: [LedgerPart] = [
     .listings, .accounts, .transfers, .balances, .deadlines, .supplies,
     .markets, .accountCopies, .orders, .clientIDs, .nameLists, .rules,
   ]
 
   /// Whether only a whole image has it.
-  var mayBeLarge: Bool { [.transfers, .balances, .accounts, .accountCopies, .orders].contains(self) }
+  package var mayBeLarge: Bool { [.transfers, .balances, .accounts, .accountCopies, .orders].contains(self) }
   package var group: ItemGroup? { ItemGroup(rawValue: Int(rawValue) - Int(Self.rules.rawValue)) }
 }
 

@@ -1,9 +1,7 @@
 import EventLog
-import Inspect
 import OrderBook
 import Primitives
 import RialtoClient
-import Server
 
 // Serves clients before 0.5.0, which take a batch with a newer entry for damage. A batch is signed, and `explain`
 // and `diff` check that. `log` does not, so it gets the nearest entries where there are any.
@@ -44,7 +42,7 @@ extension SealedBatch {
   ///
   /// 0.1.0 has no entry without effect. It gets the pieces around them.
   /// - Parameter from: pieces that end before this sequence are left out.
-  func nearest(for features: Features, from: UInt64) -> [SealedBatch] {
+  package func nearest(for features: Features, from: UInt64) -> [SealedBatch] {
     if features.contains(.lists), upgradeAdvice(for: features) == nil { return [self] }
     if let (_, rest) = HashChain.splitPrefix(bytes) {
       return SealedBatch(bytes: rest, view: view, signature: signature).nearest(for: features, from: from)
@@ -72,7 +70,7 @@ extension SealedBatch {
   }
 
   /// Tells a client with these features to upgrade; nil if it can decode the batch, or if nobody can.
-  func upgradeAdvice(for features: Features) -> String? {
+  package func upgradeAdvice(for features: Features) -> String? {
     guard !features.isSuperset(of: .client), let batch = try? Batch.decode(self, previous: .zero, SHA256()) else {
       return nil
     }
@@ -86,37 +84,5 @@ extension SealedBatch {
       "this client is too old to read entry \(Dot(origin: batch.origin, sequence: batch.firstSequence + UInt64($0))); "
         + "upgrade this client to version \(NodeConfiguration.version) or later"
     }
-  }
-}
-
-extension StoredBatch {
-  /// Its prefix joins the chain before the batch, so its hash and its signature stay valid.
-  var withoutPrefix: StoredBatch {
-    guard let (prefix, rest) = HashChain.splitPrefix(sealed.bytes) else { return self }
-    var batch = self
-    batch.previous = HashChain.link(previous: previous, bytes: prefix, SHA256())
-    batch.sealed = SealedBatch(bytes: rest, view: sealed.view, signature: sealed.signature)
-    return batch
-  }
-}
-
-extension Answer {
-  /// Nil if a client with these features can decode the batches in it.
-  func refusal(for features: Features) -> RequestRefusal? {
-    let batches: [StoredBatch?] =
-      switch self {
-      case .batch(let batch), .damaged(let batch): [batch]
-      case .past(let entry): [entry?.batch]
-      default: []
-      }
-    // At `unsupported`, released commands would blame the node's version, or print nothing.
-    return batches.compactMap { $0?.sealed.upgradeAdvice(for: features) }.first.map { RequestRefusal(.malformed, $0) }
-  }
-}
-
-extension Question {
-  /// Whether it asks for the last batch of a sealed log. `rialto log` reads only the author's name from it.
-  func asksForAuthor(sealedEnd: (OriginIndex) -> UInt64?) -> Bool {
-    if case .batch(let origin, let sequence) = self { sealedEnd(origin) == sequence } else { false }
   }
 }

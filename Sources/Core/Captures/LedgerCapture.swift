@@ -2,8 +2,8 @@ import OrderBook
 import Primitives
 
 /// The ledger of a captured book, as a tree of digests over its items' keys.
-struct LedgerCapture: Sendable {
-  let summary: LedgerSummary
+package struct LedgerCapture: Sendable {
+  package let summary: LedgerSummary
   private let image: LedgerImage
   /// By part, then by place in the image.
   private let marks: [[LedgerImage.Mark]]
@@ -17,7 +17,7 @@ struct LedgerCapture: Sendable {
       hashes: hashes, isWhole: isWhole, parts: parts.map { $0.reduce(into: LedgerDigest()) { $0.add($1) } })
   }
 
-  func digests(below branch: LedgerBranch) -> [LedgerDigest] {
+  package func digests(below branch: LedgerBranch) -> [LedgerDigest] {
     var digests = [LedgerDigest](repeating: LedgerDigest(), count: LedgerBranch.children)
     for mark in marks[Int(branch.part.rawValue)] where branch.contains(mark.key) {
       digests[branch.child(with: mark.key)].add(mark)
@@ -25,11 +25,10 @@ struct LedgerCapture: Sendable {
     return digests
   }
 
-  /// At most `Answer.itemsMax`.
-  func items(in branch: LedgerBranch) -> [KeyedItem] {
+  package func items(in branch: LedgerBranch, max: Int) -> [KeyedItem] {
     var items: [KeyedItem] = []
     for (place, mark) in marks[Int(branch.part.rawValue)].enumerated() where branch.contains(mark.key) {
-      guard items.count < Answer.itemsMax else { break }
+      guard items.count < max else { break }
       items.append(KeyedItem(key: mark.key, item: image.fact(in: branch.part, at: place)).readable)
     }
     return items
@@ -38,6 +37,8 @@ struct LedgerCapture: Sendable {
 
 /// A captured ledger as a whole.
 public struct LedgerSummary: Hashable, Sendable, ByteRecord {
+  private static let partsMax = 16
+
   /// The kept hashes; nil without a ledger, and for tables.
   public var hashes: LedgerHashes?
   /// False if the balances, transfers and accounts' terms were too many to copy unasked.
@@ -45,10 +46,10 @@ public struct LedgerSummary: Hashable, Sendable, ByteRecord {
   /// By `LedgerPart`. A node of 0.3.0 or 0.4.0 leaves the accounts out if none has terms.
   public var parts: [LedgerDigest]
 
-  subscript(part: LedgerPart) -> LedgerDigest { parts.dropFirst(Int(part.rawValue)).first ?? LedgerDigest() }
+  package subscript(part: LedgerPart) -> LedgerDigest { parts.dropFirst(Int(part.rawValue)).first ?? LedgerDigest() }
 
   /// Whether the part was copied.
-  func has(_ part: LedgerPart) -> Bool {
+  package func has(_ part: LedgerPart) -> Bool {
     (isWhole || !part.mayBeLarge) && (part.group == nil || part.rawValue < parts.count)
   }
 
@@ -60,7 +61,7 @@ public struct LedgerSummary: Hashable, Sendable, ByteRecord {
 
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(
-      hashes: field(\.hashes), isWhole: field(\.isWhole), parts: field.list(\.parts, "parts", max: Question.partsMax))
+      hashes: field(\.hashes), isWhole: field(\.isWhole), parts: field.list(\.parts, "parts", max: Self.partsMax))
   }
 }
 
@@ -81,15 +82,15 @@ public struct LedgerDigest: Hashable, Sendable, ByteRecord {
 
 /// The items of one part whose keys begin with certain hexadecimal digits.
 public struct LedgerBranch: Hashable, Sendable, ByteRecord {
-  static let children = 16
-  static let depthMax: UInt8 = 16
+  package static let children = 16
+  package static let depthMax: UInt8 = 16
 
   public var part: LedgerPart
   /// How many digits `prefix` has.
   public var depth: UInt8 = 0
   public var prefix: UInt64 = 0
 
-  init(_ part: LedgerPart) { self.part = part }
+  package init(_ part: LedgerPart) { self.part = part }
 
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     part = try field(\.part)
@@ -101,7 +102,7 @@ public struct LedgerBranch: Hashable, Sendable, ByteRecord {
   func child(with key: UInt64) -> Int { Int((key << UInt64(4 * depth)) >> 60) }
 
   /// - Precondition: `depth < depthMax`.
-  func child(_ digit: Int) -> LedgerBranch {
+  package func child(_ digit: Int) -> LedgerBranch {
     var child = self
     (child.depth, child.prefix) = (depth + 1, prefix << 4 | UInt64(digit))
     return child
