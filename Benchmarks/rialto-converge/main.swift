@@ -8,7 +8,7 @@ struct RialtoConverge: AsyncParsableCommand {
     commandName: "rialto", version: Rialto.configuration.version, subcommands: [Bench.self])
 
   struct Bench: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(subcommands: [ConvergeCommand.self])
+    static let configuration = CommandConfiguration(commandName: "bench", subcommands: [ConvergeCommand.self])
   }
 }
 
