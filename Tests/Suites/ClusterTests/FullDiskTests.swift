@@ -5,6 +5,7 @@ import Testing
 
 @testable import Server
 @testable import Storage
+@testable import StoreMaintenance
 
 /// A full disk stops acknowledgements, not reads.
 @Suite(.endsIfItHangs) struct FullDiskTests {

@@ -3,6 +3,7 @@ import Present
 import RialtoClient
 
 @testable import Exporting
+@testable import OperatorCommands
 @testable import Server
 @testable import Services
 @testable import Storage
@@ -99,7 +100,7 @@ extension RialtoClient {
   /// A comparison shows a node's copy as it is. Its status says where the log begins, and how far the tables are.
   private func told(_ question: Question) async throws -> Told {
     func capture(_ levels: LevelName...) async throws -> UInt64 {
-      if case .book(let summary) = try await compare(.book(.now, .raw, levels: levels)) { summary.id } else { 0 }
+      if case .book(let summary) = try await ask(replica: .book(.now, .raw, levels: levels)) { summary.id } else { 0 }
     }
     let status = try await briefStatus()
     var (question, gap) = (question, status.bookGap)
@@ -116,7 +117,7 @@ extension RialtoClient {
     case .items(_, let branch): question = .items(book: try await capture(), branch)
     case .derivedFills: preconditionFailure("only a directory derives fills")
     }
-    switch try await compare(question) {
+    switch try await ask(replica: question) {
     case .unavailable(let reason): return .refused(reason)
     case .overview(let overview): return .answer((overview.finalVector, overview.fills, overview.tables), lacking: gap)
     case .book(let summary): return .answer(summary.root, lacking: gap)
