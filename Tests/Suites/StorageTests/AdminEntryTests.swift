@@ -54,6 +54,7 @@ import Testing
 
   private func withStore(_ body: (Store) throws -> Void) throws {
     let scratch = try ScratchTables()
+    try StoreSchema.refreshViews(scratch.store.file.database)
     try withExtendedLifetime(scratch) { try body(scratch.store) }
   }
 
