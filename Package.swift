@@ -110,7 +110,7 @@ let suites = modules(
   tests("GatewayTests", on: "Gateway", "NIOEmbedded"),
   tests("ClientTests", on: "TestSupport"),
   tests("StorageTests", on: "StoreMaintenance", "TestSupport"),
-  tests("SimulatorTests", on: "Scenarios", except: "Scenarios"),
+  tests("SimulatorTests", on: "Scenarios", "TestSupport"),
   tests("ReplicaTests", on: "Inspect", "Simulator", "TestSupport"),
   tests("MembershipTests", on: "MembershipHarness"),
   tests("FIXTests", on: "FIX"),

@@ -61,7 +61,7 @@ struct SimulateCommand: ParsableCommand, ReviewsOptions {
         rialto simulate --seed 7 --shrink
         rialto simulate --seed 7 --seconds 5 --without 0-3,6 --set loss=0,skew=0
         rialto simulate \\
-          --scenario Tests/Suites/SimulatorTests/Scenarios/partition-and-heal.scenario
+          --scenario Tests/Fixtures/Scenarios/partition-and-heal.scenario
 
       Exit codes: 0 no violation; 1 a violation; 2 the run could not be started. A failed precondition ends the \
       process and prints its seed.

@@ -15,7 +15,7 @@ extension SimulateCommand {
       result = try ScenarioRun.run(text)
     } catch {
       throw CommandError(
-        "\(path): \(error)", advice: "Scenarios in Tests/Suites/SimulatorTests/Scenarios show what can be written.")
+        "\(path): \(error)", advice: "Scenarios in Tests/Fixtures/Scenarios show what can be written.")
     }
     for line in result.transcript { if json { Output.note(line) } else { Output.result(line) } }
     if let failure = result.failure { Output.note("failed: \(failure)") }

@@ -2,6 +2,7 @@ import Foundation
 import Membership
 import Primitives
 import Simulator
+import TestSupport
 import Testing
 
 @testable import Scenarios
@@ -11,7 +12,7 @@ import Testing
 /// With `RIALTO_RECORD=1` in the environment the transcripts are written instead. Explain every changed line in the
 /// commit.
 @Suite struct ScenarioTests {
-  static let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appendingPathComponent("Scenarios")
+  static let folder = Repository.fixture("Scenarios")
 
   static let names: [String] = {
     let files = (try? FileManager.default.contentsOfDirectory(atPath: folder.path)) ?? []
