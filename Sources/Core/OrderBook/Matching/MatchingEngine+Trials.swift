@@ -47,21 +47,22 @@ extension MatchingEngine {
   }
 
   /// Meets each order of a level, and then the icebergs again, as they would go to its tail.
-  private func tryLevel(_ level: UInt32, _ incoming: borrowing Incoming, _ trial: inout Trial) {
+  private mutating func tryLevel(_ level: UInt32, _ incoming: borrowing Incoming, _ trial: inout Trial) {
     // Nothing bounds a look before rules 5, so it takes a level whole where it can.
     if !hasBudgets, !incoming.flags.preventsSelfTrade {
       trial.steps &+= 1
       return trial.take(min(Int64(clamping: ladder.pages[level].total), trial.wantedLots))
     }
-    var refreshed: ArraySlice<(slot: UInt32, openLots: Int64)> = []
-    var next = ladder.pages[level].head
+    refreshed.removeAll()
+    var (next, metAgain) = (ladder.pages[level].head, 0)
     while !trial.isOver {
       let (slot, open, visible): (UInt32, Int64, Int64)
       if next != noSlot {
         (slot, open, visible) = (next, orders[next].openLots, orders.visibleLots(next))
         next = orders[next].next
-      } else if let iceberg = refreshed.popFirst() {
-        (slot, open) = iceberg
+      } else if metAgain < refreshed.count {
+        (slot, open) = refreshed[metAgain]
+        metAgain += 1
         // Without a budget the slices need no counting.
         visible = hasBudgets ? min(open, orders.terms[orders[slot].terms].displayLots) : open
       } else {

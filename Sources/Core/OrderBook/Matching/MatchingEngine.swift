@@ -60,6 +60,10 @@ public struct MatchingEngine: ~Copyable {
   var vanishedLevels: ContiguousArray<LevelChange> = []
   /// Scratch of `prepare`: for each entry of a run, the cell where the slot of its order is kept, then that slot.
   var awaited = Slab<Int>(capacity: Self.lookaheadRun)
+  /// Scratch of `sortTriggered`.
+  var triggerKeys = SlabList<(since: OrderKey, slot: UInt32)>(capacity: 64)
+  /// Scratch of `tryLevel`: the icebergs that would go to the level's tail.
+  var refreshed = SlabList<(slot: UInt32, openLots: Int64)>(capacity: 64)
   @Checked var budget = StepBudget.unlimited
   /// The stamp of the entry that adopted rules 5; nil before it.
   @Checked var budgetsAdoption: Stamp?

@@ -175,7 +175,8 @@ extension MatchingEngine {
 
   /// The ladder of stops that wait, or that of orders that trade.
   subscript(ofStops isOfStops: Bool) -> PriceLadder {
-    _read { if isOfStops { yield stops } else { yield ladder } }
+    // A call would allocate the coroutine's frame.
+    @inline(__always) _read { if isOfStops { yield stops } else { yield ladder } }
   }
 
   /// The orders of one level in the order in which they trade, or in which they wait.

@@ -134,16 +134,10 @@ extension MatchingEngine {
 
   /// Sorts copies of the keys, because many stops fit no cache.
   private mutating func sortTriggered(from first: Int) {
-    var keys = triggered.elements[first...].map { slot in
-      (
-        stamp: orders.terms[orders[slot].terms].sinceStamp, origin: orders.terms[orders[slot].terms].sinceOrigin,
-        slot: slot
-      )
-    }
-    keys.sort {
-      if $0.stamp != $1.stamp { return $0.stamp < $1.stamp }
-      return $0.origin != $1.origin ? $0.origin < $1.origin : orders[$0.slot].dot < orders[$1.slot].dot
-    }
+    triggerKeys.removeAll()
+    for slot in triggered.elements[first...] { triggerKeys.append((orders.terms[orders[slot].terms].since, slot)) }
+    var keys = triggerKeys.elements
+    keys.sort { $0.since != $1.since ? $0.since < $1.since : orders[$0.slot].dot < orders[$1.slot].dot }
     for (place, key) in keys.enumerated() { triggered[first + place] = key.slot }
   }
 

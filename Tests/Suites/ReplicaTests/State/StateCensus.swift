@@ -56,6 +56,7 @@ enum StateCensus {
     "MatchingEngine": """
     undoLog lastKey settledSecond settledRecords triggered seam passedByAddress vanishedLevels awaited progress lookedAt
     foreignWork formerTurns formerListings formerLimits formerTerms formerParts undecidedLegs dueExitLots
+    triggerKeys refreshed
     """,
     "LevelPages": "changed changeMarks", "ClientIDIndex": "pinnedFrom", "NameLists": "formerNexts withheld",
     "ListRecord": "formerPlace", "Ledger": "formerTotals scan", "BalanceSlot": "formerPlace",
