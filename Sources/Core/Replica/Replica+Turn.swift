@@ -205,9 +205,11 @@ extension Replica {
     }
   }
 
-  /// Whether final entries wait to be applied, or a checkpoint to be closed. The host then ends another turn as soon as
-  /// it has read its sockets.
-  package var hasBacklog: Bool { !health.isStopped && (viewStamp < gossip.frontier.final || audit.closing != nil) }
+  /// Whether final entries wait to be applied, a checkpoint to be closed, or a book to be copied. The host then ends
+  /// another turn as soon as it has read its sockets.
+  package var hasBacklog: Bool {
+    !health.isStopped && (viewStamp < gossip.frontier.final || audit.closing != nil || isCopyingBook)
+  }
 
   /// Whether a turn ended before all was done that it could do.
   var hasMoreToDo: Bool { viewStamp < gossip.frontier.final || hasBacklog || isWriter && !own.voidTails.isDone }

@@ -13,13 +13,17 @@ final class NodeInspector {
   /// Items in all of them, at some 70 bytes each. The newest book is held whatever its size.
   private static let ledgerItemsMax = 2_000_000
   private static let holdMilliseconds: Int64 = 30_000
-  /// How long a capture waits for its stamp to become final.
+  /// How long a capture waits for its stamp to become final, while no book is being copied.
   private static let waitMilliseconds: Int64 = 2_000
 
   enum Step {
     case answer(Answer)
-    /// `takeFinished` has the answer later.
+    /// `takeFinished` has the book later.
     case wait
+    /// Its `BookCapture` is to be made and held. That takes time that grows with the book.
+    case index(Replica.CapturedBook)
+    /// The same goes for each answer.
+    case search(BookCapture)
     case sendOverview
     case lookUpVoid(Dot)
     case readFile
@@ -57,8 +61,8 @@ final class NodeInspector {
     case .book(let point, let hashing, let levels): return capture(point, hashing, levels, call, &replica)
     case .queues(let book, _), .levels(let book, _, _), .orders(let book, _, _), .level(let book, _),
       .ledger(let book), .digests(let book, _), .items(let book, _):
-      let answer = held.first { $0.capture.summary.id == book }?.capture.answer(question)
-      return .answer(answer ?? .unavailable("that book is no longer held; request it again"))
+      let capture = held.first { $0.capture.summary.id == book }?.capture
+      return capture.map(Step.search) ?? .answer(.unavailable("that book is no longer held; request it again"))
     case .trace(let dot, let stamp): return .answer(.trace(trace(dot, stamp, replica)))
     case .fork(let origin): return .answer(.fork(fork(from: origin, replica)))
     case .past(let dot): return .lookUpVoid(dot)
@@ -110,7 +114,7 @@ final class NodeInspector {
     // A question that names levels wants only their orders.
     let namesMax = !levels.isEmpty ? 0 : hashing == .rawWithNames ? .max : Question.namesCopiedMax
     switch replica.capture(lastBook, at: stamp, isRaw: isRaw, levels: levels, namesMax: namesMax) {
-    case .ready(let captured): return .answer(hold(captured))
+    case .ready(let captured): return .index(captured)
     case .pending:
       waiting.append((lastBook, call, .now() + .milliseconds(Self.waitMilliseconds)))
       return .wait
@@ -119,8 +123,7 @@ final class NodeInspector {
     }
   }
 
-  private func hold(_ captured: Replica.CapturedBook) -> Answer {
-    let capture = BookCapture(captured.image, id: captured.id, stamp: captured.stamp, finalVector: captured.finalVector)
+  func hold(_ capture: BookCapture) -> Answer {
     let now = NIODeadline.now()
     while !held.isEmpty,
       held.count == Self.booksMax
@@ -137,20 +140,22 @@ final class NodeInspector {
     while held.count > 0, held[0].until <= .now() { held.removeFirst() }
   }
 
-  /// The answers for captures that are done or have timed out.
-  func takeFinished(_ replica: inout Replica) -> [(ClientCall, Answer)] {
-    var finished: [(ClientCall, Answer)] = []
+  /// The captures that are done, and without a book those that have timed out.
+  func takeFinished(_ replica: inout Replica) -> [(ClientCall, Replica.CapturedBook?)] {
+    var finished: [(ClientCall, Replica.CapturedBook?)] = []
     for captured in replica.takeCaptures() {
       guard let index = waiting.firstIndex(where: { $0.book == captured.id }) else { continue }
-      let call = waiting.remove(at: index).call
-      if call.isOpen { finished.append((call, hold(captured))) }
+      finished.append((waiting.remove(at: index).call, captured))
     }
     let now = NIODeadline.now()
-    for late in waiting where late.deadline <= now {
-      replica.dropCapture(late.book)
-      finished.append((late.call, .unavailable("that stamp did not become final at \(name) in time")))
+    if replica.isCopyingBook {
+      for index in waiting.indices { waiting[index].deadline = now + .milliseconds(Self.waitMilliseconds) }
     }
-    waiting.removeAll { $0.deadline <= now }
-    return finished
+    for late in waiting where late.deadline <= now || !late.call.isOpen {
+      replica.dropCapture(late.book)
+      finished.append((late.call, nil))
+    }
+    waiting.removeAll { $0.deadline <= now || !$0.call.isOpen }
+    return finished.filter(\.0.isOpen)
   }
 }

@@ -1,3 +1,4 @@
+import Captures
 import Inspect
 import NIOCore
 import OrderBook
@@ -22,7 +23,10 @@ extension NodeServices {
       server.meter.begin(.comparison)
       switch inspector.handle(question, call, &replica) {
       case .answer(let answer): call.send(answer)
-      case .wait: break
+      case .wait: server.scheduleTurn()
+      case .index(let book): index(book, call)
+      case .search(let capture):
+        readInBackground(.bulkRows, call, showsDamage: true, { _ in capture.answer(question) }, then: { call.send($0) })
       case .sendOverview: sendOverview(call, admission)
       case .lookUpVoid(let dot): sendVoidEntry(dot, call)
       case .readFile: readFile(question, call)
@@ -41,7 +45,22 @@ extension NodeServices {
   func serveInspections() {
     inspector.dropExpired()
     guard inspector.isWaiting else { return }
-    for (call, answer) in inspector.takeFinished(&replica) { call.send(answer) }
+    server.meter.begin(.comparison)
+    for (call, book) in inspector.takeFinished(&replica) {
+      if let book {
+        index(book, call)
+      } else {
+        call.send(.unavailable("that stamp did not become final at \(server.name) in time"))
+      }
+    }
+  }
+
+  private func index(_ book: Replica.CapturedBook, _ call: ClientCall) {
+    readInBackground(.bulkRows, call, showsDamage: true) { _ in
+      BookCapture(book.image, id: book.id, stamp: book.stamp, finalVector: book.finalVector)
+    } then: { [inspector] in
+      call.send(inspector.hold($0))
+    }
   }
 
   /// Waits briefly for the tables, so that they have the fills of the newest checkpoint unless they are far behind.

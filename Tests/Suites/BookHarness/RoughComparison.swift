@@ -188,13 +188,22 @@ struct RoughComparison: ~Copyable {
     return OracleComparison.differenceInState(&engine, oracle) ?? falseAlarm()
   }
 
+  private static func items(of engine: borrowing MatchingEngine, unitsMax: Int) -> LedgerImage {
+    var image = LedgerImage(emptyFor: engine, isWhole: true, namesMax: .max)
+    for part in StateParts.all {
+      var (cursor, left) = (ListCursor(), unitsMax)
+      while !part.listSome(engine, in: &image, &cursor, &left) { left = unitsMax }
+      part.list(engine, in: &image)
+    }
+    return image
+  }
+
   /// Neither the self-check nor `diff` may take a rollback or a restart for damage.
   private mutating func falseAlarm() -> String? {
     var (cursor, damages) = (ScrubCursor(), [BookDamage]())
     engine.scrub(&cursor, unitsMax: .max, &damages)
     if let damage = damages.first { return "the self-check finds \(damage)" }
-    let mine = LedgerImage(engine, isWhole: true, namesMax: .max)
-    let theirs = LedgerImage(straight, isWhole: true, namesMax: .max)
+    let (mine, theirs) = (Self.items(of: engine, unitsMax: 20), Self.items(of: straight, unitsMax: .max))
     for group in ItemGroup.allCases {
       let (marks, expected) = (mine.marks(of: group), Set(theirs.marks(of: group)))
       if let place = marks.firstIndex(where: { !expected.contains($0) }) {

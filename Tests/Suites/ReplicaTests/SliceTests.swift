@@ -1,3 +1,4 @@
+import Captures
 import EventLog
 import OrderBook
 import Primitives
@@ -76,6 +77,41 @@ struct SliceTests {
     #expect(node.replica.checkpoints == cluster.nodes[1].replica.checkpoints)
     #expect(node.reports.contains { $0.isFinal && $0.filledLots == taken })
     #expect(taken > 20 || !node.reports.contains(where: \.isCorrection))
+  }
+
+  /// Node 1 copies the same book at once.
+  @Test(arguments: [true, false]) func aBookThatIsCopiedOverManyTurnsIsTheSame(isRaw: Bool) throws {
+    let cluster = try VirtualCluster(nodes: 3, seed: 1)
+    let instrument = cluster.defineInstrument()
+    #expect(cluster.rest())
+    cluster.bookUnitsPerSlice[0] = 20
+    cluster.restart(0)
+    cluster.run(milliseconds: 3_000)
+    var ids: UInt64 = 0
+    func order(_ side: Side, _ ticks: Int64) -> EngineCommand {
+      var order = Order(instrument: instrument, account: AccountID(1), side: side, priceTicks: ticks, quantityLots: 1)
+      ids += 1
+      order.clientOrderID = ClientOrderID(ids)
+      return .order(order)
+    }
+    cluster.submit((0..<200).flatMap { [order(.buy, 1 + $0 % 40), order(.sell, 50 + $0 % 40)] }, to: 1)
+    #expect(cluster.rest())
+    let (nodes, view) = (cluster.nodes.prefix(2), cluster.nodes[0].replica.view.number)
+    let stamp = Stamp(milliseconds: cluster.now(nodes[0]).wallMilliseconds + 20)
+    for node in nodes { _ = node.replica.capture(1, at: stamp, isRaw: isRaw, levels: [], namesMax: .max) }
+    var (books, slices) = ([Replica.CapturedBook](), 0)
+    for _ in 0..<1_000 where books.count < 2 {
+      cluster.submit([order(.sell, 1)], to: 0, reports: true)
+      cluster.run(milliseconds: 2)
+      if nodes[0].replica.isCopyingBook { slices += 1 }
+      books += nodes.flatMap { $0.replica.takeCaptures() }
+    }
+    let captures = books.map { BookCapture($0.image, id: $0.id, stamp: $0.stamp, finalVector: $0.finalVector) }
+    try #require(captures.count == 2)
+    #expect(slices > (isRaw ? 300 : 140))
+    #expect(captures[0].summary == captures[1].summary && captures[0].ledger.summary == captures[1].ledger.summary)
+    #expect(cluster.rest() && nodes[0].replica.view.number == view)
+    #expect(nodes[0].replica.checkpoints == nodes[1].replica.checkpoints)
   }
 
   @Test func fewEntriesAreAppliedAheadUntilFinalityStalls() throws {

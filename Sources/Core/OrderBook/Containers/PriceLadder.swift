@@ -117,8 +117,13 @@ struct PriceLadder: ~Copyable {
 
   /// The next worse level, or none. A walk ends even if a damaged price leads back.
   func following(_ level: UInt32, _ row: UInt32, _ side: Side) -> UInt32 {
-    let ticks = pages.price(of: level)
+    following(price: pages.price(of: level), row, side)
+  }
+
+  /// The same after a level's price; without one, the best level.
+  func following(price ticks: Int64?, _ row: UInt32, _ side: Side) -> UInt32 {
     let next = worse(row, side, than: ticks)
+    guard let ticks else { return next }
     return next != noSlot && Self.key(pages.price(of: next), side) < Self.key(ticks, side) ? next : noSlot
   }
 

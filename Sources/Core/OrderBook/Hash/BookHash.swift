@@ -53,6 +53,7 @@ enum SliceUnits {
   static let order = 2
   static let savedLevel = 6
   static let node = 8
+  static let listedItem = 8
   static let level = 16
   static let balance = 16
   static let book = 32

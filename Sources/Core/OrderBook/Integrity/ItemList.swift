@@ -41,6 +41,8 @@ struct ItemList: Sendable {
   private var heads: [(key: UInt64, start: UInt32, kind: ItemKind)] = []
   private var out = ByteWriter()
 
+  var count: Int { heads.count }
+
   mutating func begin(_ kind: ItemKind, key: UInt64) { heads.append((key, UInt32(clamping: out.count), kind)) }
 
   // MARK: Fields

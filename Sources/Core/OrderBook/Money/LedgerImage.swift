@@ -48,15 +48,15 @@ public struct LedgerImage: Sendable {
   private(set) var isWhole = true
 
   package var groups: ArraySlice<ItemGroup> { ItemGroup.allCases.prefix(items.count) }
+  /// The items of which there may be many.
+  var count: Int { items.reduce(balances.count + transferEnds.count) { $0 + $1.count } }
   var hasNames: Bool { items.count > ItemGroup.clientIDs.rawValue }
 
   /// - Parameter namesMax: if client ids and waiting cancels are more, it leaves them out.
-  /// - Complexity: O(items).
-  init(_ engine: borrowing MatchingEngine, isWhole: Bool, namesMax: Int) {
+  init(emptyFor engine: borrowing MatchingEngine, isWhole: Bool, namesMax: Int) {
     self.isWhole = isWhole
     let groups = engine.rememberedNames <= namesMax ? ItemGroup.allCases.count : ItemGroup.clientIDs.rawValue
     items = Array(repeating: ItemList(), count: groups)
-    for part in StateParts.all { part.list(engine, in: &self) }
   }
 
   @inline(__always) mutating func add(_ kind: ItemKind, key: UInt64 = 0, _ fields: (inout ItemList) -> Void) {

@@ -58,76 +58,22 @@ public struct LevelName: Hashable, Comparable, Sendable {
   }
 }
 
-/// A frozen copy of the books' contents, as the book hash sees them, for comparison with another copy.
-#if RIALTO_DEPENDENCY
-  @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
-#endif
-public struct BookImage: Sendable {
-  public let root: Hash256
-  public let books: [(instrument: Dot, lastTradeTicks: Int64)]
-  /// The hash of the remembered client order ids and of the cancels that wait for their orders.
-  public let ids: Hash256
-  public let stones: Hash256
-  /// By rising price; those without levels are left out.
-  public let queues: [QueueName: [HashedLevel]]
-  /// The orders of all levels, or of the requested ones.
-  public let orders: [LevelName: [RestingOrder]]
-  public let hasAllOrders: Bool
-  /// The kept hashes; nil without a ledger.
-  public let ledgerHashes: LedgerHashes?
-  public let ledger: LedgerImage
-  /// Whether `ledger` has the balances and transfers: if the image is raw, or keeps all orders.
-  public let isLedgerWhole: Bool
-
-  /// - Parameters:
-  ///   - isRaw: hashes every order again instead of using the cached hashes.
-  ///   - levels: whose orders are kept; nil for all.
-  /// - Complexity: O(levels log levels); O(orders + balances + transfers) if raw or all are kept.
-  public init(_ engine: inout MatchingEngine, isRaw: Bool = false, levels: [LevelName]? = nil) {
-    self.init(&engine, isRaw: isRaw, levels: levels, namesMax: isRaw || levels == nil ? .max : 0)
-  }
-
-  /// - Parameter namesMax: it copies client ids and waiting cancels if they are at most so many.
-  package init(_ engine: inout MatchingEngine, isRaw: Bool, levels: [LevelName]?, namesMax: Int) {
-    var queues: [QueueName: [HashedLevel]] = [:]
-    var orders: [LevelName: [RestingOrder]] = [:]
-    root = engine.bookHash()
-    books = (0..<engine.books.count).map { (engine.books[$0].dot, engine.books[$0].lastTradeTicks) }
-    for book in books {
-      for kind in BookQueue.allCases {
-        let name = QueueName(book.instrument, kind)
-        let found = engine.hashedLevels(of: book.instrument, kind, isRaw: isRaw)
-        if found.isEmpty { continue }
-        queues[name] = found
-        for level in found {
-          let levelName = LevelName(name, priceTicks: level.priceTicks)
-          guard levels?.contains(levelName) ?? true else { continue }
-          orders[levelName] = engine.orders(of: book.instrument, kind, priceTicks: level.priceTicks)
-        }
-      }
-    }
-    self.queues = queues
-    self.orders = orders
-    hasAllOrders = levels == nil
-    ids = ClientIDsPart.node(&engine)
-    stones = NameListsPart.node(&engine)
-    ledgerHashes = engine.ledgerHashes()
-    let isLedgerWhole = isRaw || levels == nil
-    self.isLedgerWhole = isLedgerWhole
-    ledger = LedgerImage(engine, isWhole: isLedgerWhole, namesMax: namesMax)
-  }
-}
-
 /// The tree under the book hash, for those who look for a difference in it.
 extension MatchingEngine {
   /// The levels of one queue by rising price.
   /// - Parameter isRaw: hashes every order again instead of using the cached hashes.
-  /// - Complexity: O(levels log levels), or O(orders) hashes if raw.
+  /// - Complexity: O(levels), or O(orders) hashes if raw.
   public mutating func hashedLevels(of instrument: Dot, _ queue: BookQueue, isRaw: Bool) -> [HashedLevel] {
     // This brings the cached hashes up to date.
     if !isRaw { _ = bookHash() }
     guard let book = books.search(instrument) else { return [] }
-    let priced = hashedLevels(book, Queue(queue), isRaw: isRaw)
+    return byRisingPrice(hashedLevels(book, Queue(queue), isRaw: isRaw), book, queue)
+  }
+
+  /// Takes a queue's levels, best first, and adds the one at price 0.
+  func byRisingPrice(_ levels: consuming [HashedLevel], _ book: UInt32, _ queue: BookQueue) -> [HashedLevel] {
+    var priced = consume levels
+    if Queue(queue).ladderSide == .buy { priced.reverse() }
     guard queue.isOfStops, let unpriced = hashedLevel(ofUnpriced: queue.side, in: book) else { return priced }
     return [unpriced] + priced
   }
@@ -155,12 +101,23 @@ extension MatchingEngine {
     return slots
   }
 
+  /// Best first.
   func hashedLevels(_ book: UInt32, _ queue: Queue, isRaw: Bool) -> [HashedLevel] {
+    var (found, left) = ([HashedLevel](), Int.max)
+    _ = hashLevels(book, queue, isRaw: isRaw, into: &found, &left)
+    return found
+  }
+
+  /// Appends the levels that are worse than the last one in `found`, while `SliceUnits` are left.
+  /// - Returns: whether it has reached the worst.
+  func hashLevels(
+    _ book: UInt32, _ queue: Queue, isRaw: Bool, into found: inout [HashedLevel], _ left: inout Int
+  ) -> Bool {
     let (ofStops, row, side) = (queue.waits, queue.row(of: book), queue.ladderSide)
     var hasher = BookHasher()
-    var found: [HashedLevel] = []
-    var level = self[ofStops: ofStops].worse(row, side, than: nil)
+    var level = self[ofStops: ofStops].worse(row, side, than: found.last?.priceTicks)
     while level != noSlot {
+      guard left > 0 else { return false }
       let ticks = self[ofStops: ofStops].pages.price(of: level)
       let value = self[ofStops: ofStops].pages[level]
       let hash =
@@ -168,9 +125,10 @@ extension MatchingEngine {
         ? hasher.recomputedLevelHash(level, self[ofStops: ofStops].pages, orders, ids)
         : self.hasher.trie.soundLeaf(UInt64(clamping: ticks), root: books[book].tries[queue.int].node) ?? .zero
       found.append(HashedLevel(priceTicks: ticks, orders: Int(value.count), sumLots: value.total, hash: hash))
+      left -= isRaw ? SliceUnits.level + Int(value.count) * SliceUnits.order : SliceUnits.savedLevel
       level = self[ofStops: ofStops].following(level, row, side)
     }
-    return found.sorted { $0.priceTicks < $1.priceTicks }
+    return true
   }
 
   /// The ladder of stops that wait, or that of orders that trade.

@@ -102,15 +102,36 @@ enum BooksPart: StatePart {
   /// `BookImage` has the levels.
   static func list(_ engine: borrowing MatchingEngine, in image: inout LedgerImage) {
     image.listings = engine.listings
-    let windowStart = engine.ids.windowStart(at: engine.second)
-    for book in 0..<engine.books.count {
-      list(book: book, engine, in: &image)
-      guard image.isWhole else { continue }
-      engine.forEachOrder(of: book) { slot in
-        image.add(.order, key: engine.orders[slot].dot.slotKey) { add(order: slot, engine, to: &$0) }
-        list(namesOf: slot, before: windowStart, engine, in: &image)
+    for book in 0..<engine.books.count { list(book: book, engine, in: &image) }
+  }
+
+  static func listSome(
+    _ engine: borrowing MatchingEngine, in image: inout LedgerImage, _ cursor: inout ListCursor, _ left: inout Int
+  ) -> Bool {
+    let (queues, windowStart) = (Queue.allCases, engine.ids.windowStart(at: engine.second))
+    while image.isWhole, cursor.done < Int(engine.books.count) * queues.count {
+      guard left > 0 else { return false }
+      let slot = cursor.slot
+      guard slot != noSlot else {
+        beginLevel(of: queues[cursor.done % queues.count], UInt32(cursor.done / queues.count), engine, &cursor)
+        continue
       }
+      image.add(.order, key: engine.orders[slot].dot.slotKey) { add(order: slot, engine, to: &$0) }
+      list(namesOf: slot, before: windowStart, engine, in: &image)
+      cursor.slot = engine.orders[slot].next
+      left -= SliceUnits.listedItem
     }
+    return true
+  }
+
+  /// Ends the queue if it has no further level.
+  private static func beginLevel(
+    of queue: Queue, _ book: UInt32, _ engine: borrowing MatchingEngine, _ cursor: inout ListCursor
+  ) {
+    let level = engine[ofStops: queue.waits].following(price: cursor.ticks, queue.row(of: book), queue.ladderSide)
+    guard level != noSlot else { return cursor = ListCursor(done: cursor.done + 1) }
+    cursor.ticks = engine[ofStops: queue.waits].pages.price(of: level)
+    cursor.slot = engine[ofStops: queue.waits].pages[level].head
   }
 
   private static func list(book place: UInt32, _ engine: borrowing MatchingEngine, in image: inout LedgerImage) {

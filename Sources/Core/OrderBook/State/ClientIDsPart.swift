@@ -117,10 +117,20 @@ enum ClientIDsPart: StatePart {
       item.add(.forgotten, start)
       item.add(.records, engine.ids.total &- start)
     }
-    guard image.hasNames else { return }
-    for ordinal in start..<max(start, engine.ids.total) {
+  }
+
+  static func listSome(
+    _ engine: borrowing MatchingEngine, in image: inout LedgerImage, _ cursor: inout ListCursor, _ left: inout Int
+  ) -> Bool {
+    let start = engine.ids.windowStart(at: engine.second) &+ UInt64(cursor.done)
+    guard image.hasNames, start < engine.ids.total else { return true }
+    for ordinal in start..<engine.ids.total {
+      guard left > 0 else { return false }
       image.add(.clientID, key: ordinal) { $0.add(engine.ids[engine.ids.record(passing: ordinal)]) }
+      cursor.done += 1
+      left -= SliceUnits.listedItem
     }
+    return true
   }
 }
 

@@ -28,6 +28,26 @@ protocol StatePart: Sendable {
 
   /// Lists its items for `diff`. They MUST NOT depend on slots, or on what was rolled back.
   static func list(_ engine: borrowing MatchingEngine, in image: inout LedgerImage)
+  /// Lists a slice of the items that `list` leaves out, because they are many.
+  /// - Returns: whether all are listed.
+  static func listSome(
+    _ engine: borrowing MatchingEngine, in image: inout LedgerImage, _ cursor: inout ListCursor, _ left: inout Int
+  ) -> Bool
+}
+
+extension StatePart {
+  static func listSome(
+    _: borrowing MatchingEngine, in _: inout LedgerImage, _: inout ListCursor, _: inout Int
+  ) -> Bool { true }
+}
+
+/// Where `StatePart.listSome` continues.
+struct ListCursor {
+  /// The records that are done; for orders, the queues of all books.
+  var done = 0
+  /// The price of the queue's level that was begun last, and its next order.
+  var ticks: Int64?
+  var slot = noSlot
 }
 
 enum StateParts {

@@ -8,6 +8,8 @@ struct ClosingCheckpoint {
   private static let slicesPerGrowth = 32
   /// A tail with more undo records is too long to be applied again within even the first slice.
   static let reappliedRecordsMax: UInt64 = 131_072
+  /// A tail with more is too long to be applied again after every slice.
+  static let keptRecordsMax: UInt64 = 16_384
 
   /// The encoded orders, if a snapshot is due.
   private(set) var books = BooksWriter()
@@ -15,7 +17,7 @@ struct ClosingCheckpoint {
 
   /// Each slice rolls back the tentative entries. If they have more undo records than this, they stay rolled back.
   /// Their clients may then get corrections, so the limit is high until hashing has proved slow.
-  var tailRecordsMax: UInt64 { hashedSlices < 8 ? 16_384 : 512 }
+  var tailRecordsMax: UInt64 { hashedSlices < 8 ? Self.keptRecordsMax : 512 }
 
   /// Does the next slice.
   /// - Returns: whether the checkpoint can close now.

@@ -114,7 +114,7 @@ extension Replica {
   }
 
   /// Leaves tentative entries with so many undo records to later turns.
-  private mutating func rollBackTail(ifOver records: UInt64) {
+  mutating func rollBackTail(ifOver records: UInt64) {
     guard let first = orderedLog.tail.first, orderedLog.engine.undoMark - first.mark > records else { return }
     undoReports(fromTailIndex: 0)
     orderedLog.rollBackForCheckpoint()

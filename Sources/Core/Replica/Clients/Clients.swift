@@ -15,6 +15,8 @@ struct Clients: ~Copyable {
   var activity = AccountActivity()
   var awaitedStamp: Stamp?
   var captures: [Replica.CaptureRequest] = []
+  /// The request whose book is being copied. Nothing becomes final meanwhile.
+  var copying: Replica.CaptureRequest?
   var captured: [Replica.CapturedBook] = []
   /// The earliest expiry later than a stamp, of one version of the book.
   private var nextExpiry: (version: UInt64, stamp: Stamp, next: Stamp?)?
@@ -189,98 +191,6 @@ extension Replica {
     notePublished(batch)
     own.begin(me, after: batch.lastSequence)
     own.openCount = 0
-  }
-
-  // MARK: Books at a stamp
-
-  /// Books that are waited for at once.
-  public static let capturesMax = 8
-
-  struct CaptureRequest: Sendable {
-    var id: UInt64
-    var stamp: Stamp
-    var isRaw: Bool
-    var levels: [LevelName]?
-    var namesMax: Int
-  }
-
-  /// A book with exactly the final entries up to a requested stamp.
-  public struct CapturedBook: Sendable {
-    public let id: UInt64
-    /// Everything final up to here is in it.
-    public let stamp: Stamp
-    /// Hash of the vector of the entries that it has applied.
-    public let finalVector: Hash256
-    public let image: BookImage
-  }
-
-  public enum CaptureOutcome: Sendable {
-    indirect case ready(CapturedBook)
-    /// `takeCaptures` gives it when everything up to its stamp is final.
-    case pending
-    /// More than that is final already.
-    case passed(Stamp)
-    case tooMany
-  }
-
-  /// Hash of the vector of final entries.
-  public func finalVectorHash() -> Hash256 { orderedLog.vector { $0.final }.hash(sha) }
-
-  /// The newest stamp that a final entry has.
-  public var newestFinalStamp: Stamp { orderedLog.finalKey.stamp }
-
-  /// Everything up to here is final. After a start that is known of what had become final before it, though nobody else
-  /// may have been heard yet.
-  public var finalThrough: Stamp {
-    let newest = newestFinalStamp
-    return max(viewStamp, newest > .zero ? Stamp(newest.value - 1) : .zero)
-  }
-
-  /// Asks for the final book, now or when it has come to a stamp.
-  /// - Parameters:
-  ///   - id: by which it is known; not one that waits.
-  ///   - stamp: nil for what is final now.
-  /// - Complexity: that of `BookImage`, and O(tentative entries).
-  public mutating func capture(
-    _ id: UInt64, at stamp: Stamp?, isRaw: Bool, levels: [LevelName]?, namesMax: Int = 0
-  ) -> CaptureOutcome {
-    let request = CaptureRequest(
-      id: id, stamp: stamp ?? max(viewStamp, newestFinalStamp), isRaw: isRaw, levels: levels, namesMax: namesMax)
-    guard let stamp else { return .ready(image(request)) }
-    if newestFinalStamp > stamp { return .passed(newestFinalStamp) }
-    if viewStamp >= stamp { return .ready(image(request)) }
-    guard clients.captures.count < Self.capturesMax else { return .tooMany }
-    clients.captures.append(request)
-    return .pending
-  }
-
-  /// It is not waited for any more.
-  public mutating func dropCapture(_ id: UInt64) { clients.captures.removeAll { $0.id == id } }
-
-  /// Those that have come since the last call.
-  public mutating func takeCaptures() -> [CapturedBook] { exchange(&clients.captured, with: []) }
-
-  /// Makes final what is asked for, stamp by stamp, and holds it.
-  /// - Returns: false if there was too much for one step: then nothing beyond may become final before the next.
-  mutating func serveCaptures() -> Bool {
-    while let place = clients.captures.indices.min(by: { clients.captures[$0].stamp < clients.captures[$1].stamp }) {
-      let stamp = clients.captures[place].stamp
-      guard stamp <= gossip.frontier.final else { return true }
-      guard closeCheckpoints(through: stamp) else { return false }
-      apply(through: stamp)
-      finalizeApplied(through: stamp)
-      guard orderedLog.appliedReach(of: stamp) == stamp else { return false }
-      clients.captured.append(image(clients.captures.remove(at: place)))
-    }
-    return true
-  }
-
-  private mutating func image(_ request: CaptureRequest) -> CapturedBook {
-    let vector = finalVectorHash()
-    let image = orderedLog.withFinalBook { engine in
-      BookImage(&engine, isRaw: request.isRaw, levels: request.levels, namesMax: request.namesMax)
-    }
-    return CapturedBook(id: request.id, stamp: request.stamp, finalVector: vector, image: image)
   }
 
   // MARK: Expiry

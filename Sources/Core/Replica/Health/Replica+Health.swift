@@ -260,6 +260,7 @@ extension Replica {
     audit.publisher.restart([], attestedThrough: audit.publisher.attestedThrough)
     snapshots.making = nil
     audit.closing = nil
+    clients.copying?.builder.restart()
     orderedLog.engine.abandonWriting()
     // Discard the final entries that were not handed out: their events may be wrong.
     orderedLog.finalRun.removeAll()

@@ -1,0 +1,113 @@
+import EventLog
+import OrderBook
+import Primitives
+
+/// Copies of the final book at a stamp, for comparisons. A large book takes several turns.
+extension Replica {
+  /// Books that are waited for at once.
+  public static let capturesMax = 8
+
+  struct CaptureRequest: Sendable {
+    var id: UInt64
+    var stamp: Stamp
+    var builder: BookImage.Builder
+  }
+
+  /// A book with exactly the final entries up to a requested stamp.
+  public struct CapturedBook: Sendable {
+    public let id: UInt64
+    /// Everything final up to here is in it.
+    public let stamp: Stamp
+    /// Hash of the vector of the entries that it has applied.
+    public let finalVector: Hash256
+    public let image: BookImage
+  }
+
+  public enum CaptureOutcome: Sendable {
+    indirect case ready(CapturedBook)
+    /// `takeCaptures` gives it when everything up to its stamp is final, and the book is copied.
+    case pending
+    /// More than that is final already.
+    case passed(Stamp)
+    case tooMany
+  }
+
+  /// Hash of the vector of final entries.
+  public func finalVectorHash() -> Hash256 { orderedLog.vector { $0.final }.hash(sha) }
+
+  /// The newest stamp that a final entry has.
+  public var newestFinalStamp: Stamp { orderedLog.finalKey.stamp }
+
+  /// Everything up to here is final. After a start that is known of what had become final before it, though nobody else
+  /// may have been heard yet.
+  public var finalThrough: Stamp {
+    let newest = newestFinalStamp
+    return max(viewStamp, newest > .zero ? Stamp(newest.value - 1) : .zero)
+  }
+
+  /// Asks for the final book, now or when it has come to a stamp.
+  /// - Parameters:
+  ///   - id: by which it is known; not one that waits.
+  ///   - stamp: nil for what is final now.
+  /// - Complexity: a slice of `BookImage`, and O(tentative entries).
+  public mutating func capture(
+    _ id: UInt64, at stamp: Stamp?, isRaw: Bool, levels: [LevelName]?, namesMax: Int = 0
+  ) -> CaptureOutcome {
+    if let stamp, newestFinalStamp > stamp { return .passed(newestFinalStamp) }
+    // Behind another copy, "now" includes what that one holds back. Requests could otherwise stall finality for ever.
+    let reached = max(isCopyingBook ? gossip.frontier.final : viewStamp, newestFinalStamp)
+    let request = CaptureRequest(
+      id: id, stamp: stamp ?? reached, builder: BookImage.Builder(isRaw: isRaw, levels: levels, namesMax: namesMax))
+    if !isCopyingBook, stamp == nil || viewStamp >= request.stamp {
+      return copySlice(for: request).map { .ready($0) } ?? .pending
+    }
+    guard clients.captures.count < Self.capturesMax else { return .tooMany }
+    clients.captures.append(request)
+    return .pending
+  }
+
+  /// It is not waited for any more.
+  public mutating func dropCapture(_ id: UInt64) {
+    clients.captures.removeAll { $0.id == id }
+    if clients.copying?.id == id { clients.copying = nil }
+  }
+
+  package var isCopyingBook: Bool { clients.copying != nil }
+
+  /// Copies the next slice, and returns the books that are complete. The host MUST call it in every turn while a
+  /// capture is pending.
+  public mutating func takeCaptures() -> [CapturedBook] {
+    if let request = clients.copying.take(), let book = copySlice(for: request) { clients.captured.append(book) }
+    return exchange(&clients.captured, with: [])
+  }
+
+  /// Makes final what is asked for, stamp by stamp, and holds it.
+  /// - Returns: false if there was too much for one step: then nothing beyond may become final before the next.
+  mutating func serveCaptures() -> Bool {
+    if isCopyingBook { return false }
+    while let place = clients.captures.indices.min(by: { clients.captures[$0].stamp < clients.captures[$1].stamp }) {
+      let stamp = clients.captures[place].stamp
+      guard stamp <= gossip.frontier.final else { return true }
+      guard closeCheckpoints(through: stamp) else { return false }
+      apply(through: stamp)
+      finalizeApplied(through: stamp)
+      guard orderedLog.appliedReach(of: stamp) == stamp else { return false }
+      guard let book = copySlice(for: clients.captures.remove(at: place)) else { return false }
+      clients.captured.append(book)
+    }
+    return true
+  }
+
+  /// - Returns: nil if the book needs another slice.
+  private mutating func copySlice(for request: consuming CaptureRequest) -> CapturedBook? {
+    var request = consume request
+    // A wrong book may be replaced in the next turn.
+    let units = health.state.serves ? configuration.bookUnitsPerSlice : .max
+    guard let image = orderedLog.withFinalBook({ request.builder.build(&$0, unitsMax: units) }) else {
+      clients.copying = request
+      rollBackTail(ifOver: ClosingCheckpoint.keptRecordsMax)
+      return nil
+    }
+    return CapturedBook(id: request.id, stamp: request.stamp, finalVector: finalVectorHash(), image: image)
+  }
+}
