@@ -13,6 +13,12 @@ package enum Goal: CaseIterable, Sendable {
   case money, stops, crowdTurn, crowdTablesLag
   case backupRate, backupLatency, backupTime, backupMemory, growthCost, growthBytes, firstAnswer, medianAnswer
   case historyCost, levelling
+  case natsPeak, natsFunded, natsKept, natsPaired, pairedCPU, pairedReapplied, pairedBytes, pairedTail, doubleTail
+  case httpRate, fixedMedian, fixedTail
+
+  /// These decide nothing. Only the JSON lists them, because programs look them up there.
+  private static let withdrawn = allCases.drop { $0 != .natsPeak }
+  package var isWithdrawn: Bool { Self.withdrawn.contains(self) }
 
   private enum Limit {
     case fixed(UInt64)
@@ -84,12 +90,28 @@ package enum Goal: CaseIterable, Sendable {
     case .medianAnswer: ("slowest median answer, µs", .fixed(50_000))
     case .historyCost: ("highest cost of an order (after * entries), % of that after *", .fixed(110))
     case .levelling: ("*, % more at the end", .fixed(10))
+
+    // Withdrawn
+    case .natsPeak: ("nats's writes for 1,000 orders", .fixed(333))
+    case .natsFunded: ("nats's writes for 1,000 orders", .fixed(400))
+    case .natsKept: ("nats's writes for 1,000 orders", .fixed(1_000))
+    case .natsPaired: ("nats's writes for 1,000 orders", .fixed(125))
+    case .pairedCPU: ("cpu_ns_per_order", .fixed(1_600))
+    case .pairedReapplied: ("reapplications_per_1000", .fixed(500))
+    case .pairedBytes: ("journal_bytes_per_order", .fixed(20))
+    case .pairedTail: ("final_us_p99 at half the rate", .fixed(20_000))
+    case .doubleTail: ("final_us_p99, within 2 times *", .percent(200))
+    case .httpRate: ("ns an order at the full rate", .fixed(1_000_000_000 / 15_000))
+    case .fixedMedian: ("final_p50_us", .fixed(400))
+    case .fixedTail: ("final_p99_us", .fixed(1_500))
     }
   }
 
-  /// The first goal that can have this name. Stored results may name one that no longer exists.
+  /// The first current goal that can have this name. Stored results may name one that no longer exists.
   package init?(name: String) {
-    guard let goal = Self.allCases.first(where: { fnmatch($0.row.name, name, 0) == 0 }) else { return nil }
+    guard let goal = Self.allCases.first(where: { !$0.isWithdrawn && fnmatch($0.row.name, name, 0) == 0 }) else {
+      return nil
+    }
     self = goal
   }
 

@@ -37,7 +37,8 @@ struct OrderLatencyReport: BenchReport, Sendable {
       Goal.singleMedian.judge(Self.p50(final), peer.name, beside: Self.p50(peer.writes))
         + Goal.singleTail.judge(Self.p99(final), peer.name, beside: Self.p99(peer.writes))
     }
-    return ahead + Goal.commit.judge(commits.first, beside: Self.p50(syncInPlace))
+    return Goal.fixedMedian.judge(Self.p50(final)) + Goal.fixedTail.judge(Self.p99(final)) + ahead
+      + Goal.commit.judge(commits.first, beside: Self.p50(syncInPlace))
   }
 
   static func describe(_ fields: inout Fields<Self>) {

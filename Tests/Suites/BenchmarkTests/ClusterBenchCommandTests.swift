@@ -197,8 +197,11 @@ struct ClusterBenchCommandTests {
     report.syncInPlace = [100_000]
     #expect(report.lines.contains { $0.contains("at the author") && $0.hasSuffix(" 120") })
     #expect(report.lines.contains { $0.contains("fastest other node") && $0.hasSuffix(" 230") })
-    #expect(report.goals.map(\.isMet) == [true, false, true])
+    #expect(report.currentGoals.map(\.isMet) == [true, false, true])
     let object = try Self.object(report.json)
+    let goals = try #require(object["goals"] as? [[String: Any]])
+    #expect(goals.map { $0["withdrawn"] as? Bool } == [true, true, false, false, false])
+    #expect(goals[0]["name"] as? String == "final_p50_us" && !report.lines.contains { $0.contains("goal 400:") })
     #expect((object["rialto"] as? [String: Any])?["final_per_sync"] as? Int == 600)
     let peer = try #require((object["peers"] as? [[String: Any]])?.first)
     #expect(peer["per_rialto_p50"] as? Int == 150 && peer["per_sync"] as? Int == 900)

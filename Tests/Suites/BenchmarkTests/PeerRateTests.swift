@@ -65,7 +65,8 @@ struct PeerRateTests {
       var steady = PeerSteadyRate(rate: 100, writesPerSecond: stored)
       steady.latency.record(latency)
       report.peers = [PeerRate(name: name, title: "", steady: steady)]
-      return report.goals.map(\.isMet)
+      #expect(report.goals.isEmpty || report.goals[1].name == "final_us_p99, within 2 times \(name)")
+      return report.currentGoals.map(\.isMet)
     }
     #expect(verdicts("etcd", 21) == [true, true] && verdicts("etcd", 20) == [false, true])
     #expect(verdicts("nats-synced", 14) == [false, true] && verdicts("nats-synced", 13) == [false, false])
