@@ -170,7 +170,8 @@ enum Build {
   static let suite = warnings + unoptimised
 
   static let warnings: [SwiftSetting] = ci == nil ? [] : [.treatAllWarnings(as: .error)]
-  private static let unoptimised = inCheckout("-Onone")
+  // A separate job for the module's interface would expand the tests' macros a second time.
+  private static let unoptimised = inCheckout("-Onone", "-no-emit-module-separately-wmo")
   private static let coverage: [SwiftSetting] = tests == "fuzz" ? [.unsafeFlags(["-sanitize=fuzzer"])] : []
   // The engine's and the wire's public types are deprecated only for a package that has fetched this one. SwiftPM shows
   // no warnings from within such a dependency, whereas each use in a checkout of its own would give one.
