@@ -14,7 +14,7 @@ package struct ClientIDsCommand: AsyncParsableCommand, ReviewsOptions {
     commandName: "client-ids", abstract: "Show how long client order ids are remembered, or set how many are.",
     discussion: """
       A cluster remembers an id for ten minutes, unless newer ids need its room. An open order keeps its id anyway, \
-      and under rules 4 each account keeps its newest \(OwnListLimits().perAccount). An order that is sent again after \
+      and each account keeps its newest \(OwnListLimits().perAccount). An order that is sent again after \
       its id was forgotten is a second order. Ten minutes need 600 times the orders of a second. A million ids take \
       125 MB of memory on every node, and 25 to 70 MB of every snapshot.
 
