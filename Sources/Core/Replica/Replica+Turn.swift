@@ -70,7 +70,7 @@ extension Replica {
 
   /// Gives the following steps one budget together. A host calls it whenever it has polled its sockets.
   package mutating func beginTurn() {
-    budget.hashSlices = 1
+    (budget.hashSlices, budget.mayCopy) = (1, true)
     if !budget.isPaused { (budget.applying, budget.trying) = (Effort.perTurnMax, Effort.triedPerTurnMax) }
   }
 

@@ -104,7 +104,8 @@ struct SliceTests {
       cluster.submit([order(.sell, 1)], to: 0, reports: true)
       cluster.run(milliseconds: 2)
       if nodes[0].replica.isCopyingBook { slices += 1 }
-      books += nodes.flatMap { $0.replica.takeCaptures() }
+      // A turn has one slice, however often the host asks.
+      for _ in 0..<3 { books += nodes.flatMap { $0.replica.takeCaptures() } }
     }
     let captures = books.map { BookCapture($0.image, id: $0.id, stamp: $0.stamp, finalVector: $0.finalVector) }
     try #require(captures.count == 2)

@@ -77,7 +77,9 @@ extension Replica {
   /// Copies the next slice, and returns the books that are complete. The host MUST call it in every turn while a
   /// capture is pending.
   public mutating func takeCaptures() -> [CapturedBook] {
-    if let request = clients.copying.take(), let book = copySlice(for: request) { clients.captured.append(book) }
+    if budget.mayCopy, let request = clients.copying.take(), let book = copySlice(for: request) {
+      clients.captured.append(book)
+    }
     return exchange(&clients.captured, with: [])
   }
 
@@ -105,6 +107,7 @@ extension Replica {
     let units = health.state.serves ? configuration.bookUnitsPerSlice : .max
     guard let image = orderedLog.withFinalBook({ request.builder.build(&$0, unitsMax: units) }) else {
       clients.copying = request
+      budget.mayCopy = false
       rollBackTail(ifOver: ClosingCheckpoint.keptRecordsMax)
       return nil
     }

@@ -29,6 +29,8 @@ struct TurnBudget {
   var trying = Int.max
   /// Slices of the book hash that may stay unfinished.
   var hashSlices = Int.max
+  /// Whether the copy of a book may get its next slice.
+  var mayCopy = true
   /// Turns get no budget for entries.
   var isPaused = false
 }
