@@ -92,6 +92,7 @@ struct SliceTests {
       var order = Order(instrument: instrument, account: AccountID(1), side: side, priceTicks: ticks, quantityLots: 1)
       ids += 1
       order.clientOrderID = ClientOrderID(ids)
+      order.clientTimeMilliseconds = cluster.now(cluster.nodes[0]).wallMilliseconds
       return .order(order)
     }
     cluster.submit((0..<200).flatMap { [order(.buy, 1 + $0 % 40), order(.sell, 50 + $0 % 40)] }, to: 1)
