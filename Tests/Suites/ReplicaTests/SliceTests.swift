@@ -116,6 +116,24 @@ struct SliceTests {
     #expect(nodes[0].replica.checkpoints == nodes[1].replica.checkpoints)
   }
 
+  /// The replica gets no input, as in a node that is read-only.
+  @Test func aSecondCopyFollowsWithoutFinality() throws {
+    let cluster = try VirtualCluster(nodes: 1, seed: 1)
+    cluster.submit(deposits(0..<20), to: 0)
+    #expect(cluster.rest())
+    cluster.bookUnitsPerSlice[0] = 20
+    cluster.restart(0)
+    cluster.run(milliseconds: 3_000)
+    let node = cluster.nodes[0]
+    for id: UInt64 in [1, 2] { _ = node.replica.capture(id, at: nil, isRaw: true, levels: []) }
+    var copied: [UInt64] = []
+    for _ in 0..<100 {
+      node.replica.beginTurn()
+      copied += node.replica.takeCaptures().map(\.id)
+    }
+    #expect(copied == [1, 2])
+  }
+
   @Test func fewEntriesAreAppliedAheadUntilFinalityStalls() throws {
     let cluster = try VirtualCluster(nodes: 3, seed: 1)
     #expect(cluster.rest())

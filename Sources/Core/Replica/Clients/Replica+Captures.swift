@@ -77,6 +77,11 @@ extension Replica {
   /// Copies the next slice, and returns the books that are complete. The host MUST call it in every turn while a
   /// capture is pending.
   public mutating func takeCaptures() -> [CapturedBook] {
+    // A node without a majority makes nothing final, so `serveCaptures` would never reach these.
+    let reached = max(viewStamp, newestFinalStamp)
+    if !isCopyingBook, let place = clients.captures.firstIndex(where: { $0.stamp <= reached }) {
+      clients.copying = clients.captures.remove(at: place)
+    }
     if budget.mayCopy, let request = clients.copying.take(), let book = copySlice(for: request) {
       clients.captured.append(book)
     }
