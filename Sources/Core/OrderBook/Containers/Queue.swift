@@ -73,7 +73,8 @@ extension MatchingEngine {
   }
 
   func isEmpty(_ queue: Queue, of book: UInt32) -> Bool {
-    self[ofStops: queue.waits].best(queue.row(of: book), queue.ladderSide) == noSlot
+    let (row, side) = (queue.row(of: book), queue.ladderSide)
+    return (queue.waits ? stops.best(row, side) : ladder.best(row, side)) == noSlot
   }
 
   /// Visits the slot of each order of a queue, best level first.

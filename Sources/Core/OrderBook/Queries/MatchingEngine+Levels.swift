@@ -131,10 +131,9 @@ extension MatchingEngine {
     return true
   }
 
-  /// The ladder of stops that wait, or that of orders that trade.
+  /// The ladder of stops that wait, or that of orders that trade. Each use allocates, so matching avoids it.
   subscript(ofStops isOfStops: Bool) -> PriceLadder {
-    // A call would allocate the coroutine's frame.
-    @inline(__always) _read { if isOfStops { yield stops } else { yield ladder } }
+    _read { if isOfStops { yield stops } else { yield ladder } }
   }
 
   /// The orders of one level in the order in which they trade, or in which they wait.
