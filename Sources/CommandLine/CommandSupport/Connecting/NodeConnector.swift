@@ -63,14 +63,16 @@ package enum NodeConnector {
   ///   - credential: instead of that of `ClientKey`.
   ///   - cluster: the only one to take; nil takes any.
   package static func connect(
-    to address: Address, account: AccountID = AccountID(1), credential: Credential? = nil, cluster: Hash256? = nil
+    to address: Address, account: AccountID = AccountID(1), credential: Credential? = nil, cluster: Hash256? = nil,
+    requestTimeoutMilliseconds: Int64 = 10_000
   ) async throws(ClientError) -> RialtoClient {
     var credential = credential
     do { credential = try credential ?? ClientKey.given()?.credential } catch {
       throw .refused(Refusal(.badProof, "\(error)"))
     }
     return try await RialtoClient.connect(
-      to: address, account: account, name: "rialto", clusterID: cluster, credential: credential)
+      to: address, account: account, name: "rialto", clusterID: cluster,
+      requestTimeoutMilliseconds: requestTimeoutMilliseconds, credential: credential)
   }
 
   /// Connects to the first ready node of a list, or else to one that answers. It tries every address of a name.

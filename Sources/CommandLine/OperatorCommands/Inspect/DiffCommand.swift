@@ -95,7 +95,7 @@ package struct DiffCommand: AsyncParsableCommand, ReviewsOptions {
         continue
       }
       do {
-        others.append(NodeSource(client: try await NodeConnector.connect(to: address), address: address))
+        others.append(try await NodeSource(connectingTo: address))
       } catch {
         missing.append((peer.name, "\(error)"))
       }

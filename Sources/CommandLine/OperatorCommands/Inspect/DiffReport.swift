@@ -319,9 +319,10 @@ package struct DiffReport {
     switch divergence.verdict {
     case .equal: return nil
     case .undetermined:
-      return divergence.left.cluster == divergence.right.cluster
-        ? "compare again with both running or both stopped; rialto verify DIR checks one directory"
-        : "name two replicas of one cluster"
+      guard divergence.left.cluster == divergence.right.cluster else { return "name two replicas of one cluster" }
+      return divergence.left.isRunning && divergence.right.isRunning
+        ? "compare again when rialto status shows both in touch with a majority"
+        : "compare again with both running or both stopped; rialto verify DIR checks one directory"
     case .divergent: break
     }
     if !tables.isEmpty, divergence.culprit == nil {

@@ -14,6 +14,14 @@ package struct NodeSource: ReplicaSource {
     self.address = address
   }
 
+  /// A busy node needs many seconds to copy a large book. The connection itself notices a node that falls silent.
+  private static let answerMilliseconds: Int64 = 120_000
+
+  init(connectingTo address: Address) async throws(ClientError) {
+    let client = try await NodeConnector.connect(to: address, requestTimeoutMilliseconds: Self.answerMilliseconds)
+    self.init(client: client, address: address)
+  }
+
   package var label: String { client.welcome.nodeName }
   package var isStored: Bool { false }
 
@@ -68,7 +76,10 @@ package struct NodeSource: ReplicaSource {
   /// Treats a disconnect during a comparison as transient.
   private func explained(_ error: ClientError) -> any Error {
     switch error {
-    case .connectionLost, .goodbye, .closed, .timedOut:
+    case .timedOut(let milliseconds):
+      CommandError(
+        "\(label) gave no answer within \(milliseconds / 1_000) s", advice: "try again when the node is less busy")
+    case .connectionLost, .goodbye, .closed:
       CommandError(
         "\(label) closed the connection during the comparison",
         advice: "A node does that while it rebuilds its book or tables: try again in a second.")
@@ -83,7 +94,7 @@ package struct NodeSource: ReplicaSource {
 /// - Parameter genesis: the member list for a directory of view 0; nil looks for it there and beside it.
 package func openReplica(_ name: String, genesis: String?) async throws -> any ReplicaSource {
   if let address = Address(name), address.port > 0, !name.contains("/") {
-    return NodeSource(client: try await NodeConnector.connect(to: address), address: address)
+    return try await NodeSource(connectingTo: address)
   }
   guard access(name, F_OK) == 0 || errno != ENOENT else {
     throw CommandError(
