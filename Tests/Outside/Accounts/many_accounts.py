@@ -55,7 +55,7 @@ class Customers:
         self.placed = collections.defaultdict(set)
         self.deposits = collections.Counter()
         self.answers = collections.Counter()
-        self.closed = set()
+        self.closed = []
         self.random = random.Random(1)
         self.commands = 0
         self.is_trading = True
@@ -91,9 +91,8 @@ class Customers:
         assert head.startswith(b"HTTP/1.1 101"), (account, head)
 
         async def read():
-            while event := await read_message(reader, writer.write):
+            while event := await read_message(reader, writer.write, self.closed.append):
                 self.events[account].append(event)
-            self.closed.add(account)
 
         writer.write(frame(TEXT, json.dumps({"method": "SUBSCRIBE", "params": [name], "id": 1}).encode()))
         assert await read_message(reader, writer.write) == {"result": None, "id": 1}
@@ -209,7 +208,7 @@ async def run(cluster, nodes, pid, address):
     await asyncio.gather(*traders)
 
     # At this rate the nodes remember far more than a move misses.
-    assert not customers.closed, f"{len(customers.closed)} streams were closed"
+    assert not customers.closed, f"streams were closed: {dict(collections.Counter(customers.closed))}"
     say(f"answers by status: {dict(customers.answers)}")
     await for_all(customers.check)
     say(f"all streams are open, and have each of {sum(map(len, customers.events.values())):,} events once and in order")

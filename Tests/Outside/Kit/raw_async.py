@@ -23,13 +23,16 @@ async def read_answer(reader):
     return int(head[9:12]), json.loads(body)
 
 
-async def read_message(reader, write):
+async def read_message(reader, write, on_close=lambda reason: None):
     """The JSON of the next text frame, or None for a close frame. Answers pings."""
     while True:
         first, length = await reader.readexactly(2)
         if length >= 126:
             length = int.from_bytes(await reader.readexactly(2 if length == 126 else 8), "big")
         body = await reader.readexactly(length)
+        if first & 15 == TEXT:
+            return json.loads(body)
         if first & 15 != PING:
-            return json.loads(body) if first & 15 == TEXT else None
+            on_close(body[2:].decode())
+            return None
         write(frame(PONG, body))
