@@ -74,6 +74,28 @@ struct FollowedOrdersTests {
     #expect(cluster.nodes[0].replica.clients.orders.count == 1, "the open order is followed; what has ended is not")
   }
 
+  /// An unrelated order overtakes a taker. The maker's node rolls the fill back, and applies it again in a later turn.
+  @Test func aRollbackThatChangesNothingRevokesNoFill() throws {
+    let cluster = try VirtualCluster(nodes: 3, seed: 2)
+    let instrument = cluster.defineInstrument()
+    cluster.latencyMicroseconds = 20_000...20_000
+    func order(_ account: UInt64, _ side: Side, at price: Int64) -> EngineCommand {
+      .order(
+        Order(instrument: instrument, account: AccountID(account), side: side, priceTicks: price, quantityLots: 5))
+    }
+    cluster.submit([order(1, .sell, at: 10)], to: 0, reports: true)
+    #expect(cluster.settle())
+    let rollbacks = cluster.nodes[0].replica.status.rollbacks
+    cluster.submit([order(3, .buy, at: 1)], to: 1)
+    cluster.run(milliseconds: 5)
+    cluster.submit([order(2, .buy, at: 10)], to: 0)
+    #expect(cluster.settle())
+    #expect(cluster.nodes[0].replica.status.rollbacks > rollbacks)
+    let reports = cluster.nodes[0].reports
+    #expect(reports.flatMap(\.newFills).map(\.quantityLots) == [5])
+    #expect(reports.map(\.state) == [.open, .open, .filled, .filled])
+  }
+
   // MARK: Every event, written by hand
 
   private static let session = SessionID(4)
@@ -87,8 +109,8 @@ struct FollowedOrdersTests {
         makerOpenLots: makerOpen, takerOpenLots: takerOpen))
   }
 
-  private func told(_ desk: inout FollowedOrders) -> [String] {
-    desk.takeReports().map { session, report in
+  private func told(_ desk: inout FollowedOrders, unapplied: Stamp? = nil) -> [String] {
+    desk.takeReports(oldestUnapplied: unapplied).map { session, report in
       #expect(session == Self.session)
       return "\(report.isCorrection ? "corrected " : "")\(report.entry) \(report.state) open \(report.openLots) "
         + "filled \(report.filledLots) reason \(report.reason) new \(report.newFills.count)"
@@ -115,7 +137,7 @@ struct FollowedOrdersTests {
     let cancelled = "0-1 cancelled open 3 filled 2 reason \(CancelCause.market.rawValue) new 1"
     #expect(told(&desk) == ["0-2 filled open 0 filled 2 reason 0 new 1", cancelled])
     // The entry that triggered it is rolled back: it waits again. Nothing is reported until the entry is reapplied.
-    desk.undone(dot(2), events: events)
+    desk.undone(dot(2), at: Stamp(2), events: events)
     #expect(told(&desk) == ["corrected 0-1 open open 5 filled 0 reason 0 new 0"])
     desk.applied(dot(2), events: events)
     #expect(told(&desk) == [cancelled], "for the entry itself nothing has changed")
@@ -136,13 +158,15 @@ struct FollowedOrdersTests {
       let events = [fill(1, 102 - 2 * Int64(taker), taker, 0)]
       desk.applied(dot(taker), events: events)
       desk.finalized(dot(taker - 1), events: exchange(&last, with: events))
-      let reports = desk.takeReports()
+      let reports = desk.takeReports(oldestUnapplied: nil)
       let (report, kept) = (try #require(reports.first).1, desk.unsettledEvents(of: dot(1)))
       #expect(report.fillsStanding == taker - 2 && report.newFills.count == 1 && !report.isFinal)
       #expect(kept == 1)
     }
-    desk.undone(dot(21), events: last)
-    #expect(told(&desk) == ["corrected 0-1 partiallyFilled open 62 filled 38 reason 0 new 0 final"])
+    desk.undone(dot(21), at: Stamp(21), events: last)
+    #expect(told(&desk, unapplied: Stamp(21)).isEmpty, "the fill may return")
+    let corrected = "corrected 0-1 partiallyFilled open 62 filled 38 reason 0 new 0 final"
+    #expect(told(&desk, unapplied: Stamp(22)) == [corrected], "later entries do not delay a correction")
   }
 
   @Test(arguments: [true, false]) func aQueuedOrderHasItsQuantityAndTradesInALaterEntry(isStop: Bool) {
@@ -153,7 +177,7 @@ struct FollowedOrdersTests {
     desk.applied(dot(1), events: [.accepted(order: dot(1))] + start)
     #expect(told(&desk) == ["0-1 open open 5 filled 0 reason 0 new 0"])
     desk.applied(dot(2), events: [fill(9, 0, 1, 3), .rejected(entry: dot(2), reason: .notOpen, order: dot(9))])
-    let states = desk.takeReports().map(\.1.state)
+    let states = desk.takeReports(oldestUnapplied: nil).map(\.1.state)
     #expect(states == [.partiallyFilled, .rejected])
   }
 
@@ -166,8 +190,8 @@ struct FollowedOrdersTests {
     #expect(told(&desk) == ["0-1 partiallyFilled open 2 filled 4 reason 0 new 2"])
     desk.applied(dot(9), events: [.refreshed(order: dot(1), visibleLots: 2)])
     #expect(told(&desk).isEmpty)
-    desk.undone(dot(9), events: [.refreshed(order: dot(1), visibleLots: 2)])
-    desk.undone(dot(8), events: events)
+    desk.undone(dot(9), at: Stamp(9), events: [.refreshed(order: dot(1), visibleLots: 2)])
+    desk.undone(dot(8), at: Stamp(8), events: events)
     #expect(told(&desk) == ["corrected 0-1 open open 6 filled 0 reason 0 new 0"])
   }
 
@@ -221,7 +245,7 @@ struct FollowedOrdersTests {
     var desk = desk(orders: 1...2)
     desk.applied(dot(1), events: [.rejected(entry: dot(1), reason: .wouldTrade, order: .none)])
     desk.applied(dot(2), events: [.rejected(entry: dot(2), reason: .repeated, order: dot(1))])
-    let reports = desk.takeReports().map(\.1)
+    let reports = desk.takeReports(oldestUnapplied: nil).map(\.1)
     #expect(reports.map(\.state) == [.rejected, .rejected])
     #expect(reports.map(\.reason) == [RejectCause.wouldTrade.rawValue, RejectCause.repeated.rawValue])
     #expect(reports.map(\.other) == [.none, dot(1)])

@@ -16,7 +16,7 @@ struct ClosingCheckpoint {
   private var hashedSlices = 0
 
   /// Each slice rolls back the tentative entries. If they have more undo records than this, they stay rolled back.
-  /// Their clients may then get corrections, so the limit is high until hashing has proved slow.
+  /// Their clients then wait for reports, so the limit is high until hashing has proved slow.
   var tailRecordsMax: UInt64 { hashedSlices < 8 ? Self.keptRecordsMax : 512 }
 
   /// Does the next slice.

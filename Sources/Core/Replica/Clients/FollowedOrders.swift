@@ -73,11 +73,18 @@ struct FollowedOrders: ~Copyable {
     /// How many of `now`, from the first, are final; events become final in the order in which they happened.
     var finalCount = 0
     var isChanged = false
+    /// The latest stamp of an entry whose events a rollback took from `now`.
+    var undoneThrough = Stamp.zero
 
     var isOrder: Bool { kind == .order }
     var name: Dot { settled.entry }
     var isApplied: Bool { !now.isEmpty || settled.state != .pending }
     var isFinal: Bool { isApplied && finalCount == now.count }
+
+    mutating func undoEvent(at stamp: Stamp) {
+      now.removeLast()
+      undoneThrough = max(undoneThrough, stamp)
+    }
 
     /// Sums up `now`, and drops its final events.
     /// - Parameter standing: how many of `now` the client knows.
@@ -205,13 +212,13 @@ struct FollowedOrders: ~Copyable {
   }
 
   /// An entry was rolled back. Entries must be rolled back newest first.
-  mutating func undone(_ dot: Dot, events: [EngineEvent]) {
+  mutating func undone(_ dot: Dot, at stamp: Stamp, events: [EngineEvent]) {
     guard !tracked.isEmpty else { return }
     if let entry = tracked[dot], entry.now.last == .done { edit(dot) { $0.now.removeLast() } }
     for event in events.reversed() {
       let (first, second) = event.subjects
-      edit(second) { $0.now.removeLast() }
-      edit(first) { $0.now.removeLast() }
+      edit(second) { $0.undoEvent(at: stamp) }
+      edit(first) { $0.undoEvent(at: stamp) }
     }
     if let entry = tracked[dot], entry.kind != .other, entry.name != dot {
       rename(dot, to: entry.name)
@@ -271,19 +278,21 @@ struct FollowedOrders: ~Copyable {
 
   mutating func close(_ session: SessionID) { sessions.close(session) }
 
-  mutating func takeReports() -> [(SessionID, OrderReport)] {
+  /// - Parameter oldestUnapplied: the stamp of the next entry to apply, if there is one.
+  mutating func takeReports(oldestUnapplied: Stamp?) -> [(SessionID, OrderReport)] {
     guard !changed.isEmpty || !retiring.isEmpty else { return [] }
     var reports: [(SessionID, OrderReport)] = []
     reports.reserveCapacity(changed.count)
     var waiting: [Dot] = []
     for dot in changed {
       tracked.update(dot) { entry in
-        if !entry.isApplied, !entry.told.isEmpty {
-          // Rolled back and about to be applied again. There is nothing to report until then.
-          return waiting.append(dot)
+        let standing = zip(entry.told, entry.now).prefix { $0 == $1 }.count
+        // Most rollbacks change nothing. A missing event is no news until its entry has been applied again.
+        if standing == entry.now.count, standing < entry.told.count {
+          let mayReturn = oldestUnapplied.map { $0 <= entry.undoneThrough } ?? false
+          if mayReturn || !entry.isApplied { return waiting.append(dot) }
         }
         entry.isChanged = false
-        let standing = zip(entry.told, entry.now).prefix { $0 == $1 }.count
         // Report finality once no tentative event is left: then the client knows where it stands.
         let isNewlyFinal = entry.isFinal && entry.finalCount > 0
         if standing < entry.told.count || standing < entry.now.count || isNewlyFinal {

@@ -83,14 +83,15 @@ extension Replica {
   mutating func undoReports(fromTailIndex index: Int) {
     guard clients.orders.count > 0 else { return }
     for place in stride(from: orderedLog.tail.count - 1, through: index, by: -1) {
-      clients.orders.undone(orderedLog.tail[place].dot, events: Array(orderedLog.events(ofTail: place)))
+      let entry = orderedLog.tail[place]
+      clients.orders.undone(entry.dot, at: entry.key.stamp, events: Array(orderedLog.events(ofTail: place)))
     }
   }
 
   // MARK: Reports
 
   mutating func report() {
-    let reports = clients.orders.takeReports()
+    let reports = clients.orders.takeReports(oldestUnapplied: orderedLog.oldestUnapplied)
     // A report follows the answer that accepts its entry, and all earlier reports.
     let isSettled = reports.allSatisfy { _, report in
       report.isFinal && report.entry.origin == me && report.entry.sequence <= orderedLog[report.entry.origin].durable
