@@ -64,6 +64,9 @@ class Customers:
         key = "" if account is None else f"X-MBX-APIKEY: demo-{account}\r\n"
         is_signed = key and path != "userDataStream"
         query = signed_query(f"demo-{account}", terms) if is_signed else urllib.parse.urlencode(terms)
+        # The gateway closes a connection that has been idle for long.
+        while self.idle and self.idle[-1][0].at_eof():
+            self.idle.pop()[1].close()
         reader, writer = self.idle.pop() if self.idle else await asyncio.open_connection(*self.address.split(":"))
         path = path if path.startswith("/") else "/api/v3/" + path
         writer.write(f"{method} {path}?{query} HTTP/1.1\r\nHost: {self.address}\r\n{key}\r\n".encode())
