@@ -45,6 +45,8 @@ public struct GatewayConfiguration: Sendable {
   package var traceEntry: @Sendable (RialtoClient, Dot, Stamp) async -> JSON? = { _, _, _ in nil }
   /// The local cluster that the page may control; nil for any other.
   package var demo: (any DemoCluster)?
+  /// By listing: what candles and tickers show of the time before its first trade.
+  package var pasts: [Dot: any MarketPast] = [:]
 
   public init(listen: Address, nodes: [Address], logger: Logger) {
     self.listen = listen

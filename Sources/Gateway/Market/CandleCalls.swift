@@ -51,11 +51,17 @@ extension MarketData {
       last = min(last, first + UInt64(window.count) - 1)
     }
     guard first <= last else { return [] }
-    return try await candles(of: asked, grid, first...last, now: now)
+    guard let past = pasts[asked.dot] else { return try await candles(of: asked, grid, first...last, now: now) }
+    // No node is asked about the time before the opening: it might lack that history.
+    let firstTraded = max(first, grid.period(of: past.span.upperBound))
+    let traded = firstTraded <= last ? try await candles(of: asked, grid, firstTraded...last, now: now) : []
+    return past.candles(grid, first...last, traded: traded)
   }
 
-  /// When an instrument was first traded, in milliseconds; nil if it has not been, and 0 if the node lacks that trade.
+  /// When an instrument was first traded, or its past begins, in milliseconds; nil if it has neither, and 0 if the node
+  /// lacks that trade.
   private func firstTrade(of asked: Market) async throws(APIError) -> UInt64? {
+    if let past = pasts[asked.dot] { return past.span.lowerBound }
     let deadline = ContinuousClock.now + Self.historyTimeout
     let known = try await readCandles(of: asked, until: deadline) { $0.needsSeed ? nil : [$0.firstTrade] }[0]
     if let known { return known == .max ? nil : known }

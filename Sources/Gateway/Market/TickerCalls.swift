@@ -26,6 +26,7 @@ extension MarketData {
         summary.total = try await total(of: one, minutes: head, before: summary.total, until: deadline)
       }
       await warnOfEarlierTrades(of: one, since: span.opening(now: now), call)
+      summary = addingPast(of: one, to: summary, since: span.opening(now: now))
       let ticker = Ticker(one, span, summary, book(of: one), now)
       tickers.append(ticker.json(isMini: isMini))
     }
@@ -54,7 +55,7 @@ extension MarketData {
     }
     let last = try await trades(of: asked, HistoryWindow(count: 1)).last
     await warnOfEarlierTrades(of: asked, since: last == nil ? 0 : now - AveragePrice.minutes * 60_000, call)
-    return AveragePrice(asked, total, last: last).json
+    return averagePrice(of: asked, total, last: last, now).json
   }
 
   func priceTicker(_ call: Call) async throws(APIError) -> JSON {

@@ -30,7 +30,8 @@ extension MarketData {
     // More trades and later intervals both make it larger.
     feed.publish(current << 32 | UInt64(min(candle.count, Int(Int32.max)))) { sent in
       let first = max((sent + 1) >> 32, current - min(current, Self.candlesSentMax))
-      let candles = knownCandles(of: asked.dot) { $0.rows(grid, first...current, now: now) } ?? [candle]
+      var candles = knownCandles(of: asked.dot) { $0.rows(grid, first...current, now: now) } ?? [candle]
+      if let past = pasts[asked.dot] { candles = candles.map { past.added(to: $0, grid) } }
       return candles.map { asked.event($0, grid, isOver: $0.period < current, now) }
     }
   }

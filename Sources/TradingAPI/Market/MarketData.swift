@@ -9,6 +9,7 @@ package actor MarketData {
   private static let reconnectMilliseconds: Int64 = 250
 
   package nonisolated let catalog = MarketCatalog()
+  package nonisolated let pasts: [Dot: any MarketPast]
   private let executor: LoopExecutor
   private let upstream: Upstream
   private let logger: Logger
@@ -52,7 +53,7 @@ package actor MarketData {
 
   package init(_ configuration: GatewayConfiguration, _ upstream: Upstream, on executor: LoopExecutor) {
     (self.upstream, self.executor) = (upstream, executor)
-    (logger, node) = (configuration.logger, configuration.nodes[0])
+    (logger, node, pasts) = (configuration.logger, configuration.nodes[0], configuration.pasts)
   }
 
   /// The book is empty if the node has not told one.

@@ -79,10 +79,10 @@ package struct AveragePrice {
   private let lastMilliseconds: UInt64
 
   /// - Parameter last: the instrument's last trade. Its price stands in if these minutes had none.
-  package init(_ market: Market, _ total: Candle, last: StoredFill?) {
+  init(_ market: Market, _ total: Candle, last: StoredFill?) {
     self.market = market
     price =
-      total.count > 0
+      total.lots > 0
       ? market.averagePrice(value: total.value, lots: total.lots)
       : market.averagePrice(value: UInt128(last?.priceTicks.magnitude ?? 0), lots: 1)
     lastMilliseconds = last?.stamp.milliseconds ?? 0

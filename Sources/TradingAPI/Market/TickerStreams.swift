@@ -25,11 +25,14 @@ struct TickerChanges {
 
 /// Streams of tickers and average prices. Each is told once a second, as soon as its candles are in memory.
 extension MarketData {
+  private func knownSummary(of asked: Market, _ span: TickerSpan, _ now: UInt64) -> TickerSpan.Summary? {
+    knownCandles(of: asked.dot) { $0.summary(span, now: now) }
+      .map { addingPast(of: asked, to: $0, since: span.opening(now: now)) }
+  }
+
   func publishTicker(_ kind: Stream.TickerKind, to feed: Feed, _ asked: Market, _ now: UInt64) {
     let second = followers.second
-    guard feed.isBehind(second), let summary = knownCandles(of: asked.dot, { $0.summary(kind.span, now: now) }) else {
-      return
-    }
+    guard feed.isBehind(second), let summary = knownSummary(of: asked, kind.span, now) else { return }
     let ticker = Ticker(asked, kind.span, summary, book(of: asked), now)
     feed.publish(second) { _ in [ticker.event(kind)] }
   }
@@ -39,7 +42,7 @@ extension MarketData {
     let second = followers.second
     var tickers: [(ticker: Ticker, changed: UInt64)] = []
     for asked in catalog.markets.all {
-      guard let summary = knownCandles(of: asked.dot, { $0.summary(kind.span, now: now) }) else { continue }
+      guard let summary = knownSummary(of: asked, kind.span, now) else { continue }
       let book = book(of: asked)
       let showsBook = kind == .full && (summary.total.closeTicks != 0 || book.bids.best ?? book.asks.best != nil)
       let state = TickerChanges.State(total: summary.total, bestUpdate: showsBook ? book.bestUpdate : 0)
@@ -59,6 +62,6 @@ extension MarketData {
     // An empty round keeps the feed from asking again within this second.
     let last = recentTrades[asked.dot]?.answer(HistoryWindow(count: 1))
     if last == nil { Task { try await trades(of: asked, HistoryWindow(count: 1)) } }
-    feed.publish(second) { _ in last.map { [AveragePrice(asked, total, last: $0.last).event(now)] } ?? [] }
+    feed.publish(second) { _ in last.map { [averagePrice(of: asked, total, last: $0.last, now).event(now)] } ?? [] }
   }
 }

@@ -41,6 +41,21 @@ package struct Candle: Hashable, Sendable, ByteRecord {
     lastLots = before.lastLots
   }
 
+  /// Prices and volume that no trade of this exchange made. Half of the volume counts as bought by takers.
+  package init(ticks: (open: Int64, high: Int64, low: Int64, close: Int64), lots: UInt128, value: UInt128) {
+    period = 0
+    (openTicks, highTicks, lowTicks, closeTicks) = ticks
+    (self.lots, self.value, boughtLots, boughtValue) = (lots, value, lots / 2, value / 2)
+  }
+
+  /// Puts such prices and volume before the first trade.
+  package mutating func begin(with past: Candle) {
+    let trades = self
+    self = past
+    add(trades)
+    (period, first) = (trades.period, trades.first)
+  }
+
   /// Adds what happened later in the same interval.
   package mutating func add(_ later: Candle) {
     highTicks = max(highTicks, later.highTicks)

@@ -1,0 +1,53 @@
+import RialtoClient
+
+/// The prices and volumes of a listing before it opened. They count in candles and tickers, but they are no trades.
+package protocol MarketPast: Sendable {
+  /// From its first price until the listing opened, in milliseconds. No trade is earlier than its end.
+  var span: Range<UInt64> { get }
+  /// A candle without volume repeats the price before it.
+  /// - Precondition: `part` lies in `span`.
+  func candle(_ part: Range<UInt64>) -> Candle
+}
+
+extension MarketPast {
+  /// - Parameter traded: the trades of `time`. Without any, it has the close before them, or 0 before the first trade.
+  func added(to traded: Candle, during time: Range<UInt64>) -> Candle {
+    let part = time.clamped(to: span)
+    if part.isEmpty, traded.closeTicks > 0 { return traded }
+    var (past, whole) = (candle(part), traded)
+    past.period = traded.period
+    guard traded.count > 0 else { return past }
+    // A rest is no part of a candle, just as the close before its first trade is none.
+    if past.lots > 0 || past.lowTicks < past.highTicks { whole.begin(with: past) }
+    return whole
+  }
+
+  func added(to traded: Candle, _ grid: CandleGrid) -> Candle {
+    added(to: traded, during: grid.opening(of: traded.period)..<grid.opening(of: traded.period + 1))
+  }
+
+  /// One candle for each of these intervals, from the first price on.
+  /// - Parameter traded: the last of these candles, of trades alone.
+  package func candles(_ grid: CandleGrid, _ periods: ClosedRange<UInt64>, traded: [Candle]) -> [Candle] {
+    let end = traded.first?.period ?? periods.upperBound + 1
+    let earlier = (min(max(periods.lowerBound, grid.period(of: span.lowerBound)), end)..<end).map {
+      Candle(period: $0, after: nil)
+    }
+    return (earlier + traded).map { added(to: $0, grid) }
+  }
+}
+
+extension MarketData {
+  /// - Parameter summary: the trades since a time.
+  package func addingPast(of asked: Market, to summary: TickerSpan.Summary, since: UInt64) -> TickerSpan.Summary {
+    guard let past = pasts[asked.dot] else { return summary }
+    let before = past.span.dropFirst().contains(since) ? past.candle(since - 1..<since).closeTicks : nil
+    return (past.added(to: summary.total, during: since..<UInt64.max), before ?? summary.beforeTicks)
+  }
+
+  /// - Parameter total: the trades of the last `AveragePrice.minutes`.
+  package func averagePrice(of asked: Market, _ total: Candle, last: StoredFill?, _ now: UInt64) -> AveragePrice {
+    let since = (now / 1_000 - AveragePrice.minutes * 60) * 1_000
+    return AveragePrice(asked, addingPast(of: asked, to: (total, nil), since: since).total, last: last)
+  }
+}
