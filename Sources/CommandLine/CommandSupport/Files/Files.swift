@@ -27,7 +27,19 @@ package enum Files {
   /// A file that a person may have written or packed: unpacked if it is packed with gzip.
   package static func readSaved(_ path: String, bytesMax: Int = .max) throws -> [UInt8] {
     let bytes = try read(path, bytesMax: bytesMax)
-    return Gzip.isPacked(bytes) ? try Gzip.unpack(bytes, name: path == "-" ? "stdin" : path, bytesMax: bytesMax) : bytes
+    guard Deflate.isGzip(bytes) else { return bytes }
+    let name = path == "-" ? "stdin" : path
+    var (rest, out) = (bytes[...], [UInt8]())
+    try Deflate.unpack(name, isGzip: true) {
+      defer { rest = rest.dropFirst(chunkBytes) }
+      return Array(rest.prefix(chunkBytes))
+    } take: { piece in
+      let before = out.count
+      guard before + piece.count <= bytesMax else { throw tooLong(name, bytesMax: bytesMax) }
+      try AvailableMemory.reserve(before + piece.count, in: &out, "\(name) unpacks to more than \(before.byteText)")
+      out += piece
+    }
+    return out
   }
 
   /// The same as text: without a byte order mark, and with one kind of line end.

@@ -10,20 +10,6 @@ import RialtoClient
 import Storage
 import StoreMaintenance
 
-/// Shows the progress of long work on stderr: ten times a second in a terminal, else a line every ten seconds.
-struct ProgressLine {
-  private var shown = ContinuousClock.now
-  private let interval: Duration = Output.isTerminal ? .milliseconds(100) : .seconds(10)
-
-  mutating func show(_ text: @autoclosure () -> String) {
-    guard .now - shown > interval else { return }
-    shown = .now
-    if Output.isTerminal { Output.progress(text()) } else { Output.note(text()) }
-  }
-
-  func clear() { Output.progress("") }
-}
-
 extension Backup {
   /// Lends the path of a directory to unpack into. It is removed afterwards, also after a signal.
   static func withScratch(_ body: (String) throws -> Void) rethrows {

@@ -1,0 +1,15 @@
+/// Shows the progress of long work on stderr: ten times a second in a terminal, else a line every ten seconds.
+package struct ProgressLine {
+  private var shown = ContinuousClock.now
+  private let interval: Duration = Output.isTerminal ? .milliseconds(100) : .seconds(10)
+
+  package init() {}
+
+  package mutating func show(_ text: @autoclosure () -> String) {
+    guard .now - shown > interval else { return }
+    shown = .now
+    if Output.isTerminal { Output.progress(text()) } else { Output.note(text()) }
+  }
+
+  package func clear() { Output.progress("") }
+}
