@@ -1,4 +1,4 @@
-/// Why a flow file cannot be used, and where: nothing of it has been applied.
+/// Why a flow file or a recording cannot be used, and where: nothing of it has been applied.
 public struct FlowFileError: Error, Hashable, Sendable, CustomStringConvertible {
   public enum Problem: Hashable, Sendable {
     /// The file is no text; what it is instead, and what to do.
@@ -25,6 +25,8 @@ public struct FlowFileError: Error, Hashable, Sendable, CustomStringConvertible 
     case decimal
     /// The field cannot be used as it is; the message continues with this text.
     case conflict(String)
+    /// The whole reason.
+    case other(String)
   }
 
   /// The first line of the file is line 1.
@@ -67,6 +69,7 @@ public struct FlowFileError: Error, Hashable, Sendable, CustomStringConvertible 
     case .invalid(let expected): value.isEmpty ? "is empty; expected \(expected)" : "'\(value)' is not \(expected)"
     case .decimal: "'\(value)' is not a whole number; prices are in ticks, quantities in lots"
     case .conflict(let text): "'\(value)' \(text)"
+    case .other(let text): text
     }
   }
 

@@ -114,6 +114,17 @@ struct FlowNumber: Equatable {
     guard rest == 0 else { throw .offGrid }
     return count
   }
+
+  /// Its magnitude times 10^`decimals`, rounded; nil if that is too large.
+  func rounded(decimals: Int) -> UInt128? {
+    var (value, shift) = (digits, exponent + decimals)
+    while shift < 0, value > 0 { (value, shift) = (value / 10 + (shift == -1 && value % 10 >= 5 ? 1 : 0), shift + 1) }
+    while shift > 0, value > 0 {
+      guard value <= .max / 10 else { return nil }
+      (value, shift) = (value * 10, shift - 1)
+    }
+    return value
+  }
 }
 
 extension FlowNumber {

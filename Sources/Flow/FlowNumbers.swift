@@ -92,6 +92,20 @@ struct FlowNumbers {
     }
   }
 
+  /// A measured value times 10^`decimals`, rounded.
+  mutating func rounded(
+    _ field: FlowRows.Field, in rows: FlowRows, column: String, decimals: Int, range: ClosedRange<UInt128>,
+    expected: String
+  ) throws(FlowFileError) -> UInt128 {
+    try read(field, in: rows, column: column, of: .one, isAmount: true, expected: { expected }) {
+      (number) throws(FlowNumber.Flaw) in
+      guard let units = number.rounded(decimals: decimals), !number.isNegative, range.contains(units) else {
+        throw .outOfRange
+      }
+      return units
+    }
+  }
+
   private mutating func read<Value>(
     _ field: FlowRows.Field, in rows: FlowRows, column: String, of increment: Increment?, isAmount: Bool,
     expected: () -> String, _ convert: (FlowNumber) throws(FlowNumber.Flaw) -> Value

@@ -33,11 +33,11 @@ struct FlowRows {
   private(set) var position = 0
   /// Number of the line on which the row that was read last starts.
   private(set) var line = 1
-  private var nextLine = 1
+  private(set) var nextLine: Int
   private var start = 0
 
-  init(_ bytes: UnsafeBufferPointer<UInt8>) {
-    self.bytes = bytes
+  init(_ bytes: UnsafeBufferPointer<UInt8>, firstLine: Int = 1) {
+    (self.bytes, nextLine) = (bytes, firstLine)
     if bytes.starts(with: Self.byteOrderMark) { position = Self.byteOrderMark.count }
   }
 

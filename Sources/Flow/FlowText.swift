@@ -6,13 +6,16 @@ public enum FlowText {
     if let form = foreignForms.first(where: { bytes.starts(with: $0.start) }) {
       throw FlowFileError(line: 1, column: nil, .foreign(form.name))
     }
-    guard let order = byteOrder(bytes) else { return bytes }
+    return byteOrder(bytes).map { utf8(bytes, from: $0) } ?? bytes
+  }
+
+  static func utf8(_ bytes: [UInt8], from order: ByteOrder) -> [UInt8] {
     let low = order == .little ? 0 : 1
     let units = (0..<bytes.count / 2).lazy.map {
       UInt16(bytes[2 * $0 + low]) | UInt16(bytes[2 * $0 + 1 - low]) << 8
     }
     var text: [UInt8] = []
-    text.reserveCapacity(bytesToConvert(bytes))
+    text.reserveCapacity(bytes.count / 2 * 3)
     _ = transcode(units.makeIterator(), from: UTF16.self, to: UTF8.self, stoppingOnError: false) { text.append($0) }
     return text
   }
@@ -28,10 +31,10 @@ public enum FlowText {
     return text.split(omittingEmptySubsequences: false) { $0 == "\n" || $0 == "\r\n" || $0 == "\r" }.map(String.init)
   }
 
-  private enum ByteOrder { case little, big }
+  enum ByteOrder { case little, big }
 
   /// The byte order of UTF-16; nil for anything else.
-  private static func byteOrder(_ bytes: [UInt8]) -> ByteOrder? {
+  static func byteOrder(_ bytes: [UInt8]) -> ByteOrder? {
     guard bytes.count >= 4 else { return bytes == [0xff, 0xfe] ? .little : bytes == [0xfe, 0xff] ? .big : nil }
     if bytes.starts(with: [0xff, 0xfe]) { return .little }
     if bytes.starts(with: [0xfe, 0xff]) { return .big }
