@@ -16,6 +16,8 @@ import Testing
       }
     }
 
+    #expect((try await demo.get("klines?symbol=SOLUSD&interval=1d&limit=1000") as? [Any])?.count == 1_000)
+
     let (depth, order) = (try demo.command("http", 0), try demo.command("http", 1))
     // If the machine stalls for seconds, cancel-after empties the books for a moment.
     try await eventually("curl shows asks") { try await demo.paste(depth).contains(#""asks":[[""#) }
@@ -108,52 +110,5 @@ import Testing
   /// A zombie has no command line.
   private func isAlive(_ node: Demo.Node) -> Bool {
     FileManager.default.contents(atPath: "/proc/\(node.pid)/cmdline")?.isEmpty == false
-  }
-}
-
-private struct Demo {
-  struct Node: Decodable {
-    let address: String
-    let pid: Int32
-  }
-
-  struct Start: Decodable {
-    let http, directory: String
-    let markets: [String]
-    let commands: [String: [String]]
-  }
-
-  let process: RialtoProcess
-  let start: Start
-  private let place: TemporaryDirectory
-
-  init(in place: TemporaryDirectory, port: String = "0") async throws {
-    let process = try RialtoProcess([place.path, port], shell: #"TMPDIR=$1 exec "$0" demo --json --port "$2""#)
-    try await eventually("the demo runs") { process.output.hasSuffix("\n") || !process.isRunning }
-    try #require(process.isRunning, "\(process.errors)")
-    start = try JSONDecoder().decode(Start.self, from: Data(process.output.utf8))
-    (self.process, self.place) = (process, place)
-  }
-
-  func command(_ name: String, _ index: Int) throws -> String { try #require(start.commands[name])[index] }
-
-  /// Runs a line in a new shell, after the line that prepares it.
-  func paste(_ line: String) async throws -> String {
-    let outcome = try await shell("cd /; export no_proxy='*'; \(try command("setup", 0)); \(line)")
-    #expect(outcome.code == 0, "\(line): \(outcome)")
-    return outcome.output
-  }
-
-  func node(_ name: String) throws -> Node {
-    try JSONDecoder().decode(
-      Node.self, from: Data(contentsOf: URL(fileURLWithPath: "\(start.directory)/\(name)/running.json")))
-  }
-
-  func nodes() throws -> [Node] { try ["n1", "n2", "n3"].map(node) }
-
-  func connect(_ name: String, account: UInt64) async throws -> RialtoClient {
-    try await RialtoClient.connect(
-      to: try #require(Address(try node(name).address)), account: AccountID(account),
-      timeoutMilliseconds: Patience.milliseconds, requestTimeoutMilliseconds: Patience.milliseconds)
   }
 }

@@ -6,11 +6,11 @@ import Testing
 
 /// The demo's market makers.
 @Suite struct QuoteLadderTests {
-  @Test(arguments: 0..<DemoMarket.all.count, Side.allCases)
+  @Test(arguments: 0..<DemoMarket.defaults.count, Side.allCases)
   func aLadderFollowsThePriceWithoutGrowing(market: Int, side: Side) {
-    let market = DemoMarket.all[market]
+    let market = DemoMarket.defaults[market]
     let listing = Listing(dot: Dot(origin: OriginIndex(0), sequence: 1), instrument: market.instrument)
-    let start = listing.ticks(near: Double(market.price))
+    let start = listing.ticks(near: market.price)
     func commands(at midTicks: Int64, _ open: [OrderDetail]) -> [EngineCommand] {
       let quoting = DemoQuoting(listing, believedTicks: midTicks, lastTradeTicks: 0)
       return QuoteLadder(quoting: quoting, account: AccountID(101), side: side).commands(for: open)

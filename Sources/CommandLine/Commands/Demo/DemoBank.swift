@@ -6,24 +6,43 @@ import RialtoClient
 struct DemoBank: Sendable {
   /// The accounts for people and their bots. They are funded once.
   static let accounts: ClosedRange<UInt64> = 1...9
-  static let allowance: [(amount: UInt64, asset: Asset)] =
-    [(100_000, DemoMarket.quote)] + DemoMarket.all.map { ($0.allowance, $0.base) }
-  /// Each of the demo's own traders holds about this much of each asset, in the quote asset.
-  private static let stockValue: UInt64 = 15_000_000
-  private static let stock: [(amount: UInt64, asset: Asset)] =
-    [(stockValue, DemoMarket.quote)] + DemoMarket.all.map { (stockValue / $0.price, $0.base) }
+  /// Each trader of random markets holds about this much of each asset, in the quote asset.
+  private static let stockValue = 15e6
+  /// The same for the traders of recorded markets, at the lowest price. Their prices may jump a thousandfold.
+  private static let recordedStockValue = 1e11
 
-  let traders: [DemoTraders]
+  typealias Holdings = [(amount: Amount, asset: Asset)]
+
+  let markets: [DemoMarket]
+  private var stocks: [(account: AccountID, holdings: Holdings)] = []
+
+  var allowance: Holdings {
+    [(Amount(whole: DemoMarket.quoteAllowance), markets[0].quote)] + markets.map { ($0.allowance, $0.base) }
+  }
+
+  init(_ markets: [DemoMarket], _ traders: [DemoTraders]) {
+    self.markets = markets
+    func stock(_ accounts: [AccountID], worth value: Double, of prices: [(base: Asset, price: Double)]) {
+      let holdings = [(Amount(near: value), markets[0].quote)] + prices.map { (Amount(near: value / $1), $0) }
+      if !prices.isEmpty { stocks += accounts.map { ($0, holdings) } }
+    }
+    let random = markets.filter { $0.path == nil }.map { ($0.base, $0.price) }
+    let lows = markets.compactMap { market in market.path.map { (market.base, $0.piece($0.span).low.recordedPrice) } }
+    stock(traders.flatMap { [$0.maker, $0.taker] }, worth: Self.stockValue, of: random)
+    stock([PathTraders.maker, PathTraders.taker], worth: Self.recordedStockValue, of: lows)
+  }
 
   /// May be repeated after a failure: nothing takes effect twice.
   func open(at client: RialtoClient) async throws {
-    for market in DemoMarket.all {
+    for market in markets {
       let rejection = try await client.execute(.instrument(market.instrument)).rejectCause
       if let rejection, rejection != .instrumentExists {
         throw CommandError("\(market.instrument.symbol) was rejected: \(rejection)")
       }
     }
-    for listing in try await client.listings(level: .tentative) where listing.terms.bands.isEmpty {
+    let listings = try await client.listings(level: .tentative)
+    for market in markets where market.path == nil {
+      guard let listing = market.listing(among: listings), listing.terms.bands.isEmpty else { continue }
       var change = InstrumentChange(instrument: listing.dot)
       change.terms = DemoMarket.band
       if let rejection = try await client.execute(.change(change)).rejectCause {
@@ -31,8 +50,8 @@ struct DemoBank: Sendable {
       }
     }
     _ = try await Array(Self.accounts).mapAtOnce { account in
-      for (amount, asset) in Self.allowance {
-        try await deposit(Amount(whole: amount), asset, AccountID(account), id: "start", at: client)
+      for (amount, asset) in allowance {
+        try await deposit(amount, asset, AccountID(account), id: "start", at: client)
       }
     }
     try await restock(at: client)
@@ -40,12 +59,12 @@ struct DemoBank: Sendable {
 
   /// Refills what a trader has half used up. Fees drain them slowly, and the user may withdraw their money.
   func restock(at client: RialtoClient) async throws {
-    _ = try await traders.flatMap { [$0.maker, $0.taker] }.mapAtOnce { account in
+    _ = try await stocks.mapAtOnce { account, holdings in
       let funds = try await client.funds(of: account)
-      for (amount, asset) in Self.stock {
+      for (amount, asset) in holdings {
         let held = funds.balances.first { $0.asset == asset }?.wrappingTotal ?? .zero
-        guard held < Amount(whole: amount / 2) else { continue }
-        try await deposit(Amount(whole: amount) - held, asset, account, id: "\(funds.stamp.milliseconds)", at: client)
+        guard held < Amount(units: amount.units / 2) else { continue }
+        try await deposit(amount - held, asset, account, id: "\(funds.stamp.milliseconds)", at: client)
       }
     }
   }

@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterCommands
 import CommandSupport
+import Flow
 import Foundation
 import Server
 
@@ -16,6 +17,11 @@ struct DemoCommand: AsyncParsableCommand {
       its node fails. Account 0 receives the fees, and its key demo-0 is the admin. An order fills at most \
       \(DemoMarket.bandPercent) % worse than the last trade.
 
+      With --market it trades your pairs instead: along a file of candles or trades (CSV or JSON, also in a zip or \
+      gzip file), or at random around a price. The time before --from is their past, in candles and tickers. Recorded \
+      markets have one maker (account \(PathTraders.maker)), one taker (\(PathTraders.taker)), and no band. When the \
+      last file ends, or on Ctrl-C, the demo prints the profit of accounts 1 to 9. See docs/bots.md.
+
       Commands find the demo without --to or --dir, unless their directory has a rialto-cluster. Of several demos they \
       take the oldest, or the one whose directory is in RIALTO_CLUSTER.
 
@@ -26,8 +32,10 @@ struct DemoCommand: AsyncParsableCommand {
         rialto demo
         rialto demo --nodes 9
         rialto demo --port 0 --json
+        rialto demo --market BTC-USDT=BTCUSDT-1m-2025-01-02.zip --from 2025-01-02T14:00 --speed 60
+        rialto demo --market SOL-USDT@150
 
-      Exit codes: 0 it was stopped by a signal; 2 error.
+      Exit codes: 0 it was stopped by a signal, or its files have ended; 2 error.
       """)
 
   private static let fileMegabytesDefault = 256
@@ -36,7 +44,19 @@ struct DemoCommand: AsyncParsableCommand {
   @Option(help: "Number of nodes, 3 to 9.") var nodes = 3
   @Option(help: "Port of the page on 127.0.0.1; if it is taken, the next free one. 0 means any.")
   var port: UInt16 = 8080
-  @Flag(help: "Print one line of JSON on stdout once the markets trade.") var json = false
+  @Option(
+    help: ArgumentHelp(
+      "A market instead of the usual three: PAIR=FILE or PAIR@PRICE. Up to \(MarketOption.pairsMax) pairs with one "
+        + "quote asset. Repeat a pair to join its files.", valueName: "market"), transform: MarketOption.init)
+  var market: [MarketOption] = []
+  @Option(
+    help: ArgumentHelp(
+      "The recorded time to start at: ISO 8601 (UTC by default) or Unix time. By default the middle of the files.",
+      valueName: "time"), transform: Self.time)
+  var from: Int64?
+  @Option(help: "How many times faster the files play, 1 to 3600. (default: 1)") var speed: Int64?
+  @Flag(help: "Print one line of JSON on stdout once the markets trade; with --market, another with the results.")
+  var json = false
   @Option(help: .hidden) var fileMegabytes = fileMegabytesDefault
 
   func validate() throws {
@@ -46,23 +66,56 @@ struct DemoCommand: AsyncParsableCommand {
     guard (1...1_000_000).contains(fileMegabytes) else {
       throw ValidationError("--file-megabytes must be between 1 and 1,000,000.")
     }
+    guard Playback.speeds.contains(speed ?? 1) else { throw ValidationError("--speed must be between 1 and 3600.") }
+    guard from ?? speed == nil || market.contains(where: { $0.path != nil }) else {
+      throw ValidationError("--\(from == nil ? "speed" : "from") needs a recording: add --market PAIR=FILE.")
+    }
+    _ = try MarketOption.byPair(market)
+  }
+
+  private static func time(_ text: String) throws -> Int64 {
+    guard let time = RecordedTime(text) else { throw ValidationError("Give \(RecordedTime.forms).") }
+    return time.nanoseconds / 1_000_000
+  }
+
+  /// Reads the files.
+  /// - Returns: no playback if there are none.
+  func markets() throws -> (markets: [DemoMarket], playback: Playback?) {
+    guard !market.isEmpty else { return (DemoMarket.defaults, nil) }
+    let pairs = try MarketOption.byPair(market).map { options in
+      let files = options.compactMap(\.path)
+      return (option: options[0], path: files.isEmpty ? nil : try MarketFiles.read(files, of: options[0].pair))
+    }
+    let paths = pairs.compactMap { option, path in path.map { (option.pair, $0) } }
+    let playback = paths.isEmpty ? nil : try Playback(paths, from: from, speed: speed ?? 1)
+    let markets = pairs.map { option, path in
+      let price = if case .price(let price) = option.source { price } else { path?.price(at: playback?.from ?? 0) ?? 0 }
+      return DemoMarket(option, price: price, path: path)
+    }
+    return (markets, playback)
   }
 
   func run() async throws {
     ConnectionLimits.raiseFilesMax()
+    let (markets, playback) = try markets()
     Output.progress("starting \(nodes) nodes…")
     let directory = try await DemoDirectory()
     let cluster = LocalCluster(directory: directory.cluster)
+    let demo = DemoRun(options: self, cluster: cluster, markets: markets, playback: playback)
     do {
       try await StopSignals.cancelling {
-        try await DemoRun(options: self, cluster: cluster).run()
+        try await demo.run()
       } cleanUp: { isInterrupted in
         Output.progress("")
         // Wait for a command that is starting a node, and keep later ones out.
         try? directory.cluster.claim()
+        let results = await demo.results()
         await cluster.end(removing: true)
         directory.dismissJanitor()
-        if isInterrupted { Output.note("the demo has ended; its nodes are stopped and its files deleted") }
+        if isInterrupted || results != nil {
+          Output.note("the demo has ended; its nodes are stopped and its files deleted")
+        }
+        try results?.get().print(asJSON: json)
       }
     } catch let code as ExitCode where code == .notGood {
       // A signal is the usual way to end a demo.

@@ -8,11 +8,13 @@ import TraderCommands
 struct DemoNarrator {
   private enum Condition { case sound, down, paused, cutOff }
 
+  private let markets: [DemoMarket]
   private var conditions: [String: Condition] = [:]
   /// When the newest finding that was told changed, in milliseconds since 1970.
   private var toldFindings: UInt64 = 0
 
-  init(_ report: ClusterReport) {
+  init(_ report: ClusterReport, _ markets: [DemoMarket]) {
+    self.markets = markets
     for node in report.nodes { conditions[node.name] = .sound }
   }
 
@@ -21,8 +23,10 @@ struct DemoNarrator {
     Output.note(text)
   }
 
-  /// - Parameter client: for the prices; nil while no node is sound.
-  mutating func tell(_ report: ClusterReport, client: RialtoClient?) async {
+  /// - Parameters:
+  ///   - client: for the prices; nil while no node is sound.
+  ///   - recorded: the time that recorded markets show.
+  mutating func tell(_ report: ClusterReport, client: RialtoClient?, recorded: Int64?) async {
     for node in report.nodes {
       guard let condition = Self.condition(of: node), condition != conditions[node.name] else { continue }
       Self.say(words(node.name, condition))
@@ -33,7 +37,7 @@ struct DemoNarrator {
     }
     toldFindings = report.findings.reduce(toldFindings) { max($0, $1.finding.changedAt) }
     guard Output.isTerminal else { return }
-    let parts = await Self.prices(at: client) + [Self.summary(report)]
+    let parts = await (recorded.map { [$0.timeText] } ?? []) + prices(at: client) + [Self.summary(report)]
     Output.progress(String(parts.joined(separator: "  ").prefix((Terminal.size?.columns ?? 80) - 1)))
   }
 
@@ -57,10 +61,10 @@ struct DemoNarrator {
     }
   }
 
-  private static func prices(at client: RialtoClient?) async -> [String] {
+  private func prices(at client: RialtoClient?) async -> [String] {
     guard let client, let instruments = try? await Instruments.known(to: client) else { return [] }
     var prices: [String] = []
-    for market in DemoMarket.all {
+    for market in markets {
       let symbol = market.instrument.symbol
       guard let trade = try? await client.trades(symbol: symbol, count: 1).first else { continue }
       prices.append("\(market.base) \(instruments[symbol].price(trade.priceTicks))")

@@ -5,43 +5,84 @@ import Gateway
 import Logging
 import Reports
 import RialtoClient
+import Synchronization
 import TradingAPI
 
-/// One demo from its start until its task is cancelled: nodes, money, traders and the page.
-struct DemoRun: Sendable {
+/// One demo from its start until its task is cancelled or its files end: nodes, money, traders and the page.
+final class DemoRun: Sendable {
   private static let portsMax = 100
   private static let quotedLinesMax = 60
   private static let restockSeconds = 10
   /// The least time between two replacements of a node's file.
   private static let renewalSeconds = 60
 
-  let options: DemoCommand
-  let cluster: LocalCluster
+  private let options: DemoCommand
+  private let cluster: LocalCluster
+  private let traders: [DemoTraders]
+  private let bank: DemoBank
+  private let prices: DemoPrices
+  /// Nil without recorded markets. It has not begun.
+  private let playback: Playback?
+  /// Nil unless the markets have traded and closed without an error.
+  private let closingPrices = Mutex<[(market: DemoMarket, price: Double)]?>(nil)
 
   private var directory: ClusterDirectory { cluster.directory }
 
+  init(options: DemoCommand, cluster: LocalCluster, markets: [DemoMarket], playback: Playback?) {
+    (self.options, self.cluster, self.playback) = (options, cluster, playback)
+    traders = DemoTraders.all(in: cluster.directory, nodes: options.nodes)
+    (bank, prices) = (DemoBank(markets, traders), DemoPrices(of: markets.filter { $0.path == nil }))
+  }
+
   func run() async throws {
-    let traders = DemoTraders.all(in: directory, nodes: options.nodes)
-    let bank = DemoBank(traders: traders)
     try await startNodes()
     let client = try await directory.connect(cluster.names[0], as: .fees)
-    try await open(bank, at: client)
-    let prices = DemoPrices()
+    try await openBank(at: client)
+    let listings = try await client.listings(level: .tentative)
+    let opening = Int64.now
+    let playback = playback?.begun(after: opening)
     try await withThrowingTaskGroup(of: Void.self) { group in
-      group.addTask { try await prices.run() }
-      for pair in traders { group.addTask { try await pair.run(at: prices) } }
-      for market in DemoMarket.all {
+      defer { group.cancelAll() }
+      if !prices.markets.isEmpty {
+        group.addTask { try await self.prices.run() }
+        for pair in traders { group.addTask { try await pair.run(at: self.prices) } }
+      }
+      if let playback {
+        var traders = PathTraders(directory, nodes: cluster.names, bank.markets, playback, since: opening)
+        group.addTask { try await traders.run() }
+      }
+      var pasts: [Dot: any MarketPast] = [:]
+      for market in bank.markets {
+        guard let dot = market.listing(among: listings)?.dot else { continue }
+        pasts[dot] = DemoPast(of: market, playback ?? Playback(), until: opening)
         _ = try await poll(seconds: 10) { try await client.trades(symbol: market.instrument.symbol, count: 1).first }
       }
       await client.close()
-      let page = try await openGateway()
+      let page = try await openGateway(pasts)
+      var failure: (any Error)?
       do {
-        try welcome(to: page)
-        try await watch(bank)
+        try welcome(to: page, playback)
+        group.addTask { try await self.watch(playback) }
+        // Only the traders of recorded markets ever return.
+        try await group.next()
       } catch {
-        await page.gateway.stop()
-        throw error
+        if !Task.isCancelled { failure = error }
       }
+      await page.gateway.stop()
+      if let failure { throw failure }
+      let recorded = bank.markets.compactMap { market in
+        market.path.map { (market, $0.price(at: playback?.recorded(.now) ?? 0).recordedPrice) }
+      }
+      closingPrices.withLock { $0 = recorded + prices.all }
+    }
+  }
+
+  /// Call it after `run`, before the nodes stop.
+  /// - Returns: nil for the usual markets, and after a failure.
+  func results() async -> Result<DemoResults, any Error>? {
+    guard !options.market.isEmpty, let prices = closingPrices.withLock({ $0 }) else { return nil }
+    do { return .success(try await DemoResults(of: bank, in: directory, prices: prices)) } catch {
+      return .failure(error)
     }
   }
 
@@ -72,7 +113,7 @@ struct DemoRun: Sendable {
   }
 
   /// Nodes that have just started refuse money until they all know each other.
-  private func open(_ bank: DemoBank, at client: RialtoClient) async throws {
+  private func openBank(at client: RialtoClient) async throws {
     let deadline = ContinuousClock.now + .seconds(30)
     while true {
       do { return try await bank.open(at: client) } catch {
@@ -83,7 +124,7 @@ struct DemoRun: Sendable {
   }
 
   /// The gateway runs in this process, so the page keeps its address whichever node fails.
-  private func openGateway() async throws -> RunningGateway {
+  private func openGateway(_ pasts: [Dot: any MarketPast]) async throws -> RunningGateway {
     let nodes = try directory.running().compactMap { Address($0.address) }
     guard !nodes.isEmpty else { throw directory.nothingRuns }
     var failure: (any Error)?
@@ -91,6 +132,7 @@ struct DemoRun: Sendable {
       var configuration = GatewayConfiguration(
         listen: Address(host: "127.0.0.1", port: port), nodes: nodes, logger: try .standardError("error"))
       configuration.demo = ClusterControls(path: directory.path)
+      configuration.pasts = pasts
       configuration.fix = Address(host: "127.0.0.1", port: 0)
       do { return try await RunningGateway(configuration) } catch { failure = failure ?? error }
     }
@@ -99,12 +141,14 @@ struct DemoRun: Sendable {
       advice: "Name another --port, or 0 for any.")
   }
 
-  private func welcome(to gateway: RunningGateway) throws {
+  private func welcome(to gateway: RunningGateway, _ playback: Playback?) throws {
     guard let http = gateway.http, let fix = gateway.fix else { preconditionFailure("a demo opens both ports") }
     let initiator = InitiatorSettings(
       folder: directory.initiatorFolder, addresses: [fix], dictionary: InitiatorSettings.findDictionary())
     try initiator.write()
-    let welcome = DemoWelcome(directory: directory, nodes: options.nodes, http: http, fix: fix, initiator: initiator)
+    let welcome = DemoWelcome(
+      directory: directory, nodes: options.nodes, http: http, fix: fix, initiator: initiator, bank: bank,
+      playback: playback)
     try welcome.bot.write(toFile: welcome.botPath, atomically: false, encoding: .utf8)
     Output.progress("")
     if options.json { return Output.result(try welcome.json().text) }
@@ -113,9 +157,9 @@ struct DemoRun: Sendable {
 
   // MARK: Running
 
-  private func watch(_ bank: DemoBank) async throws {
+  private func watch(_ playback: Playback?) async throws {
     let survey = ClusterSurvey(seeds: [], demo: ClusterControls(path: directory.path))
-    var narrator = DemoNarrator(await survey.look())
+    var narrator = DemoNarrator(await survey.look(), bank.markets)
     var connection: RialtoClient?
     for second in 1... {
       guard directory.exists(directory.settingsPath) else {
@@ -127,7 +171,7 @@ struct DemoRun: Sendable {
       if connection?.isConnected != true || !sound.contains(connection?.welcome.nodeName ?? "") {
         connection = if let name = sound.first { try? await directory.connect(name, as: .fees) } else { nil }
       }
-      await narrator.tell(report, client: connection)
+      await narrator.tell(report, client: connection, recorded: playback?.recorded(.now))
       if second % Self.restockSeconds == 0, let connection { try? await bank.restock(at: connection) }
       let canSpareOne = sound.count == report.nodes.count && sound.count >= DemoCommand.nodeCounts.lowerBound
       if second % Self.renewalSeconds == 0, canSpareOne {

@@ -13,6 +13,13 @@ struct DemoWelcome {
   let http: Address
   let fix: Address
   let initiator: InitiatorSettings
+  let bank: DemoBank
+  let playback: Playback?
+
+  /// The suggestions trade in this market.
+  private var first: DemoMarket { bank.markets[0] }
+  private var symbol: String { "\(first.base)\(first.quote)" }
+  private var symbols: [String] { bank.markets.map(\.instrument.symbol.description) }
 
   var botPath: String { directory.path + "/bot.py" }
 
@@ -36,13 +43,13 @@ struct DemoWelcome {
 
   private var suggestions: [(name: String, title: String, commands: [String])] {
     let order = """
-      q="symbol=BTCUSD&side=BUY&type=MARKET&quoteOrderQty=100&timestamp=$(date +%s)000"; \
+      q="symbol=\(symbol)&side=BUY&type=MARKET&quoteOrderQty=100&timestamp=$(date +%s)000"; \
       curl -sSw '\\n' -H 'X-MBX-APIKEY: demo-7' http://\(http)/api/v3/order \
       -d "$q&signature=$(printf %s "$q" | openssl dgst -sha256 -hmac demo-7 -r | cut -c-64)"
       """
-    let depth = "curl -sSw '\\n' 'http://\(http)/api/v3/depth?symbol=BTCUSD&limit=3'"
+    let depth = "curl -sSw '\\n' 'http://\(http)/api/v3/depth?symbol=\(symbol)&limit=3'"
     return (setup.map { [("setup", "In a second terminal, first", [$0])] } ?? []) + [
-      ("http", "Read the book, and buy bitcoin for 100 USD with a signed order", [depth, order]),
+      ("http", "Read the book, and buy \(first.base) for 100 \(first.quote) with a signed order", [depth, order]),
       ("funds", "Follow the money", ["rialto funds show --account 7", "rialto funds audit"]),
       ("bot", "Run a small bot, and make it yours", ["python3 \(botPath.quotedForShell)"]),
       (
@@ -56,9 +63,30 @@ struct DemoWelcome {
     ]
   }
 
+  private var terms: [[StyledText]] {
+    let allowance = bank.allowance.map { amount, asset in
+      "\(UInt128(amount.description)?.grouped ?? amount.description) \(asset)"
+    }
+    var rows: [[StyledText]] = [
+      [
+        "Markets",
+        "\(symbols.joined(separator: ", ")); fees \(DemoMarket.makerFee) maker, \(DemoMarket.takerFee) taker",
+      ]
+    ]
+    if let playback {
+      let speed = playback.speed == 1 ? "" : ", \(playback.speed.grouped) times as fast"
+      rows.append(["Start", "\(playback.from.timeText) plays at \(playback.start.timeText)\(speed)"])
+      rows.append(["End", "\(playback.end.timeText); then the demo prints your results"])
+    }
+    if bank.markets.contains(where: { $0.path == nil }) {
+      let place = playback == nil ? "" : "in a random market, "
+      rows.append(["Band", "\(place)an order fills at most \(DemoMarket.bandPercent) % worse than the last trade"])
+    }
+    let accounts = "\(DemoBank.accounts.lowerBound) to \(DemoBank.accounts.upperBound)"
+    return rows + [["Accounts", "\(accounts), each with \(allowance.joined(separator: ", "))"]]
+  }
+
   var lines: [StyledText] {
-    let markets = DemoMarket.all.map(\.instrument.symbol.description).joined(separator: ", ")
-    let allowance = DemoBank.allowance.map { "\($0.amount.grouped) \($0.asset)" }.joined(separator: ", ")
     let access: [[StyledText]] = [
       ["Page", StyledText("http://\(http)/", .bold)],
       ["Cluster", "http://\(http)/#cluster to watch the nodes gossip, split and heal"],
@@ -67,11 +95,6 @@ struct DemoWelcome {
       ["FIX 4.4", "\(fix); QuickFIX settings: \(initiator.path)"],
     ]
     let remarks: [[StyledText]] = initiator.remarks.map { ["", StyledText($0)] }
-    let terms: [[StyledText]] = [
-      ["Markets", "\(markets); fees \(DemoMarket.makerFee) maker, \(DemoMarket.takerFee) taker"],
-      ["Band", "an order fills at most \(DemoMarket.bandPercent) % worse than the last trade"],
-      ["Accounts", "\(DemoBank.accounts.lowerBound) to \(DemoBank.accounts.upperBound), each with \(allowance)"],
-    ]
     let facts = access + remarks + terms
     return [StyledText("An exchange on \(nodes) nodes is running.", .bold) + " Ctrl-C ends it and deletes its files."]
       + StyledText.table(facts, [.left, .left]).map { "  " + $0 } + [""]
@@ -81,83 +104,88 @@ struct DemoWelcome {
   func json() throws -> JSONLine {
     var commands = JSONLine()
     for suggestion in suggestions { commands.add(suggestion.name, suggestion.commands) }
-    return JSONLine([
+    var line = JSONLine([
       "http": http.description, "fix": fix.description, "fix_settings": initiator.path,
       "directory": directory.path, "pid": getpid(),
-      "nodes": try directory.running().map(\.json), "markets": DemoMarket.all.map(\.instrument.symbol.description),
+      "nodes": try directory.running().map(\.json), "markets": symbols,
       "accounts": Array(DemoBank.accounts), "commands": commands,
     ])
+    line.add(present: ["from_ms": playback?.from, "start_ms": playback?.start, "end_ms": playback?.end])
+    return line
   }
 
   /// A bot that needs nothing but Python, and knows no address but the demo's.
   var bot: String {
-    #"""
-    """A market maker for `rialto demo`. Copy this file before you change it: the demo deletes its own.
+    let (tick, lot) = (first.instrument.tick, first.instrument.lot)
+    let quantity = Amount(lots: UInt128(max(Amount(near: 300 / first.price).units / lot.units, 1)), of: lot) ?? .zero
+    return #"""
+      """A market maker for `rialto demo`. Copy this file before you change it: the demo deletes its own.
 
-    The same calls work with ccxt, python-binance or freqtrade; see docs/bots.md.
-    """
+      The same calls work with ccxt, python-binance or freqtrade; see docs/bots.md.
+      """
 
-    import hmac
-    import http.client
-    import json
-    import sys
-    import time
-    from decimal import Decimal
-    from typing import Any
-    from urllib.parse import urlencode
+      import hmac
+      import http.client
+      import json
+      import sys
+      import time
+      from decimal import Decimal
+      from typing import Any
+      from urllib.parse import urlencode
 
-    ADDRESS, KEY, SYMBOL, QUANTITY = "\#(http)", "demo-8", "BTCUSD", "0.005"
-
-
-    def call(method: str, path: str, signed: bool = True, **parameters: object) -> Any:
-        query = urlencode(parameters)
-        if signed:
-            query += f"&timestamp={time.time_ns() // 1_000_000}"
-            query += "&signature=" + hmac.new(KEY.encode(), query.encode(), "sha256").hexdigest()
-        connection = http.client.HTTPConnection(ADDRESS, timeout=15)
-        connection.request(method, f"{path}?{query}", headers={"X-MBX-APIKEY": KEY})
-        response = connection.getresponse()
-        answer = json.load(response)
-        connection.close()
-        if response.status != 200:
-            raise RuntimeError(answer["msg"])
-        return answer
+      ADDRESS, KEY, SYMBOL, QUANTITY = "\#(http)", "demo-8", "\#(symbol)", "\#(quantity)"
 
 
-    def quote() -> None:
-        """Replaces the bot's orders with a bid and an ask just inside the best prices."""
-        # If the bot dies, the exchange cancels its orders.
-        call("POST", "/rialto/v1/cancelAfter", timeout=5_000)
-        if call("GET", "/api/v3/openOrders", symbol=SYMBOL):
-            call("DELETE", "/api/v3/openOrders", symbol=SYMBOL)
-        best = call("GET", "/api/v3/ticker/bookTicker", signed=False, symbol=SYMBOL)
-        tick = Decimal("0.01")
-        for side, price in ("BUY", Decimal(best["bidPrice"]) + tick), ("SELL", Decimal(best["askPrice"]) - tick):
-            call("POST", "/api/v3/order", symbol=SYMBOL, side=side, type="LIMIT_MAKER", price=price, quantity=QUANTITY)
+      def call(method: str, path: str, signed: bool = True, **parameters: object) -> Any:
+          query = urlencode(parameters)
+          if signed:
+              query += f"&timestamp={time.time_ns() // 1_000_000}"
+              query += "&signature=" + hmac.new(KEY.encode(), query.encode(), "sha256").hexdigest()
+          connection = http.client.HTTPConnection(ADDRESS, timeout=15)
+          connection.request(method, f"{path}?{query}", headers={"X-MBX-APIKEY": KEY})
+          response = connection.getresponse()
+          answer = json.load(response)
+          connection.close()
+          if response.status != 200:
+              raise RuntimeError(answer["msg"])
+          return answer
 
 
-    def main() -> None:
-        print(f"Quoting {QUANTITY} on both sides of {SYMBOL} with key {KEY}. Ctrl-C stops.", flush=True)
-        seen = max((fill["id"] for fill in call("GET", "/api/v3/myTrades", symbol=SYMBOL)), default=-1)
-        while True:
-            try:
-                for fill in call("GET", "/api/v3/myTrades", symbol=SYMBOL, fromId=seen + 1):
-                    seen, verb = fill["id"], "bought" if fill["isBuyer"] else "sold  "
-                    fee = f"{fill['commission']} {fill['commissionAsset']}"
-                    print(f"{verb} {fill['qty']} at {fill['price']}, fee {fee}", flush=True)
-                quote()
-            except (RuntimeError, TimeoutError) as error:
-                print(f"{error} Trying again.", flush=True)
-            time.sleep(1)
+      def quote() -> None:
+          """Replaces the bot's orders with a bid and an ask just inside the best prices."""
+          # If the bot dies, the exchange cancels its orders.
+          call("POST", "/rialto/v1/cancelAfter", timeout=5_000)
+          if call("GET", "/api/v3/openOrders", symbol=SYMBOL):
+              call("DELETE", "/api/v3/openOrders", symbol=SYMBOL)
+          best = call("GET", "/api/v3/ticker/bookTicker", signed=False, symbol=SYMBOL)
+          tick = Decimal("\#(tick.decimal(Int64(1)))")
+          for side, price in ("BUY", Decimal(best["bidPrice"]) + tick), ("SELL", Decimal(best["askPrice"]) - tick):
+              order = {"side": side, "type": "LIMIT_MAKER", "price": f"{price:f}", "quantity": QUANTITY}
+              call("POST", "/api/v3/order", signed=True, symbol=SYMBOL, **order)
 
 
-    try:
-        main()
-    except KeyboardInterrupt:
-        print("\nThe exchange cancels the bot's orders within five seconds.")
-    except ConnectionError:
-        sys.exit(f"No demo answers at {ADDRESS}.")
+      def main() -> None:
+          print(f"Quoting {QUANTITY} on both sides of {SYMBOL} with key {KEY}. Ctrl-C stops.", flush=True)
+          seen = max((fill["id"] for fill in call("GET", "/api/v3/myTrades", symbol=SYMBOL)), default=-1)
+          while True:
+              try:
+                  for fill in call("GET", "/api/v3/myTrades", symbol=SYMBOL, fromId=seen + 1):
+                      seen, verb = fill["id"], "bought" if fill["isBuyer"] else "sold  "
+                      fee = f"{fill['commission']} {fill['commissionAsset']}"
+                      print(f"{verb} {fill['qty']} at {fill['price']}, fee {fee}", flush=True)
+                  quote()
+              except (RuntimeError, TimeoutError) as error:
+                  print(f"{error} Trying again.", flush=True)
+              time.sleep(1)
 
-    """#
+
+      try:
+          main()
+      except KeyboardInterrupt:
+          print("\nThe exchange cancels the bot's orders within five seconds.")
+      except ConnectionError:
+          sys.exit(f"No demo answers at {ADDRESS}.")
+
+      """#
   }
 }

@@ -23,6 +23,26 @@ struct DemoQuoting {
     midTicks = (mid + step / 2) / step * step
   }
 
+  /// Asks for the last trade only if a user has changed the bands. The demo's own band never bars the way back.
+  init(_ listing: Listing, price: Double, asking client: RialtoClient) async throws {
+    var last: Int64 = 0
+    if !listing.terms.bands.isEmpty, listing.terms.bands != DemoMarket.band.applied(to: TradingTerms()).bands {
+      last = try await client.conditions(of: nil, in: listing.dot, level: .tentative).lastTradeTicks
+    }
+    self.init(listing, believedTicks: listing.ticks(near: price), lastTradeTicks: last)
+  }
+
+  /// Moves a maker's quotes to both sides of the middle.
+  /// - Parameter open: all of the maker's orders.
+  func ladders(of maker: AccountID, open: [OrderDetail]) -> [EngineCommand] {
+    let own = open.filter { $0.symbol == listing.instrument.symbol }
+    // The side that the price runs into moves first, or the maker would meet its own orders.
+    let isRising = own.contains { $0.side == .sell && $0.priceTicks <= midTicks }
+    return (isRising ? [Side.sell, .buy] : [.buy, .sell]).flatMap { side in
+      QuoteLadder(quoting: self, account: maker, side: side).commands(for: own.filter { $0.side == side })
+    }
+  }
+
   var stepTicks: Int64 { listing.terms.priceStepTicks }
 
   func limitPrices(of side: Side) -> ClosedRange<Int64> {

@@ -2,14 +2,12 @@ import CommandSupport
 import Foundation
 import RialtoClient
 
-/// The market maker and the taker of one node.
+/// The market maker and the taker of one node, in the random markets.
 ///
 /// They stay with their node. When it fails, cancel-after removes the maker's quotes, and the other nodes' traders keep
 /// the markets going.
 struct DemoTraders: Sendable {
   static let cancelAfterSeconds: UInt64 = 5
-  /// The chance that the taker trades in a round, in each of `DemoMarket.all`.
-  private static let takerChances = [0.3, 0.15, 0.1]
 
   let directory: ClusterDirectory
   let node: String
@@ -50,34 +48,18 @@ struct DemoTraders: Sendable {
         EngineCommand.cancelAfter(CancelAfter(account: maker, milliseconds: Self.cancelAfterSeconds * 1_000))
       ]
       var orders: [EngineCommand] = []
-      for (market, (price, chance)) in zip(DemoMarket.all, zip(prices.all, Self.takerChances)) {
+      for (market, price) in prices.all {
         guard let listing = market.listing(among: listings) else { continue }
-        let quoting = DemoQuoting(
-          listing, believedTicks: listing.ticks(near: price), lastTradeTicks: try await reference(of: listing, making))
+        let quoting = try await DemoQuoting(listing, price: price, asking: making)
         guard quoting.midTicks > 0 else { continue }
-        if !isFrozen { quotes += self.quotes(quoting, open: open) }
+        if !isFrozen { quotes += quoting.ladders(of: maker, open: open) }
         guard listing.tradingStatus == .trading else { continue }
         // The first round gives every market a last price.
-        if last == .zero || .random(in: 0..<1) < chance { orders.append(.order(order(quoting))) }
+        if last == .zero || .random(in: 0..<1) < market.takerChance { orders.append(.order(order(quoting))) }
       }
       for case .accepted(let entry) in try await making.submit(quotes) { last = max(last, entry.stamp) }
       _ = try await taking.submit(orders)
       try await Task.sleep(for: .milliseconds(DemoPrices.stepMilliseconds * .random(in: 50...150) / 100))
-    }
-  }
-
-  /// The last trade, if a user has changed the bands; else 0. The demo's own band never bars the way back.
-  private func reference(of listing: Listing, _ client: RialtoClient) async throws -> Int64 {
-    guard listing.terms.bands != DemoMarket.band.applied(to: TradingTerms()).bands else { return 0 }
-    return try await client.conditions(of: nil, in: listing.dot, level: .tentative).lastTradeTicks
-  }
-
-  private func quotes(_ quoting: DemoQuoting, open: [OrderDetail]) -> [EngineCommand] {
-    let own = open.filter { $0.symbol == quoting.listing.instrument.symbol }
-    // The side that the price runs into moves first, or the maker would meet its own orders.
-    let isRising = own.contains { $0.side == .sell && $0.priceTicks <= quoting.midTicks }
-    return (isRising ? [Side.sell, .buy] : [.buy, .sell]).flatMap { side in
-      QuoteLadder(quoting: quoting, account: maker, side: side).commands(for: own.filter { $0.side == side })
     }
   }
 
@@ -93,10 +75,14 @@ struct DemoTraders: Sendable {
 
 extension ClusterDirectory {
   /// Connects to a node wherever it listens now. Another cluster's key, as in `RIALTO_KEY_FILE`, plays no part.
-  func connect(_ name: String, as account: AccountID) async throws -> RialtoClient {
+  /// - Parameter patienceMilliseconds: for each answer; half of it for the connection.
+  func connect(_ name: String, as account: AccountID, patienceMilliseconds: Int64 = 10_000) async throws -> RialtoClient
+  {
     guard let address = node(name).running.flatMap({ Address($0.address) }) else {
       throw CommandError("\(name) is not running")
     }
-    return try await RialtoClient.connect(to: address, account: account, name: "demo")
+    return try await RialtoClient.connect(
+      to: address, account: account, name: "demo", timeoutMilliseconds: patienceMilliseconds / 2,
+      requestTimeoutMilliseconds: patienceMilliseconds)
   }
 }

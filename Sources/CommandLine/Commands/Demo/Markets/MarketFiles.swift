@@ -1,0 +1,83 @@
+import CommandSupport
+import Flow
+import RialtoClient
+
+/// Reads the files of one recorded market.
+enum MarketFiles {
+  /// For each file, also when it is unpacked.
+  static let bytesMax = 4 << 30
+
+  /// Files of one kind and candle length are joined, and others follow one another.
+  /// - Throws: for a file that cannot be read, and for files of different kinds that overlap.
+  static func read(_ paths: [String], of pair: String) throws -> PricePath {
+    var (kinds, points) = ([[Recording]](), 0)
+    for path in paths {
+      let recording = try read(path, of: pair, pointsMax: Recording.pointsMax - points)
+      points += recording.pointCount
+      if let place = kinds.firstIndex(where: { kind(of: $0[0]) == kind(of: recording) }) {
+        kinds[place].append(recording)
+      } else {
+        kinds.append([recording])
+      }
+    }
+    if paths.count > 1 { try AvailableMemory.require(2 * points * Recording.pointBytes, "\(pair) has many rows") }
+    let parts = kinds.map { $0.count == 1 ? $0[0] : Recording(joining: $0) }.sorted(on: \.span.lowerBound)
+    for (earlier, later) in zip(parts, parts.dropFirst()) where earlier.span.overlaps(later.span) {
+      throw CommandError(
+        "\(pair) has both \(kind(of: earlier)) and \(kind(of: later)) for \(later.span.lowerBound.timeText)",
+        advice: "leave one of these files out")
+    }
+    return PricePath(parts)
+  }
+
+  private static func read(_ path: String, of pair: String, pointsMax: Int) throws -> Recording {
+    var (reader, progress) = (RecordingReader(), ProgressLine())
+    defer { progress.clear() }
+    let file = try LargeFile(path)
+    // The points need their room twice while their array grows, and while it is sorted.
+    let room = AvailableMemory.now(isGrowing: true)
+    do {
+      try file.read(bytesMax: bytesMax) { piece in
+        try reader.take(piece)
+        guard reader.pointCount <= pointsMax else {
+          throw CommandError(
+            "with \(path), \(pair) is beyond the limit of \((Recording.pointsMax / 4).grouped) candles, or seconds "
+              + "with trades", advice: "take a shorter time, or longer candles")
+        }
+        guard 2 * reader.pointCount * Recording.pointBytes <= room.bytes else {
+          throw room.refusal("\(path) has more than \(reader.rowCount.grouped) rows")
+        }
+        progress.show("reading \(path): \(reader.rowCount.grouped) rows" + (file.percent.map { ", \($0) %" } ?? ""))
+      }
+      let recording = try reader.finish()
+      progress.clear()
+      if let note = reader.note { Output.warning("\(path): \(note)") }
+      describe(recording, path, rows: reader.rowCount)
+      return recording
+    } catch let error as FlowFileError {
+      throw CommandError("\(path):\(error)")
+    }
+  }
+
+  /// Lets the user see that the file was understood.
+  private static func describe(_ recording: Recording, _ path: String, rows: Int) {
+    guard let all = recording.piece(recording.span, lot: 1) else { return }
+    let (high, low) = (Amount(recorded: all.high), Amount(recorded: all.low))
+    let last = recording.opening(by: recording.span.upperBound)
+    Output.note(
+      "\(path): \(rows.counted("row")), \(kind(of: recording)), \(recording.span.lowerBound.timeText) to "
+        + "\(last.timeText), high \(high), low \(low)")
+    if !recording.isOfTrades, rows > recording.candleCount {
+      Output.warning(
+        "\(path): left out \((rows - recording.candleCount).counted("row")) whose time a later row has too")
+    }
+  }
+
+  private static func kind(of recording: Recording) -> String {
+    recording.isOfTrades ? "trades" : "candles of \(TimeSpan(milliseconds: UInt64(recording.candleMilliseconds)).words)"
+  }
+}
+
+extension Amount {
+  fileprivate init(recorded price: Int64) { self.init(units: UInt128(price) * 10_000_000_000) }
+}
