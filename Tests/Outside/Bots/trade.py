@@ -1,15 +1,19 @@
 """Starts `rialto demo`, runs its own bot and both others on it, and compares what they say with Rialto's records.
+Then freqtrade trades on a recorded day.
 
 Scripts/bots runs this in a network namespace of its own, so the demo gets its usual port.
 """
 
 import contextlib
+import itertools
 import json
+import math
 import os
 import re
 import sqlite3
 import subprocess
 import sys
+import time
 from decimal import Decimal
 from pathlib import Path
 
@@ -72,7 +76,7 @@ def check_own_bot() -> None:
     print("good: the demo's own bot quoted and traded")
 
 
-def check_freqtrade(process, before):
+def check_freqtrade(process, before, started):
     def closed_trade():
         assert process.poll() is None, "freqtrade has ended"
         with (
@@ -82,12 +86,12 @@ def check_freqtrade(process, before):
             columns = "amount, fee_open_cost, fee_close_cost, close_profit_abs"
             return database.execute(f"SELECT {columns} FROM trades WHERE NOT is_open").fetchone()
 
-    # It buys only after the first whole candle of a minute.
     amount, *reported = (Decimal(str(value)) for value in wait_for("freqtrade buys and sells", closed_trade))
     logged_no_error("freqtrade")
     assert ends("demo-7") >= {("LIMIT", "FILLED"), ("STOP_LOSS_LIMIT", "CANCELED")}, ends("demo-7")
     assert traded("demo-7", is_buyer=True) == traded("demo-7", is_buyer=False) == amount > 0
-    print("good: freqtrade bought, placed a stop, and sold")
+    bought = records("demo-7", "myTrades")[0]["time"] / 1000 - started
+    print(f"good: freqtrade had 200 candles, bought {bought:.0f} s after the demo's start, placed a stop, and sold")
     check_accounts(reported, before, holdings("demo-7"))
 
 
@@ -107,27 +111,55 @@ def check_accounts(reported: list[Decimal], before: dict[str, Decimal], after: d
         print(f"good: {name}: {own:.5f} USD by freqtrade, {kept:.5f} by the ledger")
 
 
+@contextlib.contextmanager
+def demo_with_freqtrade(folder, *options):
+    """Yields the demo's first line of JSON, and the check of freqtrade."""
+    Path(folder, "user_data").mkdir(parents=True)
+    os.chdir(folder)
+    strategy = ["--strategy", "RoundTrip", "--strategy-path", HERE, "--config", HERE / "freqtrade.json"]
+    Path("exchange.json").write_text("{" + recipe("freqtrade") + "}")
+    started = time.time()
+    with running("demo", RIALTO, "demo", "--json", *options) as demo:
+        wait_for("the demo runs", lambda: demo.poll() is not None or Path("demo.log").read_text().endswith("}\n"))
+        start = json.loads(Path("demo.log").read_text().splitlines()[-1])
+        before = holdings("demo-7")
+        with running("freqtrade", *PYTHON, "freqtrade", "trade", *strategy, "--config", "exchange.json") as freqtrade:
+            yield start, lambda: check_freqtrade(freqtrade, before, started)
+        subprocess.run([RIALTO, "funds", "audit"], check=True, env={**os.environ, "RIALTO_CLUSTER": start["directory"]})
+        changes = {asset: amount - before[asset] for asset, amount in holdings("demo-7").items()}
+        demo.terminate()
+        assert demo.wait() == 0
+    if options:
+        (row,) = json.loads(Path("demo.log").read_text().splitlines()[-1])["results"]
+        assert {asset: Decimal(amount) for asset, amount in row["changes"].items()} == changes, (row, changes)
+        print("good: the demo's results equal the ledger's")
+    os.chdir("..")
+
+
+def record_a_day(path):
+    prices = [round(96_000 + 500 * math.sin(minute / 20), 2) for minute in range(1_441)]
+    candles = [
+        [1_735_776_000_000 + minute * 60_000, first, max(first, last) + 9, min(first, last) - 9, last, 5]
+        for minute, (first, last) in enumerate(itertools.pairwise(prices))
+    ]
+    path.write_text(json.dumps(candles))
+    return path
+
+
 def main():
     routes = Path("/proc/net/route").read_text().splitlines()[1:]
     assert not routes, "bots default to real exchanges: run this through Scripts/bots, which cuts them off"
-    Path("user_data").mkdir()
-    strategy = ["--strategy", "RoundTrip", "--strategy-path", HERE, "--config", HERE / "freqtrade.json"]
-    Path("exchange.json").write_text("{" + recipe("freqtrade") + "}")
-    with running("demo", RIALTO, "demo", "--json") as demo:
-        wait_for("the demo runs", lambda: demo.poll() is not None or Path("demo.log").read_text().endswith("}\n"))
-        start = json.loads(Path("demo.log").read_text())
-        before = holdings("demo-7")
-        with (
-            running("freqtrade", *PYTHON, "freqtrade", "trade", *strategy, "--config", "exchange.json") as freqtrade,
-            running("bot", "sh", "-c", "exec " + start["commands"]["bot"][0]),
-        ):
-            with running("nautilus", *PYTHON, HERE / "nautilus.py") as nautilus:
-                check_nautilus(nautilus)
-            check_own_bot()
-            check_freqtrade(freqtrade, before)
-        subprocess.run([RIALTO, "funds", "audit"], check=True, env={**os.environ, "RIALTO_CLUSTER": start["directory"]})
-        demo.terminate()
-        assert demo.wait() == 0
+    with (
+        demo_with_freqtrade("plain") as (start, check),
+        running("bot", "sh", "-c", "exec " + start["commands"]["bot"][0]),
+    ):
+        with running("nautilus", *PYTHON, HERE / "nautilus.py") as nautilus:
+            check_nautilus(nautilus)
+        check_own_bot()
+        check()
+    day = record_a_day(Path("day.json").resolve())
+    with demo_with_freqtrade("recorded", "--market", f"BTC-USD={day}") as (_, check):
+        check()
 
 
 main()
