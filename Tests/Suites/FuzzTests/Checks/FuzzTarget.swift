@@ -83,6 +83,9 @@ struct FuzzTarget: Sendable {
       check: InspectionChecks.answer),
     FuzzTarget("session", input: "short frames, as a node sends them to a client", check: ClientChecks.session),
     FuzzTarget("flow", input: "a flow file", bytesMax: 2048, allocationBytesPerByte: 128, check: TextChecks.flow),
+    FuzzTarget(
+      "recording", input: "a file of candles or trades", bytesMax: 1024, allocationBytesPerByte: 128,
+      check: TextChecks.recording),
     FuzzTarget("decimal", input: "increment 9 bytes, count 16 bytes, text", bytesMax: 256, check: TextChecks.decimal),
     FuzzTarget("text", input: "which reader u8, limit u8, text", bytesMax: 512, check: TextChecks.text),
     FuzzTarget(

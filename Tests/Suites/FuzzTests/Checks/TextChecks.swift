@@ -13,17 +13,51 @@ import Wire
 
 /// What people write: files, decimals, names.
 enum TextChecks {
+  static let recordings = [
+    "1736640000000000,9,9,9,9,1,0\n1736726400.0,10.5,1.2e3,9.25,11,3000,0\n", "[[60,1,2,1,\"2\",null],[120,3,3,1,1,5]]",
+    "title\nDate;Open;High;Low;Close;Volume\r\n1/2/25 2:00 PM;9;9;9;9;1\r\n13/2/25;10,5;1.200,0;9,25;11;3 000",
+    "date,price,qty\n2025-01-13T01:00:00.9+01:00,1,6\n\"Jan 2, 2025\",2,1\n45669.5,3,1\n2025-01-13 02-PM,4,",
+    "1,5,1,5,9,True\n2,7,2,1,9,true\n3,6,1,6,9,False\n4,6,1,6,9,true\n5,4,1,6,9,true",
+  ]
+
+  /// The halves of a recording's path add up to the whole.
+  @Sendable static func recording(_ input: [UInt8]) throws(Finding) -> Bool {
+    var reader = RecordingReader()
+    let recording: Recording
+    do throws(FlowFileError) {
+      try reader.take(input[...])
+      recording = try reader.finish()
+    } catch {
+      try check(error, in: input, lineEnds: "\r\n]")
+      return false
+    }
+    let span = recording.span
+    let middle = span.lowerBound + Int64(span.count / 2)
+    let halves = [span.lowerBound..<middle, middle..<span.upperBound].compactMap { recording.piece($0, lot: 1) }
+    guard let whole = recording.piece(span, lot: 1), let first = halves.first else { throw Finding("it has no path") }
+    let sum = halves.dropFirst().reduce(first) { $0.followed(by: $1) }
+    let prices = [whole.open, whole.high, whole.low, whole.close]
+    try expect(
+      [sum.open, sum.high, sum.low, sum.close] == prices && sum.volume == whole.volume, "\(sum), not \(whole)")
+    try expect(prices.allSatisfy { $0 > 0 && $0 % recording.tick == 0 }, "prices off the tick: \(prices)")
+    return true
+  }
+
+  private static func check(_ error: FlowFileError, in input: [UInt8], lineEnds: String = "\r\n") throws(Finding) {
+    let linesMax = input.count { lineEnds.utf8.contains($0) } + 1
+    try expect((1...linesMax).contains(error.line), "an error in line \(error.line) of \(linesMax)")
+    let text = error.description
+    try expect(text.utf8.count <= 1_024, "an error of \(text.utf8.count) bytes")
+    let isPrintable = text.unicodeScalars.allSatisfy { $0.value >= 0x20 && !(0x7f..<0xa0).contains($0.value) }
+    try expect(isPrintable, "an error that no terminal should be shown")
+  }
+
   @Sendable static func flow(_ input: [UInt8]) throws(Finding) -> Bool {
     let content: FlowContent
     do throws(FlowFileError) {
       content = try FlowFile.read(input)
     } catch {
-      let linesMax = input.count { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") } + 1
-      try expect((1...linesMax).contains(error.line), "an error in line \(error.line) of \(linesMax)")
-      let text = error.description
-      try expect(text.utf8.count <= 1_024, "an error of \(text.utf8.count) bytes")
-      let isPrintable = text.unicodeScalars.allSatisfy { $0.value >= 0x20 && !(0x7f..<0xa0).contains($0.value) }
-      try expect(isPrintable, "an error that no terminal should be shown")
+      try check(error, in: input)
       return false
     }
     let operations = content.operations

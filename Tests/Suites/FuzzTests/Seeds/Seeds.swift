@@ -70,6 +70,7 @@ struct Seeds {
     case "inspection": RandomInspections.seeds { $0.answer().bytes }
     case "session": sessions
     case "flow": flows
+    case "recording": TextChecks.recordings.map { Array($0.utf8) }
     case "decimal": decimals
     case "text": texts
     case "genesis": genesisFiles
