@@ -173,7 +173,7 @@ private struct RecordedTimes {
       rows.error(columns.names[columns.time], field, problem)
     }
     let text = UnsafeBufferPointer(rebasing: rows.bytes[rows.trimmed(field)])
-    guard let time = RecordedTime(text, countsDays: columns.hasDates) else {
+    guard let time = RecordedTime(text, countsDays: columns.countsDays) else {
       throw error(.invalid(expected: RecordedTime.forms))
     }
     if let digits = time.shortDigits {

@@ -42,6 +42,9 @@ struct RecordingFileTests {
     "Date,Price,Open,High,Low,Volume\n\"Jan 13, 2025\",11,10.5,\"1,200.00\",9.25,\"3,000\"\n\"Jan 12, 2025\",9,9,9,9,1",
     "time,open,high,low,close,volume\n12/1/25 0:00,9,9,9,9,1\n13/1/25 0:00,10.5,1200,9.25,11,3000",
     "time,open,high,low,close,volume\n1/12/2025 12:00 AM,9,9,9,9,1\n1/13/2025 12:00 AM,10.5,1200,9.25,11,3000",
+    "Price,Close,High,Low,Open,Volume\nTicker,A,A,A,A,A\nDate,,,,,\n2025-01-12,9,9,9,9,1\n"
+      + "2025-01-13,11,1200,9.25,10.5,3000",
+    "time,open,high,low,close,volume\n45669,9,9,9,9,1\n45670,10.5,1200,9.25,11,3000",
     "1.73664E+12,9,9,9,9,1\n1.7367264E+12,1,1,1,1,1\n1.7367264E+12,10.499999999,1200,9.25,11,3000",
   ])
   func layoutsGiveTheSameCandles(text: String) throws {
@@ -95,7 +98,8 @@ struct RecordingFileTests {
     ("[[60,1,1,1,1],\n\n[120,1,1,2,1]]", "2: column '3': '1' is a high below the low, 2"),
     ("[[60,1,1,1,1],[120,1,1,1,1]", "3: the JSON ends before"),
     ("[{\"time\":60}]", "1: JSON must be an array of rows"),
-    ("Price,Close,High,Low,Open\nDate,,,,\n2025-01-13,1,1,1,1", "1: a column is missing"),
+    ("60,1,2\n120,1,1,1,1", "1: column '4': is empty"),
+    ("Day,Close,High,Low,Open\n2025-01-13,1,1,1,1", "1: a column is missing"),
     ("date,close\n2025-01-13,1", "1: a column is missing"),
     ("date,price\n1/1/2025,1\n1/2/2025,1", "3: column 'date': '1/2/2025' may have the day or the month first"),
     ("date,price\n1/13/2025,1\n14/1/2025,1", "3: column 'date': '14/1/2025' has day and month in another order"),

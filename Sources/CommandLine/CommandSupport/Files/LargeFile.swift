@@ -90,7 +90,8 @@ package struct LargeFile {
     func record(_ kind: String) -> ArraySlice<UInt8>? {
       tail.indices.last { tail[$0] == 80 && tail[$0...].starts(with: kind.utf8) }.map { tail[$0...] }
     }
-    guard var offset = record("PK\u{5}\u{6}")?.number(16, 4) else { throw Deflate.damaged(path, isGzip: false) }
+    guard let end = record("PK\u{5}\u{6}"), end.count >= 22 else { throw Deflate.damaged(path, isGzip: false) }
+    var offset = end.number(16, 4)
     if offset == 0xffff_ffff, let wide = record("PK\u{6}\u{6}") { offset = wide.number(48, 7) }
     var (rest, files) = (offset < start ? [] : tail.dropFirst(offset - start), [ArraySlice<UInt8>]())
     while rest.starts(with: "PK\u{1}\u{2}".utf8) {
