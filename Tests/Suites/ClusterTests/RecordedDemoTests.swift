@@ -77,6 +77,20 @@ import Testing
     #expect(results.contains(#""USDT":"\#(change)"},"profit""#), "\(change): \(results)")
   }
 
+  /// The price has more digits than a `Double`, and one order at it is worth far more than all accounts have at first.
+  @Test func neitherALargePriceNorALargeOrderStopsThePath() async throws {
+    let place = try TemporaryDirectory()
+    let rows = (0..<2_000).map { "\(1_700_002_800 + $0 * 3_600),100,\($0 % 2 * 9)999999999.12345677,100,100,1\n" }
+    try rows.joined().write(toFile: place.path + "/a.csv", atomically: false, encoding: .utf8)
+    let demo = try await Demo(in: place, options: "--market A-KRW=a.csv --speed 3600")
+    _ = try await demo.paste("rialto order place sell 1000 A-KRW --price 9999999999.12345677 --account 7")
+    let client = try await demo.connect("n2", account: 7)
+    let proceeds = try Amount(decimal: "9980000000000")
+    try await eventually("the order fills") { try await client.funds().balances.contains { $0.free > proceeds } }
+    demo.process.signal(SIGINT)
+    #expect(try await demo.process.outcome().output.contains(#""A":"-1000""#))
+  }
+
   @Test func theDemoEndsWithItsFile() async throws {
     let place = try TemporaryDirectory()
     let demo = try await start(in: place, candles: 301)

@@ -170,7 +170,7 @@ struct DemoMarketTests {
       try funds(1, ["BTC": "1", "USDT": "100000"]), try funds(7, ["BTC": "1.00999", "USDT": "99031.65"]),
       try funds(8, ["EUR": "1", "USDT": "100000.000000000000000001"]),
     ]
-    let results = DemoResults(accounts, since: DemoBank(markets, []).allowance, prices: [(markets[0], 96_967.5)])
+    let results = DemoResults(accounts, since: DemoBank(markets, []).allowance, prices: [(markets[0], 9_696_750)])
     #expect(
       results.json.text == #"{"results":[{"account":7,"account_text":"7","changes":{"BTC":"0.00999","USDT":"-968.35"},"#
         + #""profit":"0.355325"},{"account":8,"account_text":"8","changes":{"BTC":"-1","EUR":"1","#

@@ -8,8 +8,6 @@ struct DemoBank: Sendable {
   static let accounts: ClosedRange<UInt64> = 1...9
   /// Each trader of random markets holds about this much of each asset, in the quote asset.
   private static let stockValue = 15e6
-  /// The same for the traders of recorded markets, at the lowest price. Their prices may jump a thousandfold.
-  private static let recordedStockValue = 1e11
 
   typealias Holdings = [(amount: Amount, asset: Asset)]
 
@@ -22,14 +20,15 @@ struct DemoBank: Sendable {
 
   init(_ markets: [DemoMarket], _ traders: [DemoTraders]) {
     self.markets = markets
-    func stock(_ accounts: [AccountID], worth value: Double, of prices: [(base: Asset, price: Double)]) {
-      let holdings = [(Amount(near: value), markets[0].quote)] + prices.map { (Amount(near: value / $1), $0) }
-      if !prices.isEmpty { stocks += accounts.map { ($0, holdings) } }
+    let (quote, random) = (markets[0].quote, markets.filter { $0.path == nil })
+    if !random.isEmpty {
+      let bases = random.map { (Amount(near: Self.stockValue / $0.price), $0.base) }
+      stocks = traders.flatMap { [$0.maker, $0.taker] }.map { ($0, [(Amount(near: Self.stockValue), quote)] + bases) }
     }
-    let random = markets.filter { $0.path == nil }.map { ($0.base, $0.price) }
-    let lows = markets.compactMap { market in market.path.map { (market.base, $0.piece($0.span).low.recordedPrice) } }
-    stock(traders.flatMap { [$0.maker, $0.taker] }, worth: Self.stockValue, of: random)
-    stock([PathTraders.maker, PathTraders.taker], worth: Self.recordedStockValue, of: lows)
+    if random.count < markets.count {
+      let assets = [quote] + markets.filter { $0.path != nil }.map(\.base)
+      stocks += [PathTraders.maker, PathTraders.taker].map { ($0, assets.map { (PathTraders.stock, $0) }) }
+    }
   }
 
   /// May be repeated after a failure: nothing takes effect twice.

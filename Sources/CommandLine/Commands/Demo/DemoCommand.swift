@@ -25,17 +25,17 @@ struct DemoCommand: AsyncParsableCommand {
       Commands find the demo without --to or --dir, unless their directory has a rialto-cluster. Of several demos they \
       take the oldest, or the one whose directory is in RIALTO_CLUSTER.
 
-      The files are in TMPDIR or /var/tmp. A node whose file reaches \(fileMegabytesDefault) MiB restarts from a \
-      snapshot and forgets its old trades. However the demo ends, its nodes stop and its files are deleted.
+      The nodes' files are in TMPDIR or /var/tmp. A node whose file reaches \(fileMegabytesDefault) MiB restarts \
+      from a snapshot and forgets its old trades. However the demo ends, its nodes stop and their files are deleted.
 
       Examples:
         rialto demo
         rialto demo --nodes 9
         rialto demo --port 0 --json
-        rialto demo --market BTC-USDT=BTCUSDT-1m-2025-01-02.zip --from 2025-01-02T14:00 --speed 60
+        rialto demo --market BTC-USDT=day.zip --from 2025-01-02T14:00 --speed 60
         rialto demo --market SOL-USDT@150
 
-      Exit codes: 0 it was stopped by a signal, or its files have ended; 2 error.
+      Exit codes: 0 it was stopped by a signal, or its recordings have ended; 2 error.
       """)
 
   private static let fileMegabytesDefault = 256
@@ -113,7 +113,7 @@ struct DemoCommand: AsyncParsableCommand {
         await cluster.end(removing: true)
         directory.dismissJanitor()
         if isInterrupted || results != nil {
-          Output.note("the demo has ended; its nodes are stopped and its files deleted")
+          Output.note("the demo has ended; its nodes are stopped and their files deleted")
         }
         try results?.get().print(asJSON: json)
       }

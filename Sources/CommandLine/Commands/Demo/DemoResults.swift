@@ -6,6 +6,8 @@ import RialtoClient
 
 /// What the users' accounts have gained and lost since a demo funded them.
 struct DemoResults {
+  typealias Prices = [(market: DemoMarket, ticks: Int64)]
+
   private struct Row {
     let account: AccountID
     let changes: [(asset: Asset, amount: Decimal)]
@@ -18,7 +20,7 @@ struct DemoResults {
   private let quote: Asset
 
   /// Reads the final balances, from a node that a majority confirms if there is one.
-  init(of bank: DemoBank, in directory: ClusterDirectory, prices: [(market: DemoMarket, price: Double)]) async throws {
+  init(of bank: DemoBank, in directory: ClusterDirectory, prices: Prices) async throws {
     var newest: (funds: [AccountFunds], staleness: String?)?
     for node in try directory.running() {
       guard let client = try? await directory.connect(node.name, as: .fees, patienceMilliseconds: 4_000) else {
@@ -36,12 +38,10 @@ struct DemoResults {
     self.init(newest.funds, since: bank.allowance, prices: prices)
   }
 
-  init(_ funds: [AccountFunds], since allowance: DemoBank.Holdings, prices: [(market: DemoMarket, price: Double)]) {
+  init(_ funds: [AccountFunds], since allowance: DemoBank.Holdings, prices: Prices) {
     func decimal(_ text: String) -> Decimal { Decimal(string: text) ?? 0 }
     let quote = prices[0].market.quote
-    let prices = prices.map { market, price in
-      (market.base, decimal(market.instrument.tick.decimal(market.instrument.tick.count(near: price))))
-    }
+    let prices = prices.map { ($0.base, decimal($0.instrument.tick.decimal($1))) }
     rows = funds.compactMap { funds in
       var sums: [Asset: Decimal] = [:]
       for balance in funds.balances { sums[balance.asset] = decimal(balance.wrappingTotal.description) }

@@ -8,7 +8,7 @@ import RialtoClient
 import Synchronization
 import TradingAPI
 
-/// One demo from its start until its task is cancelled or its files end: nodes, money, traders and the page.
+/// One demo from its start until its task is cancelled or its recordings end: nodes, money, traders and the page.
 final class DemoRun: Sendable {
   private static let portsMax = 100
   private static let quotedLinesMax = 60
@@ -24,7 +24,7 @@ final class DemoRun: Sendable {
   /// Nil without recorded markets. It has not begun.
   private let playback: Playback?
   /// Nil unless the markets have traded and closed without an error.
-  private let closingPrices = Mutex<[(market: DemoMarket, price: Double)]?>(nil)
+  private let closingPrices = Mutex<DemoResults.Prices?>(nil)
 
   private var directory: ClusterDirectory { cluster.directory }
 
@@ -68,13 +68,18 @@ final class DemoRun: Sendable {
       } catch {
         if !Task.isCancelled { failure = error }
       }
+      // Stopping the gateway may take seconds, in which the paths would move on.
+      if failure == nil { closingPrices.withLock { $0 = presentPrices(playback) } }
       await page.gateway.stop()
       if let failure { throw failure }
-      let recorded = bank.markets.compactMap { market in
-        market.path.map { (market, $0.price(at: playback?.recorded(.now) ?? 0).recordedPrice) }
-      }
-      closingPrices.withLock { $0 = recorded + prices.all }
     }
+  }
+
+  private func presentPrices(_ playback: Playback?) -> DemoResults.Prices {
+    let recorded = bank.markets.compactMap { market in
+      market.path.map { (market, $0.price(at: playback?.recorded(.now) ?? 0) / market.instrument.tick.recorded) }
+    }
+    return recorded + prices.all.map { ($0, $0.instrument.tick.count(near: $1)) }
   }
 
   /// Call it after `run`, before the nodes stop.

@@ -96,7 +96,8 @@ struct DemoWelcome {
     ]
     let remarks: [[StyledText]] = initiator.remarks.map { ["", StyledText($0)] }
     let facts = access + remarks + terms
-    return [StyledText("An exchange on \(nodes) nodes is running.", .bold) + " Ctrl-C ends it and deletes its files."]
+    let end = playback == nil ? "deletes its files" : "prints your results"
+    return [StyledText("An exchange on \(nodes) nodes is running.", .bold) + " Ctrl-C ends it and \(end)."]
       + StyledText.table(facts, [.left, .left]).map { "  " + $0 } + [""]
       + suggestions.flatMap { [StyledText($0.title + ":", .green)] + $0.commands.map { StyledText("  " + $0) } } + [""]
   }

@@ -62,9 +62,10 @@ struct DemoMarket: Sendable {
     let tickZeros = path?.parts.map { zeros($0.tick) }.min() ?? min(zeros(price), String(price).count - 5)
     // A lot is worth 0.00001 at most, which is 1,000 units.
     let lotDecimals = min(max(String(price - 1).count - 3, 0), Recording.decimals)
+    let start = Double(price) / 1e8
     self.init(
       option.base, option.quote, decimals: (max(Recording.decimals - tickZeros, 2), lotDecimals),
-      price: price.recordedPrice, allowance: Amount(near: Double(Self.quoteAllowance) / price.recordedPrice))
+      price: start, allowance: Amount(near: Double(Self.quoteAllowance) / start))
     self.path = path
   }
 
@@ -80,9 +81,11 @@ struct DemoMarket: Sendable {
 extension Amount {
   init(whole: UInt64) { self.init(units: UInt128(whole) * 1_000_000_000_000_000_000) }
 
-  /// With three significant digits, and a tenth of `max` at most.
+  /// A price in the units of a recording.
+  init(recorded price: Int64) { self.init(units: UInt128(price) * 10_000_000_000) }
+
+  /// With three significant digits.
   init(near value: Double) {
-    let value = min(Swift.max(value, 1e-15), 1e19)
     let exponent = log10(value).rounded(.down) - 2
     let digits = UInt128((value / pow(10, exponent)).rounded())
     self.init(units: (0..<Int(exponent) + Self.decimals).reduce(digits) { units, _ in units * 10 })
@@ -93,10 +96,12 @@ extension Listing {
   /// The nearest price in ticks.
   func ticks(near price: Double) -> Int64 { instrument.tick.count(near: price) }
 
-  /// A round quantity on the step that is worth about `value` at a price, and more than the minimum.
+  /// A round quantity on the step that is worth about `value` at a price, as far as the limits of an order allow.
   func lots(worth value: Double, at priceTicks: Int64) -> Int64 {
     let least = Double(instrument.funding?.minNotional.units ?? 0) / 1e18
-    let lots = min(max(value, 1.1 * least) / (Double(priceTicks) * instrument.tick.size * instrument.lot.size), 1e17)
+    let wanted = max(value, 1.1 * least) / (Double(priceTicks) * instrument.tick.size * instrument.lot.size)
+    // The book rejects an order whose ticks × lots reach 2^96.
+    let lots = min(wanted, 1e17, 0x1p95 / Double(priceTicks))
     let round = max(1, pow(10, log10(lots).rounded(.down) - 2))
     let step = terms.quantityStepLots
     return (max(Int64((lots / round).rounded(.up) * round) - 1, 0) / step + 1) * step
@@ -108,10 +113,6 @@ extension Increment {
   /// In the units of a recording.
   var recorded: Int64 { Int64(units / 10_000_000_000) }
 
-  func count(near value: Double) -> Int64 { Int64(min(value / size, 1e15).rounded()) }
-}
-
-extension Int64 {
-  /// Of a price in the units of a recording.
-  var recordedPrice: Double { Double(self) / 1e8 }
+  func count(near value: Double) -> Int64 { Int64(min(value / size, 2e18).rounded()) }
+  func count(near amount: Amount) -> Int64 { Int64(min((amount.units + units / 2) / units, 2_000_000_000_000_000_000)) }
 }

@@ -77,7 +77,3 @@ enum MarketFiles {
     recording.isOfTrades ? "trades" : "candles of \(TimeSpan(milliseconds: UInt64(recording.candleMilliseconds)).words)"
   }
 }
-
-extension Amount {
-  fileprivate init(recorded price: Int64) { self.init(units: UInt128(price) * 10_000_000_000) }
-}

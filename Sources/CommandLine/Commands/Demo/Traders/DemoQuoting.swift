@@ -24,12 +24,12 @@ struct DemoQuoting {
   }
 
   /// Asks for the last trade only if a user has changed the bands. The demo's own band never bars the way back.
-  init(_ listing: Listing, price: Double, asking client: RialtoClient) async throws {
+  init(_ listing: Listing, believedTicks: Int64, asking client: RialtoClient) async throws {
     var last: Int64 = 0
     if !listing.terms.bands.isEmpty, listing.terms.bands != DemoMarket.band.applied(to: TradingTerms()).bands {
       last = try await client.conditions(of: nil, in: listing.dot, level: .tentative).lastTradeTicks
     }
-    self.init(listing, believedTicks: listing.ticks(near: price), lastTradeTicks: last)
+    self.init(listing, believedTicks: believedTicks, lastTradeTicks: last)
   }
 
   /// Moves a maker's quotes to both sides of the middle.

@@ -50,7 +50,7 @@ struct DemoTraders: Sendable {
       var orders: [EngineCommand] = []
       for (market, price) in prices.all {
         guard let listing = market.listing(among: listings) else { continue }
-        let quoting = try await DemoQuoting(listing, price: price, asking: making)
+        let quoting = try await DemoQuoting(listing, believedTicks: listing.ticks(near: price), asking: making)
         guard quoting.midTicks > 0 else { continue }
         if !isFrozen { quotes += quoting.ladders(of: maker, open: open) }
         guard listing.tradingStatus == .trading else { continue }

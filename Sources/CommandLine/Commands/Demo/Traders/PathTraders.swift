@@ -9,13 +9,15 @@ import RialtoClient
 struct PathTraders: Sendable {
   static let maker = AccountID(100)
   static let taker = AccountID(200)
+  /// Of each asset, for each of them. No jump of the price and no order of a user may exhaust it.
+  static let stock = Amount(whole: 1_000_000_000_000_000_000)
   private static let roundMilliseconds = 250
   /// How long they wait for a node before they try the next.
   private static let patienceMilliseconds: Int64 = 1_000
   /// After an outage, they visit no prices that are older than this.
   private static let lagMillisecondsMax: Int64 = 2_000
-  /// In the quote asset: the most that the maker offers at the path's price, and the least that the taker sweeps.
-  private static let value = (quoteMax: 1e6, sweepMin: 3e6)
+  /// In the quote asset: the most that the maker offers at the path's price, and what the taker sweeps.
+  private static let value = (quoteMax: 1e6, sweep: 1e16)
 
   private typealias Visit = (price: Int64, side: Side, value: Double)
 
@@ -83,11 +85,12 @@ struct PathTraders: Sendable {
       for (place, plan) in plans.enumerated() where step < plan.count {
         lastVisits[place] = plan[step]
         guard let listing = markets[place].market.listing(among: listings) else { continue }
-        let quoting = try await DemoQuoting(listing, price: plan[step].price.recordedPrice, asking: making)
+        let ticks = listing.instrument.tick.count(near: Amount(recorded: plan[step].price))
+        let quoting = try await DemoQuoting(listing, believedTicks: ticks, asking: making)
         guard quoting.midTicks > 0 else { continue }
         quotes += quoting.ladders(of: Self.maker, open: open)
         guard listing.tradingStatus == .trading else { continue }
-        let (quote, sweep) = orders(plan[step], in: markets[place].market, quoting)
+        let (quote, sweep) = orders(plan[step], quoting)
         quotes.append(.order(quote))
         sweeps.append(.order(sweep))
       }
@@ -105,17 +108,15 @@ struct PathTraders: Sendable {
   }
 
   /// The maker's order at the price, and the taker's order that fills it after all better ones.
-  private func orders(_ visit: Visit, in market: DemoMarket, _ quoting: DemoQuoting) -> (quote: Order, sweep: Order) {
+  private func orders(_ visit: Visit, _ quoting: DemoQuoting) -> (quote: Order, sweep: Order) {
     let (listing, ticks) = (quoting.listing, quoting.midTicks)
-    // It is enough for all that the users own, also if their base asset has risen.
-    let sweep = Self.value.sweepMin * min(max(visit.price.recordedPrice / market.price, 1), 1e4)
     return (
       Order(
         instrument: listing.dot, account: Self.maker, side: visit.side.opposite, priceTicks: ticks,
         quantityLots: listing.lots(worth: visit.value, at: ticks), selfTradePrevention: .cancelOldest),
       Order(
         instrument: listing.dot, account: Self.taker, side: visit.side, timeInForce: .immediateOrCancel,
-        priceTicks: ticks, quantityLots: listing.lots(worth: sweep, at: ticks))
+        priceTicks: ticks, quantityLots: listing.lots(worth: Self.value.sweep, at: ticks))
     )
   }
 }
