@@ -36,20 +36,20 @@ enum MarketFiles {
     let file = try LargeFile(path)
     // The points need their room twice while their array grows, and while it is sorted.
     let room = AvailableMemory.now(isGrowing: true)
+    let limit = "\((Recording.pointsMax / 4).grouped) candles or \(Recording.pointsMax.grouped) trades"
+    let tooMany = CommandError(
+      "with \(path), \(pair) is beyond the limit of \(limit)", advice: "take a shorter time, or longer candles")
     do {
       try file.read(bytesMax: bytesMax) { piece in
         try reader.take(piece)
-        guard reader.pointCount <= pointsMax else {
-          throw CommandError(
-            "with \(path), \(pair) is beyond the limit of \((Recording.pointsMax / 4).grouped) candles, or seconds "
-              + "with trades", advice: "take a shorter time, or longer candles")
-        }
+        guard reader.pointCount <= pointsMax else { throw tooMany }
         guard 2 * reader.pointCount * Recording.pointBytes <= room.bytes else {
           throw room.refusal("\(path) has more than \(reader.rowCount.grouped) rows")
         }
         progress.show("reading \(path): \(reader.rowCount.grouped) rows" + (file.percent.map { ", \($0) %" } ?? ""))
       }
       let recording = try reader.finish()
+      guard recording.pointCount <= pointsMax else { throw tooMany }
       progress.clear()
       if let note = reader.note { Output.warning("\(path): \(note)") }
       describe(recording, path, rows: reader.rowCount)
