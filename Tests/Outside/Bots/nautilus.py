@@ -1,5 +1,6 @@
 """A nautilus_trader node that buys once, cancels a resting order, and ends when it has heard of everything."""
 
+import os
 import sys
 
 from manual import follow, recipe
@@ -73,4 +74,7 @@ try:
     node.run()
 finally:
     node.dispose()
-sys.exit(f"nautilus_trader heard of no {', '.join(sorted(awaited))}" if awaited else 0)
+if awaited:
+    sys.exit(f"nautilus_trader heard of no {', '.join(sorted(awaited))}")
+# Its Rust threads outlive the node, and can abort the process while the interpreter shuts down.
+os._exit(0)
