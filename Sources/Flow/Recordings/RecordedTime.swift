@@ -15,7 +15,7 @@ package struct RecordedTime {
   package private(set) var nanoseconds: Int64 = 0
   /// Nil if the form of the text allows only one.
   private(set) var order: DateOrder?
-  /// Of a number whose exponent stands for digits that are not written: those that are.
+  /// The written digits of a number such as 1.73578E+15, which may have lost its others.
   private(set) var shortDigits: UInt128?
 
   /// - Returns: nil also for a date that can be read in two ways.

@@ -137,7 +137,7 @@ package struct RecordingReader {
     if columns.prices.count == 1 { foldTrades() }
   }
 
-  /// Of five trades in one second, one is not the first, last, highest or lowest. Only its volume is kept.
+  /// A second needs only its first, last, highest and lowest trade. A fifth one just adds its volume.
   private mutating func foldTrades() {
     guard points.count >= 5 else { return }
     let five = points.count - 5..<points.count

@@ -9,7 +9,7 @@ import RialtoClient
 struct PathTraders: Sendable {
   static let maker = AccountID(100)
   static let taker = AccountID(200)
-  /// Of each asset, for each of them. No jump of the price and no order of a user may exhaust it.
+  /// Both hold this much of each asset, so that neither a jump of the price nor a large order exhausts them.
   static let stock = Amount(whole: 1_000_000_000_000_000_000)
   private static let roundMilliseconds = 250
   /// How long they wait for a node before they try the next.
