@@ -133,7 +133,7 @@ extension PublicKey: ByteCodable {
 }
 
 extension Signature: ByteCodable {
-  public func write(to writer: inout ByteWriter) { writer.write(bytes) }
+  public func write(to writer: inout ByteWriter) { withBytes { writer.write($0) } }
   public init(from reader: inout ByteReader) throws(CodecError) { self = try reader.readSignature() }
 }
 

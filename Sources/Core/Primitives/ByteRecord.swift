@@ -13,10 +13,12 @@ public protocol ByteRecord: ByteCodable {
 
 extension ByteRecord {
   @inlinable public func write(to writer: inout ByteWriter) {
-    var coder = FieldCoder(source: self, reader: ByteReader(UnsafeRawBufferPointer(start: nil, count: 0)))
-    swap(&coder.writer, &writer)
-    guard (try? Self(coding: &coder)) != nil else { preconditionFailure("only reading can fail") }
-    swap(&coder.writer, &writer)
+    withUnsafePointer(to: self) { source in
+      var coder = FieldCoder(source: source, reader: ByteReader(UnsafeRawBufferPointer(start: nil, count: 0)))
+      swap(&coder.writer, &writer)
+      guard (try? Self(coding: &coder)) != nil else { preconditionFailure("only reading can fail") }
+      swap(&coder.writer, &writer)
+    }
   }
 
   @inlinable public init(from reader: inout ByteReader) throws(CodecError) {
@@ -31,12 +33,12 @@ extension ByteRecord {
 /// Every method returns the field's value: when writing, the one that it has just written. Later fields can therefore
 /// depend on earlier ones in both directions. Limits and requirements apply only to reading.
 public struct FieldCoder<Record> {
-  /// The record to write; nil when reading.
-  @usableFromInline let source: Record?
+  /// The record to write; nil when reading. A value would be copied for each field.
+  @usableFromInline let source: UnsafePointer<Record>?
   @usableFromInline var writer = ByteWriter()
   @usableFromInline package var reader: ByteReader
 
-  @inlinable init(source: Record?, reader: ByteReader) {
+  @inlinable init(source: UnsafePointer<Record>?, reader: ByteReader) {
     self.source = source
     self.reader = reader
   }
@@ -55,7 +57,7 @@ public struct FieldCoder<Record> {
     _ get: (Record) -> Value?, if isPresent: Bool
   ) throws(CodecError) -> Value? {
     guard let source else { return isPresent ? try Value(from: &reader) : nil }
-    let value = get(source)
+    let value = get(source.pointee)
     value?.write(to: &writer)
     return value
   }
@@ -104,7 +106,7 @@ public struct FieldCoder<Record> {
     _ get: (Record) -> Value, using put: (inout ByteWriter, Value) -> Void
   ) -> Value {
     guard let source else { preconditionFailure("the coder is reading") }
-    let value = get(source)
+    let value = get(source.pointee)
     put(&writer, value)
     return value
   }

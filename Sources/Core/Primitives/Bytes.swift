@@ -41,12 +41,12 @@ public struct ByteWriter: Sendable {
   @inlinable public var count: Int { bytes.count }
 
   @inlinable public mutating func write(_ byte: UInt8) { bytes.append(byte) }
-  @inlinable public mutating func write(_ more: [UInt8]) { bytes.append(contentsOf: more) }
-  @inlinable public mutating func write(_ more: UnsafeRawBufferPointer) { bytes.append(contentsOf: more) }
+  @inlinable public mutating func write(_ more: [UInt8]) { more.withUnsafeBytes { write($0) } }
+  @inlinable public mutating func write(_ more: UnsafeRawBufferPointer) { write(atMost: more.count) { $0.write(more) } }
 
   /// Fixed-width little-endian integer.
   @inlinable public mutating func writeFixed<T: FixedWidthInteger>(_ value: T) {
-    withUnsafeBytes(of: value.littleEndian) { bytes.append(contentsOf: $0) }
+    write(atMost: T.bitWidth / 8) { $0.writeFixed(value) }
   }
 
   /// Appends what `body` puts down, all at once: an array is asked for room once, not for each byte.
@@ -71,13 +71,7 @@ public struct ByteWriter: Sendable {
     writeVarint(UInt64(bitPattern: (value << 1) ^ (value >> 63)))
   }
 
-  @inlinable public mutating func write(_ hash: Hash256) {
-    // Big-endian words: the hash's own byte order.
-    writeFixed(hash.word0.byteSwapped)
-    writeFixed(hash.word1.byteSwapped)
-    writeFixed(hash.word2.byteSwapped)
-    writeFixed(hash.word3.byteSwapped)
-  }
+  @inlinable public mutating func write(_ hash: Hash256) { write(atMost: 32) { $0.write(hash) } }
 
   /// A length (varint), then the bytes.
   @inlinable public mutating func writePrefixed(_ more: [UInt8]) {
@@ -99,6 +93,21 @@ public struct ByteCursor {
     precondition(used < room.count, "the cursor is out of room")
     room[used] = byte
     used &+= 1
+  }
+
+  @inlinable package mutating func write(_ bytes: UnsafeRawBufferPointer) {
+    precondition(bytes.count <= room.count &- used, "the cursor is out of room")
+    guard let start = room.baseAddress, let source = bytes.baseAddress else { return }
+    UnsafeMutableRawPointer(start + used).copyMemory(from: source, byteCount: bytes.count)
+    used &+= bytes.count
+  }
+
+  @inlinable package mutating func write(_ hash: Hash256) {
+    // Big-endian words: the hash's own byte order.
+    writeFixed(hash.word0.byteSwapped)
+    writeFixed(hash.word1.byteSwapped)
+    writeFixed(hash.word2.byteSwapped)
+    writeFixed(hash.word3.byteSwapped)
   }
 
   @inline(__always) @inlinable public mutating func writeFixed<T: FixedWidthInteger>(_ value: T) {
@@ -190,22 +199,19 @@ public struct ByteReader {
   }
 
   @usableFromInline mutating func readLongVarint(_ field: StaticName) throws(CodecError) -> UInt64 {
-    var value: UInt64 = 0
-    var shift: UInt64 = 0
-    while true {
-      guard position < base.count else { throw .truncated(field: field) }
-      let byte = base[position]
-      position += 1
-      let bits = UInt64(byte & 0x7f)
-      if shift == 63 && bits > 1 { throw .invalid(field: field) }
-      value |= bits << shift
-      if byte & 0x80 == 0 {
-        if byte == 0 && shift > 0 { throw .invalid(field: field) }
-        return value
-      }
-      shift += 7
-      if shift > 63 { throw .invalid(field: field) }
+    var (value, next): (UInt64, Int) = (0, position)
+    defer { position = next }
+    for place in 0..<10 {
+      guard next < base.count else { throw .truncated(field: field) }
+      let byte = base[next]
+      next &+= 1
+      value |= UInt64(byte & 0x7f) &<< UInt64(truncatingIfNeeded: 7 &* place)
+      guard byte < 0x80 else { continue }
+      // The tenth byte has room for one bit.
+      if byte == 0 && place > 0 || byte > 1 && place == 9 { throw .invalid(field: field) }
+      return value
     }
+    throw .invalid(field: field)
   }
 
   @inlinable public mutating func readSigned(_ field: StaticName) throws(CodecError) -> Int64 {

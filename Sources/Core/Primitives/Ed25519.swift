@@ -3,12 +3,31 @@ import CSodium
 /// A 64-byte Ed25519 signature.
 public struct Signature: Hashable, Sendable {
   public static let byteCount = 64
-  public let bytes: [UInt8]
+  /// Held in words, so that a signature needs no allocation.
+  private let first, second: Hash256
 
   /// - Returns: nil unless `bytes` has 64 bytes.
   public init?(bytes: [UInt8]) {
-    guard bytes.count == Self.byteCount else { return nil }
-    self.bytes = bytes
+    guard let signature = bytes.withUnsafeBytes(Signature.init(raw:)) else { return nil }
+    self = signature
+  }
+
+  @usableFromInline package init?(raw: UnsafeRawBufferPointer) {
+    guard raw.count == Self.byteCount else { return nil }
+    first = Hash256(bytes: UnsafeRawBufferPointer(rebasing: raw[..<Hash256.byteCount]))
+    second = Hash256(bytes: UnsafeRawBufferPointer(rebasing: raw[Hash256.byteCount...]))
+  }
+
+  public var bytes: [UInt8] { withBytes { Array($0) } }
+
+  /// As `bytes`, for use within `body`. It allocates nothing.
+  package func withBytes<Value>(_ body: (UnsafeRawBufferPointer) -> Value) -> Value {
+    withUnsafeTemporaryAllocation(of: UInt8.self, capacity: Self.byteCount) { room in
+      var cursor = ByteCursor(room)
+      cursor.write(first)
+      cursor.write(second)
+      return body(UnsafeRawBufferPointer(room))
+    }
   }
 }
 
@@ -66,13 +85,17 @@ public final class Ed25519: Signatures {
   }
 
   public func sign(_ message: [UInt8]) -> Signature {
-    var out = [UInt8](repeating: 0, count: Signature.byteCount)
-    let code = crypto_sign_detached(&out, nil, message, UInt64(message.count), secretKey)
-    precondition(code == 0, "Ed25519 could not sign")
-    return Signature(bytes: out)!
+    withUnsafeTemporaryAllocation(of: UInt8.self, capacity: Signature.byteCount) { out in
+      let code = crypto_sign_detached(out.baseAddress!, nil, message, UInt64(message.count), secretKey)
+      precondition(code == 0, "Ed25519 could not sign")
+      return Signature(raw: UnsafeRawBufferPointer(out))!
+    }
   }
 
   public func isValid(_ signature: Signature, of message: [UInt8], by key: PublicKey) -> Bool {
-    crypto_sign_verify_detached(signature.bytes, message, UInt64(message.count), key.bytes) == 0
+    signature.withBytes { raw in
+      let start = raw.baseAddress!.assumingMemoryBound(to: UInt8.self)
+      return crypto_sign_verify_detached(start, message, UInt64(message.count), key.bytes) == 0
+    }
   }
 }

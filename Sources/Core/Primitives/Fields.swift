@@ -14,16 +14,10 @@ extension ByteWriter {
   @inlinable package mutating func write(_ origin: OriginIndex) { writeVarint(UInt64(origin.value)) }
 
   /// Origin, then sequence.
-  @inlinable package mutating func write(_ dot: Dot) {
-    write(dot.origin)
-    writeVarint(dot.sequence)
-  }
+  @inlinable package mutating func write(_ dot: Dot) { write(atMost: ByteCursor.dotBytesMax) { $0.write(dot) } }
 
   /// The low 64 bits, then the high ones.
-  @inlinable package mutating func writeQuantity(_ lots: UInt128) {
-    writeVarint(UInt64(truncatingIfNeeded: lots))
-    writeVarint(UInt64(truncatingIfNeeded: lots >> 64))
-  }
+  @inlinable package mutating func writeQuantity(_ lots: UInt128) { write(atMost: 20) { $0.writeQuantity(lots) } }
 
   /// A length (varint), then the text's UTF-8.
   public mutating func writeText(_ text: String) { writePrefixed(Array(text.utf8)) }
@@ -42,6 +36,26 @@ extension ByteWriter {
   ) {
     self.write(value != nil)
     if let value { write(&self, value) }
+  }
+}
+
+/// The same forms.
+extension ByteCursor {
+  @inlinable package static var dotBytesMax: Int { 15 }
+
+  @inlinable package mutating func write(_ dot: Dot) {
+    writeVarint(UInt64(dot.origin.value))
+    writeVarint(dot.sequence)
+  }
+
+  @inlinable package mutating func writePrefixed(_ bytes: UnsafeRawBufferPointer) {
+    writeVarint(UInt64(bytes.count))
+    write(bytes)
+  }
+
+  @inlinable package mutating func writeQuantity(_ lots: UInt128) {
+    writeVarint(UInt64(truncatingIfNeeded: lots))
+    writeVarint(UInt64(truncatingIfNeeded: lots >> 64))
   }
 }
 
@@ -109,7 +123,7 @@ extension ByteReader {
   }
 
   @inlinable package mutating func readSignature(_ field: StaticName = "signature") throws(CodecError) -> Signature {
-    guard let signature = Signature(bytes: try readBytes(Signature.byteCount, field)) else {
+    guard let signature = Signature(raw: try readRaw(Signature.byteCount, field)) else {
       throw .invalid(field: field)
     }
     return signature

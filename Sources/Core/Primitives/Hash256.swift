@@ -34,8 +34,11 @@ public struct Hash256: Hashable, Comparable, Sendable, CustomStringConvertible {
   }
 
   /// The 32 bytes, first byte first.
-  public var bytes: [UInt8] {
-    withUnsafeBytes(of: (word0.bigEndian, word1.bigEndian, word2.bigEndian, word3.bigEndian)) { Array($0) }
+  public var bytes: [UInt8] { withBytes { Array($0) } }
+
+  /// As `bytes`, for use within `body`. It allocates nothing.
+  @inlinable package func withBytes<Value>(_ body: (UnsafeRawBufferPointer) -> Value) -> Value {
+    withUnsafeBytes(of: (word0.bigEndian, word1.bigEndian, word2.bigEndian, word3.bigEndian), body)
   }
 
   /// 64 lowercase hexadecimal digits.
