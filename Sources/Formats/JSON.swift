@@ -154,17 +154,25 @@ package struct JSON: Hashable, Sendable {
     element(JSON(Array(quoted.text.printable.utf8)))
   }
 
+  /// As a `String` that is decoded from these bytes.
+  package mutating func string(_ name: StaticString?, utf8 bytes: UnsafeRawBufferPointer) {
+    guard bytes.allSatisfy({ $0 < 0x80 }) else { return string(name, String(decoding: bytes, as: UTF8.self)) }
+    string(name, valid: bytes.assumingMemoryBound(to: UInt8.self), escapesControls: true)
+  }
+
   private mutating func string(_ name: StaticString?, _ value: String, escapesControls: Bool = true) {
     var value = value
-    value.withUTF8 { bytes in
-      guard bytes.allSatisfy({ $0 >= 0x20 && $0 != UInt8(ascii: "\"") && $0 != UInt8(ascii: "\\") }) else {
-        return escape(name, bytes, escapesControls: escapesControls)
-      }
-      write(name, bytesMax: bytes.count + 2) { cursor in
-        cursor.write(byte: UInt8(ascii: "\""))
-        cursor.write(bytes: bytes)
-        cursor.write(byte: UInt8(ascii: "\""))
-      }
+    value.withUTF8 { string(name, valid: $0, escapesControls: escapesControls) }
+  }
+
+  private mutating func string(_ name: StaticString?, valid bytes: UnsafeBufferPointer<UInt8>, escapesControls: Bool) {
+    guard bytes.allSatisfy({ $0 >= 0x20 && $0 != UInt8(ascii: "\"") && $0 != UInt8(ascii: "\\") }) else {
+      return escape(name, bytes, escapesControls: escapesControls)
+    }
+    write(name, bytesMax: bytes.count + 2) { cursor in
+      cursor.write(byte: UInt8(ascii: "\""))
+      cursor.write(bytes: bytes)
+      cursor.write(byte: UInt8(ascii: "\""))
     }
   }
 

@@ -65,7 +65,7 @@ public struct SealedBatch: Hashable, Sendable, ByteCodable {
 
   public func write(to writer: inout ByteWriter) {
     writer.writeVarint(view)
-    writer.write(signature.bytes)
+    signature.write(to: &writer)
     writer.writePrefixed(bytes)
   }
 

@@ -20,7 +20,7 @@ public struct BatchBuilder: Sendable {
   public let origin: OriginIndex
   public let firstSequence: UInt64
   public private(set) var entries = EntryList()
-  private var body = ByteWriter(reserving: 4096)
+  private var body = ByteWriter()
   private var prefix: [UInt8] = []
   private var protection = ProtectionPrefix()
   private var context = PayloadContext()
@@ -40,7 +40,16 @@ public struct BatchBuilder: Sendable {
   public var isEmpty: Bool { entries.isEmpty }
   public var nextSequence: UInt64 { firstSequence + UInt64(entries.count) }
 
-  public mutating func reserve(_ count: Int) { entries.reserve(min(count, Limits.batchEntriesMax)) }
+  /// Begins the batch that follows this one, in the same memory.
+  package mutating func beginNext() {
+    var bytes = exchange(&body.bytes, with: [])
+    bytes.removeAll(keepingCapacity: true)
+    self = BatchBuilder(origin: origin, firstSequence: nextSequence)
+    body.bytes = bytes
+  }
+
+  /// Makes room for so many entries, and for a few attestations.
+  public mutating func reserve(_ count: Int) { entries.reserve(min(count + 2, Limits.batchEntriesMax)) }
 
   /// Whether it has room for `count` more entries in the second of this stamp.
   public func canTake(stamp: Stamp, count: Int = 1) -> Bool {

@@ -74,7 +74,8 @@ public struct LogScrubber: Sendable {
       var cursor = Cursor(head: begin, place: begin.sequence)
       if let saved = self.cursor, saved.place >= begin.sequence { cursor = saved }
       if places.isEmpty {
-        places = try source.places(of: origin, after: cursor.place, max: Self.placesMax).reversed()
+        places = try source.places(of: origin, after: cursor.place, max: Self.placesMax)
+        places.reverse()
       }
       guard let place = places.last, place.firstSequence <= last.sequence else {
         if let hole = try hole(in: cursor, of: origin, before: last, source, begin, isSigned) { holes.append(hole) }

@@ -74,3 +74,12 @@ public struct VersionVector: Hashable, Sendable, ByteCodable {
     self.init(sequences)
   }
 }
+
+extension VersionVector {
+  /// - Returns: whether the origin's sequence was lower.
+  @discardableResult package mutating func raise(_ origin: OriginIndex, to sequence: UInt64) -> Bool {
+    guard self[origin] < sequence else { return false }
+    self[origin] = sequence
+    return true
+  }
+}

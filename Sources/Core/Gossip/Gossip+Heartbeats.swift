@@ -94,9 +94,9 @@ extension Gossip {
       peers[index].told = VersionVector()
     }
     var acks: [Ack] = []
-    for (place, head) in own.durable where head.sequence > peers[index].told[place] {
+    for (place, head) in own.durable where peers[index].told.raise(place, to: head.sequence) {
+      if acks.isEmpty { acks.reserveCapacity(own.durable.count) }
       acks.append(Ack(origin: place, head: head))
-      peers[index].told[place] = head.sequence
     }
     return acks
   }

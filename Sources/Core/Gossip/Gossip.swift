@@ -60,6 +60,8 @@ public struct Gossip: Sendable {
   /// Whether some peer needed direct heartbeats when they were last due.
   var hasDirectPeer = true
   private var nextRoundMicroseconds: UInt64 = 0
+  /// Never set. See `MatchingEngine.passedByAddress`.
+  private let passedByAddress: (any Sendable)? = nil
 
   package init(
     me: OriginIndex?, view: View, origins: Int, configuration: GossipConfiguration, seed: UInt64, seam: Seam = Seam()
@@ -119,20 +121,28 @@ public struct Gossip: Sendable {
     peers.indices.filter { peers[$0].isConnected }.map { PeerIndex(UInt32($0)) }
   }
 
+  package var isAlone: Bool { !peers.contains(where: \.isConnected) }
+
   public var connectedMembers: Int { peers.indices.count { peers[$0].isConnected && peers[$0].isMember } }
 
   /// The newest time since which a majority of the members, this node included, has sent heartbeats in this view.
   /// - Returns: nil if too few are linked, or if a peer is in a later view.
   package func majorityHeardMicroseconds(now: UInt64) -> UInt64? {
-    var times = me == nil ? [] : [now]
-    for index in peers.indices where peers[index].isConnected {
-      guard let heard = peers[index].heardView, heard >= view.number else { continue }
-      if heard > view.number { return nil }
-      if let speaker = peers[index].speaker, view.contains(speaker) { times.append(peers[index].heardMicroseconds) }
+    withUnsafeTemporaryAllocation(of: UInt64.self, capacity: peers.count + 1) { room in
+      var count = 0
+      func add(_ time: UInt64) { (room[count], count) = (time, count + 1) }
+      if me != nil { add(now) }
+      for index in peers.indices where peers[index].isConnected {
+        guard let heard = peers[index].heardView, heard >= view.number else { continue }
+        if heard > view.number { return nil }
+        if let speaker = peers[index].speaker, view.contains(speaker) { add(peers[index].heardMicroseconds) }
+      }
+      guard count >= view.majority else { return nil }
+      var times = UnsafeMutableBufferPointer(rebasing: room[..<count])
+      times.sort(by: >)
+      let time = times[view.majority - 1]
+      return time - min(time, collecting == nil ? 0 : Self.heardMicroseconds)
     }
-    times.sort(by: >)
-    let age = collecting == nil ? 0 : Self.heardMicroseconds
-    return times.dropFirst(view.majority - 1).first.map { $0 - min($0, age) }
   }
 
   public func isConnected(_ peer: PeerIndex) -> Bool { peer.int < peers.count && peers[peer.int].isConnected }
@@ -176,7 +186,7 @@ public struct Gossip: Sendable {
   public mutating func offer(_ batch: Batch, from source: PeerIndex?, _ actions: inout [GossipAction]) {
     repairs.learn(batch.origin, exists: batch.lastSequence)
     if let source {
-      peers[source.int].sent[batch.origin] = max(peers[source.int].sent[batch.origin], batch.lastSequence)
+      peers[source.int].sent.raise(batch.origin, to: batch.lastSequence)
     }
     let message = PeerMessage.batch(batch.sealed)
     if authorReachesAll {
@@ -226,9 +236,7 @@ public struct Gossip: Sendable {
       repairs.learn(origin, exists: beat.head.sequence)
     }
     for ack in heartbeat.acks where ack.origin.int < origins {
-      if ack.head.sequence > peers[peer.int].acked[ack.origin] {
-        peers[peer.int].acked[ack.origin] = ack.head.sequence
-      }
+      peers[peer.int].acked.raise(ack.origin, to: ack.head.sequence)
       if let origin, counts { frontier.receive(ack, from: origin, held: held(ack.origin)) }
       repairs.learn(ack.origin, exists: ack.head.sequence)
     }
@@ -255,7 +263,7 @@ public struct Gossip: Sendable {
   public mutating func offered(_ heads: [LogRange], by peer: PeerIndex) {
     guard isConnected(peer) else { return }
     for head in heads where head.origin.int < origins {
-      peers[peer.int].sent[head.origin] = max(peers[peer.int].sent[head.origin], head.through)
+      peers[peer.int].sent.raise(head.origin, to: head.through)
       repairs.learn(head.origin, exists: head.through, offered: true)
     }
   }
@@ -263,7 +271,7 @@ public struct Gossip: Sendable {
   public mutating func receiveVector(_ vector: VersionVector, from peer: PeerIndex) {
     repairs.vectorCame(from: peer)
     for end in vector.ends where end.origin.int < origins {
-      peers[peer.int].sent[end.origin] = max(peers[peer.int].sent[end.origin], end.sequence)
+      peers[peer.int].sent.raise(end.origin, to: end.sequence)
       repairs.learn(end.origin, exists: end.sequence)
     }
   }
@@ -326,7 +334,7 @@ public struct Gossip: Sendable {
   private static func ofThoseHeard(
     _ places: [Int], _ table: [PeerState], nowMicroseconds now: UInt64
   ) -> [PeerIndex] {
-    let heard = places.filter { now < table[$0].heardMicroseconds + Relay.silenceMicroseconds }
+    let heard = places.filter { table[$0].isHeard(at: now) }
     return (heard.isEmpty ? places : heard).map { PeerIndex(UInt32($0)) }
   }
 
@@ -336,9 +344,19 @@ public struct Gossip: Sendable {
     forgetOldLoss(nowMicroseconds: now)
     guard isUrgent || now >= nextRoundMicroseconds else { return nil }
     nextRoundMicroseconds = now + configuration.roundMicroseconds / (repairs.isLossy ? Repairs.roundsWhileLossy : 1)
-    let connected = Self.ofThoseHeard(peers.indices.filter { peers[$0].isConnected }, peers, nowMicroseconds: now)
-    guard !connected.isEmpty else { return nil }
-    let peer = connected[Int(generator.below(UInt64(connected.count)))]
+    // As `ofThoseHeard`, without its arrays.
+    let isAnyHeard = peers.indices.contains { peers[$0].isConnected && peers[$0].isHeard(at: now) }
+    func isCandidate(_ index: Int) -> Bool {
+      peers[index].isConnected && (!isAnyHeard || peers[index].isHeard(at: now))
+    }
+    let count = peers.indices.count(where: isCandidate)
+    guard count > 0 else { return nil }
+    var (index, left) = (-1, Int(generator.below(UInt64(count))) + 1)
+    while left > 0 {
+      index += 1
+      if isCandidate(index) { left -= 1 }
+    }
+    let peer = PeerIndex(UInt32(index))
     repairs.sendsDigest(to: peer, nowMicroseconds: now)
     return peer
   }

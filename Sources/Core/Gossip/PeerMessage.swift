@@ -51,14 +51,14 @@ public enum PeerMessage: Equatable, Sendable {
   case graft([OriginIndex])
   /// "Our link leaves the mesh."
   case release
-  case detector(DetectorMessage)
-  case view(SignedViewMessage)
-  case word(SignedHeartbeat)
+  indirect case detector(DetectorMessage)
+  indirect case view(SignedViewMessage)
+  indirect case word(SignedHeartbeat)
   indirect case snapshot(SnapshotMessage)
   /// "This author has signed two logs."
   indirect case proof(Equivocation)
   /// "This will be the head of my log once the next batch is on disk."
-  case head(SignedHead)
+  indirect case head(SignedHead)
   /// "My program knows these rules; what have I acked?" The first message of a link.
   case version(Rules)
   indirect case recall(Recall)
@@ -122,6 +122,11 @@ public enum PeerMessage: Equatable, Sendable {
   /// Everything after the frame type.
   public var body: [UInt8] {
     var writer = ByteWriter(reserving: 128)
+    writeBody(to: &writer)
+    return writer.bytes
+  }
+
+  package func writeBody(to writer: inout ByteWriter) {
     switch self {
     case .batch(let batch): batch.write(to: &writer)
     case .heartbeat(let heartbeat): heartbeat.write(to: &writer)
@@ -133,10 +138,10 @@ public enum PeerMessage: Equatable, Sendable {
     case .served(let origin, let through): writer.writeFields(origin, through)
     case .prune(let origins), .graft(let origins): origins.write(to: &writer)
     case .release: break
-    case .detector(let message): return message.body
-    case .view(let message): return message.body
+    case .detector(let message): writer.write(message.body)
+    case .view(let message): writer.write(message.body)
     case .word(let word): word.write(to: &writer)
-    case .snapshot(let message): return message.body
+    case .snapshot(let message): writer.write(message.body)
     case .proof(let proof): proof.write(to: &writer)
     case .head(let head): head.write(to: &writer)
     case .version(let rules): Self.write(version: rules, to: &writer)
@@ -147,7 +152,6 @@ public enum PeerMessage: Equatable, Sendable {
     case .logs(let logs): logs.write(to: &writer)
     case .archive(let message): message.write(to: &writer)
     }
-    return writer.bytes
   }
 
   /// - Throws: `CodecError`; `.unknown` for a frame type of a later version.

@@ -86,5 +86,7 @@ struct PeerState: Sendable {
     acked[origin] >= sequence || sent[origin] >= sequence
   }
 
+  func isHeard(at now: UInt64) -> Bool { now < heardMicroseconds + Relay.silenceMicroseconds }
+
   func reach(_ origin: OriginIndex) -> UInt64 { max(acked[origin], sent[origin]) }
 }

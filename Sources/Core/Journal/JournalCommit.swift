@@ -37,7 +37,7 @@ package struct JournalCommit: Equatable, Sendable {
       writer.writeFixed(row.firstStamp.value)
       writer.writeFixed(row.lastStamp.value)
       writer.write(hash)
-      writer.write(signature.bytes)
+      signature.write(to: &writer)
       writer.writePrefixed(row.bytes)
     }
     writer.writeVarint(UInt64(ends.count))
@@ -66,7 +66,7 @@ package struct JournalCommit: Equatable, Sendable {
           firstStamp: Stamp(try reader.readFixed("first stamp", as: UInt64.self)),
           lastStamp: Stamp(try reader.readFixed("last stamp", as: UInt64.self)), view: view,
           hash: try reader.readHash("hash"),
-          signature: Signature(bytes: try reader.readBytes(Signature.byteCount, "signature")),
+          signature: try reader.readSignature(),
           bytes: try reader.readPrefixed("batch", max: reader.remaining)))
     }
     for _ in 0..<(try reader.readVarint("ends", max: UInt64(reader.remaining))) {

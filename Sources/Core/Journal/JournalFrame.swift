@@ -27,9 +27,8 @@ package enum JournalFrame {
     writer.writeFixed(number)
     writer.writeFixed(UInt32(0))
     commit.write(to: &writer)
-    var length = ByteWriter(reserving: 4)
-    length.writeFixed(UInt32(writer.bytes.count - headerBytes))
-    writer.bytes.replaceSubrange(headerBytes - 4..<headerBytes, with: length.bytes)
+    let length = UInt32(writer.count - headerBytes).littleEndian
+    writer.bytes.withUnsafeMutableBytes { $0.storeBytes(of: length, toByteOffset: headerBytes - 4, as: UInt32.self) }
     writer.writeFixed(sha.hash(writer.bytes).word0)
     return writer.bytes
   }

@@ -91,7 +91,7 @@ package final class PresentState {
     fileprivate let onStep: (borrowing Change.Step) -> Void
     /// Changes from here on are of the entry at hand.
     fileprivate var entryStart = 0
-    /// By account, the place of its last change that was not the first of an entry.
+    /// By account, the place of its last change that was not among the first `changesSearched` of an entry.
     fileprivate var places: [AccountID: Int] = [:]
     /// How many more changes and steps may be told before only followed accounts are.
     fileprivate var room = 0
@@ -154,6 +154,7 @@ package final class PresentState {
   private static var lookaheadWords: Int { 128 }
   private static var longRunWords: Int { 131_072 }
   private static var entriesPerTrim: Int { 128 }
+  private static var changesSearched: Int { 8 }
 
   /// An item is large, and is read where it lies.
   private typealias Item = UnsafePointer<AppliedRun.Item>
@@ -285,6 +286,7 @@ package final class PresentState {
   private func take(_ fill: Fill, _ event: EngineEvent, _ cause: OrderState.Cause, _ news: inout News) {
     fills += 1
     let stored = StoredFill(fill, number: fills, stamp: cause.stamp)
+    if news.fills.isEmpty { news.fills.reserveCapacity(4) }
     news.fills.append(stored)
     // Only tables that have lost rows give a present without an order that trades.
     guard let maker = orders.slot(of: fill.maker), let taker = orders.slot(of: fill.taker) else { return distrust() }
@@ -321,12 +323,16 @@ package final class PresentState {
   /// - Returns: the place of the account's change by the entry at hand, which is added if it is not there.
   private func change(of account: AccountID, by cause: OrderState.Cause, _ news: inout News) -> Int {
     if news.changes.count > news.entryStart {
-      // Most entries concern only their author, who comes first.
-      if news.changes[news.entryStart].account == account { return news.entryStart }
-      if let known = news.places[account], known >= news.entryStart { return known }
-      news.places[account] = news.changes.count
+      // Most entries concern only their author and a few makers.
+      let first = (news.entryStart..<news.changes.count).prefix(Self.changesSearched)
+      if let known = first.first(where: { news.changes[$0].account == account }) { return known }
+      if first.count == Self.changesSearched {
+        if let known = news.places[account], known >= news.entryStart { return known }
+        news.places[account] = news.changes.count
+      }
     }
     news.room -= 1
+    if news.changes.isEmpty { news.changes.reserveCapacity(Self.changesSearched) }
     news.changes.append(Change(account: account, entry: name(of: cause.entry), stamp: cause.stamp, number: entries))
     return news.changes.count - 1
   }
@@ -375,7 +381,7 @@ package final class PresentState {
     orders.owners[owner].lastFill = TradeMark(trade.fill)
     guard orders.owners[owner].isFollowed else { return }
     let account = orders.owners[owner].account
-    followedFills[account]?.add(trade, keeping: bounds.ofFollowedNow)
+    followedFills[account, default: RecentFills()].add(trade, keeping: bounds.ofFollowedNow)
   }
 
   // MARK: Following

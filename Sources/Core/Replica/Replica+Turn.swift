@@ -100,7 +100,7 @@ extension Replica {
   /// Own batches leave this node at once if its term allows that, else once their commit is durable.
   private mutating func storeOwnBatches() {
     let sealed = own.takeSealed()
-    var actions: [GossipAction] = []
+    var actions = spareActions.take()
     for batch in sealed {
       append(batch)
       arrivals.note(batch, from: nil, clock.ownMilliseconds)
@@ -108,25 +108,26 @@ extension Replica {
       gossip.offer(batch, from: nil, &actions)
       if equivocations.equivocatesNext { equivocate(with: batch, &actions) }
     }
-    emit(actions, after: maySendAhead(sealed) ? 0 : commits.next)
+    emit(&actions, after: maySendAhead(sealed) ? 0 : commits.next)
   }
 
   /// Checks, stores and passes on what came in, and asks for what is missing.
   private mutating func takeInBatches() {
-    var actions: [GossipAction] = []
-    let authors = incoming.authors
-    acceptGrowth(&actions)
+    var actions = spareActions.take()
+    var grown = incoming.takeGrown()
+    accept(grown, &actions)
     reveal()
-    promiseEarly(to: authors, &actions)
+    promiseEarly(toAuthorsOf: grown, &actions)
+    incoming.spare.keep(&grown)
     gossip.repair(nowMicroseconds: now.monotonicMicroseconds, held: orderedLog.heldSequence, &actions)
-    emit(actions)
+    emit(&actions)
   }
 
   /// Sends what gossip has held back to send it together; own batches may be among it.
   private mutating func passOnBatches() {
-    var actions: [GossipAction] = []
+    var actions = spareActions.take()
     gossip.flush(nowMicroseconds: now.monotonicMicroseconds, &actions)
-    emit(actions, after: commits.last)
+    emit(&actions, after: commits.last)
   }
 
   // MARK: Progress
@@ -237,7 +238,8 @@ extension Replica {
   }
 
   mutating func committed(_ number: CommitNumber) {
-    let heads = commits.finish(through: number)
+    var heads = commits.finish(through: number)
+    defer { commits.spareHeads.keep(&heads) }
     for (origin, sequence) in heads {
       orderedLog[origin].becameDurable(through: sequence)
       acknowledge(origin)
@@ -295,13 +297,15 @@ extension Replica {
     effects.append(.disconnect(peer, reason: reason))
   }
 
-  mutating func emit(_ actions: [GossipAction], after commit: CommitNumber = 0) {
-    for action in actions {
-      switch action {
+  /// Empties `actions`, and keeps their storage.
+  mutating func emit(_ actions: inout [GossipAction], after commit: CommitNumber = 0) {
+    for place in actions.indices {
+      switch actions[place] {
       case .send(let peer, let message): effects.append(.send(to: peer, message, after: commit))
       case .serve(let peer, let range): effects.append(.serve(to: peer, range))
       case .dial(let address): effects.append(.dial(address))
       }
     }
+    spareActions.keep(&actions)
   }
 }

@@ -60,6 +60,8 @@ public struct Replica: ~Copyable {
   public internal(set) var isTurnDue = false
   /// The effects of the present step, in order; empty between steps.
   var effects: [Effect] = []
+  var spareActions = Spare<GossipAction>()
+  var spareHeads = Spare<(origin: OriginIndex, head: Head)>()
 
   // The largest parts come last: at each use of a field, the compiler counts all that lies before it.
   /// All logs, and the book that they make in their order.

@@ -74,6 +74,9 @@ public enum ViewEffect: Equatable, Sendable {
 /// Source: `docs/internals/views.md`; Lamport, "Paxos Made Simple", 2001; the rules are those that `Tests/Models/Spin`
 /// checks.
 public struct ViewChange: Sendable {
+  /// Never set. See `MatchingEngine.passedByAddress`.
+  private let passedByAddress: (any Sendable)? = nil
+
   public struct Configuration: Sendable {
     public var cluster: Hash256
     public var seed: UInt64
@@ -213,7 +216,7 @@ public struct ViewChange: Sendable {
   /// Whether a later view is decided that this node has not entered.
   public var isBehind: Bool { target != nil || entering != nil }
   public var newestKnown: Decision { target ?? entering?.decision ?? records.view }
-  public var knownView: UInt64 { newestKnown.number }
+  public var knownView: UInt64 { isBehind ? newestKnown.number : records.view.number }
   /// Whether there are members of whom no beat has come yet.
   public var watchesNewcomers: Bool { !newcomers.isEmpty }
 

@@ -14,7 +14,8 @@ extension MatchingEngine {
   /// - Precondition: the order is open, and its links may be followed.
   func areCopiesSound(ofOrder slot: UInt32) -> Bool {
     let order = orders[slot]
-    guard order.level / LevelPages.width < self[ofStops: order.isWaiting].pages.end, book(of: slot) < books.count,
+    guard order.level / LevelPages.width < (order.isWaiting ? stops.pages.end : ladder.pages.end),
+      book(of: slot) < books.count,
       isFoundByAccount(slot), paysFromItsAsset(slot)
     else { return false }
     guard order.terms != noSlot else { return true }

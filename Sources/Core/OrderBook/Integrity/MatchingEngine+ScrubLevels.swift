@@ -10,7 +10,7 @@ extension MatchingEngine {
   /// - Complexity: O(orders) in one go.
   public func scrubLinks(_ cursor: inout ScrubCursor, _ damages: inout [BookDamage]) {
     for isStops in [false, true] {
-      let end = self[ofStops: isStops].pages.end * LevelPages.width
+      let end = read(isStops) { $0.end } * LevelPages.width
       for level in LevelPages.width..<max(LevelPages.width, end) {
         guard marks(level, isStops) & LevelMark.ofBoth(LevelMark.occupied) != 0 else { continue }
         guard let (kind, _) = structureDamage(level, isStops) else { continue }
@@ -29,14 +29,14 @@ extension MatchingEngine {
   mutating func scrubLevels(
     _ cursor: inout ScrubCursor, _ left: inout Int, stops isStops: Bool, _ damages: inout [BookDamage]
   ) -> Bool {
-    let end = Int(self[ofStops: isStops].pages.end) * Int(LevelPages.width)
+    let end = Int(read(isStops) { $0.end }) * Int(LevelPages.width)
     if cursor.place < Int(LevelPages.width) { cursor.place = Int(LevelPages.width) }
     while left > 0, cursor.place < end, damages.count < Scrub.damagesMax {
       let level = UInt32(cursor.place)
       let walk = cursor.walk.take()
       if level % LevelPages.width == 0 {
         left -= 1
-        guard self[ofStops: isStops].pages[page: level / LevelPages.width].isUsed else {
+        guard read(isStops, { $0[page: level / LevelPages.width].isUsed }) else {
           // An order that comes back to a level, by undo, finds what lies here.
           for rest in level..<level + LevelPages.width where !isEmpty(rest, isStops) {
             damages.append(BookDamage(.sum))
@@ -51,18 +51,23 @@ extension MatchingEngine {
     return cursor.place >= end
   }
 
-  private func isEmpty(_ level: UInt32, _ isStops: Bool) -> Bool {
-    let value = self[ofStops: isStops].pages[level]
-    return value.count == 0 && value.head == noSlot && value.total == 0
-      && self[ofStops: isStops].pages.hiddenLots(level) == 0
+  /// As the subscript, which would allocate for every level that is checked.
+  @inline(__always) private func read<Value>(_ isStops: Bool, _ body: (borrowing LevelPages) -> Value) -> Value {
+    isStops ? body(stops.pages) : body(ladder.pages)
   }
 
-  private func marks(_ level: UInt32, _ isStops: Bool) -> UInt32 { self[ofStops: isStops].pages.marks(of: level) }
+  private func isEmpty(_ level: UInt32, _ isStops: Bool) -> Bool {
+    read(isStops) {
+      $0[level].count == 0 && $0[level].head == noSlot && $0[level].total == 0 && $0.hiddenLots(level) == 0
+    }
+  }
+
+  private func marks(_ level: UInt32, _ isStops: Bool) -> UInt32 { read(isStops) { $0.marks(of: level) } }
 
   /// The book and the queue of a level that has orders. The book may not be there.
   private func place(of level: UInt32, _ isStops: Bool) -> (book: UInt32, queue: Queue) {
-    let side: Side = self[ofStops: isStops].pages.isOccupied(level, .buy) ? .buy : .sell
-    return Queue.place(ofRow: self[ofStops: isStops].pages.row(of: level), side, ofStops: isStops)
+    let side: Side = read(isStops) { $0.isOccupied(level, .buy) } ? .buy : .sell
+    return Queue.place(ofRow: read(isStops) { $0.row(of: level) }, side, ofStops: isStops)
   }
 
   /// Describes damage to a level for a report.
@@ -75,7 +80,7 @@ extension MatchingEngine {
     return BookDamage(
       kind, instrument: book < books.count ? books[book].dot : .none,
       side: (isStops || isOccupied) && queue != .held && !queue.isAfterTrigger ? side : nil,
-      priceTicks: queue.isByPrice ? self[ofStops: isStops].pages.price(of: level) : 0, orders: named)
+      priceTicks: queue.isByPrice ? read(isStops) { $0.price(of: level) } : 0, orders: named)
   }
 
   private mutating func scrubLevel(
@@ -93,13 +98,13 @@ extension MatchingEngine {
     var block = UInt32(truncatingIfNeeded: cursor.inner)
     if cursor.inner == 0 {
       left -= 1
-      var walk = begun ?? LevelWalk(countMax: self[ofStops: isStops].pages[level].count)
+      var walk = begun ?? LevelWalk(countMax: read(isStops) { $0[level].count })
       if let (kind, slot) = walkSome(level, isStops, &walk, &left) {
         let named = slot != noSlot && slot < orders.slotsEnd ? [orders[slot].dot] : []
         return damages.append(damage(kind, level, isStops, named))
       }
       guard walk.isDone else { return cursor.walk = walk }
-      block = self[ofStops: isStops].pages.firstBlock(level)
+      block = read(isStops) { $0.firstBlock(level) }
       cursor.generation = hasher.generation
       cursor.steps = 0
     } else if !isBlock(block, of: level, isStops) {
@@ -137,7 +142,7 @@ extension MatchingEngine {
     // If the book was hashed meanwhile, this may be another level. For an endless chain, the level's hash decides.
     let isSame = cursor.generation == hasher.generation
     cursor.inner = 0
-    guard !isDirty, isSame || isPassing, self[ofStops: isStops].pages.row(of: level) != LevelPages.noRow else { return }
+    guard !isDirty, isSame || isPassing, read(isStops, { $0.row(of: level) }) != LevelPages.noRow else { return }
     if !isLevelSound(level, isStops, &left) { damages.append(damage(.level, level, isStops)) }
   }
 
@@ -235,11 +240,11 @@ extension MatchingEngine {
   }
 
   private mutating func isLevelSound(_ level: UInt32, _ isStops: Bool, _ left: inout Int) -> Bool {
-    let ticks = self[ofStops: isStops].pages.price(of: level)
-    let value = self[ofStops: isStops].pages[level]
+    let ticks = read(isStops) { $0.price(of: level) }
+    let value = read(isStops) { $0[level] }
     hasher.putLevel(ticks, orders: value.count, total: value.total)
     var blocks: UInt32 = 0
-    var block = self[ofStops: isStops].pages.firstBlock(level)
+    var block = read(isStops) { $0.firstBlock(level) }
     while block != noSlot, block < hasher.blocks.end, blocks <= value.count {
       hasher.input.put(hasher.blocks[block].hash)
       blocks += 1
@@ -254,23 +259,23 @@ extension MatchingEngine {
   private func keptHash(_ level: UInt32, _ isStops: Bool) -> Hash256? {
     let (book, queue) = place(of: level, isStops)
     guard book < books.count else { return nil }
-    let ticks = self[ofStops: isStops].pages.price(of: level)
+    let ticks = read(isStops) { $0.price(of: level) }
     return hasher.trie.soundLeaf(UInt64(bitPattern: ticks), root: books[book].tries[queue.int].node)
   }
 
   /// The first thing that does not fit in a level's queue, and the order that has it.
   /// - Complexity: O(orders of the level), without a hash.
   func structureDamage(_ level: UInt32, _ isStops: Bool) -> (BookDamage.Kind, UInt32)? {
-    var walk = LevelWalk(countMax: self[ofStops: isStops].pages[level].count)
+    var walk = LevelWalk(countMax: read(isStops) { $0[level].count })
     return structureDamage(level, isStops, &walk, ordersMax: .max)
   }
 
   private func structureDamage(
     _ level: UInt32, _ isStops: Bool, _ walk: inout LevelWalk, ordersMax: Int
   ) -> (BookDamage.Kind, UInt32)? {
-    let value = self[ofStops: isStops].pages[level]
-    let side: Side = self[ofStops: isStops].pages.isOccupied(level, .buy) ? .buy : .sell
-    let ticks = self[ofStops: isStops].pages.price(of: level)
+    let value = read(isStops) { $0[level] }
+    let side: Side = read(isStops) { $0.isOccupied(level, .buy) } ? .buy : .sell
+    let ticks = read(isStops) { $0.price(of: level) }
     let before = walk.count
     var slot = walk.slot == noSlot ? value.head : orders[walk.slot].next
     while slot != noSlot, walk.isExact || walk.count < walk.countMax {
@@ -294,8 +299,8 @@ extension MatchingEngine {
     guard slot != noSlot || walk.slot == value.tail else { return (.links, walk.slot) }
     guard walk.isExact else { return nil }
     guard walk.count == value.count, walk.total == value.total,
-      walk.hidden == self[ofStops: isStops].pages.hiddenLots(level),
-      self[ofStops: isStops].pages.isCounted(level / LevelPages.width)
+      walk.hidden == read(isStops, { $0.hiddenLots(level) }),
+      read(isStops, { $0.isCounted(level / LevelPages.width) })
     else { return (.sum, noSlot) }
     return nil
   }

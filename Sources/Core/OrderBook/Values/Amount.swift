@@ -88,8 +88,7 @@ extension Increment {
 func powerOfTen(_ exponent: Int) -> UInt128 { (0..<exponent).reduce(1) { power, _ in power * 10 } }
 
 func trimmedDecimal(_ count: UInt128, decimals: Int) -> String {
-  var text = Increment.decimal(count, times: 1, decimals: decimals)
-  return text.withUTF8 { digits in
+  Increment.withDecimal(count, times: 1, decimals: decimals) { digits in
     var end = digits.count
     while end > 0, digits[end - 1] == UInt8(ascii: "0") { end -= 1 }
     if end > 0, digits[end - 1] == UInt8(ascii: ".") { end -= 1 }

@@ -31,7 +31,6 @@ extension Instrument: ByteCodable {
 
 extension ByteWriter {
   fileprivate mutating func writePrefixed(text: UnsafeRawBufferPointer) {
-    writeVarint(UInt64(text.count))
-    write(text)
+    write(atMost: 10 + text.count) { $0.writePrefixed(text) }
   }
 }

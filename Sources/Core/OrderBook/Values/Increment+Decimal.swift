@@ -9,6 +9,13 @@ extension Increment {
 
   /// `count × factor / 10^decimals`, with so many decimals: a price times a quantity, for example.
   public static func decimal(_ count: UInt128, times factor: UInt128, decimals: Int) -> String {
+    withDecimal(count, times: factor, decimals: decimals) { String(decoding: $0, as: UTF8.self) }
+  }
+
+  /// As `decimal`, for use within `body`.
+  @inline(__always) static func withDecimal(
+    _ count: UInt128, times factor: UInt128, decimals: Int, _ body: (UnsafeBufferPointer<UInt8>) -> String
+  ) -> String {
     var (high, low) = count.multipliedFullWidth(by: factor)
     // A digit before the point at least, and the point.
     let countMin = decimals == 0 ? 1 : decimals + 2
@@ -41,12 +48,12 @@ extension Increment {
       }
       var digits = text[..<end]
       digits.reverse()
-      return String(decoding: digits, as: UTF8.self)
+      return body(UnsafeBufferPointer(rebasing: digits))
     }
   }
 
   /// `count` increments as a decimal; prices and quantities of orders are never negative.
   public func decimal(_ count: Int64) -> String {
-    (count < 0 ? "-" : "") + decimal(UInt128(count.magnitude))
+    count < 0 ? "-" + decimal(UInt128(count.magnitude)) : decimal(UInt128(count))
   }
 }

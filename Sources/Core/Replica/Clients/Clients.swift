@@ -189,7 +189,7 @@ extension Replica {
     orderedLog.append(batch)
     own.sealed.append(batch)
     notePublished(batch)
-    own.begin(me, after: batch.lastSequence)
+    own.open.beginNext()
     own.openCount = 0
   }
 

@@ -54,6 +54,8 @@ struct MedianClock: Sendable {
 
   /// The members' samples, ascending.
   private var samples: [Sample] = []
+  private var spareClocks = Spare<Int64>()
+  private var spareTimes = Spare<Int64>()
   private var isDirty = false
   private var majoritySinceMicroseconds: UInt64?
   private var updatedMicroseconds: UInt64 = 0
@@ -128,8 +130,15 @@ struct MedianClock: Sendable {
       !view.contains(sample.origin) || now.monotonicMicroseconds >= sample.heardMicroseconds + Self.memoryMicroseconds
     }
     samples.removeAll { $0.origin == me }
-    var clocks = samples.map(\.ahead)
-    var times = samples.map { $0.time.ahead(now) }
+    var (clocks, times) = (spareClocks.take(), spareTimes.take())
+    defer {
+      spareClocks.keep(&clocks)
+      spareTimes.keep(&times)
+    }
+    for sample in samples {
+      clocks.append(sample.ahead)
+      times.append(sample.time.ahead(now))
+    }
     if me != nil {
       let own = Int64(clamping: now.wallMilliseconds) - Int64(now.monotonicMicroseconds / 1_000)
       clocks.append(own)

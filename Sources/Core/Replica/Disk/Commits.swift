@@ -25,6 +25,7 @@ struct Commits: Sendable {
   /// The logs that the next commit cuts. It does so after it has written its batches.
   private(set) var cuts: [OriginIndex] = []
   private var underWay: [UnderWay] = []
+  var spareHeads = Spare<(origin: OriginIndex, sequence: UInt64)>()
   /// No promise above this was ever sent.
   var durableCeiling: Stamp
   var pendingCeiling: Stamp?
@@ -61,8 +62,8 @@ struct Commits: Sendable {
   }
 
   mutating func start() -> CommitNumber {
-    underWay.append(UnderWay(number: next, heads: heads, ceiling: pendingCeiling, isClosing: isClosing))
-    heads.removeAll(keepingCapacity: true)
+    let ends = exchange(&heads, with: spareHeads.take())
+    underWay.append(UnderWay(number: next, heads: ends, ceiling: pendingCeiling, isClosing: isClosing))
     cuts.removeAll(keepingCapacity: true)
     pendingCeiling = nil
     isDue = false
@@ -107,6 +108,8 @@ public struct CommitGate: Sendable {
   /// The newest commit that is durable.
   public private(set) var committed: CommitNumber = 0
   private var waiting: [Effect] = []
+  /// For the array that `open` has returned.
+  package var spare = Spare<Effect>()
   /// Beyond this many effects, messages that would have to wait are lost. Peers repair that as after a broken link.
   static let waitingMax = 65_536
 
@@ -135,7 +138,7 @@ public struct CommitGate: Sendable {
   public mutating func open(through commit: CommitNumber) -> [Effect] {
     precondition(commit > committed, "commits become durable in order, each once")
     committed = commit
-    var ready = exchange(&waiting, with: [])
+    var ready = exchange(&waiting, with: spare.take())
     // Nearly always nothing waits for a later one.
     guard ready.contains(where: mustWait) else { return ready }
     waiting = ready.filter(mustWait)

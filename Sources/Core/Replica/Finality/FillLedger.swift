@@ -186,7 +186,7 @@ package struct FillLedger: Sendable {
 
   private mutating func unlistEmptyHomes() {
     for home in waitingHomes where homes[home.int].derived.isEmpty { homes[home.int].isListed = false }
-    waitingHomes = waitingHomes.filter { homes[$0.int].isListed }
+    waitingHomes.removeAll { [homes] in !homes[$0.int].isListed }
   }
 
   /// A fill is final.

@@ -34,8 +34,12 @@ extension Replica {
     var progress = OwnProgress(clock: clock.reading)
     (progress.needed, progress.awaited, progress.isIdle) = (needed, awaitedEverywhere, isIdle)
     progress.knowsTime = clock.median.isSet
-    if !isSilent { (progress.beat, progress.durable) = (own.lastBeat, view.writers.map { ($0, orderedLog[$0].acked) }) }
-    var actions: [GossipAction] = []
+    if !isSilent {
+      (progress.beat, progress.durable) = (own.lastBeat, spareHeads.take())
+      for writer in view.writers { progress.durable.append((writer, orderedLog[writer].acked)) }
+    }
+    defer { spareHeads.keep(&progress.durable) }
+    var actions = spareActions.take()
     let hadFallenBack = gossip.hasFallenBack
     gossip.heartbeats(progress, force: force, nowMicroseconds: now.monotonicMicroseconds, &actions)
     // The wait for a failed collector says nothing about how long a majority needs.
@@ -43,7 +47,7 @@ extension Replica {
     if !isSilent, gossip.isAskedForSignedHeartbeat {
       relaySignedHeartbeat(beat: progress.beat, durable: progress.durable, &actions)
     }
-    emit(actions)
+    emit(&actions)
   }
 
   /// This node's own acks count from here on as well, unless it has stopped to ack.
@@ -54,6 +58,13 @@ extension Replica {
 
   mutating func acknowledgeAll() {
     for place in orderedLog.active { acknowledge(OriginIndex(UInt32(place))) }
+  }
+
+  /// Checks each ack once. Unlike `filter`, it copies nothing while all pass.
+  mutating func genuineAcks(of heartbeat: Heartbeat, from peer: PeerIndex) -> [Ack] {
+    let acks = heartbeat.acks
+    guard let first = acks.firstIndex(where: { !check($0, from: peer) }) else { return acks }
+    return acks[..<first] + acks[(first + 1)...].filter { check($0, from: peer) }
   }
 
   /// A beat covers the own log up to its last durable batch: with entries beyond that, nothing above their stamps may
@@ -92,12 +103,12 @@ extension Replica {
 
   /// While little is under way in a small view, authors get a promise before their batches are synced here. So an order
   /// is final when its author and the fastest of the others have it on disk.
-  mutating func promiseEarly(to authors: [PeerIndex], _ actions: inout [GossipAction]) {
-    guard !authors.isEmpty, gossip.isPrompt, gossip.authorReachesAll,
+  mutating func promiseEarly(toAuthorsOf grown: [IncomingBatches.Growth], _ actions: inout [GossipAction]) {
+    guard grown.contains(where: { $0.author != nil }), gossip.isPrompt, gossip.authorReachesAll,
       orderedLog.tentative <= Self.tentativeEntriesEager, let beat = promise(isHurried: true)
     else { return }
     own.lastBeat = beat
-    for peer in authors { gossip.tell(beat, to: peer, clock: clock.reading, &actions) }
+    for case let peer? in grown.lazy.map(\.author) { gossip.tell(beat, to: peer, clock: clock.reading, &actions) }
   }
 
   // MARK: Stamps that somebody waits for
@@ -128,10 +139,10 @@ extension Replica {
   mutating func tallyIfDue() {
     guard let me, gossip.collector == me else { return }
     if let wanted = orderedLog.oldestTentative, wanted <= gossip.frontier.final { gossip.hurryTally() }
-    var actions: [GossipAction] = []
+    var actions = spareActions.take()
     gossip.tallyIfDue(
       isSilent: isSilent, awaited: awaitedEverywhere, nowMicroseconds: now.monotonicMicroseconds, &actions)
-    emit(actions)
+    emit(&actions)
   }
 
   mutating func receive(_ tally: Tally, from peer: PeerIndex) {
@@ -152,9 +163,9 @@ extension Replica {
 
   /// Asks others for the heartbeats of members whose links are silent.
   mutating func lookForSilence() {
-    var actions: [GossipAction] = []
+    var actions = spareActions.take()
     gossip.lookForSilence(nowMicroseconds: now.monotonicMicroseconds, isBusy: orderedLog.tentative > 0, &actions)
-    emit(actions)
+    emit(&actions)
   }
 
   /// Signs a heartbeat, for peers to relay it to members that do not hear this node. Never needed while all is well.
@@ -181,11 +192,11 @@ extension Replica {
     if word.heartbeat.beat != nil, views.watchesNewcomers {
       change(.heardView(from: .origin(speaker), view: word.heartbeat.view, isBeat: true))
     }
-    let genuine = word.heartbeat.acks.filter { check($0, from: peer) }
-    var actions: [GossipAction] = []
+    let genuine = genuineAcks(of: word.heartbeat, from: peer)
+    var actions = spareActions.take()
     gossip.receive(
       word, genuine: genuine, from: peer, nowMicroseconds: now.monotonicMicroseconds,
       held: orderedLog.heldSequence, &actions)
-    emit(actions)
+    emit(&actions)
   }
 }

@@ -205,9 +205,8 @@ extension Replica {
     // Nobody goes over the stored log then.
     if configuration.scrubMicroseconds == 0 { logScrubbed() }
     let micros = now.monotonicMicroseconds
-    let peers = gossip.connectedPeers
     for index in health.logRepairs.list.indices where health.logRepairs.list[index].isDue(nowMicroseconds: micros) {
-      if let (peer, range) = health.logRepairs.list[index].ask(peers, nowMicroseconds: micros) {
+      if let (peer, range) = health.logRepairs.list[index].ask(gossip.connectedPeers, nowMicroseconds: micros) {
         send(.request(range), to: peer)
       }
       guard health.logRepairs.list[index].fruitless == LogRepair.fruitlessMax else { continue }

@@ -130,7 +130,7 @@ extension Replica {
 
   mutating func dueAddresses(_ micros: UInt64) -> [String] {
     let others = view.members.count - (me == nil ? 0 : 1)
-    guard views.isBehind || gossip.connectedMembers < others || gossip.connectedPeers.isEmpty else { return [] }
+    guard views.isBehind || gossip.connectedMembers < others || gossip.isAlone else { return [] }
     let (dialer, directory, connected) = (addresses.dialer, peers, peers.origins)
     let owners = Dictionary(addresses.book.all.map { ($0.address, $0.origin) }) { _, newer in newer }
     let (members, names, mine) = (view, register, signatures.publicKey)

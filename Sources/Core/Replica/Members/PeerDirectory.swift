@@ -67,7 +67,7 @@ struct PeerDirectory: Sendable {
   }
 
   func isLinked(_ index: PeerIndex) -> Bool { peer(index) != nil }
-  func key(of index: PeerIndex) -> PublicKey? { peer(index)?.key }
+  func key(of index: PeerIndex) -> PublicKey? { index.int < peers.count ? peers[index.int]?.key : nil }
   func ends(of index: PeerIndex) -> LinkEnds { peer(index)?.ends ?? LinkEnds() }
   func origin(of index: PeerIndex) -> OriginIndex? { peer(index)?.origin }
   func speaker(of index: PeerIndex) -> OriginIndex? { peer(index)?.speaker }
@@ -80,8 +80,8 @@ struct PeerDirectory: Sendable {
   /// - Parameter origin: as whom it says that it speaks.
   /// - Returns: the same, if it is that origin's node.
   mutating func hear(_ index: PeerIndex, speaksAs origin: OriginIndex?, _ register: Register) -> OriginIndex? {
-    guard let peer = peer(index) else { return nil }
-    let speaker = origin.flatMap { register[$0]?.publicKey == peer.key ? $0 : nil }
+    guard let key = key(of: index) else { return nil }
+    let speaker = origin.flatMap { register[$0]?.publicKey == key ? $0 : nil }
     peers[index.int]?.speaker = speaker
     return speaker
   }

@@ -17,9 +17,9 @@ extension Replica {
     case .announce(let announcement): gossip.receive(announcement, from: peer)
     case .request(let range):
       guard orderedLog.isKnown(range.origin) else { return }
-      var actions: [GossipAction] = []
+      var actions = spareActions.take()
       gossip.receiveRequest(range, from: peer, held: orderedLog[range.origin].durable, &actions)
-      emit(actions)
+      emit(&actions)
     case .digest(let digest): receive(digest, from: peer)
     case .vector(let vector): receive(vector, from: peer)
     case .logs(let logs): receive(logs, from: peer)
@@ -61,9 +61,7 @@ extension Replica {
     noteView(heartbeat.view, of: peer, isBeat: speaker.map { heartbeat.beat != nil || !view.isWriter($0) } ?? false)
     var genuine = heartbeat
     // An ack of another log is no ack of this one. In another view a log may have ended elsewhere.
-    if heartbeat.view == view.number {
-      genuine.acks = heartbeat.acks.filter { check($0, from: peer) }
-    }
+    if heartbeat.view == view.number { genuine.acks = genuineAcks(of: heartbeat, from: peer) }
     if let speaker, view.contains(speaker), let reading = heartbeat.clock { clock.median.hear(speaker, reading, now) }
     gossip.receive(
       genuine, from: peer, origin: speaker, nowMicroseconds: now.monotonicMicroseconds, held: orderedLog.heldSequence)

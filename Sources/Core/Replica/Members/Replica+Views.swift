@@ -199,7 +199,8 @@ extension Replica {
 
   /// Whether every entry up to the base of the present view is final here.
   var isBaseFinal: Bool {
-    activeOrigins(of: views.value).allSatisfy { orderedLog[$0].final >= views.value.base[$0.int].sequence }
+    let base = views.value.base
+    return orderedLog.active.allSatisfy { $0 >= base.count || orderedLog.logs[$0].final >= base[$0].sequence }
   }
 
   /// Looks whether something that was asked for is here now.
@@ -229,9 +230,9 @@ extension Replica {
   /// A view is about to be entered: in the same commit, what lies past the base of a non-writer is cut off.
   private mutating func cut(_ value: ViewValue) {
     // Settle this turn's batches first: they may be part of what is cut.
-    var actions: [GossipAction] = []
-    acceptGrowth(&actions)
-    emit(actions)
+    var actions = spareActions.take()
+    accept(incoming.takeGrown(), &actions)
+    emit(&actions)
     // Likewise what this node took as the writer that it no longer is; nobody needs it from here on.
     if membership.former != nil || standby.isClosing { storeSealed() }
     for origin in activeOrigins(of: value) {

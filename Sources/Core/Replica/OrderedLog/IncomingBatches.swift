@@ -12,13 +12,14 @@ struct IncomingBatches: Sendable {
     var stampBefore: Stamp
     var source: BatchSource
     var batches: [Batch]
+
+    /// The peer, if it has sent batches of its own.
+    var author: PeerIndex? { source.origin == origin ? source.peer : nil }
   }
 
   private(set) var grown: [Growth] = []
   var duplicates: UInt64 = 0
-
-  /// Peers that have sent batches of their own.
-  var authors: [PeerIndex] { grown.compactMap { $0.source.origin == $0.origin ? $0.source.peer : nil } }
+  var spare = Spare<Growth>()
 
   mutating func take(_ batch: Batch, after head: Head, _ stamp: Stamp, from source: BatchSource) {
     if let place = grown.firstIndex(where: { $0.origin == batch.origin }) {
@@ -30,10 +31,7 @@ struct IncomingBatches: Sendable {
     }
   }
 
-  mutating func takeGrown() -> [Growth] {
-    defer { grown.removeAll(keepingCapacity: true) }
-    return grown
-  }
+  mutating func takeGrown() -> [Growth] { grown.isEmpty ? [] : exchange(&grown, with: spare.take()) }
 }
 
 /// Batches of other origins, from the link that brought them into the log.
@@ -118,8 +116,8 @@ extension Replica {
 
   /// End of a turn: the newest signature of an origin speaks for the whole chain before it, so one check an origin and
   /// turn is enough. Nothing is stored, acked, applied or passed on without it.
-  mutating func acceptGrowth(_ actions: inout [GossipAction]) {
-    for growth in incoming.takeGrown() {
+  mutating func accept(_ grown: [IncomingBatches.Growth], _ actions: inout [GossipAction]) {
+    for growth in grown {
       var batches = growth.batches
       if !isSigned(batches[batches.count - 1]) {
         // Batches from two logs of one author may have arrived in one turn.

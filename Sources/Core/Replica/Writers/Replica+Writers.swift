@@ -43,7 +43,9 @@ extension Replica {
     guard isWriter else { return writers.lag.end() }
     guard !views.isWedged else { return writers.lag.interrupt() }
     if let round = writers.lag.round {
-      let awaited = round.awaited.filter { !hasAnswered($0, round, of: me) }
+      // Most calls find nothing new, and need no copy.
+      let isNews = round.awaited.contains { hasAnswered($0, round, of: me) }
+      let awaited = isNews ? round.awaited.filter { !hasAnswered($0, round, of: me) } : round.awaited
       writers.lag.note(awaited: awaited, spare: view.members.count - view.majority)
       guard isRoundOver() else { return }
       writers.lag.finish()
@@ -157,7 +159,7 @@ extension Replica {
     for laggard in laggards.filter({ $0.reason.isAbsence }) + laggards.filter({ !$0.reason.isAbsence }) {
       add(MembershipRequest(drops: [laggard.writer]), to: &request)
     }
-    let rank = view.writers.filter { !request.drops.contains($0) }.firstIndex(of: me) ?? view.writers.count
+    let rank = rank(of: me) { request.drops.contains($0) } ?? view.writers.count
     let stagger = UInt64(rank) * Self.proposalStaggerMicroseconds
     // A member that is leaving would count itself among those that remain.
     let silent = membership.isLeaving ? nil : longSilentMember(micros - min(micros, stagger))
@@ -184,6 +186,12 @@ extension Replica {
     change(.propose(request))
   }
 
+  /// A writer's place among those that are not left out; nil if it is not among them.
+  private func rank(of writer: OriginIndex, without isLeftOut: (OriginIndex) -> Bool) -> Int? {
+    guard let place = view.writers.firstIndex(of: writer), !isLeftOut(writer) else { return nil }
+    return view.writers[..<place].count { !isLeftOut($0) }
+  }
+
   private func add(_ more: MembershipRequest, to request: inout MembershipRequest) {
     var larger = request
     larger.merge(more)
@@ -208,8 +216,7 @@ extension Replica {
     for place in writers.starting.indices where writers.starting[place].untilMicroseconds == nil {
       writers.starting[place].untilMicroseconds = micros + WriterWatch.startMicroseconds
     }
-    let rank =
-      view.writers.filter { writer in !writers.closed.contains { $0.writer == writer } }.firstIndex(of: me) ?? 0
+    let rank = rank(of: me) { writer in writers.closed.contains { $0.writer == writer } } ?? 0
     let isFirst = writers.closed.contains { micros >= $0.atMicroseconds + UInt64(rank) * Self.dropStaggerMicroseconds }
     let disbelieved = unbelieved(rank: rank)
     writers.lag.note { frontier.acked(me, by: $0) }
