@@ -83,7 +83,7 @@ package final class Runtime<Machine: Host> {
         next += 1
         route(effects[next - 1])
       }
-      effects.removeAll(keepingCapacity: true)
+      if !effects.isEmpty { effects.removeAll(keepingCapacity: true) }
       next = 0
       if replica.finalKey != queue.finalKey, !isInstalling, host.isRunning {
         queue.note(FinalPosition(key: replica.finalKey, entries: replica.finalEntries))
@@ -193,7 +193,9 @@ package final class Runtime<Machine: Host> {
   /// The write that was under way is durable. The host ends the turn next.
   package func commitEnded() {
     let number = queue.finish()
-    for effect in gate.open(through: number) where host.isRunning { perform(effect) }
+    var ready = gate.open(through: number)
+    for effect in ready where host.isRunning { perform(effect) }
+    gate.spare.keep(&ready)
     replica.step(.committed(number), now: host.now(), &effects)
   }
 

@@ -21,17 +21,16 @@ package final class RawFile {
 
   /// Returns fewer bytes only at the end of the file.
   package func read(_ count: Int, at offset: Int) throws(StoreError) -> [UInt8] {
-    var bytes = [UInt8](repeating: 0, count: count)
-    var filled = 0
-    while filled < count {
-      let found = bytes.withUnsafeMutableBytes {
-        pread(descriptor, $0.baseAddress?.advanced(by: filled), count - filled, off_t(offset + filled))
+    var failure: StoreError?
+    let bytes = [UInt8](unsafeUninitializedCapacity: count) { room, filled in
+      while filled < count, failure == nil {
+        let found = pread(descriptor, room.baseAddress?.advanced(by: filled), count - filled, off_t(offset + filled))
+        if found == 0 { break }
+        if found < 0, errno != EINTR { failure = .system(path) }
+        filled += max(found, 0)
       }
-      guard found >= 0 || errno == EINTR else { throw .system(path) }
-      if found == 0 { break }
-      filled += max(found, 0)
     }
-    bytes.removeLast(count - filled)
+    if let failure { throw failure }
     return bytes
   }
 

@@ -91,8 +91,9 @@ package final class JournalFiles: @unchecked Sendable {
 
   /// Reads commits that were written whole.
   /// - Throws: `damagedJournal` if one is not what was written.
-  package func read(_ places: ArraySlice<JournalPlace>, id: UInt64) throws(StoreError) -> [JournalCommit] {
-    let sha = SHA256()
+  package func read(
+    _ places: ArraySlice<JournalPlace>, id: UInt64, _ sha: SHA256 = SHA256()
+  ) throws(StoreError) -> [JournalCommit] {
     var commits: [JournalCommit] = []
     var rest = places
     while let first = rest.first {

@@ -27,6 +27,7 @@ package final class OpenJournal {
 
   private var writer: JournalWriter
   private let files: JournalFiles
+  private let sha = SHA256()
   fileprivate var tails: [OriginIndex: Tail] = [:]
   /// The last known progress of the tables.
   package private(set) var tables: StoreProgress
@@ -127,7 +128,7 @@ package final class OpenJournal {
       return nil
     }
     if cached?.number != batch.commit.number {
-      cached = try files.read([batch.commit], id: writer.id).first.map { (batch.commit.number, $0) }
+      cached = try files.read([batch.commit], id: writer.id, sha).first.map { (batch.commit.number, $0) }
     }
     return cached?.commit.rows.first { $0.originIndex == origin && $0.firstSequence == first }
   }
@@ -159,15 +160,20 @@ package struct WholeLog: LogSource {
 
   private func tail(_ origin: OriginIndex) -> OpenJournal.Tail { journal.tails[origin] ?? OpenJournal.Tail() }
 
-  package func origins() -> [OriginIndex] { Set(journal.tables.heads.keys).union(journal.tails.keys).sorted() }
+  package func origins() -> [OriginIndex] {
+    var origins = Array(journal.tables.heads.keys)
+    for origin in journal.tails.keys where journal.tables.heads[origin] == nil { origins.append(origin) }
+    origins.sort()
+    return origins
+  }
 
   package func places(of origin: OriginIndex, after sequence: UInt64, max: Int) throws(StoreError) -> [LogPlace] {
     let tail = tail(origin)
     let end = tail.tablesEnd
-    let filed = try store.places(of: origin, after: sequence, max: max).filter {
-      $0.firstSequence <= end
-    }
-    return filed + tail.batches(after: sequence).prefix(max - filed.count).map(\.place)
+    var places = try store.places(of: origin, after: sequence, max: max)
+    places.removeAll { $0.firstSequence > end }
+    places += tail.batches(after: sequence).prefix(max - places.count).lazy.map(\.place)
+    return places
   }
 
   package func row(_ place: LogPlace) throws(StoreError) -> LogRow? {

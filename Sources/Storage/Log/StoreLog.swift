@@ -52,11 +52,14 @@ public final class StoreLog {
 
   /// Call in a transaction, and call `inserted` after it.
   package func insert(_ commits: [JournalCommit]) throws(StoreError) {
+    var rows: [LogRow] = []
     for commit in commits {
-      try insert(commit.rows)
+      rows += commit.rows
+      if !commit.ends.isEmpty { try insert(exchange(&rows, with: [])) }
       for end in commit.ends { try setAside(end.origin, from: end.sequence + 1, .sealed) }
       for record in commit.records { try put(record.key, record.value) }
     }
+    try insert(rows)
     if let checkpoints = commits.compactMap(\.checkpoints).last { try replace(with: checkpoints) }
   }
 
@@ -75,17 +78,20 @@ public final class StoreLog {
     try file.write { try database.run("DELETE FROM records WHERE key = ?", [key]) }
   }
 
+  /// - Precondition: in a transaction.
   package func insert(_ rows: [LogRow]) throws(StoreError) {
-    if rows.isEmpty { return }
-    let insert = try database.statement(StoreSchema.log.insert)
-    for row in rows {
-      try insert.run(
-        [
-          row.origin, row.firstSequence, row.lastSequence, row.firstStamp, row.lastStamp, row.view,
-          row.hash ?? [UInt8](), row.signature?.bytes ?? [],
-        ], blob: row.bytes)
+    try Self.newRows.run(rows.count, in: database) { place, new in
+      let (row, none) = (rows[place], UnsafeRawBufferPointer(start: nil, count: 0))
+      new.put(row.origin, row.firstSequence.stored, row.lastSequence.stored, row.firstStamp.stored)
+      new.put(row.lastStamp.stored)
+      new.put(row.view.stored)
+      if let hash = row.hash { hash.withBytes { new.put(blob: $0) } } else { new.put(blob: none) }
+      if let signature = row.signature { signature.withBytes { new.put(blob: $0) } } else { new.put(blob: none) }
+      row.bytes.withUnsafeBytes { new.put(blob: $0) }
     }
   }
+
+  private static let newRows = BulkStatement(into: "log", LogRow.columns)
 
   /// Moves an origin's rows from `sequence` on into `void_log`, where they remain as evidence.
   package func setAside(
@@ -116,6 +122,7 @@ extension JournalCommit {
   /// - Parameter end: last sequence of an origin's log.
   /// - Throws: `gap` unless every batch starts where its log ends.
   func checkFollows(_ end: (OriginIndex) -> UInt64) throws(StoreError) {
+    // Only for commits of several rows: an empty dictionary costs nothing.
     var ends: [OriginIndex: UInt64] = [:]
     for row in rows {
       let origin = row.originIndex
@@ -123,7 +130,7 @@ extension JournalCommit {
       guard row.firstSequence == expected else {
         throw .gap(origin: origin, expected: expected, found: row.firstSequence)
       }
-      ends[origin] = row.lastSequence
+      if rows.count > 1 { ends[origin] = row.lastSequence }
     }
   }
 }
@@ -135,7 +142,7 @@ extension LogRow {
   package init(_ row: SQLiteStatement) {
     self.init(
       origin: row.int(0), firstSequence: row.bits(1), lastSequence: row.bits(2), firstStamp: row.stamp(3),
-      lastStamp: row.stamp(4), view: row.bits(5), hash: row.hash(6), signature: Signature(bytes: row.bytes(7)),
+      lastStamp: row.stamp(4), view: row.bits(5), hash: row.hash(6), signature: Signature(raw: row.raw(7)),
       bytes: row.bytes(8))
   }
 }

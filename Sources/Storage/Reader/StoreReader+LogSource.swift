@@ -46,17 +46,30 @@ extension StoreReader: LogSource {
   public func origins() -> [OriginIndex] { heads.keys.sorted() }
 
   public func places(of origin: OriginIndex, after sequence: UInt64, max: Int) throws(StoreError) -> [LogPlace] {
-    try database.rows(
+    let row = try database.statement(
       """
       SELECT rowid, first_sequence, first_stamp FROM log INDEXED BY log_by_origin
-      WHERE origin = ?1 AND first_sequence > ?2 ORDER BY first_sequence LIMIT ?3
-      """, [origin, Int64(clamping: sequence), max]
-    ) { LogPlace(row: $0.int(0), firstSequence: $0.bits(1), firstStamp: $0.stamp(2)) }
+      WHERE origin = ?1 AND first_sequence > ?2 ORDER BY first_sequence
+      """)
+    defer { row.reset() }
+    _ = origin.bind(to: row.handle, at: 1)
+    _ = Int64(clamping: sequence).bind(to: row.handle, at: 2)
+    var places: [LogPlace] = []
+    while places.count < max, try row.step() {
+      if places.isEmpty { places.reserveCapacity(min(max, 64)) }
+      places.append(LogPlace(row: row.int(0), firstSequence: row.bits(1), firstStamp: row.stamp(2)))
+    }
+    return places
   }
 
   public func row(_ place: LogPlace) throws(StoreError) -> LogRow? {
-    try database.first("SELECT \(LogRow.columns) FROM log WHERE rowid = ?", [place.row]) { LogRow($0) }
+    let row = try database.statement(Self.rowSQL)
+    defer { row.reset() }
+    _ = place.row.bind(to: row.handle, at: 1)
+    return try row.step() ? LogRow(row) : nil
   }
+
+  private static let rowSQL = "SELECT \(LogRow.columns) FROM log WHERE rowid = ?"
 
   public func extent(
     of origin: OriginIndex, from sequence: UInt64

@@ -102,7 +102,7 @@ public final class StoreReader {
   }
 
   /// Drops SQLite's page cache, so that the next reads come from the file.
-  public func forgetPages() throws(StoreError) { try database.execute("PRAGMA shrink_memory") }
+  public func forgetPages() { database.releaseMemory() }
 
   // MARK: Commits on the same connection
 

@@ -90,7 +90,7 @@ extension RowCodec {
   private static let rowsAtOnce = 64
 
   package static func load(
-    _ bytes: UnsafeRawBufferPointer, columns: Int, with insert: BulkInsert, into database: SQLiteConnection
+    _ bytes: UnsafeRawBufferPointer, columns: Int, with insert: BulkStatement, into database: SQLiteConnection
   ) throws {
     var (reader, codec) = (ByteReader(bytes), RowCodec(columns: columns))
     var values: [RowCodec.Value] = []

@@ -43,6 +43,11 @@ package final class SQLiteConnection {
     if let handle { sqlite3_busy_timeout(handle, milliseconds) }
   }
 
+  /// Frees the cached pages that are not in use.
+  func releaseMemory() {
+    if let handle { sqlite3_db_release_memory(handle) }
+  }
+
   // MARK: Failures
 
   /// The error of the call that has just failed.

@@ -155,9 +155,7 @@ extension [UInt8]: SQLiteValue {
 
 extension Hash256: SQLiteValue {
   package func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
-    withUnsafeBytes(of: (word0.bigEndian, word1.bigEndian, word2.bigEndian, word3.bigEndian)) {
-      $0.bind(to: statement, at: place, copying: true)
-    }
+    withBytes { $0.bind(to: statement, at: place, copying: true) }
   }
 }
 
@@ -179,18 +177,21 @@ func bindText(_ utf8: [UInt8], to statement: OpaquePointer, at place: CInt) -> C
   utf8.withUnsafeBytes { bindText($0, to: statement, at: place) }
 }
 
-func bindText(_ raw: UnsafeRawBufferPointer, to statement: OpaquePointer, at place: CInt) -> CInt {
+/// - Parameter copying: if false, the bytes must stay where they are until the statement is reset.
+func bindText(_ raw: UnsafeRawBufferPointer, to statement: OpaquePointer, at place: CInt, copying: Bool = true) -> CInt
+{
   // An empty buffer may have no address, which would mean NULL.
   let base = raw.baseAddress?.assumingMemoryBound(to: CChar.self)
   return base.map {
-    sqlite3_bind_text64(statement, place, $0, UInt64(raw.count), transientDestructor, UInt8(SQLITE_UTF8))
+    sqlite3_bind_text64(
+      statement, place, $0, UInt64(raw.count), copying ? transientDestructor : nil, UInt8(SQLITE_UTF8))
   } ?? sqlite3_bind_text(statement, place, "", 0, transientDestructor)
 }
 
 extension UnsafeRawBufferPointer {
   /// - Parameter copying: if false, the bytes must stay where they are until the statement is reset.
   @discardableResult
-  fileprivate func bind(to statement: OpaquePointer, at place: CInt, copying: Bool) -> CInt {
+  func bind(to statement: OpaquePointer, at place: CInt, copying: Bool) -> CInt {
     // An empty buffer may have no address, which would mean NULL.
     guard let baseAddress, !isEmpty else { return sqlite3_bind_zeroblob(statement, place, 0) }
     return sqlite3_bind_blob64(statement, place, baseAddress, UInt64(count), copying ? transientDestructor : nil)

@@ -35,7 +35,9 @@ package struct DerivedTable {
     changed = ["changed_stamp", "stamp"].first { sql.columns.contains($0) }
   }
 
-  func bulkInsert(onConflict: String) -> BulkInsert { BulkInsert(into: name, sql.columnList, onConflict: onConflict) }
+  func bulkInsert(onConflict: String) -> BulkStatement {
+    BulkStatement(into: name, sql.columnList, onConflict: onConflict)
+  }
 
   package static let all =
     [instruments, orders, fills, rejections] + ofMoney + [

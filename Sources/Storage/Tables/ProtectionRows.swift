@@ -60,7 +60,7 @@ extension TableWriter {
   private static let seededLists = DerivedTable.lists.bulkInsert(onConflict: "IGNORE")
 }
 
-extension BulkInsert.Row {
+extension BulkStatement.Row {
   fileprivate mutating func put(_ list: ListState) {
     put(list.dot.stored, list.stamp.stored, list.account.stored, list.instrument.stored)
     put(list.kind.rawValue.stored)

@@ -159,8 +159,8 @@ extension TableWriter {
       row.put((lastFill + UInt64(place) + 1).stored)
       row.put(tally.fills[place].fill.fees.maker.stored)
       row.put(tally.fills[place].fill.fees.taker.stored)
-      row.put(value: makerFee)
-      row.put(value: takerFee)
+      row.put(makerFee)
+      row.put(takerFee)
     }
   }
 
@@ -200,16 +200,19 @@ extension TableWriter {
 
   /// Sums wrap, and a text that is no amount counts as 0: a wrong book must not stop the node that is to find it.
   private func apply(_ changes: BalanceChanges) throws(StoreError) {
-    let row = try database.statement("SELECT total, locked FROM balances WHERE name = ?")
+    let changed = changes.sortedByName()
+    var sums = changed.map(\.change)
+    try Self.oldBalances.run(changed.count, in: database) { place, row in
+      row.put(place.stored)
+      row.put(string: changed[place].name)
+    } take: { row in
+      sums[Int(row.int(0))].total &+= row.amount(1)?.units ?? 0
+      sums[Int(row.int(0))].locked &+= row.amount(2)?.units ?? 0
+    }
     var balances: [(name: String, balance: Balance)] = []
-    for (name, key, change) in changes.sortedByName() {
-      var (total, locked) = (change.total, change.locked)
-      _ = name.bind(to: row.handle, at: 1)
-      if try row.step() {
-        total &+= row.amount(0)?.units ?? 0
-        locked &+= row.amount(1)?.units ?? 0
-      }
-      row.reset()
+    balances.reserveCapacity(changed.count)
+    for ((name, key, _), sum) in zip(changed, sums) {
+      let (total, locked) = (sum.total, sum.locked)
       guard total | locked != 0 else {
         try database.run("DELETE FROM balances WHERE name = ?", [name])
         continue
@@ -224,15 +227,18 @@ extension TableWriter {
   private func put(_ balances: [(name: String, balance: Balance)]) throws(StoreError) {
     try Self.newBalances.run(balances.count, in: database) { place, row in
       let (name, balance) = balances[place]
-      row.put(value: name)
+      row.put(string: name)
       row.put(balance.account.stored)
-      row.put(value: balance.asset)
-      row.put(value: balance.free)
-      row.put(value: balance.locked)
-      row.put(value: Amount(units: balance.free.units &+ balance.locked.units))
+      row.put(string: balance.asset.description)
+      row.put(balance.free)
+      row.put(balance.locked)
+      row.put(Amount(units: balance.free.units &+ balance.locked.units))
     }
   }
 
+  private static let oldBalances = BulkStatement(columns: 2) {
+    "SELECT column1, total, locked FROM (VALUES \($0)) CROSS JOIN balances ON name = column2"
+  }
   private static let newBalances = DerivedTable.balances.bulkInsert(onConflict: "REPLACE")
 
   fileprivate static func name(_ account: AccountID, _ asset: Asset) -> String {
@@ -317,20 +323,26 @@ extension Amount: SQLiteValue {
   /// 20 digits, the point and the decimals.
   private static let textBytesMax = 21 + decimals
 
-  /// Binds `description`, without a `String` between: this runs twice a fill and three times a balance.
   package func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
+    withText { bindText($0, to: statement, at: place) }
+  }
+
+  /// As `description`, without a `String` between: this runs twice a fill and three times a balance.
+  fileprivate func withText<Value>(_ body: (UnsafeRawBufferPointer) -> Value) -> Value {
     let (quotient, remainder) = units.quotientAndRemainder(dividingBy: Self.unitsInOne)
-    guard var whole = UInt64(exactly: quotient) else { return description.bind(to: statement, at: place) }
+    guard var whole = UInt64(exactly: quotient) else { return Array(description.utf8).withUnsafeBytes(body) }
     return withUnsafeTemporaryAllocation(of: UInt8.self, capacity: Self.textBytesMax) { text in
       var first = Self.textBytesMax
       func prepend(_ byte: UInt8) {
         first -= 1
         text[first] = byte
       }
-      var fraction = UInt64(remainder)
+      var (fraction, decimals) = (UInt64(remainder), Self.decimals)
       if fraction != 0 {
-        for _ in 0..<Self.decimals {
-          if first < Self.textBytesMax || fraction % 10 != 0 { prepend(UInt8(ascii: "0") + UInt8(fraction % 10)) }
+        while fraction % 10_000 == 0 { (fraction, decimals) = (fraction / 10_000, decimals - 4) }
+        while fraction % 10 == 0 { (fraction, decimals) = (fraction / 10, decimals - 1) }
+        for _ in 0..<decimals {
+          prepend(UInt8(ascii: "0") + UInt8(fraction % 10))
           fraction /= 10
         }
         prepend(UInt8(ascii: "."))
@@ -339,11 +351,13 @@ extension Amount: SQLiteValue {
         prepend(UInt8(ascii: "0") + UInt8(whole % 10))
         whole /= 10
       } while whole != 0
-      return bindText(
-        UnsafeRawBufferPointer(UnsafeBufferPointer(rebasing: text[first..<Self.textBytesMax])), to: statement, at: place
-      )
+      return body(UnsafeRawBufferPointer(UnsafeBufferPointer(rebasing: text[first..<Self.textBytesMax])))
     }
   }
+}
+
+extension BulkStatement.Row {
+  fileprivate mutating func put(_ amount: Amount) { amount.withText { put(text: $0) } }
 }
 
 extension Asset: SQLiteValue {

@@ -202,7 +202,7 @@ public final class TableWriter {
       row.put(item.dot.stored, item.entry.stamp.stored, kind.rawValue.stored, account.stored)
       row.put(reason.rawValue.stored)
       row.put(dot.stored)
-      row.put(value: clientOrderID)
+      row.put(id: clientOrderID)
     }
   }
 
@@ -225,14 +225,14 @@ public final class TableWriter {
   }
 }
 
-extension BulkInsert.Row {
+extension BulkStatement.Row {
   /// As `DerivedTable.orders` has the columns.
   fileprivate mutating func put(_ state: OrderState) {
     let order = state.order
     put(state.dot.stored)
     put(state.stamp.stored)
     put(order.account.stored)
-    put(value: order.clientOrderID)
+    put(id: order.clientOrderID)
     put(order.instrument.stored)
     put(
       order.side.rawValue.stored, order.type.rawValue.stored, order.timeInForce.rawValue.stored,

@@ -16,7 +16,7 @@ package final class TableLoader {
   let database: SQLiteConnection
   private let known: [TableShape]
   private let indexes: [(name: String, sql: String)]
-  private var current: (insert: BulkInsert, columns: Int)?
+  private var current: (insert: BulkStatement, columns: Int)?
 
   /// - Parameter directory: exists, and has no node's file.
   package init(directory: String, identity: StoreIdentity, mark: FileMark) throws(StoreError) {
@@ -62,7 +62,7 @@ package final class TableLoader {
         table.columns == own.columns.filter(table.columns.contains), try StoreSchema.hasTable(table.name, database)
       else { throw CodecError.invalid(field: "table or column") }
       try database.execute("DELETE FROM \(table.name)")
-      current = (BulkInsert(into: table.name, table.columnList), table.columns.count)
+      current = (BulkStatement(into: table.name, table.columnList), table.columns.count)
     case .rows(let bytes):
       guard let (insert, columns) = current else { throw CodecError.invalid(field: "rows without a table") }
       try bytes.withUnsafeBytes { try RowCodec.load($0, columns: columns, with: insert, into: database) }

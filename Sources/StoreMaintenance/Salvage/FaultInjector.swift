@@ -102,7 +102,7 @@ public struct FaultInjector {
       let first = place.lowerBound / Store.pageBytes
       let last = min(content.count / Store.pageBytes, first + count) - 1
       try overwrite(pages: first...last)
-      try reader.forgetPages()
+      reader.forgetPages()
       if (try? database.first(row, [victim.row], { LogRow($0) })) != nil { continue }
       let pages = first == last ? "page \(first + 1)" : "pages \(first + 1) to \(last + 1)"
       return "\(pages) of the file, with the row of \(victim.name) in it, now hold\(first == last ? "s" : "") zeros"

@@ -30,6 +30,21 @@ import Testing
     }
   }
 
+  @Test("a bulk statement stores texts and blobs whole, also those that find no room", arguments: [1, 9, 75, 200])
+  func bulkBytes(count: Int) throws {
+    let connection = try connect()
+    try connection.execute("CREATE TABLE notes (number INTEGER PRIMARY KEY, text NOT NULL, bytes NOT NULL)")
+    let texts = (0..<count).map { String(repeating: "\($0 % 10)", count: [0, 7, 300, 40_000][$0 % 4]) }
+    try BulkStatement(into: "notes", "number, text, bytes").run(count, in: connection) { place, row in
+      row.put(Int64(place))
+      row.put(string: texts[place])
+      Array(texts[place].utf8).withUnsafeBytes { row.put(blob: $0) }
+    }
+    let sql = "SELECT text, bytes, typeof(text) || typeof(bytes) FROM notes ORDER BY number"
+    let found = try connection.rows(sql) { [$0.string(0), $0.string(1), $0.string(2)] }
+    #expect(found == texts.map { [$0, $0, "textblob"] })
+  }
+
   @Test func aFailedTransactionLeavesNothingAndSaysWhy() throws {
     let connection = try connect()
     try connection.execute("CREATE TABLE notes (number INTEGER UNIQUE, text)")
