@@ -96,7 +96,7 @@ extension Gateway: SideRoutes {
     do throws(APIError) {
       if request.method == .OPTIONS { return connection.finish(try origins.preflight(request)) }
       response = try await respondOutsideAPI(request, from: connection.address)
-      response.add(usedWeight: access.limits.requests(of: connection.address))
+      response.usedWeight = access.limits.requests(of: connection.address)
     } catch {
       response = access.refusal(error, to: connection.address)
     }

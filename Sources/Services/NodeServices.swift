@@ -1,6 +1,7 @@
 import Logging
 import NIOCore
 import Replica
+import Runtime
 import Server
 
 /// All that a node does beside the path of an order: it starts, makes links, answers queries, and keeps its history.
@@ -48,6 +49,8 @@ final class NodeServices: NodeDelegate, @unchecked Sendable {
     server.delegate = self
   }
 
+  var runtime: Runtime<NodeServer> { server.runtime }
+  /// In a checkout each use allocates, so code that runs on a timer uses `runtime.replica`.
   var replica: Replica {
     _read { yield server.replica }
     _modify { yield &server.replica }

@@ -62,11 +62,13 @@ package final class Listener: @unchecked Sendable {
   private var turnedAway: [Int: Set<ConnectionHolder?>] = [:]
   /// The answers of this turn of the event loop; at most one for each connection.
   private var finished: [(connection: HTTPConnection, response: HTTPResponse)] = []
+  private var spare = Spare<(connection: HTTPConnection, response: HTTPResponse)>()
   private var clock: RepeatedTask?
   /// How many HTTP requests were answered, by status code.
   package private(set) var answers: [Int: UInt64] = [:]
   package private(set) var isClosing = false
   var date = HTTPDate.Clock()
+  var buffers = ReusedBuffer()
 
   package var connectionCount: Int { connections.count }
 
@@ -109,7 +111,9 @@ package final class Listener: @unchecked Sendable {
     finished.append((connection, response))
     guard finished.count == 1 else { return }
     router.executor.loop.execute { [self] in
-      for (connection, response) in exchange(&finished, with: []) { connection.send(response) }
+      var due = exchange(&finished, with: spare.take())
+      for (connection, response) in due { connection.send(response) }
+      spare.keep(&due)
     }
   }
 

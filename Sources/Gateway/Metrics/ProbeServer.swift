@@ -144,7 +144,8 @@ private final class ProbeConnection: ChannelInboundHandler {
         var response = response
         response.add(warningsOf: request.parameters)
         let date = HTTPDate.text(seconds: Int(NodeClock.machineMilliseconds / 1_000))
-        let buffer = response.bytes(HTTPResponse.Framing(request.head), date: date, isLast: true)
+        var buffers = ReusedBuffer()
+        let buffer = response.bytes(HTTPResponse.Framing(request.head), date: date, isLast: true, in: &buffers)
         channel.writeAndFlush(buffer).whenComplete { _ in channel.close(promise: nil) }
       }
     }

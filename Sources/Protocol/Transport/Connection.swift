@@ -23,6 +23,8 @@ public final class Connection: ChannelInboundHandler {
   public typealias OutboundOut = ByteBuffer
 
   public static let handshakeSecondsMax: Int64 = 5
+  /// Frames share a buffer up to this size. `isWritable` and `queuedBytes` do not see them until then.
+  private static let gatheredBytesMax = 16 * 1024
 
   /// Address that was dialled, as it was given; nil if the other side dialled.
   public let dialedAddress: String?
@@ -55,9 +57,13 @@ public final class Connection: ChannelInboundHandler {
   private var splitter = FrameSplitter()
   private var context: ChannelHandlerContext?
   private var timeout: Scheduled<Void>?
+  /// A comparison of `established` would copy it, for each frame.
+  private var isEstablished = false
   private var isClosing = false
   private var closeReason = "closed by the other side"
   private var needsFlush = false
+  private var gathered = ByteWriter()
+  private var buffers = ReusedBuffer()
 
   /// - Parameter makeHandshake: called once, when the connection stands.
   public init(
@@ -82,16 +88,31 @@ public final class Connection: ChannelInboundHandler {
 
   // MARK: Out
 
-  /// Hands over whole frames; they leave at the next `flush`.
-  public func write(_ buffer: ByteBuffer) {
-    guard let context, !isClosing else { return }
-    context.write(wrapOutboundOut(buffer), promise: nil)
-    needsFlush = true
+  /// Takes whole frames; they leave at the next `flush`.
+  /// - Parameter frames: MUST NOT call the connection.
+  /// - Returns: how many bytes it has written.
+  @discardableResult
+  package func write(_ frames: (inout ByteWriter) -> Void) -> Int {
+    let start = gathered.count
+    frames(&gathered)
+    let end = gathered.count
+    if end >= Self.gatheredBytesMax { handOver() }
+    return end - start
   }
 
-  private func write(type: UInt8, body: [UInt8]) { write(ByteBuffer(bytes: [UInt8].frame(type: type, body: body))) }
+  package func write(type: UInt8, body: [UInt8]) { write { $0.writeFrame(type: type) { $0.write(body) } } }
+
+  private func handOver() {
+    guard gathered.count > 0 else { return }
+    let buffer = buffers.copy(gathered.bytes)
+    gathered.bytes.removeAll(keepingCapacity: gathered.bytes.capacity <= ReusedBuffer.bytesMax)
+    guard let context, !isClosing else { return }
+    needsFlush = true
+    context.write(wrapOutboundOut(buffer), promise: nil)
+  }
 
   public func flush() {
+    handOver()
     guard needsFlush, let context else { return }
     needsFlush = false
     context.flush()
@@ -179,7 +200,7 @@ public final class Connection: ChannelInboundHandler {
   private func deliverFrames() {
     do throws(FrameError) {
       while !isClosing, !isPaused, let frame = try splitter.next() {
-        if established != nil {
+        if isEstablished {
           owner?.connection(self, received: frame)
         } else {
           perform(frame.body.withUnsafeReadableBytes { handshake?.receive(type: frame.type, body: $0) } ?? [])
@@ -187,7 +208,7 @@ public final class Connection: ChannelInboundHandler {
         }
       }
     } catch {
-      if established == nil {
+      if !isEstablished {
         perform([.refuse(Refusal(.malformed, error.description))])
       } else {
         owner?.connection(self, failed: error)
@@ -201,7 +222,7 @@ public final class Connection: ChannelInboundHandler {
       case .send(let type, let body): write(type: type, body: body)
       case .established(let result):
         timeout?.cancel()
-        established = result
+        (established, isEstablished) = (result, true)
         splitter.bytesMax = result.role.frameBytesMax
         owner?.connectionEstablished(self, result)
       case .refuse(let refusal):
@@ -216,7 +237,7 @@ public final class Connection: ChannelInboundHandler {
   }
 
   public func channelWritabilityChanged(context: ChannelHandlerContext) {
-    if established != nil { owner?.connection(self, isWritable: context.channel.isWritable) }
+    if isEstablished { owner?.connection(self, isWritable: context.channel.isWritable) }
   }
 
   public func errorCaught(context: ChannelHandlerContext, error: any Error) {

@@ -90,9 +90,8 @@ final class FoundingListener: ConnectionOwner, HandshakeGate, @unchecked Sendabl
 
   func connection(_ connection: Connection, received frame: Frame) {
     guard case .query(let number, .candidate)? = try? Request.decode(frame) else { return }
-    var writer = ByteWriter()
-    Response.answer(request: number, .record(state.withLock { $0.answer })).write(to: &writer)
-    connection.write(ByteBuffer(bytes: writer.bytes))
+    let answer = Response.answer(request: number, .record(state.withLock { $0.answer }))
+    connection.write { answer.write(to: &$0) }
     connection.close(reason: "answered")
   }
 

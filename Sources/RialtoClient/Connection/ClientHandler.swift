@@ -24,9 +24,10 @@ final class ClientHandler: ChannelInboundHandler {
   var toldPosition: FeedPosition? { if case .ready(let lanes) = phase { lanes.toldPosition } else { lastPosition } }
   private var lastPosition: FeedPosition?
   private var splitter = FrameSplitter()
+  private var buffers = ReusedBuffer()
   private var context: ChannelHandlerContext?
   /// The end of the patience with the handshake, then the next tick.
-  private var timer: Scheduled<Void>?
+  private var timer: Alarm?
   private let address: Address
   private let timeouts: ClientTimeouts
   private let onUpdates: @Sendable ([OrderUpdate]) -> Void
@@ -126,7 +127,7 @@ final class ClientHandler: ChannelInboundHandler {
   func flush() {
     guard case .ready(let lanes) = phase, let context,
       let buffer = lanes.takeOutput(
-        hasRoom: context.channel.isWritable, nowMilliseconds: Self.now(), as: { ByteBuffer(bytes: $0) })
+        hasRoom: context.channel.isWritable, nowMilliseconds: Self.now(), as: { buffers.copy($0) })
     else { return }
     context.writeAndFlush(wrapOutboundOut(buffer), promise: nil)
   }
@@ -143,7 +144,7 @@ final class ClientHandler: ChannelInboundHandler {
   func channelActive(context: ChannelHandlerContext) {
     guard case .handshake = phase else { return }
     let late = ClientError.connectTimedOut(address, milliseconds: timeouts.connectMilliseconds)
-    schedule(in: timeouts.connectMilliseconds, context) { $0.end(late) }
+    schedule(in: timeouts.connectMilliseconds, context) { [self] in end(late) }
     if !awaitsTLS { shakeHands(binding: nil, context) }
   }
 
@@ -159,11 +160,9 @@ final class ClientHandler: ChannelInboundHandler {
     perform(actions, context)
   }
 
-  private func schedule(
-    in milliseconds: Int64, _ context: ChannelHandlerContext, _ body: @escaping (ClientHandler) -> Void
-  ) {
-    timer?.cancel()
-    timer = context.eventLoop.assumeIsolated().scheduleTask(in: .milliseconds(milliseconds)) { body(self) }
+  private func schedule(in milliseconds: Int64, _ context: ChannelHandlerContext, _ body: @escaping () -> Void) {
+    if timer == nil { timer = Alarm(on: context.eventLoop) }
+    timer?.set(for: context.eventLoop.now + .milliseconds(milliseconds), body)
   }
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
@@ -230,7 +229,7 @@ final class ClientHandler: ChannelInboundHandler {
     // The node knows this lane's account from the handshake.
     let first = ClientLanes.Lane(id: 0, account: AccountID(0), makeSession(onUpdates), outbox, onEnd: onEnd)
     phase = .ready(ClientLanes(first: first))
-    schedule(in: Self.tickMilliseconds, context) { $0.tick() }
+    schedule(in: Self.tickMilliseconds, context) { [self] in tick() }
     established.succeed(result)
   }
 
@@ -243,7 +242,7 @@ final class ClientHandler: ChannelInboundHandler {
       return
     }
     flush()
-    schedule(in: Self.tickMilliseconds, context) { $0.tick() }
+    schedule(in: Self.tickMilliseconds, context) { [self] in tick() }
   }
 }
 

@@ -18,6 +18,7 @@ final class ClientLanes {
   private var lanes: [UInt64: Lane]
   /// Those that may have something to write.
   private var active: [Lane] = []
+  private var spareLanes = Spare<Lane>()
   /// Nil if that lane has ended.
   private var reading: Lane?
   private var writing: UInt64 = 0
@@ -60,10 +61,14 @@ final class ClientLanes {
   /// - Parameter hasRoom: whether commands and questions may be sent.
   /// - Returns: nil if there are none.
   func takeOutput<Buffer>(hasRoom: Bool, nowMilliseconds now: UInt64, as copy: ([UInt8]) -> Buffer) -> Buffer? {
-    for lane in exchange(&active, with: []) {
+    var due = exchange(&active, with: spareLanes.take())
+    defer { spareLanes.keep(&due) }
+    for lane in due {
       let session = lane.session
       lane.isActive = false
-      session.take(lane.outbox.take(), nowMilliseconds: now)
+      var calls = lane.outbox.take()
+      session.take(calls, nowMilliseconds: now)
+      lane.outbox.reuse(&calls)
       if hasRoom { session.pump() } else if !session.isIdle { activate(lane) }
       lane.outbox.release(exchange(&session.released, with: 0))
       guard session.output.count > 0 else { continue }

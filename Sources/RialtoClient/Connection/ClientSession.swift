@@ -73,6 +73,8 @@ final class ClientSession {
   private var nextRequest: UInt64 = 1
   private var waiting: Deque<Waiting> = []
   private var submits = SubmitTable()
+  /// Room for an order or two: there may be thousands of lanes.
+  private var spareBytes = Spare<UInt8>(capacityMax: 512)
   private var questions: [UInt64: Question] = [:]
   private var pings: [UInt64: Question] = [:]
   private var nextNonce: UInt64 = 1
@@ -193,8 +195,9 @@ extension ClientSession {
   func pump() {
     var builder: SubmitFrameBuilder?
     func close() {
-      if let builder, !builder.isEmpty { builder.write(to: &output) }
-      builder = nil
+      guard var full = builder.take() else { return }
+      if !full.isEmpty { full.write(to: &output) }
+      spareBytes.keep(&full.commands.bytes)
     }
     while inFlight < Limits.clientRequestsInFlightMax, let next = waiting.first {
       switch next {
@@ -213,8 +216,9 @@ extension ClientSession {
         if let open = builder, !open.canTake(least) || open.after != batch.after || open.caller != batch.caller {
           close()
         }
-        var open = builder ?? SubmitFrameBuilder(firstRequest: nextRequest, after: batch.after, caller: batch.caller)
-        builder = nil
+        var open =
+          builder.take() ?? SubmitFrameBuilder(firstRequest: nextRequest, after: batch.after, caller: batch.caller)
+        if open.isEmpty { open.commands.bytes = spareBytes.take() }
         let offset = batch.sent
         var added = 0
         while offset + added < batch.count, case let group = batch.commands.group(at: offset + added),

@@ -43,6 +43,13 @@ enum FeedMessage: Sendable {
 final class Outbox: Sendable {
   typealias Wake = @Sendable () -> Void
 
+  /// A closure that passes through the lock's generic result would be wrapped at each call.
+  private final class Waker: Sendable {
+    let wake: Wake
+
+    init(_ wake: @escaping Wake) { self.wake = wake }
+  }
+
   private struct State {
     var calls: [ClientCall] = []
     var isScheduled = false
@@ -50,12 +57,14 @@ final class Outbox: Sendable {
     var waiting = 0
     var end: ClientError?
     /// Nil after the end, so it may hold the outbox's owner.
-    var wake: Wake?
+    var waker: Waker?
+    /// There may be thousands of lanes.
+    var spare = Spare<ClientCall>(capacityMax: 2)
   }
   private let state: Mutex<State>
 
   /// - Parameter wake: called on the caller's thread for the first call that waits. It must lead to `take`.
-  init(wake: @escaping Wake) { state = Mutex(State(wake: wake)) }
+  init(wake: @escaping Wake) { state = Mutex(State(waker: Waker(wake))) }
 
   /// - Parameter drain: called on the event loop, once for all the calls of a turn.
   convenience init(eventLoop: any EventLoop, drain: @escaping @Sendable () -> Void) {
@@ -65,17 +74,18 @@ final class Outbox: Sendable {
   /// - Returns: why the call was not taken; it is then untouched.
   func put(_ call: ClientCall) -> ClientError? {
     let weight = call.weight
-    let (refusal, wake) = state.withLock { state -> (ClientError?, Wake?) in
+    let (refusal, waker) = state.withLock { state -> (ClientError?, Waker?) in
       if let end = state.end { return (end, nil) }
       if weight > 0, state.waiting > 0, state.waiting + weight > ClientLimits.commandsWaitingMax {
         return (.tooManyWaiting, nil)
       }
       state.waiting += weight
+      if state.calls.isEmpty { state.calls = state.spare.take() }
       state.calls.append(call)
       defer { state.isScheduled = true }
-      return (nil, state.isScheduled ? nil : state.wake)
+      return (nil, state.isScheduled ? nil : state.waker)
     }
-    wake?()
+    waker?.wake()
     return refusal
   }
 
@@ -87,6 +97,9 @@ final class Outbox: Sendable {
       return state.calls
     }
   }
+
+  /// On the event loop: gives back what `take` has returned.
+  func reuse(_ calls: inout [ClientCall]) { if !calls.isEmpty { state.withLock { $0.spare.keep(&calls) } } }
 
   /// On the event loop: `count` of what waited was sent or given up.
   func release(_ count: Int) {
@@ -100,7 +113,7 @@ final class Outbox: Sendable {
   func end(_ error: ClientError) {
     state.withLock { state in
       state.end = error
-      state.wake = nil
+      state.waker = nil
     }
   }
 }

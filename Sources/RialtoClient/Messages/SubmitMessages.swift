@@ -68,7 +68,7 @@ struct SubmitFrameBuilder {
   let after: Stamp
   let caller: KeyName?
   private(set) var count = 0
-  private var commands = ByteWriter(reserving: 2 * commandBytesMax)
+  var commands = ByteWriter()
   private var context = CommandContext()
 
   init(firstRequest: UInt64, after: Stamp, caller: KeyName?) {
@@ -161,6 +161,13 @@ public struct AcceptedRun: Equatable, Sendable {
       last = sum
       stamps.append(Stamp(last))
     }
+  }
+}
+
+extension ByteWriter {
+  /// As `Response.accepted` with one run.
+  package mutating func write(accepted run: AcceptedRun) {
+    writeFrame(type: Response.Kind.accepted.rawValue) { $0.writeList(CollectionOfOne(run)) { $1.write(to: &$0) } }
   }
 }
 

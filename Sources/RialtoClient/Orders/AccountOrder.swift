@@ -39,11 +39,14 @@ public struct AccountOrder: Hashable, Sendable, ByteRecord {
   /// Without the coder, as `OrderDetail`.
   public func write(to writer: inout ByteWriter) {
     detail.write(to: &writer)
-    filledValue.write(to: &writer)
-    writer.writeLots(preventedLots)
-    triggered.write(to: &writer)
-    changed.write(to: &writer)
-    writer.write(refersTo)
+    // Five varints and a dot.
+    writer.write(atMost: 50 + ByteCursor.dotBytesMax) { cursor in
+      cursor.writeQuantity(filledValue)
+      cursor.writeVarint(UInt64(preventedLots))
+      cursor.writeVarint(triggered.value)
+      cursor.writeVarint(changed.value)
+      cursor.write(refersTo)
+    }
   }
 
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {

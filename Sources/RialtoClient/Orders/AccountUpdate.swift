@@ -179,8 +179,11 @@ public struct AccountEvent: Hashable, Sendable, ByteRecord {
   }
 
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
-    (kindByte, order, lots) = try (field(\.kindByte), field(\.order), field.varint(\.lots, "quantity taken"))
-    trade = try field.optional(\.trade, if: kind == .traded)
+    let kindByte = try field(\.kindByte)
+    self.kindByte = kindByte
+    order = try field(\.order)
+    lots = try field.varint(\.lots, "quantity taken")
+    trade = try field.optional(\.trade, if: kindByte == Kind.traded.rawValue)
   }
 }
 

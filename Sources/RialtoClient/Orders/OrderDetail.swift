@@ -121,14 +121,15 @@ public struct OrderDetail: Hashable, Sendable, ByteRecord {
   }
 
   /// The same bytes as `init(coding:)` gives. A node writes this for every event of a followed account, and the coder
-  /// copies a large record for each field.
+  /// asks for room at each field.
   public func write(to writer: inout ByteWriter) {
-    writer.write(dot)
-    writer.writeVarint(stamp.value)
-    clientOrderID.write(to: &writer)
-    symbol.write(to: &writer)
-    // Ten varints and four bytes.
-    writer.write(atMost: 104) { cursor in
+    // Two dots, two texts, eleven varints and four bytes.
+    let texts = 2 + Limits.clientOrderIDBytesMax + Limits.symbolBytesMax
+    writer.write(atMost: 2 * ByteCursor.dotBytesMax + texts + 114) { cursor in
+      cursor.write(dot)
+      cursor.writeVarint(stamp.value)
+      clientOrderID.withText { cursor.writePrefixed($0) }
+      symbol.withText { cursor.writePrefixed($0) }
       cursor.writeVarint(account.value)
       cursor.write(shape)
       cursor.write(moreShape)
@@ -143,8 +144,8 @@ public struct OrderDetail: Hashable, Sendable, ByteRecord {
       cursor.write(reason)
       cursor.writeVarint(fillsOmitted)
       if quoteValue != 0 { cursor.writeSigned(quoteValue) }
+      if !instrument.isNone { cursor.write(instrument) }
     }
-    if !instrument.isNone { writer.write(instrument) }
     if !protection.isNone { writer.writeFields(protection, isHeld, trackingStamp, extremeTicks, listClientID) }
   }
 

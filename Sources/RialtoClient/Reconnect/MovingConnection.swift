@@ -50,7 +50,7 @@ final class MovingConnection: @unchecked Sendable {
   private var lostAt = NIODeadline.now()
   private var wasRefused = false
   private var nextTicket: UInt64 = 1
-  private var timer: RepeatedTask?
+  private lazy var timer = Alarm(on: loop)
   private var ticks = 0
 
   /// - Parameter first: nil for a shared connection, which begins without a node.
@@ -60,8 +60,7 @@ final class MovingConnection: @unchecked Sendable {
     (reviews, reviewRequests) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
     loop.execute {
       if let first { self.use(first) }
-      let tick = TimeAmount.milliseconds(Self.tickMilliseconds)
-      self.timer = self.loop.scheduleRepeatedTask(initialDelay: tick, delay: tick) { _ in self.tick() }
+      self.scheduleTick()
     }
   }
 
@@ -174,7 +173,12 @@ final class MovingConnection: @unchecked Sendable {
     requestReview()
   }
 
+  private func scheduleTick() {
+    if endReason == nil { timer.set(for: .now() + .milliseconds(Self.tickMilliseconds)) { [self] in tick() } }
+  }
+
   private func tick() {
+    defer { scheduleTick() }
     let now = NIODeadline.now()
     for router in routers.values { router.tick(now) }
     ticks += 1
@@ -190,7 +194,7 @@ final class MovingConnection: @unchecked Sendable {
   func end(_ error: ClientError) {
     guard endReason == nil else { return }
     endReason = error
-    timer.take()?.cancel()
+    timer.cancel()
     let link = node.take()?.link
     for router in Array(routers.values) { router.end(error) }
     link?.end(error)

@@ -68,13 +68,14 @@ struct AccountFeed {
   }
 
   /// - Parameter reached: nil if the node names no positions.
-  mutating func release(at reached: FeedPosition?) -> [AccountFeedEvent] {
+  mutating func release(at reached: FeedPosition?, into events: inout [AccountFeedEvent]) {
     (position, decodedUpdates) = (reached, 0)
-    var entries: [AccountFeedEvent] = held.isEmpty ? [] : [.entries(exchange(&held, with: []))]
-    let (wasLive, more) = (exchange(&isLive, with: true), exchange(&encoded, with: []))
-    if let (orders, through) = opening.take() { return [.opened(orders, through: through, more: more)] + entries }
-    if !more.isEmpty { entries.append(.moreEntries(more)) }
-    return wasLive ? entries : entries + [.resumed]
+    let (wasLive, more, opened) = (exchange(&isLive, with: true), exchange(&encoded, with: []), opening.take())
+    if let (orders, through) = opened { events.append(.opened(orders, through: through, more: more)) }
+    if !held.isEmpty { events.append(.entries(exchange(&held, with: []))) }
+    guard opened == nil else { return }
+    if !more.isEmpty { events.append(.moreEntries(more)) }
+    if !wasLive { events.append(.resumed) }
   }
 
   /// The node has withdrawn what it told, so nothing can be joined to that.
@@ -97,6 +98,7 @@ final class RoutedAccount: RoutedCall, @unchecked Sendable {
   private let tell: (AccountFeedEvent) -> Void
   private let router: CallRouter
   private var feed = AccountFeed()
+  private var spareEvents = Spare<AccountFeedEvent>(capacityMax: 1)
   private var link: NodeLink?
   private var lastError: ClientError?
 
@@ -136,7 +138,10 @@ final class RoutedAccount: RoutedCall, @unchecked Sendable {
   private func release(at position: FeedPosition?) {
     guard link != nil else { return }
     let wasLive = feed.isLive
-    for event in feed.release(at: position) {
+    var events = spareEvents.take()
+    defer { spareEvents.keep(&events) }
+    feed.release(at: position, into: &events)
+    for event in events {
       if case .entries(let entries) = event, let last = entries.last { router.toldStamp = last.stamp }
       if case .moreEntries = event, let position { router.toldStamp = position.stamp }
       tell(event)

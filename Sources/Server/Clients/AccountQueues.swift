@@ -101,6 +101,7 @@ struct AccountQueues {
   private var leaving: [(queue: Queue, load: Trial)] = []
   /// Commands that are logged and not final.
   private var flights: Deque<(queue: Queue, load: Trial, stamp: Stamp, left: NIODeadline)> = []
+  private var spareRequests = Spare<Request>()
   private var newest = Stamp.zero
   private var commandsUnderWay = 0
   private var share = shareMin
@@ -176,6 +177,7 @@ struct AccountQueues {
   }
 
   private mutating func updateLine(at now: NIODeadline) {
+    guard !line.isEmpty else { return }
     for queue in line { updateOffer(of: queue, at: now) }
     line.removeAll { $0.commands == 0 }
   }
@@ -245,8 +247,10 @@ struct AccountQueues {
   mutating func take(room: Int, at now: NIODeadline, isOpen: (SessionID) -> Bool, tryOut: TryOut) -> [Submission] {
     let isShort = room < offered
     if isShort { line.sort { $0.offer < $1.offer } }
-    var (taken, left): ([Request], Int) = ([], room)
-    var (served, passed): ([Queue], [Queue]) = ([], [])
+    let firstServed = leaving.count
+    var (taken, left) = (spareRequests.take(), room)
+    defer { spareRequests.keep(&taken) }
+    var passed: [Queue] = []
     for (place, queue) in line.enumerated() {
       dropAbandoned(in: queue, at: now, isOpen)
       let part = isShort ? max(1, left / (line.count - place)) : queue.offer
@@ -262,11 +266,12 @@ struct AccountQueues {
         taken.append(request)
       }
       leaving.append((queue, load))
-      served.append(queue)
       left -= load.commands
     }
     // A turn's trials may not reach all accounts.
-    line = passed + served
+    line.removeAll(keepingCapacity: true)
+    line += passed
+    line += leaving[firstServed...].lazy.map(\.queue)
     updateLine(at: now)
     return inOrder(taken)
   }
@@ -325,6 +330,7 @@ struct AccountQueues {
   }
 
   private func inOrder(_ requests: [Request]) -> [Submission] {
-    requests.indices.sorted { requests[$0].number < requests[$1].number }.map { requests[$0].submission }
+    if requests.count == 1 { return [requests[0].submission] }
+    return requests.indices.sorted { requests[$0].number < requests[$1].number }.map { requests[$0].submission }
   }
 }

@@ -94,7 +94,9 @@ package final class ClientSession {
   }
 
   func noteArrival(of requests: Range<UInt64>) { arrivals.add(requests, at: .now()) }
-  func takeArrivals(of requests: Range<UInt64>) -> [(at: NIODeadline, count: Int)] { arrivals.answer(requests) }
+  func takeArrivals(of requests: Range<UInt64>, _ take: (NIODeadline, _ count: Int) -> Void) {
+    arrivals.answer(requests, take)
+  }
 
   package func hold(present bytes: [UInt8]) { present = bytes }
 
@@ -109,9 +111,9 @@ package final class ClientSession {
 
   func send(_ message: Response) { send { message.write(to: &$0) } }
 
-  func send(reserving: Int = 256, _ frames: (inout ByteWriter) -> Void) {
+  func send(_ frames: (inout ByteWriter) -> Void) {
     guard !isDropped, !isClosed else { return }
-    unsentBytes += link.write(onLane: lane, reserving: reserving, frames)
+    unsentBytes += link.write(onLane: lane, frames)
     if !connection.isWritable { dropIfSlow() } else if link.lanes.count > 1 { unsentBytes = 0 }
   }
 
@@ -120,9 +122,7 @@ package final class ClientSession {
     let reports = wantsReports ? reports : reports.filter { wantsRejections && $0.state == .rejected && $0.isFinal }
     guard !reports.isEmpty, !isDropped else { return }
     let features = features
-    send(reserving: 64 * reports.count) {
-      $0.write(updates: reports.map { $0.update.known(to: features) })
-    }
+    send { $0.write(updates: reports.map { $0.update.known(to: features) }) }
   }
 
   package func refuse(_ request: UInt64, count: Int = 1, _ refusal: RequestRefusal) {
@@ -147,7 +147,7 @@ package final class ClientSession {
     guard !isDropped else { return }
     isDropped = true
     link.write(onLane: lane) { Response.goodbye(reason).write(to: &$0) }
-    if lane == 0 { link.close(reason: reason) }
+    if lane == 0 { connection.close(reason: reason) }
   }
 }
 

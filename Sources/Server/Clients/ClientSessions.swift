@@ -11,8 +11,6 @@ import Wire
 final class ClientLink {
   /// In a second, with a key that is no admin's.
   static let laneClosingsMax = 64
-  /// Frames share a buffer up to this size. The connection's own limits do not see them until then.
-  private static let gatheredBytesMax = 16 * 1024
 
   let connection: Connection
   let name: String
@@ -24,7 +22,6 @@ final class ClientLink {
   /// Whose requests arrive; nil if that lane was refused or closed.
   fileprivate var reading: ClientSession?
   private var writing: UInt64 = 0
-  private var gathered = ByteWriter()
   private var closings = (until: NIODeadline.distantPast, count: 0)
   private let outbox: Outbox
 
@@ -41,33 +38,13 @@ final class ClientLink {
 
   /// - Returns: how many bytes it has written.
   @discardableResult
-  func write(onLane lane: UInt64, reserving: Int = 256, _ frames: (inout ByteWriter) -> Void) -> Int {
-    var writer = exchange(&gathered, with: ByteWriter())
-    let start = writer.count
-    if start == 0 { writer.bytes.reserveCapacity(reserving) }
+  func write(onLane lane: UInt64, _ frames: (inout ByteWriter) -> Void) -> Int {
     outbox.add(self)
-    if exchange(&writing, with: lane) != lane { Response.lane(lane).write(to: &writer) }
-    frames(&writer)
-    let end = writer.count
-    gathered = writer
-    if end >= Self.gatheredBytesMax { handOver() }
-    return end - start
-  }
-
-  private func handOver() {
-    let bytes = exchange(&gathered, with: ByteWriter()).bytes
-    if !bytes.isEmpty { connection.write(ByteBuffer(bytes: bytes)) }
-  }
-
-  func flush() {
-    handOver()
-    connection.flush()
-  }
-
-  /// Sends what was written, then closes.
-  func close(reason: String) {
-    handOver()
-    connection.close(reason: reason)
+    let isOtherLane = exchange(&writing, with: lane) != lane
+    return connection.write { writer in
+      if isOtherLane { Response.lane(lane).write(to: &writer) }
+      frames(&writer)
+    }
   }
 }
 

@@ -15,17 +15,15 @@ struct Arrivals {
   }
 
   /// Forgets these requests, and all before them.
-  /// - Returns: when they arrived, frame by frame, and how many each frame had of them.
-  mutating func answer(_ requests: Range<UInt64>) -> [(at: NIODeadline, count: Int)] {
-    var found: [(at: NIODeadline, count: Int)] = []
+  /// - Parameter take: gets when they arrived, frame by frame, and how many each frame had of them.
+  mutating func answer(_ requests: Range<UInt64>, _ take: (NIODeadline, _ count: Int) -> Void) {
     while let frame = frames.first, frame.requests.lowerBound < requests.upperBound {
       let common = frame.requests.clamped(to: requests)
-      if !common.isEmpty { found.append((frame.at, common.count)) }
+      if !common.isEmpty { take(frame.at, common.count) }
       // The rest of this frame is answered later.
       if frame.requests.upperBound > requests.upperBound { break }
       frames.removeFirst()
     }
-    return found
   }
 }
 

@@ -29,7 +29,7 @@ struct EncodedEntry {
 
 /// The effects of a run of final entries, with each event of an account encoded once for all its followers.
 struct EncodedNews {
-  private struct Summary {
+  fileprivate struct Summary {
     var eventCount = 0
     var eventsEnd = 0
     var isSentAgain = false
@@ -43,16 +43,29 @@ struct EncodedNews {
   private let events: [EncodedEntry.Event]
   private let bytes: [UInt8]
 
-  /// Takes the steps of one run.
-  private final class Encoder {
-    let present: PresentState
-    @exclusivity(unchecked) var writer = ByteWriter()
-    @exclusivity(unchecked) var written: [(change: Int, event: EncodedEntry.Event)] = []
-    @exclusivity(unchecked) var summaries: [Summary] = []
+  /// Takes the steps of one run at a time, and keeps its memory for the next.
+  final class Encoder {
+    /// After a longer run it frees that memory.
+    private static let keptEventsMax = 1_024
 
-    init(_ present: PresentState) { self.present = present }
+    @exclusivity(unchecked) fileprivate var present: PresentState?
+    @exclusivity(unchecked) fileprivate var writer = ByteWriter()
+    @exclusivity(unchecked) fileprivate var written: [(change: Int, event: EncodedEntry.Event)] = []
+    @exclusivity(unchecked) fileprivate var summaries: [Summary] = []
 
-    func take(_ step: PresentState.Change.Step) {
+    /// - Returns: the bytes of the run's events.
+    fileprivate func end() -> [UInt8] {
+      let isShort = written.count <= Self.keptEventsMax
+      let bytes = isShort ? writer.bytes.withUnsafeBytes { Array($0) } : writer.bytes
+      writer.bytes.removeAll(keepingCapacity: isShort)
+      written.removeAll(keepingCapacity: isShort)
+      present = nil
+      return bytes
+    }
+
+    fileprivate func take(_ step: borrowing PresentState.Change.Step) {
+      guard let present else { preconditionFailure("a run has begun") }
+      if summaries.isEmpty { summaries.reserveCapacity(8) }
       while summaries.count <= step.change { summaries.append(Summary()) }
       let instrument = step.order.state.order.instrument
       if !summaries[step.change].isFunded { summaries[step.change].isFunded = present.isFunded(instrument) }
@@ -60,10 +73,7 @@ struct EncodedNews {
         return summaries[step.change].isSentAgain = true
       }
       let symbol = present.symbol(of: instrument)
-      guard let event = AccountEvent(step, AccountOrder(step.order, symbol, listClientID: step.listClientID)) else {
-        return
-      }
-      if written.isEmpty { writer.bytes.reserveCapacity(256) }
+      guard let event = AccountEvent(step, symbol) else { return }
       let (start, isLater) = (writer.count, step.order.state.cancelCause?.isOfRules5 == true)
       event.write(to: &writer)
       written.append((step.change, EncodedEntry.Event(range: start..<writer.count, hasCauseOfRules5: isLater)))
@@ -72,8 +82,8 @@ struct EncodedNews {
   }
 
   /// As `PresentState.take`.
-  init(taking run: AppliedRun, into present: PresentState, room: Int = 0) {
-    let encoder = Encoder(present)
+  init(taking run: AppliedRun, into present: PresentState, room: Int = 0, with encoder: Encoder = Encoder()) {
+    encoder.present = present
     news = present.take(run, room: room) { encoder.take($0) }
     var summaries = exchange(&encoder.summaries, with: [])
     summaries += repeatElement(Summary(), count: news.changes.count - summaries.count)
@@ -86,7 +96,7 @@ struct EncodedNews {
       events[summaries[change].eventsEnd] = event
       summaries[change].eventsEnd += 1
     }
-    (self.summaries, self.events, bytes) = (summaries, events, encoder.writer.bytes)
+    (self.summaries, self.events, bytes) = (summaries, events, encoder.end())
   }
 
   /// - Returns: nil if nothing has happened for the account: its node has only resubmitted an order that was there.

@@ -14,6 +14,12 @@ struct EncodedUpdate {
   /// Entries in as many updates as it takes: none has more than `eventsMax` entries and events in all.
   static func parts(of entries: consuming [EncodedEntry]) -> [EncodedUpdate] {
     var updates: [EncodedUpdate] = []
+    addParts(of: &entries, to: &updates)
+    return updates
+  }
+
+  /// As `parts`. It leaves no entries.
+  static func addParts(of entries: inout [EncodedEntry], to updates: inout [EncodedUpdate]) {
     var (start, weight) = (0, 0)
     for place in entries.indices {
       if weight > 0, weight + entries[place].weight > eventsMax {
@@ -29,7 +35,8 @@ struct EncodedUpdate {
       weight += entries[place].weight
     }
     if weight > 0 { updates.append(update(entries[start...], weight: weight)) }
-    return updates
+    // There may be thousands of subscriptions.
+    entries.removeAll(keepingCapacity: entries.capacity <= 4)
   }
 
   private static func update(_ entries: ArraySlice<EncodedEntry>, weight: Int) -> EncodedUpdate {

@@ -24,6 +24,9 @@ package final class FinalSubscriptions {
   /// The followers whose updates wait, in turn.
   private var turns: [Follower] = []
   private var nextPosition = NIODeadline.distantPast
+  private var spareAccounts = Spare<[Subscription]>()
+  private var spareUpdates = Spare<EncodedUpdate>()
+  private var spareTurns = Spare<Follower>()
 
   init(present: NodePresent) { self.present = present }
 
@@ -132,7 +135,8 @@ package final class FinalSubscriptions {
     let (news, position) = (encoded.news, position)
     recent.beginRun(news.entriesBefore...position.entries, at: position.stamp, isWhole: news.isOfAllAccounts)
     // An account's first subscription gathers the entries for all of them.
-    var concerned: [[Subscription]] = []
+    var concerned = spareAccounts.take()
+    defer { spareAccounts.keep(&concerned) }
     for (place, change) in news.changes.enumerated() {
       guard let entry = encoded.entry(ofChange: place) else { continue }
       recent.add(entry, of: change.account, number: change.number, stamp: change.stamp, events: entry.weight)
@@ -142,7 +146,9 @@ package final class FinalSubscriptions {
     }
     guard !followers.isEmpty else { return }
     for subscriptions in concerned {
-      let updates = EncodedUpdate.parts(of: exchange(&subscriptions[0].entries, with: []))
+      var updates = spareUpdates.take()
+      defer { spareUpdates.keep(&updates) }
+      EncodedUpdate.addParts(of: &subscriptions[0].entries, to: &updates)
       for subscription in subscriptions where subscription.content == .accountOrders {
         turn(of: subscription)?.queue(updates, through: position, for: subscription)
       }
@@ -217,13 +223,15 @@ package final class FinalSubscriptions {
   package func sendWaiting() {
     var blocked: [Follower] = []
     while !turns.isEmpty {
-      for follower in exchange(&turns, with: []) {
+      var round = exchange(&turns, with: spareTurns.take())
+      defer { spareTurns.keep(&round) }
+      for follower in round {
         let hasSent = follower.sendNext()
         follower.hasTurn = follower.isWaiting
         if follower.hasTurn, hasSent { turns.append(follower) } else if follower.hasTurn { blocked.append(follower) }
       }
     }
-    turns = blocked
+    turns += blocked
   }
 
   func namePosition(to sessions: some Collection<ClientSession>, at now: NIODeadline) {

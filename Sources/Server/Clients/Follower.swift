@@ -33,10 +33,22 @@ final class Follower {
     var isOfAccount: Bool { content == .accountOrders || content == .funds }
   }
 
+  private enum Content {
+    case entries(EncodedUpdate)
+    /// It is encoded when it is sent.
+    case message(any ByteMessage)
+
+    func bytes(knownTo features: Features) -> [UInt8] {
+      switch self {
+      case .entries(let update): update.bytes(knownTo: features)
+      case .message(let message): message.bytes
+      }
+    }
+  }
+
   private struct Update {
     let call: ClientCall
-    /// Called when it is sent.
-    let bytes: () -> [UInt8]?
+    var content: Content?
     var weight = 1
     var position: FeedPosition?
   }
@@ -55,7 +67,7 @@ final class Follower {
   var isWaiting: Bool { !waiting.isEmpty }
 
   func queue(_ message: some ByteMessage, for subscription: Subscription) {
-    queue(Update(call: subscription.call, bytes: { message.bytes }))
+    queue(Update(call: subscription.call, content: .message(message)))
   }
 
   private func queue(_ update: Update) {
@@ -64,13 +76,13 @@ final class Follower {
   }
 
   func queue(_ updates: [EncodedUpdate], through position: FeedPosition, for subscription: Subscription) {
-    let (call, features) = (subscription.call, session.features)
+    let call = subscription.call
     for update in updates {
-      queue(Update(call: call, bytes: { update.bytes(knownTo: features) }, weight: update.weight ?? 1))
+      queue(Update(call: call, content: .entries(update), weight: update.weight ?? 1))
     }
     openingParts = max(openingParts, updates.count { $0.weight == nil })
     guard subscription.isResumable else { return }
-    if updates.isEmpty { queue(Update(call: call, bytes: { nil })) }
+    if updates.isEmpty { queue(Update(call: call)) }
     waiting[waiting.count - 1].position = position
   }
 
@@ -89,9 +101,10 @@ final class Follower {
     weight -= update.weight
     // An empty queue would keep its whole buffer.
     if exchange(&hasBacklog, with: !waiting.isEmpty), waiting.isEmpty { waiting = [] }
+    let bytes = update.content?.bytes(knownTo: session.features)
     session.send { writer in
       let number = update.call.number
-      if let bytes = update.bytes() { Response.answer(request: number, .record(bytes)).write(to: &writer) }
+      if let bytes { Response.answer(request: number, .record(bytes)).write(to: &writer) }
       if let position = update.position { Response.position(subscription: number, position).write(to: &writer) }
     }
     return true

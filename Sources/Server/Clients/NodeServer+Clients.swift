@@ -115,8 +115,10 @@ extension NodeServer {
     var runs = access.runsWithinLimits(submit, session) {
       replica.openOrderCount(of: account) + orders.count(of: account)
     }
-    if let refusal = memory.refusal { runs = refuseOrders(in: runs, of: submit, session, with: refusal) }
+    let all = submit.engineCommands.indices
+    if let refusal = memory.refusal { runs = refuseOrders(in: runs ?? [all], of: submit, session, with: refusal) }
     let author = author(of: submit, session)
+    guard let runs else { return orders.add(all, of: submit, from: session, author: author) }
     for run in runs { orders.add(run, of: submit, from: session, author: author) }
   }
 

@@ -91,6 +91,7 @@ package final class OrderIntake {
   }
 
   private func resumeReading() {
+    guard !paused.isEmpty else { return }
     for session in paused { session.connection.isPaused = isFull(session) && session.connection.isOpen }
     paused.removeAll { !$0.connection.isPaused }
   }
@@ -190,7 +191,7 @@ package final class OrderIntake {
     accepted += UInt64(stamps.count)
     guard let session, let last = stamps.last else { return }
     let now = NIODeadline.now()
-    for (arrived, count) in session.takeArrivals(of: firstRequest..<firstRequest + UInt64(stamps.count)) {
+    session.takeArrivals(of: firstRequest..<firstRequest + UInt64(stamps.count)) { arrived, count in
       times.accept(count, through: last, arrived: arrived, now: now)
     }
   }

@@ -112,11 +112,10 @@ package final class NodeDisk {
     let job = syncer.thread.start { () -> Result<Void, StartError> in
       do throws(StartError) { return .success(try body()) } catch { return .failure(error) }
     }
-    let result = syncer.thread.wait(for: job, milliseconds: syncer.isBusy ? 0 : Self.smallFileMilliseconds) {
-      [logger] result in
+    let log: @Sendable (Result<Void, StartError>) -> Void = { [logger] result in
       if case .failure(let error) = result { logger.error("\(error)") }
     }
-    try result?.get()
+    try syncer.thread.wait(for: job, milliseconds: syncer.isBusy ? 0 : Self.smallFileMilliseconds, whenLate: log)?.get()
   }
 
   // MARK: Commits
@@ -391,7 +390,7 @@ extension NodeDisk: Disk {
   ) -> [LogHole]? {
     do throws(StoreError) {
       // A lost page shows only when it is read from disk, not from the cache.
-      if scrubber.bytes == 0 { try reader.forgetPages() }
+      if scrubber.bytes == 0 { reader.forgetPages() }
       return try log.scrub(&scrubber, start: start, isSigned: isSigned, bytesMax: bytesMax)
     } catch {
       if error.needsSalvage {

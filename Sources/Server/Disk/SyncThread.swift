@@ -7,11 +7,29 @@ import Resources
 /// The event loop waits a bounded time for each. On a healthy disk the write ends within that time, and the loop
 /// continues as if it had written itself. Otherwise the loop continues without the result.
 final class SyncThread: @unchecked Sendable {
-  /// One piece of work.
-  final class Job<Value>: @unchecked Sendable {
+  private protocol Work: AnyObject {
+    func run(on thread: SyncThread)
+  }
+
+  /// One piece of work. It may be started again once its result is there.
+  final class Job<Value>: Work, @unchecked Sendable {
+    private let body: @Sendable () -> Value
     // Under the thread's lock.
     fileprivate var result: Value?
     fileprivate var whenLate: (@Sendable (Value) -> Void)?
+
+    init(_ body: @escaping @Sendable () -> Value) { self.body = body }
+
+    fileprivate func run(on thread: SyncThread) {
+      let value = body()
+      var late: (@Sendable (Value) -> Void)?
+      thread.locked {
+        result = value
+        swap(&late, &whenLate)
+      }
+      pthread_cond_broadcast(thread.hasResult)
+      late?(value)
+    }
   }
 
   static let stalledMilliseconds: Int64 = 100
@@ -21,7 +39,7 @@ final class SyncThread: @unchecked Sendable {
   private let hasWork = UnsafeMutablePointer<pthread_cond_t>.allocate(capacity: 1)
   private let hasResult = UnsafeMutablePointer<pthread_cond_t>.allocate(capacity: 1)
   // Under the lock.
-  private var queue: [() -> Void] = []
+  private var queue: [any Work] = []
   private var isEnding = false
   private var workingSince: NIODeadline?
 
@@ -50,20 +68,17 @@ final class SyncThread: @unchecked Sendable {
   /// Runs `body` after all earlier work.
   @discardableResult
   func start<Value>(_ body: @escaping @Sendable () -> Value) -> Job<Value> {
-    let job = Job<Value>()
+    let job = Job(body)
+    start(job)
+    return job
+  }
+
+  func start<Value>(_ job: Job<Value>) {
     locked {
-      queue.append { [self] in
-        let value = body()
-        let whenLate = locked {
-          job.result = value
-          return job.whenLate.take()
-        }
-        pthread_cond_broadcast(hasResult)
-        whenLate?(value)
-      }
+      job.result = nil
+      queue.append(job)
     }
     pthread_cond_signal(hasWork)
-    return job
   }
 
   /// - Parameters:
@@ -72,7 +87,7 @@ final class SyncThread: @unchecked Sendable {
   /// - Returns: nil if the job has not ended.
   @discardableResult
   func wait<Value>(
-    for job: Job<Value>, milliseconds: Int?, whenLate: (@Sendable (Value) -> Void)? = nil
+    for job: Job<Value>, milliseconds: Int?, whenLate: @autoclosure () -> (@Sendable (Value) -> Void)? = nil
   ) -> Value? {
     var deadline = timespec()
     clock_gettime(CLOCK_MONOTONIC, &deadline)
@@ -85,7 +100,7 @@ final class SyncThread: @unchecked Sendable {
           milliseconds == nil ? pthread_cond_wait(hasResult, lock) : pthread_cond_timedwait(hasResult, lock, &deadline)
         hasTime = code == 0
       }
-      if job.result == nil, let whenLate { job.whenLate = whenLate }
+      if job.result == nil, let whenLate = whenLate() { job.whenLate = whenLate }
       return job.result
     }
   }
@@ -98,10 +113,10 @@ final class SyncThread: @unchecked Sendable {
 
   private func run() {
     nameThisThread("sync")
-    while let work = takeWork() { work() }
+    while let work = takeWork() { work.run(on: self) }
   }
 
-  private func takeWork() -> (() -> Void)? {
+  private func takeWork() -> (any Work)? {
     locked {
       workingSince = nil
       while queue.isEmpty, !isEnding { pthread_cond_wait(hasWork, lock) }

@@ -81,8 +81,8 @@ package final class HealthMonitor {
     freshness.observe(
       final: replica.viewStamp, time: Stamp(milliseconds: time), writes: replica.isReady,
       inStepAt: replica.inStepMicroseconds(now).map { Int64($0 / 1_000) }, now: now.monotonicMilliseconds)
-    replica.awaitedStamp = [awaitedByReads, probe, replica.isOnlyMember ? nil : freshness.probe].compactMap(\.self)
-      .min()
+    func earlier(_ one: Stamp?, _ other: Stamp?) -> Stamp? { one.map { min($0, other ?? $0) } ?? other }
+    replica.awaitedStamp = earlier(earlier(awaitedByReads, probe), replica.isOnlyMember ? nil : freshness.probe)
     let isStopped = probe.map { time > $0.milliseconds + Self.stoppedMilliseconds } ?? false
     if isStopped, !isFinalityStopped {
       let missing = replica.awaitedNodes(now).map { ": waiting for \($0)" } ?? ""

@@ -54,8 +54,9 @@ extension NodeServer: Host {
     let client = sessions[session]
     orders.accept(stamps, firstRequest: firstRequest, from: client)
     guard let client else { return }
-    let answer = Response.accepted([AcceptedRun(firstRequest: firstRequest, firstDot: first, stamps: stamps)])
-    if client.wantsReports { outbox.hold { client.send(answer) } } else { client.send(answer) }
+    let run = AcceptedRun(firstRequest: firstRequest, firstDot: first, stamps: stamps)
+    func answer() { client.send { $0.write(accepted: run) } }
+    if client.wantsReports { outbox.hold(answer) } else { answer() }
   }
 
   package func refused(_ session: SessionID, firstRequest: UInt64, count: Int, _ reason: RefusalReason) {

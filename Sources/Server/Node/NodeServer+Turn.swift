@@ -24,6 +24,9 @@ extension NodeServer {
     if runtime.input(input) || runtime.isWriteHeld { scheduleTurn() } else { hastenTick() }
   }
 
+  /// Gives the replica a fresh budget whenever the loop has looked at its sockets.
+  package func beginTurnsAtPolls() { meter.onPoll = { [weak runtime] in runtime?.replica.beginTurn() } }
+
   package func scheduleTurn() {
     // Runs when everything that is readable now has been read.
     if timer.requestTurn() { loop.execute { [self] in turn() } }

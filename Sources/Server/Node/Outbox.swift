@@ -1,4 +1,4 @@
-import NIOCore
+import Primitives
 import Transport
 
 /// Connections with writes that are not flushed yet.
@@ -8,11 +8,10 @@ final class Outbox {
   /// Clients whose writes wait for `release`, or leave with a later write to them.
   private var held: [ClientLink] = []
   private var isHolding = false
+  private var spare = Spare<ClientLink>()
 
-  func write(_ buffer: ByteBuffer, toPeer link: Connection) {
-    link.write(buffer)
-    links.append(link)
-  }
+  /// Notes a write to a peer.
+  func add(peer link: Connection) { links.append(link) }
 
   /// Notes a write to a client.
   func add(_ client: ClientLink) {
@@ -37,6 +36,7 @@ final class Outbox {
   func flushPeers() {
     // A flush can call back into the node, which may then write more.
     let linkCount = links.count
+    guard linkCount > 0 else { return }
     for index in 0..<linkCount { links[index].flush() }
     links.removeFirst(linkCount)
   }
@@ -44,6 +44,9 @@ final class Outbox {
   /// Flushes peers first, because finality depends on them.
   func flush() {
     flushPeers()
-    for client in exchange(&clients, with: []) { client.flush() }
+    guard !clients.isEmpty else { return }
+    var due = exchange(&clients, with: spare.take())
+    for client in due { client.connection.flush() }
+    spare.keep(&due)
   }
 }

@@ -1,18 +1,19 @@
 import NIOCore
+import RialtoClient
 
 /// Schedules a node's turns and ticks, at most one of each at a time.
 final class TurnTimer {
-  private let loop: any EventLoop
   private(set) var isTurnScheduled = false
-  /// The pause before the scheduled tick; 0 while a tick runs.
-  private(set) var tickMilliseconds: Int64 = 0
-  private var laterTurn: (deadline: NIODeadline, task: Scheduled<Void>)?
-  private var tick: Scheduled<Void>?
-  private var tickNumber: UInt64 = 0
+  private var tickPauseMilliseconds: Int64 = 0
+  private let laterTurn: Alarm
+  private let tick: Alarm
   private var lastSweep = NIODeadline.now()
   private var lastLinkCheck = NIODeadline.now()
 
-  init(on loop: any EventLoop) { self.loop = loop }
+  init(on loop: any EventLoop) { (laterTurn, tick) = (Alarm(on: loop), Alarm(on: loop)) }
+
+  /// The pause before the scheduled tick; 0 while a tick runs.
+  var tickMilliseconds: Int64 { tick.deadline == nil ? 0 : tickPauseMilliseconds }
 
   /// - Returns: false if a turn is already scheduled; otherwise the caller schedules one.
   func requestTurn() -> Bool { !exchange(&isTurnScheduled, with: true) }
@@ -20,32 +21,16 @@ final class TurnTimer {
 
   /// Makes sure of a turn by this time. An earlier one sets its own successor.
   func scheduleTurn(at deadline: NIODeadline, _ body: @escaping () -> Void) {
-    guard deadline < laterTurn?.deadline ?? .distantFuture else { return }
-    cancelLaterTurn()
-    let task = loop.assumeIsolated().scheduleTask(deadline: deadline) { [self] in
-      // A task that is already due cannot be cancelled, and must not forget its successor.
-      if laterTurn?.deadline == deadline { laterTurn = nil }
-      body()
-    }
-    laterTurn = (deadline, task)
+    if deadline < laterTurn.deadline ?? .distantFuture { laterTurn.set(for: deadline, body) }
   }
-
-  func cancelLaterTurn() { laterTurn.take()?.task.cancel() }
 
   /// Replaces the scheduled tick.
   func scheduleTick(milliseconds: Int64, _ body: @escaping () -> Void) {
-    cancelTick()
-    tickMilliseconds = milliseconds
-    // A task that is already due cannot be cancelled. Its number keeps it from running beside its successor.
-    tickNumber += 1
-    tick = loop.assumeIsolated().scheduleTask(in: .milliseconds(milliseconds)) { [self, number = tickNumber] in
-      guard number == tickNumber else { return }
-      (tick, tickMilliseconds) = (nil, 0)
-      body()
-    }
+    tickPauseMilliseconds = milliseconds
+    tick.set(for: .now() + .milliseconds(milliseconds), body)
   }
 
-  func cancelTick() { tick.take()?.cancel() }
+  func cancelTick() { tick.cancel() }
 
   /// True five times a second.
   func takeLinkCheck(at now: NIODeadline) -> Bool {

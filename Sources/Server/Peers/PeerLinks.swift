@@ -24,6 +24,8 @@ package final class PeerLinks {
   /// A process that seems too old is refused for this long, and then looked at again.
   private static let outdatedSeconds: Int64 = 15
 
+  private static let kindNames = PeerMessage.Kind.allCases.map(\.name)
+
   package enum Admission {
     case added(PeerIndex, replacing: Connection?)
     case refused(reason: String)
@@ -32,8 +34,6 @@ package final class PeerLinks {
   private let outbox: Outbox
   /// By peer index.
   private var links: [Connection?] = []
-  /// The latest message. One that goes to several peers in a row is encoded once.
-  private var latest: (message: PeerMessage, frame: ByteBuffer)?
   /// By `PeerMessage.Kind`.
   private var sent = PeerMessage.Kind.allCases.map { _ in (frames: UInt64(0), bytes: UInt64(0)) }
   private var refusedSince: NIODeadline?
@@ -63,26 +63,18 @@ package final class PeerLinks {
   package func isLinked(to key: PublicKey) -> Bool { links.contains { $0?.established?.publicKey == key } }
 
   func send(_ message: PeerMessage, over link: Connection) {
-    let (buffer, kind) = (frame(message), message.kind.rawValue)
+    outbox.add(peer: link)
+    let bytes = link.write { $0.writeFrame(type: message.frameType) { message.writeBody(to: &$0) } }
+    let kind = message.kind.rawValue
     sent[kind].frames += 1
-    sent[kind].bytes += UInt64(buffer.readableBytes)
-    outbox.write(buffer, toPeer: link)
+    sent[kind].bytes += UInt64(bytes)
   }
 
   package func addTraffic(to cluster: inout NodeStatus.Cluster) {
-    let byName = Dictionary(uniqueKeysWithValues: zip(PeerMessage.Kind.allCases.map(\.name), sent))
+    let byName = Dictionary(uniqueKeysWithValues: zip(Self.kindNames, sent))
     (cluster.framesByKind, cluster.bytesByKind) = (byName.mapValues { $0.frames }, byName.mapValues { $0.bytes })
     cluster.messagesSent = sent.reduce(0) { $0 + $1.frames }
     cluster.bytesSent = sent.reduce(0) { $0 + $1.bytes }
-  }
-
-  private func frame(_ message: PeerMessage) -> ByteBuffer {
-    if let latest, latest.message == message { return latest.frame }
-    let body = message.body
-    var buffer = ByteBufferAllocator().buffer(capacity: body.count + Frame.headerByteCount)
-    buffer.writeFrame(type: message.frameType, body: body)
-    latest = (message, buffer)
-    return buffer
   }
 
   // MARK: Adding and removing

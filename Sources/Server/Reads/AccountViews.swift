@@ -80,27 +80,30 @@ extension [AccountTrade] {
 
 extension AccountEvent {
   /// - Returns: nil for an event that says nothing new to the order's owner.
-  init?(_ step: PresentState.Change.Step, _ order: @autoclosure () -> AccountOrder) {
+  init?(_ step: borrowing PresentState.Change.Step, _ symbol: Symbol?) {
+    var (kind, later, lots) = (Kind.amended, LaterKind?.none, Int64(0))
+    var trade: AccountTrade?
     switch step.event {
-    case .accepted:
-      self.init(.placed, order())
-      // The book says `held` only after it has accepted all orders of the list.
-      if step.order.state.order.protection.role?.isHeldAtFirst == true {
-        (self.order.detail.isHeld, self.order.detail.isWaiting) = (true, true)
-      }
-    case .triggered: self.init(.triggered, order())
-    case .tracking: self.init(later: .tracking, order())
-    case .released: self.init(later: .released, order())
-    case .adjusted: self.init(later: .adjusted, order())
+    case .accepted: kind = .placed
+    case .triggered: kind = .triggered
+    case .tracking: later = .tracking
+    case .released: later = .released
+    case .adjusted: later = .adjusted
     case .filled(let fill):
-      self.init(
-        .traded, order(), trade: step.trade.map { AccountTrade($0, isMaker: fill.maker == step.order.state.dot) })
-    case .reduced(_, let lots, _): self.init(.prevented, order(), lots: lots)
-    case .amended: self.init(.amended, order())
-    case .cancelled: self.init(.cancelled, order())
-    case .expired: self.init(.expired, order())
-    case .rejected: self.init(.rejected, order())
+      let isMaker = fill.maker == step.order.state.dot
+      (kind, trade) = (.traded, step.trade.map { AccountTrade($0, isMaker: isMaker) })
+    case .reduced(_, let prevented, _): (kind, lots) = (.prevented, prevented)
+    case .amended: kind = .amended
+    case .cancelled: kind = .cancelled
+    case .expired: kind = .expired
+    case .rejected: kind = .rejected
     case .rested, .waiting, .held, .refreshed, .instrumentDefined, .sized, .done: return nil
+    }
+    self.init(kind, AccountOrder(step.order, symbol, listClientID: step.listClientID), lots: lots, trade: trade)
+    if let later { self = AccountEvent(later: later, order) }
+    // The book says `held` only after it has accepted all orders of the list.
+    if kind == .placed, step.order.state.order.protection.role?.isHeldAtFirst == true {
+      (order.detail.isHeld, order.detail.isWaiting) = (true, true)
     }
   }
 }

@@ -35,6 +35,7 @@ package final class NodePresent {
   private var pauseMilliseconds = NodePresent.pauseMillisecondsMin
   /// Ticks since `image` was called.
   private var imageIdleTicks = 0
+  private let encoder = EncodedNews.Encoder()
   private var imageWaiters: [(PresentImage) -> Void] = []
 
   var bounds: PresentState.Bounds {
@@ -109,7 +110,7 @@ package final class NodePresent {
   // MARK: Final entries, and a peer's present
 
   func take(_ run: AppliedRun, room: Int = 0) -> EncodedNews {
-    let news = EncodedNews(taking: run, into: state, room: room)
+    let news = EncodedNews(taking: run, into: state, room: room, with: encoder)
     switch exchange(&completion, with: .waiting(until: .distantFuture)) {
     case .waiting(let until): completion = .waiting(until: until)
     case .asking(let entries, var kept):

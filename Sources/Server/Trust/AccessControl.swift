@@ -168,9 +168,9 @@ package final class AccessControl {
 
   /// Refuses the new orders, lists and payments that go beyond their account's limits. A cancel always gets through.
   /// - Parameter openOrders: counts the account's orders that rest or wait for the end of the turn.
-  /// - Returns: the indices of the other commands, in runs.
-  func runsWithinLimits(_ submit: SubmitRequest, _ session: ClientSession, openOrders: () -> Int) -> [Range<Int>] {
-    guard var allowance = allowances[session.account] else { return [submit.engineCommands.indices] }
+  /// - Returns: the indices of the other commands, in runs; nil if the account has no limits.
+  func runsWithinLimits(_ submit: SubmitRequest, _ session: ClientSession, openOrders: () -> Int) -> [Range<Int>]? {
+    guard var allowance = allowances[session.account] else { return nil }
     defer { allowances[session.account] = allowance }
     let (account, now) = (session.account, NIODeadline.now())
     var (runs, taken, index): ([Range<Int>], Int, Int) = ([], 0, 0)
@@ -218,7 +218,7 @@ package final class AccessControl {
     }
     var writer = ByteWriter()
     writer.writeList(keys) { $0.write($1.bytes) }
-    link.write(ByteBuffer(bytes: [UInt8].frame(type: Self.expelledFrameType, body: writer.bytes)))
+    link.write(type: Self.expelledFrameType, body: writer.bytes)
     link.flush()
   }
 

@@ -13,17 +13,17 @@ extension NodeServices {
   private var wantedSince: Stamp { pruner.cutoff(atMilliseconds: configuration.wallClock()) }
 
   func tendHistory() {
-    guard replica.healthState.serves, !server.runtime.isKeepingSnapshot else { return }
+    guard runtime.replica.healthState.serves, !runtime.isKeepingSnapshot else { return }
     let (time, isIdle) = (NIODeadline.now(), server.tables.isNodeIdle)
     // A secure member would refuse the key of a node that is still joining.
-    let hasJoined = replica.member != nil || !configuration.wantsMembership
+    let hasJoined = runtime.replica.member != nil || !configuration.wantsMembership
     // First, because its steps are rarer: the thread takes one step at a time.
     if configuration.fetchesHistory, hasJoined {
       adminFetcher.tend(isNodeIdle: isIdle, at: time) { reachablePeers }
       fetcher.tend(since: wantedSince, isNodeIdle: isIdle, at: time) { reachablePeers }
     }
     // A clock that jumps ahead of the cluster must not drop history early.
-    let cutoff = min(wantedSince, pruner.cutoff(atMilliseconds: replica.viewStamp.milliseconds))
+    let cutoff = min(wantedSince, pruner.cutoff(atMilliseconds: runtime.replica.viewStamp.milliseconds))
     pruner.tend(through: cutoff, isNodeIdle: isIdle, at: time) { replica.unneededEntries(server.now()) }
   }
 

@@ -39,7 +39,7 @@ final class SharedKeyExchange {
     init(_ link: Connection, key: PublicKey) { (self.link, self.key) = (link, key) }
 
     func send(_ message: KeyMessage) {
-      link.write(ByteBuffer(bytes: [UInt8].frame(type: KeyFrames.type, body: message.bytes)))
+      link.write(type: KeyFrames.type, body: message.bytes)
       link.flush()
     }
   }
@@ -61,7 +61,7 @@ final class SharedKeyExchange {
   func offer(over link: Connection, to key: PublicKey) {
     guard link.isSecure else { return }
     peers.append(Peer(link, key: key))
-    link.write(ByteBuffer(bytes: [UInt8].frame(type: KeyFrames.offer.frameType, body: KeyFrames.offerBody)))
+    link.write(type: KeyFrames.offer.frameType, body: KeyFrames.offerBody)
   }
 
   /// - Returns: whether a key has changed, so that clients may have lost their right.

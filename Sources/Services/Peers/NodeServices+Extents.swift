@@ -13,7 +13,7 @@ extension NodeServices {
     guard mayTestify, let link = server.links[peer], let extent = replica.finalExtent else { return }
     // Earlier versions end a link at a frame that they do not know. A peer's extent may precede its version.
     guard replica.rules(of: peer) ?? .first >= .shares || server.parted.contains(link) else { return }
-    link.write(ByteBuffer(bytes: [UInt8].frame(type: PartedPeers.frameType, body: extent.bytes)))
+    link.write(type: PartedPeers.frameType, body: extent.bytes)
     link.flush()
   }
 
@@ -40,8 +40,10 @@ extension NodeServices {
   private func hasReusedSequence(of theirs: FinalExtent) -> Bool {
     let end = max(theirs.newest, theirs.through)
     // A peer that is only a moment behind has missed no restart.
-    guard theirs.newest > .zero, replica.newestFinalStamp.milliseconds > end.milliseconds + 100 else { return false }
-    return theirs.logs.ends.contains { replica.isFinal($0) && storedStamp(of: $0) ?? .zero > end }
+    guard theirs.newest > .zero, runtime.replica.newestFinalStamp.milliseconds > end.milliseconds + 100 else {
+      return false
+    }
+    return theirs.logs.ends.contains { runtime.replica.isFinal($0) && storedStamp(of: $0) ?? .zero > end }
   }
 
   private func storedStamp(of dot: Dot) -> Stamp? {
@@ -55,11 +57,11 @@ extension NodeServices {
   }
 
   private func compare(_ testimony: PartedPeers.Testimony, isFresh: Bool) {
-    guard let own = replica.finalExtent else { return server.parted.wait(with: testimony) }
+    guard let own = runtime.replica.finalExtent else { return server.parted.wait(with: testimony) }
     let theirs = testimony.extent
     if own.through < theirs.newest { server.parted.wait(with: testimony) }
     // An extent leaves out retired logs.
-    let isCutOff = theirs.logs.ends.contains { replica.end(ofSealed: $0.origin) ?? .max < $0.sequence }
+    let isCutOff = theirs.logs.ends.contains { runtime.replica.end(ofSealed: $0.origin) ?? .max < $0.sequence }
     let isLacking = own.omits(theirs) || own.through >= theirs.newest && (isCutOff || hasReusedSequence(of: theirs))
     let wasSetBack = isFresh && theirs.omits(own)
     guard wasSetBack || isLacking else { return }

@@ -29,7 +29,7 @@ extension NodeServices {
     // Earlier versions end a link at a frame that they do not know.
     guard mayTestify, let link = server.links[peer], replica.rules(of: peer) ?? .first >= .budgets else { return }
     for incident in server.incidents.setBacks where !isInBook(incident) {
-      link.write(ByteBuffer(bytes: [UInt8].frame(type: KnownIncidents.frameType, body: incident.bytes)))
+      link.write(type: KnownIncidents.frameType, body: incident.bytes)
       link.flush()
     }
   }

@@ -18,7 +18,7 @@ extension NodeServices {
       body.writeText(server.name)
       // Earlier versions end a link at a frame that they do not know.
       for (peer, link) in server.links.all where replica.rules(of: peer) ?? .first > .first {
-        link.write(ByteBuffer(bytes: [UInt8].frame(type: LostDisks.frameType, body: body.bytes)))
+        link.write(type: LostDisks.frameType, body: body.bytes)
         link.flush()
       }
     }

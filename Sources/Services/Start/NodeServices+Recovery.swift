@@ -24,7 +24,7 @@ extension NodeServices {
     server.restoreChangedRows()
     try server.runtime.begin(without: try server.runtime.recover(settings))
     replica.beginTurn()
-    server.meter.onPoll = { [weak runtime = server.runtime] in runtime?.replica.beginTurn() }
+    server.beginTurnsAtPolls()
     server.health.resetHistory(replica.status)
     reportDepartures()
   }

@@ -109,8 +109,10 @@ package final class Access: @unchecked Sendable {
   }
 
   /// - Throws: -1102 without a signature, -1022 if it is not that of the payload.
-  func checkSignature(in parameters: Parameters, of payload: [ArraySlice<UInt8>], by key: AccountKey) throws(APIError) {
-    guard let publicKey = key.publicKey else { return try keys.check(parameters.signature, of: payload, by: key) }
+  func checkSignature(
+    in parameters: Parameters, of payload: some Sequence<ArraySlice<UInt8>>, by key: AccountKey
+  ) throws(APIError) {
+    guard let publicKey = key.publicKey else { return try keys.check(parameters.code, of: payload, by: key) }
     guard parameters.signature != nil else { throw .missing("signature") }
     guard let verdict = parameters.verdict, verdict.key == publicKey else { throw .signature }
     _ = try verdict.result.get()
@@ -184,7 +186,7 @@ package final class Access: @unchecked Sendable {
   /// The signature of a request; nil with demo keys.
   func signature(_ parameters: Parameters) -> Hash256? {
     if case .success(let hash)? = parameters.verdict?.result { return hash }
-    return keys.takesDemoKeys ? nil : parameters.signature.flatMap { Hash256(signature: $0) }
+    return keys.takesDemoKeys ? nil : parameters.code ?? nil
   }
 
   /// For requests that would do harm a second time, and name no order.

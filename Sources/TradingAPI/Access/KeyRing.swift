@@ -70,9 +70,10 @@ package struct KeyRing {
   }
 
   /// - Throws: -1102 without a signature, -1022 if it is not the HMAC of the payload.
-  func check(_ signature: String?, of payload: [ArraySlice<UInt8>], by key: AccountKey) throws(APIError) {
+  func check(_ signature: Hash256??, of payload: some Sequence<ArraySlice<UInt8>>, by key: AccountKey) throws(APIError)
+  {
     guard let signature else { throw .missing("signature") }
-    guard key.hasSecret, let given = Hash256(signature: signature),
+    guard key.hasSecret, let given = signature,
       given.equalsInConstantTime(hmac.code(of: payload, secret: key.secret))
     else { throw .signature }
   }
@@ -85,22 +86,18 @@ extension [AccountKey] {
 
 extension Hash256 {
   /// As `init(hex:)`, without its arrays.
-  init?(signature: String) {
-    guard signature.utf8.count == 2 * Self.byteCount else { return nil }
-    var text = signature
-    let words = text.withUTF8 { digits in
-      // Without a branch for each digit, which no processor could predict.
-      func word(_ place: Int) -> UInt64? {
-        var (word, valid): (UInt64, Int) = (0, 0)
-        for character in digits[(16 * place)..<(16 * place + 16)] {
-          valid &+= (character &- 48 < 10 ? 1 : 0) &+ ((character | 32) &- 97 < 6 ? 1 : 0)
-          word = word << 4 | UInt64(character & 15 &+ 9 &* (character >> 6))
-        }
-        return valid == 16 ? word : nil
+  init?(digits: UnsafeRawBufferPointer) {
+    guard digits.count == 2 * Self.byteCount else { return nil }
+    // Without a branch for each digit, which no processor could predict.
+    func word(_ place: Int) -> UInt64? {
+      var (word, valid): (UInt64, Int) = (0, 0)
+      for character in UnsafeRawBufferPointer(rebasing: digits[(16 * place)..<(16 * place + 16)]) {
+        valid &+= (character &- 48 < 10 ? 1 : 0) &+ ((character | 32) &- 97 < 6 ? 1 : 0)
+        word = word << 4 | UInt64(character & 15 &+ 9 &* (character >> 6))
       }
-      return (word(0), word(1), word(2), word(3))
+      return valid == 16 ? word : nil
     }
-    guard case (let first?, let second?, let third?, let fourth?) = words else { return nil }
+    guard let first = word(0), let second = word(1), let third = word(2), let fourth = word(3) else { return nil }
     self = .zero
     (word0, word1, word2, word3) = (first, second, third, fourth)
   }

@@ -151,7 +151,7 @@ extension AccountOrder {
 
   /// The answer to the request that placed it. A client that accepts a tentative answer gets `NEW` for that, too.
   /// - Parameter trades: the trades that it made on arrival.
-  func placed(_ market: Market, _ type: OrderRequest.ResponseType, _ trades: [AccountTrade]) -> JSON {
+  func placed(_ market: Market, _ type: OrderRequest.ResponseType, _ trades: some Sequence<AccountTrade>) -> JSON {
     JSON.object { json in
       writeNames(market, to: &json)
       json[time: "transactTime"] = changed.milliseconds
@@ -191,7 +191,8 @@ extension AccountOrder {
     json["symbol"] = market.name
     json["orderId"] = dot.orderNumber
     json.write(list: detail.list)
-    json["clientOrderId"] = name
+    guard detail.clientOrderID.kind == .text else { return json["clientOrderId"] = name }
+    detail.clientOrderID.withText { json.string("clientOrderId", utf8: $0) }
   }
 
   /// Writes the members from `price` to `side`.

@@ -108,8 +108,12 @@ package final class AccountSession: @unchecked Sendable {
     // After a move the lane repeats each command that still waits for its entry, so no entry may wait here.
     case .opened, .interrupted, .resumed, .ended: backlog.finish()
     }
+    // Most events are entries, which leave the phase as it is.
+    if case .entries(let entries) = event, phase != .closed, backlog.isEmpty { return take(entries) }
     perform(phase.take(event))
   }
+
+  private func take(_ entries: [AccountEntry]) { for entry in entries { take(entry) } }
 
   private func perform(_ actions: [SessionPhase.Action]) {
     for action in actions {
@@ -123,9 +127,7 @@ package final class AccountSession: @unchecked Sendable {
         for bytes in more { backlog.append(events: AccountUpdate.eventsMax, bytes: 0) { self.take(bytes) } }
         backlog.run { self.isLoading = false }
       case .apply(let entries):
-        backlog.run(events: entries.reduce(0) { $0 + max($1.events.count, 1) }) {
-          for entry in entries { self.take(entry) }
-        }
+        backlog.run(events: entries.reduce(0) { $0 + max($1.events.count, 1) }) { self.take(entries) }
       case .applyEncoded(let updates):
         for bytes in updates {
           backlog.append(events: AccountUpdate.eventsMax, bytes: bytes.count) { self.take(bytes) }
@@ -237,7 +239,7 @@ package final class AccountSession: @unchecked Sendable {
   private func take(_ update: [UInt8]) {
     switch try? AccountUpdate(bytes: update) {
     case .open(let orders, _, _, _): book.add(orders[...])
-    case .entries(let entries): for entry in entries { take(entry) }
+    case .entries(let entries): take(entries)
     // Nobody may get the entries after the gap.
     case nil: perform(phase.take(.ended(.protocolViolation("an account update is malformed"))))
     }
@@ -250,7 +252,9 @@ package final class AccountSession: @unchecked Sendable {
     func isOld(_ event: AccountEvent) -> Bool {
       event.kind == .expired && book.orders[event.order.dot] == nil && event.order.dot != received.entry
     }
-    if entry.events.contains(where: isOld) { entry.events.removeAll(where: isOld) }
+    if entry.events.indices.contains(where: { entry.events[$0].kind == .expired }) {
+      entry.events.removeAll(where: isOld)
+    }
     counts.entries += 1
     sessions.isFinalityStopped = false
     (changed, isInsideEntry) = (entry.stamp, entry.isTruncated)

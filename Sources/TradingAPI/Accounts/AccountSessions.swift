@@ -100,7 +100,7 @@ package final class AccountSessions: @unchecked Sendable {
     due[timer, default: []].append((session, entry))
     guard due.count > timers else { return }
     loop.scheduleTask(deadline: .uptimeNanoseconds(UInt64(timer * Self.timerMilliseconds) * 1_000_000)) { [self] in
-      for (session, entry) in due.removeValue(forKey: timer) ?? [] {
+      for (session, entry) in due.removeValue(forKey: timer) ?? [] where session.tentative[entry] != nil {
         // The entry may have arrived in time, and wait in the backlog.
         session.backlog.run { session.stopWaiting(for: entry) }
       }

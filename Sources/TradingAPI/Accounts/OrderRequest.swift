@@ -55,8 +55,8 @@ extension Parameters {
 
   /// A name that a client gives to an order; none if it gives none.
   package func clientOrderID(_ name: String) throws(APIError) -> ClientOrderID {
-    guard let text = self[name] else { return .none }
-    guard let id = ClientOrderID(text) else { throw .invalid(name, above: Limits.clientOrderIDBytesMax, "bytes") }
+    guard let given = read(name, ClientOrderID.init(bytes:)) else { return .none }
+    guard let id = given else { throw .invalid(name, above: Limits.clientOrderIDBytesMax, "bytes") }
     return id
   }
 

@@ -19,7 +19,7 @@ final class Placement: Sendable {
     acceptsTentative = request.acceptsTentative
   }
 
-  func answer(_ state: AccountOrder, _ trades: [AccountTrade], isRepeat: Bool) -> Answer {
+  func answer(_ state: AccountOrder, _ trades: some Sequence<AccountTrade>, isRepeat: Bool) -> Answer {
     var answer = Answer(state.placed(market, responseType, trades), orderCount: orderCount)
     answer.hasEndedUnfilled = state.detail.hasEndedUnfilled
     if order.isStop { answer.missingStops = MissingStop.all(in: [state.detail], asked: [order], isRepeat: isRepeat) }
@@ -42,11 +42,21 @@ extension AccountEntry {
     events.indices.last { events[$0].order.dot == order }.map { events[$0].order }
   }
 
-  func trades(takenBy order: Dot) -> [AccountTrade] {
-    var trades: [AccountTrade] = []
-    for place in events.indices where events[place].order.dot == order {
-      if let trade = events[place].trade, trade.order == order, !trade.isMaker { trades.append(trade) }
+  func trades(takenBy order: Dot) -> TakenTrades { TakenTrades(events: events, order: order) }
+}
+
+/// The trades that an order has made on arrival, without an array of them.
+struct TakenTrades: Sequence, IteratorProtocol {
+  fileprivate let events: [AccountEvent]
+  fileprivate let order: Dot
+  fileprivate var place = 0
+
+  mutating func next() -> AccountTrade? {
+    while place < events.count {
+      defer { place += 1 }
+      guard events[place].order.dot == order, let trade = events[place].trade else { continue }
+      if trade.order == order, !trade.isMaker { return trade }
     }
-    return trades
+    return nil
   }
 }

@@ -8,6 +8,8 @@ struct Form {
     /// In `text`.
     let name, value: Range<Int>
     var isRead = false
+
+    var nameCount: Int { name.upperBound &- name.lowerBound }
   }
 
   /// A few names, which a field is compared with where it lies.
@@ -24,6 +26,17 @@ struct Form {
     fileprivate var unsigned = 0..<0
     /// Name of the first value that cannot be decoded.
     fileprivate(set) var malformed: String?
+  }
+
+  /// The parts around the signatures, without an array of them.
+  struct Signed: RandomAccessCollection {
+    fileprivate let text: [UInt8]
+    fileprivate let ranges: (Range<Int>, Range<Int>, Range<Int>)
+
+    var startIndex: Int { 0 }
+    var endIndex: Int { 3 }
+
+    subscript(place: Int) -> ArraySlice<UInt8> { text[place == 0 ? ranges.0 : place == 1 ? ranges.1 : ranges.2] }
   }
 
   /// The query and the body as they were sent, then the names and values that needed decoding.
@@ -63,11 +76,9 @@ struct Form {
   func isRead(at place: Int) -> Bool { fields[place].isRead }
 
   /// The signed bytes: the text as it was sent, without the signatures.
-  var signed: [ArraySlice<UInt8>] {
-    [
-      text[..<query.unsigned.lowerBound], text[query.unsigned.upperBound..<body.unsigned.lowerBound],
-      text[body.unsigned.upperBound..<sentCount],
-    ]
+  var signed: Signed {
+    let between = query.unsigned.upperBound..<body.unsigned.lowerBound
+    return Signed(text: text, ranges: (0..<query.unsigned.lowerBound, between, body.unsigned.upperBound..<sentCount))
   }
 
   /// The first value with this name, which counts as read from now on.
@@ -77,14 +88,23 @@ struct Form {
     return value(at: place)
   }
 
+  /// As `read`, without a string.
+  mutating func read<Value>(_ name: String, _ body: (UnsafeRawBufferPointer) -> Value) -> Value? {
+    guard let place = place(of: name) else { return nil }
+    fields[place].isRead = true
+    return text.withUnsafeBytes { body(UnsafeRawBufferPointer(rebasing: $0[fields[place].value])) }
+  }
+
   /// Requests have few fields: looking through them all is faster than a table.
   func place(of name: String) -> Int? {
     var name = name
     return name.withUTF8 { wanted in
       text.withUnsafeBufferPointer { text in
         guard let start = text.baseAddress, let name = wanted.baseAddress else { return nil }
-        return fields.firstIndex {
-          $0.name.count == wanted.count && memcmp(start + $0.name.lowerBound, name, wanted.count) == 0
+        return fields.withUnsafeBufferPointer { fields in
+          fields.firstIndex {
+            $0.nameCount == wanted.count && memcmp(start + $0.name.lowerBound, name, wanted.count) == 0
+          }
         }
       }
     }

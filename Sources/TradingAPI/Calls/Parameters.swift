@@ -25,12 +25,18 @@ package final class Parameters: @unchecked Sendable {
 
   package subscript(_ name: String) -> String? { form.read(name) }
 
+  /// As the subscript, for values that are too long for a string without an allocation.
+  /// - Parameter body: MUST NOT use the parameters.
+  func read<Value>(_ name: String, _ body: (UnsafeRawBufferPointer) -> Value) -> Value? { form.read(name, body) }
+
   /// The value does not count as read.
   func peek(_ name: String) -> String? { form.place(of: name).map(form.value) }
 
   /// The names that came with an empty value.
   var emptyNames: [String] { form.emptyNames }
   var signature: String? { self["signature"] }
+  /// The signature as an HMAC: nil if there is none, and `.some(nil)` if it is malformed.
+  var code: Hash256?? { read("signature", Hash256.init(digits:)) }
 
   /// Reads names that came without a value, and removes them from `emptyNames`.
   package func takeEmptyNames(where isMeant: (String) -> Bool) -> [String] {

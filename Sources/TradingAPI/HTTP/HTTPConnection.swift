@@ -171,7 +171,7 @@ package final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandle
         isLast = true
         waiting = []
       }
-      router.assumeIsolated { $0.serve(request, on: self) }
+      router.serve(request, on: self)
     }
   }
 
@@ -184,7 +184,9 @@ package final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandle
   /// Writes the answer that `finish` has queued.
   func send(_ response: HTTPResponse) {
     let ends = isLast && waiting.isEmpty
-    write(response.bytes(framing, date: listener.date.now(), isLast: ends, bodyBytesMax: Self.pieceBytes))
+    let date = listener.date.now()
+    let start = response.bytes(framing, date: date, isLast: ends, bodyBytesMax: Self.pieceBytes, in: &listener.buffers)
+    write(start)
     send(rest: framing.hasBody ? response.body.dropFirst(Self.pieceBytes) : [])
   }
 
@@ -225,7 +227,8 @@ package final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandle
       context.close(promise: nil)
       return nil
     }
-    write(response.bytes(framing, date: listener.date.now(), isLast: true, isEndless: true))
+    let head = response.bytes(framing, date: listener.date.now(), isLast: true, isEndless: true, in: &listener.buffers)
+    write(head)
     isLast = true
     waiting = []
     state = .streaming

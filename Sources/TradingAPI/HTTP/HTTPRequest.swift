@@ -62,7 +62,9 @@ package final class HTTPRequest: @unchecked Sendable {
 
   /// HTTP/1.1 needs exactly one (RFC 9112, section 3.2).
   var hasValidHost: Bool {
-    let count = head.headers["Host"].count
+    let count = head.headers.count { name, _ in
+      name.utf8.count == 4 && name.utf8.elementsEqual("host".utf8) { $0 | 32 == $1 }
+    }
     return count == 1 || count == 0 && head.version == .http1_0
   }
 }
@@ -84,13 +86,14 @@ package struct HTTPResponse: Sendable {
   var status: Int
   var body: [UInt8]
   var type = "application/json"
-  /// Each as a line.
+  /// Binance sends this count under two names, and libraries read either.
+  package var usedWeight: Int?
+  var orderCount: Int?
+  /// The others, each as a line.
   private var headers: [UInt8] = []
 
-  /// Room for the headers of an order's answer.
-  private static let headerBytes = 128
   /// Room for the status line and the headers that `bytes` adds.
-  private static let ownHeaderBytes = 192
+  private static let ownHeaderBytes = 336
 
   package init(_ status: Int, _ json: JSON) {
     self.status = status
@@ -112,16 +115,8 @@ package struct HTTPResponse: Sendable {
   package subscript(_ header: StaticString) -> String {
     @available(*, unavailable) get { "" }
     set {
-      if headers.isEmpty { headers.reserveCapacity(Self.headerBytes) }
       headers.append(atMost: header.utf8CodeUnitCount + newValue.utf8.count + 4) { $0.write(header: header, newValue) }
     }
-  }
-
-  /// Binance sends the count under both names, and libraries read either.
-  package mutating func add(usedWeight: Int) {
-    let text = String(usedWeight)
-    self["X-MBX-USED-WEIGHT"] = text
-    self["X-MBX-USED-WEIGHT-1M"] = text
   }
 
   /// Call it after the route has read the parameters that it uses.
@@ -135,18 +130,23 @@ package struct HTTPResponse: Sendable {
   ///   - isEndless: whether more of the body follows, until the connection ends.
   ///   - bodyBytesMax: the caller writes the body beyond it.
   package func bytes(
-    _ framing: Framing, date: String, isLast: Bool, isEndless: Bool = false, bodyBytesMax: Int = .max
+    _ framing: Framing, date: String, isLast: Bool, isEndless: Bool = false, bodyBytesMax: Int = .max,
+    in buffers: inout ReusedBuffer
   ) -> ByteBuffer {
     let start = body.prefix(bodyBytesMax)
     let bytesMax = Self.ownHeaderBytes + headers.count + date.utf8.count + type.utf8.count + start.count
-    var buffer = ByteBufferAllocator().buffer(capacity: bytesMax)
-    buffer.writeWithUnsafeMutableBytes(minimumWritableBytes: bytesMax) { room in
+    return buffers.make(atMost: bytesMax) { room in
       var cursor = TextCursor(room.assumingMemoryBound(to: UInt8.self))
       cursor.write(text: "HTTP/1.1 ")
       cursor.write(digitsOf: UInt64(status))
       cursor.write(text: " ")
       cursor.write(string: HTTPResponseStatus(statusCode: status).reasonPhrase)
       cursor.write(text: "\r\n")
+      if let orderCount { cursor.write(header: "X-MBX-ORDER-COUNT-10S", orderCount) }
+      if let usedWeight {
+        cursor.write(header: "X-MBX-USED-WEIGHT", usedWeight)
+        cursor.write(header: "X-MBX-USED-WEIGHT-1M", usedWeight)
+      }
       headers.withUnsafeBufferPointer { cursor.write(bytes: $0) }
       cursor.write(header: "Date", date)
       if isLast {
@@ -156,17 +156,23 @@ package struct HTTPResponse: Sendable {
       }
       if status != 204 {
         cursor.write(header: "Content-Type", type)
-        if !isEndless { cursor.write(header: "Content-Length", String(body.count)) }
+        if !isEndless { cursor.write(header: "Content-Length", body.count) }
       }
       cursor.write(text: "\r\n")
       if framing.hasBody { start.withUnsafeBufferPointer { cursor.write(bytes: $0) } }
       return cursor.count
     }
-    return buffer
   }
 }
 
 extension TextCursor {
+  fileprivate mutating func write(header name: StaticString, _ number: Int) {
+    write(text: name)
+    write(text: ": ")
+    write(digitsOf: UInt64(number))
+    write(text: "\r\n")
+  }
+
   fileprivate mutating func write(header name: StaticString, _ value: String) {
     write(text: name)
     write(text: ": ")

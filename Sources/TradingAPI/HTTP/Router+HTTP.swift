@@ -24,22 +24,22 @@ package struct Responder {
 extension Router {
   package static let ownPrefix = "/rialto/v1/"
 
-  func serve(_ request: HTTPRequest, on connection: HTTPConnection) {
-    if request.wantsWebSocket { return serveUpgrade(request, on: connection) }
+  /// Call it on the event loop. It touches no state of the actor, and `assumeIsolated` would allocate twice.
+  nonisolated func serve(_ request: HTTPRequest, on connection: HTTPConnection) {
+    if request.wantsWebSocket { return assumeIsolated { $0.serveUpgrade(request, on: connection) } }
     guard access.keys.mayHavePublicKeys,
       let (key, account) = access.publicKey(
         request["X-MBX-APIKEY"] ?? request.parameters.peek("apiKey"), signing: request.parameters)
     else { return route(request, on: connection) }
-    verifier.verify(request.parameters, request.parameters.form.signed, by: key, of: account) {
+    verifier.verify(request.parameters, Array(request.parameters.form.signed), by: key, of: account) {
       self.route(request, on: connection)
     }
   }
 
-  private func route(_ request: HTTPRequest, on connection: HTTPConnection) {
+  private nonisolated func route(_ request: HTTPRequest, on connection: HTTPConnection) {
     let operations = Operation.byPath[request.path]
     guard request.method != .OPTIONS, operations != nil || request.path.hasPrefix("/api/v3/") else {
-      Task { await self.sideRoutes.answerOutsideAPI(request, on: connection) }
-      return
+      return assumeIsolated { $0.serveOutsideAPI(request, on: connection) }
     }
     let operation = operations?.operation(request.method.rawValue)
     var responder = origins.responder(
@@ -65,9 +65,17 @@ extension Router {
     }
   }
 
-  private func serve(_ call: Call, _ responder: Responder) {
+  private nonisolated func serve(_ call: Call, _ responder: Responder) {
     let tell: AnswerHandler = { self.finish(with: $0, responder) }
     if call.operation == .placeOrder, trading.assumeIsolated({ $0.placeOrderDirectly(call, tell: tell) }) { return }
+    assumeIsolated { $0.serveLater(call, responder, tell: tell) }
+  }
+
+  private func serveOutsideAPI(_ request: HTTPRequest, on connection: HTTPConnection) {
+    Task { await self.sideRoutes.answerOutsideAPI(request, on: connection) }
+  }
+
+  private func serveLater(_ call: Call, _ responder: Responder, tell: @escaping AnswerHandler) {
     if call.operation == .statement {
       return sideRoutes.sendStatement(call, responder) { tell(.failure($0)) }
     }
@@ -86,8 +94,8 @@ extension Router {
     switch result {
     case .success(let answer):
       response = HTTPResponse(200, answer.json.converted(to: unit))
-      if let count = answer.orderCount { response["X-MBX-ORDER-COUNT-10S"] = String(count) }
-      response.add(usedWeight: access.limits.requests(of: connection.address))
+      response.orderCount = answer.orderCount
+      response.usedWeight = access.limits.requests(of: connection.address)
     case .failure(let error): response = access.refusal(error.converted(to: unit), to: connection.address)
     }
     responder.send(response)
@@ -110,7 +118,7 @@ extension Router {
   }
 
   /// - Throws: if the gateway does not follow a cluster's keys, or if others could read the answer.
-  private func checkKeyRoute(_ request: HTTPRequest, isLocal: Bool) throws(APIError) {
+  private nonisolated func checkKeyRoute(_ request: HTTPRequest, isLocal: Bool) throws(APIError) {
     guard request.isConfidential(hasTLS: access.tls != nil, isLocal: isLocal) else { throw .keysInTheClear }
     guard trading.configuration.awaitsKeys else { throw .noSharedKeys }
   }
@@ -153,7 +161,7 @@ extension Access {
   package func refusal(_ error: APIError, to address: ClientAddress) -> HTTPResponse {
     note(error, from: address)
     var response = HTTPResponse(error)
-    response.add(usedWeight: limits.requests(of: address))
+    response.usedWeight = limits.requests(of: address)
     return response
   }
 }

@@ -75,7 +75,7 @@ extension Trading {
       if order.detail.rejectCause == .tooManyOrders { throw await error(forCrowding: list) }
       reports.append(
         order.detail.rejectCause == nil
-          ? (order, entry.trades(takenBy: dot)) : try await original(repeatedBy: order, order.detail.account))
+          ? (order, Array(entry.trades(takenBy: dot))) : try await original(repeatedBy: order, order.detail.account))
     }
     return reports
   }

@@ -25,7 +25,7 @@ package actor MarketData {
   /// A working lane has ended, and the next one has not failed yet.
   private var isMoving = false
   private var connectionTask: Task<Void, Never>?
-  private var timer: RepeatedTask?
+  private lazy var timer = Alarm(on: executor.loop)
 
   private var demand = MarketDemand()
   /// The subscriptions to books and trades, once they have told everything. They may be those of a lost connection.
@@ -76,16 +76,20 @@ package actor MarketData {
   /// - Parameter onConnect: takes the id of the cluster, whenever a node has answered.
   package func start(onConnect: @escaping @Sendable (Hash256) async -> Void) {
     connectionTask = Task { await keepMarketConnected(onConnect) }
-    let round = TimeAmount.milliseconds(Self.roundMilliseconds)
-    timer = executor.loop.scheduleRepeatedTask(initialDelay: round, delay: round) { [weak self] _ in
-      self?.assumeIsolated { $0.notifyFollowers() }
+    scheduleRound()
+  }
+
+  private func scheduleRound() {
+    timer.set(for: .now() + .milliseconds(Self.roundMilliseconds)) { [self] in
+      scheduleRound()
+      notifyFollowers()
     }
   }
 
   /// Returns once nothing of it runs any more, since the event loop ends next.
   package func stop() async {
     connectionTask?.cancel()
-    timer?.cancel()
+    timer.cancel()
     client = nil
     refusal = "This gateway is stopping."
     wakeCandleReaders()

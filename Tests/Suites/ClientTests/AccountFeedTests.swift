@@ -176,3 +176,11 @@ struct AccountFeedTests {
     await trader.close()
   }
 }
+
+extension AccountFeed {
+  fileprivate mutating func release(at reached: FeedPosition?) -> [AccountFeedEvent] {
+    var events: [AccountFeedEvent] = []
+    release(at: reached, into: &events)
+    return events
+  }
+}

@@ -16,7 +16,9 @@ struct CommandTimesTests {
     arrivals.add(9..<10, at: at(3))
     arrivals.add(10..<11, at: at(4))
     func answer(_ requests: Range<UInt64>) -> [String] {
-      arrivals.answer(requests).map { "\($0.count) at \($0.at.uptimeNanoseconds / 1_000_000)" }
+      var frames: [String] = []
+      arrivals.answer(requests) { frames.append("\($1) at \($0.uptimeNanoseconds / 1_000_000)") }
+      return frames
     }
     #expect(answer(1..<3) == ["2 at 1"])
     #expect(answer(3..<6) == ["1 at 1", "2 at 2"])

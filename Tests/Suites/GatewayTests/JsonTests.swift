@@ -24,7 +24,7 @@ struct JsonTests {
         + "&type=LIMIT")
     let keys = KeyRing(nil)
     let key = try keys.key(signed.parameters["apiKey"], for: .trade)
-    try keys.check(signed.parameters["signature"], of: [signed.payload[...]], by: key)
+    try keys.check(signed.parameters.code, of: [signed.payload[...]], by: key)
     #expect(signed.parameters["price"] == "64250.25")
   }
 

@@ -82,7 +82,8 @@ struct PlainReadingTests {
     for _ in 0..<500 {
       var digits = (0..<random.pick(63...65)).map { _ in "0123456789abcdefABCDEF".randomElement(using: &random)! }
       if random.chance(1, of: 3) { digits[random.pick(0...62)] = "gG/:@`ä".randomElement(using: &random)! }
-      #expect(Hash256(signature: String(digits)) == Hash256(hex: String(digits)), "\(digits)")
+      #expect(
+        Array(String(digits).utf8).withUnsafeBytes(Hash256.init(digits:)) == Hash256(hex: String(digits)), "\(digits)")
     }
   }
 
@@ -97,8 +98,9 @@ struct PlainReadingTests {
     var response = HTTPResponse(431, .raw("{}"))
     response["A"] = String(repeating: "b", count: 300)
     let request = HTTPRequestHead(version: .http1_0, method: .GET, uri: "/")
+    var buffers = ReusedBuffer()
     #expect(
-      String(buffer: response.bytes(HTTPResponse.Framing(request), date: "today", isLast: false))
+      String(buffer: response.bytes(HTTPResponse.Framing(request), date: "today", isLast: false, in: &buffers))
         == "HTTP/1.1 431 Request Header Fields Too Large\r\nA: \(String(repeating: "b", count: 300))\r\nDate: today\r\n"
         + "Connection: keep-alive\r\nContent-Type: application/json\r\nContent-Length: 2\r\n\r\n{}")
   }

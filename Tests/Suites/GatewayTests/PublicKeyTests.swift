@@ -93,7 +93,7 @@ struct PublicKeyTests {
     let key = AccountKey(key: "k", publicKey: publicKey, account: AccountID(7), scopes: .read)
     for secret in [[], publicKey.der] {
       let code = HMAC().code(of: [Self.message[...]], secret: secret)
-      #expect(throws: APIError.signature) { try KeyRing([key]).check("\(code)", of: [Self.message[...]], by: key) }
+      #expect(throws: APIError.signature) { try KeyRing([key]).check(code, of: [Self.message[...]], by: key) }
     }
   }
 

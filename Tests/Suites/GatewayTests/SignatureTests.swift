@@ -12,7 +12,7 @@ struct SignatureTests {
 
   private func check(query: String, body: String = "", by name: String = "demo-7") throws {
     var form = Form(Array((query + body).utf8), queryCount: query.utf8.count)
-    try demo.check(form.read("signature"), of: form.signed, by: try demo.key(name, for: .read))
+    try demo.check(form.read("signature", Hash256.init(digits:)), of: form.signed, by: try demo.key(name, for: .read))
   }
 
   @Test func anAccountUsesUpOnlyItsOwnRoomForSignatures() {
