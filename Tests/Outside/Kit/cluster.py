@@ -76,7 +76,9 @@ class Cluster:
         """Runs `rialto cluster up`, which starts those nodes in rialto-cluster that do not run."""
         if not Path("rialto-cluster").exists():
             self.cleanup.callback(self.rialto, "cluster", "down", "--remove")
-        return json.loads(self.rialto("cluster", "up", "--json", *options).splitlines()[-1])
+        done = run(*self.launcher, self.program, "cluster", "up", "--json", *options, env=self._environment(None))
+        assert done.returncode == 0, done
+        return json.loads(done.stdout.splitlines()[-1])
 
     def write_genesis(self, names: Sequence[str] = FOUNDERS) -> None:
         """Writes genesis.json, and a directory with a node key for each member."""
