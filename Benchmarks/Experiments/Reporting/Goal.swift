@@ -8,9 +8,9 @@ package enum Goal: CaseIterable, Sendable {
   case httpDelay, followers, fixRate, fixLatency
   case noticed, known, termGap, killGap, gap, longGaps, sickMedian, joined, acceptedDuringJoin, leaseDelay
   case deadJoinerPause
-  case roundsOf25, roundsOf100, roundsOfMore, copies, wireBytes, loss, realMedian, realSlowest
+  case roundsOf25, roundsOf100, roundsOfMore, copies, wireBytes, loss, realMedian, realSlowest, busiest
   case diffExchanges, diffBytes, diffTime
-  case money, stops, crowdTurn, crowdTablesLag
+  case money, stops, cascadeTurn, crowdTurn, crowdTablesLag
   case backupRate, backupLatency, backupTime, backupMemory, growthCost, growthBytes, firstAnswer, medianAnswer
   case historyCost, levelling
   case natsPeak, natsFunded, natsKept, natsPaired, pairedCPU, pairedReapplied, pairedBytes, pairedTail, doubleTail
@@ -66,6 +66,7 @@ package enum Goal: CaseIterable, Sendable {
     case .loss: ("µs for 99 % of entries with * % of frames lost (twice the time without loss)", .percent(200))
     case .realMedian: ("µs until 25 processes have the median entry", .fixed(10_000))
     case .realSlowest: ("µs until 25 processes have the slowest entry", .fixed(30_000))
+    case .busiest: ("batches that the busiest node sends, % of the mean", .fixed(200))
 
     // Finding a difference
     case .diffExchanges: ("exchanges", .fixed(40))
@@ -76,6 +77,7 @@ package enum Goal: CaseIterable, Sendable {
     case .money: ("percent slower with money, *", .fixed(30))
     // A hundred times the stops no longer fit the processor's caches.
     case .stops: ("*, hashed *: percent of the cost beside *", .fixed(200))
+    case .cascadeTurn: ("longest turn while all stops trigger, µs of CPU", .fixed(100_000))
     case .crowdTurn: ("longest turn, µs of CPU", .fixed(20_000))
     case .crowdTablesLag: ("tables behind, ms", .fixed(Workload.Tables.millisecondsMax))
 

@@ -19,9 +19,10 @@ extension BenchCommand {
         saved after each one. Peers come from Scripts/peers; missing ones are left out.
 
         The report begins with a table of medians, from --rounds in which this program, the one of --before and the \
-        peers run in turns. Commands show the path of that program as BEFORE. For --only, the table's parts are:
+        peers run in turns. Commands show the path of that program as BEFORE. Goals that name it are meant for version \
+        0.4.0. For --only, the table's parts are:
           market   the random market at the full rate, plain and funded
-          job      `rialto cluster run`
+          job      `rialto cluster run`, at the full rate and with history kept
           steady   the market at 200, 3,000 and 30,000 orders a second
           distance the market with 1 and 20 ms between nodes
           signed   signed orders over HTTP

@@ -12,6 +12,14 @@ extension AllReport {
     var goal = ""
     /// Nil if there is no goal, or what it needs was not measured.
     var isMet: Bool?
+
+    /// With a goal for a rate, if the earlier program was measured.
+    func aiming(_ rate: Int?, atPercent percent: Int, of before: Int?) -> Comparison {
+      guard let rate, let before else { return self }
+      var row = self
+      (row.goal, row.isMet) = ("at least \(percent) % of before", rate * 100 >= before * percent)
+      return row
+    }
   }
 
   /// One system's figures in each round that gave any.
@@ -53,12 +61,16 @@ extension AllReport {
   /// The rows of which this program was measured.
   var comparisons: [Comparison] {
     let rates = [
-      fullRate("market", "a market: client order ids, cancels, 1,000 accounts, gateways; a second"),
-      fullRate("funded", "the same with money"),
-      Comparison(work: "the market with ascending ids", own: runs("ascending-market").text("orders_per_second")), job,
+      fullRate("market", "a market: client order ids, cancels, 1,000 accounts, gateways; a second", percent: 97),
+      fullRate("funded", "the same with money", percent: 95),
+      Comparison(work: "the market with ascending ids", own: runs("ascending-market").text("orders_per_second")),
+    ]
+    let histories = [
       kept("tables"), Comparison(work: "the same with ascending ids", own: keptText("ascending-tables")), kept("kept"),
     ]
-    return (rates + long + Self.steadyLoads.flatMap(steadyRows) + [signed]).filter { !$0.own.isEmpty }
+    return (rates + jobs + histories + long + Self.steadyLoads.flatMap(steadyRows) + [signed]).filter {
+      !$0.own.isEmpty
+    }
   }
 
   /// A rate, and how many times another one it is.
@@ -68,19 +80,39 @@ extension AllReport {
     return "\(rate.grouped) (\(DisplayUnit.hundredths.format(rate * 100 / other)) times)"
   }
 
-  private func fullRate(_ series: String, _ work: String) -> Comparison {
+  private func fullRate(_ series: String, _ work: String, percent: Int) -> Comparison {
     let (key, nats) = ("orders_per_second", peer("nats", in: "market")["writes_per_second"])
-    let own = runs(series)[key]
-    return Comparison(
-      work: work, before: times(runs(ComparisonPlan.before(series))[key], nats), own: times(own, nats),
-      peers: nats.map { "JetStream \($0.grouped)" } ?? "")
+    let (own, before) = (runs(series)[key], runs(ComparisonPlan.before(series))[key])
+    let peers = nats.map { "JetStream \($0.grouped)" } ?? ""
+    return Comparison(work: work, before: times(before, nats), own: times(own, nats), peers: peers)
+      .aiming(own, atPercent: percent, of: before)
   }
 
-  private var job: Comparison {
-    Comparison(
-      work: "cluster run: one account, through the client library; accepted a second",
-      before: rounds(ComparisonPlan.before("job")).text("entries_per_second"),
-      own: rounds("job").text("entries_per_second"))
+  /// The rows of `cluster run`.
+  private var jobs: [Comparison] {
+    let (rate, latency) = ("entries_per_second", "final_us_p50")
+    func row(_ work: String, _ series: String, _ key: String, _ unit: DisplayUnit = .count) -> Comparison {
+      let before = rounds(ComparisonPlan.before(series))
+      return Comparison(work: work, before: before.text(key, unit), own: rounds(series).text(key, unit))
+    }
+    let (paced, pacedBefore) = (rounds("paced"), rounds(ComparisonPlan.before("paced")))
+    var final = row("final (p50) in that run", "paced", latency, Self.latencyUnit)
+    if let own = paced[latency], let before = pacedBefore[latency] {
+      (final.goal, final.isMet) = ("no later than before", own <= before)
+    }
+    let large = [13, 25].map { nodes in
+      let product = rounds("nodes-\(nodes)")[rate].map { $0 * nodes }
+      let before = rounds(ComparisonPlan.before("job"))[rate].map { $0 * 3 }
+      return Comparison(
+        work: "its full rate times nodes, on \(nodes); before: on three", before: before?.grouped ?? "",
+        own: product?.grouped ?? ""
+      ).aiming(product, atPercent: 60, of: before)
+    }
+    let kept = row("the same with history kept, as in `Scripts/cluster`", "paced", rate)
+    return [
+      row("cluster run: one account, through the client library; accepted a second", "job", rate),
+      kept.aiming(paced[rate], atPercent: 150, of: pacedBefore[rate]), final,
+    ] + large
   }
 
   private func keptText(_ series: String) -> String {
@@ -151,9 +183,11 @@ extension AllReport {
   private var signed: Comparison {
     func rate(_ series: String, _ part: String) -> Int? { rounds(series) { $0[part] }["orders_per_second"] }
     let (own, nginx) = (rate("signed", "rate"), rate("signed", "nginx"))
+    let before = rate(ComparisonPlan.before("signed"), "rate")
     return Comparison(
-      work: "signed orders over HTTP, a second", before: times(rate(ComparisonPlan.before("signed"), "rate"), nginx),
-      own: times(own, nginx), peers: nginx.map { "nginx \($0.grouped)" } ?? "")
+      work: "signed orders over HTTP, a second", before: times(before, nginx), own: times(own, nginx),
+      peers: nginx.map { "nginx \($0.grouped)" } ?? ""
+    ).aiming(own, atPercent: 150, of: before)
   }
 
   /// The medians behind the first table, for each system under each load of `bench replicate`.
@@ -190,8 +224,9 @@ extension AllReport {
     }
     let sections = [
       "## The work that users bring",
-      "Three nodes. Each figure is the median of its rounds, in which all programs ran "
-        + "in turns; the tables were measured once. [Rounds and commands](figures.md) are listed apart.",
+      "Three nodes, unless a row names more. Each figure is the median of its rounds, in which all programs ran "
+        + "in turns; the tables and the larger clusters were measured once. "
+        + "[Rounds and commands](figures.md) are listed apart.",
       Grid(["work", "before", "this program", "peers", "goal", ""], numbers: [1, 2], rows).markdown,
       "Rialto's rates count operations that are final on every node. At a steady rate, all systems get the same "
         + "schedule, and a latency lasts from when an operation is due until its client learns that it is final, or "

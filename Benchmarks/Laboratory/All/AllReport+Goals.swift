@@ -12,7 +12,12 @@ extension AllReport {
     let own = steps.flatMap { step in
       (result(step)?["goals"].items ?? []).compactMap { Goal.Verdict($0) }.map { Aim(step, $0) }
     }
-    let all = own + gossipAims + historyAims
+    let busiest = result("real")?["points"].items.first?["busiest_percent_of_mean"].unsigned
+    let turn = result("stops")?["cascade"]["longest_turn_cpu_us"].unsigned
+    let others =
+      Goal.busiest.judge(busiest).map { Aim("converge, 25 nodes", $0) }
+      + Goal.cascadeTurn.judge(turn).map { Aim("stops", $0) }
+    let all = own + others + gossipAims + historyAims
     return Goal.allCases.compactMap { kind in all.filter { $0.goal.kind == kind }.max { $0.goal.share < $1.goal.share }
     }
   }

@@ -35,7 +35,10 @@ struct ComparisonPlan: Hashable, Sendable {
     }
     add("market", "market", "\(replicate) \(full)", beside: beside(["nats"]))
     add("market", "funded", "\(replicate) \(full) --workload funded")
-    if !isQuick { add("job", "job", "cluster run --nodes 3 --seconds \(full)") }
+    if !isQuick {
+      add("job", "job", "cluster run --nodes 3 --seconds \(full)")
+      add("job", "paced", "cluster run --nodes 3 --seconds 20 --pace tables")
+    }
     for rate in Self.steadyRates {
       let others = beside(["nats", "nats-synced", "etcd"])
       add("steady", "steady-\(rate)", "\(replicate) \(steady) --rate \(rate)", beside: others)

@@ -77,7 +77,7 @@ struct BenchStep: Hashable, Sendable {
     add("topology", "converge --nodes 49 --topology full,random-4,grid,tree-3,ring")
     add("repair", "converge --nodes 3 --entries 10 --repair")
     add(
-      "real", "converge --real --nodes 25 --svg real.svg",
+      "real", "converge --real --nodes 25 --entries 600 --svg real.svg",
       quick: "converge --real --nodes 25 --entries 50 --svg real.svg")
     add("detect", "detect --nodes 25 --rounds 3", quick: "detect --nodes 5 --rounds 1")
     let withoutEtcd = peers.contains("etcd") ? "" : " --skip etcd"

@@ -47,10 +47,30 @@ struct ComparisonTests {
       "signed/1": #"{"rate":{"orders_per_second":24},"nginx":{"orders_per_second":100}}"#,
     ])
     #expect(report.comparisons.map(\.own) == ["600 (3.00 times)", "499 (2.49 times)", "24 (0.24 times)"])
-    #expect(report.readme.contains("| 250 (1.25 times) | 600 (3.00 times) | JetStream 200 |  |  |"))
+    #expect(
+      report.readme.contains("| 250 (1.25 times) | 600 (3.00 times) | JetStream 200 | at least 97 % of before | met |"))
     #expect(report.figuresText.contains("| market | Rialto | 900; 600; 100 |"))
     #expect(Self.report(["market/1": Self.peak(5)]).comparisons.map(\.isMet) == [nil])
     #expect(Self.report(["diff": "{}"]).comparisonParagraphs.isEmpty)
+  }
+
+  @Test("with history kept, a cluster must be half as fast again as the earlier program, and no later")
+  func paced() {
+    func verdicts(rate: Int, microseconds: Int) -> [Bool?] {
+      let own = #"{"entries_per_second":\#(rate),"final_us_p50":\#(microseconds)}"#
+      let before = #"{"entries_per_second":100,"final_us_p50":9}"#
+      return Self.report(["paced/1": own, "paced-before/1": before]).comparisons.map(\.isMet)
+    }
+    #expect(verdicts(rate: 150, microseconds: 9) == [true, true])
+    #expect(verdicts(rate: 149, microseconds: 10) == [false, false])
+  }
+
+  @Test("many nodes must do 60 % of the work of three earlier ones", arguments: [(72, true), (71, false)])
+  func manyNodes(rate: Int, isMet: Bool) {
+    let report = Self.report([
+      "nodes-25": #"{"entries_per_second":\#(rate)}"#, "job-before/1": #"{"entries_per_second":1000}"#,
+    ])
+    #expect(report.comparisons.map(\.isMet) == [isMet])
   }
 
   @Test("Rialto must reach a steady rate, and be ahead of the synced peers that reach it")
