@@ -90,7 +90,7 @@ package struct Roster {
   }
 
   package func isMajority(_ keys: [PublicKey]) -> Bool {
-    members.count { keys.contains($0.node.publicKey) } > view.members.count / 2
+    !keys.isEmpty && members.count { keys.contains($0.node.publicKey) } > view.members.count / 2
   }
 
   /// The keys of all nodes that were ever admitted under a name, and of connected invitees with their tickets. A former

@@ -10,28 +10,28 @@ import Wire
 extension NodeServices {
   /// MUST directly follow the peer's version, so that it precedes the answers to the peer's other messages.
   func sendExtent(to peer: PeerIndex) {
-    guard mayTestify, let link = server.links[peer], let extent = replica.finalExtent else { return }
+    guard mayTestify, let link = server.links[peer], let extent = runtime.replica.finalExtent else { return }
     // Earlier versions end a link at a frame that they do not know. A peer's extent may precede its version.
-    guard replica.rules(of: peer) ?? .first >= .shares || server.parted.contains(link) else { return }
+    guard runtime.replica.rules(of: peer) ?? .first >= .shares || server.parted.contains(link) else { return }
     link.write(type: PartedPeers.frameType, body: extent.bytes)
     link.flush()
   }
 
   /// Called every second.
   func repeatExtent(at now: NIODeadline) {
-    for peer in server.parted.dueRepeats(among: replica.connectedPeers, at: now) { sendExtent(to: peer) }
+    for peer in server.parted.dueRepeats(among: runtime.replica.connectedPeers, at: now) { sendExtent(to: peer) }
   }
 
   func receiveExtent(_ frame: Frame, from peer: PeerIndex, over link: Connection) throws(CodecError) {
     let theirs = try frame.decode(FinalExtent.init(from:))
-    guard let key = link.established?.publicKey, let origin = replica.origin(of: peer) else { return }
+    guard let key = link.established?.publicKey, let origin = runtime.replica.origin(of: peer) else { return }
     server.parted.remove(key)
     compare(PartedPeers.Testimony(key: key, boot: link.tag, origin: origin, extent: theirs), isFresh: true)
   }
 
   /// Called in every turn, before reads are answered.
   func compareWaitingExtents() {
-    guard server.parted.hasWaiting(through: replica.finalThrough) else { return }
+    guard server.parted.hasWaiting(through: runtime.replica.finalThrough) else { return }
     for testimony in server.parted.takeWaiting() { compare(testimony, isFresh: false) }
   }
 
@@ -50,7 +50,8 @@ extension NodeServices {
     guard dot.sequence > server.disk.base(of: dot.origin)?.head.sequence ?? 0 else { return nil }
     let range = LogRange(origin: dot.origin, from: dot.sequence, through: dot.sequence)
     guard
-      let sealed = server.disk.soundBatches(range, chainStart: replica.chainStart(of: dot.origin), bytesMax: 1).first,
+      let sealed = server.disk.soundBatches(range, chainStart: runtime.replica.chainStart(of: dot.origin), bytesMax: 1)
+        .first,
       let batch = try? Batch.decode(sealed, previous: .zero, SHA256()), batch.firstSequence <= dot.sequence
     else { return nil }
     return batch.entries.dropFirst(Int(dot.sequence - batch.firstSequence)).first?.stamp
@@ -66,7 +67,7 @@ extension NodeServices {
     let wasSetBack = isFresh && theirs.omits(own)
     guard wasSetBack || isLacking else { return }
     let isFirst = server.parted.add(testimony.key, boot: testimony.boot, wasSetBack: wasSetBack, at: .now())
-    let other = replica.registered(testimony.origin)?.name ?? "a member"
+    let other = runtime.replica.registered(testimony.origin)?.name ?? "a member"
     if wasSetBack {
       logger.error("\(other) has continued from an older copy, without entries that are final here; it is ignored")
     }
