@@ -12,17 +12,9 @@ import Primitives
 ///
 /// Nothing here is generic: the gateway calls it for every order, and from another module.
 package struct JSON: Hashable, Sendable {
-  /// The position of a time in the text.
-  private struct TimeMark: Hashable, Sendable {
-    /// The offset after its last digit.
-    var end: Int
-    /// Whether it is the last instant of an interval.
-    let isClosing: Bool
-  }
-
   /// Times are in milliseconds.
   package private(set) var utf8: [UInt8] = []
-  private var times: [TimeMark] = []
+  private var times = TimeMarks()
   private var needsComma = false
 
   /// - Parameter utf8: text that is JSON already, such as a value that is echoed to its sender.
@@ -131,7 +123,7 @@ package struct JSON: Hashable, Sendable {
 
   package mutating func member(_ name: StaticString?, _ value: JSON) {
     begin(name)
-    for time in value.times { times.append(TimeMark(end: utf8.count + time.end, isClosing: time.isClosing)) }
+    for time in value.times { times.append(end: utf8.count + time.end, isClosing: time.isClosing) }
     utf8 += value.utf8
   }
 
@@ -200,9 +192,7 @@ package struct JSON: Hashable, Sendable {
     number(name, milliseconds)
     // 0 means "no time" in either unit.
     guard milliseconds > 0 else { return }
-    // An order has up to four.
-    if times.isEmpty { times.reserveCapacity(4) }
-    times.append(TimeMark(end: utf8.count, isClosing: isClosing))
+    times.append(end: utf8.count, isClosing: isClosing)
   }
 
   private mutating func enclose(

@@ -19,7 +19,7 @@ final class AwaitedCommand: RoutedCall, @unchecked Sendable {
   /// One command, or those of one list. The outcome is that of the last.
   private let commands: [EngineCommand]
   private let waiter: any FinalityWaiter
-  private let tell: (Outcome) -> Void
+  private let onOutcome: (Outcome, any FinalityWaiter) -> Void
   private let router: CallRouter
   /// Once it is `unknown`, only an acceptance replaces it.
   private var outcome: Outcome?
@@ -28,9 +28,9 @@ final class AwaitedCommand: RoutedCall, @unchecked Sendable {
 
   init(
     _ commands: [EngineCommand], for waiter: any FinalityWaiter, until deadline: NIODeadline, _ router: CallRouter,
-    tell: @escaping (Outcome) -> Void
+    onOutcome: @escaping (Outcome, any FinalityWaiter) -> Void
   ) {
-    (self.commands, self.waiter, self.router, self.tell) = (commands, waiter, router, tell)
+    (self.commands, self.waiter, self.router, self.onOutcome) = (commands, waiter, router, onOutcome)
     (ticket, self.deadline) = (router.takeTickets(1), min(deadline, router.deadline))
   }
 
@@ -65,6 +65,8 @@ final class AwaitedCommand: RoutedCall, @unchecked Sendable {
     router.accepted.ticket = min(router.accepted.ticket, ticket)
     router.requeue(self, after: error)
   }
+
+  private func tell(_ outcome: Outcome) { onOutcome(outcome, waiter) }
 
   func giveUp(_ end: ClientError?) { tell(outcome ?? .refused(router.unsentRefusal(end))) }
 }

@@ -153,10 +153,10 @@ package struct AccountLane {
   ///   - onOutcome: may be called before this returns.
   package func submit(
     _ commands: [EngineCommand], for waiter: any FinalityWaiter, until deadline: NIODeadline,
-    onOutcome: @escaping (Outcome) -> Void
+    onOutcome: @escaping (Outcome, any FinalityWaiter) -> Void
   ) {
-    if let refusal = client.refusal(of: commands) { return onOutcome(.refused(refusal)) }
-    router.route(awaited: AwaitedCommand(commands, for: waiter, until: deadline, router, tell: onOutcome))
+    if let refusal = client.refusal(of: commands) { return onOutcome(.refused(refusal), waiter) }
+    router.route(awaited: AwaitedCommand(commands, for: waiter, until: deadline, router, onOutcome: onOutcome))
   }
 
   /// Writes the commands of all lanes without waiting for the end of the event loop's turn.

@@ -13,12 +13,29 @@ package struct GatewayKeyTable: Sendable {
   }
 }
 
+/// The keys `demo-N`. It keeps those that were asked for, since making one allocates.
+private final class DemoKeys {
+  private static let keptMax = 16_384
+  private var kept: [String: AccountKey] = [:]
+
+  subscript(_ name: String) -> AccountKey? {
+    if let key = kept[name] { return key }
+    guard name.hasPrefix("demo-"), let number = UInt64(name.dropFirst(5)), name == "demo-\(number)" else { return nil }
+    let scopes: AccountKey.Scopes = AccountID(number) == .fees ? .admin : [.read, .trade]
+    let key = AccountKey(key: name, secret: Array(name.utf8), account: AccountID(number), scopes: scopes)
+    if kept.count == Self.keptMax { kept.removeAll(keepingCapacity: true) }
+    kept[name] = key
+    return key
+  }
+}
+
 /// Keys that may sign, and whether they have. Belongs to one thread.
 package struct KeyRing {
   /// Nil while demo keys are taken.
   private var keys: [String: AccountKey]?
   /// While false, requests need not look for one.
   private(set) var mayHavePublicKeys = false
+  private let demoKeys = DemoKeys()
   private let hmac = HMAC()
 
   /// - Parameter keys: nil takes the keys `demo-N`, each its own secret, for account N. `demo-0` is the admin.
@@ -42,10 +59,7 @@ package struct KeyRing {
   var isEmpty: Bool { keys?.isEmpty == true }
 
   package subscript(_ name: String) -> AccountKey? {
-    if let keys { return keys[name] }
-    guard name.hasPrefix("demo-"), let number = UInt64(name.dropFirst(5)), name == "demo-\(number)" else { return nil }
-    let scopes: AccountKey.Scopes = AccountID(number) == .fees ? .admin : [.read, .trade]
-    return AccountKey(key: name, secret: Array(name.utf8), account: AccountID(number), scopes: scopes)
+    if let keys { keys[name] } else { demoKeys[name] }
   }
 
   /// Whether a key is still what it was when somebody signed with it.

@@ -32,10 +32,11 @@ extension AccountOrder {
     self.detail.showAsPlaced()
   }
 
-  /// The value of its fills, or -1, this API's word for "unknown", if the node has the order from a snapshot,
+  /// Writes the value of its fills, or -1, this API's word for "unknown", if the node has the order from a snapshot,
   /// and lacks its earlier fills.
-  func filledMoney(_ market: Market) -> String {
-    detail.stamp == .zero && detail.filledLots > 0 ? "-1" : market.money(filledValue)
+  func writeFilledMoney(as name: StaticString, _ market: Market, to json: inout JSON) {
+    if detail.stamp == .zero, detail.filledLots > 0 { return json[name] = "-1" }
+    market.write(money: filledValue, as: name, to: &json)
   }
 
   /// `origQuoteOrderQty`: 0 for an order with a quantity.
@@ -201,7 +202,7 @@ extension AccountOrder {
     json["origQty"] = market.quantity(originalLots)
     json["executedQty"] = market.quantity(detail.filledLots)
     json["origQuoteOrderQty"] = originalMoney(market)
-    json["cummulativeQuoteQty"] = filledMoney(market)
+    writeFilledMoney(as: "cummulativeQuoteQty", market, to: &json)
     writeKind(isOverdue: isOverdue, to: &json)
   }
 

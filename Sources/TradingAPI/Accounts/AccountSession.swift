@@ -168,8 +168,9 @@ package final class AccountSession: @unchecked Sendable {
     unanswered.insert(submission)
     let end = UInt64(submission.deadlineMilliseconds + AccountSessions.tickMilliseconds)
     let commands = submission.list?.commands ?? [submission.command]
+    // A closure that captures only one object needs no allocation.
     lane.submit(commands, for: submission, until: .uptimeNanoseconds(end * 1_000_000)) { [self] in
-      take($0, submission)
+      take($0, unsafeDowncast($1, to: Submission.self))
     }
   }
 

@@ -32,7 +32,7 @@ extension AccountOrder {
         json["executedQty"] = market.quantity(detail.filledLots)
         json["preventedQty"] = market.quantity(preventedLotsInAll)
         json["quoteOrderQty"] = originalMoney(market)
-        json["cumulativeQuoteQty"] = filledMoney(market)
+        writeFilledMoney(as: "cumulativeQuoteQty", market, to: &json)
         writeKind(to: &json)
         json[time: "workingTime"] = workingTime
         writeTrail(to: &json)

@@ -60,7 +60,7 @@ struct ExecutionReport: Sendable {
       json["m"] = event.trade?.isMaker ?? false
       json["M"] = false
       json[time: "O"] = detail.stamp.milliseconds
-      json["Z"] = order.filledMoney(market)
+      order.writeFilledMoney(as: "Z", market, to: &json)
       json["Y"] = market.money(event.trade?.value ?? 0)
       json["Q"] = order.originalMoney(market)
       json["V"] = APINames.word(detail.selfTradePrevention)

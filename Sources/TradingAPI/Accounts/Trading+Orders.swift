@@ -40,6 +40,22 @@ extension Trading {
     return true
   }
 
+  /// `placeOrderDirectly` through `assumeIsolated`, without the two closures which that allocates for the same cast.
+  nonisolated func placeOrderOnLoop(_ call: Call, tell: @escaping AnswerHandler) -> Bool {
+    preconditionIsolated()
+    return Self.placeWithoutIsolation(self, DirectOrder(call: call, tell: tell))
+  }
+
+  /// The cast would wrap a closure among the arguments in another one.
+  private struct DirectOrder {
+    let call: Call
+    let tell: AnswerHandler
+  }
+
+  private static let placeWithoutIsolation = unsafeBitCast(
+    { $0.placeOrderDirectly($1.call, tell: $1.tell) } as @Sendable (isolated Trading, DirectOrder) -> Bool,
+    to: (@Sendable (Trading, DirectOrder) -> Bool).self)
+
   private static func warning(
     _ parameters: Parameters, _ market: Market, before tell: @escaping AnswerHandler
   ) -> AnswerHandler {

@@ -67,7 +67,7 @@ extension Router {
 
   private nonisolated func serve(_ call: Call, _ responder: Responder) {
     let tell: AnswerHandler = { self.finish(with: $0, responder) }
-    if call.operation == .placeOrder, trading.assumeIsolated({ $0.placeOrderDirectly(call, tell: tell) }) { return }
+    if call.operation == .placeOrder, trading.placeOrderOnLoop(call, tell: tell) { return }
     assumeIsolated { $0.serveLater(call, responder, tell: tell) }
   }
 

@@ -1,3 +1,4 @@
+import Formats
 import OrderBook
 import Reports
 import RialtoClient
@@ -26,11 +27,16 @@ package struct Market: Hashable, Sendable {
   package func quantity(_ lots: Int64) -> String { quantity(UInt128(lots.magnitude)) }
   func quantity(_ lots: UInt128) -> String { instrument.lot.decimal(lots) }
   /// - Parameter value: in ticks × lots.
-  func money(_ value: UInt128) -> String {
-    Increment.decimal(
-      value, times: UInt128(instrument.tick.mantissa) * UInt128(instrument.lot.mantissa), decimals: moneyDecimals)
+  func money(_ value: UInt128) -> String { Increment.decimal(value, times: moneyFactor, decimals: moneyDecimals) }
+
+  /// As `money`, whose strings are often too long to do without an allocation.
+  func write(money value: UInt128, as name: StaticString, to json: inout JSON) {
+    Increment.withDecimal(value, times: moneyFactor, decimals: moneyDecimals) {
+      json.string(name, utf8: UnsafeRawBufferPointer($0))
+    }
   }
 
+  private var moneyFactor: UInt128 { UInt128(instrument.tick.mantissa) * UInt128(instrument.lot.mantissa) }
   var quantityDecimals: Int { Int(instrument.lot.scale) }
   var moneyDecimals: Int { Int(instrument.tick.scale) + Int(instrument.lot.scale) }
 

@@ -124,7 +124,7 @@ struct AccountFeedTests {
       lane = connection.open(AccountID(7), onUpdates: { _ in }, onEvent: { _ in })
       for (position, command) in commands.enumerated() {
         let waiter = Waiter()
-        lane?.submit([command], for: waiter, until: .distantFuture) { outcome in
+        lane?.submit([command], for: waiter, until: .distantFuture) { outcome, _ in
           if case .accepted = outcome { writer.yield(position) } else { waiter.isAwaited = false }
         }
       }

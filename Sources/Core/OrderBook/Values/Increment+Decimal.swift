@@ -13,9 +13,9 @@ extension Increment {
   }
 
   /// As `decimal`, for use within `body`.
-  @inline(__always) static func withDecimal(
-    _ count: UInt128, times factor: UInt128, decimals: Int, _ body: (UnsafeBufferPointer<UInt8>) -> String
-  ) -> String {
+  @inlinable @inline(__always) package static func withDecimal<Value>(
+    _ count: UInt128, times factor: UInt128, decimals: Int, _ body: (UnsafeBufferPointer<UInt8>) -> Value
+  ) -> Value {
     var (high, low) = count.multipliedFullWidth(by: factor)
     // A digit before the point at least, and the point.
     let countMin = decimals == 0 ? 1 : decimals + 2
