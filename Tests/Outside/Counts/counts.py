@@ -21,7 +21,7 @@ IDLE_SECONDS = 10
 # The budgets leave room for slow machines, where more timers fire for each order.
 IDLE_BUDGET = 2_300
 Load = collections.namedtuple("Load", "title together orders budget")
-LOADS = (Load("an order, alone", 1, 2_000, 180), Load("an order, 200 at a time", 200, 20_000, 50))
+LOADS = (Load("an order, alone", 1, 2_000, 165), Load("an order, 200 at a time", 200, 20_000, 44))
 
 
 class Measurement:
