@@ -43,7 +43,7 @@ extension BenchCommand {
     @Option(help: "Seed of the requests and the faults.") var seed: UInt64 = 1
     @Option(
       help: ArgumentHelp(
-        "Begin with this rialto of version 0.3.0, and upgrade one server at a time after a quarter of the run.",
+        "Begin with this released rialto, and upgrade one server at a time after a quarter of the run.",
         valueName: "path"))
     var upgradeFrom: String?
     @Option(
