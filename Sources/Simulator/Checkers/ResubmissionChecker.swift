@@ -26,6 +26,9 @@ struct ResubmissionChecker: Checker {
   /// Final cancel-alls that have a first stamp.
   private var cancelAlls: [AccountID: [CancelAll]] = [:]
   private var endedUnderFirstRules: Set<OriginIndex> = []
+  private var hasRules4 = false
+  /// Copies of void orders that the book has rejected as `sealed` before rules 4.
+  private var sealedCopies: Set<Dot> = []
   private var newest = Stamp.zero
   /// As clients know them. `knownBy` counts how many acknowledged entries of each machine are in it.
   private var sentByDot: [Dot: Acknowledged] = [:]
@@ -51,6 +54,7 @@ struct ResubmissionChecker: Checker {
     newest = item.entry.stamp
     switch item.entry.command {
     case .order(let order)?:
+      if !hasRules4 { forgetCancel(liftedBy: order, item) }
       return follow(order, item.dot, item.events, item.entry.stamp, world)
     case .list(let list)?:
       return follow(list, item, world)
@@ -58,11 +62,20 @@ struct ResubmissionChecker: Checker {
       follow(cancel, item.events, item.entry.stamp)
     case .cancelAll(let all)?:
       if all.firstStamp != .zero { cancelAlls[all.account, default: []].append(all) }
-    case .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts, .reconcile,
-      .adoptRules, .account, nil:
+    case .adoptRules?, .account?: hasRules4 = true
+    case .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts, .reconcile, nil:
       break
     }
     return nil
+  }
+
+  /// Before rules 4, a second copy of a sealed order removes the cancel that waits for its id. Released books are
+  /// attested with that outcome. A new cluster runs under those rules while faults keep it from adopting newer ones.
+  private mutating func forgetCancel(liftedBy order: Order, _ item: FinalEntry) {
+    guard !order.firstDot.isNone, case .rejected(_, let reason, let original)? = item.events.first else { return }
+    if reason == .sealed { sealedCopies.insert(item.dot) }
+    guard reason == .repeated, sealedCopies.contains(original) else { return }
+    cancelled[Name(account: order.account, reference: .client(order.clientOrderID))] = nil
   }
 
   private mutating func follow(_ cancel: Cancel, _ events: [EngineEvent], _ stamp: Stamp) {
