@@ -6,13 +6,15 @@ const dayMilliseconds = 86_400_000;
 /** Resolves to whether the user has pressed the button named `verb`. */
 function confirmed(question, consequences, verb) {
   const dialog = byId("confirmation");
+  // The event `close` comes late, so the last question's may still be on its way. It must not answer this one.
+  dialog.onclose?.();
   show(byId("question"), question);
   show(byId("consequences"), consequences);
   show(byId("confirm"), verb);
   byId("confirm").onclick = () => dialog.close("yes");
   dialog.returnValue = "";
   dialog.showModal();
-  return new Promise(resolve => dialog.onclose = () => resolve(dialog.returnValue === "yes"));
+  return new Promise(resolve => dialog.onclose = () => dialog.open || resolve(dialog.returnValue === "yes"));
 }
 
 /** Runs one task of a form at a time. The form's note shows the text that the task returns, or its error. */

@@ -13,6 +13,13 @@ from support import RIALTO, Screen
 
 PHONES = [(390, 664), (360, 640)]
 
+# The browser tells of a closed dialog in a later task. Here the next question is open by then.
+CANCEL_AND_ASK_AGAIN = """() => new Promise(resolve => {
+  document.querySelector("#confirmation").addEventListener("close", () => resolve(), { once: true });
+  document.querySelector("#confirmation .close").click();
+  document.querySelector("#freeze").click();
+})"""
+
 
 def view(screen: Screen, name: str) -> None:
     link = screen("nav a", has_text=name)
@@ -159,7 +166,9 @@ def freeze(screen: Screen) -> None:
     screen.page.keyboard.press("Enter")  # The focus is on Cancel.
     expect(screen("#freeze")).to_be_focused()
     for state, is_closed in [("frozen", "true"), ("active", "false")]:
-        for key in ["Enter", "Tab", "Enter"]:
+        screen.page.keyboard.press("Enter")
+        screen.page.evaluate(CANCEL_AND_ASK_AGAIN)
+        for key in ["Tab", "Enter"]:
             screen.page.keyboard.press(key)
         expect(screen("#subject-state")).to_have_text(state)
         # A refresh may show the state before the answer comes, and the page takes one change at a time.
