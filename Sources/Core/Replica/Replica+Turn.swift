@@ -58,8 +58,8 @@ extension Replica {
     if let me, own.term.isOver { notify(.termOver(me)) }
     noticeLostVoidTail()
     orderedLog.hasRecovered = true
-    // Checkpoints closed while reading the log are not on disk yet, or the file is from an older version.
-    if audit.checkpoints.list.newest != nil { effects.append(.keepCheckpoints(audit.checkpoints.list)) }
+    // The stored checkpoints may lag behind the log, come from a wrong book, or be missing in an older version's file.
+    persistCheckpoints()
     resumeHealth()
     freezeForked()
     giveUpForkedName()

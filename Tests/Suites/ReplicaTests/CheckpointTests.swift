@@ -139,6 +139,22 @@ struct CheckpointTests {
     }
   }
 
+  /// The effects of reading the first node's log into a new replica.
+  private func start(_ cluster: VirtualCluster, _ configuration: ReplicaConfiguration) -> [Effect] {
+    var replica = Replica(configuration: configuration, signatures: cluster.keys[0])
+    var effects: [Effect] = []
+    let now = cluster.now(cluster.nodes[0])
+    for batch in cluster.nodes[0].log { replica.step(.recover(batch), now: now, &effects) }
+    replica.step(.recovered, now: now, &effects)
+    return effects
+  }
+
+  private func withWrongBook(_ right: Checkpoint) -> Checkpoint {
+    Checkpoint(
+      number: right.number, previous: right.previous, bookHash: .zero, logHash: right.logHash,
+      fillsHash: right.fillsHash, fills: right.fills, SHA256())
+  }
+
   /// A start whose log leads elsewhere than the record says so.
   @Test func anotherHistoryIsNoticed() throws {
     let cluster = try VirtualCluster(nodes: 1, seed: 9)
@@ -149,23 +165,32 @@ struct CheckpointTests {
       var configuration = cluster.configuration(0)
       configuration.finalStamp = Stamp(.max)
       configuration.checkpoint = checkpoint
-      var replica = Replica(configuration: configuration, signatures: cluster.keys[0])
-      var effects: [Effect] = []
-      for batch in cluster.nodes[0].log {
-        replica.step(.recover(batch), now: cluster.now(cluster.nodes[0]), &effects)
-      }
-      replica.step(.recovered, now: cluster.now(cluster.nodes[0]), &effects)
-      return effects.compactMap { if case .notice(let notice) = $0 { notice } else { nil } }
+      return start(cluster, configuration).compactMap { if case .notice(let notice) = $0 { notice } else { nil } }
     }
     #expect(notices(newest).isEmpty)
-    let other = Checkpoint(
-      number: newest.number, previous: newest.previous, bookHash: .zero, logHash: newest.logHash,
-      fillsHash: newest.fillsHash, fills: newest.fills, SHA256())
+    let other = withWrongBook(newest)
     let told = notices(other)
     #expect(told.first == .checkpointChanged(number: newest.number, before: other.hash, now: newest.hash))
     var causes: [Finding.Cause] = []
     for case .finding(let finding) in told { causes.append(finding.cause) }
     #expect(told.count == 2 && causes == [.replayDiffers])
+  }
+
+  /// A false record would count as damage in `verify`, and as a new finding at the next start.
+  @Test(arguments: [false, true]) func aStartReplacesTheRecordOfAWrongBook(isUnderRepair: Bool) throws {
+    let cluster = try VirtualCluster(nodes: 1, seed: 9)
+    _ = cluster.defineInstrument()
+    #expect(cluster.rest())
+    let newest = try #require(cluster.nodes[0].replica.checkpoints.newest)
+    var configuration = cluster.configuration(0)
+    configuration.finalStamp = Stamp(.max)
+    configuration.checkpoint = withWrongBook(newest)
+    if isUnderRepair {
+      configuration.findings.add(Finding(number: 1, cause: .bookDamage, state: .rebuilding, nowMilliseconds: 1))
+    }
+    var records: [[UInt8]] = []
+    for case .persist(RecordKey.checkpoint, let value) in start(cluster, configuration) { records.append(value) }
+    #expect(records == [newest.bytes])
   }
 
   /// A restart finds in the own log what was said, and says nothing twice; what was not said yet is said.

@@ -109,7 +109,7 @@ extension Replica {
     for difference in differences { contradicted(by: difference) }
     if let snapshot { beginSnapshot(snapshot, of: checkpoint) }
     // It goes with the next commit; nothing waits for it.
-    if orderedLog.hasRecovered { persistCheckpoints(checkpoint) }
+    if orderedLog.hasRecovered { persistCheckpoints() }
     return true
   }
 
@@ -120,8 +120,9 @@ extension Replica {
     orderedLog.rollBackForCheckpoint()
   }
 
-  /// The newest checkpoint as a record of its own, and all that are kept.
-  mutating func persistCheckpoints(_ newest: Checkpoint) {
+  /// The newest checkpoint as a record of its own, and all that are kept. One commit has both, so they always agree.
+  mutating func persistCheckpoints() {
+    guard let newest = audit.checkpoints.list.newest else { return }
     effects.append(.persist(key: RecordKey.checkpoint, value: newest.bytes))
     effects.append(.keepCheckpoints(audit.checkpoints.list))
   }

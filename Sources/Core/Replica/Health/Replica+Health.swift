@@ -47,7 +47,6 @@ extension Replica {
     var finding = newFinding(.replayDiffers, .rebuilding)
     finding.tell(stored.number, mine: stored.hash, theirs: replayed.hash)
     add(finding)
-    persistCheckpoints(audit.checkpoints.list.newest ?? replayed)
   }
 
   mutating func tickHealth() {

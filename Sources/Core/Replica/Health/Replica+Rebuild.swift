@@ -117,11 +117,9 @@ extension Replica {
       audit.fills = rebuilt.history.ledger
       rewind(to: rebuilt.baseNumber)
     }
-    if let newest = audit.checkpoints.list.newest {
-      // The stored checkpoints may come from the damaged book.
-      persistCheckpoints(newest)
-      commits.isDue = true
-    }
+    // The stored checkpoints may come from the damaged book.
+    persistCheckpoints()
+    commits.isDue = true
     forgetReports(of: rebuilt.followed)
     restartPublisher(rebuilt.attested)
     health.books.forget()
