@@ -34,6 +34,11 @@ async function runTask(noteId, task) {
   if (note.textContent) note.scrollIntoView({ block: "nearest" });
 }
 
+/** Asks, and then runs the task. While the form is busy it does not ask, because `runTask` would drop the answer. */
+async function runConfirmedTask(noteId, question, consequences, verb, task) {
+  if (!byId(noteId).isBusy && await confirmed(question, consequences, verb)) runTask(noteId, task);
+}
+
 const explainTask = error => [-1007, -1022].includes(error.code) ? explain(error) : error.message;
 
 function offerStatement(number, key) {

@@ -51,11 +51,10 @@ function forgetNewKey() {
   byId("new-key-name").value = byId("new-key-secret").value = "";
 }
 
-async function removeKey({ key, label, account: number }) {
+function removeKey({ key, label, account: number }) {
   const name = label ?? key, own = key === ownKey().name ? " This page is using that key." : "";
   const consequences = `It stops working for good. The open orders of account ${number} stay.${own}`;
-  if (!await confirmed(`Remove the key ${name}?`, consequences, "Remove")) return;
-  runTask("keys-note", async () => {
+  runConfirmedTask("keys-note", `Remove the key ${name}?`, consequences, "Remove", async () => {
     const answer = await changeKeys("DELETE", { key });
     if (byId("new-key-name").value === key) forgetNewKey();
     byId("key-filter").focus();

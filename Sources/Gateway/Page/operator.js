@@ -168,13 +168,13 @@ const saveSubject = () => runTask("subject-note", async () => {
   return `The new terms of account ${number} are final.`;
 });
 
-async function toggleFreeze() {
+function toggleFreeze() {
   const { account: number, frozen, openOrders } = operator.subject, verb = frozen ? "Unfreeze" : "Freeze";
   const consequences = frozen ? "It can order, pay and withdraw again. Its cancelled orders do not come back."
     : `This cancels all its open orders (now ${formatCount(openOrders)}). Until you unfreeze it, it cannot order, pay `
       + "or withdraw. It keeps its money, and still receives deposits and payments.";
-  if (!await confirmed(`${verb} account ${number}?`, consequences, verb)) return;
-  runTask("freeze-note", () => changeSubject(number, { frozen: !frozen }));
+  const change = () => changeSubject(number, { frozen: !frozen });
+  runConfirmedTask("freeze-note", `${verb} account ${number}?`, consequences, verb, change);
 }
 
 function drawSubject() {

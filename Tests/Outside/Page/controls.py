@@ -165,15 +165,22 @@ def freeze(screen: Screen) -> None:
     expect(screen("#consequences")).to_contain_text("cancels all its open orders (now 2)")
     screen.page.keyboard.press("Enter")  # The focus is on Cancel.
     expect(screen("#freeze")).to_be_focused()
+    held: list[Route] = []
+    screen.page.route(re.compile("frozen="), lambda route: held.append(route))
     for state, is_closed in [("frozen", "true"), ("active", "false")]:
         screen.page.keyboard.press("Enter")
         screen.page.evaluate(CANCEL_AND_ASK_AGAIN)
         for key in ["Tab", "Enter"]:
             screen.page.keyboard.press(key)
+        screen.until("the page sends the change", lambda: held)
+        screen("#freeze").press("Enter")
+        assert screen("#confirmation").is_hidden(), "the page asks for a change that it would drop"
+        held.pop().continue_()
         expect(screen("#subject-state")).to_have_text(state)
         # A refresh may show the state before the answer comes, and the page takes one change at a time.
         expect(screen("#freeze-note")).to_be_empty()
         expect(screen("#place")).to_have_attribute("aria-disabled", is_closed)
+    screen.page.unroute(re.compile("frozen="))
     assert len([url for url in screen.requests if "frozen=true" in url]) == 1
     expect(screen.order("resting")).to_contain_text("the account is frozen")
     submit(screen, "instrument-terms", status="DELISTED")
