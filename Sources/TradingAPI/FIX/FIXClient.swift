@@ -155,7 +155,10 @@ final class FIXClient: @unchecked Sendable {
   /// Whether an order was rejected under a ClOrdID that belongs to another one, or may. Only its sender hears of it.
   func isNamesake(_ order: AccountOrder) -> Bool {
     guard let cause = order.detail.rejectCause else { return false }
-    return cause == .duplicateID || cause == .stale || open(.client(order.detail.clientOrderID)) != nil
+    let id = order.detail.clientOrderID
+    // A sealed copy leaves its id free, so a request with that id may still take effect. Its own outcome answers it.
+    if cause == .sealed, unanswered.gives(id) { return true }
+    return cause == .duplicateID || cause == .stale || open(.client(id)) != nil
   }
 
   /// Reports an order from now on, even if the key may not read.

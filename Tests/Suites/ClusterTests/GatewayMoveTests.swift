@@ -1,8 +1,8 @@
 import Logging
-import RialtoClient
 import Testing
 
 @testable import Gateway
+@testable import RialtoClient
 @testable import Server
 @testable import TradingAPI
 
@@ -27,7 +27,7 @@ import Testing
         listen: Address(host: "127.0.0.1", port: 0), nodes: [try cluster.address("n3")],
         logger: Logger(label: "gateway") { _ in SwiftLogNoOpLogHandler() })
       (configuration.isInNode, configuration.credential) = (true, try cluster.server("n3").credential)
-      configuration.moveMilliseconds = 9_000
+      (configuration.moveMilliseconds, configuration.fix) = (9_000, configuration.listen)
       let (gateway, address) = try await Gateway.start(configuration)
       do {
         let http = HTTPTrader(address: address)
@@ -119,6 +119,24 @@ import Testing
     }
   }
 
+  /// The book may seal a void copy just before a later copy takes effect. No cut can be timed so exactly, so the test
+  /// supplies that rejection.
+  @Test func aSealedCopyDoesNotAnswerAFIXOrderThatIsUnderWay() async throws {
+    try await withGatewayOfThird { cluster, gateway, http, _ in
+      let fix = try await FIXTrader.loggedOn(to: try #require(await gateway.fixAddress))
+      #expect(try await http.place("BUY", 1, at: 5, as: 1)["status"] == "NEW")
+      try await cutThird(true, cluster)
+      let order = "11=ID|55=\(TestCluster.symbol)|54=1|38=1|40=2|44=6|60=\(FIXTrader.now)"
+      async let answers = fix.ask("D", order)
+      try await eventually("n3 has taken the order") { await gateway.trading.reportTentativeOrderAsSealed(of: 1) }
+      try await cutThird(false, cluster)
+      let first = try #require(try await answers.first)
+      #expect(first[39] == "0", "\(first)")
+      let direct = try await cluster.connect("n1")
+      try await eventually("both orders rest") { try await direct.openOrders().count == 2 }
+    }
+  }
+
   @Test func aVoidOrderIsPlacedOnceAndNoEntryIsMissed() async throws {
     try await withGatewayOfThird { cluster, gateway, http, instrument in
       #expect(try await http.place("BUY", 1, at: 5, as: Self.account)["status"] == "NEW")
@@ -143,6 +161,17 @@ import Testing
         try await http.get("openOrders", as: Self.account).rows.count == 6
       }
     }
+  }
+}
+
+extension Trading {
+  /// - Returns: false if the account has no such order.
+  fileprivate func reportTentativeOrderAsSealed(of account: UInt64) -> Bool {
+    guard let session = accounts.all[AccountID(account)], var copy = session.tentativeOrders.first else { return false }
+    (copy.detail.status, copy.detail.reason) = (.rejected, RejectCause.sealed.rawValue)
+    let entry = AccountEntry(entry: copy.dot, stamp: copy.detail.stamp, events: [AccountEvent(.rejected, copy)])
+    publish(.entry(EntryNews(entry: entry)), in: session)
+    return true
   }
 }
 
