@@ -20,16 +20,15 @@ class Allocations:
     unit = "allocations"
     has_budgets = True
     shortening = 1
+    # The clock paces a node's check of its own log, so its share of an order would grow with the machine's slowness.
+    # The idle count includes that check.
+    node_options = ("--scrub-interval=1h",)
 
     def __init__(self):
         self.folder = Path("allocations").absolute()
         self.folder.mkdir()
         self.before = {}
-
-    def start(self, cluster):
-        """Returns the nodes of a `cluster up`."""
-        cluster.launcher = ("env", f"LD_PRELOAD={library('allocations')}", f"ALLOCATIONS_FOLDER={self.folder}")
-        return [{**node, "directory": f"rialto-cluster/{node['name']}"} for node in cluster.up()["nodes"]]
+        self.launcher = ("env", f"LD_PRELOAD={library('allocations')}", f"ALLOCATIONS_FOLDER={self.folder}")
 
     def now(self):
         return time.time()

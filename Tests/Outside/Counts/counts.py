@@ -10,7 +10,7 @@ import time
 from pathlib import Path
 
 from allocations import Allocations
-from cluster import Cluster
+from cluster import FOUNDERS, Cluster
 from instructions import Instructions
 from orders import Customers
 from programs import output
@@ -27,10 +27,24 @@ LOADS = (Load("an order, alone", 1, 2_000, 165), Load("an order, 200 at a time",
 class Measurement:
     def __init__(self, cluster, counter, sites):
         self.cluster, self.counter, self.sites = cluster, counter, sites
-        self.nodes = counter.start(cluster)
-        self.pids = [node["pid"] for node in self.nodes]
+        cluster.launcher = counter.launcher
+        self.pids = []
         self.customers = None
         self.excesses = []
+
+    def count_idle(self):
+        self.pids = [node["pid"] for node in self.cluster.up()["nodes"]]
+        time.sleep(3)
+        self.count("an idle second", lambda: time.sleep(IDLE_SECONDS), IDLE_SECONDS, IDLE_BUDGET)
+        self.cluster.rialto("cluster", "down")
+
+    def found(self):
+        """Starts three founders, each with a gateway. `cluster up` takes neither node options nor Valgrind."""
+        self.cluster.write_genesis()
+        for name in FOUNDERS:
+            self.cluster.start_founder(name, "--http=127.0.0.1:0", *self.counter.node_options)
+        self.cluster.wait_for_members()
+        self.pids = [self.cluster.processes[name].pid for name in FOUNDERS]
 
     def count(self, title, work, units, budget):
         self.counter.begin(self.pids)
@@ -48,7 +62,7 @@ class Measurement:
 
     def warm_up(self):
         """The first orders open sessions, and grow every table."""
-        self.customers = Customers(self.cluster, self.nodes[0], self.counter.now)
+        self.customers = Customers(self.cluster, self.cluster.said[FOUNDERS[0]], self.counter.now)
         self.customers.place(4_000 // self.counter.shortening, 200)
         self.await_tables()
 
@@ -68,7 +82,7 @@ class Measurement:
             with contextlib.closing(sqlite3.connect(f"file:{directory}/node.sqlite?mode=ro", uri=True)) as file:
                 return file.execute("SELECT orders FROM audit_state").fetchone()[0] == self.customers.placed
 
-        wait_for("the tables have all orders", lambda: all(have_all(node["directory"]) for node in self.nodes))
+        wait_for("the tables have all orders", lambda: all(map(have_all, FOUNDERS)))
 
     def _print_sites(self, counts, units, most):
         sites = collections.Counter()
@@ -90,8 +104,8 @@ def main():
         counter = Instructions() if options.instructions else Allocations()
         measurement = Measurement(cluster, counter, options.sites)
         if not options.instructions:
-            time.sleep(3)
-            measurement.count("an idle second", lambda: time.sleep(IDLE_SECONDS), IDLE_SECONDS, IDLE_BUDGET)
+            measurement.count_idle()
+        measurement.found()
         measurement.warm_up()
         for load in LOADS:
             measurement.count_orders(load)

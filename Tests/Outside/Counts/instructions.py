@@ -5,7 +5,6 @@ import re
 import time
 from pathlib import Path
 
-from cluster import FOUNDERS
 from preload import library
 from programs import output
 
@@ -19,23 +18,17 @@ class Instructions:
     has_budgets = False
     # It counts only one in so many of the orders.
     shortening = 5
+    node_options = ()
 
     def __init__(self):
         self.folder = Path("instructions").absolute()
         self.folder.mkdir()
         self.since = int(time.time())
-
-    def start(self, cluster):
-        """Returns three founders, each with a gateway. `cluster up` cannot start nodes under Valgrind."""
-        cluster.write_genesis()
-        cluster.launcher = (
+        self.launcher = (
             *("env", f"LD_PRELOAD={library('slow_clock')}", f"SLOW_FACTOR={SLOW_FACTOR}", f"SLOW_SINCE={self.since}"),
             *("valgrind", "--quiet", "--tool=callgrind", "--trace-children=yes", "--fair-sched=yes", "--demangle=no"),
             *("--compress-strings=no", f"--callgrind-out-file={self.folder}/%p"),
         )
-        said = {name: cluster.start_founder(name, "--http=127.0.0.1:0") for name in FOUNDERS}
-        cluster.wait_for_members()
-        return [{**node, "pid": cluster.processes[name].pid, "directory": name} for name, node in said.items()]
 
     def now(self):
         """The nodes' time, in seconds since 1970."""
