@@ -271,7 +271,7 @@ package final class AccountSession: @unchecked Sendable {
     if entry.isTruncated { return }
     var whole = entry
     if !submission.events.isEmpty { whole.events = submission.events }
-    submission.end(.final(whole, lists: submission.changedLists, wasSentBefore: submission.wasSentBefore))
+    submission.end(with: whole)
   }
 
   /// Balances follow the entries that they cover.

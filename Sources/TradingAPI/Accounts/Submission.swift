@@ -86,6 +86,13 @@ final class Submission: FinalityWaiter, @unchecked Sendable {
   /// Only the first call has an effect.
   func end(_ completion: Completion) { waiter.take()?(completion) }
 
+  /// Ends it with its final entry. A sealed one leaves its id free, so an earlier copy may still take effect.
+  func end(with entry: AccountEntry) {
+    let isUnknown =
+      wasSentBefore && (entry.rejectCause ?? entry.state(of: entry.entry)?.detail.rejectCause) == .sealed
+    end(isUnknown ? .failed(.timeout) : .final(entry, lists: changedLists, wasSentBefore: wasSentBefore))
+  }
+
   /// Ends it with an error that says that nothing has happened, unless an earlier node may have taken it.
   func refuse(_ error: APIError) { end(.failed(wasSentBefore ? .timeout : error)) }
 

@@ -36,6 +36,20 @@ struct OrderAnswerTests {
     #expect(status == (wasSentBefore ? 504 : 503))
   }
 
+  @Test(arguments: [false, true], [RejectCause.sealed, .insufficientFunds])
+  func aSealedEntryIsUncertainIfAnotherNodeMayHaveTheCommand(wasSentBefore: Bool, cause: RejectCause) {
+    var order = Self.partlyFilled
+    (order.detail.status, order.detail.reason) = (.rejected, cause.rawValue)
+    let ofOrder = AccountEntry(entry: order.dot, stamp: Stamp(1), events: [AccountEvent(.rejected, order)])
+    for entry in [ofOrder, AccountEntry(entry: order.dot, stamp: Stamp(1), rejection: cause)] {
+      var isFinal: Bool?
+      let submission = Submission(.tick, nil, withinMilliseconds: 0) { isFinal = (try? $0.finalEntry()) != nil }
+      if wasSentBefore { submission.noteRepeat() }
+      submission.end(with: entry)
+      #expect(isFinal == !(wasSentBefore && cause == .sealed))
+    }
+  }
+
   @Test func submissionsLeaveTheirSetInAnyOrder() {
     let all = (0..<6).map { _ in Submission(.tick, Market.bitcoin.instrument.symbol, withinMilliseconds: 0) { _ in } }
     var (set, plain, random) = (SubmissionSet(), Set<ObjectIdentifier>(), SeededGenerator(seed: 1))
