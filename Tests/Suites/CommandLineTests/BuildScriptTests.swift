@@ -32,6 +32,14 @@ import Testing
     try await expect(steps, print: lines)
   }
 
+  @Test func filteredTestsUseTheBuildSystemThatBuiltThem() async throws {
+    let steps = """
+      cp "$2"/test Scripts && mkdir -p Tests/Fixtures/Golden && touch Tests/Fixtures/Golden/decode.py
+      RIALTO_TESTS=quick Scripts/test --filter SomeTests
+      """
+    try await expect(steps, print: ["test SomeTests"])
+  }
+
   @Test func progressCountsTheMissingModulesOfItsProductAndKeepsErrors() async throws {
     let steps = #"""
       mkdir -p host/release/Modules && touch host/release/Modules/Old.swiftmodule
@@ -45,6 +53,7 @@ import Testing
   }
 
   /// The compiler prints each program of the laboratory that it builds, and those programs print their arguments.
+  /// Its default build system fails, as that of Swift 6.4 does.
   private func expect(_ steps: String, print lines: [String]) async throws {
     let folder = try TemporaryDirectory()
     let script = #"""
@@ -54,7 +63,9 @@ import Testing
       ln -s /bin/true Scripts/bootstrap && ln -s /bin/true bin/swiftc && touch Package.swift
       cat >bin/swift <<'END'
       #!/bin/bash
+      [[ $* == *'--build-system native'* ]] || exit 1
       case ${!#} in
+        SomeTests) echo "$1 ${!#}" ;;
         --show-bin-path) echo "$3/bin" ;;
         rialto-*) [[ ! -e broken ]] && cp /bin/echo "bin/${!#}" && echo "${!#} $RIALTO_TESTS" >&3 ;;
       esac
