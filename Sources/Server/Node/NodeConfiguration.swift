@@ -10,7 +10,7 @@ import Wire
 
 /// All that a node needs to know before it starts.
 public struct NodeConfiguration: Sendable {
-  public static let version = "0.5.0"
+  public static let version = "0.6.0"
 
   public var genesis: Genesis
   /// The name under which it joins, if it is not in the member list.
