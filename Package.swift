@@ -125,8 +125,8 @@ let suites = modules(
 
 let package = Package(
   name: "Rialto",
-  // The library needs `Synchronization` and 128-bit integers. Only Linux is tested.
-  platforms: [.macOS(.v15)],
+  // The library needs `InlineArray`. Only Linux is tested.
+  platforms: [.macOS(.v26)],
   products: [
     .executable(name: "rialto", targets: ["rialto"]),
     // Simulations, benchmarks, injected faults: `rialto` hands it the commands that need it.
