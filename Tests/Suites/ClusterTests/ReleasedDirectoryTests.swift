@@ -19,7 +19,7 @@ import Wire
   private static let releases = Repository.fixture("Released").path
 
   /// - Parameter isKilled: first, starts on it are killed at ever later moments, until one has listened.
-  @Test(arguments: ["46244c0", "0d73651", "0d73651-journal", "8891448b", "7fd8f151"], [false, true])
+  @Test(arguments: ["46244c0", "0d73651", "0d73651-journal", "8891448b", "7fd8f151", "19ec85d8"], [false, true])
   func aReleasedDirectoryOpensWhole(
     release: String, isKilled: Bool
   ) async throws {
@@ -36,7 +36,7 @@ import Wire
 
     if isKilled { try await killStarts(directory) }
     // Newer rules would change the book hash in the answers.
-    let server = try await start(directory, rules: release == "7fd8f151" ? .shares : .writers)
+    let server = try await start(directory, rules: ["7fd8f151": .shares, "19ec85d8": .budgets][release] ?? .writers)
     try await attempt {
       if release.hasSuffix("journal") { try await waitUntilAllIsFinal(at: server) }
       for question in try Self.lines("\(recorded)/answers.json") {
@@ -97,8 +97,10 @@ import Wire
     #expect(try NodeFile(directory, genesis: nil).store.mark() == .budgets)
   }
 
-  @Test func aDirectoryOfRules4KeepsItsSweepAndItsStopsUnderTheNewestRules() async throws {
-    let (recorded, scratch) = ("\(Self.releases)/7fd8f151", try TemporaryDirectory())
+  /// - Parameter swept: the filled quantities of two icebergs, which rules 4 and 5 divide differently.
+  @Test(arguments: [("7fd8f151", ["0.550", "0.550"]), ("19ec85d8", ["0.600", "0.500"])])
+  func aDirectoryKeepsItsSweepAndItsStopsUnderTheNewestRules(release: String, swept: [String]) async throws {
+    let (recorded, scratch) = ("\(Self.releases)/\(release)", try TemporaryDirectory())
     try #require(try await shell("tar -xzf '\(recorded)/n1.tar.gz' -C '\(scratch.path)'").code == 0)
     let directory = scratch.path + "/n1"
     let server = try await start(directory, rules: .newest)
@@ -112,10 +114,19 @@ import Wire
       try await eventually("the newest rules are adopted") {
         try await server.loop.submit { server.replica.adoptedRules == .newest }.get()
       }
-      for iceberg in ["first", "renamed"] { #expect(try await filled(iceberg) == "0.550") }
+      for (iceberg, quantity) in zip(["first", "renamed"], swept) { #expect(try await filled(iceberg) == quantity) }
       // This trade lies 10 % below the recorded extreme.
       #expect(try await run("order place sell 0.1 ETH-USD --price 90 --account 5 --wait-final 60s").code == 0)
       #expect(try await filled("trailing") == "0.900")
+      if release == "19ec85d8" {
+        // A buyer takes the stop at the band's edge, and a trade wakes the stalled stop.
+        for line in [
+          "order place buy 2 SOL-USD --price 92 --account 5", "instrument set ADA-USD --price-band none",
+          "order place buy 2 ADA-USD --price 95 --account 5",
+          "order place sell 1 ADA-USD --price 95 --account 1 --wait-final 60s",
+        ] { #expect(try await run(line).code == 0, "\(line)") }
+        for stop in ["SOL-stop", "ADA-stop"] { #expect(try await filled(stop) == "2", "\(stop)") }
+      }
       #expect(try await run("funds audit").code == 0)
       for table in ["orders", "transfers", "admin"] {
         let old = try String(contentsOfFile: "\(recorded)/\(table).csv", encoding: .utf8)
