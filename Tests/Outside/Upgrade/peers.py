@@ -18,6 +18,9 @@ from waiting import wait_for
 
 ACCOUNTS = (1, 2, 3, 4)
 STEPS_MAX = 10_000
+RELEASED_RULES = {"0.1.0": 1, "0.3.0": 3, "0.4.0": 4, "0.5.0": 5}
+# The result of `sweep` under each version of the rules.
+SWEPT = {4: [550, 550], 5: [600, 500]}
 ORDER = {"symbol": "BTCUSD", "type": "LIMIT", "timeInForce": "GTC", "quantity": "1"}
 
 
@@ -124,8 +127,12 @@ def trade_by_fix(cluster, new, old):
     cluster.stop("fix")
 
 
+def newest_rules(cluster: MixedCluster, program: str) -> int:
+    return RELEASED_RULES[cluster.using(program).rialto("--version").strip()]
+
+
 def has_rules_4(cluster: MixedCluster, program: str) -> bool:
-    return not any(version in cluster.using(program).rialto("--version") for version in ("0.1.0", "0.3.0"))
+    return newest_rules(cluster, program) >= 4
 
 
 def read_newer_entries(cluster, new, old):
@@ -343,7 +350,7 @@ def meet_budgets(cluster: MixedCluster, new: str, old: str) -> None:
     assert [status["rules"] for status in cluster.using(new).statuses()] == [5, 5, 5]
     cluster.using(new).rialto("instrument", "define", "DOT-USD", "--tick", 1, "--lot", 1, at="n3")
     http = cluster.start_gateway(old, "budgeted", ["n3"])
-    assert sweep(cluster, old, "ICE-USD") == [600, 500]
+    assert sweep(cluster, old, "ICE-USD") == SWEPT[5]
     assert call(2, "GET", "openOrders") == call(4, "GET", "openOrders") == []
 
     send_flow(cluster, new, "DOT-USD", 3, ["L,S,101,1,,"] * (STEPS_MAX + 1))
@@ -408,8 +415,9 @@ def upgrade(cluster, new, old):
             for name in FOUNDERS:
                 wait_for_orders()
                 if has_rules_4(cluster, old):
-                    assert [status["rules"] for status in cluster.using(new).statuses()] == [4, 4, 4]
-                    assert sweep(cluster, new, f"{name.upper()}-USD") == [550, 550], "budgets came too early"
+                    rules = newest_rules(cluster, old)
+                    assert [status["rules"] for status in cluster.using(new).statuses()] == [rules] * 3
+                    assert sweep(cluster, new, f"{name.upper()}-USD") == SWEPT[rules], "the rules changed too early"
                 else:
                     refuse_controls(cluster, new)
                 cluster.stop(name)
@@ -419,7 +427,7 @@ def upgrade(cluster, new, old):
             deposit = ("funds", "deposit", 1, "USD", "--account", 1, "--id", "first")
             wait_for("the cluster takes money", lambda: cluster.using(new).run(*deposit, at="n1").returncode == 0)
             wait_for_orders()
-            assert sweep(cluster, new, "ICE-USD") == [600, 500]
+            assert sweep(cluster, new, "ICE-USD") == SWEPT[5]
         finally:
             is_over.set()
     for trader in traders:
