@@ -3,7 +3,7 @@ import CMemory
 import OrderBook
 import Primitives
 
-/// The engine behind the interface of flash1-dev/matching-engine-benchmark.
+/// The engine behind the interface of flash1-dev/matching-engine-benchmark, under the rules of a new cluster.
 ///
 /// Every message is an entry of one origin's log; the undo log and both kinds of marks are on. The undo log is
 /// settled every 256 messages; a replica keeps what is not final, which is more. Like a gateway, this maps client ids
@@ -16,7 +16,7 @@ import Primitives
 /// refusing an order.
 struct EngineABI: ~Copyable {
   private static let origin = OriginIndex(0)
-  private static let instrument = Dot(origin: origin, sequence: 1)
+  private static let instrument = Dot(origin: origin, sequence: 2)
   private static let account = AccountID(1)
   /// Messages between two settlings.
   private static let settled: UInt64 = 256
@@ -31,7 +31,7 @@ struct EngineABI: ~Copyable {
   private var engine = MatchingEngine(origins: 1)
   private var tape = EventTape()
   private var changes: [LevelChange] = []
-  private var sequence: UInt64 = 1
+  private var sequence = Self.instrument.sequence
   /// The journal is settled after the message of this sequence, and the changed levels are taken after that one.
   private var nextSettling = Self.settled
   private var nextPublishing = Self.published
@@ -72,7 +72,8 @@ struct EngineABI: ~Copyable {
     hasMadeWay.initialize(repeating: false, count: Int(Self.recentCount))
     engine.tracksChangedLevels = true
     guard let symbol = Symbol("BENCH") else { preconditionFailure("BENCH is a symbol") }
-    engine.apply(.instrument(Instrument(symbol: symbol)), at: Self.instrument, stamp: Stamp(1), into: &tape)
+    engine.apply(.adoptRules(.newest), at: Dot(origin: Self.origin, sequence: 1), stamp: Stamp(1), into: &tape)
+    engine.apply(.instrument(Instrument(symbol: symbol)), at: Self.instrument, stamp: Stamp(2), into: &tape)
     tape.removeAll()
   }
 

@@ -7,7 +7,7 @@ import Primitives
 /// batch, which is sooner than in a replica, where it holds what is not final. Entries lie ready in memory, as they do
 /// once a batch is decoded; making them is not measured.
 struct EngineLane: ~Copyable {
-  var engine = MatchingEngine()
+  var engine = MatchingEngine.ofNewCluster()
   /// The newest batch's events; cleared when the next batch is applied.
   var tape = EventTape()
   private var changes: [LevelChange] = []

@@ -66,10 +66,7 @@ public enum FundsMeasurement {
   ) -> (nanoseconds: UInt64, outcome: FlowOutcome, hash: Hash256, isConserved: Bool) {
     var lane = EngineLane(defining: isFunded ? Bank.definition : FlowLog.definition)
     var bank = Bank()
-    if isFunded {
-      bank.makeFeesExact(&lane.engine)
-      bank.fund(accounts: flowAccounts, &lane.engine)
-    }
+    if isFunded { bank.fund(accounts: flowAccounts, &lane.engine) }
     var reader = OutcomeReader()
     var nanoseconds: UInt64 = 0
     for range in flow.batches {
@@ -95,7 +92,7 @@ public enum FundsMeasurement {
   /// - Precondition: `2 * accounts + payments <= Limits.transfersMax`; at least two accounts.
   public static func ledger(accounts: Int, seed: UInt64) -> LedgerSizeReport {
     var report = LedgerSizeReport(accounts: accounts)
-    var engine = MatchingEngine()
+    var engine = MatchingEngine.ofNewCluster()
     var bank = Bank()
     var random = SeededGenerator(seed: seed)
     let before = try? ProcessFigures()
@@ -152,19 +149,10 @@ private struct Bank: ~Copyable {
   mutating func send(
     _ kind: Transfer.Kind, _ amount: Amount, _ asset: Asset, account: UInt64, _ engine: inout MatchingEngine
   ) {
-    apply(.transfer(Transfer(kind, amount, asset, account: AccountID(account), id: TransferID(sequence + 1))), &engine)
-  }
-
-  mutating func makeFeesExact(_ engine: inout MatchingEngine) {
-    var change = InstrumentChange(instrument: engine.listings[0].dot)
-    change.makesFeesExact = true
-    apply(.change(change), &engine)
-  }
-
-  private mutating func apply(_ command: EngineCommand, _ engine: inout MatchingEngine) {
     sequence += 1
+    let transfer = Transfer(kind, amount, asset, account: AccountID(account), id: TransferID(sequence))
     engine.apply(
-      command, at: Dot(origin: OriginIndex(1), sequence: sequence),
+      .transfer(transfer), at: Dot(origin: OriginIndex(1), sequence: sequence),
       stamp: Stamp(FlowLog.definitionStamp.value + sequence), into: &tape)
     engine.settle(through: engine.undoMark)
     tape.removeAll()

@@ -74,7 +74,7 @@ private struct TrailingMarket: ~Copyable {
   /// The undo log and the tape are released at this interval, however often the book is hashed.
   private static let tradesPerBatch = 256
 
-  var engine = MatchingEngine()
+  var engine = MatchingEngine.ofNewCluster()
   private var tape = EventTape()
   private var sequence: UInt64 = 0
   private var lastTicks = middleTicks
@@ -85,7 +85,6 @@ private struct TrailingMarket: ~Copyable {
   init(stops: Int, seed: UInt64) {
     var random = SeededGenerator(seed: seed)
     apply(.instrument(Instrument(symbol: Symbol("BENCH")!)))
-    apply(.adoptRules(.shares))
     for number in 0..<stops {
       let side: Side = number % 2 == 0 ? .sell : .buy
       let offset = Self.reachTicks - Self.reachTicks * Int64(number) / Int64(stops)

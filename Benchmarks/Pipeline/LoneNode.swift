@@ -10,6 +10,8 @@ import Simulator
 /// A cluster of one member without clients, whose disk takes everything at once: the core, and what carries out its
 /// effects.
 final class LoneNode: Host {
+  private static let startTicksMax = 100
+
   let runtime: Runtime<LoneNode>
   let disk = SimulatedDisk()
   var time = LogicalTime(wallMilliseconds: PipelineFlow.startMilliseconds, monotonicMicroseconds: 0)
@@ -22,11 +24,9 @@ final class LoneNode: Host {
     let member = Genesis.Member(publicKey: key.publicKey, name: "n1", token: StoreToken(1))
     guard let genesis = try? Genesis(members: [member]) else { preconditionFailure("one member makes a cluster") }
     let records = ViewRecords(store: StoreToken(1), genesis: Decision(genesis: genesis), publicKey: key.publicKey)
-    var settings = ReplicaConfiguration(
+    let settings = ReplicaConfiguration(
       cluster: genesis.clusterID, records: records, name: "n1", listenAddress: "127.0.0.1:1", seeds: [],
       bootMilliseconds: PipelineFlow.startMilliseconds, seed: 1)
-    // The flow names its entries by dot, so the node must log none before them.
-    settings.rulesMax = .writers
     runtime = Runtime(settings, signatures: key)
     runtime.host = self
     runtime.replica.keepsFinalRun = keepsFinalRun
@@ -35,6 +35,17 @@ final class LoneNode: Host {
       return .durable
     }
     runtime.input(.recovered)
+    adoptRules()
+  }
+
+  /// Ticks until the node has adopted the newest rules, as every new cluster does before it takes orders.
+  private func adoptRules() {
+    for _ in 0..<Self.startTicksMax where runtime.replica.adoptedRules < .newest {
+      runtime.input(.tick)
+      runtime.endTurn()
+      pass()
+    }
+    precondition(runtime.replica.adoptedRules == .newest, "an only member adopts the newest rules at once")
   }
 
   /// Takes these commands, and makes them final.

@@ -16,7 +16,8 @@ public enum PipelineFlow: String, Sendable, CaseIterable {
   static let batchMilliseconds: UInt64 = 10
   static let startMilliseconds: UInt64 = 1_000_000_000
   static let origin = OriginIndex(0)
-  static let instrument = Dot(origin: origin, sequence: 1)
+  /// The first entry adopts the rules, as in a new cluster.
+  static let instrument = Dot(origin: origin, sequence: 2)
   static let account = AccountID(1)
   static let keySeed = [UInt8](repeating: 7, count: Ed25519.seedByteCount)
   static let key = Ed25519(seed: keySeed)!
@@ -27,14 +28,15 @@ public enum PipelineFlow: String, Sendable, CaseIterable {
     return .instrument(Instrument(symbol: symbol))
   }
 
-  /// The definition, then the operations, stamped as by a node that receives one batch at a time.
+  /// The rules and the definition, then the operations, stamped as by a node that receives one batch at a time.
   func stampedBatches(operations: Int, seed: UInt64) -> [ContiguousArray<Entry>] {
     var commands = Commands(self, seed: seed)
     var clock = HybridClock()
     var now = Self.startMilliseconds
-    var batches: [ContiguousArray<Entry>] = [
-      [Entry(stamp: clock.next(nowMilliseconds: now), payload: .command(Self.definition))]
-    ]
+    let prelude = [.adoptRules(.newest), Self.definition].map {
+      Entry(stamp: clock.next(nowMilliseconds: now), payload: .command($0))
+    }
+    var batches = [ContiguousArray(prelude)]
     for first in stride(from: 0, to: operations, by: Self.batchEntries) {
       now += Self.batchMilliseconds
       let batch = (first..<min(operations, first + Self.batchEntries)).map { _ in

@@ -15,6 +15,9 @@ extension StageWork {
     guard final.commands == entries.reduce(0, { $0 + $1.count }) else {
       throw BenchFailure("only \(final.commands) entries became final")
     }
+    guard final.engine.listings.first?.dot == PipelineFlow.instrument else {
+      throw BenchFailure("the node has defined the instrument with another entry than the flow names")
+    }
     guard hash == final.engine.bookHash() else { throw BenchFailure("stage 'replica' ends with another book: \(hash)") }
     return (nanoseconds, hash)
   }
@@ -34,7 +37,8 @@ extension StageWork {
   private func submit(to node: LoneNode, afterTurn: () -> Void) -> UInt64 {
     var nanoseconds: UInt64 = 0
     for batch in entries {
-      let commands = batch.compactMap(\.command)
+      // The node has adopted the rules by itself.
+      let commands = batch.compactMap(\.command).filter { !$0.isAdoption }
       nanoseconds += CPUTime.of { node.submit(commands) }
       afterTurn()
       node.pass()

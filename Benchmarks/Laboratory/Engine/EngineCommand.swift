@@ -28,9 +28,10 @@ extension BenchCommand {
           instructions  instructions and memory allocations of an operation,
                         counted by valgrind if it is there
 
-        The undo log and the tracking of changed levels are on. Times are CPU time of one thread unless \
-        stated otherwise; engine and reference take turns, and medians are given. A whole run takes one or two \
-        minutes and up to 2 GB of memory; --quick takes less of both, times smaller books and gives rougher figures.
+        The engine follows the rules of a new cluster, keeps its undo log and tracks changed levels. Times are CPU \
+        time of one thread unless stated otherwise; engine and reference take turns, and medians are given. A whole \
+        run takes one or two minutes and up to 2 GB of memory; --quick takes less of both, times smaller books and \
+        gives rougher figures.
 
         A workload file is one of flash1-dev/matching-engine-benchmark.
 

@@ -1,11 +1,11 @@
 import Measuring
-import OrderBook
 import Primitives
 import ReferenceBook
 import Testing
 import Workloads
 
 @testable import EngineBenchmark
+@testable import OrderBook
 
 /// A benchmark that is not run rots: here it runs small, and what it computes is checked.
 @Suite("Engine benchmark")
@@ -24,16 +24,16 @@ struct EngineBenchmarkTests {
   static let expected: [Expected] = [
     Expected(
       shape: .normal, fills: 295, refused: 36, resting: 500, fillsHash: "54b82b1283a4a57d",
-      eventsHash: "57794567a8dcf372", bookHash: "95a87419ba98c8bb"),
+      eventsHash: "57794567a8dcf372", bookHash: "1488a07915361141"),
     Expected(
       shape: .swing, fills: 2_665, refused: 2_319, resting: 88, fillsHash: "89e5c02ef6ea963d",
-      eventsHash: "31bcb9e438884616", bookHash: "6b95b5b1b0913ed6"),
+      eventsHash: "31bcb9e438884616", bookHash: "3d4e0349de4bf0da"),
     Expected(
       shape: .deep, fills: 368, refused: 27, resting: 2_397, fillsHash: "b94e12c347ba10d6",
-      eventsHash: "a9826b6dbd245a3e", bookHash: "b77faa7d9afce469"),
+      eventsHash: "a9826b6dbd245a3e", bookHash: "1465f910cc06ffe3"),
     Expected(
       shape: .mixed, fills: 701, refused: 149, resting: 395, fillsHash: "3b1a7c270fcc112c",
-      eventsHash: "63e17fc9dbfbd86a", bookHash: "3f29efe63d864863"),
+      eventsHash: "63e17fc9dbfbd86a", bookHash: "d1f258bdc6cd7b28"),
   ]
 
   @Test("each flow leads to the result that it always led to, and to the reference's", arguments: expected)
@@ -54,6 +54,13 @@ struct EngineBenchmarkTests {
       #expect(report.outcome.fills > 0 && report.outcome.refused > 0 && report.outcome.openBuyLots > 0)
       #expect(report.referenceNanoseconds.count == 2 && report.ratioHundredths != nil)
     }
+  }
+
+  @Test("the measured engine follows rules 5 and indexes orders by account, as that of a new cluster does")
+  func rules() {
+    let lane = EngineLane()
+    let (hasBudgets, hasAccountIndex) = (lane.engine.hasBudgets, lane.engine.accounts.isKept)
+    #expect(hasBudgets && hasAccountIndex)
   }
 
   @Test("a reference that says otherwise is noticed")

@@ -6,6 +6,9 @@ import Primitives
   case shares
   /// Rules 5.
   case budgets(StepBudget)
+
+  /// The rules that a new cluster adopts with its first entry.
+  package static var newest: Self { .budgets(.standard) }
 }
 
 /// Bounds the matching of one entry. A step is a fill, a self-trade prevention, a stop that enters, or a release.
