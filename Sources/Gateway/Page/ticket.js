@@ -277,7 +277,7 @@ async function placeOrder() {
     const isUnknown = wasSent && !error.code;
     // With the same client id, a second try cannot place the order twice.
     if (isUnknown) ticket.client.value = clientId;
-    const advice = isUnknown ? " Send the order again: its client id takes effect once." : "";
+    const advice = isUnknown ? " Send the order again now: its client id counts once for about ten minutes." : "";
     tellRefusal(ids[0], error.message, explain(error) + advice);
   }
   for (const id of ids) sendTimes.delete(id);

@@ -5,7 +5,8 @@ import RialtoClient
 /// The options and the steps that all commands share that place a list.
 struct ListOptions: ParsableArguments {
   @Option(help: "Self-trade prevention mode of all its orders. (default: none)") var stp: SelfTradePrevention?
-  @Option(help: "Your own id for the list; the list takes effect once, however often it is sent.") var clientID: String?
+  @Option(help: "Your own id for the list. It makes a resend safe, normally for ten minutes.")
+  var clientID: String?
   @OptionGroup var submission: SubmissionOptions
 
   /// A limit order of the list, still without a price.

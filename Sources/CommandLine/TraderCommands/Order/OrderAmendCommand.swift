@@ -24,7 +24,8 @@ struct OrderAmendCommand: AsyncParsableCommand, ReviewsOptions {
   @OptionGroup var target: OrderReferenceOptions
   @Option(help: "New limit price, in units of the quote currency.") var price: String?
   @Option(help: "New total quantity, in units of the base currency.") var quantity: String?
-  @Option(help: "New client order id; the amend takes effect once, however often it is sent.") var newClientID: String?
+  @Option(help: "New client order id. It makes a resend safe, normally for ten minutes.")
+  var newClientID: String?
   @OptionGroup var submission: SubmissionOptions
 
   func validate() throws {

@@ -64,8 +64,8 @@ struct OrderPlaceCommand: AsyncParsableCommand, ReviewsOptions {
   @Option(help: "Iceberg order: show at most this quantity at a time.") var display: String?
   @Flag(help: "Reject the order if it would trade at once.") var postOnly = false
   @Option(help: "Self-trade prevention mode. (default: none)") var stp: SelfTradePrevention?
-  @Option(help: "Your own id for the order; the order takes effect once, however often it is sent.") var clientID:
-    String?
+  @Option(help: "Your own id for the order. It makes a resend safe, normally for ten minutes.")
+  var clientID: String?
   @OptionGroup var submission: SubmissionOptions
 
   func validate() throws {

@@ -256,8 +256,8 @@ public struct Amend: Hashable, Sendable {
   public var targetStamp: Stamp
   /// Nil keeps the price.
   public var priceTicks: Int64?
-  /// The order's client order id from this amend on; none keeps it. With one, the amend takes effect once, however
-  /// often it is sent. It needs rules 4.
+  /// The order's client order id from this amend on; none keeps it. With one, the amend takes effect once while the
+  /// book remembers the id, normally for ten minutes. It needs rules 4.
   ///
   /// It lies where an `Order` has its id: `EngineCommand` keeps its tag in the spare bits of both.
   public var newClientOrderID = ClientOrderID.none

@@ -102,7 +102,8 @@ public struct OrderList: Hashable, Sendable {
   /// In the order in which they get their ids.
   public var orders: [Order] { members }
   let members: [Order]
-  /// Makes the list take effect once, however often it is sent. It must differ from the account's client order ids.
+  /// Makes the list take effect once while the book remembers the id, normally for ten minutes. It must differ from
+  /// the account's client order ids.
   public var clientID = ClientOrderID.none
   /// When the client made the list, in milliseconds since 1970. Give it with a client id.
   public var clientTimeMilliseconds: UInt64 = 0
