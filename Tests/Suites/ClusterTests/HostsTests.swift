@@ -2,7 +2,8 @@ import Foundation
 import Testing
 
 /// Nodes on two hosts, which are network namespaces here. Needs root, and a kernel that allows it.
-@Suite(.endsIfItHangs, .enabled { await TwoHosts.areAllowed.value }) struct HostsTests {
+@Suite(.endsIfItHangs, .enabled("needs the means to make network namespaces") { await TwoHosts.areAllowed.value })
+struct HostsTests {
   private struct Report: Decodable {
     struct Node: Decodable {
       var name: String
