@@ -3,6 +3,8 @@ import Commands
 /// The result of one command.
 package struct BenchStepResult: Sendable {
   package static let interrupted = "interrupted"
+  /// Stands for the version in results that do not name one.
+  package static let unrecordedVersion = "0.5.0 or earlier"
 
   package var name: String
   package var command: String
@@ -17,6 +19,8 @@ package struct BenchStepResult: Sendable {
   package var error: String?
   /// The last line that it printed; empty if there is none.
   package var output: String
+  /// The version of the program that measured it.
+  package var version = Rialto.configuration.version
 
   package init(
     name: String, command: String, began: String? = nil, exitCode: Int? = nil, seconds: Int = 0, loadHundredths: Int,
@@ -54,9 +58,12 @@ package struct BenchStepResult: Sendable {
 }
 
 extension [BenchStepResult] {
+  /// The programs that measured these steps, as in "rialto 0.6.0".
+  package var programs: String { "rialto " + Set(map(\.version)).sorted().joined(separator: " and ") }
+
   /// The lines under a picture: the machine, then each step's command, load, result and workload.
   package func footer(machine: Machine, seed: UInt64) -> [String] {
-    var lines = ["rialto \(Rialto.configuration.version) on \(machine.text); seed \(seed)"]
+    var lines = ["\(programs) on \(machine.text); seed \(seed)"]
     for step in self {
       lines.append("\(step.command)   (load before it \(step.loadText)\(step.hash.map { ", result \($0)" } ?? ""))")
       if let line = step.workload.map({ "workload: " + $0 }), !lines.contains(line) { lines.append(line) }

@@ -40,8 +40,8 @@ extension BenchCommand {
           good, seed, quick, command, machine, report
           later_commands        of runs with --only that measured parts of it again
           steps                 each: name, command, began (UTC), exit_code, seconds,
-                                load_hundredths, error, result (what the command
-                                printed; null if it printed nothing)
+                                load_hundredths, error, version, result (what the
+                                command printed; null if it printed nothing)
 
         Examples:
           rialto bench all --quick --out /tmp/report

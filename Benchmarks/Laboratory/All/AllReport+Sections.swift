@@ -111,6 +111,17 @@ extension AllReport {
     }
   }
 
+  /// Before 0.6.0, the benchmarks that run the engine alone did not adopt the rules of a new cluster.
+  static func caveats(of steps: [BenchStepResult]) -> [String] {
+    let hasOldRules = steps.contains {
+      $0.version == BenchStepResult.unrecordedVersion && ["engine", "funds", "stops", "stages"].contains($0.benchmark)
+    }
+    let caveat =
+      "Where this run measured the engine without a cluster, it followed older rules, and kept no index of orders by "
+      + "account. The engine of a new cluster is slower, and needs more memory."
+    return hasOldRules ? [caveat] : []
+  }
+
   /// The paragraphs of a section: its commands with their workloads, then pictures and links to the tables.
   func paragraphs(of section: Section) -> [String] {
     let steps = section.steps.compactMap(step)
@@ -119,7 +130,7 @@ extension AllReport {
       let workload = step.workload.map { $0 == previous ? "" : "<br>Workload: \(Grid.escaped($0))." } ?? ""
       return "- \(step.name): `\(step.command)`\(step.isGood ? "" : ": **not good**")\(workload)"
     }
-    var paragraphs = ["## \(section.title)", commands.joined(separator: "\n")]
+    var paragraphs = ["## \(section.title)", commands.joined(separator: "\n")] + Self.caveats(of: steps)
     let measured = steps.filter { JSONTree($0.output) != nil }
     guard !measured.isEmpty else { return paragraphs + ["Nothing was measured."] }
     for file in measured.compactMap(\.picture) {

@@ -1,5 +1,4 @@
 import CommandSupport
-import Commands
 import Experiments
 import Formats
 import Foundation
@@ -42,11 +41,13 @@ extension AllReport {
     isQuick = tree["quick"].integer == 1
     laterCommands = tree["later_commands"].items.compactMap(\.text)
     steps = tree["steps"].items.map { item in
-      BenchStepResult(
+      var step = BenchStepResult(
         name: item["name"].text ?? "", command: item["command"].text ?? "", began: item["began"].text,
         exitCode: item["exit_code"].integer,
         seconds: item["seconds"].integer ?? 0, loadHundredths: item["load_hundredths"].integer ?? 0,
         error: item["error"].text, output: item["result"].json ?? "")
+      step.version = item["version"].text ?? BenchStepResult.unrecordedVersion
+      return step
     }
   }
 
@@ -60,7 +61,7 @@ extension AllReport {
     let items = steps.map { step -> JSONLine in
       var item = JSONLine([
         "name": step.name, "command": step.command, "began": step.began, "exit_code": step.exitCode,
-        "seconds": step.seconds, "load_hundredths": step.loadHundredths, "error": step.error,
+        "seconds": step.seconds, "load_hundredths": step.loadHundredths, "error": step.error, "version": step.version,
       ])
       item.add("result", json: JSONTree(step.output)?.json)
       return item
@@ -126,8 +127,7 @@ extension AllReport {
         "This report combines several runs. Parts were measured again by \(later). The last table of the "
           + "[figures](figures.md#runs) says when each command began.")
     }
-    let build =
-      "rialto \(Rialto.configuration.version), \(machine.isOptimised ? "release" : "debug: figures say nothing")"
+    let build = "\(steps.programs), \(machine.isOptimised ? "release" : "debug: figures say nothing")"
     let setting = [["machine", "\(machine.text), \(machine.architecture)"], ["build", build], ["seed", "\(seed)"]]
     page.append(Grid(["", ""], setting).markdown)
     let bad = steps.filter { !$0.isGood }.map { "\n- `\($0.command)`: \(Grid.escaped($0.error ?? ""))" }
@@ -147,7 +147,8 @@ extension AllReport {
     let shown = Self.sections.flatMap(\.steps).compactMap(step)
     for (benchmark, steps) in Dictionary(grouping: shown, by: \.benchmark).sorted(by: { $0.key < $1.key }) {
       let results = steps.compactMap { step in JSONTree(step.output).map { (step.name, $0) } }
-      page += ["## \(benchmark)"] + Self.tables(of: benchmark).flatMap { $0.markdown(results) }
+      page += ["## \(benchmark)"] + Self.caveats(of: steps)
+      page += Self.tables(of: benchmark).flatMap { $0.markdown(results) }
     }
     var named = Set(shown.map(\.command))
     let rows = steps.map { step -> [String] in

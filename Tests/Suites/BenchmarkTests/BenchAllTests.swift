@@ -181,6 +181,17 @@ struct BenchAllTests {
     }
   }
 
+  @Test("older results keep their own version, and say that their engine followed older rules")
+  func olderResults() throws {
+    let new = Self.report()
+    let old = try AllReport(results: new.resultsText.replacing(/,"version":"[0-9.]+"/, with: ""))
+    #expect(old.readme.contains("rialto 0.5.0 or earlier, release"))
+    #expect(old.files().contains { $0.name == "stages.svg" && $0.text.contains("rialto 0.5.0 or earlier on") })
+    for page in [\AllReport.readme, \.figuresText] {
+      #expect(old[keyPath: page].contains("older rules") && !new[keyPath: page].contains("older rules"))
+    }
+  }
+
   /// The pictures that a page shows.
   private static func links(_ page: String) -> [String] {
     page.matches(of: /!\[[^\]]*\]\(([^)]+)\)/).map { String($0.1) }
