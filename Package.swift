@@ -112,15 +112,13 @@ let suites = modules(
   tests("StorageTests", on: "StoreMaintenance", "TestSupport"),
   tests("SimulatorTests", on: "Scenarios", "TestSupport"),
   tests("ReplicaTests", on: "Inspect", "Simulator", "TestSupport"),
-  tests("MembershipTests", on: "MembershipHarness"),
   tests("FIXTests", on: "FIX"),
   tests("FlowTests", on: "Flow"),
   tests("EventLogTests", on: "EventLog", "TestSupport"),
-  tests("OrderBookTests", on: "BookHarness"),
   tests("PrimitivesTests", on: "Primitives"),
   optimisedTests("TidyTests"),
-  optimisedTests("MembershipHarness", on: "Simulator"),
-  optimisedTests("BookHarness", on: "Oracle"),
+  optimisedTests("MembershipTests", on: "Simulator"),
+  optimisedTests("OrderBookTests", on: "Oracle"),
   tool("TestSupport", on: "RialtoClient", "ArgumentParser"))
 
 let package = Package(

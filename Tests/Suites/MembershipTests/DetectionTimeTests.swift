@@ -3,8 +3,6 @@ import Membership
 import Primitives
 import Testing
 
-@testable import MembershipHarness
-
 /// Whether `RIALTO_SEEDS` asks for more than the usual few.
 let isThorough = ProcessInfo.processInfo.environment["RIALTO_SEEDS"] != nil
 

@@ -2,8 +2,6 @@ import Membership
 import Primitives
 import Testing
 
-@testable import MembershipHarness
-
 /// Nobody who lives is given up.
 struct FalseVerdictTests {
   /// Virtual time of a scenario: ten minutes where `RIALTO_SEEDS` asks for many seeds.

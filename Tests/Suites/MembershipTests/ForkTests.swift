@@ -3,7 +3,6 @@ import Primitives
 import Testing
 
 @testable import Membership
-@testable import MembershipHarness
 
 /// Where the log of an author ends that has signed two: with what may be final, and nothing else.
 @Suite struct ForkTests {

@@ -2,7 +2,6 @@ import Primitives
 import Testing
 
 @testable import Membership
-@testable import MembershipHarness
 
 @Suite struct MemberLimitTests {
   /// A joiner of an older version asks although there is no room. A ballot for it would only pause finality.

@@ -2,7 +2,6 @@ import Primitives
 import Testing
 
 @testable import Membership
-@testable import MembershipHarness
 
 /// Pauses, partitions and returns.
 struct MembershipFaultTests {

@@ -3,7 +3,6 @@ import Primitives
 import Testing
 
 @testable import Membership
-@testable import MembershipHarness
 
 @Suite struct ViewChangeMessageTests {
   static let hash = Hash256(word0: 1, word1: 2, word2: 3, word3: 4)

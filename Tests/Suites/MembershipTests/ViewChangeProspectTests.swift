@@ -3,7 +3,6 @@ import Primitives
 import Testing
 
 @testable import Membership
-@testable import MembershipHarness
 
 /// Ballots with and without a prospect, and what a live member is sealed at.
 @Suite struct ViewChangeProspectTests {

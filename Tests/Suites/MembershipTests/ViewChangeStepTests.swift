@@ -3,7 +3,6 @@ import Primitives
 import Testing
 
 @testable import Membership
-@testable import MembershipHarness
 
 /// Single steps, and runs in which somebody dies at a chosen one.
 @Suite struct ViewChangeStepTests {

@@ -6,7 +6,6 @@ import Testing
 import enum Simulator.Defect
 
 @testable import Membership
-@testable import MembershipHarness
 
 @Suite struct ViewChangeTests {
   /// More with `RIALTO_VIEW_SEEDS=5000 swift test --filter ViewChangeTests`.

@@ -3,7 +3,6 @@ import Primitives
 import Testing
 
 @testable import Membership
-@testable import MembershipHarness
 
 /// The next view, where members and writers differ.
 @Suite struct WriterViewTests {

@@ -1,7 +1,6 @@
 import Primitives
 import Testing
 
-@testable import BookHarness
 @testable import OrderBook
 
 /// What the book says as of a stamp is what it would say after an entry of that stamp which it ignores.

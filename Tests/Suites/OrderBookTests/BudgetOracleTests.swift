@@ -1,8 +1,6 @@
 import Primitives
 import Testing
 
-@testable import BookHarness
-
 /// Rules 5 with budgets of a few steps against the oracle, with rollbacks, scrubbing and restarts from snapshots.
 ///
 /// One seed is 4,000 entries over all profiles. For a million:

@@ -1,7 +1,6 @@
 import Primitives
 import Testing
 
-@testable import BookHarness
 @testable import OrderBook
 
 /// A view kept from `takeChangedLevels` alone is the book, also after rollbacks.

@@ -1,7 +1,6 @@
 import Primitives
 import Testing
 
-@testable import BookHarness
 @testable import OrderBook
 
 /// The operator's limit of remembered client order ids, and how long they last.

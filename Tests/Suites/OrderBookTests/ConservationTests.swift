@@ -2,7 +2,6 @@ import Oracle
 import Primitives
 import Testing
 
-@testable import BookHarness
 @testable import OrderBook
 
 /// No lot is lost or made, no order is overfilled, nobody trades before his turn: checked after every entry from events

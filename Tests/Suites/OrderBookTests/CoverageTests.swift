@@ -3,8 +3,6 @@ import OrderBook
 import Primitives
 import Testing
 
-@testable import BookHarness
-
 /// The random flows reach every rule, often enough to mean something; else other tests prove less than they seem to.
 @Suite struct CoverageTests {
   /// How often what was seen.

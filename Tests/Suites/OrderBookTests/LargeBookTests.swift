@@ -1,7 +1,6 @@
 import Primitives
 import Testing
 
-@testable import BookHarness
 @testable import OrderBook
 
 /// Work that grows with a book is done in slices, or not at all.

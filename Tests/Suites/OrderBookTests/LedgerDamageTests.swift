@@ -1,7 +1,6 @@
 import Primitives
 import Testing
 
-@testable import BookHarness
 @testable import OrderBook
 
 /// Damage to the ledger is found: in memory by the scrub and the audit, in a snapshot by its reader.

@@ -2,7 +2,6 @@ import Foundation
 import Primitives
 import Testing
 
-@testable import BookHarness
 @testable import OrderBook
 
 /// A full ledger refuses more by name, keeps working, and comes back from its snapshot.

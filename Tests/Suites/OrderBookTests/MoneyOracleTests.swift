@@ -1,8 +1,6 @@
 import Primitives
 import Testing
 
-@testable import BookHarness
-
 /// The funded engine against the oracle, with rollbacks and restarts from snapshots.
 ///
 /// One seed is 4,000 entries over all tests. For a million:

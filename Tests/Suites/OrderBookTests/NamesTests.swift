@@ -2,7 +2,6 @@ import Oracle
 import Primitives
 import Testing
 
-@testable import BookHarness
 @testable import OrderBook
 
 /// Orders that are sent again under another dot: every name leads to the one order there is.

@@ -2,7 +2,6 @@ import Oracle
 import Primitives
 import Testing
 
-@testable import BookHarness
 @testable import OrderBook
 
 /// The engine against the oracle, on random flows: every event of every entry, and every few entries all that the two

@@ -1,7 +1,6 @@
 import Primitives
 import Testing
 
-@testable import BookHarness
 @testable import OrderBook
 
 /// An account's newest names and tombstones last their ten minutes, whatever another account sends.

@@ -1,7 +1,6 @@
 import Primitives
 import Testing
 
-@testable import BookHarness
 @testable import OrderBook
 
 /// A preview says what the book then does, and changes nothing.

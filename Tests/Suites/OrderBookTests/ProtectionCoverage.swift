@@ -2,8 +2,6 @@ import Oracle
 import OrderBook
 import Primitives
 
-@testable import BookHarness
-
 /// What `CoverageTests` must see of take-profits, trailing stops and lists.
 enum ProtectionCoverage {
   static let triggeredLegEnded = "triggered leg that never enters"

@@ -1,7 +1,6 @@
 import Primitives
 import Testing
 
-@testable import BookHarness
 @testable import OrderBook
 
 /// Damage to extremes and lists is found, whether it is in memory or in a snapshot.

@@ -1,8 +1,6 @@
 import Primitives
 import Testing
 
-@testable import BookHarness
-
 /// Lists and trailing stops against the oracle, with rollbacks, scrubbing and restarts from snapshots.
 ///
 /// One seed is 2,000 entries over all profiles. For a million:

@@ -2,7 +2,6 @@ import Oracle
 import Primitives
 import Testing
 
-@testable import BookHarness
 @testable import OrderBook
 
 /// Under small budgets, the events alone show that lots are conserved, steps are bounded and queues are fair.

@@ -2,7 +2,6 @@ import Oracle
 import Primitives
 import Testing
 
-@testable import BookHarness
 @testable import OrderBook
 
 /// Amends that give an order a new client order id.

@@ -1,7 +1,6 @@
 import Primitives
 import Testing
 
-@testable import BookHarness
 @testable import OrderBook
 
 /// A scrub finds what somebody else wrote into the book's memory, and nothing else.

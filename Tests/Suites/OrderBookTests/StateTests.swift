@@ -2,7 +2,6 @@ import Oracle
 import Primitives
 import Testing
 
-@testable import BookHarness
 @testable import OrderBook
 
 /// The engine's state in bytes, and back.

@@ -2,8 +2,6 @@ import Oracle
 import Primitives
 import Testing
 
-@testable import BookHarness
-
 /// Stops and exits under rules 5 against the oracle, with rollbacks, scrubbing and restarts from snapshots.
 ///
 /// One seed is 2,000 entries over all profiles. For a million:

@@ -3,8 +3,6 @@ import OrderBook
 import Primitives
 import Testing
 
-@testable import BookHarness
-
 /// The five worked scenarios of Binance's "Spot Trailing Stop order FAQ" give its results, in engine and oracle.
 /// - Source: `faqs/trailing-stop-faq.md` in the repository `binance/binance-spot-api-docs`.
 @Suite struct TrailingScenarioTests {

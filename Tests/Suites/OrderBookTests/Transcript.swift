@@ -4,8 +4,6 @@ import OrderBook
 import Primitives
 import Testing
 
-@testable import BookHarness
-
 /// Runs a transcript: lines that start at the margin are commands, indented ones what they did.
 ///
 /// ```

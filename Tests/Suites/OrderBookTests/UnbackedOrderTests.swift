@@ -2,8 +2,6 @@ import OrderBook
 import Primitives
 import Testing
 
-@testable import BookHarness
-
 /// Stop buys without a limit lock no money, so each account may have only so many.
 @Suite struct UnbackedOrderTests {
   @Test(arguments: [false, true], [false, true]) func theCapNeedsRules4AndFunding(isAdopted: Bool, isFunded: Bool) {

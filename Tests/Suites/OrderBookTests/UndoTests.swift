@@ -1,7 +1,6 @@
 import Primitives
 import Testing
 
-@testable import BookHarness
 @testable import OrderBook
 
 /// Taking entries back, and settling them.

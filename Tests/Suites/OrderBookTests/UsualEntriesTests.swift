@@ -2,7 +2,6 @@ import Oracle
 import Primitives
 import Testing
 
-@testable import BookHarness
 @testable import OrderBook
 
 /// The short way that most entries go and the way that every entry can go: one book, one tape, one undoing.

@@ -2,7 +2,6 @@ import Oracle
 import Primitives
 import Testing
 
-@testable import BookHarness
 @testable import OrderBook
 
 /// Void orders that come again with their age: the book decides whether they take effect.
