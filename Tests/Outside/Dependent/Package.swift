@@ -8,7 +8,7 @@ let package = Package(
   targets: [
     // Written for commit 46244c0. It stays as it is, and must build with every later version.
     .executableTarget(name: "trade", dependencies: [.product(name: "RialtoClient", package: "rialto")]),
-    // Written for commit 8891448b: it switches over every public enum, and runs an engine.
+    // Written for commit 8891448b: it runs an engine through the frozen enums.
     .executableTarget(name: "switches", dependencies: [.product(name: "RialtoClient", package: "rialto")]),
     // The program in the README.
     .executableTarget(name: "buy", dependencies: [.product(name: "RialtoClient", package: "rialto")]),

@@ -1,1 +1,0 @@
-../../Outside/Dependent/Sources/switches/Switches.swift
