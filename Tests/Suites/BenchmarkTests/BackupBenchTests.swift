@@ -1,7 +1,7 @@
 import TestSupport
 import Testing
 
-@Suite("rialto bench backup")
+@Suite("rialto bench backup", .takesTurns)
 struct BackupBenchTests {
   @Test("a small run backs up under load, and restores two histories")
   func run() async throws {

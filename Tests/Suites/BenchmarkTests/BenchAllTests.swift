@@ -10,7 +10,7 @@ import Testing
 @testable import Plots
 @testable import Workloads
 
-@Suite("rialto bench all, stages")
+@Suite("rialto bench all, stages", .takesTurns)
 struct BenchAllTests {
   private static let machine = Machine(
     processor: "Some <CPU>", processors: 2, memoryBytes: 8 << 30, kernel: "6.1-test", architecture: "x86_64",

@@ -10,7 +10,7 @@ import Testing
 @testable import Experiments
 @testable import Laboratory
 
-@Suite("rialto bench … --csv --svg")
+@Suite("rialto bench … --csv --svg", .takesTurns)
 struct BenchFilesTests {
   /// Of a table without line feeds in cells or commas in what is asked for.
   private struct Table {

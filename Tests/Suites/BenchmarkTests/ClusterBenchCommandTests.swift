@@ -11,7 +11,7 @@ import Testing
 @testable import Laboratory
 @testable import Load
 
-@Suite("rialto bench detect, join, latency")
+@Suite("rialto bench detect, join, latency", .takesTurns)
 struct ClusterBenchCommandTests {
   private static func object(_ json: JSONLine) throws -> [String: Any] {
     #expect(!json.text.contains("\n"))

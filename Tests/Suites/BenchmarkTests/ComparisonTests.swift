@@ -1,9 +1,10 @@
+import TestSupport
 import Testing
 
 @testable import Experiments
 @testable import Laboratory
 
-@Suite("The first table of rialto bench all")
+@Suite("The first table of rialto bench all", .takesTurns)
 struct ComparisonTests {
   private static func report(_ outputs: KeyValuePairs<String, String>) -> AllReport {
     AllReport(

@@ -2,6 +2,7 @@ import Foundation
 import Gossip
 import Measuring
 import Primitives
+import TestSupport
 import Testing
 
 @testable import ConvergeBenchmark
@@ -9,7 +10,7 @@ import Testing
 @testable import Experiments
 @testable import Laboratory
 
-@Suite("rialto bench converge")
+@Suite("rialto bench converge", .takesTurns)
 struct ConvergenceTests {
   private static func plan(_ nodes: Int, _ topology: Topology = .full) -> ConvergencePlan {
     var plan = ConvergencePlan()

@@ -1,9 +1,10 @@
+import TestSupport
 import Testing
 
 @testable import Measuring
 
 /// What the kernel counts for a disk, read as it is written.
-@Suite struct DiskFiguresTests {
+@Suite(.takesTurns) struct DiskFiguresTests {
   @Test func sectorsAreBytes() {
     let line = "    1234     5    6789    10    11    12    130    14    0    15    16    17 18 19 20 21 22\n"
     #expect(DiskFigures.writtenBytes(line) == 130 * 512)

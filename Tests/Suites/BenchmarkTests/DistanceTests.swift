@@ -7,7 +7,7 @@ import Testing
 @testable import Laboratory
 @testable import Load
 
-@Suite("Distance between members", .endsIfItHangs)
+@Suite("Distance between members", .takesTurns, .endsIfItHangs)
 struct DistanceTests {
   @Test("the relay holds bytes in both directions, and passes a close on after them")
   func relay() throws {

@@ -3,10 +3,11 @@ import EngineABI
 import Oracle
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 /// The engine's shared library, called as the public benchmark's harness calls it, against the oracle.
-@Suite("The engine as a shared library")
+@Suite("The engine as a shared library", .takesTurns)
 struct EngineABITests {
   /// What an `abi_report` says.
   private struct Report: Equatable {

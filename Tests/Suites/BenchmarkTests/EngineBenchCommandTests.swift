@@ -9,7 +9,7 @@ import Testing
 @testable import CommandSupport
 @testable import Laboratory
 
-@Suite("rialto bench engine")
+@Suite("rialto bench engine", .takesTurns)
 struct EngineBenchCommandTests {
   /// Everything that needs no process of its own, as small as it can be.
   static func plan() -> EngineBenchPlan {

@@ -1,6 +1,7 @@
 import Measuring
 import Primitives
 import ReferenceBook
+import TestSupport
 import Testing
 import Workloads
 
@@ -8,7 +9,7 @@ import Workloads
 @testable import OrderBook
 
 /// A benchmark that is not run rots: here it runs small, and what it computes is checked.
-@Suite("Engine benchmark")
+@Suite("Engine benchmark", .takesTurns)
 struct EngineBenchmarkTests {
   /// Counts and hashes that a flow must lead to.
   struct Expected: Sendable {
@@ -117,7 +118,7 @@ struct EngineBenchmarkTests {
   }
 }
 
-@Suite("C++ reference book")
+@Suite("C++ reference book", .takesTurns)
 struct ReferenceBookTests {
   private static func operation(
     _ kind: Int, id: UInt64, side: Int = 0, price: Int64 = 0, quantity: Int64 = 0, immediate: UInt8 = 0

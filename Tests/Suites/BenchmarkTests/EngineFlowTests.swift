@@ -1,10 +1,11 @@
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import EngineBenchmark
 
-@Suite("Engine benchmark flows")
+@Suite("Engine benchmark flows", .takesTurns)
 struct EngineFlowTests {
   static func flow(_ shape: FlowShape, seed: UInt64 = 7) -> EngineFlow {
     FlowModel.flow(shape, seed: seed, preludeSteps: 2_000, measuredSteps: 6_000)

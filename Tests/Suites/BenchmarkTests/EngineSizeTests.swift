@@ -2,13 +2,14 @@ import Measuring
 import OrderBook
 import Primitives
 import Resources
+import TestSupport
 import Testing
 
 @testable import EngineBenchmark
 @testable import Experiments
 @testable import Laboratory
 
-@Suite("Engine benchmark: large books, run small")
+@Suite("Engine benchmark: large books, run small", .takesTurns)
 struct EngineSizeTests {
   @Test("mixed batches keep the number of orders and their levels")
   func population() {
@@ -90,7 +91,7 @@ struct EngineSizeTests {
   }
 }
 
-@Suite("Callgrind output")
+@Suite("Callgrind output", .takesTurns)
 struct EngineCallgrindTests {
   /// Two functions that count, each with a call for memory; one call for memory passes through two layers.
   static let text = """

@@ -1,11 +1,12 @@
 import Measuring
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import EngineBenchmark
 
-@Suite("Workload files")
+@Suite("Workload files", .takesTurns)
 struct EngineWorkloadTests {
   struct Record {
     var type: UInt8 = 0

@@ -1,8 +1,9 @@
+import TestSupport
 import Testing
 
 @testable import Laboratory
 
-@Suite("rialto bench funds")
+@Suite("rialto bench funds", .takesTurns)
 struct FundsBenchTests {
   @Test("a small run trades alike with and without money, and restores its ledgers")
   func run() throws {

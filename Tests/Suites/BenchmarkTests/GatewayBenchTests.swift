@@ -6,7 +6,7 @@ import Testing
 @testable import Laboratory
 @testable import Load
 
-@Suite("rialto bench http")
+@Suite("rialto bench http", .takesTurns)
 struct GatewayBenchTests {
   @Test("one run measures HTTP and FIX")
   func nodes() async throws {

@@ -8,7 +8,7 @@ import Testing
 @testable import Commands
 
 /// `rialto` hands the laboratory's commands over to `rialto-lab`.
-@Suite struct LaboratoryProgramTests {
+@Suite(.takesTurns) struct LaboratoryProgramTests {
   @Test func everyHelpFitsEightyColumns() {
     let helps = HelpText.all(of: RialtoLab.self, wrapping: wrappingUsage)
     #expect(helps.count > 10)

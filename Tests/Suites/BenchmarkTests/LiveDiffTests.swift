@@ -2,6 +2,7 @@ import Foundation
 import OrderBook
 import Primitives
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import CommandSupport
@@ -9,7 +10,7 @@ import Testing
 @testable import Laboratory
 @testable import OperatorCommands
 
-@Suite("rialto bench diff --live")
+@Suite("rialto bench diff --live", .takesTurns)
 struct LiveDiffTests {
   @Test("arguments that make no sense are refused")
   func arguments() throws {

@@ -1,10 +1,11 @@
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Load
 
-@Suite("The frames of bench replicate")
+@Suite("The frames of bench replicate", .takesTurns)
 struct LoadTapeTests {
   private static let instrument = Dot(origin: OriginIndex(0), sequence: 1)
   private static let milliseconds: UInt64 = 1_800_000_000_000

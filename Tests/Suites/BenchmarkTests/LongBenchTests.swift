@@ -5,7 +5,7 @@ import Testing
 @testable import Experiments
 @testable import Laboratory
 
-@Suite("rialto bench growth and crowd")
+@Suite("rialto bench growth and crowd", .takesTurns)
 struct LongBenchTests {
   @Test("a small history has its costs and right answers at each size")
   func growth() async throws {

@@ -6,7 +6,7 @@ import Testing
 
 @testable import Laboratory
 
-@Suite("rialto maelstrom")
+@Suite("rialto maelstrom", .takesTurns)
 struct MaelstromTests {
   /// Nodes and the lines between them, without delays.
   private final class Network {

@@ -1,13 +1,14 @@
 import Foundation
 import PeerSystems
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import Experiments
 @testable import Laboratory
 @testable import Load
 
-@Suite("Other systems beside rialto bench replicate")
+@Suite("Other systems beside rialto bench replicate", .takesTurns)
 struct PeerRateTests {
   /// Takes fewer values a second with any window but one, by a clock of its own.
   private final class Fake: PeerSystem {

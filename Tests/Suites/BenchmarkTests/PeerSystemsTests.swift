@@ -4,7 +4,7 @@ import Testing
 
 @testable import PeerSystems
 
-@Suite("Other systems, as they are talked to")
+@Suite("Other systems, as they are talked to", .takesTurns)
 struct PeerSystemsTests {
   @Test("fields of a message are found by number, whatever comes before them")
   func protobuf() {

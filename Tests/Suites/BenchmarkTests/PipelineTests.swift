@@ -6,7 +6,7 @@ import Testing
 @testable import Pipeline
 
 /// A benchmark that is not run rots: here it runs small, and what it computes is checked.
-@Suite("Pipeline benchmark")
+@Suite("Pipeline benchmark", .takesTurns)
 struct PipelineTests {
   static let operations = 5_000
 

@@ -1,10 +1,11 @@
 import Foundation
 import FoundationXML
+import TestSupport
 import Testing
 
 @testable import Plots
 
-@Suite("Pictures of figures")
+@Suite("Pictures of figures", .takesTurns)
 struct PlotTests {
   private static func figure(_ panels: [Panel]) -> Figure {
     Figure("Costs <of> a & b", panels, footer: ["rialto bench x --seed 7", "some processor, Linux 1.2"])

@@ -2,6 +2,7 @@ import Convergence
 import Formats
 import Foundation
 import Measuring
+import TestSupport
 import Testing
 
 @testable import ConvergeBenchmark
@@ -9,7 +10,7 @@ import Testing
 @testable import Laboratory
 @testable import PeerSystems
 
-@Suite("rialto bench converge --real: the cut, Serf, and an earlier program")
+@Suite("rialto bench converge --real: the cut, Serf, and an earlier program", .takesTurns)
 struct RealConvergenceTests {
   private static func report(isChecked: Bool = false) -> ConvergeReport {
     ConvergeReport(machine: .here(), command: "rialto", seed: 1, isChecked: isChecked)

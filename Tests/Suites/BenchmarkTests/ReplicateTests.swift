@@ -3,6 +3,7 @@ import Measuring
 import OrderBook
 import Primitives
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import CommandSupport
@@ -10,7 +11,7 @@ import Testing
 @testable import Load
 @testable import Workloads
 
-@Suite("rialto bench replicate")
+@Suite("rialto bench replicate", .takesTurns)
 struct ReplicateTests {
   // MARK: What nodes say
 

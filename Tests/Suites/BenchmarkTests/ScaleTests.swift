@@ -4,7 +4,7 @@ import Testing
 @testable import Experiments
 @testable import Laboratory
 
-@Suite("rialto bench scale")
+@Suite("rialto bench scale", .takesTurns)
 struct ScaleTests {
   @Test("only the victim is dropped, and it returns", arguments: ["crash", "pause"])
   func fault(_ kind: String) async throws {

@@ -1,11 +1,12 @@
 import Foundation
+import TestSupport
 import Testing
 
 @testable import Experiments
 @testable import Laboratory
 @testable import Load
 
-@Suite("rialto bench sick")
+@Suite("rialto bench sick", .takesTurns)
 struct SickTests {
   private static func run(
     _ fault: Sickness, _ victim: SickReport.Victim = .rialto, round: Int = 1, gapMilliseconds: UInt64 = 10

@@ -11,7 +11,7 @@ import Testing
 @testable import Scenarios
 
 /// What `rialto simulate` takes, prints and returns.
-@Suite("Simulate")
+@Suite("Simulate", .takesTurns)
 struct SimulateCommandTests {
   private static func words(_ line: String) -> [String] { line.split(separator: " ").map(String.init) }
 

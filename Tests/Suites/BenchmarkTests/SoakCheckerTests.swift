@@ -1,9 +1,10 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Laboratory
 
-@Suite("The checker of a soak")
+@Suite("The checker of a soak", .takesTurns)
 struct SoakCheckerTests {
   private static let (ask, bid) = (Dot("1-1")!, Dot("2-1")!)
 

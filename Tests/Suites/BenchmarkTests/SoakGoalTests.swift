@@ -1,8 +1,9 @@
+import TestSupport
 import Testing
 
 @testable import Laboratory
 
-@Suite("The goals of a soak")
+@Suite("The goals of a soak", .takesTurns)
 struct SoakGoalTests {
   private func verdicts(seconds: Int, _ value: (_ minute: Int) -> Int) -> Set<Bool> {
     var report = SoakReport(nodes: 3, seconds: seconds, seed: 1)

@@ -6,7 +6,7 @@ import Testing
 @testable import Experiments
 @testable import Laboratory
 
-@Suite("The disks and links of a soak")
+@Suite("The disks and links of a soak", .takesTurns)
 struct SoakMachineTests {
   private let directory: TemporaryDirectory
   private let machines: [SoakMachine]

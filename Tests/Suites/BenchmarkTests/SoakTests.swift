@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-@Suite("rialto bench soak")
+@Suite("rialto bench soak", .takesTurns)
 struct SoakTests {
   @Test(
     "a planted fault fails the run, which keeps its logs",

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Laboratory
 
-@Suite("rialto bench stops")
+@Suite("rialto bench stops", .takesTurns)
 struct StopsBenchTests {
   @Test("trades leave every stop waiting with the right extreme, and a seed gives one hash")
   func engine() throws {

@@ -6,7 +6,7 @@ import Testing
 @testable import RialtoClient
 
 /// An account's entries, when one subscription takes over from another.
-struct AccountFeedTests {
+@Suite(.takesTurns) struct AccountFeedTests {
   private static let open = AccountUpdate.open([], isTruncated: false, trades: 0, through: .zero)
   /// Two entries share a stamp, and the third comes in two parts.
   private static let entries = [(1, 10, false), (2, 20, false), (3, 20, true), (3, 20, false), (4, 30, false)].map {
@@ -95,7 +95,7 @@ struct AccountFeedTests {
 }
 
 /// Commands that the old node has accepted, and whose final entries have not come.
-@Suite(.endsIfItHangs) struct AwaitedCommandTests {
+@Suite(.takesTurns, .endsIfItHangs) struct AwaitedCommandTests {
   private final class Waiter: FinalityWaiter {
     var isAwaited = true
     func noteRepeat() {}

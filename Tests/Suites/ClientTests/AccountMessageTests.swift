@@ -85,7 +85,7 @@ extension RandomMessages {
 }
 
 /// What travels in the bytes of an inspection: an account's final orders and trades.
-@Suite struct AccountMessageTests {
+@Suite(.takesTurns) struct AccountMessageTests {
   /// Encodes, decodes, and cuts and alters the bytes: whatever comes of that is refused or has the one encoding.
   private func check<Message: Equatable>(
     _ message: Message, _ bytes: (Message) -> [UInt8], _ decode: ([UInt8]) throws(CodecError) -> Message, _ seed: UInt64

@@ -1,9 +1,10 @@
 import NIOCore
 import NIOPosix
 import RialtoClient
+import TestSupport
 import Testing
 
-@Suite struct AlarmTests {
+@Suite(.takesTurns) struct AlarmTests {
   /// The names that have rung 50 ms after `prepare`.
   private func rung(
     _ prepare: @escaping @Sendable (Alarm, any EventLoop, @escaping (String) -> Void) -> Void

@@ -39,7 +39,7 @@ enum AnyMessage: Equatable {
   }
 }
 
-struct ClientMessageTests {
+@Suite(.takesTurns) struct ClientMessageTests {
   @Test(arguments: ClientFrame.allCases)
   func roundTrips(_ frame: ClientFrame) throws {
     for seed in UInt64(0)..<400 {

@@ -2,13 +2,14 @@ import NIOCore
 import OrderBook
 import Primitives
 import Synchronization
+import TestSupport
 import Testing
 import Wire
 
 @testable import RialtoClient
 
 /// The session without a network: calls and messages in, frames out, time as an argument.
-struct ClientSessionTests {
+@Suite(.takesTurns) struct ClientSessionTests {
   private func session() -> ClientSession {
     ClientSession(nowMilliseconds: 0, requestTimeoutMilliseconds: 1_000, onUpdates: { _ in })
   }

@@ -4,7 +4,7 @@ import Testing
 @testable import RialtoClient
 
 /// How a client and a node of different versions get along.
-struct FeaturesTests {
+@Suite(.takesTurns) struct FeaturesTests {
   private struct Meeting {
     var typesToNode: [UInt8] = []
     var typesToClient: [UInt8] = []

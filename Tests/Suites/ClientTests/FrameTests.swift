@@ -1,9 +1,10 @@
 import NIOCore
 import Primitives
+import TestSupport
 import Testing
 import Wire
 
-struct FrameTests {
+@Suite(.takesTurns) struct FrameTests {
   /// Three frames, fed in pieces of every size, come out the same.
   @Test func everySplitGivesTheSameFrames() throws {
     let bodies: [[UInt8]] = [[1, 2, 3], [], Array(repeating: 9, count: 300)]

@@ -1,11 +1,12 @@
 import OrderBook
 import Primitives
 import RialtoClient
+import TestSupport
 import Testing
 import Wire
 
 /// The bytes of a few messages, for ever: other languages implement the protocol by them.
-struct GoldenMessageTests {
+@Suite(.takesTurns) struct GoldenMessageTests {
   private func check(_ message: AnyMessage, _ hex: String) throws {
     #expect(message.bytes.hex == hex)
     let bytes = try #require([UInt8](hex: hex))

@@ -1,9 +1,10 @@
 import COpenSSL
 import Primitives
+import TestSupport
 import Testing
 import Wire
 
-@Suite struct HMACTests {
+@Suite(.takesTurns) struct HMACTests {
   @Test func codesEqualThoseOfOpenSSLForKeysOfEveryLength() {
     var random = SeededGenerator(seed: 1)
     let hmac = Wire.HMAC()

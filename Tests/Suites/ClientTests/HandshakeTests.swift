@@ -1,4 +1,5 @@
 import Primitives
+import TestSupport
 import Testing
 import Wire
 
@@ -92,7 +93,7 @@ private func sentTypes(_ actions: [Action]) -> [UInt8] {
   actions.compactMap { if case .send(let type, _) = $0 { type } else { nil } }
 }
 
-struct HandshakeTests {
+@Suite(.takesTurns) struct HandshakeTests {
   @Test func twoMembers() {
     var alice = Fixture.initiator()
     var bob = Fixture.responder()

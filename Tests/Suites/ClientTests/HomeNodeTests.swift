@@ -5,7 +5,7 @@ import Testing
 @testable import RialtoClient
 
 /// The connection of a gateway that runs inside a node.
-@Suite(.endsIfItHangs) struct HomeNodeTests {
+@Suite(.takesTurns, .endsIfItHangs) struct HomeNodeTests {
   @Test func itLeavesItsHomeOnlyForAWriterThatTakesOrders() async throws {
     let (home, writer) = (try await StandInNode(obstacle: "starting"), try await StandInNode(obstacle: "starting"))
     func describeHome(isLinked: Bool) {

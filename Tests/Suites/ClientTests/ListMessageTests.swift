@@ -1,10 +1,11 @@
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import RialtoClient
 
-@Suite struct ListMessageTests {
+@Suite(.takesTurns) struct ListMessageTests {
   private static let dot = Dot(origin: OriginIndex(UInt32(Limits.originsMax - 1)), sequence: 1 << 46)
   private static let name = ClientOrderID(String(repeating: "x", count: 36))!
 

@@ -4,7 +4,7 @@ import Testing
 @testable import TestSupport
 
 /// Money in the client library: its messages, final outcomes, and a node that does not know it.
-@Suite(.endsIfItHangs) struct MoneyClientTests {
+@Suite(.takesTurns, .endsIfItHangs) struct MoneyClientTests {
   private static let usd = Asset("USD")!
   private static let deposit = Transfer(.deposit, Amount(units: 5), usd, account: AccountID(7), id: TransferID("d")!)
   private static let entry = Acceptance(dot: Dot("1-4")!, stamp: Stamp(9))

@@ -10,7 +10,7 @@ import Wire
 @testable import RialtoClient
 
 /// What a client learns of its node besides answers to orders.
-@Suite(.endsIfItHangs)
+@Suite(.takesTurns, .endsIfItHangs)
 struct NodeClockTests {
   private static func status(clock: UInt64?) -> NodeStatus {
     var status = NodeStatus(

@@ -4,7 +4,7 @@ import Testing
 @testable import RialtoClient
 
 /// Lists and protective orders at scripted nodes.
-@Suite(.endsIfItHangs) struct OrderListClientTests {
+@Suite(.takesTurns, .endsIfItHangs) struct OrderListClientTests {
   private static var trailing: EngineCommand {
     var order = Order(
       instrument: Dot("0-1")!, account: AccountID(7), side: .sell, type: .stop, priceTicks: 0, quantityLots: 1,

@@ -6,7 +6,7 @@ import Testing
 @testable import TestSupport
 
 /// Every message of the client protocol keeps its bytes and its limits.
-struct PinnedClientFormatTests {
+@Suite(.takesTurns) struct PinnedClientFormatTests {
   private func digest(of frame: ClientFrame, seeds: UInt64) -> String {
     var digest = FormatDigest()
     for seed in 1...seeds {

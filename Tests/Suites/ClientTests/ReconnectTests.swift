@@ -4,7 +4,7 @@ import Testing
 
 @testable import RialtoClient
 
-@Suite(.endsIfItHangs)
+@Suite(.takesTurns, .endsIfItHangs)
 struct ReconnectTests {
   private static let symbol = Symbol("A")!
   private static let foreign = SHA256().hash([1])

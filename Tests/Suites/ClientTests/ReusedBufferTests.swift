@@ -1,8 +1,9 @@
 import NIOCore
+import TestSupport
 import Testing
 import Wire
 
-@Suite struct ReusedBufferTests {
+@Suite(.takesTurns) struct ReusedBufferTests {
   @Test func aBufferThatWasSentGivesItsMemoryToTheNext() {
     var buffers = ReusedBuffer()
     let capacity = buffers.copy(Array(repeating: 1, count: 1_000)).capacity

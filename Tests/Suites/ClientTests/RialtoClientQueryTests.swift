@@ -6,7 +6,7 @@ import Wire
 
 @testable import RialtoClient
 
-@Suite(.endsIfItHangs)
+@Suite(.takesTurns, .endsIfItHangs)
 struct RialtoClientQueryTests {
   private static let symbol = Symbol("BTC-USD")!
 

@@ -6,7 +6,7 @@ import Wire
 
 @testable import RialtoClient
 
-@Suite(.endsIfItHangs)
+@Suite(.takesTurns, .endsIfItHangs)
 struct RialtoClientStreamTests {
   private static let symbol = Symbol("BTC-USD")!
 

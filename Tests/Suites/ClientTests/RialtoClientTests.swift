@@ -9,7 +9,7 @@ import Wire
 
 @testable import RialtoClient
 
-@Suite(.endsIfItHangs)
+@Suite(.takesTurns, .endsIfItHangs)
 struct RialtoClientTests {
   // MARK: Connecting
 

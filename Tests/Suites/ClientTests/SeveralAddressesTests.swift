@@ -6,7 +6,7 @@ import Testing
 @testable import RialtoClient
 
 /// The connection of a gateway whose `--to` is one name.
-@Suite(.endsIfItHangs) struct SeveralAddressesTests {
+@Suite(.takesTurns, .endsIfItHangs) struct SeveralAddressesTests {
   private final class Places: Sendable { let all = Mutex<[Address]>([]) }
 
   /// A Kubernetes service has one address while its first pod starts, and more later.

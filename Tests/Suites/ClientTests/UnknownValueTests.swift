@@ -5,7 +5,7 @@ import Testing
 @testable import TestSupport
 
 /// A client accepts the values of a later version. A node refuses them.
-@Suite(.endsIfItHangs) struct UnknownValueTests {
+@Suite(.takesTurns, .endsIfItHangs) struct UnknownValueTests {
   private static let dot = Dot("1-4")!
   private static let command = Command.cancelAll(CancelAll(account: AccountID(7)))
 

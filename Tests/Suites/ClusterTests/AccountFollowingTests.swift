@@ -2,6 +2,7 @@ import OrderBook
 import Primitives
 import RialtoClient
 import Synchronization
+import TestSupport
 import Testing
 
 /// What a client was told of its account's orders, put together.
@@ -31,7 +32,7 @@ private struct FollowedAccount {
 }
 
 /// Clients that follow their account at any node, and ask for its history.
-@Suite(.endsIfItHangs) struct AccountFollowingTests {
+@Suite(.takesTurns, .endsIfItHangs) struct AccountFollowingTests {
   private final class Followed: Sendable {
     let account = Mutex(FollowedAccount())
     let tape = Mutex<[StoredFill]>([])

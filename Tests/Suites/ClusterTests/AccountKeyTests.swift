@@ -1,6 +1,7 @@
 import NIOCore
 import Primitives
 import RialtoClient
+import TestSupport
 import Testing
 import Wire
 
@@ -8,7 +9,7 @@ import Wire
 @testable import Server
 
 /// What a client's key is good for at a node.
-@Suite(.endsIfItHangs) struct AccountKeyTests {
+@Suite(.takesTurns, .endsIfItHangs) struct AccountKeyTests {
   private static let trader = AccountKey.test("trader", account: 1, [.read, .trade])
   private static let reader = AccountKey.test("reader", account: 1, .read)
   private static let blind = AccountKey.test("blind", account: 1, .trade)

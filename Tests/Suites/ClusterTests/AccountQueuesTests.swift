@@ -2,12 +2,13 @@ import NIOCore
 import OrderBook
 import Primitives
 import Replica
+import TestSupport
 import Testing
 
 @testable import Server
 
 /// A writer of a small cluster, in virtual time.
-@Suite final class AccountQueuesTests {
+@Suite(.takesTurns) final class AccountQueuesTests {
   private let (hostile, honest) = (AccountID(66), AccountID(7))
   private var queues = AccountQueues()
   private var window = OrderWindow()

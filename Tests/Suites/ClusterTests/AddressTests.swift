@@ -3,11 +3,12 @@ import OrderBook
 import Primitives
 import RialtoClient
 import Server
+import TestSupport
 import Testing
 import Wire
 
 /// What nodes tell each other and their clients to dial, and what they make of the addresses that they are given.
-@Suite(.endsIfItHangs) struct AddressTests {
+@Suite(.takesTurns, .endsIfItHangs) struct AddressTests {
   private struct Running: Decodable {
     var address: String
   }

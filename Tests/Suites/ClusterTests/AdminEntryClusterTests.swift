@@ -1,13 +1,14 @@
 import EventLog
 import Inspect
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Server
 @testable import Services
 
 /// Real nodes that say who changed what.
-@Suite(.endsIfItHangs) struct AdminEntryClusterTests {
+@Suite(.takesTurns, .endsIfItHangs) struct AdminEntryClusterTests {
   @Test func anEntryNamesTheProvedKeyAndNoOtherAlone() async throws {
     let label = String(repeating: "a", count: 64)
     let alice = AccountKey(label: label, account: AccountID(1), scopes: .admin)

@@ -5,12 +5,13 @@ import Primitives
 import RialtoClient
 import Storage
 import StoreMaintenance
+import TestSupport
 import Testing
 
 @testable import Server
 
 /// Audit tables that are made from the log are those that are made from memory.
-@Suite(.endsIfItHangs) struct AuditBehindTests {
+@Suite(.takesTurns, .endsIfItHangs) struct AuditBehindTests {
   private func orders(_ cluster: TestCluster, _ name: String) throws -> [OrderState] {
     let store = try Store.openReadOnly(directory: cluster.directory(name))
     defer { store.close() }
@@ -54,7 +55,7 @@ import Testing
   }
 }
 
-@Suite struct AuditBacklogTests {
+@Suite(.takesTurns) struct AuditBacklogTests {
   @Test func tinyRunsAreMergedAndAPrefixEndsAtItsKey() {
     var (backlog, whole) = (AuditBacklog(), AppliedRun())
     for sequence in 1...5_000 as ClosedRange<UInt64> {
@@ -80,7 +81,7 @@ import Testing
 }
 
 /// Batches of a busy node are long; a run is not, for all that.
-@Suite(.endsIfItHangs) struct AuditReplayTests {
+@Suite(.takesTurns, .endsIfItHangs) struct AuditReplayTests {
   @Test func whatABatchGivesIsWrittenInSeveralRuns() async throws {
     try await withCluster(1) { cluster in
       try await cluster.start("n1")
@@ -115,7 +116,7 @@ import Testing
 }
 
 /// What only the tables know is not made up while they are behind.
-@Suite(.endsIfItHangs) struct AuditLagAnswerTests {
+@Suite(.takesTurns, .endsIfItHangs) struct AuditLagAnswerTests {
   @Test func whatIsNotKnownIsRefused() async throws {
     try await withCluster(1) { cluster in
       // Everything that is final is left to the log, which is read when there is time.

@@ -2,11 +2,12 @@ import Foundation
 import OrderBook
 import Primitives
 import RialtoClient
+import TestSupport
 import Testing
 import Wire
 
 /// `rialto cluster` as people use it: nodes that run in the background, and commands that come and go.
-@Suite(.endsIfItHangs) struct BackgroundClusterTests {
+@Suite(.takesTurns, .endsIfItHangs) struct BackgroundClusterTests {
   /// Orders that nobody else has are not left behind.
   @Test func whoIsCutOffIsNotRemoved() async throws {
     try await BackgroundCluster.with(nodes: 3) { cluster in

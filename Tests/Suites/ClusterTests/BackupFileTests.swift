@@ -4,6 +4,7 @@ import Histories
 import Inspect
 import Primitives
 import Storage
+import TestSupport
 import Testing
 
 @testable import Backups
@@ -11,7 +12,7 @@ import Testing
 @testable import Server
 
 /// Backups of stopped nodes, and the file's checks.
-@Suite struct BackupFileTests {
+@Suite(.takesTurns) struct BackupFileTests {
   private func build(_ shape: BuiltHistory.Shape, in directory: String) throws -> BuiltHistory {
     let history = try BuiltHistory(shape, in: directory)
     try Data(GenesisFile.encode(history.genesis)).write(to: URL(fileURLWithPath: directory + "/genesis.json"))

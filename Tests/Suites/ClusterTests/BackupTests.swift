@@ -5,6 +5,7 @@ import Primitives
 import RialtoClient
 import Storage
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import Backups
@@ -13,7 +14,7 @@ import Testing
 @testable import Services
 
 /// Backups of running nodes.
-@Suite(.endsIfItHangs) struct BackupTests {
+@Suite(.takesTurns, .endsIfItHangs) struct BackupTests {
   private final class StopFlag: Sendable { let isSet = Atomic(false) }
 
   /// Fetches a backup, unpacks it and expects it to be sound.

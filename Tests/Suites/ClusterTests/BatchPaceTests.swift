@@ -1,6 +1,7 @@
 import NIOCore
 import Primitives
 import Replica
+import TestSupport
 import Testing
 
 @testable import Server
@@ -37,7 +38,7 @@ private struct Writer {
   var isInRound: Bool { pace.roundEnd(at: now) != nil }
 }
 
-@Suite struct BatchPaceTests {
+@Suite(.takesTurns) struct BatchPaceTests {
   @Test func ordersLeaveWhenTheBatchBeforeIsFinal() {
     var writer = Writer()
     writer.completeBatch(in: 2)

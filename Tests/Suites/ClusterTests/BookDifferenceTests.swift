@@ -4,13 +4,14 @@ import Inspect
 import OrderBook
 import Primitives
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import CommandSupport
 @testable import OperatorCommands
 
 /// A book that is not what its log leads to, found by `diff` while the node leaves it as it is.
-@Suite struct BookDifferenceTests {
+@Suite(.takesTurns) struct BookDifferenceTests {
   private static func source(_ cluster: TestCluster, _ name: String) async throws -> NodeSource {
     NodeSource(client: try await cluster.connect(name), address: try cluster.address(name))
   }

@@ -2,6 +2,7 @@ import EventLog
 import OrderBook
 import Primitives
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Captures
@@ -11,7 +12,7 @@ import Testing
 @testable import Storage
 
 /// Keeps rules 5 from version 0.4.0, and nothing else.
-@Suite struct BudgetCompatibilityTests {
+@Suite(.takesTurns) struct BudgetCompatibilityTests {
   private let released = Features.client.subtracting(.budgets)
   private let adoption = EngineCommand.adoptRules(.budgets(.standard))
 

@@ -2,10 +2,11 @@ import OrderBook
 import Primitives
 import RialtoClient
 import Server
+import TestSupport
 import Testing
 
 /// Members come and go while a cluster runs.
-@Suite struct ChangingMembersTests {
+@Suite(.takesTurns) struct ChangingMembersTests {
   @Test func aNewNodeJoinsWhileTheOthersTrade() async throws {
     try await withCluster(3) { cluster in
       try await cluster.startAll()

@@ -2,11 +2,12 @@ import Membership
 import OrderBook
 import Primitives
 import RialtoClient
+import TestSupport
 import Testing
 import Wire
 
 /// What a client asks, and what it is told.
-@Suite(.endsIfItHangs) struct ClientFlowTests {
+@Suite(.takesTurns, .endsIfItHangs) struct ClientFlowTests {
   @Test func anOrderIsToldItsWholeLife() async throws {
     try await withCluster(3) { cluster in
       try await cluster.startAll()

@@ -4,11 +4,12 @@ import OrderBook
 import RialtoClient
 import Storage
 import StoreMaintenance
+import TestSupport
 import Testing
 
 @testable import Server
 
-@Suite(.endsIfItHangs) struct ClientIDLimitTests {
+@Suite(.takesTurns, .endsIfItHangs) struct ClientIDLimitTests {
   @Test func settingTheLimitDoesNotWaitForTheTables() async throws {
     try await withCluster(1) { cluster in
       let server = try await cluster.start("n1", configure: { $0.rulesMax = .writers })

@@ -3,10 +3,11 @@ import Primitives
 import RialtoClient
 import Server
 import Synchronization
+import TestSupport
 import Testing
 
 /// A node's clock may be set while it runs, and may be wrong all the time.
-@Suite struct ClockStepTests {
+@Suite(.takesTurns) struct ClockStepTests {
   private static let hour: Int64 = 3_600_000
 
   /// The system's, and so many milliseconds.

@@ -1,8 +1,9 @@
+import TestSupport
 import Testing
 
 @testable import Server
 
-@Suite struct ClockWatchTests {
+@Suite(.takesTurns) struct ClockWatchTests {
   /// One reading each second.
   private func changes(_ leads: Int64...) -> [ClockWatch.Change?] {
     var watch = ClockWatch()

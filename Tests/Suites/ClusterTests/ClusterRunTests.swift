@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// `rialto cluster run`: its summary, its faults, and the buttons of its page.
-@Suite(.endsIfItHangs) struct ClusterRunTests {
+@Suite(.takesTurns, .endsIfItHangs) struct ClusterRunTests {
   @Test func aPacedRunReportsItsLatencyAndTheWorstLag() async throws {
     try await BackgroundCluster.with { cluster in
       let run = try await cluster.run("run", "--nodes", "2", "--pace", "tables", "--seconds", "2")

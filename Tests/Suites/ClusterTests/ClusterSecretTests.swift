@@ -1,5 +1,6 @@
 import Foundation
 import RialtoClient
+import TestSupport
 import Testing
 import Wire
 
@@ -7,7 +8,7 @@ import Wire
 @testable import Server
 
 /// Processes that have nothing but a secret and each other's addresses.
-@Suite(.endsIfItHangs) struct ClusterSecretTests {
+@Suite(.takesTurns, .endsIfItHangs) struct ClusterSecretTests {
   private static let first = String(repeating: "a", count: 32)
   private static let second = String(repeating: "b", count: 32)
 

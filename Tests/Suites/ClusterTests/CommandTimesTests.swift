@@ -1,12 +1,13 @@
 import NIOCore
 import Primitives
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Server
 
 /// The times behind the metrics of latency.
-struct CommandTimesTests {
+@Suite(.takesTurns) struct CommandTimesTests {
   private func at(_ milliseconds: UInt64) -> NIODeadline { .uptimeNanoseconds(milliseconds * 1_000_000) }
 
   @Test func eachCommandIsFoundOnceHoweverAnswersAreCut() {

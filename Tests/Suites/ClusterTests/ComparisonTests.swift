@@ -3,13 +3,14 @@ import Inspect
 import OrderBook
 import Primitives
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import CommandSupport
 @testable import OperatorCommands
 
 /// What `diff` tells of nodes that run.
-@Suite struct ComparisonTests {
+@Suite(.takesTurns) struct ComparisonTests {
   private static func source(_ cluster: TestCluster, _ name: String) async throws -> NodeSource {
     NodeSource(client: try await cluster.connect(name), address: try cluster.address(name))
   }

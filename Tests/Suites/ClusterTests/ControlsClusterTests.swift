@@ -1,10 +1,11 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Server
 
 /// An account's terms hold exactly, whatever nodes it uses.
-@Suite(.endsIfItHangs) struct ControlsClusterTests {
+@Suite(.takesTurns, .endsIfItHangs) struct ControlsClusterTests {
   private static let suspect = AccountID(1)
 
   /// Account 1 has a client at each node. Account 2 sells 1,000 at 10.

@@ -2,11 +2,12 @@ import Foundation
 import OrderBook
 import Primitives
 import RialtoClient
+import TestSupport
 import Testing
 import Wire
 
 /// More connections than a node may open files for.
-@Suite(.endsIfItHangs) struct CrowdTests {
+@Suite(.takesTurns, .endsIfItHangs) struct CrowdTests {
   /// Connections that are opened and forgotten, as by a monitor.
   private func forgotten(_ count: Int, to address: Address) throws -> [RawConnection] {
     try (0..<count).map { _ in try RawConnection(to: address) }

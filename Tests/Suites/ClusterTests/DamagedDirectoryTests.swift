@@ -6,11 +6,12 @@ import RialtoClient
 import Server
 import Storage
 import StoreMaintenance
+import TestSupport
 import Testing
 import Wire
 
 /// Data directories that are damaged, lost, or somebody else's.
-@Suite(.endsIfItHangs) struct DamagedDirectoryTests {
+@Suite(.takesTurns, .endsIfItHangs) struct DamagedDirectoryTests {
   private func file(_ cluster: TestCluster, _ name: String) -> String {
     cluster.directory(name) + "/" + Store.fileName
   }

@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// `rialto demo` as a newcomer uses it, and what it leaves behind.
-@Suite(.endsIfItHangs) struct DemoTests {
+@Suite(.takesTurns, .endsIfItHangs) struct DemoTests {
   @Test func itsSuggestionsWorkAndItsMarketsSurviveFaults() async throws {
     let place = try TemporaryDirectory()
     let demo = try await Demo(in: place)

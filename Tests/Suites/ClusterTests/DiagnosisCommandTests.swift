@@ -3,10 +3,11 @@ import OrderBook
 import Primitives
 import RialtoClient
 import Server
+import TestSupport
 import Testing
 
 /// `diff`, `hash`, `explain`, `findings` and `log` as people and scripts run them, on nodes that run.
-@Suite struct DiagnosisCommandTests {
+@Suite(.takesTurns) struct DiagnosisCommandTests {
   /// The target of a cancel is a dot or a client order id.
   @Test func theLogSaysWhatIsCancelled() async throws {
     try await withCluster(1) { cluster in

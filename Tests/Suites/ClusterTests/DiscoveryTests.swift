@@ -1,11 +1,12 @@
 import Primitives
 import RialtoClient
 import Server
+import TestSupport
 import Testing
 import Wire
 
 /// Any one address is enough: nodes find each other and agree.
-@Suite(.endsIfItHangs) struct DiscoveryTests {
+@Suite(.takesTurns, .endsIfItHangs) struct DiscoveryTests {
   /// Waits until every node has a link to every other one.
   private func everybodyConnected(_ clients: [RialtoClient]) async throws {
     for client in clients {

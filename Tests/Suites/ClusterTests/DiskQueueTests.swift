@@ -2,12 +2,13 @@ import EventLog
 import OrderBook
 import Primitives
 import Replica
+import TestSupport
 import Testing
 
 @testable import Runtime
 
 /// The order and the bounds of the work that waits for a slow disk.
-struct DiskQueueTests {
+@Suite(.takesTurns) struct DiskQueueTests {
   /// `#expect` cannot change a value.
   private final class Disk {
     var queue = DiskQueue()

@@ -4,11 +4,12 @@ import Primitives
 import RialtoClient
 import Storage
 import StoreMaintenance
+import TestSupport
 import Testing
 
 /// A node that catches up stores the batches of a new origin before the view that admits that origin. It may be killed
 /// between the two.
-@Suite(.endsIfItHangs) struct EarlyBatchTests {
+@Suite(.takesTurns, .endsIfItHangs) struct EarlyBatchTests {
   /// Stops n1 and stores the first batch of an origin that its view lacks.
   private func storeEarlyBatch(_ cluster: TestCluster) async throws {
     try await cluster.startAll()

@@ -2,10 +2,11 @@ import OrderBook
 import Primitives
 import RialtoClient
 import Synchronization
+import TestSupport
 import Testing
 
 /// Orders whose date passes while nobody sends anything.
-@Suite(.endsIfItHangs) struct ExpiryTests {
+@Suite(.takesTurns, .endsIfItHangs) struct ExpiryTests {
   private func order(
     _ instrument: Dot, _ price: Int64, lots: Int64, stop: Int64 = 0, until expiry: Stamp
   ) -> EngineCommand {

@@ -2,6 +2,7 @@ import EventLog
 import Foundation
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Exporting
@@ -10,7 +11,7 @@ import Testing
 @testable import StoreMaintenance
 
 /// Exports from tables that a real engine has filled.
-@Suite struct ExportReaderTests {
+@Suite(.takesTurns) struct ExportReaderTests {
   /// Applies commands as if two origins had written them, often with the same stamp.
   private struct Market: ~Copyable {
     var engine = MatchingEngine()

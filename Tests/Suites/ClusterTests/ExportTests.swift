@@ -1,12 +1,13 @@
 import Foundation
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Exporting
 @testable import Server
 
 /// `rialto export` with real nodes.
-@Suite(.endsIfItHangs) struct ExportTests {
+@Suite(.takesTurns, .endsIfItHangs) struct ExportTests {
   private func export(_ line: String) async throws -> CommandOutcome {
     try await rialto(["export"] + line.split(separator: " ").map(String.init))
   }

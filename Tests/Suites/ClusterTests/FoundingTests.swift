@@ -1,12 +1,13 @@
 import Membership
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Provisioning
 @testable import Server
 
 /// The decision of empty nodes, without sockets or files.
-@Suite struct FoundingTests {
+@Suite(.takesTurns) struct FoundingTests {
   fileprivate static let keys = (1...6).map { Ed25519(seed: Array(repeating: UInt8($0), count: 32))! }
 
   fileprivate static func candidate(_ index: Int, expected: Int = 3, name: String? = nil) -> Candidate {

@@ -1,10 +1,11 @@
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Server
 
 /// The judgement of "current", on a clock that the test moves.
-@Suite struct FreshnessTests {
+@Suite(.takesTurns) struct FreshnessTests {
   private final class Node {
     var freshness = Freshness()
     var now: Int64 = 1_000_000

@@ -1,6 +1,7 @@
 import OrderBook
 import Primitives
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Server
@@ -8,7 +9,7 @@ import Testing
 @testable import StoreMaintenance
 
 /// A full disk stops acknowledgements, not reads.
-@Suite(.endsIfItHangs) struct FullDiskTests {
+@Suite(.takesTurns, .endsIfItHangs) struct FullDiskTests {
   /// No page can be added to the node's file any more.
   private func fillDisk(_ server: NodeServer) async throws {
     try await server.loop.submit {

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Server
 
-@Suite(.endsIfItHangs) struct GatekeeperTests {
+@Suite(.takesTurns, .endsIfItHangs) struct GatekeeperTests {
   @Test func aLookupPassesBulkReadsAndAnotherAccountsQueue() async throws {
     try await withCluster(1) { cluster in
       let server = try await cluster.start("n1")

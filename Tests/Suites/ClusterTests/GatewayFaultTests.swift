@@ -1,9 +1,10 @@
 import Foundation
 import FoundationNetworking
+import TestSupport
 import Testing
 
 /// A separate gateway that its nodes refuse.
-@Suite(.endsIfItHangs) struct GatewayFaultTests {
+@Suite(.takesTurns, .endsIfItHangs) struct GatewayFaultTests {
   private func get(_ path: String, at process: RialtoProcess, port: String = "http") async throws -> String {
     try await eventually("it listens") { process.output.hasSuffix("\n") }
     let place = try #require(try process.output.jsonLines().first?[port] as? String)

@@ -1,4 +1,5 @@
 import Logging
+import TestSupport
 import Testing
 
 @testable import Gateway
@@ -7,7 +8,7 @@ import Testing
 @testable import TradingAPI
 
 /// The gateway of a member that is no writer.
-@Suite(.endsIfItHangs) struct GatewayMoveTests {
+@Suite(.takesTurns, .endsIfItHangs) struct GatewayMoveTests {
   private static let account = 7
 
   /// Runs three nodes and the gateway of the third, which stays dropped until the others need it.

@@ -6,7 +6,7 @@ import Testing
 
 @testable import Server
 
-@Suite(.endsIfItHangs) struct GatheringTests {
+@Suite(.takesTurns, .endsIfItHangs) struct GatheringTests {
   @Test func gatheredOrdersBecomeFinalAlsoWhenTheirNodeStops() async throws {
     try await withCluster(3) { cluster in
       for (place, name) in cluster.names.enumerated() {

@@ -1,10 +1,11 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Server
 
 /// Order lists and trailing stops over HTTP at real nodes. The instrument has a tick and a lot of 1.
-@Suite(.endsIfItHangs) struct HTTPListTests {
+@Suite(.takesTurns, .endsIfItHangs) struct HTTPListTests {
   private let symbol = "symbol=\(TestCluster.symbol)"
   private let oco = "side=SELL&quantity=30&aboveType=LIMIT_MAKER&abovePrice=110&belowType=STOP_LOSS&belowStopPrice=90"
   private let bracket =

@@ -1,8 +1,9 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 /// Money over HTTP, through the gateways of two nodes.
-@Suite(.endsIfItHangs) struct HTTPMoneyTests {
+@Suite(.takesTurns, .endsIfItHangs) struct HTTPMoneyTests {
   private static let transfers = "/rialto/v1/transfers"
   private static let instruments = "/rialto/v1/instruments"
 

@@ -1,11 +1,12 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import TradingAPI
 
 /// Every parameter has an effect, or the answer names it.
-@Suite(.endsIfItHangs) struct HTTPParameterTests {
+@Suite(.takesTurns, .endsIfItHangs) struct HTTPParameterTests {
   private static let transfers = "/rialto/v1/transfers"
   private static let instruments = "/rialto/v1/instruments"
   private static let limit = "symbol=AB&type=LIMIT&timeInForce=GTC&finalWithin=10000"

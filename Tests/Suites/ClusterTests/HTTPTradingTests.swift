@@ -3,13 +3,14 @@ import OrderBook
 import Present
 import Primitives
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Server
 @testable import Storage
 
 /// Orders over HTTP at real nodes. The instrument has a tick and a lot of 1.
-@Suite(.endsIfItHangs) struct HTTPTradingTests {
+@Suite(.takesTurns, .endsIfItHangs) struct HTTPTradingTests {
   private let symbol = "symbol=\(TestCluster.symbol)"
 
   private func settle(_ command: EngineCommand, at client: RialtoClient) async throws {

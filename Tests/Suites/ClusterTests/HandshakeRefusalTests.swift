@@ -2,12 +2,13 @@ import Foundation
 import Membership
 import Primitives
 import RialtoClient
+import TestSupport
 import Testing
 import Transport
 import Wire
 
 /// What comes before a handshake is over, and should not.
-@Suite(.endsIfItHangs) struct HandshakeRefusalTests {
+@Suite(.takesTurns, .endsIfItHangs) struct HandshakeRefusalTests {
   /// The node still takes orders.
   private func stillServes(_ cluster: TestCluster, _ name: String = "n1") async throws {
     let client = try await cluster.connect(name)

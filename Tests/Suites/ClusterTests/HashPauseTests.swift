@@ -1,10 +1,11 @@
 import NIOCore
 import OrderBook
+import TestSupport
 import Testing
 
 @testable import Server
 
-struct HashPauseTests {
+@Suite(.takesTurns) struct HashPauseTests {
   @Test func aPauseServesItsReadsAndThenLetsMatchingRun() {
     var (pause, waiting, served) = (HashPause(), [Int](), [Int]())
     func add(_ number: Int) { waiting.append(number) }

@@ -3,6 +3,7 @@ import Foundation
 import OrderBook
 import Primitives
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Exporting
@@ -13,7 +14,7 @@ import Testing
 @testable import StoreQueries
 
 /// Tables that drop old rows, or fetch them from other tables, say what whole tables say.
-@Suite(.endsIfItHangs) struct HistoryTablesTests {
+@Suite(.takesTurns, .endsIfItHangs) struct HistoryTablesTests {
   private typealias Tables = HistoryTables
 
   @Test func theSavedHashIsSHA256() throws {

@@ -3,11 +3,12 @@ import Gossip
 import OrderBook
 import Primitives
 import RialtoClient
+import TestSupport
 import Testing
 import Wire
 
 /// What comes after the handshake, from members and clients, and should not.
-@Suite(.endsIfItHangs) struct HostilePeerTests {
+@Suite(.takesTurns, .endsIfItHangs) struct HostilePeerTests {
   // MARK: Clients
 
   @Test func aClientThatBreaksTheProtocolIsToldWhatWasWrong() async throws {

@@ -1,8 +1,11 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// Nodes on two hosts, which are network namespaces here. Needs root, and a kernel that allows it.
-@Suite(.endsIfItHangs, .enabled("needs the means to make network namespaces") { await TwoHosts.areAllowed.value })
+@Suite(
+  .takesTurns, .endsIfItHangs,
+  .enabled("needs the means to make network namespaces") { await TwoHosts.areAllowed.value })
 struct HostsTests {
   private struct Report: Decodable {
     struct Node: Decodable {

@@ -1,6 +1,7 @@
 import Foundation
 import Primitives
 import RialtoClient
+import TestSupport
 import Testing
 import Wire
 
@@ -8,7 +9,7 @@ import Wire
 @testable import Server
 
 /// Which nodes a secure cluster lets in.
-@Suite(.endsIfItHangs) struct InvitationTests {
+@Suite(.takesTurns, .endsIfItHangs) struct InvitationTests {
   @Test func aNodeWithoutAnInvitationIsRefusedAndEnds() async throws {
     try await withSecureCluster(1) { cluster in
       #expect(try await cluster.knock(as: "stranger") == Denial.noInvitation.refusal)

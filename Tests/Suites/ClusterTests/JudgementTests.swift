@@ -3,10 +3,11 @@ import OrderBook
 import Primitives
 import RialtoClient
 import Server
+import TestSupport
 import Testing
 
 /// All commands say the same about agreement.
-@Suite struct JudgementTests {
+@Suite(.takesTurns) struct JudgementTests {
   @Test func hashNeedsNoCheckpointInANewCluster() async throws {
     try await withCluster(1) { cluster in
       try await cluster.startAll()

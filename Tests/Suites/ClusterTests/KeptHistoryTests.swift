@@ -4,10 +4,11 @@ import Primitives
 import RialtoClient
 import Server
 import Storage
+import TestSupport
 import Testing
 
 /// Real nodes that drop old history, and that fetch what they lack.
-@Suite(.endsIfItHangs) struct KeptHistoryTests {
+@Suite(.takesTurns, .endsIfItHangs) struct KeptHistoryTests {
   private func trade(_ client: RialtoClient, _ instrument: Dot, until isDone: (NodeStatus) -> Bool) async throws {
     var seed: UInt64 = 0
     try await eventually("enough is traded") {

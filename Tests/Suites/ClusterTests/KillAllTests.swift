@@ -2,11 +2,12 @@ import Foundation
 import OrderBook
 import Primitives
 import RialtoClient
+import TestSupport
 import Testing
 import Wire
 
 /// All nodes are killed at once while they take orders. `RIALTO_KILLS` says how often.
-@Suite(.endsIfItHangs) struct KillAllTests {
+@Suite(.takesTurns, .endsIfItHangs) struct KillAllTests {
   private static let rounds = UInt64(ProcessInfo.processInfo.environment["RIALTO_KILLS"] ?? "") ?? 2
   /// Logs have no holes: of each node the newest orders are enough.
   private static let askedMax = 20

@@ -1,5 +1,6 @@
 import NIOPosix
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import Gateway
@@ -8,7 +9,7 @@ import Testing
 @testable import TradingAPI
 
 /// Several accounts on one connection.
-@Suite(.endsIfItHangs) struct LaneTests {
+@Suite(.takesTurns, .endsIfItHangs) struct LaneTests {
   private func lane(_ account: UInt64, of client: RialtoClient) async throws -> RialtoClient {
     let (link, timeouts) = (client.link, ClientTimeouts(connectMilliseconds: 1, requestMilliseconds: 1))
     let unused = NodeDialler(

@@ -1,11 +1,12 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import CommandSupport
 @testable import OperatorCommands
 
 /// Accounts that a reader of JSON would round.
-@Suite(.endsIfItHangs) struct LargeAccountTests {
+@Suite(.takesTurns, .endsIfItHangs) struct LargeAccountTests {
   private let large = "9007199254740993"
 
   @Test func commandsExportsAndRoutesGiveThemAsText() async throws {

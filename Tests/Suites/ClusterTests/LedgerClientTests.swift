@@ -1,10 +1,11 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Server
 
 /// What one node tells its clients about money, and lets them do with it.
-@Suite(.endsIfItHangs) struct LedgerClientTests {
+@Suite(.takesTurns, .endsIfItHangs) struct LedgerClientTests {
   private typealias Body = (TestCluster, _ buyer: RialtoClient, _ seller: RialtoClient, Dot) async throws -> Void
 
   private func withMarket(_ body: Body) async throws {

@@ -1,8 +1,9 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 /// Money cannot be spent twice, whatever nodes a client uses.
-@Suite(.endsIfItHangs) struct LedgerClusterTests {
+@Suite(.takesTurns, .endsIfItHangs) struct LedgerClusterTests {
   @Test func oneAccountThroughThreeNodesSpendsItsMoneyOnce() async throws {
     try await withFundedCluster(dollars: 1_000) { _, clients, instrument in
       let withdrawn = try await withThrowingTaskGroup(of: UInt128.self) { group in

@@ -1,11 +1,12 @@
 import OrderBook
 import Primitives
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Server
 
-@Suite struct LedgerReaderTests {
+@Suite(.takesTurns) struct LedgerReaderTests {
   @Test func aWithdrawalIsToldOnlyOnceAMajorityHasAttestedIt() {
     var book = MatchingEngine()
     var tape = EventTape()

@@ -9,7 +9,7 @@ import Wire
 @testable import Server
 
 /// Links between members that go silent, break or come twice.
-@Suite(.endsIfItHangs) struct LinkTests {
+@Suite(.takesTurns, .endsIfItHangs) struct LinkTests {
   private func isConnected(_ client: RialtoClient, to name: String) async throws -> Bool {
     try await client.peers().first { $0.name == name }?.connected == true
   }

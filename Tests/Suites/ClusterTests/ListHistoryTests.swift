@@ -3,6 +3,7 @@ import OrderBook
 import Present
 import Primitives
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Captures
@@ -11,7 +12,7 @@ import Testing
 @testable import Storage
 
 /// Memory and tables follow random protective orders and lists, wherever runs and snapshots divide their entries.
-@Suite(.endsIfItHangs) struct ListHistoryTests {
+@Suite(.takesTurns, .endsIfItHangs) struct ListHistoryTests {
   private static let accounts = (1...4).map { AccountID($0) }
 
   private func allLists(_ store: Store, of account: AccountID) throws -> [ListState] {

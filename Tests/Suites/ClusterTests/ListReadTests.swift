@@ -4,12 +4,13 @@ import OrderBook
 import Primitives
 import RialtoClient
 import Server
+import TestSupport
 import Testing
 
 @testable import Storage
 
 /// What real nodes say about lists and trailing stops: after a restart, a join from a snapshot, and a restore.
-@Suite(.endsIfItHangs) struct ListReadTests {
+@Suite(.takesTurns, .endsIfItHangs) struct ListReadTests {
   private struct Answers: Equatable {
     var open: [ListDetail]
     var all: [ListDetail]

@@ -2,13 +2,14 @@ import Foundation
 import OrderBook
 import Primitives
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Server
 @testable import Storage
 
 /// Another program holds the write lock of a node's file.
-@Suite(.endsIfItHangs) struct LockedFileTests {
+@Suite(.takesTurns, .endsIfItHangs) struct LockedFileTests {
   /// What a person does who types `BEGIN IMMEDIATE` into `sqlite3`, and forgets it for a while.
   private func lock(_ cluster: TestCluster, _ name: String) throws -> SQLiteConnection {
     let other = try SQLiteConnection(cluster.directory(name) + "/" + Store.fileName)

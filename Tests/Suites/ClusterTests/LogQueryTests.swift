@@ -7,11 +7,12 @@ import Primitives
 import RialtoClient
 import Server
 import Storage
+import TestSupport
 import Testing
 import Wire
 
 /// Logs that clients ask for, and files of real nodes that are inspected and repaired.
-@Suite(.endsIfItHangs) struct LogQueryTests {
+@Suite(.takesTurns, .endsIfItHangs) struct LogQueryTests {
   private func change(_ file: String, _ sql: String) throws {
     var database: OpaquePointer?
     try #require(sqlite3_open(file, &database) == SQLITE_OK)

@@ -1,12 +1,13 @@
 import RialtoClient
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import TradingAPI
 
 /// An account with more orders, and entries with more events, than one page or slice holds.
-@Suite(.endsIfItHangs) struct LongEntryTests {
+@Suite(.takesTurns, .endsIfItHangs) struct LongEntryTests {
   /// Counts the reports in each task of the gateway's loop.
   private final class Counter: EntryFollower {
     let unsentBytes = 0

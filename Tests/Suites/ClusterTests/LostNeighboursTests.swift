@@ -5,10 +5,11 @@ import Primitives
 import RialtoClient
 import Server
 import Storage
+import TestSupport
 import Testing
 
 /// Disks lose sectors and pages, not single batches: whatever is lost of a node's log is fetched again from the others.
-@Suite(.endsIfItHangs) struct LostNeighboursTests {
+@Suite(.takesTurns, .endsIfItHangs) struct LostNeighboursTests {
   private func change(_ file: String, _ sql: String) throws {
     var database: OpaquePointer?
     try #require(sqlite3_open(file, &database) == SQLITE_OK)

@@ -2,6 +2,7 @@ import OrderBook
 import Primitives
 import RialtoClient
 import Synchronization
+import TestSupport
 import Testing
 import Wire
 
@@ -39,7 +40,7 @@ private struct MirroredBook {
   }
 }
 
-@Suite(.endsIfItHangs) struct MarketDataTests {
+@Suite(.takesTurns, .endsIfItHangs) struct MarketDataTests {
   @Test func aBookRebuiltFromChangesIsTheNodesOwn() async throws {
     try await withCluster(3) { cluster in
       try await cluster.startAll()

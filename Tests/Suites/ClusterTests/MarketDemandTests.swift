@@ -1,6 +1,7 @@
 import Foundation
 import Logging
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Gateway
@@ -8,7 +9,7 @@ import Testing
 @testable import TradingAPI
 
 /// A gateway follows books and trades only while somebody asks, and no client can tell.
-@Suite(.endsIfItHangs) struct MarketDemandTests {
+@Suite(.takesTurns, .endsIfItHangs) struct MarketDemandTests {
   private struct Scene {
     let server: NodeServer
     let gateway: Gateway

@@ -1,10 +1,11 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Server
 
 /// A node that is down stays named until it is back or has left.
-@Suite(.endsIfItHangs) struct MissingNodeTests {
+@Suite(.takesTurns, .endsIfItHangs) struct MissingNodeTests {
   private func expectMissing(_ names: [String], at name: String, _ cluster: TestCluster) async throws {
     let client = try await cluster.connect(name)
     try await eventually("\(name) misses \(names)") {

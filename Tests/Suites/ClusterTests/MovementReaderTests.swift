@@ -5,6 +5,7 @@ import OrderBook
 import Primitives
 import Reports
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Server
@@ -12,7 +13,7 @@ import Testing
 @testable import StoreMaintenance
 
 /// Statements from tables that a real engine has filled.
-@Suite struct MovementReaderTests {
+@Suite(.takesTurns) struct MovementReaderTests {
   /// Four origins write in turn with the same stamp, so each millisecond has four entries.
   private final class Venue: @unchecked Sendable {
     let folder: TemporaryDirectory

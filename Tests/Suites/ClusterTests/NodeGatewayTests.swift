@@ -1,11 +1,12 @@
 import Foundation
 import FoundationNetworking
+import TestSupport
 import Testing
 
 @testable import CommandSupport
 
 /// A node that answers HTTP in its own process.
-@Suite(.endsIfItHangs) struct NodeGatewayTests {
+@Suite(.takesTurns, .endsIfItHangs) struct NodeGatewayTests {
   /// Where a node says that it answers.
   private func place(_ node: RialtoProcess) async throws -> String? {
     struct Said: Decodable { var http: String? }

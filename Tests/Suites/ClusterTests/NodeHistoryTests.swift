@@ -2,12 +2,13 @@ import Membership
 import Primitives
 import Replica
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Server
 
 /// What a node remembers of views, members and pauses.
-struct NodeHistoryTests {
+@Suite(.takesTurns) struct NodeHistoryTests {
   private static func members(_ places: [UInt32]) -> [OriginIndex] { places.map { OriginIndex($0) } }
 
   @Test func viewsSayWhoCameAndWhoWent() {

@@ -2,6 +2,7 @@ import Foundation
 import Primitives
 import RialtoClient
 import Server
+import TestSupport
 import Testing
 import Wire
 
@@ -9,7 +10,7 @@ import Wire
 @testable import Commands
 
 /// Two members of one name could not be told apart.
-@Suite(.endsIfItHangs) struct NodeNameTests {
+@Suite(.takesTurns, .endsIfItHangs) struct NodeNameTests {
   private func join(_ cluster: TestCluster, from directory: String, more: [String] = []) throws -> RialtoProcess {
     let peer = try cluster.address("n1").description
     return try RialtoProcess(

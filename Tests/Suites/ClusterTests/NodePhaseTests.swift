@@ -1,9 +1,10 @@
+import TestSupport
 import Testing
 
 @testable import Server
 
 /// The life cycle of a node, without a node.
-struct NodePhaseTests {
+@Suite(.takesTurns) struct NodePhaseTests {
   @Test func anOrderlyStopRunsTurnsUntilItEnds() {
     var phase = NodePhase.running
     let (first, second) = (phase.beginStop(hasFailed: false), phase.beginStop(hasFailed: false))

@@ -3,6 +3,7 @@ import Present
 import Primitives
 import RialtoClient
 import Storage
+import TestSupport
 import Testing
 
 @testable import OrderBook
@@ -12,7 +13,7 @@ import Testing
 ///
 /// A new property of `Order` fails `everyPropertyHasASample`. Set it in `terms`, and the other tests name each place
 /// that loses it.
-@Suite struct OrderEncodingTests {
+@Suite(.takesTurns) struct OrderEncodingTests {
   private static let stamp = Stamp(milliseconds: 1_700_000_000_000)
   private static let instruments = [1, 2].map { Dot(origin: OriginIndex(0), sequence: $0) }
   private static let dot = Dot(origin: OriginIndex(1), sequence: 1)

@@ -2,13 +2,14 @@ import EventLog
 import OrderBook
 import Primitives
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Server
 @testable import Services
 
 /// Lists and trailing stops at real nodes.
-@Suite(.endsIfItHangs) struct OrderListClusterTests {
+@Suite(.takesTurns, .endsIfItHangs) struct OrderListClusterTests {
   private func withMarket(_ nodes: Int, _ body: (TestCluster, Dot) async throws -> Void) async throws {
     try await withCluster(nodes) { cluster in
       try await cluster.startAll()

@@ -1,13 +1,14 @@
 import OrderBook
 import Primitives
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Server
 @testable import Storage
 
 /// "What became of my order?" has one answer, whichever node is asked and however.
-@Suite(.endsIfItHangs) struct OrderFateTests {
+@Suite(.takesTurns, .endsIfItHangs) struct OrderFateTests {
   @Test func aRepetitionIsAnsweredWithTheOrderThatItRepeats() async throws {
     try await withCluster(1) { cluster in
       try await cluster.start("n1")

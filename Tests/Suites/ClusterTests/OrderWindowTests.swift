@@ -1,12 +1,13 @@
 import NIOCore
 import Primitives
 import Replica
+import TestSupport
 import Testing
 
 @testable import Server
 
 /// One of 48 writers, whose smallest window is 128 commands.
-@Suite struct OrderWindowTests {
+@Suite(.takesTurns) struct OrderWindowTests {
   private var window = OrderWindow()
   private var round = RoundState()
   private var now = NIODeadline.uptimeNanoseconds(1)

@@ -1,11 +1,12 @@
 import Gossip
 import NIOCore
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Server
 
-struct PartedPeersTests {
+@Suite(.takesTurns) struct PartedPeersTests {
   @Test func fewPeersAreComparedAgainUntilOneHasParted() throws {
     let (start, parted) = (NIODeadline.now(), PartedPeers())
     let (linked, later) = ((0..<24).map { PeerIndex($0) }, start + .hours(1))

@@ -3,13 +3,14 @@ import OrderBook
 import Primitives
 import Replica
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Server
 @testable import Services
 
 /// A node is handed the evidence here. `SetBackTests` lets it find that.
-@Suite(.endsIfItHangs) struct PayoutLockTests {
+@Suite(.takesTurns, .endsIfItHangs) struct PayoutLockTests {
   private func transfer(_ kind: Transfer.Kind, id: UInt64) -> Transfer {
     Transfer(kind, Amount(units: kind == .deposit ? 9 : 1), Asset("USD")!, account: AccountID(1), id: TransferID(id))
   }

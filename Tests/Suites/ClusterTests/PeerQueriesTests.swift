@@ -1,12 +1,13 @@
 import NIOCore
 import NIOPosix
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Server
 @testable import Services
 
-@Suite(.endsIfItHangs) struct PeerQueriesTests {
+@Suite(.takesTurns, .endsIfItHangs) struct PeerQueriesTests {
   @Test func aBusyMemberIsToldFromOneThatLacksTheAnswerOrFails() async throws {
     try await withCluster(1) { cluster in
       let configuration = try await cluster.start("n1").configuration

@@ -8,7 +8,7 @@ import Testing
 @testable import Server
 
 /// Invitations and the evidence of handshakes keep their bytes and their limits.
-struct PinnedTrustFormatTests {
+@Suite(.takesTurns) struct PinnedTrustFormatTests {
   @Test func invitationsAndEvidence() throws {
     let keys = try [1, 2, 3].map { try #require(Ed25519(seed: Array(repeating: $0, count: 32))) }
     let genesis = try Genesis(members: [Genesis.Member(publicKey: keys[0].publicKey, name: "n1", token: StoreToken(4))])

@@ -1,11 +1,12 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import TradingAPI
 
 /// Orders whose account has a session already are answered from within that session's work.
-@Suite(.endsIfItHangs) struct PipelinedOrderTests {
+@Suite(.takesTurns, .endsIfItHangs) struct PipelinedOrderTests {
   private func request(_ terms: String) -> String {
     let query = "symbol=\(TestCluster.symbol)&price=5&\(terms)&recvWindow=60000&timestamp=\(nowMilliseconds())"
     let signature = HMAC().code(of: [Array(query.utf8)[...]], secret: Array("demo-7".utf8))

@@ -6,12 +6,13 @@ import Primitives
 import RialtoClient
 import Storage
 import StoreMaintenance
+import TestSupport
 import Testing
 
 @testable import Server
 
 /// Memory, alone or joined with tables that are behind, says what complete tables say.
-@Suite(.endsIfItHangs) struct PresentTests {
+@Suite(.takesTurns, .endsIfItHangs) struct PresentTests {
   private static let instrument = CommandFlow.instrument
   private static let accounts = (1...4).map { AccountID($0) }
 

@@ -2,12 +2,13 @@ import CSQLite
 import OrderBook
 import Primitives
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Storage
 
 /// What clients and peers have chosen stays text, wherever it is shown.
-@Suite(.endsIfItHangs) struct PrintedTextTests {
+@Suite(.takesTurns, .endsIfItHangs) struct PrintedTextTests {
   private static let id = "a\u{1b}[2J\u{9b}\nstatus  filled"
 
   @Test func commandsEscapeIDsAndNames() async throws {

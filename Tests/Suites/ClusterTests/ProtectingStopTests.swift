@@ -1,8 +1,9 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 /// A bracket's stop at a real node, as its owner sees it over HTTP.
-@Suite(.endsIfItHangs) struct ProtectingStopTests {
+@Suite(.takesTurns, .endsIfItHangs) struct ProtectingStopTests {
   @Test func aStopOutlivesTheFeeAndTheBand() async throws {
     try await withCluster(1) { cluster in
       try await cluster.start("n1")

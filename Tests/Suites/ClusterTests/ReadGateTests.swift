@@ -1,6 +1,7 @@
 import NIOCore
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Server
@@ -147,7 +148,7 @@ private struct GateRun {
   }
 }
 
-struct ReadGateTests {
+@Suite(.takesTurns) struct ReadGateTests {
   private let start = NIODeadline.uptimeNanoseconds(0)
 
   private func enter(_ gate: inout Gate, _ read: Int, of account: UInt64, _ needs: ReadNeeds) -> Gate.Verdict {

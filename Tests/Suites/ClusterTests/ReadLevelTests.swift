@@ -2,10 +2,11 @@ import OrderBook
 import Primitives
 import RialtoClient
 import Server
+import TestSupport
 import Testing
 
 /// What clients are told and shown says whether it is final, and they may wait until it is.
-@Suite struct ReadLevelTests {
+@Suite(.takesTurns) struct ReadLevelTests {
   /// With everybody on their own nothing becomes final, and nobody is sealed.
   private func apart(_ cluster: TestCluster) async throws { try await cluster.partition(cluster.names.map { [$0] }) }
 

@@ -2,13 +2,14 @@ import Foundation
 import FoundationNetworking
 import RialtoClient
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import Server
 @testable import Storage
 
 /// What nodes and gateways say when something is wrong, and which node a client uses.
-@Suite(.endsIfItHangs) struct ReadinessTests {
+@Suite(.takesTurns, .endsIfItHangs) struct ReadinessTests {
   /// `rialto gateway` in front of some nodes.
   private struct Front {
     let process: RialtoProcess

@@ -1,9 +1,10 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Server
 
-struct RecentEntriesTests {
+@Suite(.takesTurns) struct RecentEntriesTests {
   private func add(_ number: UInt64, second: UInt64 = 1, to recent: inout RecentEntries<UInt64>) {
     let stamp = Stamp(milliseconds: second * 1_000)
     recent.beginRun(number - 1...number, at: stamp, isWhole: recent.room > 0)

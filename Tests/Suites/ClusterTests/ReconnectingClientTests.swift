@@ -1,10 +1,11 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Server
 
 /// A client that reconnects, at real nodes.
-@Suite(.endsIfItHangs) struct ReconnectingClientTests {
+@Suite(.takesTurns, .endsIfItHangs) struct ReconnectingClientTests {
   private func withMarket(_ body: (TestCluster, RialtoClient, Dot) async throws -> Void) async throws {
     try await withCluster(3) { cluster in
       try await cluster.startAll()

@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// `rialto demo --market` on real nodes.
-@Suite(.endsIfItHangs) struct RecordedDemoTests {
+@Suite(.takesTurns, .endsIfItHangs) struct RecordedDemoTests {
   /// At speed 3,600 a candle lasts a second. Every other one is twice as high, far beyond the plain demo's band.
   private static func candle(_ number: Int) -> [Double] {
     [100, 110, 90, 105].map { $0 * Double(1 + number % 2) } + [Double(number + 1)]

@@ -6,6 +6,7 @@ import OrderBook
 import Primitives
 import RialtoClient
 import Storage
+import TestSupport
 import Testing
 import Wire
 
@@ -15,7 +16,7 @@ import Wire
 /// Every later version opens what a released one has written, and answers from it as that one did.
 ///
 /// `Tests/Fixtures/Released` has a node's directory and the answers of each such version.
-@Suite(.endsIfItHangs) struct ReleasedDirectoryTests {
+@Suite(.takesTurns, .endsIfItHangs) struct ReleasedDirectoryTests {
   private static let releases = Repository.fixture("Released").path
 
   /// - Parameter isKilled: first, starts on it are killed at ever later moments, until one has listened.

@@ -5,12 +5,13 @@ import Primitives
 import RialtoClient
 import Server
 import StoredReplica
+import TestSupport
 import Testing
 
 @testable import Storage
 
 /// Orders to which an amend has given a new client order id, in memory, in tables and on real nodes.
-@Suite(.endsIfItHangs) struct RenamedOrderTests {
+@Suite(.takesTurns, .endsIfItHangs) struct RenamedOrderTests {
   @Test(arguments: [301, 302] as [UInt64]) func theTradesHashDoesNotDependOnWhenItIsTaken(seed: UInt64) throws {
     let (tables, present) = (try HistoryTables(), PresentState())
     try tables.store.log.raiseMark(to: .shares)

@@ -5,13 +5,14 @@ import Primitives
 import Resources
 import RialtoClient
 import Synchronization
+import TestSupport
 import Testing
 import TradingAPI
 
 @testable import Server
 
 /// The limits of CPU and memory that a cgroup sets.
-@Suite(.endsIfItHangs) struct ResourceLimitTests {
+@Suite(.takesTurns, .endsIfItHangs) struct ResourceLimitTests {
   private static func use(_ percent: Int, own: Int = 50, after last: MemoryUse.Pressure = .low) -> MemoryUse {
     MemoryUse(limitBytes: 100 << 20, usedBytes: percent << 20, residentBytes: own << 20, after: last)
   }

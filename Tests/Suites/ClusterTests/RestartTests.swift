@@ -4,11 +4,12 @@ import Primitives
 import RialtoClient
 import Server
 import Synchronization
+import TestSupport
 import Testing
 import Wire
 
 /// A node that stops, however it does, comes back with everything it said.
-@Suite(.endsIfItHangs) struct RestartTests {
+@Suite(.takesTurns, .endsIfItHangs) struct RestartTests {
   @Test func aNodeComesBackAsItWas() async throws {
     try await withCluster(1) { cluster in
       try await cluster.startAll()

@@ -1,12 +1,13 @@
 import Backups
 import Foundation
 import Server
+import TestSupport
 import Testing
 
 @testable import Storage
 
 /// `rialto restore`, and the cluster that it founds, as an operator meets them.
-@Suite(.endsIfItHangs) struct RestoreTests {
+@Suite(.takesTurns, .endsIfItHangs) struct RestoreTests {
   private let folder: TemporaryDirectory
 
   init() throws { folder = try TemporaryDirectory() }

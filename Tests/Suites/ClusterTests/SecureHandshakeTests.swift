@@ -1,6 +1,7 @@
 import Primitives
 import RialtoClient
 import Synchronization
+import TestSupport
 import Testing
 import Wire
 
@@ -8,7 +9,7 @@ import Wire
 @testable import Server
 
 /// A proof is good for one key and one TLS session.
-@Suite(.endsIfItHangs) struct SecureHandshakeTests {
+@Suite(.takesTurns, .endsIfItHangs) struct SecureHandshakeTests {
   private static let key = AccountKey.test("bot", account: 9, [.read, .trade])
 
   /// Shows one key, and signs with another one.

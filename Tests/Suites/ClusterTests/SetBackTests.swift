@@ -1,8 +1,9 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// Disks return from older copies, and the cluster continues without entries that were final.
-@Suite(.endsIfItHangs) struct SetBackTests {
+@Suite(.takesTurns, .endsIfItHangs) struct SetBackTests {
   /// Three members and an account with 100 USD.
   private final class Venue {
     private let folder: TemporaryDirectory

@@ -1,4 +1,5 @@
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Backups
@@ -7,7 +8,7 @@ import Testing
 @testable import Services
 
 /// The merge of the keys that members share, and their file.
-@Suite struct SharedKeyMergeTests {
+@Suite(.takesTurns) struct SharedKeyMergeTests {
   private static func record(_ random: inout SeededGenerator, subjects: UInt64) -> KeyRecord {
     let (subject, version) = (random.next() % subjects, random.next() % 4)
     switch random.next() % 8 {

@@ -2,6 +2,7 @@ import Foundation
 import FoundationNetworking
 import Primitives
 import RialtoClient
+import TestSupport
 import Testing
 import Wire
 
@@ -10,7 +11,7 @@ import Wire
 @testable import Services
 
 /// Account keys that are changed at one member, and reach the other members and the gateways.
-@Suite(.endsIfItHangs) struct SharedKeyTests {
+@Suite(.takesTurns, .endsIfItHangs) struct SharedKeyTests {
   private static let add = KeyRequest.add(label: "bot", AccountID(1), [.read, .trade], comment: "", [])
 
   /// Asks again while the members are still finding each other.

@@ -2,12 +2,13 @@ import NIOCore
 import NIOPosix
 import Replica
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Server
 
 /// The account that fills a queue is the one that feels it. `Scripts/hostile` shows the same on real nodes.
-@Suite(.endsIfItHangs) struct SharedQueueTests {
+@Suite(.takesTurns, .endsIfItHangs) struct SharedQueueTests {
   private let hostile = AccountID(66)
   private let honest = AccountID(7)
 

@@ -2,11 +2,12 @@ import Foundation
 import OrderBook
 import Primitives
 import RialtoClient
+import TestSupport
 import Testing
 import Wire
 
 /// A client that asks and does not read costs the node a bounded amount of memory, and nobody else anything.
-@Suite(.endsIfItHangs) struct SlowClientTests {
+@Suite(.runsAlone, .endsIfItHangs) struct SlowClientTests {
   static let levels = 2_000
 
   /// A node in a process of its own, so that its memory can be seen, with a deep book.

@@ -10,7 +10,7 @@ import Testing
 @testable import StoreMaintenance
 
 /// A node's journal syncs slowly, or not at all.
-@Suite(.endsIfItHangs) struct SlowDiskTests {
+@Suite(.takesTurns, .endsIfItHangs) struct SlowDiskTests {
   @Test func aStalledNodeAnswersReadsButAcceptsNothing() async throws {
     try await withCluster(1) { cluster in
       let server = try await cluster.start("n1")

@@ -7,11 +7,12 @@ import RialtoClient
 import Server
 import Storage
 import StoreMaintenance
+import TestSupport
 import Testing
 
 /// Snapshots of real nodes: a restart reads only what came after one, and who comes too late for the log starts from
 /// one.
-@Suite(.endsIfItHangs) struct SnapshotTests {
+@Suite(.takesTurns, .endsIfItHangs) struct SnapshotTests {
   /// Trades until every node has dropped some of its log.
   private func tradeUntilCompacted(_ cluster: TestCluster, _ instrument: Dot, _ names: [String]) async throws {
     var clients: [RialtoClient] = []

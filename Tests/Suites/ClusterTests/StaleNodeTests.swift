@@ -8,7 +8,7 @@ import Testing
 @testable import TradingAPI
 
 /// What the clients of a node that is cut off are told.
-@Suite(.endsIfItHangs) struct StaleNodeTests {
+@Suite(.takesTurns, .endsIfItHangs) struct StaleNodeTests {
   private final class Follower: SocketFollower {
     let unsentBytes = 0
     let cause = Mutex<String?>(nil)

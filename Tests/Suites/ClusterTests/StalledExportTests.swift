@@ -10,7 +10,7 @@ import Testing
 @testable import Storage
 
 /// `rialto export` at a node that cannot give all rows.
-@Suite(.endsIfItHangs) struct StalledExportTests {
+@Suite(.takesTurns, .endsIfItHangs) struct StalledExportTests {
   @Test func itSaysThatItWaitsForTablesAndLeavesAFullDisk() async throws {
     try await withCluster(3) { cluster in
       try await cluster.startAll()

@@ -5,10 +5,11 @@ import Primitives
 import Reports
 import RialtoClient
 import Server
+import TestSupport
 import Testing
 
 /// Statements, and lists of deposits, from real nodes.
-@Suite(.endsIfItHangs) struct StatementTests {
+@Suite(.takesTurns, .endsIfItHangs) struct StatementTests {
   private static let route = "/rialto/v1/statement"
 
   /// Each account sends its commands through another node.

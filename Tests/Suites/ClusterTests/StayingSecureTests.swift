@@ -2,6 +2,7 @@ import Foundation
 import RialtoClient
 import Storage
 import StoreMaintenance
+import TestSupport
 import Testing
 import Wire
 
@@ -9,7 +10,7 @@ import Wire
 @testable import Server
 
 /// Being secure belongs to the cluster, not to a file on one disk.
-@Suite(.endsIfItHangs) struct StayingSecureTests {
+@Suite(.takesTurns, .endsIfItHangs) struct StayingSecureTests {
   /// As a node that is not secure and dials over TLS, as it does between hosts.
   private func knockOpen(_ cluster: TestCluster, as name: String, at target: String) async throws -> Refusal? {
     try await cluster.knock(cluster.memberHandshake(name), at: target, gate: ShownEvidence(bytes: [0]))

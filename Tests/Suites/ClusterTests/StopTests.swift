@@ -1,11 +1,12 @@
 import Foundation
 import Primitives
 import RialtoClient
+import TestSupport
 import Testing
 import Wire
 
 /// Signals, and what a service manager is told.
-@Suite(.endsIfItHangs) struct StopTests {
+@Suite(.takesTurns, .endsIfItHangs) struct StopTests {
   @Test(arguments: [SIGTERM, SIGINT, SIGHUP])
   func aStopKeepsTheMembership(_ signal: Int32) async throws {
     try await withCluster(2) { cluster in

@@ -3,10 +3,11 @@ import OrderBook
 import Primitives
 import RialtoClient
 import Server
+import TestSupport
 import Testing
 
 /// A node that is stopped stays a member; it leaves when it is told to.
-@Suite struct StoppingTests {
+@Suite(.takesTurns) struct StoppingTests {
   static let pairs = [["n1", "n2"], ["n1", "n3"], ["n2", "n3"]]
 
   /// The last one to stop is not needed.

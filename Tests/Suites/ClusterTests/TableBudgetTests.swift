@@ -1,10 +1,11 @@
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import Server
 
 /// How much time the tables get.
-@Suite struct TableBudgetTests {
+@Suite(.takesTurns) struct TableBudgetTests {
   /// On two processors, with tables that could use all of one, in runs of 200 ms.
   /// - Parameters:
   ///   - used: thousandths of a processor that others use.
@@ -54,7 +55,7 @@ import Testing
 }
 
 /// When the audit tables may have processor time, of which there is a limited amount.
-@Suite struct ProcessorTimesTests {
+@Suite(.takesTurns) struct ProcessorTimesTests {
   private func times(_ line: String) -> ProcessorTimes? { ProcessorTimes(Array(line.utf8)) }
 
   @Test func littleIsLeft() throws {

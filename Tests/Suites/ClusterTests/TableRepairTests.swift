@@ -3,6 +3,7 @@ import Foundation
 import Inspect
 import RialtoClient
 import StoredReplica
+import TestSupport
 import Testing
 
 @testable import Replica
@@ -10,7 +11,7 @@ import Testing
 @testable import StoreMaintenance
 
 /// A real node whose damaged book has written false rows.
-@Suite(.endsIfItHangs) struct TableRepairTests {
+@Suite(.takesTurns, .endsIfItHangs) struct TableRepairTests {
   enum Kill { case never, beforeFinding, afterFinding, afterRewind }
 
   @Test(arguments: [

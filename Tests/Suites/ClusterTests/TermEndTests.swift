@@ -2,13 +2,14 @@ import Foundation
 import OrderBook
 import Primitives
 import RialtoClient
+import TestSupport
 import Testing
 import Wire
 
 @testable import Server
 
 /// As whom a process comes back. Of two members neither can drop the other meanwhile.
-@Suite(.endsIfItHangs) struct TermEndTests {
+@Suite(.takesTurns, .endsIfItHangs) struct TermEndTests {
   /// Starts the first member again, and waits until it takes orders.
   private func launch(_ cluster: TestCluster) async throws -> (RialtoProcess, RialtoClient) {
     let process = try cluster.launch("n1", peers: [cluster.address("n2")])

@@ -1,11 +1,12 @@
 import Foundation
 import Membership
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Server
 
-@Suite("Files of a node, as editors save them")
+@Suite("Files of a node, as editors save them", .takesTurns)
 struct TextFileTests {
   private let directory: TemporaryDirectory
   private var folder: String { directory.path }

@@ -1,11 +1,12 @@
 import Logging
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import RialtoClient
 @testable import Server
 
-@Suite struct TurnMeterTests {
+@Suite(.takesTurns) struct TurnMeterTests {
   /// A meter with clocks that the test moves, after a start of nine seconds.
   private final class Loop {
     var now = NIODeadline.uptimeNanoseconds(0)

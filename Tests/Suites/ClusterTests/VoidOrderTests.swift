@@ -1,10 +1,11 @@
 import OrderBook
 import Primitives
 import RialtoClient
+import TestSupport
 import Testing
 
 /// What a node accepted while it was cut off, after it is linked again but stays no writer.
-@Suite(.endsIfItHangs) struct VoidOrderTests {
+@Suite(.takesTurns, .endsIfItHangs) struct VoidOrderTests {
   /// Runs three nodes, of which the third is cut off, and stays no writer once the partition heals.
   private func withThirdCutOff(
     _ body: (TestCluster, _ instrument: Dot, _ before: Dot) async throws -> Void

@@ -1,12 +1,13 @@
 import OrderBook
 import Primitives
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Server
 
 /// The book has deposit 1 and withdrawal 2 of account 7, with these stamps.
-struct WithheldTransferTests {
+@Suite(.takesTurns) struct WithheldTransferTests {
   private let account = AccountID(7)
 
   private func fill(_ book: inout MatchingEngine) {

@@ -4,13 +4,14 @@ import Membership
 import OrderBook
 import Primitives
 import RialtoClient
+import TestSupport
 import Testing
 import Wire
 
 @testable import Server
 
 /// A member that is no writer, as its clients and its operator see it.
-@Suite(.endsIfItHangs) struct WriterTests {
+@Suite(.takesTurns, .endsIfItHangs) struct WriterTests {
   /// Runs three nodes, of which the third has been dropped and is linked again.
   private func withDroppedThird(
     probationMicroseconds: UInt64, _ body: (TestCluster, _ instrument: Dot) async throws -> Void

@@ -1,12 +1,13 @@
 import Foundation
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import CommandSupport
 @testable import Commands
 
 /// The file of those who may sign requests, as people save it.
-final class AccountKeyFileTests {
+@Suite(.takesTurns) final class AccountKeyFileTests {
   private let path = NSTemporaryDirectory() + "rialto keys \(UUID().uuidString)"
 
   deinit { try? FileManager.default.removeItem(atPath: path) }

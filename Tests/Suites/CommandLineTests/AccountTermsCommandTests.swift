@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-@Suite("rialto account set and show", .endsIfItHangs)
+@Suite("rialto account set and show", .takesTurns, .endsIfItHangs)
 struct AccountTermsCommandTests {
   @Test func anAccountMeetsItsCapsAndAnotherDoesNot() async throws {
     try await BackgroundCluster.with(nodes: 1) { cluster in

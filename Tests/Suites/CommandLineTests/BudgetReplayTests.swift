@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// Flows that reach the budgets of rules 5.
-@Suite struct BudgetReplayTests {
+@Suite(.takesTurns) struct BudgetReplayTests {
   private func replay(_ rows: [String], _ options: String...) async throws -> CommandOutcome {
     let scratch = try TemporaryDirectory()
     defer { withExtendedLifetime(scratch) {} }

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// `Scripts/build` in a checkout whose compiler only copies programs.
-@Suite struct BuildScriptTests {
+@Suite(.takesTurns) struct BuildScriptTests {
   @Test func theLaboratoryIsBuiltAtItsFirstUseAndAfterAChange() async throws {
     let steps = """
       build quick; rialto bench first

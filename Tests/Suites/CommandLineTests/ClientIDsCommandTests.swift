@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-@Suite("rialto client-ids", .endsIfItHangs)
+@Suite("rialto client-ids", .takesTurns, .endsIfItHangs)
 struct ClientIDsCommandTests {
   @Test func showsAndSetsTheLimit() async throws {
     try await BackgroundCluster.with(nodes: 1) { cluster in

@@ -7,7 +7,7 @@ import Testing
 @testable import CommandSupport
 
 /// How a cluster's directory comes and goes, and whom it takes for its nodes.
-struct ClusterDirectoryFilesTests {
+@Suite(.takesTurns) struct ClusterDirectoryFilesTests {
   private let folder: TemporaryDirectory
   private var root: String { folder.path }
   private let directory: ClusterDirectory

@@ -6,7 +6,7 @@ import Testing
 @testable import CommandSupport
 
 /// What a cluster's directory remembers of its nodes.
-struct ClusterDirectoryTests {
+@Suite(.takesTurns) struct ClusterDirectoryTests {
   private func withDirectory(_ nodes: Int, _ body: (ClusterDirectory) throws -> Void) throws {
     let folder = try TemporaryDirectory()
     let directory = ClusterDirectory(path: folder.path)

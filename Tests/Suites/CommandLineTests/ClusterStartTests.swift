@@ -5,7 +5,7 @@ import Testing
 @testable import ClusterCommands
 @testable import CommandSupport
 
-@Suite(.endsIfItHangs) struct ClusterStartTests {
+@Suite(.takesTurns, .endsIfItHangs) struct ClusterStartTests {
   @Test func onceThreeNodesListenTheOthersStartTogether() async throws {
     final class Starts: Sendable { let names = Mutex<[String]>([]) }
     let (begun, first) = (Starts(), ClusterDirectory.names(4))

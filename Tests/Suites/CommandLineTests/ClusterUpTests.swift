@@ -7,7 +7,7 @@ import Testing
 @testable import Commands
 
 /// `rialto cluster up` and its kin, whatever comes between.
-@Suite(.endsIfItHangs) struct ClusterUpTests {
+@Suite(.takesTurns, .endsIfItHangs) struct ClusterUpTests {
   /// Nodes that run, by whatever command they were started.
   private func used(_ directory: ClusterDirectory) -> [String] {
     directory.nodesOnDisk().filter { directory.node($0).isInUse }.sorted()

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-@Suite("An operator's controls on the command line", .endsIfItHangs)
+@Suite("An operator's controls on the command line", .takesTurns, .endsIfItHangs)
 struct ControlsCommandTests {
   private static let flow = """
     op,id,side,price,qty,account,asset,amount,base,quote,maker_fee,taker_fee,frozen,price_step,price_band

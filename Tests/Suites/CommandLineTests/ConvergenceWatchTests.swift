@@ -1,10 +1,11 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import ClusterCommands
 @testable import CommandSupport
 
-@Suite struct ConvergenceWatchTests {
+@Suite(.takesTurns) struct ConvergenceWatchTests {
   /// The second since which the books count as equal. The last order is applied at 0, and a look follows each second.
   private func equalSince(_ looks: [(book: String, orders: UInt64)]...) -> Duration? {
     let start = ContinuousClock.now

@@ -1,11 +1,12 @@
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import CommandSupport
 @testable import TraderCommands
 
-@Suite("Decimals")
+@Suite("Decimals", .takesTurns)
 struct DecimalsTests {
   private func increment(_ mantissa: UInt64, _ scale: UInt8) throws -> Increment {
     try #require(Increment(mantissa: mantissa, scale: scale))

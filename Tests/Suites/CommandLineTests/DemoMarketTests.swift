@@ -9,7 +9,7 @@ import Testing
 @testable import TradingAPI
 
 /// `rialto demo --market`, without nodes: instruments, times, the past and the results.
-struct DemoMarketTests {
+@Suite(.takesTurns) struct DemoMarketTests {
   private static let minute: Int64 = 60_000
   private static let hour = 60 * minute
   private static let day = 24 * hour

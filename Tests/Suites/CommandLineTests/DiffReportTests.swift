@@ -2,6 +2,7 @@ import EventLog
 import OrderBook
 import Primitives
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import CommandSupport
@@ -9,7 +10,7 @@ import Testing
 @testable import OperatorCommands
 
 /// What `diff` advises and judges, of what the search and the nodes say.
-struct DiffReportTests {
+@Suite(.takesTurns) struct DiffReportTests {
   private static func divergence(isRunning: Bool = true) -> Divergence {
     let overview = Overview(
       name: "n1", node: NodeID(.zero), cluster: .zero, isRunning: isRunning, view: 0, members: 3, finalStamp: .zero,

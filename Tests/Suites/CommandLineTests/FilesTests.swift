@@ -4,7 +4,7 @@ import Testing
 
 @testable import CommandSupport
 
-@Suite("Files")
+@Suite("Files", .takesTurns)
 struct FilesTests {
   private let directory: TemporaryDirectory
   private var folder: String { directory.path }

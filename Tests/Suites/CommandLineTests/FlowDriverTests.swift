@@ -10,7 +10,7 @@ import Testing
 @testable import Workloads
 
 /// A flow against nodes that do not take everything.
-@Suite("Flow driver", .endsIfItHangs)
+@Suite("Flow driver", .takesTurns, .endsIfItHangs)
 struct FlowDriverTests {
   private static let full = RequestRefusal(.storage, "this node's disk is full; free space")
   private static let operations = ContiguousArray(RandomFlow(seed: 3).prefix(400))

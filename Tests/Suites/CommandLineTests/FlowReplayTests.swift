@@ -1,13 +1,14 @@
 import Flow
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import CommandSupport
 @testable import Workloads
 
 /// What a book makes of operations that it does not know itself.
-@Suite("Replay: partial cancels and ids that are used again")
+@Suite("Replay: partial cancels and ids that are used again", .takesTurns)
 struct FlowReplayTests {
   private struct Result {
     var trades = ""

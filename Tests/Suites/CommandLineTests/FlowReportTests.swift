@@ -1,12 +1,13 @@
 import Flow
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import CommandSupport
 @testable import Workloads
 
-@Suite("Flow report")
+@Suite("Flow report", .takesTurns)
 struct FlowReportTests {
   @Test func percentilesAreWithinThreePercent() {
     var histogram = LatencyHistogram()

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// The commands that handle money, against nodes of their own.
-@Suite("Funds commands", .endsIfItHangs)
+@Suite("Funds commands", .takesTurns, .endsIfItHangs)
 struct FundsCommandTests {
   private static func balances(_ account: Int, _ cluster: BackgroundCluster) async throws -> [String] {
     let shown = try await cluster.command("funds show --account \(account) --json").json()

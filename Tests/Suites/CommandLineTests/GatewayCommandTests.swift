@@ -6,7 +6,7 @@ import Testing
 @testable import CommandSupport
 
 /// HTTP in front of nodes: `rialto gateway`, and the addresses that nodes of a local cluster have.
-@Suite(.endsIfItHangs) struct GatewayCommandTests {
+@Suite(.takesTurns, .endsIfItHangs) struct GatewayCommandTests {
   private func get(_ path: String, at host: String) async throws -> (status: Int, text: String) {
     let url = try #require(URL(string: "http://\(host)\(path)"))
     let (data, response) = try await URLSession.shared.data(from: url)

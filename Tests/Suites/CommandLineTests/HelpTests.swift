@@ -6,7 +6,7 @@ import Testing
 @testable import Commands
 
 /// What `--help` and `help` print, in a terminal of any width.
-@Suite struct HelpTests {
+@Suite(.takesTurns) struct HelpTests {
   @Test func everyHelpFitsEightyColumns() {
     let helps = HelpText.all(of: Rialto.self, wrapping: wrappingUsage)
     #expect(helps.count > 30)

@@ -1,11 +1,12 @@
 import Inspect
 import Primitives
+import TestSupport
 import Testing
 
 @testable import CommandSupport
 
 /// Times and places in a history, as they are shown and given.
-@Suite("History text")
+@Suite("History text", .takesTurns)
 struct HistoryTextTests {
   /// A user who pastes a displayed time finds the item that it was shown for.
   @Test func timesAreThoseOfTheirStamps() {

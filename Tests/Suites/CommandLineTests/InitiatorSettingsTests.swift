@@ -5,7 +5,7 @@ import Testing
 @testable import CommandSupport
 
 /// The FIX ports of a local cluster, and the QuickFIX settings that list them.
-@Suite(.endsIfItHangs) struct InitiatorSettingsTests {
+@Suite(.takesTurns, .endsIfItHangs) struct InitiatorSettingsTests {
   private func ports(_ run: CommandOutcome) throws -> [String] {
     try #require(try run.json()["nodes"] as? [[String: Any]]).compactMap { $0["fix"] as? String }
   }

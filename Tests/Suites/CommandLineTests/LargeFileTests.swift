@@ -7,7 +7,7 @@ import Testing
 @testable import TraderCommands
 @testable import Workloads
 
-@Suite("Files that do not fit into memory")
+@Suite("Files that do not fit into memory", .takesTurns)
 struct LargeFileTests {
   @Test(arguments: [
     ("truncate -s 3G f; \"$0\" replay f", "f has 3.2 GB and does not fit into memory: ulimit -v leaves "),

@@ -2,7 +2,7 @@ import TestSupport
 import Testing
 
 /// A result that could not be written is no result.
-@Suite("Lost results", .endsIfItHangs)
+@Suite("Lost results", .takesTurns, .endsIfItHangs)
 struct LostResultTests {
   private static let message = "error: cannot write stdout: No space left on device\n"
 

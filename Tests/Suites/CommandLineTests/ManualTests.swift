@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// The commands on all pages. `LaboratoryProgramTests` checks those of the laboratory, and `TidyTests` the links.
-@Suite struct ManualTests {
+@Suite(.takesTurns) struct ManualTests {
   @Test func everyCommandParsesAndEveryScriptExists() throws {
     let pages = try ManualPage.all()
     let commands = pages.flatMap(\.commands)

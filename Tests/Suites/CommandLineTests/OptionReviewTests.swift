@@ -7,7 +7,7 @@ import Testing
 @testable import Commands
 
 /// No option, variable or default passes in silence.
-@Suite(.endsIfItHangs) struct OptionReviewTests {
+@Suite(.takesTurns, .endsIfItHangs) struct OptionReviewTests {
   private func words(_ line: String) -> [String] { line.split(separator: " ").map(String.init) }
 
   private func warnings(_ line: String) throws -> [String] {

@@ -7,7 +7,7 @@ import Testing
 @testable import Commands
 
 /// Options from the environment.
-@Suite(.endsIfItHangs) struct OptionVariablesTests {
+@Suite(.takesTurns, .endsIfItHangs) struct OptionVariablesTests {
   /// The command line after the variables have been added.
   private func line(_ text: String, _ environment: [String: String]) throws -> String {
     let words = text.split(separator: " ").map(String.init)

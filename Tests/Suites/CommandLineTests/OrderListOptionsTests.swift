@@ -1,13 +1,14 @@
 import ArgumentParser
 import Inspect
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import CommandSupport
 @testable import TraderCommands
 
 /// The orders that the options for take-profits, trailing stops and lists make, and the options that are refused.
-@Suite("Order list options")
+@Suite("Order list options", .takesTurns)
 struct OrderListOptionsTests {
   private let record: InstrumentRecord
   private let account = AccountID(7)

@@ -2,13 +2,14 @@ import Inspect
 import OrderBook
 import Primitives
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import CommandSupport
 @testable import TraderCommands
 
 /// What the options of `rialto order place` make, and what they refuse.
-@Suite("Order place")
+@Suite("Order place", .takesTurns)
 struct OrderPlaceTests {
   private static let now: UInt64 = 1_795_230_000_000
   private let record = InstrumentRecord(

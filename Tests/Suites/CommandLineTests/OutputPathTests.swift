@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-@Suite("Outputs never overwrite inputs or the files of a node")
+@Suite("Outputs never overwrite inputs or the files of a node", .takesTurns)
 struct OutputPathTests {
   private static let setUp = """
     cd "$1" && printf 'op,id,side,price,qty\\nL,1,B,5,1\\n' > f.csv && ln -s f.csv soft.csv && ln f.csv hard.csv &&

@@ -1,11 +1,12 @@
 import Formats
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import CommandSupport
 @testable import Workloads
 
-@Suite("Output")
+@Suite("Output", .takesTurns)
 struct OutputTests {
   @Test func jsonKeepsTheOrderOfItsKeys() {
     var inner = JSONLine()

@@ -6,7 +6,7 @@ import Testing
 @testable import CommandSupport
 
 /// Zip and gzip files, as other programs write them.
-struct PackedFileTests {
+@Suite(.takesTurns) struct PackedFileTests {
   private static let content = Array(String(repeating: "0123456789", count: 300_000).utf8)
 
   /// - Parameter script: Python that writes the file `f`, and has `text`.

@@ -1,12 +1,13 @@
 import Primitives
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import ClusterCommands
 @testable import CommandSupport
 
 /// How command lines name partitions and stamps.
-struct PartitionTests {
+@Suite(.takesTurns) struct PartitionTests {
   @Test func groupsDoNotHearEachOther() throws {
     let groups = try PartitionPlan.groups("n1,n2/n3/n4", isOneWay: false)
     #expect(groups == [["n1", "n2"], ["n3"], ["n4"]])

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-@Suite("Protective orders on the command line", .endsIfItHangs)
+@Suite("Protective orders on the command line", .takesTurns, .endsIfItHangs)
 struct ProtectionCommandTests {
   /// A funded market in which account 7 protects positions, and account 8 moves the price.
   private struct Market {

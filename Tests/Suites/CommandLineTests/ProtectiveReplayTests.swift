@@ -1,11 +1,12 @@
 import Flow
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Workloads
 
-@Suite("Replay: take-profits, trailing stops and lists")
+@Suite("Replay: take-profits, trailing stops and lists", .takesTurns)
 struct ProtectiveReplayTests {
   private struct Result {
     var trades: [String] = []

@@ -1,8 +1,9 @@
+import TestSupport
 import Testing
 
 @testable import Workloads
 
-struct QueueLimitTests {
+@Suite(.takesTurns) struct QueueLimitTests {
   @Test(arguments: [(3, 100, 1_000), (25, 100, 120), (25, 10_000, 280), (25, 1_000_000, 1_000)])
   func theQueuesFollowTheRate(nodes: Int, rate: Int, expected: Int) {
     var limit = QueueLimit(nodes: nodes)

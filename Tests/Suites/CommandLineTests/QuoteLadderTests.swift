@@ -1,11 +1,12 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import CommandSupport
 @testable import Commands
 
 /// The demo's market makers.
-@Suite struct QuoteLadderTests {
+@Suite(.takesTurns) struct QuoteLadderTests {
   @Test(arguments: 0..<DemoMarket.defaults.count, Side.allCases)
   func aLadderFollowsThePriceWithoutGrowing(market: Int, side: Side) {
     let market = DemoMarket.defaults[market]

@@ -1,13 +1,14 @@
 import Flow
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import CommandSupport
 @testable import Workloads
 
 /// Small files of each order type, whose events were worked out by hand.
-@Suite("Replay")
+@Suite("Replay", .takesTurns)
 struct ReplayTests {
   private struct Result {
     var trades = ""

@@ -6,7 +6,7 @@ import Testing
 @testable import StoreMaintenance
 
 /// Where files go that nobody needs later.
-struct ScratchPlaceTests {
+@Suite(.takesTurns) struct ScratchPlaceTests {
   @Test func whatIsInMemoryIsKnown() throws {
     let mounts = try String(contentsOfFile: "/proc/self/mounts", encoding: .utf8).split(separator: "\n")
       .map { $0.split(separator: " ") }

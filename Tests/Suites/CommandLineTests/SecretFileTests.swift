@@ -6,7 +6,7 @@ import Testing
 @testable import Server
 
 /// Keys and tokens are for their owner's eyes.
-struct SecretFileTests {
+@Suite(.takesTurns) struct SecretFileTests {
   private let folder: TemporaryDirectory
   private var root: String { folder.path }
 

@@ -10,7 +10,7 @@ import Testing
 @testable import Server
 
 /// A node under a service manager: what it remembers, its probes, and its exit codes.
-@Suite(.endsIfItHangs) struct ServiceTests {
+@Suite(.takesTurns, .endsIfItHangs) struct ServiceTests {
   private struct Said: Decodable {
     var address: String
     var metrics: String?

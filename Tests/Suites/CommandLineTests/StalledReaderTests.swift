@@ -6,7 +6,7 @@ import Testing
 @testable import CommandSupport
 
 /// Nothing reads what a node or a gateway writes.
-@Suite(.endsIfItHangs) struct StalledReaderTests {
+@Suite(.takesTurns, .endsIfItHangs) struct StalledReaderTests {
   @Test func linesAreWrittenInOrderOrCounted() async throws {
     let pipe = Pipe()
     let queue = LineQueue(pipe.fileHandleForWriting.fileDescriptor)

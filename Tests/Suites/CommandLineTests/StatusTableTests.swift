@@ -1,5 +1,6 @@
 import Foundation
 import RialtoClient
+import TestSupport
 import Testing
 import Wire
 
@@ -7,7 +8,7 @@ import Wire
 @testable import OperatorCommands
 
 /// Tables of nodes.
-struct StatusTableTests {
+@Suite(.takesTurns) struct StatusTableTests {
   private func status(_ name: String, _ count: UInt64, health: String) -> NodeStatus {
     var status = NodeStatus(
       name: name, nodeID: "", clusterID: "", origin: 12, view: 118, entries: count, orders: count, fills: count,

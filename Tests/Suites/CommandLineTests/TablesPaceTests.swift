@@ -1,9 +1,10 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Workloads
 
-@Suite("A flow paced by the tables")
+@Suite("A flow paced by the tables", .takesTurns)
 struct TablesPaceTests {
   /// Node 0 writes its tables in runs of a tenth of a second. A test scripts the answers of node 1.
   private struct Model {

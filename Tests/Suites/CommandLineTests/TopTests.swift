@@ -11,7 +11,7 @@ import Testing
 @testable import TradingAPI
 
 /// `rialto top`.
-@Suite(.endsIfItHangs) struct TopTests {
+@Suite(.takesTurns, .endsIfItHangs) struct TopTests {
   private func screen(names: [String]) throws -> TopScreen {
     let nodes = names.map { name in
       let status = NodeStatus(

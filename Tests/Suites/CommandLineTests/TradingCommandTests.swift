@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// What the trading commands tell, against nodes of their own.
-@Suite("Trading commands", .endsIfItHangs)
+@Suite("Trading commands", .takesTurns, .endsIfItHangs)
 struct TradingCommandTests {
   private static func run(_ line: String, _ address: String) async throws -> CommandOutcome {
     try await rialto(line.split(separator: " ").map(String.init) + ["--to", address])

@@ -6,7 +6,7 @@ import Testing
 @testable import CommandSupport
 @testable import Commands
 
-@Suite struct WriterOptionsTests {
+@Suite(.takesTurns) struct WriterOptionsTests {
   @Test func optionsReachTheNodesOfACluster() throws {
     let options = try WriterOptions.parse(["--drop-after", "120ms", "--remove-after", "1000d", "--members-min", "2"])
     let settings = try WriterOptions.parse(options.given.flatMap { [$0.key, $0.value] }).configuration

@@ -1,11 +1,12 @@
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import EventLog
 
 /// Batches that name the admin who has sent their commands.
-@Suite struct AuthorTests {
+@Suite(.takesTurns) struct AuthorTests {
   private let alice = Author(KeyName(label: "al", fingerprint: "0123abcd"), via: KeyName(label: "g"))
 
   private func builder(_ author: Author?, _ payloads: [Payload]) -> BatchBuilder {

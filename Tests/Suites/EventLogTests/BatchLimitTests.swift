@@ -1,9 +1,10 @@
 import EventLog
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
-struct BatchLimitTests {
+@Suite(.takesTurns) struct BatchLimitTests {
   private let everything = Payload.command(.cancelAll(CancelAll(account: AccountID(0))))
 
   /// Orders until the batch is full or its second over.

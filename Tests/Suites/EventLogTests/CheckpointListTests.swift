@@ -1,9 +1,10 @@
 import EventLog
 import Primitives
+import TestSupport
 import Testing
 
 /// What is kept of the checkpoints, and that it depends on nothing but which there are.
-struct CheckpointListTests {
+@Suite(.takesTurns) struct CheckpointListTests {
   private let sha = SHA256()
 
   private func checkpoint(_ number: UInt64) -> Checkpoint {

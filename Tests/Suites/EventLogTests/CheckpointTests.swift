@@ -1,10 +1,11 @@
 import EventLog
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 /// The hashes of a checkpoint, built a second time by hand; and where its boundaries lie.
-struct CheckpointTests {
+@Suite(.takesTurns) struct CheckpointTests {
   private let sha = SHA256()
 
   private func hash(_ text: String) -> Hash256 { SHA256().hash(Array(text.utf8)) }

@@ -1,10 +1,11 @@
 import EventLog
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 /// Two signed batches of one author for one place, and what looks like it and is not.
-@Suite struct EquivocationTests {
+@Suite(.takesTurns) struct EquivocationTests {
   private let sha = SHA256()
   private let cluster = SHA256().hash(Array("cluster".utf8))
   private let key = Ed25519(seed: [UInt8](repeating: 7, count: 32))!

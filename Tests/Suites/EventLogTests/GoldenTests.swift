@@ -10,7 +10,7 @@ import Testing
 ///     RIALTO_REGENERATE=1 swift test --filter GoldenTests
 ///
 /// `decode.py --check` in that folder reads the same files with a decoder that shares nothing with this one.
-@Suite(.serialized) struct GoldenTests {
+@Suite(.takesTurns) struct GoldenTests {
   private static let directory = Repository.fixture("Golden")
   private static let regenerates = ProcessInfo.processInfo.environment["RIALTO_REGENERATE"] == "1"
 

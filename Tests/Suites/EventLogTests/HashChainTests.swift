@@ -1,9 +1,10 @@
 import EventLog
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
-struct HashChainTests {
+@Suite(.takesTurns) struct HashChainTests {
   private let sha = SHA256()
   private let cluster = SHA256().hash(Array("cluster".utf8))
   private let node = NodeID(SHA256().hash(Array("node".utf8)))
@@ -71,7 +72,7 @@ struct HashChainTests {
   }
 }
 
-struct AppliedRunTests {
+@Suite(.takesTurns) struct AppliedRunTests {
   @Test func eventsBelongToTheirItems() {
     var run = AppliedRun()
     #expect(run.isEmpty)

@@ -1,8 +1,9 @@
 import EventLog
 import Primitives
+import TestSupport
 import Testing
 
-struct HybridClockTests {
+@Suite(.takesTurns) struct HybridClockTests {
   @Test func aStampIsTheNodesTimeWhenThatIsLater() {
     var clock = HybridClock()
     #expect(clock.next(nowMilliseconds: 1_000) == Stamp(milliseconds: 1_000))

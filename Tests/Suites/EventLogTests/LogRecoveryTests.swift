@@ -1,8 +1,9 @@
 import EventLog
 import Primitives
+import TestSupport
 import Testing
 
-struct LogRecoveryTests {
+@Suite(.takesTurns) struct LogRecoveryTests {
   /// Three origins that take turns, five batches of 20 entries each.
   private func fixture() -> (log: MemoryLog, batches: [Batch], writer: ChainWriter) {
     var writer = ChainWriter(seed: 6)

@@ -1,10 +1,11 @@
 import Primitives
+import TestSupport
 import Testing
 
 @testable import EventLog
 
 /// What is damaged in a stored log, or gone, is found; and only what was there fills the hole.
-struct LogScrubberTests {
+@Suite(.takesTurns) struct LogScrubberTests {
   private let sha = SHA256()
   private let start = Head(sequence: 0, hash: Hash256(word0: 9, word1: 8, word2: 7, word3: 6))
 

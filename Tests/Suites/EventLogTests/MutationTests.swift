@@ -1,10 +1,11 @@
 import EventLog
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 /// There is one encoding of a batch: bytes are refused, or written again they are the very same.
-struct MutationTests {
+@Suite(.takesTurns) struct MutationTests {
   /// - Returns: true if the bytes were accepted.
   @discardableResult
   private func check(_ bytes: [UInt8], _ comment: @autoclosure () -> String) -> Bool {

@@ -1,10 +1,11 @@
 import EventLog
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 /// A run keeps entries and events packed. It must give back what plain arrays would.
-@Suite struct PackedRunTests {
+@Suite(.takesTurns) struct PackedRunTests {
   private static func event(_ random: inout RandomPayloads) -> EngineEvent {
     let (dot, other, lots, open) = (random.dot(), random.dot(), random.signed(), random.signed())
     let fill = Fill(

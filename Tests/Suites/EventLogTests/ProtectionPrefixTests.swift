@@ -1,10 +1,11 @@
 import EventLog
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 /// Released programs read a batch without its prefix.
-struct ProtectionPrefixTests {
+@Suite(.takesTurns) struct ProtectionPrefixTests {
   private static let bid = Order(
     instrument: Dot(origin: OriginIndex(0), sequence: 1), account: AccountID(7), side: .buy, priceTicks: 10,
     quantityLots: 1)

@@ -1,10 +1,11 @@
 import EventLog
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 /// Bytes that a careless decoder would take, one by one. `RefusedVectors` holds the same for other languages.
-struct RefusalTests {
+@Suite(.takesTurns) struct RefusalTests {
   @Test(arguments: RefusedVectors.all) func isRefused(vector: RefusedVector) {
     #expect(refusal(vector.bytes) == vector.error, "\(vector.bytes.hex)")
   }

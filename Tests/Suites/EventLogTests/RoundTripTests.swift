@@ -1,10 +1,11 @@
 import EventLog
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 /// What is written is what is read.
-struct RoundTripTests {
+@Suite(.takesTurns) struct RoundTripTests {
   /// Writes commands as one run, reads them back, and checks that both contexts end in the same place.
   private func check(run commands: [EngineCommand], _ comment: Comment) throws {
     var writer = ByteWriter()
@@ -189,7 +190,7 @@ struct RoundTripTests {
 }
 
 /// What the format has no room for is cleared before the author applies it, or the author's book would differ.
-struct CanonicalCommandTests {
+@Suite(.takesTurns) struct CanonicalCommandTests {
   private let order = Order(
     instrument: Dot(origin: OriginIndex(0), sequence: 1), account: AccountID(1), side: .buy, priceTicks: 5,
     quantityLots: 1)

@@ -1,10 +1,11 @@
 import EventLog
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 /// The fast paths for short numbers and for texts agree with the plain ones.
-@Suite struct ShortFieldTests {
+@Suite(.takesTurns) struct ShortFieldTests {
   @Test func shortVarintsAreReadAsAnyOthers() {
     func read(_ bytes: [UInt8], isShort: Bool) -> [UInt64]? {
       bytes.withUnsafeBytes { bytes in

@@ -1,8 +1,9 @@
 import EventLog
 import Primitives
+import TestSupport
 import Testing
 
-struct VersionVectorTests {
+@Suite(.takesTurns) struct VersionVectorTests {
   private func origin(_ value: UInt32) -> OriginIndex { OriginIndex(value) }
 
   @Test func originsThatAreNotListedStandAtZero() {

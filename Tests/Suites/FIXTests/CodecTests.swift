@@ -1,9 +1,10 @@
 import FIX
 import Glibc
 import Primitives
+import TestSupport
 import Testing
 
-struct CodecTests {
+@Suite(.takesTurns) struct CodecTests {
   private func decode(_ pieces: [[UInt8]]) -> [FIXMessage] {
     var (decoder, messages) = (FIXDecoder(), [FIXMessage]())
     for piece in pieces {

@@ -1,7 +1,8 @@
 import FIX
+import TestSupport
 import Testing
 
-struct MalformedMessageTests {
+@Suite(.takesTurns) struct MalformedMessageTests {
   private static let order = "11=a|\(Initiator.terms)"
 
   @Test(

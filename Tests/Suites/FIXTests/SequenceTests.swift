@@ -1,9 +1,10 @@
 import FIX
 import Primitives
+import TestSupport
 import Testing
 
 /// Gaps, duplicates and resends.
-struct SequenceTests {
+@Suite(.takesTurns) struct SequenceTests {
   private static let resent = "43=Y|122=20261229-12:00:00.000"
   private var client = Initiator.loggedOn()
 

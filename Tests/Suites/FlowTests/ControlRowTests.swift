@@ -1,5 +1,6 @@
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Flow
@@ -10,7 +11,7 @@ private let start = """
 
   """
 
-@Suite("Flow file: rows of an operator's controls")
+@Suite("Flow file: rows of an operator's controls", .takesTurns)
 struct ControlRowTests {
   @Test func rowsBecomeCommands() throws {
     let content = try read(start + "N,,,,,7,yes,-0.0001,off,0,,,,\nU,,,,,,,,,,post-only,,,\nG,,,,,,,,,,,0.5,0.05,off\n")

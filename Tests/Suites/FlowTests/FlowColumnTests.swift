@@ -1,5 +1,6 @@
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Flow
@@ -19,7 +20,7 @@ private func failure(_ text: String) -> FlowFileError? {
 
 private let wholeHeader = "op,id,side,price,qty,account,tif,expire,display,stop,stp,post_only\n"
 
-@Suite("Flow file: further columns")
+@Suite("Flow file: further columns", .takesTurns)
 struct FlowColumnTests {
   @Test func everyColumnIsRead() throws {
     let rows = try parse(
@@ -253,7 +254,7 @@ struct FlowColumnTests {
   }
 }
 
-@Suite("Flow operation: orders of every type")
+@Suite("Flow operation: orders of every type", .takesTurns)
 struct FlowOrderTests {
   private let instrument = Dot(origin: OriginIndex(2), sequence: 5)
 

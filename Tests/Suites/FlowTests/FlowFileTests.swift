@@ -1,5 +1,6 @@
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Flow
@@ -28,7 +29,7 @@ private let everyKind = [
   FlowOperation(.replace, id: 1, priceTicks: 98, quantityLots: 9, line: 7),
 ]
 
-@Suite("Flow file: what is accepted")
+@Suite("Flow file: what is accepted", .takesTurns)
 struct FlowFileTests {
   static let rows = "L,1,B,100,7\nM,2,S,,3\nI,3,S,99,1\nF,4,B,101,2\nC,1,,,\nR,1,,98,9"
 
@@ -84,7 +85,7 @@ struct FlowFileTests {
   }
 }
 
-@Suite("Flow file: what is refused, and where")
+@Suite("Flow file: what is refused, and where", .takesTurns)
 struct FlowFileErrorTests {
   private func failure(_ text: String) -> FlowFileError? {
     do throws(FlowFileError) {
@@ -160,7 +161,7 @@ struct FlowFileErrorTests {
   }
 }
 
-@Suite("Flow file: properties")
+@Suite("Flow file: properties", .takesTurns)
 struct FlowFilePropertyTests {
   private static func arbitrary(_ generator: inout SeededGenerator, line: Int) -> FlowOperation {
     let kinds = FlowOperation.Kind.allCases.filter { !$0.hasTerms && $0 != .cancelAfter && !$0.isProtective }
@@ -221,7 +222,7 @@ struct FlowFilePropertyTests {
   }
 }
 
-@Suite("Flow operation: command")
+@Suite("Flow operation: command", .takesTurns)
 struct FlowCommandTests {
   private let instrument = Dot(origin: OriginIndex(2), sequence: 5)
 

@@ -1,9 +1,10 @@
+import TestSupport
 import Testing
 
 @testable import Flow
 
 /// A file's reader refuses a guess, or names it.
-@Suite struct FlowGuessTests {
+@Suite(.takesTurns) struct FlowGuessTests {
   /// Fields are separated by `|` here, and rows are filled up with empty ones.
   private func read(_ rows: String..., units: FlowUnits? = nil) throws(FlowFileError) -> FlowContent {
     let lines = (["op|id|side|price|qty|account|stop|display|asset|amount|min_notional"] + rows).map { row in

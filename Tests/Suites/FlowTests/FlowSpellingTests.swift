@@ -1,5 +1,6 @@
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Flow
@@ -20,7 +21,7 @@ private func failure(_ bytes: [UInt8], units: FlowUnits? = nil) -> FlowFileError
 private let header = "op,id,side,price,qty\n"
 private let order = [FlowOperation(.limit, id: 1, priceTicks: 23_647, quantityLots: 200_000_000)]
 
-@Suite("Flow file: as people and tools write it")
+@Suite("Flow file: as people and tools write it", .takesTurns)
 struct FlowSpellingTests {
   @Test("any spelling of a file gives the same operations", arguments: 1...100)
   func spellings(seed: UInt64) throws {
@@ -143,7 +144,7 @@ struct FlowSpellingTests {
   }
 }
 
-@Suite("Flow file: decimals")
+@Suite("Flow file: decimals", .takesTurns)
 struct FlowDecimalTests {
   private func units(_ tick: (UInt64, UInt8), _ lot: (UInt64, UInt8)) -> FlowUnits {
     FlowUnits(tick: Increment(mantissa: tick.0, scale: tick.1), lot: Increment(mantissa: lot.0, scale: lot.1))

@@ -1,7 +1,8 @@
 import Flow
+import TestSupport
 import Testing
 
-@Suite("Flow file: files of other tools")
+@Suite("Flow file: files of other tools", .takesTurns)
 struct ForeignFileTests {
   private func failure(_ text: String) -> FlowFileError? {
     #expect(throws: FlowFileError.self) { try FlowFile.parse(Array(text.utf8)) }

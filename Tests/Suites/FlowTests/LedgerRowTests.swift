@@ -1,5 +1,6 @@
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Flow
@@ -19,7 +20,7 @@ private let sample =
 
     """
 
-@Suite("Flow file: rows about money")
+@Suite("Flow file: rows about money", .takesTurns)
 struct LedgerRowTests {
   private let usd = Asset("USD")!
   private let account = AccountID(7)

@@ -1,10 +1,11 @@
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Flow
 
-@Suite("LOBSTER message files")
+@Suite("LOBSTER message files", .takesTurns)
 struct LobsterTests {
   private func read(
     _ text: String, _ format: FlowFormat = .auto, _ units: FlowUnits? = nil

@@ -1,5 +1,6 @@
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Flow
@@ -7,7 +8,7 @@ import Testing
 private let header = "op,id,side,price,qty,account,tif,stop,post_only,trail_bps\n"
 private let instrument = Dot("0-1")!
 
-@Suite("Flow file: take-profits, trailing stops and lists")
+@Suite("Flow file: take-profits, trailing stops and lists", .takesTurns)
 struct ProtectiveRowTests {
   private func order(
     _ id: UInt64, _ side: Side, _ type: OrderType, price: Int64 = 0, stop: Int64 = 0, postOnly: Bool = false,

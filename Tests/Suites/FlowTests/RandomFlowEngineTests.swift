@@ -1,11 +1,12 @@
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Flow
 
 /// A random flow follows its orders by dot; an engine that gets them by client order id must see the same market.
-@Suite("Random flow and engine")
+@Suite("Random flow and engine", .takesTurns)
 struct RandomFlowEngineTests {
   /// An engine to which a flow is applied, row n as entry n + 1.
   private struct Market: ~Copyable {

@@ -1,10 +1,11 @@
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Flow
 
-@Suite("Random flow")
+@Suite("Random flow", .takesTurns)
 struct RandomFlowTests {
   /// What a run of operations consists of.
   private struct Statistics {

@@ -1,4 +1,5 @@
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Flow
@@ -14,7 +15,7 @@ func readRecording(_ bytes: some Sequence<UInt8>, pieceBytes: Int = .max) throws
 }
 
 /// Files of candles and trades, as vendors and spreadsheets write them.
-struct RecordingFileTests {
+@Suite(.takesTurns) struct RecordingFileTests {
   /// 13 January 2025, 00:00 UTC.
   private static let day: Int64 = 1_736_726_400_000
 

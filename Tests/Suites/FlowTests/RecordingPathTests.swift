@@ -1,10 +1,11 @@
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Flow
 
 /// The path through a recording, against sums over its rows.
-struct RecordingPathTests {
+@Suite(.takesTurns) struct RecordingPathTests {
   private static let unit: Int64 = 100_000_000
 
   private func summary(_ piece: PathPiece?) -> [Int64] {

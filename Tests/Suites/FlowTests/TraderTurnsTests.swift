@@ -1,9 +1,10 @@
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Flow
 
-@Suite("A random flow among many traders")
+@Suite("A random flow among many traders", .takesTurns)
 struct TraderTurnsTests {
   @Test("with turns of one operation it is the random flow")
   func single() {
@@ -33,7 +34,7 @@ struct TraderTurnsTests {
   }
 }
 
-@Suite("The table of a random flow's open orders")
+@Suite("The table of a random flow's open orders", .takesTurns)
 struct SequenceTableTests {
   @Test("it holds what a dictionary holds", arguments: [1, 2, 3] as [UInt64])
   func againstDictionary(seed: UInt64) {

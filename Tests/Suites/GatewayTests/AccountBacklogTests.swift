@@ -1,13 +1,14 @@
 import NIOCore
 import NIOEmbedded
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import TradingAPI
 
 /// How one account's burst is spread over turns.
-struct AccountBacklogTests {
+@Suite(.takesTurns) struct AccountBacklogTests {
   @Test func aTurnTakesOneSliceAndLaterStepsWait() {
     let (loop, slice) = (EmbeddedEventLoop(), AccountBacklog.sliceEvents)
     let backlog = AccountBacklog(on: loop) { false }

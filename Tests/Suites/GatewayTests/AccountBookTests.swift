@@ -1,11 +1,12 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import TradingAPI
 
 /// Open orders and balances, as an account's events make them.
-struct AccountBookTests {
+@Suite(.takesTurns) struct AccountBookTests {
   private static let markets = Markets([
     Listing(dot: Market.bitcoin.dot, instrument: Market.bitcoin.instrument),
     Listing(

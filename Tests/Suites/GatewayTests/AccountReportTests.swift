@@ -1,11 +1,12 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import TradingAPI
 
 /// What sockets are told of an account's events.
-struct AccountReportTests {
+@Suite(.takesTurns) struct AccountReportTests {
   private static let order = AccountOrder.limit(
     "0-2002", .sell, priceTicks: 6_425_050, lots: 100_000_000, name: "my-order-8", at: 1_790_000_000_123)
 

@@ -1,11 +1,12 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import TradingAPI
 
 /// The judgement on agreement, and its words.
-struct AgreementTests {
+@Suite(.takesTurns) struct AgreementTests {
   /// A node under load: no other has its entries or its book.
   private func busy(_ number: UInt64, newest: UInt64?, history: UInt8 = 0) -> NodeReading {
     var reading = ClusterReportTests.node("n\(number)", newest, history: history).reading!

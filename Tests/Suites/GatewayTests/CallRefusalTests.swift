@@ -1,11 +1,12 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import TradingAPI
 
 /// A request is either done as it was asked, or refused with the name of what cannot be done.
-struct CallRefusalTests {
+@Suite(.takesTurns) struct CallRefusalTests {
   @Test(arguments: [
     "strategyId", "strategyType", "pegPriceType", "pegOffsetType", "pegOffsetValue", "stopprice",
   ])

@@ -1,4 +1,5 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Gateway
@@ -6,7 +7,7 @@ import Testing
 @testable import TradingAPI
 
 /// The facts that the page draws: books, links and the join mutex.
-struct ClusterPictureTests {
+@Suite(.takesTurns) struct ClusterPictureTests {
   /// Connected nodes under load: each was read at another moment.
   private func side(_ numbers: [UInt64], newest: UInt64, history: UInt8 = 0) -> [ClusterReport.Node] {
     numbers.map { number in

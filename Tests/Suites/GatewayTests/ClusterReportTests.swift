@@ -1,4 +1,5 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Gateway
@@ -6,7 +7,7 @@ import Testing
 @testable import TradingAPI
 
 /// Who agrees with whom, and what streams and metrics say of it.
-struct ClusterReportTests {
+@Suite(.takesTurns) struct ClusterReportTests {
   static func status(_ name: String, view: UInt64 = 0, members: [String] = ["n1", "n2", "n3"]) -> NodeStatus {
     var status = NodeStatus(
       name: name, nodeID: "", clusterID: "c", origin: 0, view: view, entries: 0, orders: 0, fills: 0, applied: 0,

@@ -1,10 +1,11 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import TradingAPI
 
-struct FIXBoundsTests {
+@Suite(.takesTurns) struct FIXBoundsTests {
   @Test func aFloodOfLogonsHidesNoOtherCause() {
     var refusals = LogonRefusals()
     let flood = (0..<100).compactMap { refusals.note("Tag \($0) is wrong.", from: "a", atMilliseconds: 0) }

@@ -1,11 +1,12 @@
 import FIX
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import TradingAPI
 
-struct FIXMarketDataTests {
+@Suite(.takesTurns) struct FIXMarketDataTests {
   @Test(arguments: 1...8 as ClosedRange<UInt64>, [0, 1, 5])
   func incrementsKeepAClientsBookAtItsDepth(seed: UInt64, depth: Int) {
     var random = SeededGenerator(seed: seed)

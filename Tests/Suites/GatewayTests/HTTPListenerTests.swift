@@ -1,11 +1,12 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import TradingAPI
 
 /// HTTP as clients speak it, and as they should not.
-struct HTTPListenerTests {
+@Suite(.takesTurns) struct HTTPListenerTests {
   @Test func pipelinedRequestsAreAnsweredInTheirOrder() async throws {
     try await withLonelyGateway { _, address in
       try await HTTPTestClient.connect(to: address) { client in

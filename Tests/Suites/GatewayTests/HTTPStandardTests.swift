@@ -1,11 +1,12 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import TradingAPI
 
 /// What the standards of HTTP, WebSocket and browsers ask of the gateway, and what it does behind a proxy.
-struct HTTPStandardTests {
+@Suite(.takesTurns) struct HTTPStandardTests {
   private func answer(to text: String, at address: Address) async throws -> RawAnswer {
     var answer: RawAnswer?
     try await HTTPTestClient.connect(to: address) { client in

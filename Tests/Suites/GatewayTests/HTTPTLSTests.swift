@@ -1,5 +1,6 @@
 import NIOCore
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Gateway
@@ -7,7 +8,7 @@ import Testing
 @testable import Wire
 
 /// HTTPS, with the certificate that a node makes for itself.
-struct HTTPTLSTests {
+@Suite(.takesTurns) struct HTTPTLSTests {
   @Test func aClientThatHasEndedItsDirectionIsAnswered() async throws {
     let tls = try TLSContext.listening()
     try await withLonelyGateway {

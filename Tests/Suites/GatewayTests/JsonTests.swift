@@ -1,13 +1,14 @@
 import Foundation
 import Primitives
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import TradingAPI
 
 /// JSON that clients send, and what a signature over it covers.
-struct JsonTests {
+@Suite(.takesTurns) struct JsonTests {
   @Test func theWorkedExampleIsSignedAsItWasWritten() throws {
     let request = try #require(
       JSONValue(

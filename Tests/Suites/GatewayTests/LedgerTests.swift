@@ -1,11 +1,12 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import TradingAPI
 
 /// Money in requests and answers, as far as that needs no node.
-struct LedgerTests {
+@Suite(.takesTurns) struct LedgerTests {
   private static let usd = Asset("USD")!
 
   @Test func aWithdrawalThatAwaitsReconciliationIsNoInternalError() {

@@ -1,11 +1,12 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import TradingAPI
 
 /// What a new list may ask for, and which flaw is told.
-struct ListRequestTests {
+@Suite(.takesTurns) struct ListRequestTests {
   private static let oco =
     "side=SELL&quantity=1&aboveType=LIMIT_MAKER&abovePrice=70&belowType=STOP_LOSS&belowStopPrice=55"
   private static let deprecated = "side=SELL&quantity=1&price=70&stopPrice=55"

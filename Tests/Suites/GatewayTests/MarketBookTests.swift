@@ -1,10 +1,11 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import TradingAPI
 
-struct MarketBookTests {
+@Suite(.takesTurns) struct MarketBookTests {
   typealias Levels = [Int64: UInt128]
 
   /// A client that keeps the book as the interface says, and reads when it likes.

@@ -1,10 +1,11 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import TradingAPI
 
-struct MarketCandleTests {
+@Suite(.takesTurns) struct MarketCandleTests {
   @Test func intervalsBeginWhereTheCalendarSays() {
     // 1 March 2024, 00:00 UTC, a Friday, and the millisecond before.
     let march: UInt64 = 1_709_251_200_000

@@ -1,11 +1,12 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import TradingAPI
 
 /// An operator hears of terms that keep a market from trading, and of no others.
-struct MarketReviewTests {
+@Suite(.takesTurns) struct MarketReviewTests {
   /// The last trade is at 101, and the accounts hold 50 BTC and 10,000 USD.
   private func obstacles(_ change: String, bid: Int64? = nil, ask: Int64? = nil) throws -> [String] {
     func parameters(_ text: String) -> Parameters { Parameters(Form(Array(text.utf8))) }

@@ -1,11 +1,12 @@
 import NIOCore
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import TradingAPI
 
-struct MarketStreamTests {
+@Suite(.takesTurns) struct MarketStreamTests {
   private static let markets = Markets(
     [("BTC-USD", 1), ("BTC/USD", 2), ("GOLD", 3)].map { symbol, sequence in
       Listing(

@@ -1,11 +1,12 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import TradingAPI
 
 /// Time zones, rolling windows and average prices, against sums over the trades themselves.
-struct MarketTickerTests {
+@Suite(.takesTurns) struct MarketTickerTests {
   /// Reads older trades until the book can answer.
   private func read<Value>(
     _ book: inout CandleBook, from node: MarketHistory, _ ask: (inout CandleBook) -> Value?

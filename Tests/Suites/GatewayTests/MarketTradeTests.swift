@@ -1,10 +1,11 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import TradingAPI
 
-struct MarketTradeTests {
+@Suite(.takesTurns) struct MarketTradeTests {
   @Test func aStopThatContinuesInALaterEntryBeginsAnotherRow() {
     let trades = zip(1..., [5, 5, 6] as [UInt64]).map { (number: UInt64, stamp) in
       StoredFill(

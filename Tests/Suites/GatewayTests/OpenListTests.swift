@@ -1,11 +1,12 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import TradingAPI
 
 /// A list as the gateway derives it from the events of its orders.
-struct OpenListTests {
+@Suite(.takesTurns) struct OpenListTests {
   private static func member(_ role: ListRole, _ name: String, _ side: Side, priceTicks: Int64) -> AccountOrder {
     let dot = role.order(of: Dot("0-10")!).description
     var order = AccountOrder.limit(dot, side, priceTicks: priceTicks, lots: 5, name: name)

@@ -1,11 +1,12 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import TradingAPI
 
 /// Orders in the words of the interface.
-struct OrderAnswerTests {
+@Suite(.takesTurns) struct OrderAnswerTests {
   /// An order with the client order id `my-order-8`, of which a quarter has traded.
   private static let partlyFilled = AccountOrder.limit(
     "0-2002", .sell, priceTicks: 6_425_050, lots: 100_000_000, name: "my-order-8", at: 1_790_000_000_123

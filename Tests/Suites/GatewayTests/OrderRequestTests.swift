@@ -1,11 +1,12 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import TradingAPI
 
 /// What a new order may ask for, and which flaw of several is told.
-struct OrderRequestTests {
+@Suite(.takesTurns) struct OrderRequestTests {
   private static let now: UInt64 = 1_790_000_000_000
 
   /// - Parameter text: `side=BUY&type=LIMIT`.

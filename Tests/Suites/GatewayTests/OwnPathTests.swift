@@ -1,13 +1,14 @@
 import Primitives
 import RialtoClient
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import TradingAPI
 
 /// The page, metrics and `/rialto/v1`, as far as they need no node.
-@Suite(.timeLimit(.minutes(30))) struct OwnPathTests {
+@Suite(.takesTurns, .timeLimit(.minutes(30))) struct OwnPathTests {
   private final class Recorder: DemoCluster {
     let actions = Mutex<[DemoAction]>([])
 

@@ -1,13 +1,14 @@
 import NIOCore
 import NIOHTTP1
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import TradingAPI
 
 /// The readers and writers that every order passes through, against plain ones.
-struct PlainReadingTests {
+@Suite(.takesTurns) struct PlainReadingTests {
   private static func text(of parts: [String], countMax: Int, _ random: inout SeededGenerator) -> String {
     (0..<random.pick(0...countMax)).map { _ in parts.randomElement(using: &random)! }.joined()
   }

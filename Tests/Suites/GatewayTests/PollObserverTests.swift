@@ -2,9 +2,10 @@ import NIOCore
 import NIOPosix
 import RialtoClient
 import Synchronization
+import TestSupport
 import Testing
 
-@Suite struct PollObserverTests {
+@Suite(.takesTurns) struct PollObserverTests {
   /// Short tasks that follow each other, as the flushes of a large write do. The loop does not poll between them.
   private final class Chain: Sendable {
     let left = Atomic(50_000)

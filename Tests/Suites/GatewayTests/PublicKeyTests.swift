@@ -2,13 +2,14 @@ import NIOCore
 import NIOHTTP1
 import NIOPosix
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import TradingAPI
 
 /// Keys and signatures of `timestamp=1`, as the command `openssl` has made them.
-struct PublicKeyTests {
+@Suite(.takesTurns) struct PublicKeyTests {
   private static let message = Array("timestamp=1".utf8)
   private static let ed25519 = pem("MCowBQYDK2VwAyEA5Mx4grNRpo7qcRxeKilLYkHHFc5KXe7gsOVDfS25IZ4=")
   private static let ed25519Signature =

@@ -1,10 +1,11 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import TradingAPI
 
-struct SessionPhaseTests {
+@Suite(.takesTurns) struct SessionPhaseTests {
   private let opened = AccountFeedEvent.opened([], through: Stamp(5))
   private let replace = SessionPhase.Action.replaceOrders([], through: Stamp(5))
 

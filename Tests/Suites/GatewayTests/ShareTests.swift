@@ -1,11 +1,12 @@
 import NIOCore
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import TradingAPI
 
-@Suite struct ShareTests {
+@Suite(.takesTurns) struct ShareTests {
   @Test func anAddressLosesIdleConnectionsAndThenItsNewestSockets() {
     let holder = ConnectionHolder.address(ClientAddress(nil as SocketAddress?))
     let connections: [(seconds: Int64, isIdle: Bool)] = [(60, true), (3, false), (600, false), (0, true)]

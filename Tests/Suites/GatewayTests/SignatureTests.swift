@@ -1,13 +1,14 @@
 import NIOCore
 import Primitives
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import TradingAPI
 
 /// Keys, signatures and times, with the worked examples of the interface's page.
-struct SignatureTests {
+@Suite(.takesTurns) struct SignatureTests {
   private let demo = KeyRing(nil)
 
   private func check(query: String, body: String = "", by name: String = "demo-7") throws {

@@ -1,11 +1,12 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import TradingAPI
 
 /// A socket that is meant for an account's events never stays silent about a key or a limit.
-struct SocketAccountTests {
+@Suite(.takesTurns) struct SocketAccountTests {
   @Test(arguments: [String(repeating: "k", count: 64), "short"]) func anUnknownListenKeyIsTold(
     name: String
   )

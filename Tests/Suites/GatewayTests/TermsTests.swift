@@ -1,11 +1,12 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import TradingAPI
 
 /// The terms of accounts and instruments in requests and answers.
-struct TermsTests {
+@Suite(.takesTurns) struct TermsTests {
   private static func parameters(_ text: String) -> Parameters { Parameters(Form(Array(text.utf8))) }
 
   /// A funded `Market.bitcoin` as the catalog has it after a change.

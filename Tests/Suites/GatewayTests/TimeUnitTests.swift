@@ -1,10 +1,11 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import TradingAPI
 
-struct TimeUnitTests {
+@Suite(.takesTurns) struct TimeUnitTests {
   @Test func onlyTimesBecomeMicroseconds() {
     let inner = JSON.array {
       $0.element(time: 60_000)

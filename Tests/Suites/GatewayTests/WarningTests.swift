@@ -1,11 +1,12 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import TradingAPI
 
 /// An answer names every part of its request that had no effect.
-struct WarningTests {
+@Suite(.takesTurns) struct WarningTests {
   @Test(arguments: ["/api/v3/ping", "/rialto/v1/live", "/rialto/v1/events", "/sapi/v1/margin/allPairs", "/"])
   func everyKindOfRouteNamesWhatItHasNotRead(path: String) async throws {
     try await withLonelyGateway { _, address in

@@ -1,11 +1,12 @@
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import TradingAPI
 
 /// WebSockets as clients speak them, and as they should not.
-struct WebSocketTests {
+@Suite(.takesTurns) struct WebSocketTests {
   /// Libraries open their sockets on connections that have carried HTTP.
   @Test func anyRequestMayBeTheUpgrade() async throws {
     try await withLonelyGateway { _, address in

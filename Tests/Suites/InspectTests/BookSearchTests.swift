@@ -1,13 +1,14 @@
 import EventLog
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Captures
 @testable import Inspect
 
 /// Two books of the same history, one of them with a bit flipped: the search names the order, or the level's sum.
-struct BookSearchTests {
+@Suite(.takesTurns) struct BookSearchTests {
   private static let key = Ed25519(seed: [UInt8](repeating: 7, count: 32))!
   private static let instrument = Dot(origin: OriginIndex(0), sequence: 1)
 

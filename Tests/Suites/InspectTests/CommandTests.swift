@@ -10,7 +10,7 @@ import TestSupport
 import Testing
 
 /// The commands as people and scripts see them: exit codes, JSON, pipes.
-@Suite struct CommandTests {
+@Suite(.takesTurns) struct CommandTests {
   private func copy() throws -> (directory: String, scratch: TemporaryDirectory, history: BuiltHistory) {
     let history = try VerificationTests.built.get().history
     let scratch = try TemporaryDirectory()

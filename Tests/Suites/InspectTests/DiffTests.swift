@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 /// A fault is put into a copy of a history at a random place; the search between the two names that place, and why.
-@Suite struct DiffTests {
+@Suite(.takesTurns) struct DiffTests {
   @Test(arguments: FileFault.Kind.allCases) func theFirstDifferenceIsTheFault(_ kind: FileFault.Kind) async throws {
     let history = try VerificationTests.built.get().history
     let sound = try Self.source(history.directory, "sound")

@@ -1,13 +1,14 @@
 import EventLog
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Captures
 @testable import Inspect
 
 /// A log that its author has signed twice: told with both versions, and a divergence where two hold different ones.
-struct ForkSearchTests {
+@Suite(.takesTurns) struct ForkSearchTests {
   private static var sha: SHA256 { SHA256() }
   private static let cluster = sha.hash(Array("cluster".utf8))
   private static let key = Ed25519(seed: [UInt8](repeating: 7, count: 32))!

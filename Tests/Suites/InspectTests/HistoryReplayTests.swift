@@ -10,7 +10,7 @@ import TestSupport
 import Testing
 
 /// What a replay derives, against what a replica has derived of the same log.
-@Suite struct HistoryReplayTests {
+@Suite(.takesTurns) struct HistoryReplayTests {
   /// Notes everything that a replay says.
   struct Notes: HistoryObserver {
     var entries = 0

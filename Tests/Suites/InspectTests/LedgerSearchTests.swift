@@ -1,13 +1,14 @@
 import EventLog
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Captures
 @testable import Inspect
 
 /// Two books that differ in one fact about money: the search names it.
-struct LedgerSearchTests {
+@Suite(.takesTurns) struct LedgerSearchTests {
   private static let usd = Asset("USD")!
 
   /// Answers in bytes, as a node does, and copies its ledger only when it is asked for raw hashes.

@@ -1,13 +1,14 @@
 import EventLog
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Inspect
 @testable import Storage
 
 /// Two replicas with a long history, one of which has lost a row of a table: the search names it, and asks little.
-struct LostRowTests {
+@Suite(.takesTurns) struct LostRowTests {
   private static var sha: SHA256 { SHA256() }
   private static let cluster = sha.hash(Array("cluster".utf8))
   private static let key = Ed25519(seed: [UInt8](repeating: 7, count: 32))!

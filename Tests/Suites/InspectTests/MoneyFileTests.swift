@@ -12,7 +12,7 @@ import Testing
 @testable import StoreMaintenance
 
 /// Verification, repair, comparison and printing of a history with money.
-@Suite struct MoneyFileTests {
+@Suite(.takesTurns) struct MoneyFileTests {
   private static let whole = Result { try make(isCompacted: false) }
   private static let compacted = Result { try make(isCompacted: true) }
 

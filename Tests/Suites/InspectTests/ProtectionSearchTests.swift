@@ -1,13 +1,14 @@
 import EventLog
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Captures
 @testable import Inspect
 
 /// Books that differ only in a tracking or a held order. Neither waits at a price, yet the search names the order.
-struct ProtectionSearchTests {
+@Suite(.takesTurns) struct ProtectionSearchTests {
   private static let key = Ed25519(seed: [UInt8](repeating: 7, count: 32))!
   private static func dot(_ sequence: UInt64) -> Dot { Dot(origin: OriginIndex(0), sequence: sequence) }
   private static let (trailing, held) = (dot(2), dot(4))

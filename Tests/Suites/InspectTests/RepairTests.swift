@@ -12,7 +12,7 @@ import TestSupport
 import Testing
 
 /// Damage is repaired from the others' copies, if they can prove it.
-@Suite struct RepairTests {
+@Suite(.takesTurns) struct RepairTests {
   private func verify(_ directory: String) throws -> VerificationReport {
     try Verification.run(try NodeFile(directory))
   }

@@ -10,7 +10,7 @@ import Testing
 @testable import StoreMaintenance
 
 /// Verification, repair, comparison and printing of a history with an operator's terms.
-@Suite struct TermsFileTests {
+@Suite(.takesTurns) struct TermsFileTests {
   private static let made = Result {
     try [false, true].map { isCompacted in
       var shape = BuiltHistory.Shape(entries: 3_000, seed: 3, isCompacted: isCompacted)

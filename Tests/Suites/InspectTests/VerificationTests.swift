@@ -11,7 +11,7 @@ import TestSupport
 import Testing
 
 /// A node's file that is sound is found sound; one that is damaged, damaged exactly there.
-@Suite struct VerificationTests {
+@Suite(.takesTurns) struct VerificationTests {
   /// One history for all tests of this suite, never changed; each test has its copy.
   static let built = Result { try Self.make(.init()) }
   static let compacted = Result { try Self.make(.init(seed: 2, isCompacted: true)) }

@@ -1,6 +1,7 @@
 import Foundation
 import Membership
 import Primitives
+import TestSupport
 import Testing
 
 /// Whether `RIALTO_SEEDS` asks for more than the usual few.
@@ -20,7 +21,7 @@ func seeds(_ usual: Int) -> ClosedRange<UInt64> {
 func again(_ seed: UInt64) -> String { "again: RIALTO_SEEDS=\(seed)-\(seed) swift test --filter MembershipTests" }
 
 /// How soon a member that was killed is given up: by the first, and by all.
-struct DetectionTimeTests {
+@Suite(.takesTurns) struct DetectionTimeTests {
   struct Times {
     var first: [Int] = []
     var all: [Int] = []

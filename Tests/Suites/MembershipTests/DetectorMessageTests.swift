@@ -1,10 +1,11 @@
 import EventLog
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Membership
 
-struct DetectorMessageTests {
+@Suite(.takesTurns) struct DetectorMessageTests {
   static let updates: [DetectorUpdate] = [
     .suspect(OriginIndex(300), refutations: 5, accuser: OriginIndex(2)), .refute(OriginIndex(7), refutations: 1 << 31),
     .suspect(OriginIndex(0), refutations: (1 << 31) - 1, accuser: OriginIndex(65_535)),

@@ -1,9 +1,10 @@
 import Membership
 import Primitives
+import TestSupport
 import Testing
 
 /// Nobody who lives is given up.
-struct FalseVerdictTests {
+@Suite(.takesTurns) struct FalseVerdictTests {
   /// Virtual time of a scenario: ten minutes where `RIALTO_SEEDS` asks for many seeds.
   static let minutes = isThorough ? 10 : 1
   static func expectNoVerdict(

@@ -1,11 +1,12 @@
 import EventLog
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Membership
 
 /// Where the log of an author ends that has signed two: with what may be final, and nothing else.
-@Suite struct ForkTests {
+@Suite(.takesTurns) struct ForkTests {
   private static let liar = OriginIndex(0)
   private static let before = Head(sequence: 10, hash: SHA256().hash(Array("before".utf8)))
   private static let a = SHA256().hash(Array("a".utf8))

@@ -1,9 +1,10 @@
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Membership
 
-@Suite struct MemberLimitTests {
+@Suite(.takesTurns) struct MemberLimitTests {
   /// A joiner of an older version asks although there is no room. A ballot for it would only pause finality.
   @Test(arguments: [Limits.membersMax - 1, Limits.membersMax]) func aFullViewAdmitsNobody(members: Int) {
     let world = ViewWorld(WorldSettings(members: members, spares: 1))

@@ -1,10 +1,11 @@
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Membership
 
 /// Pauses, partitions and returns.
-struct MembershipFaultTests {
+@Suite(.takesTurns) struct MembershipFaultTests {
   static func state(_ world: DetectorWorld, _ subject: Int, at observer: Int) -> SilenceWatch.State {
     world.processes[observer].watch.members[subject].state
   }

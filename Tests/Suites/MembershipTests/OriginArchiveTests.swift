@@ -1,10 +1,11 @@
 import EventLog
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Membership
 
-@Suite struct OriginArchiveTests {
+@Suite(.takesTurns) struct OriginArchiveTests {
   /// Views of three members. In each, the second and third node take new origins; the first keeps origin 0.
   private func views(_ count: Int, rules: Rules = .writers, written: UInt64 = 5) throws -> [ViewValue] {
     let members = try (1...3 as ClosedRange<UInt8>).map { node in

@@ -1,10 +1,11 @@
 import EventLog
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Membership
 
-@Suite struct RestoreTests {
+@Suite(.takesTurns) struct RestoreTests {
   private let keys = (1...5 as ClosedRange<UInt8>).compactMap { Ed25519(seed: Array(repeating: $0, count: 32)) }
 
   private func founded() throws -> Genesis {

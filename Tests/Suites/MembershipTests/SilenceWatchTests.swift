@@ -1,10 +1,11 @@
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Membership
 
 /// One watch, step by step. The members are 1, 3, 5, 7 and 9; this node is 1.
-final class SilenceWatchTests {
+@Suite(.takesTurns) final class SilenceWatchTests {
   private var watch = SilenceWatch(view: View(number: 4, members: [1, 3, 5, 7, 9].map { OriginIndex($0) }))
   private var now: UInt64 = 10_000_000
   private let (me, three, five) = (OriginIndex(1), OriginIndex(3), OriginIndex(5))

@@ -1,10 +1,11 @@
 import EventLog
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Membership
 
-@Suite struct ViewChangeMessageTests {
+@Suite(.takesTurns) struct ViewChangeMessageTests {
   static let hash = Hash256(word0: 1, word1: 2, word2: 3, word3: 4)
 
   /// One of each kind, with all that is optional.

@@ -1,11 +1,12 @@
 import EventLog
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Membership
 
 /// Ballots with and without a prospect, and what a live member is sealed at.
-@Suite struct ViewChangeProspectTests {
+@Suite(.takesTurns) struct ViewChangeProspectTests {
   private static let hash = Hash256(word0: 1, word1: 2, word2: 3, word3: 4)
 
   private func facts(_ sequences: [UInt64]) -> ViewFacts {

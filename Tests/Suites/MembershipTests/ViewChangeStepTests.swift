@@ -1,11 +1,12 @@
 import EventLog
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Membership
 
 /// Single steps, and runs in which somebody dies at a chosen one.
-@Suite struct ViewChangeStepTests {
+@Suite(.takesTurns) struct ViewChangeStepTests {
   // MARK: Durable before sent
 
   @Test func promiseWaitsForItsRecordAndForFacts() {

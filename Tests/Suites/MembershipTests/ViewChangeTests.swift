@@ -1,13 +1,14 @@
 import EventLog
 import Foundation
 import Primitives
+import TestSupport
 import Testing
 
 import enum Simulator.Defect
 
 @testable import Membership
 
-@Suite struct ViewChangeTests {
+@Suite(.takesTurns) struct ViewChangeTests {
   /// More with `RIALTO_VIEW_SEEDS=5000 swift test --filter ViewChangeTests`.
   static let seeds = UInt64(ProcessInfo.processInfo.environment["RIALTO_VIEW_SEEDS"] ?? "") ?? 200
 

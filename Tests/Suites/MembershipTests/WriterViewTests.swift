@@ -1,11 +1,12 @@
 import EventLog
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Membership
 
 /// The next view, where members and writers differ.
-@Suite struct WriterViewTests {
+@Suite(.takesTurns) struct WriterViewTests {
   private let a = OriginIndex(0)
   private let b = OriginIndex(1)
   private let c = OriginIndex(2)

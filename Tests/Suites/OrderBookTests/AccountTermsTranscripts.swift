@@ -1,7 +1,8 @@
+import TestSupport
 import Testing
 
 /// An account's freeze, cap, own fees and rebates, by example.
-@Suite(.serialized) struct AccountTermsTranscripts {
+@Suite(.takesTurns) struct AccountTermsTranscripts {
   @Test func aFreezeEndsOrdersAndHoldsMoney() {
     check(
       """

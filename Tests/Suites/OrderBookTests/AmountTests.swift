@@ -1,9 +1,10 @@
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 /// Amounts and fee rates are read exactly or refused by name.
-@Suite struct AmountTests {
+@Suite(.takesTurns) struct AmountTests {
   private static func amount(_ text: String) -> Result<UInt128, DecimalError> {
     Result { () throws(DecimalError) in try Amount(decimal: text).units }
   }

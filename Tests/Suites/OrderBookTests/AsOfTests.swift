@@ -1,10 +1,11 @@
 import Primitives
+import TestSupport
 import Testing
 
 @testable import OrderBook
 
 /// What the book says as of a stamp is what it would say after an entry of that stamp which it ignores.
-@Suite struct AsOfTests {
+@Suite(.takesTurns) struct AsOfTests {
   /// As the engine is, but without what is due by `stamp`.
   private static func state(_ engine: inout MatchingEngine, asOf stamp: Stamp) -> EngineState {
     var state = EngineState(&engine)

@@ -1,7 +1,8 @@
+import TestSupport
 import Testing
 
 /// Triggered stops that a price band holds back under rules 5, by example.
-@Suite(.serialized) struct BandEdgeTranscripts {
+@Suite(.takesTurns) struct BandEdgeTranscripts {
   @Test func aStopRestsAtTheEdgeThatHeldWhenItEntered() {
     check(
       """

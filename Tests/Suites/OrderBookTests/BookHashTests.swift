@@ -1,11 +1,12 @@
 import Oracle
 import Primitives
+import TestSupport
 import Testing
 
 @testable import OrderBook
 
 /// What the book hash commits to, and what it costs to keep.
-@Suite struct BookHashTests {
+@Suite(.takesTurns) struct BookHashTests {
   /// The format: a change of any of these values is a new format.
   @Test func goldenValues() {
     var engine = MatchingEngine()

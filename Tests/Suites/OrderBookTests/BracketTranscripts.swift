@@ -1,7 +1,8 @@
+import TestSupport
 import Testing
 
 /// Lists in which one order releases the others, by example.
-@Suite(.serialized) struct BracketTranscripts {
+@Suite(.takesTurns) struct BracketTranscripts {
   @Test func aCompleteFillReleases() {
     check(
       """

@@ -1,4 +1,5 @@
 import Primitives
+import TestSupport
 import Testing
 
 /// Rules 5 with budgets of a few steps against the oracle, with rollbacks, scrubbing and restarts from snapshots.
@@ -6,7 +7,7 @@ import Testing
 /// One seed is 4,000 entries over all profiles. For a million:
 ///
 ///     RIALTO_SEEDS=1-250 Scripts/test --filter BudgetOracleTests
-@Suite struct BudgetOracleTests {
+@Suite(.takesTurns) struct BudgetOracleTests {
   @Test func agrees() {
     var tally = RoughComparison.Tally()
     for profile in FlowProfile.budgeted {

@@ -1,7 +1,8 @@
+import TestSupport
 import Testing
 
 /// Budgets of steps, by example.
-@Suite(.serialized) struct BudgetTranscripts {
+@Suite(.takesTurns) struct BudgetTranscripts {
   @Test func anOrderHasItsSteps() {
     check(
       """

@@ -1,10 +1,11 @@
 import Primitives
+import TestSupport
 import Testing
 
 @testable import OrderBook
 
 /// A view kept from `takeChangedLevels` alone is the book, also after rollbacks.
-@Suite struct ChangedLevelsTests {
+@Suite(.takesTurns) struct ChangedLevelsTests {
   private struct Key: Hashable {
     var instrument: Dot
     var side: Side

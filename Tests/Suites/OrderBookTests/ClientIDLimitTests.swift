@@ -1,10 +1,11 @@
 import Primitives
+import TestSupport
 import Testing
 
 @testable import OrderBook
 
 /// The operator's limit of remembered client order ids, and how long they last.
-@Suite struct ClientIDLimitTests {
+@Suite(.takesTurns) struct ClientIDLimitTests {
   private struct Desk: ~Copyable {
     var engine: MatchingEngine
     var log = TestLog()

@@ -1,10 +1,11 @@
 import Primitives
+import TestSupport
 import Testing
 
 @testable import OrderBook
 
 /// Client order ids in numbers: the window's two ends, and the hashes that are kept of what lies between.
-@Suite struct ClientIDTests {
+@Suite(.takesTurns) struct ClientIDTests {
   private static func order(_ number: UInt64, _ instrument: Dot, _ stamp: Stamp) -> Order {
     Order(
       instrument: instrument, account: AccountID(1), side: .buy, timeInForce: .immediateOrCancel, priceTicks: 1,

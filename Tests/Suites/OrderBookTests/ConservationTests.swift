@@ -1,12 +1,13 @@
 import Oracle
 import Primitives
+import TestSupport
 import Testing
 
 @testable import OrderBook
 
 /// No lot is lost or made, no order is overfilled, nobody trades before his turn: checked after every entry from events
 /// alone, without the oracle, and on the oracle too.
-@Suite struct ConservationTests {
+@Suite(.takesTurns) struct ConservationTests {
   static func problem<Book: BookUnderTest & ~Copyable>(_ entries: [Entry], in book: consuming Book) -> String? {
     var tracker = LotTracker()
     for (position, entry) in entries.enumerated() {

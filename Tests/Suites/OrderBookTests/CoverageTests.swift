@@ -1,10 +1,11 @@
 import Oracle
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 /// The random flows reach every rule, often enough to mean something; else other tests prove less than they seem to.
-@Suite struct CoverageTests {
+@Suite(.takesTurns) struct CoverageTests {
   /// How often what was seen.
   private struct Counts {
     var counts: [String: Int] = [:]

@@ -1,10 +1,11 @@
 import Primitives
+import TestSupport
 import Testing
 
 @testable import OrderBook
 
 /// No entry costs more than its budget, or than what it changes.
-@Suite struct EntryCostTests {
+@Suite(.takesTurns) struct EntryCostTests {
   private static let budget = StepBudget(slicedSteps: 4, stepsMax: 16)
 
   /// An entry has three budgets at most: that of the queue, of the last stop that enters, and of its own order. A

@@ -1,9 +1,10 @@
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 /// Fees and the minimum under rules 4, by example.
-@Suite(.serialized) struct ExactFeeTranscripts {
+@Suite(.takesTurns) struct ExactFeeTranscripts {
   @Test func theSlicesOfAnIcebergDoNotChangeTheFee() {
     check(
       """

@@ -1,7 +1,8 @@
+import TestSupport
 import Testing
 
 /// The rules, by example: what orders lock, pay and receive in a funded instrument.
-@Suite(.serialized) struct FundsTranscripts {
+@Suite(.takesTurns) struct FundsTranscripts {
   @Test func anOrderLocksWhatItMayCost() {
     check(
       """

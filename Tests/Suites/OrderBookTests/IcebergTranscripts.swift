@@ -1,7 +1,8 @@
+import TestSupport
 import Testing
 
 /// Icebergs, by example.
-@Suite(.serialized) struct IcebergTranscripts {
+@Suite(.takesTurns) struct IcebergTranscripts {
   @Test func icebergs() {
     check(
       """

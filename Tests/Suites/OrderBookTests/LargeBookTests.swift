@@ -1,10 +1,11 @@
 import Primitives
+import TestSupport
 import Testing
 
 @testable import OrderBook
 
 /// Work that grows with a book is done in slices, or not at all.
-@Suite struct LargeBookTests {
+@Suite(.takesTurns) struct LargeBookTests {
   private final class Market {
     var engine = MatchingEngine()
     var log = TestLog()

@@ -1,10 +1,11 @@
 import Primitives
+import TestSupport
 import Testing
 
 @testable import OrderBook
 
 /// Damage to the ledger is found: in memory by the scrub and the audit, in a snapshot by its reader.
-@Suite struct LedgerDamageTests {
+@Suite(.takesTurns) struct LedgerDamageTests {
   private static let dollars = Asset("USD")!
 
   /// Two full blocks of transfers, over 100 accounts, hashed.

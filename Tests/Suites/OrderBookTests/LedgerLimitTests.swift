@@ -1,11 +1,12 @@
 import Foundation
 import Primitives
+import TestSupport
 import Testing
 
 @testable import OrderBook
 
 /// A full ledger refuses more by name, keeps working, and comes back from its snapshot.
-@Suite struct LedgerLimitTests {
+@Suite(.takesTurns) struct LedgerLimitTests {
   private static func definition(_ base: String, _ quote: String) -> EngineCommand {
     let funding = Funding(base: Asset(base)!, quote: Asset(quote)!)
     return .instrument(Instrument(symbol: Symbol("\(base)-\(quote)")!, tick: .one, lot: .one, funding: funding))

@@ -1,7 +1,8 @@
+import TestSupport
 import Testing
 
 /// The rules, by example: transfers, the life of an instrument, and cancel-after.
-@Suite(.serialized) struct LedgerTranscripts {
+@Suite(.takesTurns) struct LedgerTranscripts {
   @Test func transfersMoveFreeMoney() {
     check(
       """

@@ -1,7 +1,8 @@
+import TestSupport
 import Testing
 
 /// Good-till-date and post-only, by example.
-@Suite(.serialized) struct LifetimeTranscripts {
+@Suite(.takesTurns) struct LifetimeTranscripts {
   @Test func goodTillDate() {
     check(
       """

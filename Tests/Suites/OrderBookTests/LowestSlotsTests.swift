@@ -1,7 +1,8 @@
 import OrderBook
+import TestSupport
 import Testing
 
-@Suite struct LowestSlotsTests {
+@Suite(.takesTurns) struct LowestSlotsTests {
   @Test(arguments: [0, 1, 7, 500, 2_000, Int.max], [1, 389, 1_008])
   func selectsWhatSortingWould(count: Int, stride: Int) {
     let keys = (0..<1_009).map { UInt64($0 * stride % 1_009) }

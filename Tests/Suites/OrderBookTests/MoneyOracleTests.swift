@@ -1,4 +1,5 @@
 import Primitives
+import TestSupport
 import Testing
 
 /// The funded engine against the oracle, with rollbacks and restarts from snapshots.
@@ -6,7 +7,7 @@ import Testing
 /// One seed is 4,000 entries over all tests. For a million:
 ///
 ///     RIALTO_SEEDS=1-250 Scripts/test --filter MoneyOracleTests
-@Suite struct MoneyOracleTests {
+@Suite(.takesTurns) struct MoneyOracleTests {
   @Test(arguments: FlowProfile.funded + FlowProfile.controlled) func agrees(on profile: FlowProfile) {
     var tally = RoughComparison.Tally()
     let failure = explore(profile, seeds: 1...20, entries: 400) { RoughComparison.difference($0, seed: $1, &tally) }

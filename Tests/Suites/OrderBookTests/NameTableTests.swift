@@ -1,9 +1,10 @@
 import Primitives
+import TestSupport
 import Testing
 
 @testable import OrderBook
 
-@Suite struct NameTableTests {
+@Suite(.takesTurns) struct NameTableTests {
   /// Few hashes, so that records share them and runs of cells wrap around the table's end.
   @Test(arguments: [UInt64(1), 2, 3, 4]) func agreesWithADictionary(seed: UInt64) throws {
     var generator = SeededGenerator(seed: seed)

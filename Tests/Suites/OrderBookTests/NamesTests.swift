@@ -1,11 +1,12 @@
 import Oracle
 import Primitives
+import TestSupport
 import Testing
 
 @testable import OrderBook
 
 /// Orders that are sent again under another dot: every name leads to the one order there is.
-@Suite struct NamesTests {
+@Suite(.takesTurns) struct NamesTests {
   /// Engine and oracle, which must agree on every event and hash.
   private struct Books: ~Copyable {
     var engine = MatchingEngine()

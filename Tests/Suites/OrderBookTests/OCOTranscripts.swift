@@ -1,7 +1,8 @@
+import TestSupport
 import Testing
 
 /// Lists in which one order cancels the other, by example.
-@Suite(.serialized) struct OCOTranscripts {
+@Suite(.takesTurns) struct OCOTranscripts {
   @Test func aFillOrATriggerEndsTheOtherLeg() {
     check(
       """

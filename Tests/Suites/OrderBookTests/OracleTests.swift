@@ -1,12 +1,13 @@
 import Oracle
 import Primitives
+import TestSupport
 import Testing
 
 @testable import OrderBook
 
 /// The engine against the oracle, on random flows: every event of every entry, and every few entries all that the two
 /// hold.
-@Suite struct OracleTests {
+@Suite(.takesTurns) struct OracleTests {
   /// Two million entries: every event is compared. Invariants are checked after each one in `agreesAfterEachEntry`.
   @Test(arguments: FlowProfile.all) func agrees(on profile: FlowProfile) {
     let failure = explore(profile, seeds: 1...630, entries: 400) { entries, seed in

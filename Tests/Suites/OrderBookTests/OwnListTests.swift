@@ -1,10 +1,11 @@
 import Primitives
+import TestSupport
 import Testing
 
 @testable import OrderBook
 
 /// An account's newest names and tombstones last their ten minutes, whatever another account sends.
-@Suite struct OwnListTests {
+@Suite(.takesTurns) struct OwnListTests {
   private struct Desk: ~Copyable {
     var engine = MatchingEngine(clientOrderIDsMax: 200)
     var log = TestLog()

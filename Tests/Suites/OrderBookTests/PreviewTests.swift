@@ -1,10 +1,11 @@
 import Primitives
+import TestSupport
 import Testing
 
 @testable import OrderBook
 
 /// A preview says what the book then does, and changes nothing.
-@Suite struct PreviewTests {
+@Suite(.takesTurns) struct PreviewTests {
   private static let market = Dot(origin: OriginIndex(0), sequence: 1)
   private static let rules = [BookRules.shares, .budgets(.standard)]
 

@@ -1,4 +1,5 @@
 import Primitives
+import TestSupport
 import Testing
 
 @testable import OrderBook
@@ -12,7 +13,7 @@ extension PriceLadder {
 }
 
 /// The ladder against a sorted array of prices, near and far, with a window that moves.
-@Suite struct PriceLadderTests {
+@Suite(.takesTurns) struct PriceLadderTests {
   private struct Model {
     var bids: Set<Int64> = []
     var asks: Set<Int64> = []

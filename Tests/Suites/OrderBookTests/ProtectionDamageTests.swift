@@ -1,10 +1,11 @@
 import Primitives
+import TestSupport
 import Testing
 
 @testable import OrderBook
 
 /// Damage to extremes and lists is found, whether it is in memory or in a snapshot.
-@Suite struct ProtectionDamageTests {
+@Suite(.takesTurns) struct ProtectionDamageTests {
   private static let instrument = Dot(origin: OriginIndex(0), sequence: 1)
   /// Both track. The older one has seen a trade at 1,010, and the newer one only that at 1,005.
   private static let older = Dot(origin: OriginIndex(0), sequence: 2)

@@ -1,4 +1,5 @@
 import Primitives
+import TestSupport
 import Testing
 
 /// Lists and trailing stops against the oracle, with rollbacks, scrubbing and restarts from snapshots.
@@ -6,7 +7,7 @@ import Testing
 /// One seed is 2,000 entries over all profiles. For a million:
 ///
 ///     RIALTO_SEEDS=1-500 Scripts/test --filter ProtectionOracleTests
-@Suite struct ProtectionOracleTests {
+@Suite(.takesTurns) struct ProtectionOracleTests {
   @Test(arguments: FlowProfile.protective) func agrees(on profile: FlowProfile) {
     var tally = RoughComparison.Tally()
     let failure = explore(profile, seeds: 1...24, entries: 400) { RoughComparison.difference($0, seed: $1, &tally) }

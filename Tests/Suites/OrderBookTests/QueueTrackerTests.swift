@@ -1,11 +1,12 @@
 import Oracle
 import Primitives
+import TestSupport
 import Testing
 
 @testable import OrderBook
 
 /// Under small budgets, the events alone show that lots are conserved, steps are bounded and queues are fair.
-@Suite struct QueueTrackerTests {
+@Suite(.takesTurns) struct QueueTrackerTests {
   /// - Parameter told: changes the budget that the tracker believes in.
   private func problem(_ entries: [Entry], told: (inout StepBudget) -> Void = { _ in }) -> String? {
     var book = MatchingEngine()

@@ -1,7 +1,8 @@
+import TestSupport
 import Testing
 
 /// The release of held orders under rules 5, by example.
-@Suite(.serialized) struct ReleaseTranscripts {
+@Suite(.takesTurns) struct ReleaseTranscripts {
   @Test func exitsShrinkToWhatTheFeeLeavesWhateverTheTermsAreNow() {
     check(
       """

@@ -1,11 +1,12 @@
 import Oracle
 import Primitives
+import TestSupport
 import Testing
 
 @testable import OrderBook
 
 /// Amends that give an order a new client order id.
-@Suite struct RenameTests {
+@Suite(.takesTurns) struct RenameTests {
   private static let (instrument, first, second) = (Dot("0-1")!, Dot("0-2")!, Dot("0-3")!)
   private static let account = AccountID(1)
 

@@ -1,10 +1,11 @@
 import Primitives
+import TestSupport
 import Testing
 
 @testable import OrderBook
 
 /// A scrub finds what somebody else wrote into the book's memory, and nothing else.
-@Suite struct ScrubTests {
+@Suite(.takesTurns) struct ScrubTests {
   /// A book after a random flow.
   private static func book(
     seed: UInt64, entries: Int, _ body: (inout MatchingEngine, Int) -> Void = { _, _ in }

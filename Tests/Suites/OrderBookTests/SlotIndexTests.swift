@@ -1,8 +1,9 @@
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
-@Suite struct SlotIndexTests {
+@Suite(.takesTurns) struct SlotIndexTests {
   /// Keys also leave and change while the table grows.
   @Test(arguments: 1...4 as ClosedRange<UInt64>) func findsWhatADictionaryFinds(seed: UInt64) {
     var generator = SeededGenerator(seed: seed)

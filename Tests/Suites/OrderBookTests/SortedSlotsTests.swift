@@ -1,9 +1,10 @@
 import Primitives
+import TestSupport
 import Testing
 
 @testable import OrderBook
 
-@Suite struct SortedSlotsTests {
+@Suite(.takesTurns) struct SortedSlotsTests {
   /// Grows at random, is thinned out or eaten from one end, and grows again.
   @Test(arguments: 0..<3 as Range<UInt64>) func agreesWithAnArray(_ seed: UInt64) throws {
     var generator = SeededGenerator(seed: seed)

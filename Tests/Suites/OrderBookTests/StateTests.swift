@@ -1,11 +1,12 @@
 import Oracle
 import Primitives
+import TestSupport
 import Testing
 
 @testable import OrderBook
 
 /// The engine's state in bytes, and back.
-@Suite struct StateTests {
+@Suite(.takesTurns) struct StateTests {
   static func bytes(_ engine: borrowing MatchingEngine, pieceBytes: Int = 1_000) -> [UInt8] {
     var out = PieceWriter(pieceBytes: pieceBytes)
     engine.write(to: &out)

@@ -1,5 +1,6 @@
 import Oracle
 import Primitives
+import TestSupport
 import Testing
 
 /// Stops and exits under rules 5 against the oracle, with rollbacks, scrubbing and restarts from snapshots.
@@ -7,7 +8,7 @@ import Testing
 /// One seed is 2,000 entries over all profiles. For a million:
 ///
 ///     RIALTO_SEEDS=1-500 Scripts/test --filter StopOracleTests
-@Suite struct StopOracleTests {
+@Suite(.takesTurns) struct StopOracleTests {
   @Test func agreesOnEveryBranch() {
     var tally = RoughComparison.Tally()
     for profile in FlowProfile.endangered {

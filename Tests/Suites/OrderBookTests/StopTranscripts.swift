@@ -1,7 +1,8 @@
+import TestSupport
 import Testing
 
 /// Stops, by example.
-@Suite(.serialized) struct StopTranscripts {
+@Suite(.takesTurns) struct StopTranscripts {
   @Test func stops() {
     check(
       """

@@ -1,7 +1,8 @@
+import TestSupport
 import Testing
 
 /// An instrument's bands, steps and the status post-only, by example.
-@Suite(.serialized) struct TradingTermsTranscripts {
+@Suite(.takesTurns) struct TradingTermsTranscripts {
   @Test func aMarketSellStopsAtTheBand() {
     check(
       """

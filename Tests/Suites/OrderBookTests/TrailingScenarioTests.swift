@@ -1,11 +1,12 @@
 import Oracle
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 /// The five worked scenarios of Binance's "Spot Trailing Stop order FAQ" give its results, in engine and oracle.
 /// - Source: `faqs/trailing-stop-faq.md` in the repository `binance/binance-spot-api-docs`.
-@Suite struct TrailingScenarioTests {
+@Suite(.takesTurns) struct TrailingScenarioTests {
   /// Prices are in dollars; a tick is half a dollar. Every scenario begins with a trade at 40,000.
   struct Scenario: Sendable, CustomTestStringConvertible {
     var testDescription: String

@@ -1,7 +1,8 @@
+import TestSupport
 import Testing
 
 /// Take-profits and trailing stops, by example.
-@Suite(.serialized) struct TrailingTranscripts {
+@Suite(.takesTurns) struct TrailingTranscripts {
   @Test func takeProfits() {
     check(
       """

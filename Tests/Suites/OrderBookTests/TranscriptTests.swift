@@ -1,7 +1,8 @@
+import TestSupport
 import Testing
 
 /// The rules, by example: what orders do without any flag, and what becomes of them.
-@Suite(.serialized) struct TranscriptTests {
+@Suite(.takesTurns) struct TranscriptTests {
   @Test func limitOrders() {
     check(
       """

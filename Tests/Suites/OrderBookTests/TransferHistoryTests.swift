@@ -1,8 +1,9 @@
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
-@Suite struct TransferHistoryTests {
+@Suite(.takesTurns) struct TransferHistoryTests {
   /// Deposits, withdrawals and payments among four accounts, many of them refused or repeated.
   private static func transfer(_ random: inout SeededGenerator) -> Transfer {
     let kinds: [Transfer.Kind] = [.deposit, .withdrawal, .payment(to: AccountID(random.below(4)))]

@@ -1,9 +1,10 @@
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 /// Stop buys without a limit lock no money, so each account may have only so many.
-@Suite struct UnbackedOrderTests {
+@Suite(.takesTurns) struct UnbackedOrderTests {
   @Test(arguments: [false, true], [false, true]) func theCapNeedsRules4AndFunding(isAdopted: Bool, isFunded: Bool) {
     var venue = Venue()
     if isAdopted { venue.apply(.adoptRules(.shares)) }

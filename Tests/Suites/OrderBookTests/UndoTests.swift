@@ -1,10 +1,11 @@
 import Primitives
+import TestSupport
 import Testing
 
 @testable import OrderBook
 
 /// Taking entries back, and settling them.
-@Suite struct UndoTests {
+@Suite(.takesTurns) struct UndoTests {
   private struct Point {
     var mark: UInt64
     var position: Int

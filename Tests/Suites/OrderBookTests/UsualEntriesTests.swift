@@ -1,11 +1,12 @@
 import Oracle
 import Primitives
+import TestSupport
 import Testing
 
 @testable import OrderBook
 
 /// The short way that most entries go and the way that every entry can go: one book, one tape, one undoing.
-@Suite struct UsualEntriesTests {
+@Suite(.takesTurns) struct UsualEntriesTests {
   /// What can be gone back to: marks of the two engines, which keep unlike numbers of records, and the flow.
   private struct Point {
     var short: UInt64

@@ -1,11 +1,12 @@
 import Oracle
 import Primitives
+import TestSupport
 import Testing
 
 @testable import OrderBook
 
 /// Void orders that come again with their age: the book decides whether they take effect.
-@Suite struct VoidOrderTests {
+@Suite(.takesTurns) struct VoidOrderTests {
   /// Engine and oracle, which must agree on every event and hash. All entries are of origin 0.
   private struct Books: ~Copyable {
     var engine: MatchingEngine

@@ -1,7 +1,8 @@
 import Primitives
+import TestSupport
 import Testing
 
-struct ByteRecordTests {
+@Suite(.takesTurns) struct ByteRecordTests {
   private struct Sample: Equatable {
     var count = 2
     var stamp: Stamp? = Stamp(300)

@@ -1,4 +1,5 @@
 import Primitives
+import TestSupport
 import Testing
 
 /// Decodes one field and tells what it was, or why not, and how many bytes it took.
@@ -35,7 +36,7 @@ private let edges: [UInt64] = {
   return out
 }()
 
-struct VarintTests {
+@Suite(.takesTurns) struct VarintTests {
   @Test func knownForms() {
     #expect(varint(0) == [0])
     #expect(varint(127) == [0x7f])
@@ -118,7 +119,7 @@ struct VarintTests {
   }
 }
 
-struct ByteFieldTests {
+@Suite(.takesTurns) struct ByteFieldTests {
   @Test func fixedFieldsAreLittleEndian() {
     var writer = ByteWriter()
     writer.writeFixed(UInt16(0x0102))

@@ -1,7 +1,8 @@
 import Primitives
+import TestSupport
 import Testing
 
-struct CountsTests {
+@Suite(.takesTurns) struct CountsTests {
   @Test(
     arguments: [
       (0, "0", "0", "0 B"), (977, "977", "977", "977 B"), (1_000, "1,000", "1.0 k", "1.0 kB"),

@@ -1,8 +1,9 @@
 import Primitives
+import TestSupport
 import Testing
 
 /// Source: RFC 8032, section 7.1.
-struct Ed25519Tests {
+@Suite(.takesTurns) struct Ed25519Tests {
   struct Vector: Sendable, CustomTestStringConvertible {
     let name, seed, publicKey, message, signature: String
     var testDescription: String { name }

@@ -1,7 +1,8 @@
 import Primitives
+import TestSupport
 import Testing
 
-struct HexTests {
+@Suite(.takesTurns) struct HexTests {
   @Test func everyByteHasItsTwoLowercaseDigits() {
     let digits = Array("0123456789abcdef")
     for byte in UInt8.min...UInt8.max {
@@ -21,7 +22,7 @@ struct HexTests {
   }
 }
 
-struct Hash256Tests {
+@Suite(.takesTurns) struct Hash256Tests {
   static let digits = "000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f"
 
   @Test func wordsAreTheBytesInTheirOrder() throws {
@@ -77,7 +78,7 @@ struct Hash256Tests {
 }
 
 /// Source: FIPS 180-4 examples, and NIST's million times "a".
-struct SHA256Tests {
+@Suite(.takesTurns) struct SHA256Tests {
   static let vectors: [(input: String, hash: String)] = [
     ("", "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"),
     ("abc", "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad"),

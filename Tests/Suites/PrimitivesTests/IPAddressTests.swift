@@ -1,8 +1,9 @@
 import Primitives
+import TestSupport
 import Testing
 
 /// What an address as text means, and how far it leads.
-struct IPAddressTests {
+@Suite(.takesTurns) struct IPAddressTests {
   @Test(arguments: [
     ("10.0.0.1", "10.0.0.1"), ("127.1", "127.0.0.1"), ("0", "0.0.0.0"), ("0x7f.1", "127.0.0.1"),
     ("010.0.0.1", "8.0.0.1"),

@@ -1,7 +1,8 @@
 import Primitives
+import TestSupport
 import Testing
 
-struct DotTests {
+@Suite(.takesTurns) struct DotTests {
   @Test func textGoesThereAndBack() {
     for (text, origin, sequence) in [
       ("0-1", 0, 1), ("2-1841", 2, 1_841), ("65535-1", 65_535, 1),
@@ -37,7 +38,7 @@ struct DotTests {
   }
 }
 
-struct StampTests {
+@Suite(.takesTurns) struct StampTests {
   @Test func millisecondsAndCounterArePackedInOrder() {
     let stamp = Stamp(milliseconds: 1_700_000_000_123, counter: 45)
     #expect(stamp.value == 1_700_000_000_123 << 16 | 45)

@@ -1,7 +1,8 @@
 import Primitives
+import TestSupport
 import Testing
 
-struct SeededGeneratorTests {
+@Suite(.takesTurns) struct SeededGeneratorTests {
   /// Values of the reference implementation of SplitMix64.
   @Test func goldenValues() {
     var zero = SeededGenerator(seed: 0)

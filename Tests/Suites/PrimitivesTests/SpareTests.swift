@@ -1,7 +1,8 @@
 import Primitives
+import TestSupport
 import Testing
 
-@Suite struct SpareTests {
+@Suite(.takesTurns) struct SpareTests {
   @Test func keptStorageComesBackEmptyAndOnlyOnce() {
     var (spare, used) = (Spare<Int>(), [1, 2, 3])
     let capacity = used.capacity

@@ -1,13 +1,14 @@
 import EventLog
 import Gossip
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Membership
 @testable import Replica
 
 /// What members tell each other to dial, and whom they dial.
-struct AddressTests {
+@Suite(.takesTurns) struct AddressTests {
   private func record(_ cluster: VirtualCluster, _ address: String, boot: UInt64 = 9_000) -> AddressRecord {
     AddressRecord(
       origin: OriginIndex(0), bootMilliseconds: boot, address: address, cluster: cluster.genesis.clusterID,

@@ -1,12 +1,13 @@
 import EventLog
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Replica
 
 /// What a node remembers of when something happened.
-struct ArrivalHistoryTests {
+@Suite(.takesTurns) struct ArrivalHistoryTests {
   /// It is not the moment of the start.
   @Test func whatWasFinalBeforeAStartHasNoMoment() {
     var arrivals = ArrivalHistory()

@@ -1,12 +1,13 @@
 import EventLog
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Replica
 
 /// What members say, held against what was derived.
-struct AttestationTests {
+@Suite(.takesTurns) struct AttestationTests {
   private let sha = SHA256()
   private let cluster = Hash256(word0: 1, word1: 2, word2: 3, word3: 4)
   private let book = Hash256(word0: 5, word1: 6, word2: 7, word3: 8)

@@ -2,12 +2,13 @@ import EventLog
 import Gossip
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Replica
 
 /// Stamps that somebody waits for while nothing is written.
-struct AwaitedStampTests {
+@Suite(.takesTurns) struct AwaitedStampTests {
   private func now(_ cluster: VirtualCluster) -> Stamp {
     Stamp(milliseconds: cluster.now(cluster.nodes[0]).wallMilliseconds)
   }

@@ -1,11 +1,12 @@
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Replica
 
 /// Who submits in bulk hears of rejections, and of nothing else.
-struct BulkRejectionsTests {
+@Suite(.takesTurns) struct BulkRejectionsTests {
   private func dot(_ sequence: UInt64, _ origin: UInt32 = 2) -> Dot {
     Dot(origin: OriginIndex(origin), sequence: sequence)
   }

@@ -3,12 +3,13 @@ import Gossip
 import Membership
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Replica
 
 /// Checkpoints and what nodes write of their own accord, in whole clusters.
-struct CheckpointTests {
+@Suite(.takesTurns) struct CheckpointTests {
   /// The checkpoints of a log, by a replay of what is final: one engine, and at each boundary an entry that the book
   /// ignores.
   private func replayed(_ node: VirtualCluster.Node, cluster: Hash256) -> [Checkpoint] {

@@ -1,9 +1,10 @@
 import OrderBook
 import Primitives
 import Replica
+import TestSupport
 import Testing
 
-@Suite struct ClientIDLimitTests {
+@Suite(.takesTurns) struct ClientIDLimitTests {
   private func limits(_ cluster: VirtualCluster) -> [UInt64] {
     cluster.nodes.map { $0.replica.withBook { $0.rememberedIDs(asOf: .zero).countMax } }
   }

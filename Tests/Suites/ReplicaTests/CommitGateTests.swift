@@ -2,11 +2,12 @@ import EventLog
 import Gossip
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Replica
 
-struct CommitGateTests {
+@Suite(.takesTurns) struct CommitGateTests {
   /// `#expect` cannot change a value.
   private final class Gate {
     private var gate = CommitGate()

@@ -2,11 +2,12 @@ import EventLog
 import Gossip
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Replica
 
-struct ConvergenceTests {
+@Suite(.takesTurns) struct ConvergenceTests {
   /// Random load on every node; then all books and all final fills are the same.
   static func trade(
     _ cluster: VirtualCluster, seed: UInt64, rounds: Int, firstNode: Int = 0,

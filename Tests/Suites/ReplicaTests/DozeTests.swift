@@ -2,12 +2,13 @@ import Gossip
 import Membership
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Replica
 
 /// When a replica can do with few ticks.
-struct DozeTests {
+@Suite(.takesTurns) struct DozeTests {
   private func dozing(_ cluster: VirtualCluster) -> Int { cluster.nodes.count { $0.replica.mayDoze } }
 
   @Test func writersDozeUntilAnEntryWaits() throws {

@@ -3,12 +3,13 @@ import Gossip
 import Membership
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Replica
 
 /// What a replica makes of two stories of one author: it acts on what the author has signed, and on nothing else.
-struct EquivocationTests {
+@Suite(.takesTurns) struct EquivocationTests {
   private func cluster(_ seed: UInt64) throws -> VirtualCluster {
     let cluster = try VirtualCluster(nodes: 3, seed: seed)
     let instrument = cluster.defineInstrument()

@@ -2,12 +2,13 @@ import EventLog
 import Gossip
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Replica
 
 /// Orders whose date passes while nothing else happens.
-struct ExpiryTests {
+@Suite(.takesTurns) struct ExpiryTests {
   private func order(_ instrument: Dot, price: Int64 = 10, until milliseconds: UInt64 = 0) -> EngineCommand {
     var order = Order(
       instrument: instrument, account: AccountID(1), side: .buy, priceTicks: price, quantityLots: 6)

@@ -1,6 +1,7 @@
 import EventLog
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Replica
@@ -73,7 +74,7 @@ private struct Observer {
   }
 }
 
-struct FillRebuildTests {
+@Suite(.takesTurns) struct FillRebuildTests {
   /// Limit and market orders of every time-in-force, and cancels of any node's orders.
   private static func command(
     _ generator: inout SeededGenerator, _ instrument: Dot, _ placed: [(dot: Dot, account: AccountID)],

@@ -2,11 +2,12 @@ import EventLog
 import Gossip
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Replica
 
-struct FinalExtentTests {
+@Suite(.takesTurns) struct FinalExtentTests {
   /// One log, with an entry in each of these seconds.
   private func extent(_ seconds: [UInt64], through: UInt64) -> FinalExtent {
     FinalExtent(

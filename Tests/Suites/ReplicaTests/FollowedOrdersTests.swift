@@ -1,12 +1,13 @@
 import EventLog
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Replica
 
 /// What clients are told, and how it is corrected.
-struct FollowedOrdersTests {
+@Suite(.takesTurns) struct FollowedOrdersTests {
   @Test func aLifeIsTold() throws {
     let cluster = try VirtualCluster(nodes: 1, seed: 1)
     let instrument = cluster.defineInstrument()

@@ -1,12 +1,13 @@
 import EventLog
 import Membership
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Gossip
 
 /// What counts towards finality, and when.
-@Suite struct FrontierTests {
+@Suite(.takesTurns) struct FrontierTests {
   private let view = View(number: 0, members: [OriginIndex(0), OriginIndex(1), OriginIndex(2)])
   private let a = SHA256().hash([1])
   private let b = SHA256().hash([2])

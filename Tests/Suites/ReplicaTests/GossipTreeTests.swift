@@ -2,12 +2,13 @@ import EventLog
 import Membership
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Gossip
 
 /// Which peers get a payload, an announcement or nothing.
-struct GossipTreeTests {
+@Suite(.takesTurns) struct GossipTreeTests {
   /// A node with links to so many others, of which it has drawn and greeted three.
   private static func gossip(peers: UInt32, _ set: (inout GossipConfiguration) -> Void = { _ in }) -> Gossip {
     var configuration = GossipConfiguration()

@@ -1,12 +1,13 @@
 import EventLog
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Replica
 
 /// A replica whose book is wrong finds it, serves nothing, and is back with a right one; one that lies stops nobody.
-struct HealthTests {
+@Suite(.takesTurns) struct HealthTests {
   /// Nodes that have traded, with orders at rest.
   private static func trading(_ cluster: VirtualCluster, commands: Int, seed: UInt64) -> Dot {
     let instrument = cluster.defineInstrument()

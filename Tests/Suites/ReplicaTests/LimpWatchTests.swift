@@ -1,9 +1,10 @@
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Replica
 
-struct LimpWatchTests {
+@Suite(.takesTurns) struct LimpWatchTests {
   private static let writers = (0..<7).map { OriginIndex($0) }
   private var watch = LimpWatch(writers: writers, dropAfterMicroseconds: 50_000)
   private var now: UInt64 = 0

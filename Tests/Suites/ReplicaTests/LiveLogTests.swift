@@ -2,12 +2,13 @@ import EventLog
 import Membership
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Replica
 
 /// Logs that were sealed long ago cost nothing, until something of them comes.
-@Suite struct LiveLogTests {
+@Suite(.takesTurns) struct LiveLogTests {
   private func batch(of origin: OriginIndex, stamp: UInt64) throws -> Batch {
     var builder = BatchBuilder(origin: origin, firstSequence: 1)
     builder.append(

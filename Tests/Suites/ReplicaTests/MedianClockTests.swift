@@ -2,12 +2,13 @@ import Gossip
 import Membership
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Replica
 
 /// Which time a node goes by, given its own clock and those of others.
-@Suite struct MedianClockTests {
+@Suite(.takesTurns) struct MedianClockTests {
   private static let start: UInt64 = 1_700_000_000_000
 
   /// What the clocks show `seconds` after the start, the wall clock ahead by `ahead` milliseconds.

@@ -1,11 +1,12 @@
 import Membership
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Gossip
 
 /// Which nodes gossip with each other. Frames arrive at once, and a node's index is the same at all its peers.
-struct MeshTests {
+@Suite(.takesTurns) struct MeshTests {
   private struct Network {
     var nodes: [Gossip]
     /// These run a released program, and draw nothing here.

@@ -2,12 +2,13 @@ import EventLog
 import Membership
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Replica
 
 /// Lists in a node's log, and what their clients are told.
-struct OrderListReplicaTests {
+@Suite(.takesTurns) struct OrderListReplicaTests {
   private let cluster: VirtualCluster
   private let instrument: Dot
 

@@ -1,11 +1,12 @@
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Replica
 
 /// A node logs no payment beyond its account's share of the transfer ids.
-struct PaymentSharesTests {
+@Suite(.takesTurns) struct PaymentSharesTests {
   private let cluster: VirtualCluster
   private let payer = AccountID(7)
 

@@ -9,7 +9,7 @@ import Testing
 /// Every message between members, and every stored record of a view, keeps its bytes and its limits.
 ///
 /// No two fields of a sample are equal, so a digest also changes if two of them trade places.
-struct PinnedPeerFormatTests {
+@Suite(.takesTurns) struct PinnedPeerFormatTests {
   private static func hash(_ word: UInt64) -> Hash256 { Hash256(word0: word, word1: 2, word2: 3, word3: 4) }
   private static func key(_ byte: UInt8) -> PublicKey { PublicKey(bytes: Array(repeating: byte, count: 32))! }
 

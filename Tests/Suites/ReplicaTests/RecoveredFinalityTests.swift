@@ -2,9 +2,10 @@ import EventLog
 import OrderBook
 import Primitives
 import Replica
+import TestSupport
 import Testing
 
-struct RecoveredFinalityTests {
+@Suite(.takesTurns) struct RecoveredFinalityTests {
   /// Entries of one origin at these stamps, all in one second.
   private func batch(_ origin: UInt32, _ stamps: [UInt64]) -> Batch {
     let entries = stamps.map {

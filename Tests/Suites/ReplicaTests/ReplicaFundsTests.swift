@@ -2,12 +2,13 @@ import EventLog
 import Membership
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Replica
 
 /// Money in whole replicas: ticks, the wait for the last upgrade, and ids that last.
-struct ReplicaFundsTests {
+@Suite(.takesTurns) struct ReplicaFundsTests {
   private static let account = AccountID(7)
   private static let usd = Asset("USD")!
   private static let thousand = Amount(lots: 1_000, of: .one)!

@@ -3,12 +3,13 @@ import Gossip
 import Membership
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Replica
 
 /// What one replica does with stamps, promises, full tails, other books.
-struct ReplicaTests {
+@Suite(.takesTurns) struct ReplicaTests {
   func limit(
     _ instrument: Dot, _ side: Side, price: Int64, quantity: Int64, account: UInt64 = 1, id: ClientOrderID = .none,
     time: UInt64 = 0

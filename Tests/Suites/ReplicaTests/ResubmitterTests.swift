@@ -3,12 +3,13 @@ import Gossip
 import Membership
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Replica
 
 /// The walk through void tails.
-struct ResubmitterTests {
+@Suite(.takesTurns) struct ResubmitterTests {
   private static func dot(_ origin: UInt32, _ sequence: UInt64) -> Dot {
     Dot(origin: OriginIndex(origin), sequence: sequence)
   }

@@ -2,13 +2,14 @@ import EventLog
 import Gossip
 import Membership
 import Primitives
+import TestSupport
 import Testing
 
 @testable import OrderBook
 @testable import Replica
 
 /// Origins that were sealed long ago cost little memory.
-@Suite struct RetiredLogTests {
+@Suite(.takesTurns) struct RetiredLogTests {
   @Test func onlyACompleteLogIsRetired() throws {
     var log = OrderedLog(logs: [])
     let signature = try #require(Signature(bytes: Array(repeating: 1, count: Signature.byteCount)))

@@ -1,12 +1,13 @@
 import EventLog
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Replica
 
 /// Accounts 1 and 2 each have an order at the third node, which was cut off and dropped.
-struct RevocationTests {
+@Suite(.takesTurns) struct RevocationTests {
   private let cluster: VirtualCluster
 
   private static func order(of account: UInt64, in instrument: Dot = .none) -> EngineCommand {

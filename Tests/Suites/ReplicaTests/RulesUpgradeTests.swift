@@ -2,11 +2,12 @@ import EventLog
 import Membership
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Replica
 
-@Suite struct RulesUpgradeTests {
+@Suite(.takesTurns) struct RulesUpgradeTests {
   private func adoptions(_ cluster: VirtualCluster) -> [Batch] {
     cluster.nodes[0].log.filter { if case .command(.adoptRules) = $0.entries[0].payload { true } else { false } }
   }

@@ -2,12 +2,13 @@ import Captures
 import EventLog
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Replica
 
 /// Work that is too much for one step.
-struct SliceTests {
+@Suite(.takesTurns) struct SliceTests {
   private func deposits(_ ids: Range<UInt64>) -> [EngineCommand] {
     let (asset, amount) = (Asset("USD")!, Amount(lots: 1, of: .one)!)
     return ids.map { .transfer(Transfer(.deposit, amount, asset, account: AccountID($0 % 4_000), id: TransferID($0))) }

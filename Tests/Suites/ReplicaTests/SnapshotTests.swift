@@ -3,12 +3,13 @@ import Gossip
 import Membership
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Replica
 
 /// Snapshots in whole clusters: all make the same, one can start from them, and nobody believes a single word of them.
-struct SnapshotTests {
+@Suite(.takesTurns) struct SnapshotTests {
   private func cluster(_ seed: UInt64, observers: Int = 0) throws -> VirtualCluster {
     let cluster = try VirtualCluster(nodes: 3, observers: observers, seed: seed, snapshotSeconds: 1)
     // Two seconds have a snapshot at their end, and something comes after it.

@@ -2,13 +2,14 @@ import EventLog
 import Membership
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Gossip
 @testable import Replica
 
 /// Eight writers, whose heartbeats travel in tallies.
-@Suite struct TallyTests {
+@Suite(.takesTurns) struct TallyTests {
   private let cluster: VirtualCluster
   private let instrument: Dot
 
@@ -106,7 +107,7 @@ import Testing
   }
 }
 
-@Suite struct LogAcksTests {
+@Suite(.takesTurns) struct LogAcksTests {
   @Test(arguments: 1...20 as ClosedRange<UInt64>) func equalsATableOfAllMembers(seed: UInt64) {
     var generator = SeededGenerator(seed: seed)
     let count = seed == 1 ? 128 : generator.pick(1...128)

@@ -2,13 +2,14 @@ import EventLog
 import Gossip
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Membership
 @testable import Replica
 
 /// What leaves an author ahead of its disk, and what the others do meanwhile.
-struct TermTests {
+@Suite(.takesTurns) struct TermTests {
   private struct Sent: Equatable {
     var to: PeerIndex
     var message: PeerMessage

@@ -1,12 +1,13 @@
 import EventLog
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Replica
 
 /// Expensive entries: how many a turn takes, who is charged, and the ticks for queued stops.
-struct TurnBudgetTests {
+@Suite(.takesTurns) struct TurnBudgetTests {
   private let cluster: VirtualCluster
   private let instrument: Dot
 

@@ -2,13 +2,14 @@ import EventLog
 import Membership
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Gossip
 @testable import Replica
 
 /// Members that do not hear each other, and those who pass on their word.
-@Suite struct WordTests {
+@Suite(.takesTurns) struct WordTests {
   private func buy(_ instrument: Dot, price: Int64) -> EngineCommand {
     .order(
       Order(instrument: instrument, account: AccountID(1), side: .buy, priceTicks: price, quantityLots: 1))

@@ -3,12 +3,13 @@ import Gossip
 import Membership
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Replica
 
 /// Writers that are dropped, and how they return.
-struct WriterTests {
+@Suite(.takesTurns) struct WriterTests {
   private let cluster: VirtualCluster
   private let order: EngineCommand
 

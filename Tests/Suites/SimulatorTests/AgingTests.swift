@@ -1,9 +1,10 @@
 import Simulator
+import TestSupport
 import Testing
 
 @testable import Scenarios
 
-@Suite struct AgingTests {
+@Suite(.takesTurns) struct AgingTests {
   @Test func anOldClusterRestartsJoinsAndCatchesUpAsANewOneDoes() {
     let result = AgingRun.run(origins: 300, seed: 1)
     #expect(result.failure == nil)

@@ -1,10 +1,11 @@
+import TestSupport
 import Testing
 
 @testable import Simulator
 
 /// A simulator that finds nothing proves nothing: each fault that is built in on purpose is found, and the same run
 /// without it is clean as long.
-@Suite struct DefectTests {
+@Suite(.takesTurns) struct DefectTests {
   struct Known: Sendable, CustomTestStringConvertible {
     let testDescription: String
     let defect: Defect

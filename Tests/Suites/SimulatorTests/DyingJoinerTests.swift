@@ -1,5 +1,6 @@
 import Primitives
 import Simulator
+import TestSupport
 import Testing
 
 @testable import Scenarios
@@ -9,7 +10,7 @@ import Testing
 ///
 /// With 20 ms from node to node a join takes about a quarter of a second: lease asked for, lent, sponsor asked, wedge,
 /// promises, value, acceptance, decision, first beat. A death each 8 ms hits every one of them, and between them.
-@Suite struct DyingJoinerTests {
+@Suite(.takesTurns) struct DyingJoinerTests {
   static let moments: [UInt64] = Array(stride(from: 4, through: 260, by: 8))
 
   private func text(_ milliseconds: UInt64) -> String { "\(milliseconds) ms" }

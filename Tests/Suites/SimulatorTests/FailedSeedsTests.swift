@@ -1,11 +1,12 @@
 import Primitives
 import Simulator
+import TestSupport
 import Testing
 
 @testable import Scenarios
 
 /// Runs that once failed, each with what was wrong then. Longer ones are in `.ci/run`.
-@Suite struct FailedSeedsTests {
+@Suite(.takesTurns) struct FailedSeedsTests {
   struct Run: Sendable, CustomTestStringConvertible {
     let seed: UInt64
     var seconds: UInt64 = 87

@@ -1,11 +1,12 @@
 import Membership
+import TestSupport
 import Testing
 
 @testable import Scenarios
 @testable import Simulator
 
 /// A customer floods the shared tables: they do fill, and the checkers notice if an honest account suffers.
-@Suite struct HostileCustomerTests {
+@Suite(.takesTurns) struct HostileCustomerTests {
   private func run(
     _ seed: UInt64, _ name: SimulationProfile.Name, defect: Defect? = nil, only: (any Checker)? = nil
   ) -> Simulation {

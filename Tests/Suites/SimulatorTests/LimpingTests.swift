@@ -1,11 +1,12 @@
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Scenarios
 @testable import Simulator
 
 /// Which writers are dropped when pauses are short, and after a partition.
-@Suite struct LimpingTests {
+@Suite(.takesTurns) struct LimpingTests {
   private static func run(nodes: Int, seconds: UInt64, seed: UInt64 = 1, _ faults: [Fault]) -> Simulation {
     var profile = SimulationProfile()
     (profile.nodes, profile.seconds, profile.faults) = (nodes, seconds, faults)

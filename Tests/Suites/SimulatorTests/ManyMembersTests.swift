@@ -1,11 +1,12 @@
 import Gossip
+import TestSupport
 import Testing
 
 @testable import Scenarios
 @testable import Simulator
 
 /// Clusters that are large enough for tallies.
-@Suite struct ManyMembersTests {
+@Suite(.takesTurns) struct ManyMembersTests {
   @Test(arguments: zip([SimulationProfile.Name.network, .sick, .membership], 7...9))
   func nothingIsViolated(name: SimulationProfile.Name, nodes: Int) {
     let simulation = Simulation(seed: 3, profile: .draw(seed: 3, name: name, nodes: nodes, seconds: 3))

@@ -11,7 +11,7 @@ import Testing
 ///
 /// With `RIALTO_RECORD=1` in the environment the transcripts are written instead. Explain every changed line in the
 /// commit.
-@Suite struct ScenarioTests {
+@Suite(.takesTurns) struct ScenarioTests {
   static let folder = Repository.fixture("Scenarios")
 
   static let names: [String] = {

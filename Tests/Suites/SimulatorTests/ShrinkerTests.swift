@@ -1,10 +1,11 @@
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Scenarios
 @testable import Simulator
 
-@Suite("Shrinker")
+@Suite("Shrinker", .takesTurns)
 struct ShrinkerTests {
   /// A recipe whose plan has a good many faults.
   private static let recipe = SimulationRecipe(seed: 3, name: .network, nodes: 4, seconds: 30)
@@ -111,7 +112,7 @@ struct ShrinkerTests {
   }
 }
 
-@Suite("Simulation recipe")
+@Suite("Simulation recipe", .takesTurns)
 struct SimulationRecipeTests {
   @Test func theCommandSaysWhatDiffers() {
     var recipe = SimulationRecipe(seed: 7, name: .network, seconds: 30)

@@ -1,12 +1,13 @@
 import Membership
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Scenarios
 @testable import Simulator
 
 /// Runs with a small budget of steps: they reach the queues, and the checker of queues alone sees each planted defect.
-@Suite struct SimulatedBudgetsTests {
+@Suite(.takesTurns) struct SimulatedBudgetsTests {
   private func world(
     _ seed: UInt64, _ name: SimulationProfile.Name, defect: Defect? = nil, only: (any Checker)? = nil
   ) -> Simulation {

@@ -1,11 +1,12 @@
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Scenarios
 @testable import Simulator
 
 /// Runs with an operator: every control stops something, and one checker alone sees each planted defect.
-@Suite struct SimulatedControlsTests {
+@Suite(.takesTurns) struct SimulatedControlsTests {
   private func run(_ seed: UInt64, defect: Defect? = nil, only: (any Checker)? = nil) -> Simulation {
     let profile = SimulationRecipe(seed: seed, name: .controls, nodes: 3, seconds: 6).profile
     let simulation = Simulation(seed: seed, profile: profile, defect: defect, checkers: only.map { [$0] })

@@ -1,11 +1,12 @@
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Scenarios
 @testable import Simulator
 
 /// Runs with money: they meet the cases that they are for, and their checkers see planted defects by themselves.
-@Suite struct SimulatedFundsTests {
+@Suite(.takesTurns) struct SimulatedFundsTests {
   private func run(
     _ seed: UInt64, _ name: SimulationProfile.Name, seconds: UInt64, defect: Defect? = nil, only: (any Checker)? = nil
   ) -> Simulation {

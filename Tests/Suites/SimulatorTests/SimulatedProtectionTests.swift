@@ -1,12 +1,13 @@
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Scenarios
 @testable import Simulator
 
 /// Runs with protective orders: every fault meets an open list, and one checker alone sees each planted defect.
-@Suite struct SimulatedProtectionTests {
+@Suite(.takesTurns) struct SimulatedProtectionTests {
   private func run(_ seed: UInt64, seconds: UInt64, defect: Defect? = nil, only: (any Checker)? = nil) -> Simulation {
     var profile = SimulationRecipe(seed: seed, name: .protection, nodes: 3, seconds: seconds).profile
     // A checker that runs alone must not depend on the tracker of queues, which a defect may stop.

@@ -1,12 +1,13 @@
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Scenarios
 @testable import Simulator
 
 /// Runs in which amends give orders new client order ids.
-@Suite struct SimulatedRenamesTests {
+@Suite(.takesTurns) struct SimulatedRenamesTests {
   private enum Case: CaseIterable {
     case renamedTwice, repeated, takenID, inList, overtaken, void, resubmitted, copyOfOrder
   }

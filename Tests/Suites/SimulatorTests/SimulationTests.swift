@@ -1,11 +1,12 @@
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Scenarios
 @testable import Simulator
 
 /// A run is a function of its seed and its profile, and unbroken code gives no violation.
-@Suite struct SimulationTests {
+@Suite(.takesTurns) struct SimulationTests {
   private func run(_ seed: UInt64, _ name: SimulationProfile.Name, nodes: Int? = nil, seconds: UInt64) -> Simulation {
     let simulation = Simulation(
       seed: seed, profile: .draw(seed: seed, name: name, nodes: nodes, seconds: seconds))

@@ -1,10 +1,11 @@
 import Simulator
+import TestSupport
 import Testing
 
 @testable import Scenarios
 
 /// A command takes effect at one node, and its client sends it again to a node that is cut off.
-@Suite struct VoidOutcomeTests {
+@Suite(.takesTurns) struct VoidOutcomeTests {
   private func script(_ command: String, settings: String = "") -> String {
     """
     \(settings)

@@ -1,12 +1,13 @@
 import Membership
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Scenarios
 @testable import Simulator
 
 /// Restarts cost no origin, slow links no writer, and the profiles reach what they are for.
-@Suite struct WritersTests {
+@Suite(.takesTurns) struct WritersTests {
   @Test func aThousandOrderlyRestartsUseNoOrigin() {
     let restarts: UInt64 = 1_000
     var profile = SimulationProfile()

@@ -1,6 +1,7 @@
 import EventLog
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Storage
@@ -8,7 +9,7 @@ import Testing
 @testable import StoreQueries
 
 /// The rows of admin entries, from a real engine.
-@Suite struct AdminEntryTests {
+@Suite(.takesTurns) struct AdminEntryTests {
   private struct Market: ~Copyable {
     var engine = MatchingEngine()
     var run = AppliedRun()

@@ -1,12 +1,13 @@
 import EventLog
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Storage
 @testable import StoreMaintenance
 
-@Suite struct AuditTests {
+@Suite(.takesTurns) struct AuditTests {
   /// Every order, fill and rejection as the naive model has it.
   private func check(_ store: Store, _ history: History) throws {
     for (dot, expected) in history.expected {

@@ -1,12 +1,13 @@
 import EventLog
 import Foundation
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Storage
 
 /// The table `checkpoints` is what a replica's list keeps, after each commit.
-@Suite struct CheckpointTests {
+@Suite(.takesTurns) struct CheckpointTests {
   private func next(_ list: CheckpointList, _ generator: inout SeededGenerator) -> Checkpoint {
     let newest = list.newest
     return Checkpoint(

@@ -1,13 +1,14 @@
 import EventLog
 import Foundation
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Storage
 @testable import StoreMaintenance
 
 /// What a kill, a power cut or a failing disk leaves of the files.
-@Suite struct CrashTests {
+@Suite(.takesTurns) struct CrashTests {
   /// A store that is still open, with `commits` commits and the size of its write-ahead log after each.
   private func live(
     commits: Int

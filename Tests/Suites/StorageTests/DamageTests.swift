@@ -1,13 +1,14 @@
 import EventLog
 import Foundation
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Storage
 @testable import StoreMaintenance
 @testable import StoreQueries
 
-@Suite struct DamageTests {
+@Suite(.takesTurns) struct DamageTests {
   /// Three origins, five batches each, closed.
   private func fixture() throws -> (directory: TemporaryDirectory, batches: [Batch]) {
     let directory = try TemporaryDirectory()

@@ -1,11 +1,12 @@
 import CSQLite
 import Foundation
+import TestSupport
 import Testing
 
 @testable import Storage
 
 /// What an error of the operating system means for a node.
-@Suite struct FullDiskTests {
+@Suite(.takesTurns) struct FullDiskTests {
   private static let writeFailed = SQLITE_IOERR | 3 << 8
   private static let truncationFailed = SQLITE_IOERR | 6 << 8
 

@@ -2,13 +2,14 @@ import EventLog
 import Foundation
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Storage
 @testable import StoreMaintenance
 
 /// The index by account gives the answers of a scan, whatever happens to the tables.
-@Suite struct IndexTests {
+@Suite(.takesTurns) struct IndexTests {
   private enum Event: CaseIterable {
     case kill, prune, skip, fetch, resume, changeRows, changeIndex, salvage, restore
   }

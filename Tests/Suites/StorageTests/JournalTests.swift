@@ -2,6 +2,7 @@ import EventLog
 import Foundation
 import Journal
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Storage
@@ -40,7 +41,7 @@ private final class RunningStore {
   }
 }
 
-@Suite struct JournalTests {
+@Suite(.takesTurns) struct JournalTests {
   private func check(_ store: StoreReader, _ expected: some Collection<Batch>, _ comment: Comment) throws {
     let (recovered, report) = try store.recovered(own: OriginIndex(0))
     #expect(recovered.sealed == Array(expected).sealed && report.damages.isEmpty, comment)

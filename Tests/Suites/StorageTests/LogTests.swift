@@ -1,11 +1,12 @@
 import EventLog
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Storage
 
-@Suite struct LogTests {
+@Suite(.takesTurns) struct LogTests {
   @Test func batchesAndRecordsComeBackAfterReopening() throws {
     let directory = try TemporaryDirectory()
     var log = LogWriter(seed: 1)

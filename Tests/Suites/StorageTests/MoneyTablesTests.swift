@@ -1,6 +1,7 @@
 import EventLog
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Storage
@@ -8,7 +9,7 @@ import Testing
 @testable import StoreQueries
 
 /// A small market on a real engine, and what SQL says about it.
-@Suite struct MoneyTablesTests {
+@Suite(.takesTurns) struct MoneyTablesTests {
   private struct Market: ~Copyable {
     var engine = MatchingEngine()
     /// One for each entry.

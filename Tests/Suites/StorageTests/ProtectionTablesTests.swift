@@ -1,13 +1,14 @@
 import EventLog
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Storage
 @testable import StoreMaintenance
 
 /// A bracket, a refused OCO and a take-profit on a real engine, and what SQL says about them.
-@Suite struct ProtectionTablesTests {
+@Suite(.takesTurns) struct ProtectionTablesTests {
   private static let instrument = Dot("0-1")!
 
   private static let start: UInt64 = 1_700_000_000_000

@@ -2,13 +2,14 @@ import EventLog
 import Foundation
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Storage
 @testable import StoreMaintenance
 
 /// A file of an earlier version gets the columns that came later; that version can still write it.
-@Suite struct ReleasedFileTests {
+@Suite(.takesTurns) struct ReleasedFileTests {
   private static let released = Repository.fixture("Released").path
 
   private func unpacked(_ release: String = "46244c0") throws -> TemporaryDirectory {

@@ -1,10 +1,11 @@
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Storage
 
 /// The bytes that 0.3.0 stores in `history_start`, and exchanges with members that fetch older history.
-@Suite struct ReleasedHistoryTests {
+@Suite(.takesTurns) struct ReleasedHistoryTests {
   /// Each state has taken the bytes 0, 1, 2 and so on.
   @Test(arguments: [
     (0, "070067e6096a85ae67bb72f36e3c3af54fa57f520e518c68059babd9831f19cde05b"),

@@ -1,10 +1,11 @@
 import Foundation
+import TestSupport
 import Testing
 
 @testable import Storage
 
 /// Another program changes what follows from the log.
-@Suite struct RowChangesTests {
+@Suite(.takesTurns) struct RowChangesTests {
   private func stored() throws -> (TemporaryDirectory, Store) {
     let directory = try TemporaryDirectory()
     let store = try directory.open()

@@ -2,12 +2,13 @@ import CSQLite
 import Foundation
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Storage
 
 /// What the store leaves to its connection.
-@Suite struct SQLiteConnectionTests {
+@Suite(.takesTurns) struct SQLiteConnectionTests {
   private let directory: TemporaryDirectory
 
   init() throws { directory = try TemporaryDirectory() }

@@ -1,13 +1,14 @@
 import EventLog
 import Foundation
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Storage
 @testable import StoreMaintenance
 
 /// Pages of a file are lost, of whatever kind: a new one takes its place that has all the rest.
-@Suite struct SalvageTests {
+@Suite(.takesTurns) struct SalvageTests {
   private static let batches: [Batch] = {
     var log = LogWriter(seed: 8)
     return (0..<90).map { log.batch(UInt32($0 % 3), entries: 20) }

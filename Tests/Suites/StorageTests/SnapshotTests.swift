@@ -2,12 +2,13 @@ import EventLog
 import Foundation
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Storage
 
 /// Snapshots in the file, and a log that does not begin at its start.
-@Suite struct SnapshotTests {
+@Suite(.takesTurns) struct SnapshotTests {
   /// Some bytes under a checkpoint's number, for these batches and those before them.
   private func snapshot(_ number: UInt64, after batches: [Batch], bytes count: Int = 300_000) -> Snapshot {
     var generator = SeededGenerator(seed: number)

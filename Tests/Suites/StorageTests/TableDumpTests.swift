@@ -5,7 +5,7 @@ import Testing
 @testable import Storage
 @testable import StoreMaintenance
 
-@Suite struct TableDumpTests {
+@Suite(.takesTurns) struct TableDumpTests {
   private static let identity = StoreIdentity(cluster: .zero, node: NodeID(.zero))
   private static let query =
     "SELECT dot, stamp, typeof(target_client_order_id), quote(target_client_order_id) || "

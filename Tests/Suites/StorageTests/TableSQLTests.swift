@@ -1,9 +1,10 @@
+import TestSupport
 import Testing
 
 @testable import Storage
 @testable import StoreMaintenance
 
-@Suite struct TableSQLTests {
+@Suite(.takesTurns) struct TableSQLTests {
   @Test func derivedTablesHaveTheColumnsThatSQLiteFinds() throws {
     let shapes = try TableShape.ofNewFile()
     for table in DerivedTable.all {

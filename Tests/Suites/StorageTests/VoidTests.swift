@@ -1,6 +1,7 @@
 import EventLog
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Storage
@@ -8,7 +9,7 @@ import Testing
 @testable import StoreQueries
 
 /// What was cut off with the end of a sealed log: read back to be sent again, and asked for.
-@Suite struct VoidTests {
+@Suite(.takesTurns) struct VoidTests {
   @Test func anOldTailIsDroppedUnlessItIsStillNeeded() throws {
     let directory = try TemporaryDirectory()
     var log = LogWriter(seed: 3)

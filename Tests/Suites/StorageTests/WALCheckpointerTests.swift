@@ -2,13 +2,14 @@ import CSQLite
 import EventLog
 import Foundation
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Storage
 @testable import StoreMaintenance
 
 /// The write-ahead log is moved into the main file when it is long.
-@Suite struct WALCheckpointerTests {
+@Suite(.takesTurns) struct WALCheckpointerTests {
   private let commitBytes = 100_000
   private let roundBytes = Int(WALCheckpointer.pagesAtOnce) * Store.pageBytes
 

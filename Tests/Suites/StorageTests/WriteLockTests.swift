@@ -1,10 +1,11 @@
 import Foundation
+import TestSupport
 import Testing
 
 @testable import Storage
 
 /// Another program writes to the file for a while: a person with `sqlite3`, a browser of databases, a backup.
-@Suite struct WriteLockTests {
+@Suite(.takesTurns) struct WriteLockTests {
   /// Holds the write lock while `body` runs.
   private func locked(_ directory: TemporaryDirectory, _ body: () throws -> Void) throws {
     let other = try SQLiteConnection(directory.database)

@@ -1,8 +1,9 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// How `.ci/run` chooses and judges its parts, tried with fake ones.
-@Suite("The CI runner")
+@Suite("The CI runner", .takesTurns)
 struct CIRunnerTests {
   /// Runs bash in the root of the repository. Nothing gets idle priority: beside other tests it would hardly run.
   private func bash(_ script: String) throws -> (code: Int32, output: String) {

@@ -185,6 +185,19 @@ struct TidyRules {
     }
   }
 
+  // MARK: Tests
+
+  /// Each test is in a suite that limits how many tests run at once. An extension has the traits of its type.
+  func suitesTakeTurns() -> [String] {
+    tree.files(under: "Tests/Suites").flatMap { file in
+      file.lines(with: ["@Test"]).compactMap { test -> String? in
+        let start = file.code[...test].lastIndex { $0.first.map { $0 == "@" || $0.isLetter } ?? false } ?? 0
+        let head = file.code[...start].reversed().prefix { !$0.isEmpty }.joined(separator: "\n")
+        return head.contains(/\.takesTurns|\.runsAlone|\bextension\s/) ? nil : file.place(test)
+      }
+    }
+  }
+
   // MARK: Scripts and targets
 
   /// Each script is executable bash, and Scripts/README.md links to each one of its folder.

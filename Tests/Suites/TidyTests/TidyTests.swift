@@ -1,8 +1,9 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// The tree polices itself: what no compiler checks, and what a review would otherwise have to look for each time.
-@Suite("Tidy")
+@Suite("Tidy", .takesTurns)
 struct TidyTests {
   static let rules: [(name: String, check: @Sendable (TidyRules) -> [String])] = [
     ("imports follow the arrows", { $0.imports() }),
@@ -18,6 +19,7 @@ struct TidyTests {
       { UnreadOptions(in: $0.tree.files(under: "Sources/CommandLine") + $0.tree.files(under: "Benchmarks")).faults }
     ),
     ("pure targets iterate nothing unordered", { $0.unorderedIteration() }),
+    ("each test is in a @Suite(.takesTurns)", { $0.suitesTakeTurns() }),
     ("scripts are sound", { $0.scripts() }),
     ("targets have folders, folders have targets", { $0.targets() }),
   ]
@@ -35,7 +37,7 @@ struct TidyTests {
 }
 
 /// A rule that cannot fail is none: each is shown something that breaks it, and something near it that does not.
-@Suite("Tidy rules can fail")
+@Suite("Tidy rules can fail", .takesTurns)
 struct TidyMutationTests {
   static let manifest = """
     let core = modules(in: "Sources/Core", hot("Primitives", on: "COpenSSL"))
@@ -202,6 +204,17 @@ struct TidyMutationTests {
       """
     let rules = Self.rules("Sources/Replica/A.swift", declarations + text)
     #expect(rules.unorderedIteration().isEmpty == isFine, "\(text)")
+  }
+
+  @Test(
+    "a test that would not wait for its turn is found",
+    arguments: [
+      ("struct A", false), ("@Suite(.serialized) struct A", false), ("@Suite(.takesTurns) struct A", true),
+      ("@Suite(\"a\", .runsAlone)\nstruct A", true), ("extension A", true),
+      ("@Suite(.takesTurns) struct A {\n}\n\nstruct B", false),
+    ])
+  func turns(head: String, isFine: Bool) {
+    #expect(Self.rules("Tests/Suites/A.swift", head + " {\n  @Test func a() {}\n}").suitesTakeTurns().isEmpty == isFine)
   }
 
   @Test("scripts that are not executable, not bash, or not in the index are found")

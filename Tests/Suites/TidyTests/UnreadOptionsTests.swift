@@ -1,6 +1,7 @@
+import TestSupport
 import Testing
 
-@Suite struct UnreadOptionsTests {
+@Suite(.takesTurns) struct UnreadOptionsTests {
   @Test func findsOptionsThatAreOnlyDeclaredOrChecked() {
     let text = """
       struct Waiting: ParsableArguments {

@@ -4,6 +4,7 @@ import EventLog
 import Foundation
 import Inspect
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import Replica
@@ -13,7 +14,7 @@ import Testing
 ///
 /// One cluster has a node for each fault. The member n1 gives the right answers. The nodes from n4 on are observers,
 /// so that entries become final while they are stalled.
-@Suite(.endsIfItHangs) struct ReadMatrixTests {
+@Suite(.runsAlone, .endsIfItHangs) struct ReadMatrixTests {
   private static let faults: [(name: String, fault: MatrixNode.Fault?)] = [
     ("n1", nil), ("n2", nil), ("n3", .freshCut), ("n4", .stalled(.journal)), ("n5", .stalled(.file)),
     ("n6", .stalled(.tables)), ("n7", .rebuild), ("n8", .oldCut), ("n9", .joinFromSnapshot),

@@ -1,12 +1,13 @@
 import Inspect
 import RialtoClient
+import TestSupport
 import Testing
 
 @testable import OperatorCommands
 @testable import Server
 
 /// Answers of the member n3 while it returns from a cut.
-@Suite(.endsIfItHangs) struct ReturnFromCutTests {
+@Suite(.takesTurns, .endsIfItHangs) struct ReturnFromCutTests {
   private func withMembers(_ body: (TestCluster, _ instrument: Dot) async throws -> Void) async throws {
     try await withCluster(3) { cluster in
       try await cluster.startAll()

@@ -5,7 +5,7 @@ import Testing
 /// The inputs that fuzzing has kept, without a fuzzer: each decoder over each of its inputs.
 ///
 /// The checks are those of Scripts/fuzz.
-@Suite("Fuzz corpus")
+@Suite("Fuzz corpus", .takesTurns)
 struct FuzzCorpusTests {
   private static let corpus = Repository.fixture("Corpus")
 

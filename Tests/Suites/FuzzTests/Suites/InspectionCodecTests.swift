@@ -7,7 +7,7 @@ import Testing
 @testable import Captures
 @testable import Inspect
 
-struct InspectionCodecTests {
+@Suite(.takesTurns) struct InspectionCodecTests {
   @Test func whatIsWrittenIsRead() throws {
     var random = RandomInspections(seed: 7)
     for _ in 0..<2_000 {

@@ -11,7 +11,7 @@ import Testing
 @testable import Replica
 
 /// A flipped bit in any field of the state is found, named and repaired.
-struct StateDamageTests {
+@Suite(.takesTurns) struct StateDamageTests {
   @Test func everyStoredFieldHasACase() throws {
     let unmatched = try StateCensus.stateFields().symmetricDifference(FieldDamage.all.map(\.field))
     #expect(unmatched.isEmpty, "give each a `FieldDamage`, or say in `StateCensus` why it is no state")
