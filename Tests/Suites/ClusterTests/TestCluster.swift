@@ -217,7 +217,10 @@ final class TestCluster: Sendable {
 func withCluster(_ count: Int, salt: UInt8 = 1, _ body: (TestCluster) async throws -> Void) async throws {
   let cluster = try TestCluster(count, salt: salt)
   try await attempt {
-    try await body(cluster)
+    do { try await body(cluster) } catch {
+      print("The nodes' log before '\(error)':\(cluster.log.testDescription)")
+      throw error
+    }
   } finally: {
     await cluster.end()
   }
@@ -272,13 +275,14 @@ extension [RialtoClient] {
 }
 
 /// Everything that the nodes of a cluster log.
-final class LogRecorder: Sendable {
+final class LogRecorder: Sendable, CustomTestStringConvertible {
   private let lines = Mutex<[String]>([])
   func add(_ line: String) { lines.withLock { $0.append(line) } }
   func contains(_ text: String) -> Bool { count(text) > 0 }
   /// Every connection asks this, and `strstr` is much faster than `String.contains`.
   func count(_ text: String) -> Int { lines.withLock { $0.count { strstr($0, text) != nil } } }
   var all: [String] { lines.withLock { $0 } }
+  var testDescription: String { all.suffix(200).map { "\n  " + $0 }.joined() }
 }
 
 struct RecordingHandler: LogHandler {
