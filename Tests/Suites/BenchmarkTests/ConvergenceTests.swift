@@ -26,7 +26,8 @@ struct ConvergenceTests {
     return run.run()
   }
 
-  @Test("25 and 100 nodes meet the goals; the same seed gives the same result, another one another")
+  @Test(
+    "25 and 100 nodes meet the goals; the same seed gives the same result, another one another", .needsOptimisedCode)
   func goals() {
     for (nodes, rounds) in [(25, UInt64(5)), (100, 7)] {
       let outcome = Self.run(Self.plan(nodes))
@@ -41,7 +42,9 @@ struct ConvergenceTests {
     }
   }
 
-  @Test("over a minute, while links are replaced, no node sends twice the mean or gets more than 1.2 copies")
+  @Test(
+    "over a minute, while links are replaced, no node sends twice the mean or gets more than 1.2 copies",
+    .needsOptimisedCode)
   func evenShares() throws {
     var plan = Self.plan(25)
     plan.entries = 60 * plan.rate
@@ -50,7 +53,9 @@ struct ConvergenceTests {
     #expect((100...200).contains(try #require(outcome.busiestPercentOfMean)))
   }
 
-  @Test("with a fifth of all frames lost everything arrives, in twice the time at most", arguments: [25, 100])
+  @Test(
+    "with a fifth of all frames lost everything arrives, in twice the time at most", .needsOptimisedCode,
+    arguments: [25, 100])
   func loss(_ nodes: Int) throws {
     var plan = Self.plan(nodes)
     plan.entries = 600
@@ -62,7 +67,9 @@ struct ConvergenceTests {
   }
 
   /// Simulated, so that what it took once it takes every time.
-  @Test("while loss is still being noticed everything arrives, no later than it did", arguments: [(25, 5), (100, 7)])
+  @Test(
+    "while loss is still being noticed everything arrives, no later than it did", .needsOptimisedCode,
+    arguments: [(25, 5), (100, 7)])
   func unnoticedLoss(_ nodes: Int, _ rounds: UInt64) {
     var plan = Self.plan(nodes)
     plan.warmUp = 2
@@ -72,7 +79,7 @@ struct ConvergenceTests {
     #expect(outcome.rounds(outcome.everywhere.percentile(permille: 990) ?? .max) <= rounds)
   }
 
-  @Test("where few frames are lost, or a link was cut, payloads stay on their trees")
+  @Test("where few frames are lost, or a link was cut, payloads stay on their trees", .needsOptimisedCode)
   func littleLoss() {
     var plan = Self.plan(25)
     plan.entries = 600

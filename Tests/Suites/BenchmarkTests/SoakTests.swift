@@ -5,7 +5,7 @@ import Testing
 @Suite("rialto bench soak", .takesTurns)
 struct SoakTests {
   @Test(
-    "a planted fault fails the run, which keeps its logs",
+    "a planted fault fails the run, which keeps its logs", .needsOptimisedCode,
     arguments: [
       ("rollback", ["lost", "changed"]), ("deposit", ["unasked", "balance", "statement"]), ("price", ["statement"]),
     ])

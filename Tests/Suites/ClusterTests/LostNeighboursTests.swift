@@ -104,7 +104,7 @@ import Testing
     case end = "rowid > (SELECT count(*) - 20 FROM log)"
   }
 
-  @Test(arguments: Place.allCases, [false, true])
+  @Test(.needsOptimisedCode, arguments: Place.allCases, [false, true])
   func aRunThatIsDamagedWhileTheNodeIsStoppedIsRepaired(_ place: Place, isGone: Bool) async throws {
     try await withCluster(3) { cluster in
       try await trade(cluster)
@@ -125,8 +125,9 @@ import Testing
   }
 
   /// Each kind of `rialto cluster corrupt` that hits neighbours, while the node runs.
-  @Test(arguments: LogCorruption.allCases) func neighboursAreRepairedInARunningNode(_ kind: LogCorruption) async throws
-  {
+  @Test(.needsOptimisedCode, arguments: LogCorruption.allCases) func neighboursAreRepairedInARunningNode(
+    _ kind: LogCorruption
+  ) async throws {
     try await withCluster(3) { cluster in
       try await trade(cluster)
       let client = try await cluster.connect("n2")

@@ -91,7 +91,7 @@ import Testing
     #expect(try await demo.process.outcome().output.contains(#""A":"-1000""#))
   }
 
-  @Test func theDemoEndsWithItsFile() async throws {
+  @Test(.needsOptimisedCode) func theDemoEndsWithItsFile() async throws {
     let place = try TemporaryDirectory()
     let demo = try await start(in: place, candles: 301)
     let end = try #require(demo.start.startMs) + 1_000

@@ -20,7 +20,9 @@ import Wire
   private static let releases = Repository.fixture("Released").path
 
   /// - Parameter isKilled: first, starts on it are killed at ever later moments, until one has listened.
-  @Test(arguments: ["46244c0", "0d73651", "0d73651-journal", "8891448b", "7fd8f151", "19ec85d8"], [false, true])
+  @Test(
+    .needsOptimisedCode, arguments: ["46244c0", "0d73651", "0d73651-journal", "8891448b", "7fd8f151", "19ec85d8"],
+    [false, true])
   func aReleasedDirectoryOpensWhole(
     release: String, isKilled: Bool
   ) async throws {

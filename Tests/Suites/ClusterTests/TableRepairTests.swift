@@ -14,9 +14,11 @@ import Testing
 @Suite(.takesTurns, .endsIfItHangs) struct TableRepairTests {
   enum Kill { case never, beforeFinding, afterFinding, afterRewind }
 
-  @Test(arguments: [
-    (false, Kill.never), (true, .never), (false, .beforeFinding), (false, .afterFinding), (true, .afterRewind),
-  ])
+  @Test(
+    .needsOptimisedCode,
+    arguments: [
+      (false, Kill.never), (true, .never), (false, .beforeFinding), (false, .afterFinding), (true, .afterRewind),
+    ])
   func aRepairLeavesNothingFalse(isCompacted: Bool, kill: Kill) async throws {
     try await withCluster(3) { cluster in
       try await cluster.start("n1")

@@ -15,7 +15,7 @@ import Testing
     return true
   }
 
-  @Test(arguments: [41, 42, 43, 44, 45, 46] as [UInt64]) func everyFlippedBit(seed: UInt64) {
+  @Test(arguments: ([41, 42, 43, 44, 45, 46] as [UInt64]).inDebugOnly(1)) func everyFlippedBit(seed: UInt64) {
     var random = RandomPayloads(seed: seed)
     let bytes = random.builder(countMax: 60).canonicalBytes()
     #expect(check(bytes, "seed \(seed)"))

@@ -210,7 +210,7 @@ struct FlowFilePropertyTests {
     }
   }
 
-  @Test("random bytes never crash", arguments: 1...20)
+  @Test("random bytes never crash", arguments: (1...20).inDebugOnly(2))
   func garbage(seed: UInt64) {
     var generator = SeededGenerator(seed: seed)
     for _ in 0..<300 {

@@ -62,7 +62,9 @@ struct RandomFlowEngineTests {
     }
   }
 
-  @Test("the engine rejects nothing and holds exactly what the flow believes", arguments: [1, 2, 3] as [UInt64])
+  @Test(
+    "the engine rejects nothing and holds exactly what the flow believes",
+    arguments: ([1, 2, 3] as [UInt64]).inDebugOnly(1))
   func agree(seed: UInt64) {
     var flow = RandomFlow(seed: seed).makeIterator()
     var market = Market()
@@ -91,7 +93,7 @@ struct RandomFlowEngineTests {
 
   @Test(
     "with every type of order, too: the same fills, the same queues, the same stops",
-    arguments: [1, 2, 3, 4] as [UInt64], [4_096, 200])
+    arguments: ([1, 2, 3, 4] as [UInt64]).inDebugOnly(1), [4_096, 200])
   func agreeOnAllTypes(seed: UInt64, restingOrdersMax: Int) {
     let configuration = RandomFlow.Configuration(
       cancelPermille: restingOrdersMax < 1_000 ? 300 : 450, restingOrdersMax: restingOrdersMax, mix: .all)

@@ -75,7 +75,9 @@ struct RandomFlowTests {
     (.all, 3, "c56db8a1c55b079224942070da81aa3e75ef2b6424d7a39c44b2201b45f27cec"),
   ]
 
-  @Test(arguments: releasedFlows) func seedsKeepTheirFlows(mix: RandomFlow.Mix, seed: UInt64, hash: String) {
+  @Test(.needsOptimisedCode, arguments: releasedFlows) func seedsKeepTheirFlows(
+    mix: RandomFlow.Mix, seed: UInt64, hash: String
+  ) {
     let flow = RandomFlow(seed: seed, configuration: RandomFlow.Configuration(mix: mix))
     #expect(SHA256().hash(FlowFile.write(Array(flow.prefix(100_000)))).description == hash)
   }
@@ -123,7 +125,7 @@ struct RandomFlowTests {
     #expect(most <= 300 && most > 50)
   }
 
-  @Test("shares, prices and sizes look like a market", arguments: [1, 2, 3] as [UInt64])
+  @Test("shares, prices and sizes look like a market", arguments: ([1, 2, 3] as [UInt64]).inDebugOnly(1))
   func shares(seed: UInt64) {
     let flow = Statistics(RandomFlow(seed: seed), 200_000)
     #expect((400...490).contains(flow.permille(.cancel)), "\(flow.permille(.cancel))")

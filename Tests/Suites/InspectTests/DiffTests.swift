@@ -11,7 +11,7 @@ import Testing
   @Test(arguments: FileFault.Kind.allCases) func theFirstDifferenceIsTheFault(_ kind: FileFault.Kind) async throws {
     let history = try VerificationTests.built.get().history
     let sound = try Self.source(history.directory, "sound")
-    for seed in UInt64(1)...6 {
+    for seed in (UInt64(1)...6).inDebugOnly(1) {
       try await Self.withCopy(of: history) { copy in
         let fault = try FileFaults.put(
           kind, in: copy, seed: seed, key: kind == .equivocate ? history.keys[Int(seed % 3)] : nil)

@@ -41,7 +41,7 @@ import Testing
     let made = try (isCompacted ? VerificationTests.compacted : VerificationTests.built).get()
     let copy = try TemporaryDirectory(copyOf: made.history.directory)
     let directory = copy.path
-    for seed in 1...3 as ClosedRange<UInt64> {
+    for seed in (1...3 as ClosedRange<UInt64>).inDebugOnly(1) {
       let fault = try FileFaults.put(kind, in: directory, seed: seed)
       let before = try verify(directory)
       #expect(!before.isSound)

@@ -81,7 +81,7 @@ import Testing
     #expect(report.damages.dropFirst().allSatisfy { $0.kind == .snapshotBase }, "\(report.damages.map(\.text))")
   }
 
-  @Test(arguments: FileFault.Kind.allCases, [1, 2, 3, 4, 5, 6] as [UInt64])
+  @Test(arguments: FileFault.Kind.allCases, ([1, 2, 3, 4, 5, 6] as [UInt64]).inDebugOnly(1))
   func everyFaultIsNamed(kind: FileFault.Kind, seed: UInt64) throws {
     let made = try (seed % 2 == 0 ? Self.compacted : Self.built).get()
     let copy = try TemporaryDirectory(copyOf: made.history.directory)

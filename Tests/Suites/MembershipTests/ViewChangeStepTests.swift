@@ -233,7 +233,7 @@ import Testing
   }
 
   @Test func twoJoinersAtOnceBothComeIn() {
-    for seed in 1...50 as ClosedRange<UInt64> {
+    for seed in (1...50 as ClosedRange<UInt64>).inDebugOnly(5) {
       let world = ViewWorld(WorldSettings(members: 3, spares: 2, seed: seed))
       for node in world.nodes.suffix(2) { node.joinAt = 50_000 }
       while world.now < 5_000_000, !world.isSettled { world.turn() }

@@ -10,7 +10,7 @@ import enum Simulator.Defect
 
 @Suite(.takesTurns) struct ViewChangeTests {
   /// More with `RIALTO_VIEW_SEEDS=5000 swift test --filter ViewChangeTests`.
-  static let seeds = UInt64(ProcessInfo.processInfo.environment["RIALTO_VIEW_SEEDS"] ?? "") ?? 200
+  static let seeds = UInt64(ProcessInfo.processInfo.environment["RIALTO_VIEW_SEEDS"] ?? "") ?? (isDebugBuild ? 30 : 200)
 
   @Test func nothingIsViolatedUnderFaults() {
     var joins = 0
@@ -67,7 +67,7 @@ import enum Simulator.Defect
   static let defectSeeds: ClosedRange<UInt64> = 1...600
 
   /// What is wrong without the defect as well was not found because of it.
-  @Test(arguments: caught) func defectIsSeen(_ defect: Defect) {
+  @Test(.needsOptimisedCode, arguments: caught) func defectIsSeen(_ defect: Defect) {
     for seed in Self.defectSeeds {
       for settings in [WorldSettings(harsh: seed, defect: defect), WorldSettings(seed: seed, defect: defect)] {
         guard let first = ViewWorld(settings).run().first else { continue }

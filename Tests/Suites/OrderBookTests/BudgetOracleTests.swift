@@ -11,7 +11,9 @@ import Testing
   @Test func agrees() {
     var tally = RoughComparison.Tally()
     for profile in FlowProfile.budgeted {
-      let failure = explore(profile, seeds: 1...12, entries: 400) { RoughComparison.difference($0, seed: $1, &tally) }
+      let failure = explore(profile, seeds: (1...12).inDebugOnly(2), entries: 400) {
+        RoughComparison.difference($0, seed: $1, &tally)
+      }
       #expect(failure == nil, "\(failure ?? "")")
     }
     #expect(

@@ -15,7 +15,7 @@ import Testing
   @Test(arguments: [FlowProfile.mixed, .icebergs, .expiries, .far, .lists]) func changesAddUpToTheBook(
     on profile: FlowProfile
   ) {
-    let failure = explore(profile, seeds: 60_001...60_015, entries: 300) { entries, seed in
+    let failure = explore(profile, seeds: (60_001...60_015).inDebugOnly(2), entries: 300) { entries, seed in
       var generator = SeededGenerator(seed: seed)
       var engine = MatchingEngine()
       engine.tracksChangedLevels = true

@@ -45,7 +45,9 @@ import Testing
   /// With rollbacks, settling and restarts from snapshots.
   @Test func agreesWithTheOracle() {
     var tally = RoughComparison.Tally()
-    let failure = explore(.idLimits, seeds: 1...60, entries: 400) { RoughComparison.difference($0, seed: $1, &tally) }
+    let failure = explore(.idLimits, seeds: (1...60).inDebugOnly(10), entries: 400) {
+      RoughComparison.difference($0, seed: $1, &tally)
+    }
     #expect(failure == nil, "\(failure ?? "")")
     #expect(tally.rollbacks > 0 && tally.restarts > 0, "\(tally)")
   }

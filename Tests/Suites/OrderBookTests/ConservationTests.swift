@@ -24,14 +24,14 @@ import Testing
 
   @Test(arguments: FlowProfile.all + [.money] + FlowProfile.protective)
   func everyLotIsAccountedFor(on profile: FlowProfile) {
-    let failure = explore(profile, seeds: 40_001...40_060, entries: 400) { entries, _ in
+    let failure = explore(profile, seeds: (40_001...40_060).inDebugOnly(2), entries: 400) { entries, _ in
       Self.problem(entries, in: MatchingEngine())
     }
     #expect(failure == nil, "\(failure ?? "")")
   }
 
   @Test(arguments: FlowProfile.all) func soTheOracleDoes(on profile: FlowProfile) {
-    let failure = explore(profile, seeds: 41_001...41_020, entries: 400) { entries, _ in
+    let failure = explore(profile, seeds: (41_001...41_020).inDebugOnly(1), entries: 400) { entries, _ in
       Self.problem(entries, in: Oracle())
     }
     #expect(failure == nil, "\(failure ?? "")")
@@ -40,7 +40,7 @@ import Testing
   /// The oracle's own account of every order, open or ended, is what its events say; and it holds what they leave open.
   @Test(arguments: FlowProfile.all + [.money] + FlowProfile.protective)
   func theOracleKeepsAccountAsTheTrackerDoes(on profile: FlowProfile) {
-    let failure = explore(profile, seeds: 42_001...42_010, entries: 400) { entries, _ in
+    let failure = explore(profile, seeds: (42_001...42_010).inDebugOnly(1), entries: 400) { entries, _ in
       var tracker = LotTracker()
       var oracle = Oracle()
       for entry in entries {

@@ -58,7 +58,7 @@ import Testing
     + SelfTradePrevention.allCases.filter { $0 != .none }.map { "prevented: \($0)" }
     + situations + ProtectionCoverage.required
 
-  @Test func flowsReachEverything() {
+  @Test(.needsOptimisedCode) func flowsReachEverything() {
     var counts = Counts()
     for profile in FlowProfile.all + [.deep, .deepIcebergs] + FlowProfile.funded + FlowProfile.controlled {
       for seed in 1...UInt64(30) {

@@ -10,7 +10,7 @@ import Testing
 
   /// An entry has three budgets at most: that of the queue, of the last stop that enters, and of its own order. A
   /// fill-or-kill order that names an amount looks twice.
-  @Test func aSearchFindsNoEntryBeyondItsBudgets() {
+  @Test(.needsOptimisedCode) func aSearchFindsNoEntryBeyondItsBudgets() {
     let bounds: [(measure: KeyPath<CostSearch.Cost, Int>, budgets: Int)] = [(\.steps, 3), (\.looks, 4), (\.work, 12)]
     for (measure, budgets) in bounds {
       var (most, unbounded) = (0, 0)

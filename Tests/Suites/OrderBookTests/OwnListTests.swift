@@ -61,7 +61,9 @@ import Testing
   /// With rollbacks, settling, restarts from snapshots, and shares so small that they overflow.
   @Test func agreesWithTheOracle() {
     var tally = RoughComparison.Tally()
-    let failure = explore(.ownLists, seeds: 1...60, entries: 400) { RoughComparison.difference($0, seed: $1, &tally) }
+    let failure = explore(.ownLists, seeds: (1...60).inDebugOnly(10), entries: 400) {
+      RoughComparison.difference($0, seed: $1, &tally)
+    }
     #expect(failure == nil, "\(failure ?? "")")
     #expect(tally.slicedSnapshots > 100)
   }

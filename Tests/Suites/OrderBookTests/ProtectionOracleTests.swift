@@ -10,7 +10,9 @@ import Testing
 @Suite(.takesTurns) struct ProtectionOracleTests {
   @Test(arguments: FlowProfile.protective) func agrees(on profile: FlowProfile) {
     var tally = RoughComparison.Tally()
-    let failure = explore(profile, seeds: 1...24, entries: 400) { RoughComparison.difference($0, seed: $1, &tally) }
+    let failure = explore(profile, seeds: (1...24).inDebugOnly(3), entries: 400) {
+      RoughComparison.difference($0, seed: $1, &tally)
+    }
     #expect(failure == nil, "\(failure ?? "")")
     #expect(tally.fills * 100 > tally.entries && tally.rollbacks > 0 && tally.restarts > 0, "\(tally)")
     #expect(tally.triggered > 0 && tally.released > 0, "\(tally)")

@@ -29,7 +29,9 @@ import Testing
   }
 
   @Test(arguments: FlowProfile.budgeted + FlowProfile.endangered) func theEngineIsFair(on profile: FlowProfile) {
-    let failure = explore(profile, seeds: 43_001...43_006, entries: 400) { entries, _ in problem(entries) }
+    let failure = explore(profile, seeds: (43_001...43_006).inDebugOnly(1), entries: 400) { entries, _ in
+      problem(entries)
+    }
     #expect(failure == nil, "\(failure ?? "")")
   }
 

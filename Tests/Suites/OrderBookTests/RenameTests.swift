@@ -68,7 +68,9 @@ import Testing
 
   @Test(arguments: [FlowProfile.renames, .fundedRenames]) func agrees(on profile: FlowProfile) {
     var tally = RoughComparison.Tally()
-    let failure = explore(profile, seeds: 1...40, entries: 400) { RoughComparison.difference($0, seed: $1, &tally) }
+    let failure = explore(profile, seeds: (1...40).inDebugOnly(3), entries: 400) {
+      RoughComparison.difference($0, seed: $1, &tally)
+    }
     #expect(failure == nil, "\(failure ?? "")")
   }
 

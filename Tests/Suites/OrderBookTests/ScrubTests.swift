@@ -42,7 +42,7 @@ import Testing
     #expect(found == kinds)
   }
 
-  @Test(arguments: 1...20 as ClosedRange<UInt64>) func findsNothingInASoundBook(_ seed: UInt64) {
+  @Test(arguments: (1...20 as ClosedRange<UInt64>).inDebugOnly(3)) func findsNothingInASoundBook(_ seed: UInt64) {
     var cursor = ScrubCursor()
     var damages: [BookDamage] = []
     // Slices while the book changes, is hashed, rolled back and settled.

@@ -83,7 +83,7 @@ import Testing
 
   @Test(arguments: FlowProfile.all + [.lists, .listNames])
   func continuesAsIfNothingHadHappened(profile: FlowProfile) throws {
-    for seed in 1...UInt64(12) {
+    for seed in (1...UInt64(12)).inDebugOnly(1) {
       var flow = RandomFlow(seed: seed, profile)
       let idsMax = seed % 3 == 0 ? 5 : Limits.clientOrderIDsMax
       let difference = try Self.difference(flow.entries(600), seed: seed, idsMax: idsMax)
@@ -188,8 +188,9 @@ import Testing
   }
 
   /// No other bytes than the canonical ones are taken for a state; none stops the process.
-  @Test(arguments: [FlowProfile.mixed, .resubmissions, .money]) func refusesEverythingElse(profile: FlowProfile) throws
-  {
+  @Test(.needsOptimisedCode, arguments: [FlowProfile.mixed, .resubmissions, .money]) func refusesEverythingElse(
+    profile: FlowProfile
+  ) throws {
     var kept = 0
     for seed in 1...UInt64(4) {
       var engine = MatchingEngine()

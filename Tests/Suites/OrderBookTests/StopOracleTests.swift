@@ -9,7 +9,7 @@ import Testing
 ///
 ///     RIALTO_SEEDS=1-500 Scripts/test --filter StopOracleTests
 @Suite(.takesTurns) struct StopOracleTests {
-  @Test func agreesOnEveryBranch() {
+  @Test(.needsOptimisedCode) func agreesOnEveryBranch() {
     var tally = RoughComparison.Tally()
     for profile in FlowProfile.endangered {
       let failure = explore(profile, seeds: 1...12, entries: 500) { RoughComparison.difference($0, seed: $1, &tally) }

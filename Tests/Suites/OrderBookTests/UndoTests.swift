@@ -74,7 +74,7 @@ import Testing
 
   @Test(arguments: FlowProfile.all + [.money, .lists, .trails, .listNames])
   func rollbackRestoresExactly(on profile: FlowProfile) {
-    let failure = explore(profile, seeds: 50_001...50_020, entries: 200) { entries, seed in
+    let failure = explore(profile, seeds: (50_001...50_020).inDebugOnly(1), entries: 200) { entries, seed in
       Self.difference(
         entries, seed: seed, idsMax: seed % 2 == 0 ? 4 : Limits.clientOrderIDsMax, settling: seed % 4 < 3)
     }
@@ -82,7 +82,7 @@ import Testing
   }
 
   @Test(arguments: [FlowProfile.deep, .deepIcebergs]) func rollbackRestoresDeepQueues(of profile: FlowProfile) {
-    let failure = explore(profile, seeds: 51_001...51_004, entries: 800) { entries, seed in
+    let failure = explore(profile, seeds: (51_001...51_004).inDebugOnly(1), entries: 800) { entries, seed in
       Self.difference(entries, seed: seed, idsMax: 50, settling: true)
     }
     #expect(failure == nil, "\(failure ?? "")")

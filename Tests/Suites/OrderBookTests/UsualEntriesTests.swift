@@ -113,7 +113,7 @@ import Testing
   @Test func theShortWayIsRight() {
     var tally = Tally()
     let failure = explore(
-      "market", seeds: 60_001...60_004, problem: { entries, _ in Self.difference(entries, &tally) },
+      "market", seeds: (60_001...60_004).inDebugOnly(1), problem: { entries, _ in Self.difference(entries, &tally) },
       entries: { seed in
         var flow = MarketFlow(seed: seed)
         return flow.entries(7_500)

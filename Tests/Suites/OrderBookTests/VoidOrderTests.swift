@@ -195,7 +195,7 @@ import Testing
   }
 
   @Test func agreesWithTheOracleWhenLittleIsRemembered() {
-    let failure = explore(.voids, seeds: 60_001...60_040, entries: 400) { entries, seed in
+    let failure = explore(.voids, seeds: (60_001...60_040).inDebugOnly(10), entries: 400) { entries, seed in
       OracleComparison.difference(entries, idsMax: 2 + Int(seed % 20), settling: seed % 2 == 0)
     }
     #expect(failure == nil, "\(failure ?? "")")

@@ -18,7 +18,7 @@ import Testing
     #expect(arrivals.finalMilliseconds(of: Stamp(milliseconds: 5_150)) == 5_300)
   }
 
-  @Test(arguments: [1, 2, 3] as [UInt64]) func answersAsAPlainListWould(seed: UInt64) throws {
+  @Test(arguments: ([1, 2, 3] as [UInt64]).inDebugOnly(1)) func answersAsAPlainListWould(seed: UInt64) throws {
     var (history, random) = (ArrivalHistory(), SeededGenerator(seed: seed))
     let signature = try #require(Signature(bytes: Array(repeating: 1, count: Signature.byteCount)))
     var arrivals: [ArrivalHistory.Arrival] = []

@@ -81,7 +81,7 @@ import Testing
     return numbers
   }
 
-  @Test(arguments: [UInt64(1), 2, 3, 4]) func everyCheckpointIsWhatAReplayGives(seed: UInt64) throws {
+  @Test(arguments: [UInt64(1), 2, 3, 4].inDebugOnly(1)) func everyCheckpointIsWhatAReplayGives(seed: UInt64) throws {
     let cluster = try VirtualCluster(nodes: 4, fanout: 2, seed: seed)
     ConvergenceTests.trade(cluster, seed: seed, rounds: 500)
     cluster.run(milliseconds: 2_500)
@@ -114,7 +114,7 @@ import Testing
     cluster.link(3, 2)
     // One member alone takes orders; the observer hears of them.
     cluster.cut = Set((0..<2).flatMap { from in (0..<4).map { from * 1_000 + $0 } })
-    for seed in UInt64(1)...10 {
+    for seed in (UInt64(1)...10).inDebugOnly(2) {
       ConvergenceTests.trade(cluster, seed: seed, rounds: 60, firstNode: 2)
       cluster.run(milliseconds: 900)
     }
@@ -195,7 +195,7 @@ import Testing
   }
 
   /// A restart finds in the own log what was said, and says nothing twice; what was not said yet is said.
-  @Test(arguments: [UInt64(11), 12, 13, 14, 15, 16]) func aRestartSaysNothingTwice(seed: UInt64) throws {
+  @Test(arguments: [UInt64(11), 12, 13, 14, 15, 16].inDebugOnly(1)) func aRestartSaysNothingTwice(seed: UInt64) throws {
     let cluster = try VirtualCluster(nodes: 3, seed: seed)
     ConvergenceTests.trade(cluster, seed: seed, rounds: 300) { cluster, round in
       if round % 25 == 24 { cluster.restart(round / 25 % 3) }

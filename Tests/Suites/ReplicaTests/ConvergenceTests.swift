@@ -40,7 +40,7 @@ import Testing
     #expect(first.final.events.contains { if case .filled = $0 { true } else { false } }, sourceLocation: location)
   }
 
-  @Test(arguments: [1, 2, 4], [UInt64(1), 2, 3])
+  @Test(arguments: [1, 2, 4], [UInt64(1), 2, 3].inDebugOnly(1))
   func fiveNodesAgreeWhateverTheFanout(fanout: Int, seed: UInt64) throws {
     let cluster = try VirtualCluster(nodes: 5, fanout: fanout, seed: seed)
     Self.trade(cluster, seed: seed, rounds: 120)
@@ -49,7 +49,7 @@ import Testing
     #expect(cluster.nodes.contains { $0.replica.status.rollbacks > 0 })
   }
 
-  @Test(arguments: [UInt64(11), 12, 13, 14])
+  @Test(arguments: [UInt64(11), 12, 13, 14].inDebugOnly(1))
   func skewedClocksAgree(seed: UInt64) throws {
     let cluster = try VirtualCluster(nodes: 3, seed: seed)
     cluster.nodes[1].clockSkewMilliseconds = 200
@@ -58,7 +58,7 @@ import Testing
     Self.expectAgreement(cluster, seed: seed)
   }
 
-  @Test(arguments: [UInt64(21), 22, 23, 24])
+  @Test(arguments: [UInt64(21), 22, 23, 24].inDebugOnly(1))
   func aPartitionHeals(seed: UInt64) throws {
     // Repairing the lost messages may take longer than a writer is waited for.
     let cluster = try VirtualCluster(nodes: 4, fanout: 2, seed: seed, dropsLateWriters: false)
@@ -71,7 +71,7 @@ import Testing
     Self.expectAgreement(cluster, seed: seed)
   }
 
-  @Test(arguments: [UInt64(31), 32, 33, 34])
+  @Test(arguments: [UInt64(31), 32, 33, 34].inDebugOnly(1))
   func killedNodesComeBackWithEverythingAcknowledged(seed: UInt64) throws {
     let cluster = try VirtualCluster(nodes: 3, seed: seed)
     var acknowledged: [Dot] = []
@@ -94,7 +94,7 @@ import Testing
   }
 
   /// The same batches in any order of arrival give the same book and the same fills.
-  @Test(arguments: 1...12)
+  @Test(arguments: (1...12).inDebugOnly(1))
   func anyArrivalOrderGivesTheSameBook(seed: Int) throws {
     let source = try VirtualCluster(nodes: 4, seed: UInt64(seed))
     Self.trade(source, seed: UInt64(seed), rounds: 80, firstNode: 1)

@@ -26,7 +26,7 @@ import Testing
     cluster.nodes[index].replica.findings.findings.filter { $0.cause == .equivocation }
   }
 
-  @Test(arguments: 1...3 as ClosedRange<UInt64>) func theAuthorIsExpelled(_ seed: UInt64) throws {
+  @Test(arguments: (1...3 as ClosedRange<UInt64>).inDebugOnly(1)) func theAuthorIsExpelled(_ seed: UInt64) throws {
     let cluster = try cluster(seed)
     let liar = cluster.origin(2)
     cluster.give(.inject(.equivocate), to: 2)

@@ -100,7 +100,7 @@ private struct Observer {
     return .order(order)
   }
 
-  @Test(arguments: [UInt64(1), 2, 3, 4]) func ordersAndFillsGiveTheBook(seed: UInt64) throws {
+  @Test(arguments: [UInt64(1), 2, 3, 4].inDebugOnly(1)) func ordersAndFillsGiveTheBook(seed: UInt64) throws {
     let cluster = try VirtualCluster(nodes: 3, seed: seed)
     let instrument = cluster.defineInstrument()
     var generator = SeededGenerator(seed: seed)

@@ -24,8 +24,9 @@ import Testing
     cluster.nodes[index].notices.compactMap { if case .finding(let finding) = $0 { finding.state } else { nil } }
   }
 
-  @Test(arguments: [3, 2, 1], 1...4 as ClosedRange<UInt64>) func findsItsOwnDamage(_ nodes: Int, _ seed: UInt64) throws
-  {
+  @Test(arguments: [3, 2, 1], (1...4 as ClosedRange<UInt64>).inDebugOnly(1)) func findsItsOwnDamage(
+    _ nodes: Int, _ seed: UInt64
+  ) throws {
     let cluster = try VirtualCluster(nodes: nodes, seed: seed)
     let instrument = Self.trading(cluster, commands: 150, seed: seed)
     #expect(cluster.settle())
@@ -67,7 +68,8 @@ import Testing
     #expect(try FindingLog(bytes: record) == cluster.nodes[victim].replica.findings)
   }
 
-  @Test(arguments: 1...4 as ClosedRange<UInt64>) func isContradictedByAMajority(_ seed: UInt64) throws {
+  @Test(arguments: (1...4 as ClosedRange<UInt64>).inDebugOnly(1)) func isContradictedByAMajority(_ seed: UInt64) throws
+  {
     let cluster = try VirtualCluster(nodes: 3, seed: seed)
     _ = Self.trading(cluster, commands: 60, seed: seed)
     cluster.give(.inject(.skipFill), to: 2)
@@ -97,7 +99,7 @@ import Testing
   }
 
   /// A member that was wrong once, and is right again, counts when others are.
-  @Test(arguments: 1...3 as ClosedRange<UInt64>) func eachIsHealedInItsTurn(_ seed: UInt64) throws {
+  @Test(arguments: (1...3 as ClosedRange<UInt64>).inDebugOnly(1)) func eachIsHealedInItsTurn(_ seed: UInt64) throws {
     let cluster = try VirtualCluster(nodes: 3, seed: seed)
     _ = Self.trading(cluster, commands: 60, seed: seed)
     var workload = Workload(seed: seed + 100, instrument: cluster.nodes[2].accepted[0].dot)
@@ -121,7 +123,7 @@ import Testing
     }
   }
 
-  @Test(arguments: [2, 3, 5]) func aLiarStopsNobody(_ nodes: Int) throws {
+  @Test(.needsOptimisedCode, arguments: [2, 3, 5]) func aLiarStopsNobody(_ nodes: Int) throws {
     let cluster = try VirtualCluster(nodes: nodes, seed: 5, liars: [0])
     _ = Self.trading(cluster, commands: 1_500, seed: 5)
     cluster.run(milliseconds: 15_000)

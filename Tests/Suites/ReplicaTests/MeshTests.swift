@@ -70,7 +70,7 @@ import Testing
     }
   }
 
-  @Test(arguments: [8, 9, 25, 128], 1...3 as ClosedRange<UInt64>)
+  @Test(arguments: [8, 9, 25, 128], (1...3 as ClosedRange<UInt64>).inDebugOnly(1))
   func everyNodeHasSixOrSevenLinksWheneverItStarted(members: Int, seed: UInt64) {
     var network = Network(members: members, seed: seed)
     network.startOneByOne(0..<members)

@@ -93,7 +93,9 @@ import Testing
     #expect(findings == [.unknown, .repeated, .unknown, .wrong])
   }
 
-  @Test(arguments: [Rules.writers, .shares]) func aRestartAndAReplayForgetTheSameFills(rules: Rules) throws {
+  @Test(.needsOptimisedCode, arguments: [Rules.writers, .shares]) func aRestartAndAReplayForgetTheSameFills(
+    rules: Rules
+  ) throws {
     let count = FillLedger.rememberingHomesMax + 1
     let cluster = try VirtualCluster(nodes: count, seed: 1, snapshotSeconds: 1, dropsLateWriters: false, rules: rules)
     cluster.run(milliseconds: 5_000)

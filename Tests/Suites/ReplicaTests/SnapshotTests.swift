@@ -20,7 +20,7 @@ import Testing
     return cluster
   }
 
-  @Test(arguments: [UInt64(1), 2, 3]) func allMakeTheSame(seed: UInt64) throws {
+  @Test(arguments: [UInt64(1), 2, 3].inDebugOnly(1)) func allMakeTheSame(seed: UInt64) throws {
     let cluster = try cluster(seed)
     let first = cluster.nodes[0].snapshots
     #expect(first.count == Limits.snapshotGenerations)
@@ -37,7 +37,7 @@ import Testing
   }
 
   /// It continues as if it had read everything, makes the same snapshots after it, and says what it had not said.
-  @Test(arguments: [UInt64(1), 2, 3, 4, 5, 6]) func aRestartReadsOnlyTheTail(seed: UInt64) throws {
+  @Test(arguments: [UInt64(1), 2, 3, 4, 5, 6].inDebugOnly(1)) func aRestartReadsOnlyTheTail(seed: UInt64) throws {
     let cluster = try cluster(seed)
     let snapshot = cluster.nodes[1].snapshots[Int(seed % 2)]
     let before = cluster.nodes[1].replica.status
@@ -111,7 +111,7 @@ import Testing
     }
   }
 
-  @Test(arguments: [UInt64(1), 2, 3]) func whoIsLateStartsFromAMajoritysSnapshot(seed: UInt64) throws {
+  @Test(arguments: [UInt64(1), 2, 3].inDebugOnly(1)) func whoIsLateStartsFromAMajoritysSnapshot(seed: UInt64) throws {
     let cluster = try late(seed)
     introduce(cluster)
     cluster.run(milliseconds: 1_500)

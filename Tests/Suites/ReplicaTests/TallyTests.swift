@@ -63,7 +63,9 @@ import Testing
     #expect(cluster.nodes[others[0]].replica.view.writers.map(\.int) == others)
   }
 
-  @Test(arguments: [[1], [1_000], [1, 1_000], [4, 4_000]]) func aSilentLinkDropsNobody(cut: Set<Int>) {
+  @Test(.needsOptimisedCode, arguments: [[1], [1_000], [1, 1_000], [4, 4_000]]) func aSilentLinkDropsNobody(
+    cut: Set<Int>
+  ) {
     let view = cluster.nodes[0].replica.view
     cluster.cut = cut
     let start = cluster.nowMicroseconds

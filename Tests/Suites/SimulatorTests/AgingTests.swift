@@ -5,7 +5,7 @@ import Testing
 @testable import Scenarios
 
 @Suite(.takesTurns) struct AgingTests {
-  @Test func anOldClusterRestartsJoinsAndCatchesUpAsANewOneDoes() {
+  @Test(.needsOptimisedCode) func anOldClusterRestartsJoinsAndCatchesUpAsANewOneDoes() {
     let result = AgingRun.run(origins: 300, seed: 1)
     #expect(result.failure == nil)
     #expect(result.origins >= 300 + AgingRun.missedOrigins)

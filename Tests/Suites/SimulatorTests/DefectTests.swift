@@ -198,7 +198,8 @@ import Testing
     return whole.violation
   }
 
-  @Test(arguments: all + going + changing + writing + resubmitting + recovering + healing + lying) func isSeen(
+  @Test(.needsOptimisedCode, arguments: all + going + changing + writing + resubmitting + recovering + healing + lying)
+  func isSeen(
     _ known: Known
   ) throws {
     var seed = known.first - 1

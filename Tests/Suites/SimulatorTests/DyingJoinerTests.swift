@@ -15,7 +15,7 @@ import Testing
 
   private func text(_ milliseconds: UInt64) -> String { "\(milliseconds) ms" }
 
-  @Test func theJoinerDies() throws {
+  @Test(.needsOptimisedCode) func theJoinerDies() throws {
     var admitted = 0
     var stoppedUnderTheMutex = 0
     for moment in Self.moments {
@@ -53,7 +53,7 @@ import Testing
   }
 
   /// The one that carries the change through is killed, or the one that only promises.
-  @Test(arguments: ["n1", "n2", "n3"]) func aMemberDies(_ victim: String) throws {
+  @Test(.needsOptimisedCode, arguments: ["n1", "n2", "n3"]) func aMemberDies(_ victim: String) throws {
     let others = ["n1", "n2", "n3"].filter { $0 != victim }
     for moment in Self.moments {
       let death = 2_000 + moment

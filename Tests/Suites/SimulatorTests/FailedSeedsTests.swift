@@ -38,7 +38,7 @@ import Testing
       testDescription: "a majority that rightly waited for more promises to choose between two logs"),
   ]
 
-  @Test(arguments: all) func passes(_ run: Run) {
+  @Test(.needsOptimisedCode, arguments: all) func passes(_ run: Run) {
     let profile = SimulationProfile.draw(seed: run.seed, name: run.profile, nodes: run.nodes, seconds: run.seconds)
     let simulation = Simulation(seed: run.seed, profile: profile)
     simulation.run()

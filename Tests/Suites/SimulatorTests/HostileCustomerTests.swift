@@ -24,10 +24,12 @@ import Testing
     for count in HostileCount.allCases { #expect(simulation.hostileCounts[count, default: 0] > 0, "\(count)") }
   }
 
-  @Test(arguments: [
-    (Defect.keepsNoOwnNames, "and again as"), (.sealsAfterAnyFlood, "rejected as sealed"),
-    (.keepsNoReserve, "refused with tailFull"),
-  ])
+  @Test(
+    .needsOptimisedCode,
+    arguments: [
+      (Defect.keepsNoOwnNames, "and again as"), (.sealsAfterAnyFlood, "rejected as sealed"),
+      (.keepsNoReserve, "refused with tailFull"),
+    ])
   func aDefectIsSeen(_ defect: Defect, words: String) {
     let checker: any Checker = defect == .keepsNoOwnNames ? DoubleEntryChecker() : SharesChecker()
     let name: SimulationProfile.Name = defect == .sealsAfterAnyFlood ? .membership : .calm

@@ -23,7 +23,7 @@ import Testing
     }
   }
 
-  @Test(arguments: [3, 6, 7, 25]) func onlyTheWriterThatKeepsPausingIsDropped(nodes: Int) {
+  @Test(.needsOptimisedCode, arguments: [3, 6, 7, 25]) func onlyTheWriterThatKeepsPausingIsDropped(nodes: Int) {
     let drops = Self.run(nodes: nodes, seconds: 4, Self.pauses(count: 15) { _ in 2 }).views.drops
     #expect(drops.indices.filter { drops[$0] > 0 } == [2])
   }
@@ -35,7 +35,7 @@ import Testing
   }
 
   /// The cut outlasts the links, and the nodes dial less and less often.
-  @Test(arguments: [5, 6, 9], 1...2 as ClosedRange<UInt64>)
+  @Test(.needsOptimisedCode, arguments: [5, 6, 9], 1...2 as ClosedRange<UInt64>)
   func aPartitionDropsOnlyAMinorityAndOnlyOnce(nodes: Int, seed: UInt64) {
     let cut = Fault(kind: .partition, at: 1_000_000, microseconds: 9_000_000, node: 0, detail: 1 << (nodes / 2) - 1)
     let drops = Self.run(nodes: nodes, seconds: 16, seed: seed, [cut]).views.drops

@@ -25,7 +25,7 @@ import Testing
     #expect(simulation.violation?.checker == checker)
   }
 
-  @Test(arguments: [0, 13]) func theFirstNodesAreNoHubs(joiners: Int) throws {
+  @Test(.needsOptimisedCode, arguments: [0, 13]) func theFirstNodesAreNoHubs(joiners: Int) throws {
     var plan = ScalePlan(members: 16)
     (plan.joiners, plan.ordersPerSecond) = (joiners, 100)
     (plan.warmUpMicroseconds, plan.measuredMicroseconds) = (2_000_000, 2_000_000)
@@ -38,7 +38,7 @@ import Testing
   }
 
   /// At a low rate, batches cannot hide the heartbeats.
-  @Test func fourTimesTheMembersCostANodeFewMoreFrames() throws {
+  @Test(.needsOptimisedCode) func fourTimesTheMembersCostANodeFewMoreFrames() throws {
     func frames(members: Int) throws -> Int {
       var plan = ScalePlan(members: members)
       plan.ordersPerSecond = 100

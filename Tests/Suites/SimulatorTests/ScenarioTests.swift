@@ -33,7 +33,7 @@ import Testing
     #expect(transcripts.sorted() == Self.names)
   }
 
-  @Test("a scenario does what its transcript says", arguments: names)
+  @Test("a scenario does what its transcript says", arguments: names.inDebugOnly(20))
   func runs(name: String) throws {
     let result = try ScenarioRun.run(Self.text(name))
     #expect(result.failure == nil, "\(name): \(result.failure ?? "")")
@@ -116,7 +116,7 @@ import Testing
   }
 
   @Test(
-    "a broken variant is seen by its scenario",
+    "a broken variant is seen by its scenario", .needsOptimisedCode,
     arguments: [
       ("crash-before-the-sync", Defect.acknowledgesBeforeSync), ("crash-before-the-sync", .sendsBeforeSync),
       ("lost-batch-comes-late", .continuesTerm), ("join", .noWedge), ("joiner-with-a-slow-clock", .noFloor),
@@ -139,7 +139,7 @@ import Testing
   }
 
   @Test(
-    "a broken change of views is seen by its scenario",
+    "a broken change of views is seen by its scenario", .needsOptimisedCode,
     arguments: [
       ("proposer-dies", Defect.noTakeover), ("proposer-dies", .wedgeTimesOut),
       ("proposer-dies-late", .ignoresAccepted), ("what-a-survivor-holds", .baseWithoutAcks),

@@ -14,7 +14,7 @@ import Testing
     return simulation
   }
 
-  @Test func everyControlTakesEffect() {
+  @Test(.needsOptimisedCode) func everyControlTakesEffect() {
     var missing = ControlCount.allCases
     for seed in 1...UInt64(30) where !missing.isEmpty {
       let simulation = run(seed)
@@ -25,11 +25,13 @@ import Testing
     #expect(missing.isEmpty)
   }
 
-  @Test(arguments: [
-    (Defect.keepsFrozenOrders, "keeps open orders"), (.outlivesFreeze, "has outlived a freeze"),
-    (.paysWhileFrozen, "money leaves the frozen account"), (.exceedsCap, "and a cap of"),
-    (.overpaysRebates, "account 0 pays a rebate"), (.ignoresFillBand, "is outside the band"),
-  ])
+  @Test(
+    .needsOptimisedCode,
+    arguments: [
+      (Defect.keepsFrozenOrders, "keeps open orders"), (.outlivesFreeze, "has outlived a freeze"),
+      (.paysWhileFrozen, "money leaves the frozen account"), (.exceedsCap, "and a cap of"),
+      (.overpaysRebates, "account 0 pays a rebate"), (.ignoresFillBand, "is outside the band"),
+    ])
   func aDefectIsSeen(_ defect: Defect, words: String) {
     let checker: any Checker = defect == .overpaysRebates ? FundsChecker() : ControlsChecker()
     for seed in 1...DefectTests.seedsMax {

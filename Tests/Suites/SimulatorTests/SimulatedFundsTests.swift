@@ -47,11 +47,13 @@ import Testing
     #expect(recipe.profile.faults == faults)
   }
 
-  @Test(arguments: [
-    (Defect.overdraws, "its open orders need"), (.mintsFees, "deposits less withdrawals"),
-    (.repeatsTransfers, "is decided again"), (.freesTriggeredStops, "its open orders need"),
-    (.outlivesCancelAfter, "after its account's cancel-after"), (.roundsExactFees, "differ from their rates"),
-  ])
+  @Test(
+    .needsOptimisedCode,
+    arguments: [
+      (Defect.overdraws, "its open orders need"), (.mintsFees, "deposits less withdrawals"),
+      (.repeatsTransfers, "is decided again"), (.freesTriggeredStops, "its open orders need"),
+      (.outlivesCancelAfter, "after its account's cancel-after"), (.roundsExactFees, "differ from their rates"),
+    ])
   func aDefectIsSeen(_ defect: Defect, words: String) throws {
     let (seed, seen) = try #require(firstViolation(.membership, defect, FundsChecker()))
     print("\(defect): seed \(seed), \(seen)")

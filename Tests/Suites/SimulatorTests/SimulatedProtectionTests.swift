@@ -17,7 +17,7 @@ import Testing
     return simulation
   }
 
-  @Test func everyCaseIsMet() {
+  @Test(.needsOptimisedCode) func everyCaseIsMet() {
     var missing = ProtectionCount.allCases
     for seed in 1...UInt64(30) where !missing.isEmpty {
       let simulation = run(seed, seconds: 7)
@@ -28,14 +28,16 @@ import Testing
     #expect(missing.isEmpty)
   }
 
-  @Test(arguments: [
-    (Defect.keepsOtherLeg, "one leg", "both legs"), (.keepsOtherLeg, "whole lists", "its other leg"),
-    (.dropsLegLock, "funds", "its open orders need"), (.repeatsLists, "one leg", "under the list id"),
-    (.repeatsLists, "double entry", "and again as"), (.cancelsOneOfList, "whole lists", "stays open"),
-    (.undoKeepsExtreme, "triggers", "extreme"), (.releasesUnfilled, "held orders", "is not filled"),
-    (.bandEndsStop, "stops", "ends as priceBand"), (.keepsExitSize, "stops", "ends as releaseUnfunded"),
-    (.judgesTwice, "stops", "ends as release"), (.targetEndsStop, "stops", "ends as releaseRefused"),
-  ])
+  @Test(
+    .needsOptimisedCode,
+    arguments: [
+      (Defect.keepsOtherLeg, "one leg", "both legs"), (.keepsOtherLeg, "whole lists", "its other leg"),
+      (.dropsLegLock, "funds", "its open orders need"), (.repeatsLists, "one leg", "under the list id"),
+      (.repeatsLists, "double entry", "and again as"), (.cancelsOneOfList, "whole lists", "stays open"),
+      (.undoKeepsExtreme, "triggers", "extreme"), (.releasesUnfilled, "held orders", "is not filled"),
+      (.bandEndsStop, "stops", "ends as priceBand"), (.keepsExitSize, "stops", "ends as releaseUnfunded"),
+      (.judgesTwice, "stops", "ends as release"), (.targetEndsStop, "stops", "ends as releaseRefused"),
+    ])
   func aDefectIsSeen(_ defect: Defect, by name: String, words: String) throws {
     let checker = try #require(Checkers.all(nodes: 4).first { $0.name == name })
     for seed in 1...DefectTests.seedsMax {

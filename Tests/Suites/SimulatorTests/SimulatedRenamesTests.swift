@@ -35,7 +35,7 @@ import Testing
     return met
   }
 
-  @Test func everyCaseIsMet() {
+  @Test(.needsOptimisedCode) func everyCaseIsMet() {
     var missing = Set(Case.allCases)
     for seed in 1...UInt64(30) where !missing.isEmpty {
       let profile = SimulationRecipe(seed: seed, name: .renames, nodes: 3, seconds: 5).profile

@@ -14,7 +14,8 @@ import Testing
     return simulation
   }
 
-  @Test(arguments: SimulationProfile.Name.allCases) func aSeedIsARun(name: SimulationProfile.Name) {
+  @Test(.needsOptimisedCode, arguments: SimulationProfile.Name.allCases) func aSeedIsARun(name: SimulationProfile.Name)
+  {
     let first = run(7, name, seconds: 2)
     let second = run(7, name, seconds: 2)
     #expect(first.runHash == second.runHash)
@@ -24,7 +25,8 @@ import Testing
   }
 
   /// One seed each, for a debug build's time; `.ci/run` has more.
-  @Test(arguments: SimulationProfile.Name.allCases) func nothingIsViolated(name: SimulationProfile.Name) {
+  @Test(arguments: SimulationProfile.Name.allCases.inDebugOnly(4)) func nothingIsViolated(name: SimulationProfile.Name)
+  {
     // In that profile the cluster is down for most of the first four seconds.
     let simulation = run(2, name, seconds: name == .majority ? 10 : 4)
     #expect(simulation.violation == nil, "\(simulation.report)")

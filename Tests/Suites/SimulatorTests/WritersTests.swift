@@ -8,7 +8,7 @@ import Testing
 
 /// Restarts cost no origin, slow links no writer, and the profiles reach what they are for.
 @Suite(.takesTurns) struct WritersTests {
-  @Test func aThousandOrderlyRestartsUseNoOrigin() {
+  @Test(.needsOptimisedCode) func aThousandOrderlyRestartsUseNoOrigin() {
     let restarts: UInt64 = 1_000
     var profile = SimulationProfile()
     (profile.nodes, profile.seconds) = (3, restarts / 2 + 2)
@@ -26,7 +26,7 @@ import Testing
     #expect(simulation.acknowledgedCount > 5_000)
   }
 
-  @Test(arguments: [3, 5]) func slowLinksDropNoWriter(nodes: Int) {
+  @Test(.needsOptimisedCode, arguments: [3, 5]) func slowLinksDropNoWriter(nodes: Int) {
     var profile = SimulationProfile()
     (profile.nodes, profile.seconds) = (nodes, 60)
     (profile.latencyMin, profile.latencyMax) = (30_000, 70_000)

@@ -39,7 +39,7 @@ import Testing
     try Salvager.salvage(directory: directory.path, identity: .ours) { _, _ in }
   }
 
-  @Test(arguments: [1, 3]) func whicheverPageIsLostTheRestIsKept(count: Int) throws {
+  @Test(.needsOptimisedCode, arguments: [1, 3]) func whicheverPageIsLostTheRestIsKept(count: Int) throws {
     let file = try fixture()
     for page in stride(from: 1, to: file.count / Store.pageBytes, by: count) {
       let directory = try directory(file, without: page..<page + count)

@@ -32,7 +32,7 @@ import Testing
     return fault == .freshCut && (before.map { answer == $0.answer } ?? (read.denial == .needsNothing))
   }
 
-  @Test func everyAnswerIsRightOrSaysThatItCannotBe() async throws {
+  @Test(.needsOptimisedCode) func everyAnswerIsRightOrSaysThatItCannotBe() async throws {
     try await withCluster(3) { cluster in
       var items = try await start(cluster)
       let nodes = try await Self.faults.concurrently { try await MatrixNode($0.name, $0.fault, in: cluster) }
