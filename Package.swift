@@ -147,7 +147,7 @@ let package = Package(
   swiftLanguageModes: [.v6]
 )
 
-if Build.tests == "quick" { package.targets.removeAll { $0.name == "BenchmarkTests" } }
+if Build.tests == "quick" { remove(laboratory, from: package) }
 if Build.tests == "fuzz" { replaceTestsWithFuzzer(in: package) }
 addIndirectDependencies(to: package.targets)
 
@@ -157,7 +157,7 @@ addIndirectDependencies(to: package.targets)
 /// depend on it need: unsafe flags would forbid that.
 enum Build {
   /// Scripts/build sets it. Tests may then look into the modules of the release build, so one build serves both.
-  /// `quick` leaves out the laboratory's tests. `fuzz` builds the program of Scripts/fuzz instead of all tests.
+  /// `quick` leaves out the laboratory and its tests. `fuzz` builds the program of Scripts/fuzz instead of all tests.
   static let tests = Context.environment["RIALTO_TESTS"]
   /// If it is set, warnings are errors. With `optimised`, all modules of `rialto` are compiled as they ship.
   static let ci = Context.environment["RIALTO_CI"]
@@ -245,6 +245,13 @@ func addIndirectDependencies(to targets: [Target]) {
     visit(target.name)
     target.dependencies = names.sorted().map(dependency)
   }
+}
+
+/// SwiftPM builds every target with the tests. Of the laboratory, the product's tests need only `Histories`.
+func remove(_ laboratory: [Target], from package: Package) {
+  let names = laboratory.map(\.name).filter { $0 != "Histories" } + ["BenchmarkTests", "RialtoEngine"]
+  package.targets.removeAll { names.contains($0.name) }
+  package.products.removeAll { names.contains($0.name) }
 }
 
 func replaceTestsWithFuzzer(in package: Package) {

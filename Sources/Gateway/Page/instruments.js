@@ -89,7 +89,7 @@ function adviceFor({ instrument, top }) {
         [define, deposit(100000, "USD"), deposit(2, "BTC")].join("\n")],
       ["Or send random orders to a market without money:", flow],
       ["Or start a separate exchange that has funded markets and market makers:", "rialto demo"],
-      ["In a source checkout, put the program on your path first:", "PATH=$PWD/.build/release:$PATH"],
+      ["In a source checkout, put the program on your path first:", "PATH=$(Scripts/build):$PATH"],
     ];
   }
   if (instrument.status === "POST_ONLY") return [[`${instrument.name} has no trades, and is post-only.`, ""]];
