@@ -189,11 +189,14 @@ struct TidyRules {
 
   /// Each test is in a suite that limits how many tests run at once. An extension has the traits of its type.
   func suitesTakeTurns() -> [String] {
-    tree.files(under: "Tests/Suites").flatMap { file in
-      file.lines(with: ["@Test"]).compactMap { test -> String? in
-        let start = file.code[...test].lastIndex { $0.first.map { $0 == "@" || $0.isLetter } ?? false } ?? 0
-        let head = file.code[...start].reversed().prefix { !$0.isEmpty }.joined(separator: "\n")
-        return head.contains(/\.takesTurns|\.runsAlone|\bextension\s/) ? nil : file.place(test)
+    tree.files(under: "Tests/Suites").flatMap { file -> [String] in
+      let lines = file.lines
+      let tests = lines.indices.filter { lines[$0].drop(while: \.isWhitespace).hasPrefix("@Test") }
+      return tests.compactMap { test -> String? in
+        let start = lines[...test].lastIndex { $0.first == "@" || $0.first?.isLetter == true } ?? 0
+        let head = lines[...start].reversed().prefix { !$0.isEmpty }
+        let waits = head.contains { $0.contains(".takesTurns") || $0.contains(".runsAlone") }
+        return waits || lines[start].hasPrefix("extension ") ? nil : file.place(test)
       }
     }
   }
