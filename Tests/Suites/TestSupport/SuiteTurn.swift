@@ -24,6 +24,11 @@ public struct SuiteTurn: SuiteTrait, TestScoping {
   public func provideScope(
     for test: Test, testCase: Test.Case?, performing function: @Sendable () async throws -> Void
   ) async throws {
+    // The nodes of several suites share this process, and a user's soft limit is often only 1,024 files.
+    let files = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)
+    var limit = rlimit()
+    if getrlimit(files, &limit) == 0 { setrlimit(files, [rlimit(rlim_cur: limit.rlim_max, rlim_max: limit.rlim_max)]) }
+
     await queue.take(places)
     try await attempt {
       try await withTaskExecutorPreference(BlockingExecutor.shared) {
