@@ -183,10 +183,15 @@ import Wire
     try await withCluster(3) { cluster in
       try await cluster.startAll()
       _ = try await cluster.defineInstrument()
+      // A reader keeps the orders in the write-ahead log. A slow run has so many commits that they would move on.
+      var reader: OpaquePointer?
+      try #require(sqlite3_open_v2(file(cluster, "n3"), &reader, SQLITE_OPEN_READONLY, nil) == SQLITE_OK)
+      try #require(sqlite3_exec(reader, "BEGIN; SELECT count(*) FROM log", nil, nil, nil) == SQLITE_OK)
       _ = try await trade(cluster, cluster.names, orders: 60)
       // All at once, and the third comes back first.
       for server in cluster.running { server.stop() }
       for name in cluster.names { try await cluster.stop(name) }
+      sqlite3_close(reader)
       // SQLite takes it for a torn tail and drops what follows.
       try flipBit(cluster, in: "n3", batchOf: "n3", suffix: "-wal")
       if !hasJournal { try FileManager.default.removeItem(atPath: cluster.directory("n3") + "/journal") }
