@@ -7,7 +7,7 @@ import Testing
 import Wire
 
 /// A client that asks and does not read costs the node a bounded amount of memory, and nobody else anything.
-@Suite(.runsAlone, .endsIfItHangs) struct SlowClientTests {
+@Suite(.runsAlone, .needsOptimisedCode, .endsIfItHangs) struct SlowClientTests {
   static let levels = 2_000
 
   /// A node in a process of its own, so that its memory can be seen, with a deep book.
