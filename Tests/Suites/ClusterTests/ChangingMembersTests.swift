@@ -38,7 +38,7 @@ import Testing
       let instrument = try await cluster.defineInstrument()
       let third = try await cluster.connect("n3")
       let dot = try await third.accepted(.limit(instrument, .buy, 7, 1)).dot
-      try await third.leaveCluster()
+      try await third.leavePatiently()
       try await expectMembers(cluster, ["n1", "n2"])
       #expect(!cluster.log.contains("is given up"), "it said so itself")
       let first = try await cluster.connect("n1")
@@ -78,7 +78,7 @@ import Testing
     try await withCluster(3) { cluster in
       try await cluster.startAll()
       try await expectMembers(cluster, cluster.names)
-      try await cluster.connect("n3").leaveCluster()
+      try await cluster.connect("n3").leavePatiently()
       _ = try await cluster.waitUntilStopped("n3")
       try await expectMembers(cluster, ["n1", "n2"])
       let first = try await cluster.connect("n1")

@@ -127,7 +127,7 @@ import Testing
         // Its connections end when it reloads.
         try await eventually("\(new) takes orders") { (try? await cluster.connect(new).status().ready) == true }
         try await expectWriters(cluster, members + [new], of: members + [new])
-        try await cluster.connect(old).leaveCluster()
+        try await cluster.connect(old).leavePatiently()
         _ = try await cluster.waitUntilStopped(old)
         members = members.filter { $0 != old } + [new]
         try await expectMembers(cluster, members)

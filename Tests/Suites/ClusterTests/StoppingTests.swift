@@ -129,7 +129,7 @@ import Testing
       let instrument = try await cluster.defineInstrument()
       let third = try await cluster.connect("n3")
       try await third.accepted(.limit(instrument, .buy, 7, 1))
-      try await third.leaveCluster()
+      try await third.leavePatiently()
       #expect(try await cluster.waitUntilStopped("n3") == nil)
       try await expectMembers(cluster, ["n1", "n2"])
       #expect(try await agreement(cluster, ["n1", "n2"]).orders == 1)

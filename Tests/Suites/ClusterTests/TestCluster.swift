@@ -282,7 +282,7 @@ final class LogRecorder: Sendable, CustomTestStringConvertible {
   /// Every connection asks this, and `strstr` is much faster than `String.contains`.
   func count(_ text: String) -> Int { lines.withLock { $0.count { strstr($0, text) != nil } } }
   var all: [String] { lines.withLock { $0 } }
-  var testDescription: String { all.suffix(200).map { "\n  " + $0 }.joined() }
+  var testDescription: String { all.filter { !$0.contains(" debug ") }.suffix(500).map { "\n  " + $0 }.joined() }
 }
 
 struct RecordingHandler: LogHandler {

@@ -44,6 +44,18 @@ extension RialtoClient {
     }
   }
 
+  /// Leaves the cluster. A node waits three seconds for the members' vote, which a busy machine may exceed.
+  func leavePatiently() async throws {
+    try await eventually("the members let the node go") {
+      do {
+        try await self.leaveCluster()
+        return true
+      } catch ClientError.requestRefused(let refusal) where "\(refusal)".contains("no majority lets this node go;") {
+        return false
+      }
+    }
+  }
+
   /// None while a node that has started without a log is no member.
   func instrumentsIfReady() async throws -> [InstrumentRecord] {
     do {

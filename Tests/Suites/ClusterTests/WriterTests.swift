@@ -64,7 +64,7 @@ import Wire
 
   @Test func aMemberThatIsNoWriterLeaves() async throws {
     try await withDroppedThird(probationMicroseconds: 600_000_000) { cluster, _ in
-      try await cluster.connect("n3").leaveCluster()
+      try await cluster.connect("n3").leavePatiently()
       #expect(try await cluster.waitUntilStopped("n3") == nil)
       try await expectMembers(cluster, ["n1", "n2"])
     }
