@@ -92,7 +92,7 @@ import Testing
     on profile: FlowProfile
   ) {
     var due = 0
-    let failure = explore(profile, seeds: (70_001...70_010).inDebugOnly(2), entries: 250) { entries, seed in
+    let failure = explore(profile, seeds: (70_001...70_010).inDebugOnly(4), entries: 250) { entries, seed in
       var generator = SeededGenerator(seed: seed)
       var engine = MatchingEngine()
       var tape = EventTape()

@@ -23,7 +23,7 @@ func explore(
 ) -> String? {
   for seed in seedsOfEnvironment ?? seeds {
     let run = "\(name), seed \(seed)"
-    let again = "again: RIALTO_SEEDS=\(seed)-\(seed) swift test --filter OrderBookTests"
+    let again = "again: RIALTO_SEEDS=\(seed)-\(seed) Scripts/test --filter OrderBookTests"
     let failure = CrashNote.during("\(run) ended this process\n\(again)") { () -> String? in
       let entries = entries(seed)
       guard let found = problem(entries, seed) else { return nil }
