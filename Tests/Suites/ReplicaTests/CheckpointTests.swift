@@ -114,7 +114,7 @@ import Testing
     cluster.link(3, 2)
     // One member alone takes orders; the observer hears of them.
     cluster.cut = Set((0..<2).flatMap { from in (0..<4).map { from * 1_000 + $0 } })
-    for seed in (UInt64(1)...10).inDebugOnly(2) {
+    for seed in UInt64(1)...10 {
       ConvergenceTests.trade(cluster, seed: seed, rounds: 60, firstNode: 2)
       cluster.run(milliseconds: 900)
     }
