@@ -3,7 +3,7 @@ import Testing
 
 @Suite("rialto bench backup", .takesTurns)
 struct BackupBenchTests {
-  @Test("a small run backs up under load, and restores two histories")
+  @Test("a small run backs up under load, and restores two histories", .needsOptimisedCode)
   func run() async throws {
     let outcome = try await rialto(
       "bench", "backup", "--rate", "200", "--seconds", "1", "--rounds", "1", "--entries", "5000", "--json")

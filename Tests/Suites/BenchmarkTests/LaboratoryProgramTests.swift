@@ -33,7 +33,7 @@ import Testing
   }
 
   /// The measurements, small: directories, and nodes that run on long histories.
-  @Test(arguments: [false, true]) func benchDiffRunsSmall(_ isRunning: Bool) async throws {
+  @Test(arguments: [false, true].inDebugOnly(1)) func benchDiffRunsSmall(_ isRunning: Bool) async throws {
     let arguments = ["bench", "diff", "--entries", "6000", "--runs", "2", "--scale", "3000", "--json"]
     let said = try await rialto(arguments + (isRunning ? ["--running"] : []))
     let line = try said.json()

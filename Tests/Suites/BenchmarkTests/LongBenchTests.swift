@@ -7,7 +7,7 @@ import Testing
 
 @Suite("rialto bench growth and crowd", .takesTurns)
 struct LongBenchTests {
-  @Test("a small history has its costs and right answers at each size")
+  @Test("a small history has its costs and right answers at each size", .needsOptimisedCode)
   func growth() async throws {
     let outcome = try await rialto(
       "bench", "growth", "--orders", "2000", "--orders", "4000", "--repetitions", "2", "--json")
@@ -41,7 +41,7 @@ struct LongBenchTests {
     #expect(trades.unknownQuestions.allSatisfy { !$0.isRight(answers["busy"]) })
   }
 
-  @Test("a short run asks every question; one that fails makes the run fail, and the logs stay")
+  @Test("a short run asks every question; one that fails makes the run fail, and the logs stay", .needsOptimisedCode)
   func crowd() async throws {
     let place = FileManager.default.temporaryDirectory.path + "/rialto-crowd-\(UUID())"
     defer { try? FileManager.default.removeItem(atPath: place) }

@@ -44,6 +44,7 @@ struct PipelineTests {
 
   @Test(
     "every stage and its floor is measured, as often as it is asked for, and histories as long as asked for",
+    .needsOptimisedCode,
     arguments: PipelineFlow.allCases)
   func costs(flow: PipelineFlow) throws {
     let scratch = try TemporaryDirectory()

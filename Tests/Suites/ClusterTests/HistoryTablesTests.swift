@@ -29,7 +29,8 @@ import Testing
     }
   }
 
-  @Test(arguments: [1, 2, 3, 101] as [UInt64]) func prunedTablesKeepAllThatIsNewer(seed: UInt64) throws {
+  @Test(arguments: ([1, 2, 3, 101] as [UInt64]).inDebugOnly(1)) func prunedTablesKeepAllThatIsNewer(seed: UInt64) throws
+  {
     let (whole, kept) = (try Tables(), try Tables())
     var flow = CommandFlow(seed: seed)
     var stamps: [Stamp] = []
@@ -74,7 +75,9 @@ import Testing
   }
 
   /// Both sides continue to trade, and either may be ahead.
-  @Test(arguments: Array(1...8) + Array(101...104) as [UInt64]) func fetchedTablesAreTheSame(seed: UInt64) throws {
+  @Test(arguments: Array((1...8).inDebugOnly(1)) + Array(101...104) as [UInt64]) func fetchedTablesAreTheSame(
+    seed: UInt64
+  ) throws {
     let whole = try Tables()
     var flow = CommandFlow(seed: seed)
     try whole.store.tables.writeAudit(flow.run(1_200))

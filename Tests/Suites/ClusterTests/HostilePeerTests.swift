@@ -355,7 +355,7 @@ import Wire
     }
   }
 
-  @Test(arguments: [1, 2] as [UInt64])
+  @Test(arguments: ([1, 2] as [UInt64]).inDebugOnly(1))
   func randomFramesFromAMemberDoNoHarm(seed: UInt64) async throws {
     try await withHostileThird { cluster, source, good in
       var generator = SeededGenerator(seed: seed)

@@ -139,7 +139,7 @@ import Testing
   }
 
   /// A page is lost while the node is stopped: SQLite cannot read past it; the node continues with the readable rest.
-  @Test(arguments: [0.2, 0.5, 0.9]) func lostPagesAreRepairedAtAStart(_ part: Double) async throws {
+  @Test(arguments: [0.2, 0.5, 0.9].inDebugOnly(1)) func lostPagesAreRepairedAtAStart(_ part: Double) async throws {
     try await withCluster(3) { cluster in
       try await trade(cluster)
       try await cluster.stop("n3")

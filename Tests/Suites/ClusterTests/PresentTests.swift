@@ -172,7 +172,7 @@ import Testing
   }
 
   /// However far the tables are behind, a list is the true one or is refused.
-  @Test(arguments: Array(1...6) + [101] as [UInt64]) func listsAreWholeOrRefused(seed: UInt64) throws {
+  @Test(arguments: Array((1...6).inDebugOnly(1)) + [101] as [UInt64]) func listsAreWholeOrRefused(seed: UInt64) throws {
     try withStore { store in
       var flow = CommandFlow(seed: seed)
       let present = small()

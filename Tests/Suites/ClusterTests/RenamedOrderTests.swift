@@ -12,7 +12,9 @@ import Testing
 
 /// Orders to which an amend has given a new client order id, in memory, in tables and on real nodes.
 @Suite(.takesTurns, .endsIfItHangs) struct RenamedOrderTests {
-  @Test(arguments: [301, 302] as [UInt64]) func theTradesHashDoesNotDependOnWhenItIsTaken(seed: UInt64) throws {
+  @Test(arguments: ([301, 302] as [UInt64]).inDebugOnly(1)) func theTradesHashDoesNotDependOnWhenItIsTaken(
+    seed: UInt64
+  ) throws {
     let (tables, present) = (try HistoryTables(), PresentState())
     try tables.store.log.raiseMark(to: .shares)
     var flow = CommandFlow(seed: seed)

@@ -117,7 +117,7 @@ import Testing
     #expect(try await venue.run("funds reconcile --json", at: "n2").json()["changed"] as? Bool == false)
   }
 
-  @Test(arguments: [("deposit", "n1"), ("transfer --to-account 8", "n2")])
+  @Test(arguments: [("deposit", "n1"), ("transfer --to-account 8", "n2")].inDebugOnly(1))
   func aSurvivorRemembersATransferThatItHasJustTold(kind: String, author: String) async throws {
     let venue = try await Venue()
     try await venue.copy("n2", "n3")

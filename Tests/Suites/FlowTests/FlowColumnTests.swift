@@ -227,7 +227,7 @@ struct FlowColumnTests {
     #expect(try [FlowOperation](FlowFile.parse(bytes)) == operations)
   }
 
-  @Test("damaged files are read or refused, and what is read is written back alike", arguments: 1...20)
+  @Test("damaged files are read or refused, and what is read is written back alike", arguments: (1...20).inDebugOnly(3))
   func damaged(seed: UInt64) {
     var generator = SeededGenerator(seed: seed)
     let alphabet = Array("LMIFCRAXBS,,,\n\r-0123456789 GTCDIOFKcancel_nwsobhtrmp".utf8) + [0, 0xff]

@@ -183,7 +183,7 @@ struct FlowFilePropertyTests {
     #expect(try [FlowOperation](FlowFile.parse(bytes)) == operations)
   }
 
-  @Test("damaged files are read or refused, and what is read is written back alike", arguments: 1...20)
+  @Test("damaged files are read or refused, and what is read is written back alike", arguments: (1...20).inDebugOnly(3))
   func damaged(seed: UInt64) {
     var generator = SeededGenerator(seed: seed)
     let alphabet = Array("LMIFCRAXBS,,,\n\r-0123456789 opidsdeprcqty\u{feff}".utf8) + [0, 0xff, 0xc3]

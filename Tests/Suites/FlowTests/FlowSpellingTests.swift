@@ -23,7 +23,7 @@ private let order = [FlowOperation(.limit, id: 1, priceTicks: 23_647, quantityLo
 
 @Suite("Flow file: as people and tools write it", .takesTurns)
 struct FlowSpellingTests {
-  @Test("any spelling of a file gives the same operations", arguments: 1...100)
+  @Test("any spelling of a file gives the same operations", arguments: (1...100).inDebugOnly(20))
   func spellings(seed: UInt64) throws {
     var generator = SeededGenerator(seed: seed)
     let operations = (0..<60).map { FlowColumnTests.arbitrary(&generator, line: $0 + 2) }

@@ -126,7 +126,9 @@ struct RandomFlowEngineTests {
     #expect(market.fills > 1_000 && wouldTrade < 400)
   }
 
-  @Test("the protective mix has all its kinds, and they trigger, track and release", arguments: [1, 2] as [UInt64])
+  @Test(
+    "the protective mix has all its kinds, and they trigger, track and release",
+    arguments: ([1, 2] as [UInt64]).inDebugOnly(1))
   func agreeOnProtectiveOrders(seed: UInt64) throws {
     var flow = RandomFlow(seed: seed, configuration: RandomFlow.Configuration(mix: .protective)).makeIterator()
     var market = Market()

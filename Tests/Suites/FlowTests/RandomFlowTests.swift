@@ -82,7 +82,7 @@ struct RandomFlowTests {
     #expect(SHA256().hash(FlowFile.write(Array(flow.prefix(100_000)))).description == hash)
   }
 
-  @Test("every type of order is there, of every account", arguments: [1, 2, 3] as [UInt64])
+  @Test("every type of order is there, of every account", arguments: ([1, 2, 3] as [UInt64]).inDebugOnly(1))
   func everyType(seed: UInt64) {
     let configuration = RandomFlow.Configuration(mix: .all, firstAccount: 70)
     #expect(configuration.accounts == (70...73).map { AccountID($0) })
@@ -111,7 +111,7 @@ struct RandomFlowTests {
       })
   }
 
-  @Test("with all types, what is open stays bounded", arguments: [0, 450] as [UInt64])
+  @Test("with all types, what is open stays bounded", arguments: ([0, 450] as [UInt64]).inDebugOnly(1))
   func boundedOfAllTypes(cancelPermille: UInt64) {
     var flow = RandomFlow(
       seed: 3,
@@ -143,7 +143,7 @@ struct RandomFlowTests {
     #expect(sizes[0] > 0 && prices[0] > 0)
   }
 
-  @Test("the book stays bounded for any share of cancels", arguments: [0, 200, 450, 900] as [UInt64])
+  @Test("the book stays bounded for any share of cancels", arguments: ([0, 200, 450, 900] as [UInt64]).inDebugOnly(1))
   func bounded(cancelPermille: UInt64) {
     var configuration = RandomFlow.Configuration(cancelPermille: cancelPermille, restingOrdersMax: 500)
     configuration.midPriceTicks = 50_000

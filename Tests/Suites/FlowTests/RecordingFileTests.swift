@@ -121,7 +121,7 @@ func readRecording(_ bytes: some Sequence<UInt8>, pieceBytes: Int = .max) throws
   }
 
   /// Pieces end within quotes, characters and line ends.
-  @Test(arguments: 1...8 as ClosedRange<UInt64>)
+  @Test(arguments: (1...8 as ClosedRange<UInt64>).inDebugOnly(2))
   func piecesOfAnySizeGiveTheSameRowsAndLines(seed: UInt64) throws {
     var random = SeededGenerator(seed: seed)
     let count = 6_000

@@ -26,7 +26,7 @@ import Testing
   }
 
   /// Trades in any order, with many in some seconds and none in others.
-  @Test(arguments: 1...6 as ClosedRange<UInt64>)
+  @Test(arguments: (1...6 as ClosedRange<UInt64>).inDebugOnly(1))
   func everySpanSumsUpItsTrades(seed: UInt64) throws {
     var random = SeededGenerator(seed: seed)
     var time: Int64 = 1_700_000_000_000

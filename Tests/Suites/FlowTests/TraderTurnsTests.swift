@@ -17,7 +17,8 @@ struct TraderTurnsTests {
     #expect(traders.count == 100)
   }
 
-  @Test("traders cancel only their own orders, once, and as often as the flow does", arguments: [1, 5, 64])
+  @Test(
+    "traders cancel only their own orders, once, and as often as the flow does", arguments: [1, 5, 64].inDebugOnly(2))
   func owners(count: Int) {
     var turns = TraderTurns(seed: 1, traders: 1_000)
     var operations: [FlowOperation] = []

@@ -36,7 +36,7 @@ import Testing
       .bitflipLog, .dropEntry, .alterEntry, .bitflipRun, .dropRun, .mixedRun, .bitflipColumn, .bitflipOrders, .skipFill,
       .bitflipBook,
     ] as [FileFault.Kind],
-    [false, true])
+    [false, true].inDebugOnly(1))
   func faultIsRepaired(kind: FileFault.Kind, isCompacted: Bool) async throws {
     let made = try (isCompacted ? VerificationTests.compacted : VerificationTests.built).get()
     let copy = try TemporaryDirectory(copyOf: made.history.directory)

@@ -10,7 +10,7 @@ import Testing
     world.processes[observer].watch.members[subject].state
   }
 
-  @Test(arguments: [2, 3, 5, 25])
+  @Test(arguments: [2, 3, 5, 25].inDebugOnly(3))
   func aPauseOfASecondIsForgiven(members: Int) {
     for seed in seeds(members == 25 ? 20 : 100) {
       var world = DetectorWorld(members, seed: seed)

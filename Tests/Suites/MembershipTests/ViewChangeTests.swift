@@ -45,7 +45,7 @@ import enum Simulator.Defect
 
   /// Also of two members one may lose its disk.
   @Test(arguments: [2, 4]) func evenNumbersBearALostDisk(members: Int) {
-    for seed in 1...Self.seeds {
+    for seed in (1...Self.seeds).inDebugOnly(1) {
       var settings = WorldSettings(seed: seed)
       settings.members = members
       settings.spares = 0

@@ -38,7 +38,7 @@ import Testing
     #expect(failure == nil, "\(failure ?? "")")
   }
 
-  @Test func agreesOnTooManyInstruments() {
+  @Test(.needsOptimisedCode) func agreesOnTooManyInstruments() {
     let failure = OracleComparison.difference(CoverageTests.tooManyInstruments, statesEvery: .max, checksEvery: .max)
     #expect(failure == nil, "\(failure ?? "")")
   }

@@ -40,7 +40,7 @@ extension PriceLadder {
     return true
   }
 
-  @Test(arguments: [Int64(20), 3_000, 1_000_000, 1 << 61])
+  @Test(arguments: [Int64(20), 3_000, 1_000_000, 1 << 61].inDebugOnly(2))
   func ordersPrices(spread: Int64) {
     var ladder = PriceLadder()
     ladder.append()

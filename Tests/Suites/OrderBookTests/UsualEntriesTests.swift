@@ -14,7 +14,7 @@ import Testing
     var flow: MarketFlow
   }
 
-  @Test(arguments: [UInt64(1), 2, 3, 4]) func bothWaysAreOne(seed: UInt64) throws {
+  @Test(arguments: [UInt64(1), 2, 3, 4].inDebugOnly(1)) func bothWaysAreOne(seed: UInt64) throws {
     var flow = MarketFlow(seed: seed)
     var short = MatchingEngine()
     var long = MatchingEngine()

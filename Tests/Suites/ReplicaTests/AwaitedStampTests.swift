@@ -23,7 +23,7 @@ import Testing
     return cluster
   }
 
-  @Test(arguments: [1, 3, 9]) func aReaderMakesAnIdleClusterPromise(nodes: Int) throws {
+  @Test(arguments: [1, 3, 9].inDebugOnly(2)) func aReaderMakesAnIdleClusterPromise(nodes: Int) throws {
     let cluster = try idleCluster(nodes: nodes)
     let wanted = now(cluster)
     let before = finals(cluster)

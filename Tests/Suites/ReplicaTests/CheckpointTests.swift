@@ -226,7 +226,7 @@ import Testing
   }
 
   /// Fills and attestations become final, and then there is silence.
-  @Test(arguments: [1, 3, 5]) func whatIsSaidFeedsNothing(nodes: Int) throws {
+  @Test(arguments: [1, 3, 5].inDebugOnly(2)) func whatIsSaidFeedsNothing(nodes: Int) throws {
     let quiet = try VirtualCluster(nodes: nodes, seed: 6)
     quiet.run(milliseconds: 1_000)
     let quietBefore = quiet.messagesSent

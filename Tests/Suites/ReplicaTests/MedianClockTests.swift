@@ -205,7 +205,7 @@ import Testing
   }
 
   /// Whatever a system's clock can be set to, nothing is worked out from it that has no value.
-  @Test(arguments: [1, 3]) func aClockMayShowAnything(members: Int) throws {
+  @Test(arguments: [1, 3].inDebugOnly(1)) func aClockMayShowAnything(members: Int) throws {
     let cluster = try VirtualCluster(nodes: members, seed: 3)
     let start = Int64(VirtualCluster.wallStartMilliseconds)
     for (place, shown) in [1_000, start, 9_000_000_000_000, 0, start].enumerated() {

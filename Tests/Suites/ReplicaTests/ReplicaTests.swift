@@ -149,7 +149,7 @@ import Testing
     #expect(received >= needed && received * 100 <= needed * 160, "\(received) received, \(needed) needed")
   }
 
-  @Test(arguments: [3, 8])
+  @Test(arguments: [3, 8].inDebugOnly(1))
   func whoHasNothingToSaySaysLittle(nodes: Int) throws {
     let cluster = try VirtualCluster(nodes: nodes, seed: 6)
     cluster.run(milliseconds: 1_000)

@@ -54,7 +54,7 @@ import Testing
     #expect((cluster.messagesSent - before) / 50 < 80)
   }
 
-  @Test(arguments: [0, 1, 4]) func onlyTheSilentWriterIsDropped(placesAfterCollector: Int) {
+  @Test(arguments: [0, 1, 4].inDebugOnly(1)) func onlyTheSilentWriterIsDropped(placesAfterCollector: Int) {
     awaitNextTurn()
     let silent = (collector + placesAfterCollector) % 8
     let others = (0..<8).filter { $0 != silent }

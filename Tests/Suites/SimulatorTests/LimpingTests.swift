@@ -28,7 +28,7 @@ import Testing
     #expect(drops.indices.filter { drops[$0] > 0 } == [2])
   }
 
-  @Test func writersThatAllPauseStay() {
+  @Test(.needsOptimisedCode) func writersThatAllPauseStay() {
     var generator = SeededGenerator(seed: 1)
     let faults = Self.pauses(count: 70) { _ in generator.pick(0...8) }
     #expect(Self.run(nodes: 9, seconds: 15, faults).views.drops == Array(repeating: 0, count: 9))

@@ -7,7 +7,7 @@ import Testing
 
 /// Clusters that are large enough for tallies.
 @Suite(.takesTurns) struct ManyMembersTests {
-  @Test(arguments: zip([SimulationProfile.Name.network, .sick, .membership], 7...9))
+  @Test(.needsOptimisedCode, arguments: zip([SimulationProfile.Name.network, .sick, .membership], 7...9))
   func nothingIsViolated(name: SimulationProfile.Name, nodes: Int) {
     let simulation = Simulation(seed: 3, profile: .draw(seed: 3, name: name, nodes: nodes, seconds: 3))
     simulation.run()

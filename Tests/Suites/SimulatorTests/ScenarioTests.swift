@@ -33,7 +33,7 @@ import Testing
     #expect(transcripts.sorted() == Self.names)
   }
 
-  @Test("a scenario does what its transcript says", arguments: names.inDebugOnly(20))
+  @Test("a scenario does what its transcript says", arguments: names.inDebugOnly(10))
   func runs(name: String) throws {
     let result = try ScenarioRun.run(Self.text(name))
     #expect(result.failure == nil, "\(name): \(result.failure ?? "")")
@@ -151,7 +151,7 @@ import Testing
   }
 
   /// The newer rules also ask whether a ballot has a prospect, which hides this defect.
-  @Test func aProposerWithoutAMajorityIsSeenUnderTheFirstRules() throws {
+  @Test(.needsOptimisedCode) func aProposerWithoutAMajorityIsSeenUnderTheFirstRules() throws {
     let text = "rules 1\n" + (try Self.text("cut-link-and-a-change-of-views"))
     #expect(try ScenarioRun.run(text).failure == nil)
     #expect(try ScenarioRun.run(text, defect: .proposesAlone).failure != nil)

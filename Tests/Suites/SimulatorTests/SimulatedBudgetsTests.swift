@@ -16,7 +16,7 @@ import Testing
     return Simulation(seed: seed, profile: recipe.profile, defect: defect, checkers: only.map { [$0] })
   }
 
-  @Test func everyCaseIsMet() {
+  @Test(.needsOptimisedCode) func everyCaseIsMet() {
     var missing = BudgetCount.allCases
     for seed in stride(from: UInt64(2), through: 60, by: 2) where !missing.isEmpty {
       let simulation = world(seed, .swarm)

@@ -61,7 +61,7 @@ import Testing
     #expect(run(seed, .membership, seconds: 6, only: FundsChecker()).violation == nil)
   }
 
-  @Test func moneyWaitsForTheLastUpgrade() throws {
+  @Test(.needsOptimisedCode) func moneyWaitsForTheLastUpgrade() throws {
     let whole = run(1, .upgrade, seconds: 12)
     #expect(whole.violation == nil, "\(whole.report)")
     #expect(whole.fundsCounts.transfers > 0)

@@ -25,7 +25,7 @@ import Testing
   }
 
   /// One seed each, for a debug build's time; `.ci/run` has more.
-  @Test(arguments: SimulationProfile.Name.allCases.inDebugOnly(4)) func nothingIsViolated(name: SimulationProfile.Name)
+  @Test(arguments: SimulationProfile.Name.allCases.inDebugOnly(2)) func nothingIsViolated(name: SimulationProfile.Name)
   {
     // In that profile the cluster is down for most of the first four seconds.
     let simulation = run(2, name, seconds: name == .majority ? 10 : 4)

@@ -20,10 +20,11 @@ import Testing
     """
   }
 
-  @Test(arguments: [
-    ("buy 1 market", ""), ("buy 1 @ 100 ioc", ""), ("buy 1 @ 100 fok", ""), ("buy 1 stop 200", ""),
-    ("buy 1 @ 100 until 3.75 s", ""), ("deposit 5 USD", ""), ("buy 1 market", "rules 1"),
-  ])
+  @Test(
+    arguments: [
+      ("buy 1 market", ""), ("buy 1 @ 100 ioc", ""), ("buy 1 @ 100 fok", ""), ("buy 1 stop 200", ""),
+      ("buy 1 @ 100 until 3.75 s", ""), ("deposit 5 USD", ""), ("buy 1 market", "rules 1"),
+    ].inDebugOnly(2))
   func itIsToldAsARepeat(command: String, settings: String) throws {
     let result = try ScenarioRun.run(script(command, settings: settings))
     #expect(result.failure == nil)
