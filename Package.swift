@@ -6,53 +6,59 @@ import PackageDescription
 //
 // Orders pass through the `hot` modules. A build by Scripts/build does not optimise the `cold` ones.
 
-let executable = modules(in: "Sources", program("rialto", on: "Commands"))
-
 // Only `Commands` needs a node or a gateway, so the others compile beside those.
 let commandLine = modules(
   in: "Sources/CommandLine",
+  program("rialto", on: "Commands"),
   cold("Commands", on: "ClusterCommands", "Gateway", "Services"),
   cold("ClusterCommands", on: "OperatorCommands"),
   cold("OperatorCommands", on: "TraderCommands", "Backups", "Exporting"),
   cold("TraderCommands", on: "CommandSupport"),
   cold("CommandSupport", on: "Workloads", "Reports", "Provisioning", "Inspect", "CZlib", "ArgumentParser"))
 
-let product = modules(
+let gateway = modules(
   in: "Sources",
   cold("Gateway", on: "TradingAPI", "CPage", except: "Page"),
-  hot("TradingAPI", on: "Reports", "FIX", "NIOHTTP1", "NIOWebSocket", "Logging"),
-  hot("Workloads", on: "RialtoClient", "Formats", "Flow"),
+  hot("TradingAPI", on: "Reports", "FIX", "NIOHTTP1", "NIOWebSocket", "Logging"))
 
+let flows = modules(
+  in: "Sources/Flows",
+  hot("Workloads", on: "RialtoClient", "Formats", "Flow"),
+  hot("Flow", on: "OrderBook"))
+
+let node = modules(
+  in: "Sources/Node",
   cold("Services", on: "Server", "Backups", "Exporting"),
   hot("Server", on: "Provisioning", "StoredReplica", "Runtime", "Present"),
-
-  cold("Reports", on: "RialtoClient", "Formats", "Resources"),
   cold("Backups", on: "Provisioning", "Inspect"),
   cold("Exporting", on: "RialtoClient", "Formats", "StoreQueries", "Membership"),
-  cold("Provisioning", on: "RialtoClient", "Formats", "StoreMaintenance", "Membership", "Transport", "Logging"),
+  cold("Provisioning", on: "RialtoClient", "Formats", "StoreMaintenance", "Membership", "Transport", "Logging"))
 
-  hot("Client", on: "RialtoClient"),
-  hot("RialtoClient", on: "OrderBook", "Wire", "DequeModule", "NIOPosix"),
-  hot("Formats", on: "Primitives"),
+let store = modules(
+  in: "Sources/Store",
   cold("Inspect", on: "StoreMaintenance", "StoredReplica", "Captures"),
   cold("StoredReplica", on: "Storage", "Replica"),
   cold("StoreMaintenance", on: "StoreQueries"),
   cold("StoreQueries", on: "Storage"),
+  hot("Storage", on: "Journal", "Resources", "CSQLite"))
 
-  hot("Runtime", on: "Replica"),
-  hot("Storage", on: "Journal", "Resources", "CSQLite"),
-  hot("Flow", on: "OrderBook"),
-  hot("Resources", on: "CMemory"))
+let library = modules(
+  in: "Sources/Library",
+  cold("Reports", on: "RialtoClient", "Formats", "Resources"),
+  hot("Client", on: "RialtoClient"),
+  hot("RialtoClient", on: "OrderBook", "Wire", "DequeModule", "NIOPosix"))
 
 let protocols = modules(
   in: "Sources/Protocol",
   hot("Transport", on: "Wire", "NIOPosix"),
   hot("Wire", on: "Primitives", "CTLS", "NIOCore"),
-  hot("FIX", on: "Primitives", "DequeModule"))
+  hot("FIX", on: "Primitives", "DequeModule"),
+  hot("Formats", on: "Primitives"))
 
 // Pure: values in, effects out. No clock, thread, socket, file or unordered iteration.
 let core = modules(
   in: "Sources/Core",
+  hot("Runtime", on: "Replica"),
   hot("Replica", on: "Gossip", "DequeModule"),
   hot("Gossip", on: "Membership"),
   hot("Membership", on: "EventLog"),
@@ -65,6 +71,7 @@ let core = modules(
 
 let system = modules(
   in: "Sources/System",
+  hot("Resources", on: "CMemory"),
   c("CTLS", links: "ssl", "crypto"),
   c("CMemory"),
   c("CPage"),
@@ -72,6 +79,8 @@ let system = modules(
   installed("CSodium", pkgConfig: "libsodium", apt: "libsodium-dev"),
   installed("CSQLite", pkgConfig: "sqlite3", apt: "libsqlite3-dev"),
   installed("CZlib", pkgConfig: "zlib", apt: "zlib1g-dev"))
+
+let product = Array([commandLine, gateway, flows, node, store, library, protocols, core, system].joined())
 
 // Nothing from here on is compiled for `rialto`.
 let laboratory = modules(
@@ -94,8 +103,8 @@ let laboratory = modules(
   c("CEngineABI", except: "engines.cpp"),
   c("ReferenceBook"))
 
-let simulator = modules(
-  in: "Sources",
+let simulation = modules(
+  in: "Sources/Simulation",
   tool("Scenarios", on: "Simulator"),
   hot("Simulator", on: "Runtime", "Journal", "Oracle", "HeapModule"))
 let models = modules(in: "Tests/Models", hot("Oracle", on: "OrderBook"))
@@ -142,8 +151,7 @@ let package = Package(
     .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.0"),
     .package(url: "https://github.com/apple/swift-log", from: "1.16.0"),
   ],
-  targets: Array(
-    [executable, commandLine, product, protocols, core, system, laboratory, simulator, models, suites].joined()),
+  targets: product + laboratory + simulation + models + suites,
   swiftLanguageModes: [.v6]
 )
 
