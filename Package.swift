@@ -31,15 +31,13 @@ let node = modules(
   cold("Services", on: "Server", "Backups", "Exporting"),
   hot("Server", on: "Provisioning", "StoredReplica", "Runtime", "Present"),
   cold("Backups", on: "Provisioning", "Inspect"),
-  cold("Exporting", on: "RialtoClient", "Formats", "StoreQueries", "Membership"),
-  cold("Provisioning", on: "RialtoClient", "Formats", "StoreMaintenance", "Membership", "Transport", "Logging"))
+  cold("Exporting", on: "RialtoClient", "Formats", "Storage", "Membership"),
+  cold("Provisioning", on: "RialtoClient", "Formats", "Storage", "Membership", "Transport", "Logging"))
 
 let store = modules(
   in: "Sources/Store",
-  cold("Inspect", on: "StoreMaintenance", "StoredReplica", "Captures"),
+  cold("Inspect", on: "StoredReplica", "Captures"),
   cold("StoredReplica", on: "Storage", "Replica"),
-  cold("StoreMaintenance", on: "StoreQueries"),
-  cold("StoreQueries", on: "Storage"),
   hot("Storage", on: "Journal", "Resources", "CSQLite"))
 
 let library = modules(
@@ -91,7 +89,7 @@ let laboratory = modules(
   tool("ConvergeBenchmark", on: "Experiments", "Convergence"),
   tool("Experiments", on: "Commands", "PeerSystems", "Plots"),
   hot("Load", on: "PeerSystems", "Pipeline", "Workloads", "FIX"),
-  hot("Pipeline", on: "Measuring", "Simulator", "StoreMaintenance", "Flow", "RialtoClient"),
+  hot("Pipeline", on: "Measuring", "Simulator", "Storage", "Flow", "RialtoClient"),
   hot("EngineBenchmark", on: "Measuring", "Workloads", "CBenchmark", "ReferenceBook"),
   hot("Convergence", on: "Gossip", "RialtoClient", "Measuring", "Plots", "HeapModule"),
   hot("Histories", on: "Inspect"),
@@ -118,7 +116,7 @@ let suites = modules(
   tests("InspectTests", on: "Commands", "Histories", "Simulator", "TestSupport"),
   tests("GatewayTests", on: "Gateway", "NIOEmbedded", "TestSupport"),
   tests("ClientTests", on: "TestSupport"),
-  tests("StorageTests", on: "StoreMaintenance", "TestSupport"),
+  tests("StorageTests", on: "Storage", "TestSupport"),
   tests("SimulatorTests", on: "Scenarios", "TestSupport"),
   tests("ReplicaTests", on: "Inspect", "Simulator", "TestSupport"),
   tests("FIXTests", on: "FIX", "TestSupport"),

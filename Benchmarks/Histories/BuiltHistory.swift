@@ -6,7 +6,6 @@ import OrderBook
 import Primitives
 import Replica
 import Storage
-import StoreMaintenance
 
 /// A node's directory with a history in it, as a node would have written it: logs of three members with real
 /// signatures, fill entries and attestations among them; checkpoints, snapshots and derived tables from a real

@@ -5,8 +5,6 @@ import OrderBook
 import Primitives
 import Replica
 import Storage
-import StoreMaintenance
-import StoreQueries
 
 /// Puts faults into the directory of a node that does not run, at a place that a seed chooses: for tests of diagnosis.
 public struct FileFaults {

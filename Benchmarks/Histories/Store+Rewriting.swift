@@ -2,7 +2,6 @@ import EventLog
 import OrderBook
 import Primitives
 import Storage
-import StoreMaintenance
 
 extension StoreReader {
   /// The index entry of every stored batch, by origin and first sequence.

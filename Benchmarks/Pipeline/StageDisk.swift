@@ -5,7 +5,6 @@ import Journal
 import Measuring
 import Primitives
 import Storage
-import StoreMaintenance
 
 /// The log on a disk: Rialto's own, and a bare table. CPU of the whole process; waiting for the disk is none.
 struct StageDisk {

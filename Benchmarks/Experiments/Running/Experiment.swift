@@ -5,7 +5,6 @@ import Measuring
 import PeerSystems
 import RialtoClient
 import Storage
-import StoreMaintenance
 
 /// The runner of every benchmark with node processes. It starts a cluster, hands it to the benchmark for workloads and
 /// faults, and stops nodes and peers however the benchmark ends.

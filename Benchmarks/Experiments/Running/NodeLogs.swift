@@ -2,7 +2,6 @@ import ClusterCommands
 import CommandSupport
 import Foundation
 import Storage
-import StoreMaintenance
 import Synchronization
 
 /// The logs of the clusters that this process has run. A benchmark's verdict comes only after their files are removed.

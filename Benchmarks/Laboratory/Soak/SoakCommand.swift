@@ -3,7 +3,6 @@ import CommandSupport
 import Experiments
 import Foundation
 import Storage
-import StoreMaintenance
 
 extension BenchCommand {
   struct Soak: AsyncParsableCommand {

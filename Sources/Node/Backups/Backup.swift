@@ -3,7 +3,6 @@ import Membership
 import Primitives
 import Provisioning
 import Storage
-import StoreMaintenance
 
 /// How far the unpacking of a backup has come.
 package enum BackupProgress: Equatable, Sendable {

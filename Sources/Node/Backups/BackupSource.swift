@@ -5,7 +5,6 @@ import Membership
 import Primitives
 import Provisioning
 import Storage
-import StoreMaintenance
 
 /// Makes the bytes of a backup from a node's directory, which it sees as it was at one moment.
 /// - Important: used from one thread at a time.

@@ -3,7 +3,6 @@ import OrderBook
 import Primitives
 import RialtoClient
 import Storage
-import StoreQueries
 
 /// Answers an `ExportQuestion` from the tables, with a bounded amount of work.
 ///

@@ -4,7 +4,6 @@ import OrderBook
 import Primitives
 import RialtoClient
 import Storage
-import StoreMaintenance
 import TestSupport
 import Testing
 

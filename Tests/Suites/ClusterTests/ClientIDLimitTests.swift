@@ -3,7 +3,6 @@ import Membership
 import OrderBook
 import RialtoClient
 import Storage
-import StoreMaintenance
 import TestSupport
 import Testing
 

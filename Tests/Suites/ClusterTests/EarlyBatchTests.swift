@@ -3,7 +3,6 @@ import OrderBook
 import Primitives
 import RialtoClient
 import Storage
-import StoreMaintenance
 import TestSupport
 import Testing
 

@@ -8,7 +8,6 @@ import Testing
 @testable import Exporting
 @testable import Server
 @testable import Storage
-@testable import StoreMaintenance
 
 /// Exports from tables that a real engine has filled.
 @Suite(.takesTurns) struct ExportReaderTests {

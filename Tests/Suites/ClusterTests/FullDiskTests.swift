@@ -6,7 +6,6 @@ import Testing
 
 @testable import Server
 @testable import Storage
-@testable import StoreMaintenance
 
 /// A full disk stops acknowledgements, not reads.
 @Suite(.takesTurns, .endsIfItHangs) struct FullDiskTests {

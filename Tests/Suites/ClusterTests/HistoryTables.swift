@@ -10,7 +10,6 @@ import Testing
 @testable import Server
 @testable import Services
 @testable import Storage
-@testable import StoreMaintenance
 
 /// The tables of a node, which can skip to a snapshot, drop old rows and fetch them from other tables.
 final class HistoryTables {

@@ -10,8 +10,6 @@ import Testing
 @testable import Server
 @testable import Services
 @testable import Storage
-@testable import StoreMaintenance
-@testable import StoreQueries
 
 /// Tables that drop old rows, or fetch them from other tables, say what whole tables say.
 @Suite(.takesTurns, .endsIfItHangs) struct HistoryTablesTests {

@@ -10,7 +10,6 @@ import Testing
 
 @testable import Server
 @testable import Storage
-@testable import StoreMaintenance
 
 /// Statements from tables that a real engine has filled.
 @Suite(.takesTurns) struct MovementReaderTests {

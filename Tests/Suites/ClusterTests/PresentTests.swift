@@ -5,7 +5,6 @@ import Present
 import Primitives
 import RialtoClient
 import Storage
-import StoreMaintenance
 import TestSupport
 import Testing
 

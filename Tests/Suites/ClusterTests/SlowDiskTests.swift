@@ -7,7 +7,6 @@ import Testing
 
 @testable import Server
 @testable import Storage
-@testable import StoreMaintenance
 
 /// A node's journal syncs slowly, or not at all.
 @Suite(.takesTurns, .endsIfItHangs) struct SlowDiskTests {

@@ -6,7 +6,6 @@ import Primitives
 import RialtoClient
 import Server
 import Storage
-import StoreMaintenance
 import TestSupport
 import Testing
 

@@ -1,7 +1,6 @@
 import Foundation
 import RialtoClient
 import Storage
-import StoreMaintenance
 import TestSupport
 import Testing
 import Wire

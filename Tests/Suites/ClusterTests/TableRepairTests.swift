@@ -8,7 +8,6 @@ import Testing
 
 @testable import Replica
 @testable import Storage
-@testable import StoreMaintenance
 
 /// A real node whose damaged book has written false rows.
 @Suite(.takesTurns, .endsIfItHangs) struct TableRepairTests {

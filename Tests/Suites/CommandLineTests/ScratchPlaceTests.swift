@@ -3,7 +3,6 @@ import TestSupport
 import Testing
 
 @testable import Storage
-@testable import StoreMaintenance
 
 /// Where files go that nobody needs later.
 @Suite(.takesTurns) struct ScratchPlaceTests {

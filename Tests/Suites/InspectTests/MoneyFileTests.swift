@@ -9,7 +9,6 @@ import TestSupport
 import Testing
 
 @testable import Storage
-@testable import StoreMaintenance
 
 /// Verification, repair, comparison and printing of a history with money.
 @Suite(.takesTurns) struct MoneyFileTests {

@@ -6,8 +6,6 @@ import OrderBook
 import Primitives
 import Replica
 import Storage
-import StoreMaintenance
-import StoreQueries
 import TestSupport
 import Testing
 

@@ -7,7 +7,6 @@ import TestSupport
 import Testing
 
 @testable import Storage
-@testable import StoreMaintenance
 
 /// Verification, repair, comparison and printing of a history with an operator's terms.
 @Suite(.takesTurns) struct TermsFileTests {

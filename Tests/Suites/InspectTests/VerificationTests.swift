@@ -6,7 +6,6 @@ import OrderBook
 import Primitives
 import Replica
 import Storage
-import StoreMaintenance
 import TestSupport
 import Testing
 

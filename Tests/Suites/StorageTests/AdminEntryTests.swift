@@ -5,8 +5,6 @@ import TestSupport
 import Testing
 
 @testable import Storage
-@testable import StoreMaintenance
-@testable import StoreQueries
 
 /// The rows of admin entries, from a real engine.
 @Suite(.takesTurns) struct AdminEntryTests {

@@ -5,7 +5,6 @@ import TestSupport
 import Testing
 
 @testable import Storage
-@testable import StoreMaintenance
 
 @Suite(.takesTurns) struct AuditTests {
   /// Every order, fill and rejection as the naive model has it.

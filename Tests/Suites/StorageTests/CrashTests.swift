@@ -5,7 +5,6 @@ import TestSupport
 import Testing
 
 @testable import Storage
-@testable import StoreMaintenance
 
 /// What a kill, a power cut or a failing disk leaves of the files.
 @Suite(.takesTurns) struct CrashTests {

@@ -5,8 +5,6 @@ import TestSupport
 import Testing
 
 @testable import Storage
-@testable import StoreMaintenance
-@testable import StoreQueries
 
 @Suite(.takesTurns) struct DamageTests {
   /// Three origins, five batches each, closed.

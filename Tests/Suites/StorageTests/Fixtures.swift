@@ -7,7 +7,6 @@ import Primitives
 import Testing
 
 @testable import Storage
-@testable import StoreMaintenance
 
 /// A node's directory.
 extension TemporaryDirectory {

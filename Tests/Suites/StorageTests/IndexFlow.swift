@@ -4,7 +4,6 @@ import Primitives
 import Testing
 
 @testable import Storage
-@testable import StoreQueries
 
 /// Random orders of a few accounts in two instruments, as a book decides them. Client order ids come again and again.
 struct IndexFlow: ~Copyable {

@@ -6,7 +6,6 @@ import TestSupport
 import Testing
 
 @testable import Storage
-@testable import StoreMaintenance
 
 /// The index by account gives the answers of a scan, whatever happens to the tables.
 @Suite(.takesTurns) struct IndexTests {

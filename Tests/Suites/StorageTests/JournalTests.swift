@@ -6,7 +6,6 @@ import TestSupport
 import Testing
 
 @testable import Storage
-@testable import StoreMaintenance
 
 /// A store with a journal, as a node has it.
 private final class RunningStore {

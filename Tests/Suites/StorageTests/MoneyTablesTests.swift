@@ -5,8 +5,6 @@ import TestSupport
 import Testing
 
 @testable import Storage
-@testable import StoreMaintenance
-@testable import StoreQueries
 
 /// A small market on a real engine, and what SQL says about it.
 @Suite(.takesTurns) struct MoneyTablesTests {

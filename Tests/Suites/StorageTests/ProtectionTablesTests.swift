@@ -5,7 +5,6 @@ import TestSupport
 import Testing
 
 @testable import Storage
-@testable import StoreMaintenance
 
 /// A bracket, a refused OCO and a take-profit on a real engine, and what SQL says about them.
 @Suite(.takesTurns) struct ProtectionTablesTests {

@@ -6,7 +6,6 @@ import TestSupport
 import Testing
 
 @testable import Storage
-@testable import StoreMaintenance
 
 /// A file of an earlier version gets the columns that came later; that version can still write it.
 @Suite(.takesTurns) struct ReleasedFileTests {

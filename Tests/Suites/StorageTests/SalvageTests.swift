@@ -5,7 +5,6 @@ import TestSupport
 import Testing
 
 @testable import Storage
-@testable import StoreMaintenance
 
 /// Pages of a file are lost, of whatever kind: a new one takes its place that has all the rest.
 @Suite(.takesTurns) struct SalvageTests {

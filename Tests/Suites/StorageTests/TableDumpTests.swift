@@ -3,7 +3,6 @@ import TestSupport
 import Testing
 
 @testable import Storage
-@testable import StoreMaintenance
 
 @Suite(.takesTurns) struct TableDumpTests {
   private static let identity = StoreIdentity(cluster: .zero, node: NodeID(.zero))

@@ -2,7 +2,6 @@ import TestSupport
 import Testing
 
 @testable import Storage
-@testable import StoreMaintenance
 
 @Suite(.takesTurns) struct TableSQLTests {
   @Test func derivedTablesHaveTheColumnsThatSQLiteFinds() throws {

@@ -5,8 +5,6 @@ import TestSupport
 import Testing
 
 @testable import Storage
-@testable import StoreMaintenance
-@testable import StoreQueries
 
 /// What was cut off with the end of a sealed log: read back to be sent again, and asked for.
 @Suite(.takesTurns) struct VoidTests {

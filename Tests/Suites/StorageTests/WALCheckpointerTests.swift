@@ -6,7 +6,6 @@ import TestSupport
 import Testing
 
 @testable import Storage
-@testable import StoreMaintenance
 
 /// The write-ahead log is moved into the main file when it is long.
 @Suite(.takesTurns) struct WALCheckpointerTests {

@@ -3,7 +3,6 @@ import CommandSupport
 import Formats
 import RialtoClient
 import Storage
-import StoreMaintenance
 import Synchronization
 
 extension ClusterCommand {

@@ -6,7 +6,6 @@ import OperatorCommands
 import Reports
 import RialtoClient
 import Storage
-import StoreMaintenance
 import TraderCommands
 import Workloads
 

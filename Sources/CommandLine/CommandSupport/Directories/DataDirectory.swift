@@ -3,7 +3,6 @@ import Inspect
 import Membership
 import Provisioning
 import Storage
-import StoreMaintenance
 
 package enum DataDirectory {
   /// Whether an argument names a directory, as against a file or an address.

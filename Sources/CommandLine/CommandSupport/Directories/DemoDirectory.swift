@@ -1,6 +1,5 @@
 import Foundation
 import Storage
-import StoreMaintenance
 
 /// The directory of one running demo. Neither it nor its nodes outlive the demo, however that ends.
 ///

@@ -1,7 +1,6 @@
 import Foundation
 import Provisioning
 import Storage
-import StoreMaintenance
 
 /// The record that a running node keeps in its data directory.
 package struct RunningNode: Codable, Hashable {

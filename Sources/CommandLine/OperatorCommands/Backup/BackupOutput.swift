@@ -8,7 +8,6 @@ import Primitives
 import Provisioning
 import RialtoClient
 import Storage
-import StoreMaintenance
 
 extension Backup {
   /// Lends the path of a directory to unpack into. It is removed afterwards, also after a signal.

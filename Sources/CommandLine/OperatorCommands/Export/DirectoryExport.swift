@@ -5,8 +5,6 @@ import Glibc
 import Inspect
 import Primitives
 import Storage
-import StoreMaintenance
-import StoreQueries
 import StoredReplica
 
 /// Exports from a node's file, whether the node runs or not.

@@ -4,7 +4,6 @@ import Foundation
 import Inspect
 import RialtoClient
 import Storage
-import StoreMaintenance
 
 /// Answers the questions of an export, for one side of a comparison.
 struct ExportSource {

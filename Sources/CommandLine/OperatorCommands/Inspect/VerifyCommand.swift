@@ -10,7 +10,6 @@ import Provisioning
 import Resources
 import RialtoClient
 import Storage
-import StoreMaintenance
 import Workloads
 
 package struct VerifyCommand: AsyncParsableCommand, ReviewsOptions {

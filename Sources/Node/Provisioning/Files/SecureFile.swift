@@ -1,6 +1,5 @@
 import Foundation
 import Storage
-import StoreMaintenance
 
 /// The file `secure` in a node's directory. It makes later starts secure, since one forgotten flag would show the whole
 /// log to anybody.

@@ -8,8 +8,6 @@ import Primitives
 import Replica
 import Runtime
 import Storage
-import StoreMaintenance
-import StoreQueries
 import StoredReplica
 
 /// A node's journal and its SQLite file, as its runtime uses them. It reports failed writes to the node, which

@@ -3,7 +3,6 @@ import NIOCore
 import NIOPosix
 import RialtoClient
 import Storage
-import StoreMaintenance
 import Synchronization
 
 /// Reads a node's file beside its loop. It has its own SQLite connection, which sees the latest commit.

@@ -2,7 +2,6 @@ import OrderBook
 import Primitives
 import RialtoClient
 import Storage
-import StoreQueries
 
 /// Reads one page of an account's movements from the tables. It merges the account's fills and its lists of transfers.
 package struct MovementReader {

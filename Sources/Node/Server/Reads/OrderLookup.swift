@@ -4,7 +4,6 @@ import Primitives
 import Replica
 import RialtoClient
 import Storage
-import StoreQueries
 
 /// An order that a client has named, as it stands now.
 struct FoundOrder {

@@ -3,7 +3,6 @@ import NIOCore
 import OrderBook
 import Server
 import Storage
-import StoreQueries
 
 /// Fetches the admin entries that this node's tables lack from the other members, newest first.
 ///

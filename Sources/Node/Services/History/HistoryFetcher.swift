@@ -6,7 +6,6 @@ import Primitives
 import RialtoClient
 import Server
 import Storage
-import StoreMaintenance
 
 /// Fetches the history that this node's tables lack from the other members, one page at a time.
 ///

@@ -5,7 +5,6 @@ import Replica
 import RialtoClient
 import Server
 import Storage
-import StoreQueries
 
 /// Keeps the node's history between its bounds, and serves it to members that lack it.
 extension NodeServices {

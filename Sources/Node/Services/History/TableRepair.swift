@@ -6,7 +6,6 @@ import Primitives
 import RialtoClient
 import Server
 import Storage
-import StoreMaintenance
 import StoredReplica
 
 /// Derives the tables and the present again after a repair of the book. Other threads do the work.

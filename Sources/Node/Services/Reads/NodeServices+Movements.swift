@@ -4,7 +4,7 @@ import Primitives
 import Replica
 import RialtoClient
 import Server
-import StoreQueries
+import Storage
 import Synchronization
 
 /// Serves the pages of statements, and the lists of deposits and withdrawals, from the tables and off the loop.

@@ -7,7 +7,6 @@ import Replica
 import Runtime
 import Server
 import Storage
-import StoreMaintenance
 
 /// Opens a node's files and reads the settings of its replica.
 ///

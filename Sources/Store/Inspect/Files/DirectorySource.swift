@@ -5,7 +5,6 @@ import OrderBook
 import Primitives
 import Replica
 import Storage
-import StoreQueries
 
 /// One side of a comparison that answers from a node's directory.
 public actor DirectorySource: ReplicaSource {

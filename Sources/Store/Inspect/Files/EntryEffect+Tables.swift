@@ -1,7 +1,6 @@
 import OrderBook
 import Primitives
 import Storage
-import StoreQueries
 
 extension EntryEffect {
   /// Reads an entry's effect from the tables.

@@ -3,7 +3,6 @@ import Membership
 import Primitives
 import Replica
 import Storage
-import StoreMaintenance
 import StoredReplica
 
 /// Rebuilds a node's file that has damaged pages from its readable parts.

@@ -3,7 +3,6 @@ import EventLog
 import Membership
 import Primitives
 import Storage
-import StoreQueries
 
 /// Checks every stored batch, alone and in its chain: bytes, hashes, columns, stamps and signatures.
 ///

@@ -1,7 +1,6 @@
 import EventLog
 import Primitives
 import Storage
-import StoreMaintenance
 import StoredReplica
 
 extension NodeFile {

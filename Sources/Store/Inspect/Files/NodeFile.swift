@@ -3,7 +3,6 @@ import Membership
 import Primitives
 import Replica
 import Storage
-import StoreMaintenance
 import StoredReplica
 
 /// Why a directory could not be checked. It says nothing about the contents.

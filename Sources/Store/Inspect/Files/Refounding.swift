@@ -3,7 +3,6 @@ import Membership
 import Primitives
 import Replica
 import Storage
-import StoreMaintenance
 
 /// Turns a copy of a node's file into that of the only member of a new cluster.
 ///

@@ -2,7 +2,6 @@ import EventLog
 import Membership
 import Primitives
 import Storage
-import StoreMaintenance
 
 /// Repairs the damage that a verification found in a stopped node's file.
 ///

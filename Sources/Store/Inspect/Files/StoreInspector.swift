@@ -4,7 +4,6 @@ import Membership
 import OrderBook
 import Primitives
 import Storage
-import StoreQueries
 
 /// Answers what a node's file alone can answer about its history.
 public struct StoreInspector {

@@ -4,7 +4,6 @@ import OrderBook
 import Primitives
 import Replica
 import Storage
-import StoreMaintenance
 import StoredReplica
 
 /// Checks everything in a node's file against everything else in it, without its node.

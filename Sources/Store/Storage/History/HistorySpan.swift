@@ -1,0 +1,55 @@
+/// Rows from before the start of history: those that the tables had when a snapshot took the node across a gap.
+///
+/// They may be the only copy. An export reads them, and a fetch that fills the gap joins them to the rest.
+/// - Source: `docs/internals/history.md`.
+package struct HistorySpan: Hashable, Sendable {
+  /// The tables have every fill and ended order after `first`, through `last`.
+  package var first: HistoryMark
+  package var last: HistoryMark
+  /// How many orders had ended through `last`, since the first entry.
+  package var endedOrders: UInt64
+
+  package init(first: HistoryMark, last: HistoryMark, endedOrders: UInt64) {
+    (self.first, self.last, self.endedOrders) = (first, last, endedOrders)
+  }
+
+  /// Pruning has dropped its rows.
+  package var isEmpty: Bool { first.stamp >= last.stamp }
+}
+
+extension StoreSchema {
+  package static let spansTable = "history_spans"
+  package static let spanOrdersTable = "span_orders"
+
+  package static let orderColumns = DerivedTable.orders.columns.joined(separator: ", ")
+
+  package static let spansSQL = """
+    CREATE TABLE IF NOT EXISTS \(spansTable) (  -- before history_start, the tables have everything within these
+      after_stamp INTEGER NOT NULL, after_fills INTEGER NOT NULL,
+      stamp INTEGER PRIMARY KEY, fills INTEGER NOT NULL, ended_orders INTEGER NOT NULL
+    );
+    CREATE TABLE IF NOT EXISTS \(spanOrdersTable) (  -- orders that were open where a span ends
+      dot INTEGER PRIMARY KEY, \(orderColumns)
+    );
+    -- An earlier version has emptied the tables.
+    CREATE TRIGGER IF NOT EXISTS spans_restarted AFTER UPDATE ON audit_state WHEN NEW.entries = 0 BEGIN
+      DELETE FROM \(spansTable); DELETE FROM \(spanOrdersTable);
+    END;
+    """
+}
+
+extension StoreReader {
+  /// Oldest first. Read them in the same transaction as the rows.
+  package func historySpans() throws(StoreError) -> [HistorySpan] {
+    if isReadOnly, try !StoreSchema.hasTable(StoreSchema.spansTable, database) { return [] }
+    return try database.rows("\(StoreSchema.historySpans.select) ORDER BY stamp") { row in
+      HistorySpan(
+        first: HistoryMark(fills: row.bits(1), stamp: row.stamp(0)),
+        last: HistoryMark(fills: row.bits(3), stamp: row.stamp(2)), endedOrders: row.bits(4))
+    }
+  }
+}
+
+extension StoreSchema {
+  package static let historySpans = TableSQL("history_spans", in: spansSQL)
+}

@@ -1,0 +1,55 @@
+import EventLog
+import Primitives
+
+/// Replaces the log, the tables or the owner of a file.
+extension Store {
+  /// Installs a snapshot that was fetched from peers, in one synced transaction.
+  ///
+  /// A log that reaches the end of the snapshot stays. Any other log is deleted and restarts where the snapshot ends.
+  /// Rows beyond the end of a sealed log move into `void_log`. The audit tables continue from `seed`, and keep
+  /// their older rows as a `HistorySpan`.
+  /// - Parameters:
+  ///   - ends: after which sequence an origin's log ends for ever.
+  ///   - checkpoints: the snapshot's; they replace the stored ones.
+  /// - Throws: `io` stops all writing.
+  public func install(
+    _ snapshot: Snapshot, ends: [(origin: OriginIndex, sequence: UInt64)],
+    records: [(key: String, value: [UInt8])], seed: AuditSeed, checkpoints: CheckpointList, isBookWrong: Bool = false
+  ) throws(StoreError) {
+    try file.write {
+      try log.skip(to: snapshot, ends: ends)
+      for record in records { try log.put(record.key, record.value) }
+      try tables.skipTables(to: seed, checkpoints, isBookWrong: isBookWrong)
+      try log.replace(with: checkpoints)
+    }
+    reader.restartAudit(at: seed.state)
+    try log.beginAgain(with: [snapshot.info], checkpoints)
+  }
+
+  /// Moves the whole log into `void_log` and empties the audit tables. A compacted log is useless without its snapshot.
+  /// - Throws: `io` stops all writing.
+  public func forgetLog() throws(StoreError) {
+    try file.write {
+      try log.setAllAside()
+      try tables.deleteAuditRows()
+      try log.replace(with: CheckpointList())
+    }
+    reader.restartAudit(at: AuditState())
+    try log.beginAgain(with: [], CheckpointList())
+  }
+
+  /// Gives the file to another node, and closes the store.
+  /// - Parameters:
+  ///   - records: are written after `removing` is deleted.
+  package func handOver(
+    to node: NodeID, removing keys: [String], records: [(key: String, value: [UInt8])]
+  ) throws(StoreError) {
+    try file.write {
+      for key in keys { try file.database.run("DELETE FROM records WHERE key = ?", [key]) }
+      for record in records { try log.put(record.key, record.value) }
+      try file.database.run("UPDATE identity SET value = ? WHERE name = 'node'", [node.description])
+    }
+    try file.database.checkpointWAL()
+    close()
+  }
+}

@@ -1,0 +1,51 @@
+import EventLog
+import Foundation
+import OrderBook
+import Primitives
+
+extension ScratchTables {
+  /// Smaller than a node's, so that the memory of a check soon stops growing with the history.
+  private static let cacheKilobytes = min(16_384, Store.cacheKilobytes)
+
+  /// - Throws: `notWritable` if there is no room for temporary files; they grow as large as a node's tables.
+  convenience init() throws(StoreError) {
+    let identity = StoreIdentity(cluster: .zero, node: NodeID(.zero))
+    self.init(try Store.open(directory: ScratchPlace.path("rialto-derived"), identity: identity, withViews: false))
+    try store.file.database.execute("PRAGMA cache_size = -\(Self.cacheKilobytes)")
+    // Nobody asks these tables about an account.
+    try store.file.writeUnsynced { [store] in while try StoreSchema.dropOlderIndex(store.file.database) {} }
+    try store.file.database.execute("CREATE TABLE derived_from (origin INTEGER PRIMARY KEY, sequence INTEGER NOT NULL)")
+  }
+
+  public var counts: AuditCounts { store.reader.counts() }
+
+  /// As `StoreReader.balances`.
+  public func balances() throws(StoreError) -> [Balance] { try store.reader.balances() }
+
+  /// Starts the empty tables from a snapshot; earlier history stays unknown.
+  public func begin(from seed: AuditSeed) throws(StoreError) {
+    try store.file.writeUnsynced { try store.tables.insert(seed) }
+    store.reader.restartAudit(at: seed.state)
+    firstFill = seed.counts.fills
+    for (place, base) in seed.bases.enumerated() where base.head.sequence > 0 {
+      try store.file.database.run(
+        "INSERT INTO derived_from (origin, sequence) VALUES (?, ?)", [place, base.head.sequence])
+    }
+  }
+
+  /// As `TableWriter.writeAudit`.
+  public func write(_ run: AppliedRun) throws(StoreError) { try store.tables.writeAudit(run) }
+}
+
+extension StoreReader {
+  /// The place to derive the tables again for comparison. The first call creates it, because few readers need it.
+  /// - Returns: nil unless the file was opened with `holdingStill`.
+  package func scratchTables() throws(StoreError) -> ScratchTables? {
+    guard isHeldStill, database.isOpen, derived == nil else { return derived }
+    let scratch = try ScratchTables()
+    // The open transaction sees the attached file as it is when it first reads from it.
+    try database.run("ATTACH DATABASE ? AS derived", [scratch.store.reader.path])
+    derived = scratch
+    return scratch
+  }
+}
