@@ -10,7 +10,7 @@ import PackageDescription
 let commandLine = modules(
   in: "Sources/CommandLine",
   program("rialto", on: "Commands"),
-  cold("Commands", on: "ClusterCommands", "Gateway", "Services"),
+  cold("Commands", on: "ClusterCommands", "Gateway", "Server"),
   cold("ClusterCommands", on: "OperatorCommands"),
   cold("OperatorCommands", on: "TraderCommands", "Backups", "Exporting"),
   cold("TraderCommands", on: "CommandSupport"),
@@ -28,8 +28,7 @@ let flows = modules(
 
 let node = modules(
   in: "Sources/Node",
-  cold("Services", on: "Server", "Backups", "Exporting"),
-  hot("Server", on: "Provisioning", "StoredReplica", "Runtime", "Present"),
+  hot("Server", on: "Backups", "Exporting", "Runtime", "Present"),
   cold("Backups", on: "Provisioning", "Inspect"),
   cold("Exporting", on: "RialtoClient", "Formats", "Storage", "Membership"),
   cold("Provisioning", on: "RialtoClient", "Formats", "Storage", "Membership", "Transport", "Logging"))

@@ -5,7 +5,6 @@ import TestSupport
 import Testing
 
 @testable import Server
-@testable import Services
 
 /// Real nodes that say who changed what.
 @Suite(.takesTurns, .endsIfItHangs) struct AdminEntryClusterTests {

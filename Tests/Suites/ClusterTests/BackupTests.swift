@@ -11,7 +11,6 @@ import Testing
 @testable import Backups
 @testable import Provisioning
 @testable import Server
-@testable import Services
 
 /// Backups of running nodes.
 @Suite(.takesTurns, .endsIfItHangs) struct BackupTests {

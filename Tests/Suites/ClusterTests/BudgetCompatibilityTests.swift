@@ -8,7 +8,6 @@ import Testing
 @testable import Captures
 @testable import Inspect
 @testable import Server
-@testable import Services
 @testable import Storage
 
 /// Keeps rules 5 from version 0.4.0, and nothing else.

@@ -8,7 +8,6 @@ import Testing
 
 @testable import Exporting
 @testable import Server
-@testable import Services
 @testable import Storage
 
 /// The tables of a node, which can skip to a snapshot, drop old rows and fetch them from other tables.

@@ -8,7 +8,6 @@ import Testing
 
 @testable import Exporting
 @testable import Server
-@testable import Services
 @testable import Storage
 
 /// Tables that drop old rows, or fetch them from other tables, say what whole tables say.

@@ -6,7 +6,6 @@ import TestSupport
 import Testing
 
 @testable import Server
-@testable import Services
 
 /// Lists and trailing stops at real nodes.
 @Suite(.takesTurns, .endsIfItHangs) struct OrderListClusterTests {

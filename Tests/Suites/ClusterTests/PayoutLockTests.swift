@@ -7,7 +7,6 @@ import TestSupport
 import Testing
 
 @testable import Server
-@testable import Services
 
 /// A node is handed the evidence here. `SetBackTests` lets it find that.
 @Suite(.takesTurns, .endsIfItHangs) struct PayoutLockTests {

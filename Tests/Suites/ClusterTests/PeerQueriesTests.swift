@@ -5,7 +5,6 @@ import TestSupport
 import Testing
 
 @testable import Server
-@testable import Services
 
 @Suite(.takesTurns, .endsIfItHangs) struct PeerQueriesTests {
   @Test func aBusyMemberIsToldFromOneThatLacksTheAnswerOrFails() async throws {

@@ -11,7 +11,6 @@ import Testing
 import Wire
 
 @testable import Server
-@testable import Services
 
 /// Every later version opens what a released one has written, and answers from it as that one did.
 ///

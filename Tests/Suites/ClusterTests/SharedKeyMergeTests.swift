@@ -5,7 +5,6 @@ import Testing
 @testable import Backups
 @testable import RialtoClient
 @testable import Server
-@testable import Services
 
 /// The merge of the keys that members share, and their file.
 @Suite(.takesTurns) struct SharedKeyMergeTests {

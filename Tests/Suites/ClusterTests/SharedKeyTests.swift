@@ -8,7 +8,6 @@ import Wire
 
 @testable import Provisioning
 @testable import Server
-@testable import Services
 
 /// Account keys that are changed at one member, and reach the other members and the gateways.
 @Suite(.takesTurns, .endsIfItHangs) struct SharedKeyTests {

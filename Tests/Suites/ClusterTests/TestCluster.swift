@@ -10,7 +10,6 @@ import Testing
 import Wire
 
 @testable import Server
-@testable import Services
 
 /// Nodes of one cluster in this process, over loopback, in a temporary directory.
 final class TestCluster: Sendable {

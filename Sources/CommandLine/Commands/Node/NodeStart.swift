@@ -2,7 +2,6 @@ import CommandSupport
 import Provisioning
 import RialtoClient
 import Server
-import Services
 
 /// Starts a node with what its directory remembers of earlier starts.
 struct NodeStart {

@@ -3,7 +3,6 @@ import CommandSupport
 import Foundation
 import Provisioning
 import Server
-import Services
 import Storage
 
 /// The directory that a restore fills. It may be a mount point, so the restore works in a folder inside it.

@@ -5,7 +5,6 @@ import RialtoClient
 @testable import Exporting
 @testable import Inspect
 @testable import Server
-@testable import Services
 @testable import Storage
 
 /// The rows of the client protocol.

@@ -5,7 +5,6 @@ import RialtoClient
 @testable import Exporting
 @testable import OperatorCommands
 @testable import Server
-@testable import Services
 @testable import Storage
 
 /// Asks any query. A new case needs a line in these switches, and a row in `MatrixItems.queries` if it reads.

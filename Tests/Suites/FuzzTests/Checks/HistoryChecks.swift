@@ -1,7 +1,6 @@
 import Primitives
 
 @testable import Server
-@testable import Services
 @testable import Storage
 
 /// The messages with which members fetch older history, and the saved progress of a fetch.

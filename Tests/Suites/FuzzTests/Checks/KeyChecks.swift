@@ -2,7 +2,6 @@ import Primitives
 import RialtoClient
 
 @testable import Server
-@testable import Services
 
 /// The messages with which members, administrators and gateways share account keys.
 enum KeyChecks {

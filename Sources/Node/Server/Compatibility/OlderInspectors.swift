@@ -1,0 +1,38 @@
+import EventLog
+import Inspect
+import Primitives
+import RialtoClient
+
+// Serves `diff`, `explain` and `log` of clients before 0.5.0.
+
+extension StoredBatch {
+  /// Its prefix joins the chain before the batch, so its hash and its signature stay valid.
+  var withoutPrefix: StoredBatch {
+    guard let (prefix, rest) = HashChain.splitPrefix(sealed.bytes) else { return self }
+    var batch = self
+    batch.previous = HashChain.link(previous: previous, bytes: prefix, SHA256())
+    batch.sealed = SealedBatch(bytes: rest, view: sealed.view, signature: sealed.signature)
+    return batch
+  }
+}
+
+extension Answer {
+  /// Nil if a client with these features can decode the batches in it.
+  func refusal(for features: Features) -> RequestRefusal? {
+    let batches: [StoredBatch?] =
+      switch self {
+      case .batch(let batch), .damaged(let batch): [batch]
+      case .past(let entry): [entry?.batch]
+      default: []
+      }
+    // At `unsupported`, released commands would blame the node's version, or print nothing.
+    return batches.compactMap { $0?.sealed.upgradeAdvice(for: features) }.first.map { RequestRefusal(.malformed, $0) }
+  }
+}
+
+extension Question {
+  /// Whether it asks for the last batch of a sealed log. `rialto log` reads only the author's name from it.
+  func asksForAuthor(sealedEnd: (OriginIndex) -> UInt64?) -> Bool {
+    if case .batch(let origin, let sequence) = self { sealedEnd(origin) == sequence } else { false }
+  }
+}

@@ -1,0 +1,120 @@
+import Membership
+import OrderBook
+import Primitives
+import Replica
+import RialtoClient
+
+/// Describes a replica's findings with names, symbols and decimal prices, as far as they are known.
+struct FindingFormatter {
+  private let instruments: [(dot: Dot, instrument: Instrument)]
+  private let register: Register
+  private let admission: Server.Admission
+
+  init(_ replica: borrowing Replica, _ admission: Server.Admission) {
+    (instruments, register, self.admission) = (
+      replica.listings.map { ($0.dot, $0.instrument) }, replica.viewValue.register, admission
+    )
+  }
+
+  func report(_ finding: Finding) -> NodeFinding {
+    var report = NodeFinding(
+      number: finding.number, cause: finding.cause.word, state: "\(finding.state)",
+      noticedAt: finding.noticedMilliseconds, changedAt: finding.changedMilliseconds, text: text(of: finding))
+    report.origin = finding.origin?.value
+    report.checkpoint = finding.checkpoint
+    if finding.checkpoint > 0 || finding.mine != finding.theirs {
+      report.mine = finding.mine.description
+      report.theirs = finding.theirs.description
+    }
+    report.damage = finding.damage.map { "\($0)" } ?? ""
+    let instrument = instrument(finding.instrument)
+    report.symbol = instrument?.symbol.description ?? ""
+    report.side = finding.side.map { "\($0)" } ?? ""
+    report.price = finding.priceTicks > 0 ? price(finding.priceTicks, of: instrument) : ""
+    report.orders = finding.orders.map(\.description)
+    report.entry = finding.entry.isNone ? "" : finding.entry.description
+    report.attempts = finding.attempts
+    report.differences = finding.differences.map { difference in
+      NodeFinding.Difference(
+        order: difference.dot.description, here: difference.here.map { order($0) },
+        rebuilt: difference.other.map { order($0) })
+    }
+    report.differencesTotal = finding.differencesTotal
+    report.correctedRows = finding.correctedRows.rows.map {
+      NodeFinding.Row(table: $0.table, id: $0.id, change: "\($0.change)")
+    }
+    report.correctedRowsTotal = finding.correctedRows.total
+    report.member = finding.origin.flatMap { register[$0]?.name }
+    report.fill = finding.fill.map { fill in
+      NodeFinding.Fill(
+        maker: fill.maker.description, taker: fill.taker.description, priceTicks: fill.priceTicks,
+        quantityLots: fill.quantityLots)
+    }
+    return report
+  }
+
+  func text(of finding: Finding) -> String {
+    var place: String?
+    if let instrument = instrument(finding.instrument) {
+      place = "\(instrument.symbol)"
+      if let side = finding.side { place? += side == .buy ? " buy" : " sell" }
+      if finding.priceTicks > 0 { place? += " at \(price(finding.priceTicks, of: instrument))" }
+    }
+    let missed = finding.fill.flatMap { fill in
+      instrument(ofOrder: fill.maker).map {
+        "\($0.lot.decimal(fill.quantityLots)) \($0.symbol) at \($0.tick.decimal(fill.priceTicks))"
+      }
+    }
+    return finding.text(
+      member: finding.origin.flatMap { register[$0]?.name }, place: place, missed: missed)
+  }
+
+  /// From the tables: the order may be gone from the book.
+  private func instrument(ofOrder dot: Dot) -> Instrument? {
+    (try? admission.file.order(dot))?.flatMap { instrument($0.order.instrument) }
+  }
+
+  private func order(_ order: RestingOrder) -> NodeFinding.Side {
+    let instrument = instrument(order.instrument)
+    let ticks = order.priceTicks > 0 ? order.priceTicks : order.stopPriceTicks
+    var side = NodeFinding.Side(
+      symbol: instrument?.symbol.description ?? "", side: "\(order.side)", price: price(ticks, of: instrument),
+      openLots: order.openLots, filledLots: order.filledLots)
+    guard !order.protection.isNone else { return side }
+    let protection = order.protection
+    let words: [String?] = [
+      protection.isTakeProfit ? "take-profit" : nil,
+      protection.isTrailing ? "trails by \(protection.trailingBasisPoints) basis points" : nil,
+      order.isTracking ? "extreme \(price(order.extremeTicks, of: instrument))" : nil, order.isHeld ? "held" : nil,
+      protection.listKind.map { "in \($0) \(protection.list(of: order.dot))" },
+    ]
+    side.protection = words.compactMap(\.self).joined(separator: ", ")
+    return side
+  }
+
+  private func instrument(_ dot: Dot) -> Instrument? { instruments.first { $0.dot == dot }?.instrument }
+
+  /// A price in decimals; in ticks if the instrument is not known.
+  private func price(_ ticks: Int64, of instrument: Instrument?) -> String {
+    let count = UInt64(clamping: ticks)
+    guard let tick = instrument?.tick, !count.multipliedReportingOverflow(by: tick.mantissa).overflow else {
+      return "\(ticks) ticks"
+    }
+    return tick.decimal(UInt128(count))
+  }
+}
+
+extension Finding.Cause {
+  /// In JSON.
+  fileprivate var word: String {
+    switch self {
+    case .bookDamage: "book_damage"
+    case .contradicted: "contradicted"
+    case .replayDiffers: "replay_differs"
+    case .wrongAttestation: "wrong_attestation"
+    case .wrongDigest: "wrong_digest"
+    case .logDamage: "log_damage"
+    case .equivocation: "equivocation"
+    }
+  }
+}

@@ -1,0 +1,248 @@
+import EventLog
+import Membership
+import NIOCore
+import OrderBook
+import Primitives
+import Replica
+import RialtoClient
+
+/// Collects a node's status from its parts.
+extension NodeServices {
+  /// A status names at most this many dropped nodes.
+  private static let droppedMax = 64
+
+  /// - Parameter trades: nil for a brief status.
+  func sendStatus(_ call: ClientCall, trades: TradesHashReader.Reading?) {
+    server.reads.admit(server.bookHash(of: .wrong), call) { [self] admission in
+      var status = briefStatus(isOnSameHost: call.session.connection.isOnSameHost, admission)
+      if let trades {
+        status.tradesHash = (trades.hash ?? .zero).description
+        // A lag of 0 promises that the hash covers every final fill.
+        if status.auditLag == 0, trades.fills != server.disk.tables.counts.fills {
+          (status.auditLag, status.queues.audit) = (1, 1)
+        }
+      }
+      call.answerIfFits(QueryAnswer.status(status))
+    }
+  }
+
+  var progress: NodeProgress {
+    let inner = replica.status
+    return NodeProgress(
+      finalEntries: inner.entries - min(inner.entries, inner.tentative), behindEntries: server.tables.lag(replica),
+      restingOrders: UInt64(inner.restingOrders), isLocked: server.tables.others.holdsLock)
+  }
+
+  /// The status without the hash of the trades.
+  /// - Parameter isOnSameHost: whether the client is on this host, and can dial loopback addresses.
+  private func briefStatus(isOnSameHost: Bool, _ admission: Server.Admission) -> NodeStatus {
+    server.meter.begin(.status)
+    let inner = replica.status
+    let now = server.now()
+    // In the cluster's time: this node's clock may be off, and the oldest entry may come from another node.
+    let time = replica.time(now).wallMilliseconds
+    let age = inner.oldestTentative.map { time - min(time, $0.milliseconds) } ?? 0
+    // An entry with a stamp in the future has no age, but it still waits.
+    let lag = inner.tentative > 0 ? max(age, server.health.history.waitingMilliseconds) : 0
+    let logs = logExtents(from: OriginIndex(0), inner.vector, admission)
+    var status = NodeStatus(
+      name: inner.me.flatMap { replica.registered($0)?.name } ?? server.name,
+      nodeID: configuration.key.publicKey.nodeID.description, clusterID: server.cluster.description,
+      origin: inner.me?.value, view: inner.view, entries: inner.entries, orders: inner.finalOrders,
+      fills: inner.finalFills, applied: inner.applied, tentative: inner.tentative,
+      finalStamp: inner.finalStamp.value, lagMilliseconds: Int64(clamping: lag),
+      bookHash: (replica.healthState.serves ? replica.bookHash() : .zero).description,
+      tradesHash: "", vector: logs.held, peers: peers(isOnSameHost: isOnSameHost),
+      uptimeSeconds: UInt64((NIODeadline.now() - started).nanoseconds / 1_000_000_000),
+      version: NodeConfiguration.version)
+    status.auditLag = server.tables.lag(replica)
+    status.journalBytes = server.disk.journal.writtenBytes
+    status.journalLag = server.disk.journal.number - server.disk.tables.filed
+    status.tablesLock = server.tables.others.lockText
+    addHistory(to: &status, admission)
+    status.lastBackupMilliseconds = lastBackupMilliseconds
+    status.missing = inner.missing
+    status.snapshotNumber = inner.snapshotNumber
+    status.snapshotEntries = inner.snapshotEntries
+    status.logBase = logs.dropped
+    if logs.hasMore {
+      status.vectorHash = inner.vector.hash(SHA256()).description
+      status.compactedEntries = admission.file.logBase.reduce(0, +)
+    }
+    status.restingOrders = UInt64(inner.restingOrders)
+    status.applications = inner.applications
+    status.rollbacks = inner.rollbacks
+    status.rollbackDepthMax = inner.rollbackDepthMax
+    status.bookMismatches = inner.bookMismatches
+    status.duplicateBatches = inner.duplicateBatches
+    status.ready = inner.isReady && server.phase.outage == nil
+    status.members = names(inner.members)
+    addWriters(to: &status, inner, now: now)
+    status.obstacle = server.lastingObstacle ?? server.health.obstacle(replica, server.phase, now: now, server.leaving)
+    status.lostDisks = server.lostDisks.names
+    if !server.lostDisks.names.isEmpty { status.ready = false }
+    addIncidents(to: &status)
+    status.isObserver = !configuration.wantsMembership && inner.me == nil
+    status.dropped = absentNodes.prefix(Self.droppedMax).reversed().map { origin, node in
+      MissingNode(name: node.name, address: replica.address(of: origin, onSameHost: isOnSameHost) ?? "")
+    }
+    status.clockLeadMilliseconds = replica.clockLeadMilliseconds(now)
+    status.walBytes = server.disk.tables.walBytes
+    status.longReader = server.tables.others.longReaderText
+    status.isWedged = inner.isWedged
+    status.staleness = server.staleness
+    status.isFinalityStopped = server.health.isFinalityStopped
+    status.awaited = replica.awaitedNodes(now)?.description
+    status.viewChanges = inner.viewChanges
+    status.quarantined = inner.quarantined
+    status.undone = inner.undone
+    status.fsyncP50Microseconds = server.disk.commits.microseconds(perMille: 500)
+    status.syncMilliseconds = server.disk.syncer.busyMilliseconds
+    status.fsyncP99Microseconds = server.disk.commits.microseconds(perMille: 990)
+    let mutex = replica.joinMutex(now)
+    status.joinMutex = JoinMutexStatus(
+      holder: mutex.holder?.description,
+      holderName: mutex.holder.flatMap { holder in replica.viewValue.origins.last { $0.origin.node == holder }?.name },
+      heldMilliseconds: mutex.heldMicroseconds / 1_000,
+      grantsTotal: UInt64(replica.viewValue.leasesUsed), takenTotal: replica.leases.taken,
+      usedTotal: replica.leases.used)
+    status.joinMutex.lastHolderName = replica.viewValue.origins.last { $0.leaseRound > 0 }?.name
+    status.queues.unapplied = inner.entries - min(inner.applied, inner.entries)
+    status.queues.uncommitted = UInt64(server.runtime.uncommitted)
+    status.queues.audit = status.auditLag
+    status.queues.peerBytes = status.peers.reduce(0) { $0 + $1.queuedBytes }
+    status.queues.clientBytes = server.sessions.all.reduce(0) { $0 + UInt64($1.connection.queuedBytes) }
+    status.queues.reads = UInt64(server.readsAwaitingBook)
+    status.cutFrom = server.links.cutNames(in: replica.viewValue)
+    status.health = server.phase.outage == .full ? NodeStatus.diskFull : replica.healthState.description
+    let scrub = replica.scrubProgress
+    status.scrubPerMille = scrub.perMille
+    status.scrubPasses = scrub.passes
+    status.scrubEndedMilliseconds = scrub.endedMilliseconds ?? 0
+    status.findingsOpen = replica.findings.open
+    status.findingsTotal = replica.findings.total
+    status.lastFinding = replica.findings.findings.last.map { FindingFormatter(replica, admission).text(of: $0) } ?? ""
+    server.links.addTraffic(to: &status.cluster)
+    status.viewEnteredAt = server.health.history.viewEnteredAt
+    status.events = server.health.history.events.map { event in
+      var event = event
+      event.member = event.origin.flatMap { replica.registered(OriginIndex($0))?.name }
+      return event
+    }
+    status.latencies = latencies
+    status.refusals = server.access.refusals.totals
+    status.isSecure = configuration.isSecure
+    status.exposure = server.exposure
+    if configuration.isSecure {
+      status.formerMembers = server.roster.formerMembers.suffix(256).map { FormerMember(name: $0.name, id: $0.shortID) }
+    }
+    status.pauses = server.health.history.pauses
+    status.clockMilliseconds = max(time, replica.clockStamp.milliseconds)
+    status.tellsRejections = true
+    status.tellsAccounts = true
+    status.transfersMax = Limits.transfersMax
+    if replica.healthState.serves {
+      let counts = replica.withBook { (transfers: $0.transferCount, assets: $0.assets.count, timers: $0.deadlineCount) }
+      (status.transfers, status.assets, status.cancelAfters) = (counts.transfers, counts.assets, counts.timers)
+      if replica.withBook({ $0.queueServedStamp != nil }) { status.hasQueuedOrders = true }
+      let ids = replica.withBook { $0.rememberedIDs(asOf: Stamp(milliseconds: time)) }
+      (status.clientOrderIDs, status.clientOrderIDsMax, status.clientOrderIDSeconds) = (
+        ids.count, ids.countMax, ids.seconds
+      )
+    }
+    status.obstacle = status.obstacle ?? server.memory.refusal?.text
+    blameDisk(&status)
+    server.meter.add(to: &status.condition)
+    return status
+  }
+
+  /// Names a sync that lasts as the obstacle, and a slow one as the likely reason why this node is no writer.
+  private func blameDisk(_ status: inout NodeStatus) {
+    let last = server.disk.commits.lastMicroseconds
+    if status.isSyncStalled, server.phase == .running {
+      let seconds = ((status.syncMilliseconds ?? 0) / 1_000).grouped
+      status.obstacle = "this node has waited \(seconds) s for a sync, and acks nothing until it ends; check its disk"
+    } else if status.onlyFollows, last >= configuration.writers.dropAfterMicroseconds {
+      status.obstacle? += " (its last sync took \((last / 1_000).grouped) ms)"
+    }
+  }
+
+  private func names(_ origins: [OriginIndex]) -> [String] { origins.map { replica.registered($0)?.name ?? "\($0)" } }
+
+  private func addWriters(to status: inout NodeStatus, _ inner: ReplicaStatus, now: LogicalTime) {
+    status.isWriter = replica.isWriter
+    // A node stops writing as soon as it hears of the decision, before it has entered that view.
+    status.writers = names(inner.writers.filter { $0 != inner.me || replica.isWriter })
+    // A node that has no majority and is no member hears no promises, not even those of healthy members.
+    status.holdingUp = inner.me == nil && !replica.hearsMajority ? [] : names(replica.holdingUp(now))
+    status.writersDropped = inner.writersDropped
+    status.writerChanges = server.health.history.writerChanges.map {
+      WriterChange(member: names([$0.origin])[0], writes: $0.writes, view: $0.view, at: $0.at)
+    }
+    status.rules = inner.rules.rawValue
+    if inner.rules < configuration.rulesMax { status.upgradeAwaits = nodesToUpgrade(to: configuration.rulesMax) }
+    status.origins = replica.viewValue.origins.count
+    status.originsMax = replica.viewValue.originsMax
+  }
+
+  /// The voters that are away, and the linked nodes that have an older program.
+  private func nodesToUpgrade(to rules: Rules) -> [String] {
+    let linked = server.links.all.compactMap { replica.origin(of: $0.peer) }
+    let tieBreaker = server.roster.dropped.map(\.origin).filter { $0 == replica.viewValue.tieBreaker }
+    let away = (replica.viewValue.members.map(\.origin) + tieBreaker).filter {
+      $0 != replica.member && !linked.contains($0)
+    }
+    let older = server.links.all.map(\.peer).filter { replica.rules(of: $0) ?? .first < rules }.map { peer in
+      guard replica.origin(of: peer) == nil, let link = server.links[peer] else { return server.name(of: peer) }
+      return "\(server.name(of: peer)) from \(link.remote?.host ?? "an unknown host")"
+    }
+    return Set(names(away) + older).sorted()
+  }
+
+  /// The missing nodes that `peers` does not show as such. A node that is no member need not be linked to every
+  /// member, so it misses only those that do not write either.
+  private var absentNodes: [Roster.Node] {
+    guard replica.member == nil else { return server.roster.dropped }
+    let linked = server.links.all.compactMap { replica.origin(of: $0.peer) }
+    let own = configuration.key.publicKey
+    return server.roster.members.filter { origin, node in
+      !replica.viewValue.isWriter(origin) && !linked.contains(origin) && node.publicKey != own
+    } + server.roster.dropped
+  }
+
+  private var latencies: NodeLatencies {
+    var latencies = NodeLatencies()
+    latencies.accepted = server.orders.times.accepted
+    latencies.final = server.orders.times.final
+    latencies.sync = server.disk.commits.all
+    return latencies
+  }
+
+  /// Includes every origin that was ever admitted, even one that has written nothing.
+  func logExtents(from first: OriginIndex, _ held: VersionVector, _ admission: Server.Admission) -> LogExtents {
+    let count = max(held.ends.last.map { $0.origin.int + 1 } ?? 0, replica.viewValue.origins.count)
+    let origins = (0..<count).dropFirst(first.int).prefix(NodeStatus.listedOriginsMax).map { OriginIndex(UInt32($0)) }
+    let store = admission.file
+    return LogExtents(
+      held: origins.map { held[$0] },
+      dropped: VersionVector(origins.map { store.base(of: $0)?.head.sequence ?? 0 }).sequences,
+      hasMore: first.int + origins.count < count)
+  }
+
+  func peers(isOnSameHost: Bool) -> [PeerStatus] {
+    let me = replica.member
+    let linked = server.links.all.map {
+      (peer: $0.peer, origin: replica.origin(of: $0.peer), bytes: $0.link.queuedBytes)
+    }
+    return replica.viewValue.members.map(\.origin).filter { $0 != me }.map { origin in
+      let link = linked.first { $0.origin == origin }
+      var peer = PeerStatus(
+        origin: origin.value, name: replica.registered(origin)?.name ?? "",
+        address: replica.address(of: origin, onSameHost: isOnSameHost) ?? "",
+        connected: link != nil, queuedBytes: UInt64(link?.bytes ?? 0))
+      peer.publicKey = replica.registered(origin)?.publicKey.description
+      if let link { peer.gossips = replica.gossip.gossips(with: link.peer) } else { peer.gossips = false }
+      return peer
+    }
+  }
+}

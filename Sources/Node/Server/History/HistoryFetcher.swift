@@ -1,0 +1,188 @@
+import Formats
+import Logging
+import NIOCore
+import OrderBook
+import Primitives
+import RialtoClient
+import Storage
+
+/// Fetches the history that this node's tables lack from the other members, one page at a time.
+///
+/// A round tries each member in turn, and stays with one as long as it helps. The store keeps the progress, so another
+/// member or a restart continues where the last page ended.
+/// - Source: `docs/internals/history.md`.
+final class HistoryFetcher {
+  private static let answerMilliseconds: Int64 = 10_000
+
+  private typealias Answer = (request: HistoryRequest, page: HistoryPage)
+
+  private struct Attempt {
+    let peer: PeerQueries.Peer
+    /// False: it asks for the hash of the trades before the tables.
+    let isOfRows: Bool
+  }
+
+  private enum State {
+    /// Can transition to: `toStore`, `asking`.
+    case resting
+    /// A step waits for the thread. Can transition to: `storing`.
+    case toStore(@Sendable (Store) throws(StoreError) -> HistoryFetchStep)
+    /// Can transition to: `toAsk`, `toStore`, `resting`.
+    case storing(TableJob<HistoryFetchStep>)
+    /// Can transition to: `asking`.
+    case toAsk(OlderHistoryQuestion)
+    /// Can transition to: `toStore`, `toAsk`, `resting`.
+    case asking
+  }
+
+  private let disk: NodeDisk
+  private let queries: PeerQueries
+  private let logger: Logger
+  private var state = State.resting
+  private var pace = FetchPace()
+  /// The rest of this round. The first one is under way.
+  private var attempts: [Attempt] = []
+  /// Where the history began when the first page came; nil until then.
+  private var fetchingBefore: Stamp?
+  /// History up to this stamp is not wanted.
+  private var since = Stamp.zero
+  /// The fills before the tables, when the attempt began. An answer may come after the file was closed.
+  private var lackedFills: UInt64 = 0
+  /// The log has named the gap in the tables.
+  private var hasWarned = false
+
+  init(_ disk: NodeDisk, _ queries: PeerQueries, logger: Logger) {
+    (self.disk, self.queries, self.logger) = (disk, queries, logger)
+  }
+
+  var isFetching: Bool { if case .resting = state { false } else { true } }
+
+  /// Whether rows are missing that another member may yet send.
+  func expectsRows(since: Stamp) -> Bool {
+    disk.historyStart?.lacksRows(since: since) == true
+      && (fetchingBefore != nil && isFetching || !pace.hasAskedInVain)
+  }
+
+  /// The tables may have been replaced.
+  func reset() {
+    (state, attempts, fetchingBefore, hasWarned) = (.resting, [], nil, false)
+    pace.reset()
+  }
+
+  /// Takes the next step if it is due.
+  func tend(since: Stamp, isNodeIdle: Bool, at now: NIODeadline, peers: () -> [PeerQueries.Peer]) {
+    self.since = since
+    if case .storing(let job) = state, let (step, took) = job.outcome {
+      pace.pause(afterWriting: took, isNodeIdle: isNodeIdle, at: now)
+      follow(step)
+    }
+    guard now >= pace.nextStep else { return }
+    if case .resting = state { beginAttempt(at: now, peers) }
+    switch state {
+    case .toStore(let body): if let job = TableJob(on: disk, body) { state = .storing(job) }
+    case .toAsk(let question): ask(question)
+    case .resting, .storing, .asking: break
+    }
+  }
+
+  // MARK: Rounds
+
+  private func beginAttempt(at now: NIODeadline, _ peers: () -> [PeerQueries.Peer]) {
+    guard let start = disk.historyStart, start.lacksRows(since: since) || start.lacksTradesHash else {
+      attempts = []
+      return pace.nextStep = now + FetchPace.restMax
+    }
+    lackedFills = start.mark.fills
+    // Each member has been asked twice.
+    if pace.nextRest > FetchPace.restMin * 2, !hasWarned { warnOfGap(before: start.mark.stamp) }
+    if attempts.isEmpty {
+      let peers = peers()
+      attempts = [true, false].flatMap { isOfRows in peers.map { Attempt(peer: $0, isOfRows: isOfRows) } }
+    }
+    guard let attempt = attempts.first else { return pace.nextStep = now + FetchPace.restMin }
+    if attempt.isOfRows, start.lacksRows(since: since) {
+      store(nil)
+    } else if !attempt.isOfRows, start.lacksTradesHash {
+      state = .toAsk(.tradesHash(after: nil, through: disk.tables.counts.fills))
+    } else {
+      endAttempt()
+    }
+  }
+
+  private func warnOfGap(before end: Stamp) {
+    guard let span = disk.olderHistory, !span.isEmpty else { return }
+    hasWarned = true
+    let gap = "from \(span.last.stamp.utcText) to \(end.utcText)"
+    logger.warning(
+      "no member has sent the history \(gap); the older rows stay in \(disk.path), and `rialto export` reads them"
+    )
+  }
+
+  private func endAttempt() {
+    state = .resting
+    attempts.removeFirst()
+    if attempts.isEmpty { pace.rest() }
+  }
+
+  // MARK: Steps
+
+  private func store(_ answer: Answer?) {
+    state = .toStore { [since] (store) throws(StoreError) in try store.tables.fetchHistory(answer, since: since) }
+  }
+
+  private func follow(_ step: HistoryFetchStep) {
+    switch step {
+    case .ask(let request): state = .toAsk(.rows(request))
+    case .resume: store(nil)
+    case .tooEarly: endAttempt()
+    case .rejected(let reason):
+      let name = attempts[0].peer.name
+      logger.error("the older history of \(name) is not used: \(reason); check that node with `rialto verify`")
+      endAttempt()
+    case .done:
+      if let before = fetchingBefore.take(), let mark = disk.historyStart?.mark, mark.stamp < before {
+        let extent = mark.stamp == .zero ? "is whole" : "begins at \(mark.stamp.utcText)"
+        logger.notice("older history has come from other members; this node's history \(extent)")
+      }
+      endAttempt()
+    }
+  }
+
+  private func ask(_ question: OlderHistoryQuestion) {
+    state = .asking
+    queries.ask([attempts[0].peer], as: AccountID(0), milliseconds: Self.answerMilliseconds) { client -> Reply? in
+      let bytes = try await client.record(.olderHistory(question.bytes))
+      switch question {
+      case .rows(let request): return .page(request, try HistoryPage(bytes: bytes))
+      case .tradesHash(let before, _):
+        let hash = try TradesHashState(bytes: bytes)
+        return hash.number > before?.number ?? 0 ? .tradesHash(hash) : nil
+      }
+    } then: { [self, generation = pace.generation] outcome in
+      guard generation == pace.generation else { return }
+      for peer in outcome.unreachable { logger.info("\(peer) did not answer a question about older history") }
+      if let reply = outcome.value { take(reply) } else { endAttempt() }
+    }
+  }
+
+  private enum Reply: Sendable {
+    case page(HistoryRequest, HistoryPage)
+    case tradesHash(TradesHashState)
+  }
+
+  private func take(_ reply: Reply) {
+    switch reply {
+    case .page(let request, let page):
+      if fetchingBefore == nil {
+        fetchingBefore = request.through.stamp
+        logger.info("fetching history before \(request.through.stamp.utcText) from \(attempts[0].peer.name)")
+      }
+      store((request, page))
+    case .tradesHash(let hash):
+      guard hash.number >= lackedFills else {
+        return state = .toAsk(.tradesHash(after: hash, through: disk.tables.counts.fills))
+      }
+      state = .toStore { (store) throws(StoreError) in try store.tables.adopt(hash) ? .done : .tooEarly }
+    }
+  }
+}

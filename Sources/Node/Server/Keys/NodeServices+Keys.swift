@@ -1,0 +1,197 @@
+import NIOCore
+import OrderBook
+import Replica
+import RialtoClient
+import Transport
+import Wire
+
+/// The account keys that secure members share: requests to change or follow them, and their exchange over links.
+extension NodeServices {
+  func beginSharingKeys() {
+    keyExchange?.file.onWritten = { [weak self, loop] in
+      loop.execute { [weak self] in
+        guard let self, server.phase.isServing else { return }
+        shareKeys()
+        server.scheduleTurn()
+      }
+    }
+    shareKeys()
+  }
+
+  /// Called at every tick, and after each message, request or write about keys.
+  func shareKeys() {
+    reportRemovedKeys()
+    guard let keyExchange else { return }
+    if server.access.policy.awaitsKeys || !keyExchange.file.isIntact, hasComparedKeys(keyExchange) {
+      server.access.noteKeysAreCurrent()
+      keyExchange.file.noteIntact()
+    }
+    let now = NIODeadline.now()
+    let areCompared = replica.hasVoidCommands && hasKeysOfPeers(keyExchange)
+    if replica.areKeysCompared != areCompared { server.input(.keysCompared(areCompared)) }
+    // In the file a removal replaces its key, and does not name the account.
+    keyExchange.tend(replica.viewValue, mayStore: replica.hasStoredRevocations || server.phase.outage != nil, now: now)
+    guard !keyExchange.calls.isEmpty else { return }
+    keyExchange.calls.answer(server.access.policy.shared, now: now) { progress(through: $0, keyExchange) }
+  }
+
+  /// Keeps the commands of removed keys out of the book, if they wait or become void.
+  private func reportRemovedKeys() {
+    guard server.phase.isActive else { return }
+    let accounts = server.access.takeRevoked()
+    guard !accounts.isEmpty else { return }
+    server.input(.keysRemoved(accounts))
+    // A held command does not name its key, and its client may have gone.
+    for held in server.orders.isHolding
+      ? server.orders.takeUnheld(now: .now(), mayHold: nil) : server.orders.take(of: accounts)
+    {
+      server.refused(held.session, firstRequest: held.firstRequest, count: held.commands.count, .notReady)
+    }
+  }
+
+  /// Whether this node has compared its keys over its present links: with a majority, or with all that it can reach.
+  private func hasKeysOfPeers(_ exchange: SharedKeyExchange) -> Bool {
+    let sharing = server.links.all.map(\.link).filter(exchange.isShared)
+    return !server.access.policy.awaitsKeys && (sharing.allSatisfy(exchange.isCompared) || hasComparedKeys(exchange))
+  }
+
+  func receiveKeys(_ frame: Frame, from link: Connection) {
+    do {
+      if try keyExchange?.receive(frame, from: link) == true { server.reviewConnections() }
+    } catch {
+      return link.abort(reason: "unreadable frame: \(error)")
+    }
+    shareKeys()
+    server.scheduleTurn()
+  }
+
+  /// Whether this node has every change that a majority has stored, as far as any member still has it.
+  private func hasComparedKeys(_ exchange: SharedKeyExchange) -> Bool {
+    // The view of a joiner, or of a node with a new disk, may be of any age.
+    guard replica.member != nil else { return false }
+    var compared = [configuration.key.publicKey]
+    var intact = exchange.file.isIntact ? compared : []
+    for (peer, link) in server.links.all {
+      let isShared = exchange.isShared(over: link)
+      guard let key = link.established?.publicKey,
+        isShared ? exchange.isCompared(over: link) : replica.rules(of: peer) != nil
+      else { continue }
+      compared.append(key)
+      // A peer that shares no keys has stored none, and so has lost none.
+      if !isShared || exchange.isIntact(over: link) { intact.append(key) }
+    }
+    let roster = server.roster
+    guard roster.isMajority(compared) else { return false }
+    let members = roster.members.map(\.node.publicKey)
+    // Half of the members include one of every majority. The members of a new cluster have no files, and no records.
+    return 2 * members.count(where: intact.contains) >= roster.view.members.count
+      || members.allSatisfy(compared.contains) || server.access.policy.shared.count == 0
+  }
+
+  private func progress(through serial: UInt64, _ exchange: SharedKeyExchange) -> [KeyOutcome.Member] {
+    let (view, linked) = (replica.viewValue, server.links.all)
+    return view.members.compactMap { view.register[$0.origin] }.map { node in
+      let progress: KeyOutcome.Progress
+      if node.publicKey == configuration.key.publicKey {
+        let pending: KeyOutcome.Progress = exchange.file.isIntact ? .unconfirmed : .notIntact
+        progress = exchange.file.stored >= serial ? .stored : exchange.file.hasFailed ? .cannotStore : pending
+      } else if let (peer, link) = linked.first(where: { $0.link.established?.publicKey == node.publicKey }) {
+        let getsAll = view.rules < .shares || link.established?.features.readsAllKeys == true
+        if exchange.isShared(over: link), getsAll {
+          let pending: KeyOutcome.Progress = exchange.isIntact(over: link) ? .unconfirmed : .notIntact
+          progress = exchange.isStored(serial, over: link) ? .stored : pending
+        } else {
+          progress = replica.rules(of: peer) == nil ? .notConnected : .notSharing
+        }
+      } else {
+        progress = .notConnected
+      }
+      return KeyOutcome.Member(name: node.name, progress: progress)
+    }
+  }
+
+  // MARK: Requests
+
+  func answer(_ request: KeyRequest, _ call: ClientCall) throws(RequestRefusal) {
+    guard let exchange = keyExchange else {
+      let state = configuration.isSecure ? "an observer" : "not secure"
+      throw RequestRefusal(.unsupported, "\(server.name) is \(state), and \(KeyRequest.unsupportedEnding)")
+    }
+    guard !server.access.policy.awaitsKeys else { throw RequestRefusal(.notReady, Denial.staleKeys.refusal.text) }
+    let records: [KeyRecord]
+    var added: KeyRecord?
+    let account: AccountID?
+    var news: (verb: String, key: AccountKey, caller: KeyName?)?
+    switch request {
+    case .changes(let serial, let waits):
+      if waits, serial == server.access.policy.shared.serial { return try exchange.calls.follow(call, after: serial) }
+      return call.answer(
+        .record(server.access.policy.shared.page(after: serial).known(to: call.session.features).bytes))
+    case .add(let label, let owner, let scopes, let comment, let limits, let publicKey, let caller):
+      let new = AccountKey(label: label, account: owner, scopes: scopes, publicKey: publicKey)
+      guard new.isKnownToReleased || replica.viewValue.rules >= .shares else { throw .hasOnlyReleasedKeys }
+      let key = KeyRecord.key(new, comment: comment, version: server.timeOfDay)
+      // A key must not work anywhere before its limits do.
+      records = server.access.policy.shared.records(changing: limits, of: owner, now: server.timeOfDay) + [key]
+      (added, account, news) = (key, owner, ("added", new, caller))
+      try checkAddition(records, exchange)
+    case .limit(let owner, let limits):
+      (records, account) = (
+        server.access.policy.shared.records(changing: limits, of: owner, now: server.timeOfDay), owner
+      )
+      try checkAddition(records, exchange)
+    // A removal needs no majority to begin: it is better in force at some members than at none.
+    case .remove(let key, let caller):
+      guard server.access.policy.shared[.key(key)] != nil else {
+        throw RequestRefusal(.notFound, "the cluster has no such key")
+      }
+      guard call.session.key?.key != key else {
+        throw RequestRefusal(.malformed, "a key cannot remove itself: connect with another admin key")
+      }
+      (records, account) = ([.removal(key: key)], nil)
+      news = server.access.policy.key(key).map { ("removed", $0, caller) }
+    }
+    try exchange.calls.checkRoomForChange()
+    if let (verb, key, caller) = news {
+      // This is the only record of the change's author, so the default level must show it.
+      logger.warning(
+        "key \(verb)",
+        metadata: [
+          "key": "\(key.name)", "account": "\(key.account)", "scopes": "\(key.scopes.words.joined(separator: ","))",
+          "by": "\(server.author(of: call.session, naming: caller)?.description ?? "unknown")",
+        ])
+    }
+    if server.access.merge(records) { server.reviewConnections() }
+    let limits = account.map { LimitChange.setting(server.access.policy.shared.limits(of: $0)) } ?? []
+    exchange.calls.add(
+      KeyCalls.Change(call: call, serial: server.access.policy.shared.serial, added: added, limits: limits))
+    shareKeys()
+  }
+
+  private func checkAddition(_ records: [KeyRecord], _ exchange: SharedKeyExchange) throws(RequestRefusal) {
+    let new = records.count { server.access.policy.shared[$0.subject] == nil }
+    guard new == 0 || server.access.policy.shared.count + new <= SharedKeys.recordsMax else {
+      throw RequestRefusal(
+        .tooMany, "a cluster keeps \(SharedKeys.recordsMax.grouped) keys, removed keys and limits at most; use --keys")
+    }
+    let members = progress(through: .max, exchange)
+    let absent = members.filter { $0.progress != .unconfirmed }
+    guard members.count - absent.count <= members.count / 2 else { return }
+    let causes = absent.map { "\($0.name) \($0.progress.text)" }.joined(separator: ", ")
+    throw RequestRefusal(.notReady, "nothing was changed, because no majority could store it: \(causes)")
+  }
+}
+
+extension KeyOutcome.Progress {
+  /// Follows the member's name.
+  package var text: String {
+    switch self {
+    case .stored: "has it on disk"
+    case .notConnected: "is not connected"
+    case .notSharing: "runs an earlier version or without --secure"
+    case .unconfirmed: "has not confirmed that it is on its disk"
+    case .notIntact: "has no intact file `\(SharedKeyFile.name)`, and waits for the keys of more members"
+    case .cannotStore: "cannot write the file `\(SharedKeyFile.name)` in its directory"
+    }
+  }
+}

@@ -1,0 +1,159 @@
+import Formats
+import Membership
+import Replica
+import RialtoClient
+import Storage
+
+/// A read of orders or trades, which may need the tables or another member.
+struct HistoryRead {
+  let asked: ClientRead
+  /// Begins the refusal if no member knows better.
+  var missing: String?
+  /// Asks another member the same.
+  let forward: @Sendable (RialtoClient) async throws -> QueryAnswer
+
+  init(
+    _ asked: ClientRead, missing: String? = nil, forward: @escaping @Sendable (RialtoClient) async throws -> QueryAnswer
+  ) {
+    (self.asked, self.missing, self.forward) = (asked, missing, forward)
+  }
+
+  var call: ClientCall { asked.call }
+}
+
+/// A read that memory and tables cannot answer completely waits for the tables, goes to another member, or is refused.
+/// It never gets a partial answer.
+extension NodeServices {
+  func answer(_ question: HistoryQuestion, _ asked: ClientRead, _ admission: Server.Admission) {
+    let read = HistoryRead(asked) { try await question.forward(to: $0) }
+    serve(read, admission) { [self] in try $0.answer(question, replica) }
+  }
+
+  func answer(_ question: ListQuestion, _ asked: ClientRead, _ admission: Server.Admission) {
+    var read = HistoryRead(asked) { try await question.forward(to: $0) }
+    if case .one = question { read.missing = "no such list of account \(read.call.session.account) is final" }
+    serve(read, admission) { [self] in try $0.answer(question, replica) }
+  }
+
+  /// - Parameter mayWait: false once the read has waited for the tables.
+  func serve(
+    _ read: HistoryRead, _ admission: Server.Admission, mayWait: Bool = true, searched: SearchedRows = SearchedRows(),
+    _ plan: @escaping (OrderLookup) throws -> ReadPlan
+  ) {
+    server.collectFinal()
+    let lookup = OrderLookup(
+      account: read.call.session.account, present: server.present, admission: admission, searched: searched)
+    do {
+      switch try plan(lookup) {
+      case .answer(let answer): read.call.answer(history: answer)
+      case .deny(let answer): deny(read.asked) { read.call.answer(history: answer) }
+      case .readTables(let earliest, let body):
+        readTables(.listRows, read) {
+          try body(HistoryReader(store: $0, beginning: try $0.historyBeginning(asking: earliest)))
+        } then: {
+          read.call.answer(history: $0)
+        }
+      case .askPeers(let fallback):
+        forward(read) { _ in
+          guard read.call.session.name == ClientSession.peerName else { return read.call.answer(history: fallback) }
+          read.call.refuse(.notFound, "this node lacks that history, too")
+        }
+      }
+    } catch let search as TableSearch {
+      readTables(.orderRows, read, mayWait: mayWait) { store in
+        var rows = searched
+        try search.run(store, &rows)
+        return rows
+      } then: { [self] rows in
+        server.inSlice(read.call) { [self] in
+          server.reads.admit(ReadNeeds(book: .fetching), read.call) { [self] in
+            serve(read, $0, mayWait: mayWait, searched: rows, plan)
+          }
+        }
+      }
+    } catch let gap as HistoryGap {
+      bridge(gap, read, retry: mayWait ? { [self] in serve(read, $0, mayWait: false, plan) } : nil)
+    } catch let refusal as RequestRefusal where refusal.code == .notFound {
+      deny(read.asked) { read.call.refuse(refusal) }
+    } catch {
+      read.call.refuse(RequestRefusal(reading: error))
+    }
+  }
+
+  func readTables<Value: Sendable>(
+    _ worker: ReadWorker, _ read: HistoryRead, mayWait: Bool = true,
+    _ body: @escaping @Sendable (StoreReader) throws -> Value, then: @escaping (Value) -> Void
+  ) {
+    readInBackground(worker, read.call) { store -> Result<Value, HistoryGap> in
+      do {
+        return .success(try store.withTables { try body(store) })
+      } catch let gap as HistoryGap {
+        return .failure(gap)
+      }
+    } then: { [self] result in
+      switch result {
+      case .success(let value): then(value)
+      case .failure(let gap):
+        bridge(
+          gap, read, retry: mayWait ? { [self] _ in readTables(worker, read, mayWait: false, body, then: then) } : nil)
+      }
+    }
+  }
+
+  private func bridge(_ gap: HistoryGap, _ read: HistoryRead, retry: ((Server.Admission) -> Void)?) {
+    switch gap {
+    case .behind(let entries, let fills):
+      server.tables.prioritize()
+      guard let retry else { return read.call.refuse(server.refusal(for: .behind(.entriesInTables, wanted: entries))) }
+      server.reads.admit(.tables(entries: entries, fills: fills), read.call, retry)
+    case .beforeBeginning:
+      let since = (server.disk.historyStart?.mark.stamp ?? .zero).utcText
+      let cause = configuration.keepMilliseconds == nil ? "joined from a snapshot or ran with" : "runs with"
+      forward(read) { [self] outcome in
+        let (unaware, unreachable) = (outcome.unaware, outcome.unreachable)
+        var text = read.missing.map { "\($0). This" } ?? "this"
+        text += " node \(cause) --keep, and its history begins at \(since)"
+        if !unaware.isEmpty { text += "; \(unaware.joined(separator: ", ")) cannot tell either" }
+        if !unreachable.isEmpty { text += "; \(unreachable.joined(separator: ", ")) did not answer: ask there" }
+        if read.missing == nil { text += ". Ask for later times, or at a node whose history begins earlier" }
+        deny(read.asked) { read.call.refuse(.notFound, text) }
+      }
+    }
+  }
+
+  /// Sends the answer of the first member that knows it, or else calls `otherwise`. A slow member may know it.
+  private func forward(_ read: HistoryRead, otherwise: @escaping (PeerQueries.Outcome<QueryAnswer>) -> Void) {
+    let call = read.call
+    guard call.session.name != ClientSession.peerName else { return otherwise(PeerQueries.Outcome()) }
+    askPeers(for: call, read.forward) { outcome in
+      if let answer = outcome.value { return call.answer(history: answer) }
+      // A cancel needs the tentative answer, even if that lacks the order's past.
+      guard outcome.wasAnyBusy, read.asked.query.level != .tentative else { return otherwise(outcome) }
+      call.refuse(.busy, "this node lacks that history, and a member that may have it is busy; retry in a moment")
+    }
+  }
+
+  /// Asks one member after the other for a client, until one knows.
+  func askPeers(
+    for call: ClientCall, _ query: @escaping @Sendable (RialtoClient) async throws -> QueryAnswer?,
+    then: @escaping (PeerQueries.Outcome<QueryAnswer>) -> Void
+  ) {
+    server.reads.admit(ReadNeeds(book: .wrong, worker: .peer), call) { [self] _ in
+      peerQueries.ask(reachablePeers, as: call.session.account, query) { [self] outcome in
+        server.reads.finish(at: .peer, for: call.session)
+        then(outcome)
+        server.scheduleTurn()
+      }
+    }
+  }
+
+  var reachablePeers: [PeerQueries.Peer] {
+    replica.viewValue.members.map(\.origin).filter { $0 != replica.member }.compactMap { origin in
+      guard let node = replica.registered(origin), !server.links.isCut(from: node.publicKey),
+        replica.viewValue.isWriter(origin) || server.links.isLinked(to: node.publicKey),
+        let address = replica.address(of: origin).flatMap({ Address($0) })
+      else { return nil }
+      return (node.name, address, node.publicKey)
+    }
+  }
+}

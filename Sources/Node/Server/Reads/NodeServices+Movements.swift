@@ -1,0 +1,84 @@
+import Formats
+import OrderBook
+import Primitives
+import Replica
+import RialtoClient
+import Storage
+import Synchronization
+
+/// Serves the pages of statements, and the lists of deposits and withdrawals, from the tables and off the loop.
+extension NodeServices {
+  /// `--keep` moves the start of history. A refusal names a time that lasts this long, or half the age that is kept.
+  private static let adviceMillisecondsMax: UInt64 = 600_000
+
+  func answer(_ range: MovementRange, _ read: ClientRead) {
+    let call = read.call
+    server.collectFinal()
+    readTables(.bulkRows, HistoryRead(.movements(range), read)) {
+      try MovementReader(store: $0, range: range).answer()
+    } then: { [self] answer in
+      guard case .historyBegins(let stamp, _) = answer else { return call.answer(.record(answer.bytes)) }
+      let margin = min(Self.adviceMillisecondsMax, (configuration.keepMilliseconds ?? 0) / 2)
+      let lasting = max(stamp, pruner.cutoff(atMilliseconds: configuration.wallClock() + margin))
+      guard call.session.name == ClientSession.peerName else { return forward(range, call, own: (stamp, lasting)) }
+      call.answer(.record(MoneyAnswer.historyBegins(stamp, lasting: lasting).bytes))
+    }
+  }
+
+  /// Sends the page of the first member that has it, or else names the earliest time that any member has.
+  ///
+  /// A busy member may have the page, so the client is told to retry.
+  private func forward(_ range: MovementRange, _ call: ClientCall, own: (begins: Stamp, lasting: Stamp)) {
+    let earliest = Mutex(own)
+    askPeers(for: call) { client in
+      let answer = try await client.askAboutMovements(.movements(range))
+      guard case .historyBegins(let begins, let lasting) = answer else { return .record(answer.bytes) }
+      earliest.withLock { $0 = (min($0.begins, begins), min($0.lasting, lasting)) }
+      return nil
+    } then: { outcome in
+      if let answer = outcome.value { return call.answer(answer) }
+      guard !outcome.wasAnyBusy else {
+        return call.refuse(.busy, "a member that may have these trades is busy; retry in a moment")
+      }
+      let (begins, lasting) = earliest.withLock { ($0.begins.utcText, $0.lasting.utcText) }
+      var text = "the trades before \(begins) are not kept"
+      if !outcome.unreachable.isEmpty {
+        text += " by the members that answered"
+        text += " (\(outcome.unreachable.count.counted("member")) did not answer, and may have them)"
+      }
+      if lasting != begins { text += ", and --keep is about to drop more" }
+      call.refuse(.notFound, text + "; ask for a statement since \(lasting)")
+    }
+  }
+
+  func answer(_ search: ExternalTransferSearch, _ read: ClientRead) {
+    let call = read.call
+    if !search.isDeposit, server.withheldSince != nil { return call.refuse(.withheld) }
+    server.collectFinal()
+    let entries = replica.finalEntries
+    let newest = replica.withBook { book -> Stamp in
+      let numbers = book.transferNumbers(of: search.account, below: book.transferCount, count: 1)
+      guard let number = numbers.first else { return .zero }
+      return book.transfer(number: number)?.stamp ?? Stamp(.max)
+    }
+    readTables(.listRows, HistoryRead(.externalTransfers(search), read)) { store -> MoneyAnswer in
+      guard store.auditPosition.stamp > newest || store.counts().entries >= entries else {
+        throw HistoryGap.behind(entries: entries)
+      }
+      let found = try store.newestTransfers(
+        search.isDeposit ? .deposits : .withdrawals, of: search.account, from: Stamp(milliseconds: search.since),
+        through: Stamp(search.until << 16 | 0xffff), asset: search.asset, id: search.id, offset: search.offset,
+        count: search.count)
+      return .externalTransfers(found.records, total: found.total)
+    } then: { [self] answer in
+      guard case .externalTransfers(_, total: 0) = answer else { return call.answer(.record(answer.bytes)) }
+      deny(read) { call.answer(.record(answer.bytes)) }
+    }
+  }
+}
+
+extension HistoryRead {
+  fileprivate init(_ question: MoneyQuestion, _ read: ClientRead) {
+    self.init(read) { .record(try await $0.record(.money(question))) }
+  }
+}

@@ -1,0 +1,207 @@
+import Exporting
+import Inspect
+import NIOCore
+import OrderBook
+import Present
+import Primitives
+import Replica
+import RialtoClient
+import Storage
+import Wire
+
+/// A query that has not been answered yet.
+struct ClientRead {
+  let query: Query
+  let call: ClientCall
+  /// Whether a majority has confirmed, since the query came, that the node lacks nothing final.
+  var isConfirmed = false
+}
+
+/// Takes each query through the gate, and to the code that answers it.
+extension NodeServices {
+  func receive(_ query: Query, _ call: ClientCall) {
+    server.reads.admit(query.needs, call) { [self] in answer(ClientRead(query: query, call: call), $0) }
+  }
+
+  /// - Precondition: the node meets the query's `needs`.
+  func answer(_ read: ClientRead, _ admission: Admission) {
+    // The tentative entries of a read-only node may never have left it.
+    let isFinal = read.query.level ?? .tentative != .tentative || server.phase.outage != nil
+    guard isFinal, let look = read.query.look(hasTentative: replica.hasTentative) else {
+      return dispatch(read, isFinal: isFinal, admission)
+    }
+    server.reads.admit(ReadNeeds(book: .fetching, worker: look), read.call) { [self] admission in
+      switch read.query {
+      case .money(.audit(let after)): audit(after: after, read.call)
+      case .money(let question): server.looks.questions.append((question, read.call))
+      default: dispatch(read, isFinal: true, admission)
+      }
+    }
+  }
+
+  private func dispatch(_ read: ClientRead, isFinal: Bool, _ admission: Admission) {
+    server.meter.begin(.reads)
+    let (call, level) = (read.call, isFinal ? ReadLevel.final : .tentative)
+    let lookup = OrderLookup(account: call.session.account, present: server.present, admission: admission)
+    do {
+      switch read.query {
+      case .book(let symbol, let depth, _): sendBook(symbol, depth: depth, isFinal: isFinal, call)
+      case .order(let reference, _):
+        let read = HistoryRead(read, missing: lookup.missingText(isFinal: isFinal)) {
+          .order(try await $0.order(reference, level: level))
+        }
+        serve(read, admission) { [self] in try $0.order(reference, isFinal: isFinal, replica) }
+      case .openOrders(let after, _):
+        server.collectFinal()
+        call.answer(history: lookup.openOrders(after: after, isFinal: isFinal, &replica))
+      case .trades(let symbol, let count, _):
+        let read = HistoryRead(read) { .trades(try await $0.trades(symbol: symbol, count: count, level: level)) }
+        serve(read, admission) { [self] in try $0.newestTrades(symbol, count, isFinal: isFinal, replica) }
+      case .status: sendStatus(call, trades: try server.tradesHash.reading(for: admission))
+      case .peers: call.answerIfFits(QueryAnswer.peers(peers(isOnSameHost: call.session.connection.isOnSameHost)))
+      case .instruments:
+        call.answer(.instruments(replica.instruments.map { InstrumentRecord(dot: $0.dot, instrument: $0.instrument) }))
+      case .finality: call.answer(.finality(replica.viewStamp))
+      case .freshness(let asksMajority): sendFreshness(asksMajority: asksMajority, call)
+      case .progress: call.answer(.record(progress.bytes))
+      case .adminEntries(let before, let count): try sendAdminEntries(before: before, count: count, call, admission)
+      case .findings:
+        let formatter = FindingFormatter(replica, admission)
+        call.answerIfFits(QueryAnswer.findings(replica.findings.findings.map(formatter.report)))
+      case .log(let origin, Query.endOfLog, _): call.answer(.log([], held: replica.heldSequence(of: origin)))
+      case .log(let origin, let from, let through):
+        let batches = try admission.batches(of: origin, from: from, through: through, for: call.session.features)
+        call.answer(.log(batches, held: server.disk.end(of: origin)))
+      case .fault(let fault): call.answer(try inject(fault))
+      case .briefStatus: sendStatus(call, trades: nil)
+      case .history(let question): answer(question, read, admission)
+      case .lists(let question): answer(question, read, admission)
+      case .preview(let question):
+        call.answer(.record(replica.preview(question.order, replacing: question.replaced, server.now()).bytes))
+      case .money(.movements(let range)): answer(range, read)
+      case .money(.externalTransfers(let search)): answer(search, read)
+      case .money(let question): answer(question, read, isFinal: isFinal)
+      case .present(let question): answer(question, call, admission)
+      case .leave: leave(call)
+      case .damage(let fault): call.answer(try inject(fault))
+      case .flip(let kind, let seed): call.answer(try flip(kind, seed: seed))
+      case .slowSyncs(let milliseconds): call.answer(try slowSyncs(milliseconds: milliseconds))
+      case .paidOut:
+        call.session.booksPaidOut = true
+        call.answer(.record([]))
+      case .backup(let slice): sendBackup(slice: slice, call)
+      case .candidate: call.refuse(.unsupported, "this node has a cluster already")
+      case .comparison(let bytes): answer(try Question(bytes: bytes), call)
+      case .olderHistory(let bytes): answer(try OlderHistoryQuestion(bytes: bytes), call)
+      case .export(let bytes): answer(try ExportQuestion(bytes: bytes), call)
+      case .keys(let bytes): try answer(KeyRequest(bytes: bytes), call)
+      case .members(let bytes): call.answer(.record(try perform(MemberRequest(bytes: bytes))))
+      case .unreadable(_, let error): throw error
+      }
+    } catch let error as CodecError {
+      call.refuse(RequestRefusal(unsupported: error))
+    } catch {
+      call.refuse(RequestRefusal(reading: error))
+    }
+  }
+
+  private func sendBook(_ symbol: Symbol, depth: Int, isFinal: Bool, _ call: ClientCall) {
+    server.reads.admit(server.bookHash(of: .fetching), call) { [self] _ in
+      do throws(RequestRefusal) {
+        call.answer(.book(try replica.book(symbol, depth: depth, isFinal: isFinal)))
+      } catch {
+        call.refuse(error)
+      }
+    }
+  }
+
+  private func answer(_ question: PresentQuestion, _ call: ClientCall, _ admission: Admission) {
+    server.collectFinal()
+    switch question {
+    case .logs(let first): call.answer(.record(logExtents(from: first, replica.status.vector, admission).bytes))
+    case .candles(let instrument, let length, let period):
+      call.answer(.record(server.present.state.candlePage(of: instrument, length, before: period).bytes))
+    case .piece(offset: 0):
+      if let imageRefusal { return call.refuse(imageRefusal) }
+      let isWaiting = server.present.awaitImage { [weak self] in self?.send($0, to: call) }
+      if !isWaiting { call.refuse(.crowded("for the present")) }
+    case .piece(let offset): call.answer(.record(call.session.presentPiece(at: offset)))
+    }
+  }
+
+  private var imageRefusal: RequestRefusal? {
+    server.present.state.beginning == nil ? nil : RequestRefusal(.notFound, "this node's present is incomplete")
+  }
+
+  private func send(_ image: PresentImage, to call: ClientCall) {
+    guard call.isOpen else { return }
+    if let refusal = server.presentRefusal ?? imageRefusal { return call.refuse(refusal) }
+    readInBackground(.bulkRows, call, { _ in image.bytes }) { bytes in
+      call.session.hold(present: bytes)
+      call.answer(.record(call.session.presentPiece(at: 0)))
+    }
+  }
+
+  /// Reads this node's file on another thread, and refuses the call if that fails.
+  /// - Parameters:
+  ///   - showsDamage: the client wants to see even the rows of a wrong book.
+  ///   - then: called on the loop, unless the client has gone.
+  func readInBackground<Value: Sendable>(
+    _ worker: ReadWorker, _ call: ClientCall, showsDamage: Bool = false,
+    _ body: @escaping @Sendable (StoreReader) throws -> Value, then: @escaping (Value) -> Void
+  ) {
+    if !showsDamage { server.restoreChangedRows() }
+    server.reads.read(at: worker, book: showsDamage ? .wrong : .fetching, for: call.session, body) {
+      [self, edition = tableRepair.edition] result in
+      server.meter.begin(.reads)
+      if case .failure(let error as StoreError) = result { _ = server.salvages(after: error) }
+      guard call.isOpen else { return }
+      let isSound = replica.healthState.serves && edition == tableRepair.edition
+      switch result {
+      case .success(let value): if showsDamage || isSound { then(value) } else { call.refuse(.rebuilding) }
+      case .failure(let error): call.refuse(RequestRefusal(reading: error))
+      }
+      server.scheduleTurn()
+    }
+  }
+}
+
+extension Admission {
+  /// Batches as they are on disk, as many as fit into a frame.
+  fileprivate func batches(
+    of origin: OriginIndex, from: UInt64, through: UInt64, for features: Features
+  ) throws -> [LoggedBatch] {
+    if let base = file.base(of: origin)?.head.sequence, from <= base {
+      throw RequestRefusal(.notFound, "entries of origin \(origin) up to \(base) are not kept here; ask another node")
+    }
+    let stored = try log.soundBatches(of: origin, from: from, through: through, bytesMax: ClientLimits.batchBytesTarget)
+    let nearest = stored.prefix(ClientLimits.batchesMax).flatMap { $0.nearest(for: features, from: from) }
+    let readable = nearest.prefix(ClientLimits.batchesMax)
+    // An empty answer would end the log. Only the entry at `from` can have been left out.
+    if readable.isEmpty, !stored.isEmpty, from < through {
+      return try self.batches(of: origin, from: from + 1, through: through, for: features)
+    }
+    var batches: [LoggedBatch] = []
+    var bytes = 0
+    for sealed in readable {
+      if let advice = sealed.upgradeAdvice(for: features) {
+        if batches.isEmpty { throw RequestRefusal(.unsupported, advice) }
+        break
+      }
+      let batch = LoggedBatch(view: sealed.view, signature: sealed.signature, bytes: sealed.bytes)
+      bytes += batch.byteCountMax
+      guard bytes <= ClientLimits.batchBytesTarget else { break }
+      batches.append(batch)
+    }
+    if batches.isEmpty, !readable.isEmpty {
+      throw RequestRefusal(.tooMany, "the batch with entry \(origin)-\(from) is too long for a frame")
+    }
+    return batches
+  }
+}
+
+extension RequestRefusal {
+  init(reading error: any Error) {
+    self = error as? RequestRefusal ?? RequestRefusal(.storage, "cannot read the file: \(error)")
+  }
+}

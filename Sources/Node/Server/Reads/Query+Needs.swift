@@ -1,0 +1,63 @@
+import NIOCore
+import RialtoClient
+
+/// What each query declares to the gate. A new query does not compile until it is named here.
+extension Query {
+  /// How long a status waits for the hash of the trades. Clients wait ten seconds for an answer.
+  private static let statusPatience = TimeAmount.seconds(8)
+
+  /// What it needs before the node looks at anything. A lookup that then misses rows asks the gate again.
+  var needs: ReadNeeds {
+    switch self {
+    // Even the only member waits: while it is idle, its final stamp is far behind the present.
+    case .money(.totals): return .majority(book: .whole)
+    case .book, .order, .openOrders, .trades, .finality, .money:
+      guard case .atLeast(let stamp, let wait)? = level else { return ReadNeeds(book: .whole) }
+      return ReadNeeds(book: .fetching, steps: [.init(.final, stamp.value)], patience: .milliseconds(Int64(wait)))
+    case .instruments, .adminEntries, .history, .lists, .export, .present(.candles), .present(.piece),
+      .backup(slice: 0), .preview:
+      return ReadNeeds(book: .whole)
+    case .olderHistory: return ReadNeeds(book: .fetching)
+    case .status:
+      return ReadNeeds(book: .wrong, steps: [.init(.tradesHashed)], patience: Self.statusPatience, toleratesLag: true)
+    // These describe the node as it is, and say how far it has come.
+    case .briefStatus, .peers, .findings, .progress, .freshness, .log, .present(.logs), .comparison, .backup:
+      return ReadNeeds(book: .wrong)
+    // These read no history.
+    case .fault, .damage, .flip, .slowSyncs, .leave, .paidOut, .candidate, .keys, .members, .unreadable:
+      return ReadNeeds(book: .wrong)
+    }
+  }
+
+  /// The item that it names, if a majority must confirm that there is none: a client acts on such a denial.
+  func soughtItem(for session: ClientSession) -> SoughtItem? {
+    switch self {
+    case .order(_, .tentative): nil
+    case .order, .history(.order): session.confirmsDenials ? nil : .order
+    case .history(.accountTrades(_, let order, _)): order.isNone ? nil : .order
+    case .lists(.one): session.confirmsDenials ? nil : .list
+    case .money(.transfer): .transfer
+    case .money(.externalTransfers(let search)): search.id == nil ? nil : .transfer
+    case .history(.orders), .history(.trades), .history(.holdings), .history(.checkpoints), .lists(.open), .lists(.all),
+      .money(.listings), .money(.funds), .money(.conditions), .money(.transfers), .money(.audit), .money(.usage),
+      .money(.totals), .money(.movements), .book, .openOrders, .trades, .finality, .instruments, .adminEntries, .export,
+      .present, .backup, .olderHistory, .status, .briefStatus, .peers, .findings, .progress, .freshness, .log,
+      .preview, .comparison, .fault, .damage, .flip, .slowSyncs, .leave, .paidOut, .candidate, .keys, .members,
+      .unreadable:
+      nil
+    }
+  }
+
+  /// The look that its final answer waits for. The final book costs a rollback of the tentative tail.
+  func look(hasTentative: Bool) -> ReadWorker? {
+    switch self {
+    case .money(.audit): .ledgerLook
+    case .book: hasTentative ? .levelsLook : nil
+    case .money(.listings), .money(.funds), .money(.conditions), .money(.usage), .money(.totals):
+      hasTentative ? .ledgerLook : nil
+    default: nil
+    }
+  }
+}
+
+enum SoughtItem: String { case order, list, transfer }

@@ -1,0 +1,81 @@
+import Logging
+import NIOCore
+import NIOPosix
+import Replica
+import Transport
+
+extension NodeServer {
+  /// Opens the store, reads the log and listens.
+  /// - Throws: `StartError`; nothing is left running.
+  public static func start(_ configuration: NodeConfiguration) async throws -> NodeServer {
+    let meter = TurnMeter(logger: configuration.logger)
+    let group = MultiThreadedEventLoopGroup(numberOfThreads: 1, metricsDelegate: meter)
+    let relay = AcceptRelay()
+    do {
+      let listeners: Listeners
+      do {
+        listeners = try await Listeners.open(
+          on: configuration.listen, group: group, onFailure: { relay.services?.cannotAccept($0) }
+        ) { relay.accept($0) }
+      } catch {
+        throw StartError(
+          "cannot listen on \(configuration.listen): \(Sockets.reason(error)). Try another --listen, or port 0",
+          isOfAddress: true)
+      }
+      let opening = group.next().submit {
+        let services = try open(
+          configuration, group: group, meter: meter, addresses: NodeAddresses(listeners, configuration))
+        relay.services = services
+        return services.server
+      }
+      return try await opening.get()
+    } catch {
+      try? await group.shutdownGracefully()
+      throw error
+    }
+  }
+
+  /// Runs on the event loop, because a store belongs to one thread.
+  private static func open(
+    _ configuration: NodeConfiguration, group: MultiThreadedEventLoopGroup, meter: TurnMeter, addresses: NodeAddresses
+  ) throws -> NodeServices {
+    let expelled = try ExpelledFile.load(configuration.dataDirectory)
+    let incidents = try KnownIncidents(configuration)
+    if configuration.isSecure { try SecureFile(in: configuration.dataDirectory).create() }
+    let (disk, settings) = try DiskLoader(configuration, addresses).open(on: group.next())
+    let server = NodeServer(
+      configuration: configuration, group: group, meter: meter, disk: disk, settings: settings, addresses: addresses,
+      expelled: expelled, incidents: incidents)
+    let services = NodeServices(server)
+    do {
+      try services.recoverAtStart(settings)
+    } catch {
+      server.abandonStart(after: error)
+      throw error
+    }
+    server.health.start(isNew: disk.tables.heads.isEmpty && server.replica.member == nil)
+    addresses.warnIfOnlyLoopback()
+    server.endTransitionIfDone()
+    if server.access.policy.isInTransition {
+      server.logger.warning("this node admits members without --secure until it has seen all members secure")
+    }
+    if configuration.remembersAddresses {
+      services.savedAddresses = AddressFile.load(from: configuration.dataDirectory) ?? AddressFile(port: 0)
+      services.rememberAddresses()
+    }
+    services.lastBackupMilliseconds = LastBackupFile(in: configuration.dataDirectory).load()
+    services.beginSharingKeys()
+    server.scheduleTick(milliseconds: 0)
+    return services
+  }
+}
+
+/// Hands accepted channels to the node. Until it exists they are closed, and the other side retries.
+private final class AcceptRelay: @unchecked Sendable {
+  /// Set and read on the event loop only.
+  weak var services: NodeServices?
+
+  func accept(_ channel: any Channel) {
+    if let services { services.accept(channel) } else { channel.close(promise: nil) }
+  }
+}
