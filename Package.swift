@@ -17,9 +17,7 @@ let commandLine = modules(
   cold("CommandSupport", on: "Workloads", "Reports", "Provisioning", "Inspect", "CZlib", "ArgumentParser"))
 
 let gateway = modules(
-  in: "Sources",
-  cold("Gateway", on: "TradingAPI", "CPage", except: "Page"),
-  hot("TradingAPI", on: "Reports", "FIX", "NIOHTTP1", "NIOWebSocket", "Logging"))
+  in: "Sources", hot("Gateway", on: "Reports", "FIX", "CPage", "NIOHTTP1", "NIOWebSocket", "Logging", except: "Page"))
 
 let flows = modules(
   in: "Sources/Flows",
@@ -262,7 +260,7 @@ func remove(_ laboratory: [Target], from package: Package) {
 func replaceTestsWithFuzzer(in package: Package) {
   package.targets.removeAll { $0.isTest }
   // No check runs these, and instrumented code is slow to compile.
-  let unchecked = ["Replica", "Runtime", "Transport", "Gateway", "TradingAPI", "Reports", "Workloads"]
+  let unchecked = ["Replica", "Runtime", "Transport", "Gateway", "Reports", "Workloads"]
   for target in package.targets where unchecked.contains(target.name) { target.swiftSettings = Build.suite }
   package.targets += [
     .target(name: "CAllocations", path: "Tests/Suites/FuzzTests/Allocations"),

@@ -1,6 +1,5 @@
 import NIOHTTP1
 import RialtoClient
-import TradingAPI
 
 extension Gateway: SideRoutes {
   package func answer(_ call: Call) async throws(APIError) -> JSON {

@@ -1,7 +1,6 @@
 import NIOCore
 import NIOPosix
 import RialtoClient
-import TradingAPI
 
 /// Speaks HTTP, WebSocket and FIX for a node, as a client of it.
 ///

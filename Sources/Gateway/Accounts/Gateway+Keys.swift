@@ -1,5 +1,4 @@
 import RialtoClient
-import TradingAPI
 
 /// `/rialto/v1/keys`: an admin lists, adds and removes the keys of a secure cluster.
 ///

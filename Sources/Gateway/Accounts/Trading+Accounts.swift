@@ -1,5 +1,4 @@
 import RialtoClient
-import TradingAPI
 
 /// Balances and history of accounts.
 extension Trading {

@@ -1,5 +1,4 @@
 import RialtoClient
-import TradingAPI
 
 /// The tentative and the final state of one order.
 extension Trading {

@@ -1,5 +1,4 @@
 import RialtoClient
-import TradingAPI
 
 /// Reads of final lists, open or done.
 extension Trading {

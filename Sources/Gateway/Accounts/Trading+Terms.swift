@@ -1,5 +1,4 @@
 import RialtoClient
-import TradingAPI
 
 /// An account's terms in the shapes of the trading API. The gateway keeps no copy of them.
 extension Trading {

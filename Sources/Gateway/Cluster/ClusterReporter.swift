@@ -1,5 +1,4 @@
 import RialtoClient
-import TradingAPI
 
 /// Finds the changes at a node between two polls.
 struct NodeChanges {

@@ -1,6 +1,5 @@
 import NIOHTTP1
 import RialtoClient
-import TradingAPI
 
 /// `/rialto/v1`: Rialto's own routes, which the trading API lacks.
 extension Gateway {

@@ -1,6 +1,5 @@
 import CPage
 import Primitives
-import TradingAPI
 
 /// `GET /`: market and cluster, live. `CPage` embeds the files of the folder `Page`; they are joined here.
 enum Page {

@@ -1,5 +1,4 @@
 import RialtoClient
-import TradingAPI
 
 extension Trading {
   func execute(_ command: EngineCommand, for call: Call) async throws(APIError) -> FinalOutcome {

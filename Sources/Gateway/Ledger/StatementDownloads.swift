@@ -1,6 +1,5 @@
 import NIOCore
 import RialtoClient
-import TradingAPI
 
 /// Serves `/rialto/v1/statement`. A download holds one page at a time, and sums and formats it off the event loop.
 actor StatementDownloads {

@@ -1,5 +1,4 @@
 import RialtoClient
-import TradingAPI
 
 extension Trading {
   /// `GET /rialto/v1/changes`: admin entries, newest first.

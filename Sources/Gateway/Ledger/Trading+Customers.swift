@@ -1,5 +1,4 @@
 import RialtoClient
-import TradingAPI
 
 /// `/rialto/v1/account`: an account as its operator sees it.
 extension Trading {

@@ -1,5 +1,4 @@
 import RialtoClient
-import TradingAPI
 
 /// `/rialto/v1/instruments`.
 extension Trading {

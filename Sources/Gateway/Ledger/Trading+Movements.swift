@@ -1,5 +1,4 @@
 import RialtoClient
-import TradingAPI
 
 /// The history of deposits and withdrawals in Binance's shapes, and the reads of statements.
 extension Trading {

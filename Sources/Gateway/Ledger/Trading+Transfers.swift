@@ -1,5 +1,4 @@
 import RialtoClient
-import TradingAPI
 
 /// `/rialto/v1/transfers` and `/rialto/v1/audit`.
 ///

@@ -1,5 +1,4 @@
 import RialtoClient
-import TradingAPI
 
 /// Candles, as calls have them.
 extension MarketData {

@@ -1,5 +1,4 @@
 import RialtoClient
-import TradingAPI
 
 /// Instruments and their terms.
 extension MarketData {

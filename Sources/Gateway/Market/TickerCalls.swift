@@ -1,5 +1,4 @@
 import RialtoClient
-import TradingAPI
 
 /// Tickers.
 extension MarketData {

@@ -1,5 +1,4 @@
 import RialtoClient
-import TradingAPI
 
 /// Public trades, as calls have them.
 extension MarketData {

@@ -1,5 +1,4 @@
 import RialtoClient
-import TradingAPI
 
 /// `GET /metrics`. The dashboard and the alerts in `docs/monitoring` rely on these names.
 extension Gateway {

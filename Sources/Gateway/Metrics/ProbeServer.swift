@@ -3,7 +3,6 @@ import NIOHTTP1
 import NIOPosix
 import RialtoClient
 import Synchronization
-import TradingAPI
 
 /// Serves liveness, readiness and metrics, and nothing else: on a port of their own, or in place of a gateway that
 /// cannot start yet.

@@ -2,7 +2,6 @@ import Glibc
 import Logging
 import NIOCore
 import RialtoClient
-import TradingAPI
 
 /// Listens for FIX only while the gateway could accept a Logon. Belongs to the gateway's event loop.
 ///

@@ -1,7 +1,6 @@
 import NIOCore
 import NIOPosix
 import RialtoClient
-import TradingAPI
 
 /// Opens and closes the gateway's ports, and hands their connections to the listener.
 ///

@@ -5,7 +5,6 @@ import Testing
 @testable import Gateway
 @testable import RialtoClient
 @testable import Server
-@testable import TradingAPI
 
 /// The gateway of a member that is no writer.
 @Suite(.takesTurns, .endsIfItHangs) struct GatewayMoveTests {

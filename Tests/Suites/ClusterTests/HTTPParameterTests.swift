@@ -3,7 +3,6 @@ import TestSupport
 import Testing
 
 @testable import Gateway
-@testable import TradingAPI
 
 /// Every parameter has an effect, or the answer names it.
 @Suite(.takesTurns, .endsIfItHangs) struct HTTPParameterTests {

@@ -4,7 +4,6 @@ import Gateway
 import Logging
 import RialtoClient
 import Testing
-import TradingAPI
 
 /// A client of a gateway that signs with the demo keys.
 struct HTTPTrader: Sendable {

@@ -6,7 +6,6 @@ import Testing
 @testable import Gateway
 @testable import RialtoClient
 @testable import Server
-@testable import TradingAPI
 
 /// Several accounts on one connection.
 @Suite(.takesTurns, .endsIfItHangs) struct LaneTests {

@@ -4,7 +4,6 @@ import TestSupport
 import Testing
 
 @testable import Gateway
-@testable import TradingAPI
 
 /// An account with more orders, and entries with more events, than one page or slice holds.
 @Suite(.takesTurns, .endsIfItHangs) struct LongEntryTests {

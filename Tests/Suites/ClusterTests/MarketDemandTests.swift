@@ -6,7 +6,6 @@ import Testing
 
 @testable import Gateway
 @testable import Server
-@testable import TradingAPI
 
 /// A gateway follows books and trades only while somebody asks, and no client can tell.
 @Suite(.takesTurns, .endsIfItHangs) struct MarketDemandTests {

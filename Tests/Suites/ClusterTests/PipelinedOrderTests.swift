@@ -3,7 +3,6 @@ import TestSupport
 import Testing
 
 @testable import Gateway
-@testable import TradingAPI
 
 /// Orders whose account has a session already are answered from within that session's work.
 @Suite(.takesTurns, .endsIfItHangs) struct PipelinedOrderTests {

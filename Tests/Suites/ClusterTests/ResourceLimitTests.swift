@@ -7,7 +7,6 @@ import RialtoClient
 import Synchronization
 import TestSupport
 import Testing
-import TradingAPI
 
 @testable import Server
 

@@ -5,7 +5,6 @@ import TestSupport
 import Testing
 
 @testable import Gateway
-@testable import TradingAPI
 
 /// What the clients of a node that is cut off are told.
 @Suite(.takesTurns, .endsIfItHangs) struct StaleNodeTests {

@@ -6,7 +6,7 @@ import Testing
 
 @testable import CommandSupport
 @testable import Commands
-@testable import TradingAPI
+@testable import Gateway
 
 /// `rialto demo --market`, without nodes: instruments, times, the past and the results.
 @Suite(.takesTurns) struct DemoMarketTests {

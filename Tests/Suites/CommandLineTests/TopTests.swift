@@ -8,7 +8,6 @@ import Testing
 @testable import Gateway
 @testable import Reports
 @testable import TraderCommands
-@testable import TradingAPI
 
 /// `rialto top`.
 @Suite(.takesTurns, .endsIfItHangs) struct TopTests {

@@ -5,7 +5,6 @@ import TestSupport
 import Testing
 
 @testable import Gateway
-@testable import TradingAPI
 
 /// How one account's burst is spread over turns.
 @Suite(.takesTurns) struct AccountBacklogTests {

@@ -3,7 +3,6 @@ import TestSupport
 import Testing
 
 @testable import Gateway
-@testable import TradingAPI
 
 /// Open orders and balances, as an account's events make them.
 @Suite(.takesTurns) struct AccountBookTests {

@@ -1,7 +1,6 @@
 import RialtoClient
 
 @testable import Gateway
-@testable import TradingAPI
 
 extension Market {
   /// Ticks of 0.01 USD, lots of 10^-8 BTC.

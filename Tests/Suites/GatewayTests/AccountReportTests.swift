@@ -3,7 +3,6 @@ import TestSupport
 import Testing
 
 @testable import Gateway
-@testable import TradingAPI
 
 /// What sockets are told of an account's events.
 @Suite(.takesTurns) struct AccountReportTests {

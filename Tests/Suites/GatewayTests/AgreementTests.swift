@@ -3,7 +3,6 @@ import TestSupport
 import Testing
 
 @testable import Gateway
-@testable import TradingAPI
 
 /// The judgement on agreement, and its words.
 @Suite(.takesTurns) struct AgreementTests {

@@ -3,7 +3,6 @@ import TestSupport
 import Testing
 
 @testable import Gateway
-@testable import TradingAPI
 
 /// A request is either done as it was asked, or refused with the name of what cannot be done.
 @Suite(.takesTurns) struct CallRefusalTests {

@@ -4,7 +4,6 @@ import Testing
 
 @testable import Gateway
 @testable import Reports
-@testable import TradingAPI
 
 /// The facts that the page draws: books, links and the join mutex.
 @Suite(.takesTurns) struct ClusterPictureTests {

@@ -4,7 +4,6 @@ import Testing
 
 @testable import Gateway
 @testable import Reports
-@testable import TradingAPI
 
 /// Who agrees with whom, and what streams and metrics say of it.
 @Suite(.takesTurns) struct ClusterReportTests {

@@ -4,7 +4,6 @@ import TestSupport
 import Testing
 
 @testable import Gateway
-@testable import TradingAPI
 
 @Suite(.takesTurns) struct FIXMarketDataTests {
   @Test(arguments: 1...8 as ClosedRange<UInt64>, [0, 1, 5])

@@ -3,7 +3,6 @@ import TestSupport
 import Testing
 
 @testable import Gateway
-@testable import TradingAPI
 
 /// HTTP as clients speak it, and as they should not.
 @Suite(.takesTurns) struct HTTPListenerTests {

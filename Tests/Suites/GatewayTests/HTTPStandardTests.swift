@@ -3,7 +3,6 @@ import TestSupport
 import Testing
 
 @testable import Gateway
-@testable import TradingAPI
 
 /// What the standards of HTTP, WebSocket and browsers ask of the gateway, and what it does behind a proxy.
 @Suite(.takesTurns) struct HTTPStandardTests {

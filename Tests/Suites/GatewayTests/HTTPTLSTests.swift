@@ -4,7 +4,6 @@ import TestSupport
 import Testing
 
 @testable import Gateway
-@testable import TradingAPI
 @testable import Wire
 
 /// HTTPS, with the certificate that a node makes for itself.

@@ -6,7 +6,6 @@ import RialtoClient
 import Testing
 
 @testable import Gateway
-@testable import TradingAPI
 
 /// An answer as it came over the network.
 struct RawAnswer {

@@ -5,7 +5,6 @@ import TestSupport
 import Testing
 
 @testable import Gateway
-@testable import TradingAPI
 
 /// JSON that clients send, and what a signature over it covers.
 @Suite(.takesTurns) struct JsonTests {

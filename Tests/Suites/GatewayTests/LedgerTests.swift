@@ -3,7 +3,6 @@ import TestSupport
 import Testing
 
 @testable import Gateway
-@testable import TradingAPI
 
 /// Money in requests and answers, as far as that needs no node.
 @Suite(.takesTurns) struct LedgerTests {

@@ -3,7 +3,6 @@ import TestSupport
 import Testing
 
 @testable import Gateway
-@testable import TradingAPI
 
 /// What a new list may ask for, and which flaw is told.
 @Suite(.takesTurns) struct ListRequestTests {

@@ -3,7 +3,6 @@ import TestSupport
 import Testing
 
 @testable import Gateway
-@testable import TradingAPI
 
 @Suite(.takesTurns) struct MarketBookTests {
   typealias Levels = [Int64: UInt128]

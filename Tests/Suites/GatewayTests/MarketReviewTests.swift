@@ -3,7 +3,6 @@ import TestSupport
 import Testing
 
 @testable import Gateway
-@testable import TradingAPI
 
 /// An operator hears of terms that keep a market from trading, and of no others.
 @Suite(.takesTurns) struct MarketReviewTests {

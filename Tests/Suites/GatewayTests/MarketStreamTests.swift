@@ -4,7 +4,6 @@ import TestSupport
 import Testing
 
 @testable import Gateway
-@testable import TradingAPI
 
 @Suite(.takesTurns) struct MarketStreamTests {
   private static let markets = Markets(

@@ -3,7 +3,6 @@ import TestSupport
 import Testing
 
 @testable import Gateway
-@testable import TradingAPI
 
 /// Time zones, rolling windows and average prices, against sums over the trades themselves.
 @Suite(.takesTurns) struct MarketTickerTests {

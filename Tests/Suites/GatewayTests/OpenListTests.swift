@@ -3,7 +3,6 @@ import TestSupport
 import Testing
 
 @testable import Gateway
-@testable import TradingAPI
 
 /// A list as the gateway derives it from the events of its orders.
 @Suite(.takesTurns) struct OpenListTests {

@@ -3,7 +3,6 @@ import TestSupport
 import Testing
 
 @testable import Gateway
-@testable import TradingAPI
 
 /// Orders in the words of the interface.
 @Suite(.takesTurns) struct OrderAnswerTests {

@@ -3,7 +3,6 @@ import TestSupport
 import Testing
 
 @testable import Gateway
-@testable import TradingAPI
 
 /// What a new order may ask for, and which flaw of several is told.
 @Suite(.takesTurns) struct OrderRequestTests {

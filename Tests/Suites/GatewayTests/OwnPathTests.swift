@@ -5,7 +5,6 @@ import TestSupport
 import Testing
 
 @testable import Gateway
-@testable import TradingAPI
 
 /// The page, metrics and `/rialto/v1`, as far as they need no node.
 @Suite(.takesTurns, .timeLimit(.minutes(30))) struct OwnPathTests {

@@ -5,7 +5,6 @@ import TestSupport
 import Testing
 
 @testable import Gateway
-@testable import TradingAPI
 
 /// The readers and writers that every order passes through, against plain ones.
 @Suite(.takesTurns) struct PlainReadingTests {

@@ -6,7 +6,6 @@ import TestSupport
 import Testing
 
 @testable import Gateway
-@testable import TradingAPI
 
 /// Keys and signatures of `timestamp=1`, as the command `openssl` has made them.
 @Suite(.takesTurns) struct PublicKeyTests {

@@ -3,7 +3,6 @@ import TestSupport
 import Testing
 
 @testable import Gateway
-@testable import TradingAPI
 
 @Suite(.takesTurns) struct SessionPhaseTests {
   private let opened = AccountFeedEvent.opened([], through: Stamp(5))

@@ -4,7 +4,6 @@ import TestSupport
 import Testing
 
 @testable import Gateway
-@testable import TradingAPI
 
 @Suite(.takesTurns) struct ShareTests {
   @Test func anAddressLosesIdleConnectionsAndThenItsNewestSockets() {

@@ -5,7 +5,6 @@ import TestSupport
 import Testing
 
 @testable import Gateway
-@testable import TradingAPI
 
 /// Keys, signatures and times, with the worked examples of the interface's page.
 @Suite(.takesTurns) struct SignatureTests {

@@ -3,7 +3,6 @@ import TestSupport
 import Testing
 
 @testable import Gateway
-@testable import TradingAPI
 
 /// A socket that is meant for an account's events never stays silent about a key or a limit.
 @Suite(.takesTurns) struct SocketAccountTests {

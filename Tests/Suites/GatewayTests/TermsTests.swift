@@ -3,7 +3,6 @@ import TestSupport
 import Testing
 
 @testable import Gateway
-@testable import TradingAPI
 
 /// The terms of accounts and instruments in requests and answers.
 @Suite(.takesTurns) struct TermsTests {

@@ -3,7 +3,6 @@ import TestSupport
 import Testing
 
 @testable import Gateway
-@testable import TradingAPI
 
 @Suite(.takesTurns) struct TimeUnitTests {
   @Test func onlyTimesBecomeMicroseconds() {

@@ -3,7 +3,6 @@ import TestSupport
 import Testing
 
 @testable import Gateway
-@testable import TradingAPI
 
 /// An answer names every part of its request that had no effect.
 @Suite(.takesTurns) struct WarningTests {

@@ -3,7 +3,6 @@ import TestSupport
 import Testing
 
 @testable import Gateway
-@testable import TradingAPI
 
 /// WebSockets as clients speak them, and as they should not.
 @Suite(.takesTurns) struct WebSocketTests {

@@ -6,7 +6,6 @@ import Logging
 import Reports
 import RialtoClient
 import Synchronization
-import TradingAPI
 
 /// One demo from its start until its task is cancelled or its recordings end: nodes, money, traders and the page.
 final class DemoRun: Sendable {

@@ -1,7 +1,6 @@
 import Gateway
 import Logging
 import RialtoClient
-import TradingAPI
 
 /// Gives a gateway its keys: those that the members of a secure cluster share, and those of `--keys`.
 actor GatewayKeys {

@@ -6,7 +6,6 @@ import OperatorCommands
 import Provisioning
 import RialtoClient
 import Server
-import TradingAPI
 
 /// Access control options, shared by nodes and gateways.
 struct AccessOptions: ParsableArguments {

@@ -5,7 +5,6 @@ import Logging
 import Resources
 import RialtoClient
 import Server
-import TradingAPI
 
 /// `--metrics`, shared by nodes and gateways.
 struct ProbeOptions: ParsableArguments {

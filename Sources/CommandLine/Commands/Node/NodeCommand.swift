@@ -8,7 +8,6 @@ import Logging
 import Provisioning
 import RialtoClient
 import Server
-import TradingAPI
 
 struct NodeCommand: AsyncParsableCommand, ReviewsOptions {
   private static let gatherMillisecondsMax: UInt64 = 100

@@ -6,7 +6,6 @@ import Provisioning
 import Resources
 import RialtoClient
 import Server
-import TradingAPI
 
 /// A running node with everything else in its process: gateway, probes, watched files and the service manager.
 ///

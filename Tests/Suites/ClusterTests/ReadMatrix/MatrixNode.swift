@@ -3,7 +3,6 @@ import Logging
 import RialtoClient
 import Synchronization
 import Testing
-import TradingAPI
 
 /// One column of the matrix: a node, and a gateway that knows no other node.
 final class MatrixNode: Sendable {

@@ -1,7 +1,6 @@
 import RialtoClient
 
 @testable import Gateway
-@testable import TradingAPI
 
 /// The rows of the gateway. The WebSocket API runs the same operations as HTTP.
 extension MatrixItems {

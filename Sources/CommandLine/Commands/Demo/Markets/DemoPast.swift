@@ -1,6 +1,6 @@
 import Flow
+import Gateway
 import RialtoClient
-import TradingAPI
 
 /// A market's path until the demo opened, for the gateway.
 struct DemoPast: MarketPast {
