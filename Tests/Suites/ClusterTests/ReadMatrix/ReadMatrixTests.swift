@@ -184,7 +184,7 @@ import Testing
     expectRows(below: Rialto.self, "")
 
     // A switch over text serves these routes, so only its source lists them.
-    let source = try Repository.text(of: "Sources/Gateway/HTTP/Gateway+OwnRoutes.swift")
+    let source = try Repository.text(of: "Sources/Gateway/Routes/OwnRoutes.swift")
     let served = source.matches(of: #/case \("(\w+)", \d\)/#).map { String($0.1) }
     #expect(Set(served) == Set(MatrixItems.ownRoutes.read + MatrixItems.ownRoutes.other))
   }
