@@ -19,7 +19,7 @@ import Testing
   }
 
   private func lock(_ server: NodeServer, at stamp: UInt64) async throws {
-    try await server.loop.submit { server.services.lockPayouts(for: incident(at: stamp)) }.get()
+    try await server.loop.submit { server.lockPayouts(for: incident(at: stamp)) }.get()
   }
 
   @Test func aTransferIsToldOnlyOnceItsFinalityIsOnDisk() async throws {
@@ -88,12 +88,5 @@ import Testing
         await #expect(throws: ClientError.self) { try await client.execute(forged) }
       }
     }
-  }
-}
-
-extension NodeServer {
-  fileprivate var services: NodeServices {
-    guard let services = delegate as? NodeServices else { preconditionFailure("the node has stopped") }
-    return services
   }
 }

@@ -8,7 +8,7 @@ import Transport
 import Wire
 
 /// One account on a client connection, as the node sees it.
-package final class ClientSession {
+final class ClientSession {
   /// Subscriptions that one session may have.
   static let subscriptionsMax = 64
   /// The same for all sessions with the keys of one account, unless they are an admin's.
@@ -16,27 +16,27 @@ package final class ClientSession {
   /// Unsent bytes of all lanes of a connection together, and of all connections with the keys of one account.
   static let sharedQueueBytesMax = 8 * Limits.clientQueueBytesMax
   /// A node recognises a forwarded query by this client name, and does not forward it again.
-  package static let peerName = "node asking for a client"
+  static let peerName = "node asking for a client"
 
   let id: SessionID
   let lane: UInt64
   let link: ClientLink
-  package let account: AccountID
+  let account: AccountID
   /// Nil if it may do everything.
-  package let key: AccountKey?
+  let key: AccountKey?
   /// The only account whose money it may see; nil for an admin, and in an open cluster.
-  package let confinement: AccountID?
+  let confinement: AccountID?
   /// The client's. They do not change after its first frame.
-  package private(set) var features: Features
+  private(set) var features: Features
   private var hasSpoken: Bool
   /// Its withdrawals were paid out already, in a history that the cluster has lost.
-  package var booksPaidOut = false
+  var booksPaidOut = false
   private(set) var wantsReports = true
   /// Whether the client gets final rejections even while reports are off.
   private(set) var wantsRejections = false
   /// Whether the node has said goodbye.
-  package private(set) var isDropped = false
-  package private(set) var isClosed = false
+  private(set) var isDropped = false
+  private(set) var isClosed = false
   private var lastRequest: UInt64 = 0
   /// The subscriptions that hold a place in the `TimeSlicer`, and whether the client still wants each.
   private var waitingSubscriptions: [UInt64: Bool] = [:]
@@ -54,13 +54,13 @@ package final class ClientSession {
     confinement = key.flatMap { $0.scopes.isSuperset(of: .admin) ? nil : $0.account }
   }
 
-  package var connection: Connection { link.connection }
-  package var name: String { link.name }
+  var connection: Connection { link.connection }
+  var name: String { link.name }
   /// Whether it asks for a majority by itself before it denies an order or a list. A gateway does so, once for all
   /// names of the item, and so does a node that forwards a query. Of this version's clients, only gateways reroute.
-  package var confirmsDenials: Bool { features.contains(.reroutes) || name == ClientSession.peerName }
+  var confirmsDenials: Bool { features.contains(.reroutes) || name == ClientSession.peerName }
   /// The account whose share of the node's queues it uses. A key gains nothing by naming another account.
-  package var holder: AccountID { confinement ?? account }
+  var holder: AccountID { confinement ?? account }
 
   func close() { (isClosed, present) = (true, []) }
   func setReports(_ isOn: Bool) { wantsReports = isOn }
@@ -98,10 +98,10 @@ package final class ClientSession {
     arrivals.answer(requests, take)
   }
 
-  package func hold(present bytes: [UInt8]) { present = bytes }
+  func hold(present bytes: [UInt8]) { present = bytes }
 
   /// Releases the copy with its last piece.
-  package func presentPiece(at offset: UInt64) -> [UInt8] {
+  func presentPiece(at offset: UInt64) -> [UInt8] {
     let piece = Array(present.dropFirst(Int(clamping: offset)).prefix(PresentQuestion.pieceBytes))
     if piece.count < PresentQuestion.pieceBytes { present = [] }
     return piece
@@ -125,7 +125,7 @@ package final class ClientSession {
     send { $0.write(updates: reports.map { $0.update.known(to: features) }) }
   }
 
-  package func refuse(_ request: UInt64, count: Int = 1, _ refusal: RequestRefusal) {
+  func refuse(_ request: UInt64, count: Int = 1, _ refusal: RequestRefusal) {
     send(.refused(RefusedRun(firstRequest: request, count: count, refusal: refusal)))
   }
 
@@ -152,18 +152,18 @@ package final class ClientSession {
 }
 
 /// A client's request that has not been answered yet.
-package struct ClientCall {
-  package let session: ClientSession
-  package let number: UInt64
+struct ClientCall {
+  let session: ClientSession
+  let number: UInt64
 
-  package var isOpen: Bool { !session.isClosed }
+  var isOpen: Bool { !session.isClosed }
 
-  package func answer(_ answer: QueryAnswer) { session.send(.answer(request: number, answer)) }
-  package func refuse(_ refusal: RequestRefusal) { session.refuse(number, refusal) }
-  package func refuse(_ code: RefusalCause, _ text: String) { refuse(RequestRefusal(code, text)) }
+  func answer(_ answer: QueryAnswer) { session.send(.answer(request: number, answer)) }
+  func refuse(_ refusal: RequestRefusal) { session.refuse(number, refusal) }
+  func refuse(_ code: RefusalCause, _ text: String) { refuse(RequestRefusal(code, text)) }
 
   /// - Parameter answer: nil if it is too long for a frame.
-  package func answerIfFits(_ answer: QueryAnswer?) {
+  func answerIfFits(_ answer: QueryAnswer?) {
     if let answer { self.answer(answer) } else { refuse(.tooMany, "the answer is too long for a frame") }
   }
 }

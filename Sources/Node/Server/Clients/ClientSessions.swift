@@ -49,7 +49,7 @@ final class ClientLink {
 }
 
 /// The open sessions of a node. A client connection's `tag` is the id of its first session.
-package final class ClientSessions {
+final class ClientSessions {
   /// Clients ping when idle.
   static let silenceMilliseconds: Int64 = 60_000
   /// Each lane has its own subscriptions and queue. A key of one account gets what a gateway for that account needs.
@@ -64,7 +64,7 @@ package final class ClientSessions {
   init(outbox: Outbox, logger: Logger) { (self.outbox, self.logger) = (outbox, logger) }
 
   /// The first session of each connection.
-  package var all: some Collection<ClientSession> { firsts.values }
+  var all: some Collection<ClientSession> { firsts.values }
 
   subscript(id: SessionID) -> ClientSession? { sessions[id] }
 

@@ -28,9 +28,9 @@ struct Arrivals {
 }
 
 /// How long the commands of this node's clients take to be accepted, and to be final.
-package struct CommandTimes {
-  package private(set) var accepted = DurationCounts()
-  package private(set) var final = DurationCounts()
+struct CommandTimes {
+  private(set) var accepted = DurationCounts()
+  private(set) var final = DurationCounts()
   /// Ascending by stamp. The replica bounds how many entries are tentative.
   private var tentative = CircularBuffer<(stamp: Stamp, arrived: NIODeadline, count: Int)>()
 

@@ -6,7 +6,7 @@ import Replica
 import RialtoClient
 
 /// Subscriptions to final events: the orders or the funds of an account, the catalog, or all trades.
-package final class FinalSubscriptions {
+final class FinalSubscriptions {
   private typealias Subscription = Follower.Subscription
 
   /// How often a connection with lanes learns its position. Without that, the stream of an idle account could not
@@ -220,7 +220,7 @@ package final class FinalSubscriptions {
 
   /// Sends the waiting updates, as far as the connections have room. Followers take turns, so that an account with many
   /// delays no other on its connection.
-  package func sendWaiting() {
+  func sendWaiting() {
     var blocked: [Follower] = []
     while !turns.isEmpty {
       var round = exchange(&turns, with: spareTurns.take())

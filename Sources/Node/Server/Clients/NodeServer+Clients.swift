@@ -81,7 +81,7 @@ extension NodeServer {
     case .submit(let submit):
       if let refusal = olderReconciliationRefusal(submit) { return session.refuse(submit.firstRequest, refusal) }
       receive(withLoggableReconciliation(submit), session)
-    case .query(let number, let query): delegate?.receive(query, ClientCall(session: session, number: number))
+    case .query(let number, let query): receive(query, ClientCall(session: session, number: number))
     case .subscribe(let request):
       subscribe(request, ClientCall(session: session, number: request.request), draft: draft)
     case .unsubscribe(let number): unsubscribe(number, session)

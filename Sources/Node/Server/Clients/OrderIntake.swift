@@ -5,7 +5,7 @@ import Replica
 import RialtoClient
 
 /// The commands of this node's clients, and their latencies.
-package final class OrderIntake {
+final class OrderIntake {
   /// A dropped writer resumes after a second, or after two if it was dropped before. Clients wait ten for an answer.
   static let holdMillisecondsMax: Int64 = 3_000
   static let heldCommandsMax = 16_384
@@ -31,7 +31,7 @@ package final class OrderIntake {
   private var window = OrderWindow()
   private var paused: [ClientSession] = []
   private(set) var accepted: UInt64 = 0
-  package private(set) var times = CommandTimes()
+  private(set) var times = CommandTimes()
 
   /// - Parameter account: the holder of a session; nil if it is closed.
   init(gatherMicroseconds: UInt64, account: @escaping (SessionID) -> AccountID?) {
@@ -96,7 +96,7 @@ package final class OrderIntake {
     paused.removeAll { !$0.connection.isPaused }
   }
 
-  package var isHolding: Bool { heldPlaces.total > 0 }
+  var isHolding: Bool { heldPlaces.total > 0 }
 
   private var isBatchFull: Bool { queues.offered >= Self.gatheredCommandsMax }
 
@@ -139,7 +139,7 @@ package final class OrderIntake {
 
   /// Takes the submissions of these accounts that may wait long. Nil stands for all accounts.
   /// - Precondition: none is held.
-  package func take(of accounts: [AccountID?]) -> [Submission] {
+  func take(of accounts: [AccountID?]) -> [Submission] {
     let (now, meant) = (NIODeadline.now(), Set(accounts))
     let isLimiting = window.isLimiting(at: now)
     return queues.remove(at: now) { account, mayWait in
@@ -166,7 +166,7 @@ package final class OrderIntake {
   /// Holds submissions back from a node that is not ready, so that a short pause delays orders and refuses none.
   /// - Parameter mayHold: false for a submission that is refused at once; nil if the node does not expect to be ready.
   /// - Returns: the submissions to refuse.
-  package func takeUnheld(now: NIODeadline, mayHold: ((Submission) -> Bool)?) -> [Submission] {
+  func takeUnheld(now: NIODeadline, mayHold: ((Submission) -> Bool)?) -> [Submission] {
     guard let mayHold, queues.commands > 0 else { return release() }
     let deadline = holdDeadline ?? now + .milliseconds(Self.holdMillisecondsMax)
     holdDeadline = deadline

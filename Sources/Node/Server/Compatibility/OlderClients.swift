@@ -38,10 +38,10 @@ extension CancelReason {
 }
 
 extension Features {
-  package var isCurrent: Bool { contains(.budgets) }
-  package var knowsRules4: Bool { isSuperset(of: [.shares, .lists]) }
+  var isCurrent: Bool { contains(.budgets) }
+  var knowsRules4: Bool { isSuperset(of: [.shares, .lists]) }
 
-  package func known(_ cause: RejectCause?) -> RejectCause? {
+  func known(_ cause: RejectCause?) -> RejectCause? {
     knowsRules4 ? cause : cause.map { RejectCause(contains(.money) ? $0.nearest : $0.nearest.withoutMoney) }
   }
 
@@ -50,7 +50,7 @@ extension Features {
     return CancelCause(contains(.money) ? cause.nearest : cause.nearest.withoutMoney)
   }
 
-  package func reason(_ rejection: RejectCause?, _ cancel: CancelCause?) -> UInt8? {
+  func reason(_ rejection: RejectCause?, _ cancel: CancelCause?) -> UInt8? {
     known(rejection)?.rawValue ?? cancel.map { known($0).rawValue }
   }
 }
@@ -58,7 +58,7 @@ extension Features {
 // MARK: Orders
 
 extension OrderUpdate {
-  package func known(to features: Features) -> OrderUpdate {
+  func known(to features: Features) -> OrderUpdate {
     guard !features.isCurrent else { return self }
     var update = self
     update.reason = features.reason(rejectCause, cancelCause) ?? reason
@@ -85,7 +85,7 @@ extension AccountOrder {
 }
 
 extension AccountTrade {
-  package func known(to features: Features) -> AccountTrade {
+  func known(to features: Features) -> AccountTrade {
     guard !features.knowsRules4 else { return self }
     var trade = self
     trade.feeRate = features.contains(.money) ? feeRate.released : .zero
@@ -117,7 +117,7 @@ extension AccountEntry {
 }
 
 extension AccountUpdate {
-  package func known(to features: Features) -> AccountUpdate {
+  func known(to features: Features) -> AccountUpdate {
     guard !features.isCurrent else { return self }
     return switch self {
     case .open(let orders, let isTruncated, let trades, let through):
@@ -154,7 +154,7 @@ extension HistoryAnswer {
 extension ClientCall {
   /// Answers a read of orders or trades in the form that the client knows.
   /// - Precondition: a `record` holds a `HistoryAnswer`.
-  package func answer(history answer: QueryAnswer) {
+  func answer(history answer: QueryAnswer) {
     let features = session.features
     guard !features.isCurrent else { return self.answer(answer) }
     switch answer {
@@ -171,23 +171,23 @@ extension ClientCall {
 // MARK: Money
 
 extension FeeRate {
-  package var released: FeeRate { isNegative ? .zero : exact(false) }
+  var released: FeeRate { isNegative ? .zero : exact(false) }
 }
 
 extension Listing {
-  package var released: Listing {
+  var released: Listing {
     Listing(dot: dot, instrument: instrument.withExactFees(false), status: TradingStatus(status))
   }
 }
 
 extension TransferRecord {
-  package func known(to features: Features) -> TransferRecord {
+  func known(to features: Features) -> TransferRecord {
     TransferRecord(transfer, entry: entry, stamp: stamp, rejection: features.known(rejectCause))
   }
 }
 
 extension MoneyAnswer {
-  package func known(to features: Features) -> MoneyAnswer {
+  func known(to features: Features) -> MoneyAnswer {
     guard !features.knowsRules4 else { return self }
     switch self {
     case .listings(let listings): return .listings(listings.map(\.released))
@@ -201,7 +201,7 @@ extension MoneyAnswer {
 }
 
 extension FundsUpdate {
-  package func known(to features: Features) -> FundsUpdate {
+  func known(to features: Features) -> FundsUpdate {
     guard !features.knowsRules4 else { return self }
     var update = self
     update.transfers = transfers.map { $0.known(to: features) }
@@ -210,7 +210,7 @@ extension FundsUpdate {
 }
 
 extension CatalogUpdate {
-  package func known(to features: Features) -> CatalogUpdate {
+  func known(to features: Features) -> CatalogUpdate {
     guard !features.knowsRules4 else { return self }
     return CatalogUpdate(listings: listings.map(\.released), assets: assets, isTruncated: isTruncated)
   }

@@ -42,7 +42,7 @@ extension SealedBatch {
   ///
   /// 0.1.0 has no entry without effect. It gets the pieces around them.
   /// - Parameter from: pieces that end before this sequence are left out.
-  package func nearest(for features: Features, from: UInt64) -> [SealedBatch] {
+  func nearest(for features: Features, from: UInt64) -> [SealedBatch] {
     if features.contains(.lists), upgradeAdvice(for: features) == nil { return [self] }
     if let (_, rest) = HashChain.splitPrefix(bytes) {
       return SealedBatch(bytes: rest, view: view, signature: signature).nearest(for: features, from: from)
@@ -70,7 +70,7 @@ extension SealedBatch {
   }
 
   /// Tells a client with these features to upgrade; nil if it can decode the batch, or if nobody can.
-  package func upgradeAdvice(for features: Features) -> String? {
+  func upgradeAdvice(for features: Features) -> String? {
     guard !features.isSuperset(of: .client), let batch = try? Batch.decode(self, previous: .zero, SHA256()) else {
       return nil
     }

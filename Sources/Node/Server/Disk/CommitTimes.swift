@@ -1,9 +1,9 @@
 import RialtoClient
 
 /// How long commits took.
-package struct CommitTimes {
-  package private(set) var lastMicroseconds: UInt64 = 0
-  package private(set) var all = DurationCounts()
+struct CommitTimes {
+  private(set) var lastMicroseconds: UInt64 = 0
+  private(set) var all = DurationCounts()
   private var recent: [UInt64] = []
   private var next = 0
   private static let recentMax = 1_024
@@ -16,7 +16,7 @@ package struct CommitTimes {
   }
 
   /// The quantile of recent commits at `share` per mille.
-  package func microseconds(perMille share: Int) -> UInt64 {
+  func microseconds(perMille share: Int) -> UInt64 {
     guard !recent.isEmpty else { return 0 }
     let sorted = recent.sorted()
     return sorted[min(sorted.count - 1, sorted.count * share / 1000)]

@@ -5,7 +5,7 @@ import Runtime
 import Storage
 
 /// Takes one commit at a time to the journal's files on the sync thread, and times it.
-package final class JournalSyncer {
+final class JournalSyncer {
   private typealias Outcome = (error: StoreError?, ended: NIODeadline)
 
   /// Belongs to the thread while the job is under way, and to the loop between two jobs.
@@ -22,7 +22,7 @@ package final class JournalSyncer {
 
   let thread = SyncThread()
   /// An injected fault: each sync takes this much longer.
-  package var delayMilliseconds: UInt64 = 0
+  var delayMilliseconds: UInt64 = 0
   /// Called on the thread when a commit ends for which the loop has stopped waiting.
   var onLateEnd: @Sendable () -> Void = {}
   private(set) var times = CommitTimes()
@@ -36,10 +36,10 @@ package final class JournalSyncer {
   var isBusy: Bool { began != nil }
 
   /// Whether the present commit or the last one has taken far longer than a healthy disk needs.
-  package var isSlow: Bool { max(busyMilliseconds, times.lastMicroseconds / 1_000) >= SyncThread.stalledMilliseconds }
+  var isSlow: Bool { max(busyMilliseconds, times.lastMicroseconds / 1_000) >= SyncThread.stalledMilliseconds }
 
   /// How long the commit that is under way has lasted; 0 if there is none.
-  package var busyMilliseconds: UInt64 {
+  var busyMilliseconds: UInt64 {
     began.map { UInt64((NIODeadline.now() - $0).nanoseconds / 1_000_000) } ?? 0
   }
 

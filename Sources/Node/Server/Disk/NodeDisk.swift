@@ -25,7 +25,7 @@ package final class NodeDisk {
   private static let smallFileMilliseconds = 250
   private static let closeMilliseconds = 10_000
 
-  package private(set) var journal: OpenJournal
+  private(set) var journal: OpenJournal
   private var thread: TableThread
   /// The thread's progress at the last `poll`.
   private(set) var report: TableThread.Report
@@ -35,7 +35,7 @@ package final class NodeDisk {
   private var isReading = false
   private let configuration: NodeConfiguration
   private let loop: any EventLoop
-  package let syncer = JournalSyncer()
+  let syncer = JournalSyncer()
   /// A present that waits until the journal has its entries.
   private var heldSave: (entries: UInt64, chore: TableThread.Chore)?
   /// The highest mark that was asked for.
@@ -46,7 +46,7 @@ package final class NodeDisk {
   private var present: () -> PresentImage? = { nil }
   private var logger: Logger { configuration.logger }
 
-  package init(_ store: Store, _ configuration: NodeConfiguration, loop: any EventLoop) throws(StoreError) {
+  init(_ store: Store, _ configuration: NodeConfiguration, loop: any EventLoop) throws(StoreError) {
     self.configuration = configuration
     self.loop = loop
     do throws(StoreError) {
@@ -78,7 +78,7 @@ package final class NodeDisk {
   }
 
   /// Replaces a damaged file.
-  package func replace(by make: () throws -> Store) throws {
+  func replace(by make: () throws -> Store) throws {
     _ = finishCommit(waiting: nil)
     closeStores(waiting: nil)
     (journal, reader, thread) = try Self.begin(try make(), configuration)
@@ -87,7 +87,7 @@ package final class NodeDisk {
   }
 
   /// Gives up on a commit that is stalled: nothing in it was acknowledged.
-  package func close() {
+  func close() {
     // The loop may be gone when it ends.
     syncer.onLateEnd = {}
     _ = finishCommit(waiting: Int(SyncThread.stalledMilliseconds))
@@ -106,7 +106,7 @@ package final class NodeDisk {
   }
 
   /// Writes a small file of the data directory. On a slow disk this returns first, and a failure is only logged.
-  package func writeSmallFile(_ body: @escaping @Sendable () throws(StartError) -> Void) throws(StartError) {
+  func writeSmallFile(_ body: @escaping @Sendable () throws(StartError) -> Void) throws(StartError) {
     let job = syncer.thread.start { () -> Result<Void, StartError> in
       do throws(StartError) { return .success(try body()) } catch { return .failure(error) }
     }
@@ -118,7 +118,7 @@ package final class NodeDisk {
 
   // MARK: Commits
 
-  package var commits: CommitTimes { syncer.times }
+  var commits: CommitTimes { syncer.times }
 
   /// Takes the result of the commit that is under way, if there is one.
   /// - Parameter milliseconds: how long to wait; nil for as long as it takes.
@@ -135,14 +135,14 @@ package final class NodeDisk {
   // MARK: The tables
 
   /// A lower bound of their progress.
-  package var tables: StoreProgress { report.tables }
+  var tables: StoreProgress { report.tables }
   /// Whether they have every commit.
   var isFiled: Bool { tables.filed == journal.number }
   /// Whether they know every void entry.
   var hasFiledCuts: Bool { !isCutting() && tables.filed >= journal.lastCut }
   var isJournalFull: Bool { journal.byteCount > Self.journalBytesMax || journal.batchCount > Self.unfiledBatchesMax }
   /// The first page damage that any reader or writer has met.
-  package var pageDamage: StoreError? { reader.pageDamage ?? tables.pageDamage }
+  var pageDamage: StoreError? { reader.pageDamage ?? tables.pageDamage }
 
   /// Fetches the thread's progress, unless a read transaction still shows an earlier state of the file.
   func poll() {
@@ -154,10 +154,10 @@ package final class NodeDisk {
 
   /// Has the thread do work that can wait. Snapshots and the present go first.
   /// - Returns: false if other work is waiting.
-  package func offerUpkeep(_ chore: @escaping TableThread.Chore) -> Bool { heldSave == nil && thread.offer(chore) }
+  func offerUpkeep(_ chore: @escaping TableThread.Chore) -> Bool { heldSave == nil && thread.offer(chore) }
 
   /// Whether `tables` shows the result of all work that was offered.
-  package func hasReportedChores() -> Bool {
+  func hasReportedChores() -> Bool {
     poll()
     return !isReading && !report.hasChore
   }
@@ -171,11 +171,11 @@ package final class NodeDisk {
 
   func reader(for _: Admission) -> StoreReader { store }
 
-  package var path: String { reader.path }
+  var path: String { reader.path }
   /// Where the tables begin; nil if that cannot be read.
-  package var historyStart: HistoryStart? { try? store.historyStart() }
+  var historyStart: HistoryStart? { try? store.historyStart() }
   /// The newest rows that a gap separates from the rest of the tables.
-  package var olderHistory: HistorySpan? { try? store.historySpans().last }
+  var olderHistory: HistorySpan? { try? store.historySpans().last }
 
   /// Undoes what other programs have changed in the tables, also while this node was stopped.
   func restoreChangedRows() {
@@ -188,7 +188,7 @@ package final class NodeDisk {
   }
 
   /// Damages the file, for a demonstration.
-  package func inject<Value>(_ fault: (FaultInjector) throws -> Value) throws -> Value {
+  func inject<Value>(_ fault: (FaultInjector) throws -> Value) throws -> Value {
     try withFile { try fault($0.faults) }
   }
 

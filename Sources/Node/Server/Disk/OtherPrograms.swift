@@ -4,7 +4,7 @@ import Primitives
 import Storage
 
 /// Watches for other programs that lock the node's file or keep a read transaction open, and logs them.
-package struct OtherPrograms {
+struct OtherPrograms {
   /// Nearly all locks are released sooner.
   private static let lockMilliseconds: Int64 = 500
   /// The node's own reads end sooner.
@@ -13,7 +13,7 @@ package struct OtherPrograms {
   private let disk: NodeDisk
   private let configuration: NodeConfiguration
   /// Whether one has held the write lock for long.
-  package private(set) var holdsLock = false
+  private(set) var holdsLock = false
   /// Since when a reader keeps much in the write-ahead log.
   private var readingSince: NIODeadline?
   private var hasLongReader = false
@@ -22,10 +22,10 @@ package struct OtherPrograms {
 
   init(_ disk: NodeDisk, _ configuration: NodeConfiguration) { (self.disk, self.configuration) = (disk, configuration) }
 
-  package var lockText: String? { holdsLock ? disk.report.lock.map { "\($0.error)" } : nil }
+  var lockText: String? { holdsLock ? disk.report.lock.map { "\($0.error)" } : nil }
 
   /// Says that a reader makes the write-ahead log grow, and what to do; nil if none does.
-  package var longReaderText: String? {
+  var longReaderText: String? {
     guard hasLongReader else { return nil }
     return "a reader keeps a transaction open on \(Store.fileName), so its write-ahead log has grown to "
       + "\((disk.tables.walBytes / 1_000_000).grouped) MB and grows with every order; end that query (`fuser -v "

@@ -5,7 +5,7 @@ import Storage
 
 /// Shows that the gate has admitted a read. Only this file can make one, and `NodeDisk`, `ReadingThread` and
 /// `BackupSender` read the store only for one.
-package struct Admission {
+struct Admission {
   /// False if the read tolerates lag, and a step has failed.
   let isWhole: Bool
   private let node: any GateHost
@@ -13,16 +13,16 @@ package struct Admission {
   fileprivate init(isWhole: Bool, _ node: any GateHost) { (self.isWhole, self.node) = (isWhole, node) }
 
   /// The file, in one consistent state until the loop's current task ends. Read only single rows from it.
-  package var file: StoreReader { node.disk.reader(for: self) }
+  var file: StoreReader { node.disk.reader(for: self) }
 
   /// The same, after undoing what other programs have changed in the tables.
-  package var tables: StoreReader {
+  var tables: StoreReader {
     node.restoreChangedRows()
     return file
   }
 
   /// The stored log, whether it is filed or not.
-  package var log: WholeLog { WholeLog(file, node.disk.journal) }
+  var log: WholeLog { WholeLog(file, node.disk.journal) }
 
   var hasFiledCuts: Bool { node.disk.hasFiledCuts }
 }
@@ -41,7 +41,7 @@ protocol GateHost: AnyObject, ReadProgress {
 }
 
 /// Carries out the verdicts of a node's `ReadGate`, and owns the threads that read its file.
-package final class Gatekeeper {
+final class Gatekeeper {
   /// On full processors the event loop and the lookups go first.
   private static let bulkNiceness: Int32 = 5
 
@@ -71,7 +71,7 @@ package final class Gatekeeper {
 
   /// Calls one of the two closures, now or later. It calls neither if the client has gone.
   /// - Important: a read at the worker `peer` MUST `finish`.
-  package func admit(
+  func admit(
     _ needs: ReadNeeds, for session: ClientSession?, _ run: @escaping (Admission) -> Void,
     orElse refuse: @escaping (RequestRefusal) -> Void
   ) {
@@ -79,16 +79,16 @@ package final class Gatekeeper {
     enter(Gate.Ticket(Read(session: session, run: run, refuse: refuse), of: session?.holder, needs, at: now), at: now)
   }
 
-  package func admit(_ needs: ReadNeeds, _ call: ClientCall, _ run: @escaping (Admission) -> Void) {
+  func admit(_ needs: ReadNeeds, _ call: ClientCall, _ run: @escaping (Admission) -> Void) {
     admit(needs, for: call.session, run) { call.refuse($0) }
   }
 
   /// Runs a read of the node itself that needs nothing, and so never waits.
-  package func admitOwn(_ run: @escaping (Admission) -> Void) { admit(ReadNeeds(book: .wrong), for: nil, run) { _ in } }
+  func admitOwn(_ run: @escaping (Admission) -> Void) { admit(ReadNeeds(book: .wrong), for: nil, run) { _ in } }
 
   /// Reads the file on a worker's thread, so that a long read delays no order.
   /// - Parameter then: called on the loop, with a `RequestRefusal` if the read is not admitted.
-  package func read<Value: Sendable>(
+  func read<Value: Sendable>(
     at worker: ReadWorker, book: BookState, for session: ClientSession?,
     _ body: @escaping @Sendable (StoreReader) throws -> Value, then: @escaping (Result<Value, any Error>) -> Void
   ) {
@@ -104,7 +104,7 @@ package final class Gatekeeper {
   }
 
   /// Frees the read's place at a worker that is not on the loop.
-  package func finish(at worker: ReadWorker, for session: ClientSession?) {
+  func finish(at worker: ReadWorker, for session: ClientSession?) {
     guard node != nil else { return }
     gate.finish(at: worker, of: session?.holder)
     start(worker)
@@ -137,7 +137,7 @@ package final class Gatekeeper {
   func removeClosed() { gate.abandon { !$0.isWanted } }
 
   /// The file was replaced: the next read opens the new one.
-  package func forgetFile() { for thread in [lookups, bulk] { thread.forgetFile() } }
+  func forgetFile() { for thread in [lookups, bulk] { thread.forgetFile() } }
 
   /// Drops the reads that wait, and closes the threads after those that are under way.
   func close() {

@@ -87,7 +87,7 @@ extension NodeServer: GateHost {
   }
 
   /// The reads that wait for a stamp, the final book or its hash.
-  package var readsAwaitingBook: Int {
+  var readsAwaitingBook: Int {
     let ofStamps = reads.gate.count(at: .confirmed) + reads.gate.count(at: .final)
     return ReadWorker.onLoop.reduce(ofStamps) { $0 + reads.gate.count(at: $1) }
   }
@@ -103,7 +103,7 @@ extension NodeServer: GateHost {
 
   // MARK: Refusals
 
-  package func refusal(for obstacle: ReadObstacle) -> RequestRefusal {
+  func refusal(for obstacle: ReadObstacle) -> RequestRefusal {
     switch obstacle {
     case .book(.wrong): .rebuilding
     case .book(.fetching), .book(.whole): fetchingRefusal ?? .fetchingLog
@@ -145,7 +145,7 @@ extension RequestRefusal {
   static let noTurn = crowded("for their turn")
 
   /// A queue of reads has no place for the account.
-  package static func crowded(_ purpose: String) -> RequestRefusal {
+  static func crowded(_ purpose: String) -> RequestRefusal {
     RequestRefusal(.busy, "too many reads are already waiting \(purpose); wait for answers, or try another node")
   }
 }

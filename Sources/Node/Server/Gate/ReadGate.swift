@@ -14,7 +14,7 @@ protocol ReadProgress {
 }
 
 /// Why a read is not admitted.
-package enum ReadObstacle: Equatable {
+enum ReadObstacle: Equatable {
   case book(BookState)
   case behind(ReadStage, wanted: UInt64)
   /// Too many reads of the account wait for the stage.

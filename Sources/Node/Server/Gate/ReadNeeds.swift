@@ -4,17 +4,17 @@ import Primitives
 import RialtoClient
 
 /// What a read needs before it may be answered. `ReadGate` checks the fields in this order.
-package struct ReadNeeds: Equatable {
+struct ReadNeeds: Equatable {
   /// How long a client waits for the disk.
   static let diskPatience = TimeAmount.seconds(5)
 
   /// A position that a stage must reach.
-  package struct Step: Equatable {
+  struct Step: Equatable {
     let stage: ReadStage
     /// Nil for the stage's newest position at the moment when the earlier steps are done.
     var position: UInt64?
 
-    package init(_ stage: ReadStage, _ position: UInt64? = nil) { (self.stage, self.position) = (stage, position) }
+    init(_ stage: ReadStage, _ position: UInt64? = nil) { (self.stage, self.position) = (stage, position) }
   }
 
   /// The worst book that will do.
@@ -26,7 +26,7 @@ package struct ReadNeeds: Equatable {
   var toleratesLag: Bool
   var worker: ReadWorker?
 
-  package init(
+  init(
     book: BookState, steps: [Step] = [], patience: TimeAmount? = diskPatience, toleratesLag: Bool = false,
     worker: ReadWorker? = nil
   ) {
@@ -37,18 +37,18 @@ package struct ReadNeeds: Equatable {
 
 extension ReadNeeds {
   /// The node has all that is final anywhere now.
-  package static func majority(book: BookState) -> ReadNeeds {
+  static func majority(book: BookState) -> ReadNeeds {
     ReadNeeds(book: book, steps: [Step(.confirmed)], patience: .milliseconds(Int64(FreshnessAnswer.waitMilliseconds)))
   }
 
   /// The tables have so many final entries and fills, and know every void entry.
-  package static func tables(entries: UInt64, fills: UInt64) -> ReadNeeds {
+  static func tables(entries: UInt64, fills: UInt64) -> ReadNeeds {
     ReadNeeds(book: .fetching, steps: [Step(.entriesInTables, entries), Step(.fillsInTables, fills), Step(.cutsFiled)])
   }
 }
 
 /// How far a node's book can be trusted, from worst to best.
-package enum BookState: Comparable, CaseIterable {
+enum BookState: Comparable, CaseIterable {
   /// It has failed verification.
   case wrong
   /// It is right, but the node has started without a log and is fetching it.
@@ -57,7 +57,7 @@ package enum BookState: Comparable, CaseIterable {
 }
 
 /// Something that advances by itself, and that a read can wait for. Each case names the unit of its positions.
-package enum ReadStage: CaseIterable {
+enum ReadStage: CaseIterable {
   /// Stamps. The newest one is not final anywhere yet, so only a majority can bring the node there.
   case confirmed
   /// Stamps.
@@ -90,7 +90,7 @@ package enum ReadStage: CaseIterable {
 }
 
 /// Something that serves only a few reads at a time. Accounts take turns at it.
-package enum ReadWorker: CaseIterable {
+enum ReadWorker: CaseIterable {
   /// The next look at the final book.
   case ledgerLook
   /// The same for price levels. Each such read rolls the tail back by itself, and lengthens the pause for all.

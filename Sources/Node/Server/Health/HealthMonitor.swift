@@ -5,7 +5,7 @@ import Replica
 import RialtoClient
 
 /// Watches a node's book, finality and clock, logs their changes, and explains why the node takes no orders.
-package final class HealthMonitor {
+final class HealthMonitor {
   /// Finality counts as stopped after this long without progress and without a majority.
   private static let stoppedMilliseconds: UInt64 = 2_000
   /// A view change pauses finality for less than this, even if a silent member must time out first.
@@ -13,15 +13,15 @@ package final class HealthMonitor {
 
   private let logger: Logger
   private let wantsMembership: Bool
-  package private(set) var history = NodeHistory(view: 0, members: [], me: nil)
+  private(set) var history = NodeHistory(view: 0, members: [], me: nil)
   /// Whether the log was empty at the start, and the node has not caught up since.
-  package private(set) var isNew = false
+  private(set) var isNew = false
   private var health = Health.sound
   /// While no majority is heard: a stamp that should become final soon.
   private var probe: Stamp?
   /// Whether a probe has become final, which shows that other nodes relay for the silent members.
   private var isRelayed = false
-  package private(set) var isFinalityStopped = false
+  private(set) var isFinalityStopped = false
   var freshness = Freshness()
   /// Since when the node is between two views.
   private var wedgedSince: NIODeadline?
@@ -38,15 +38,15 @@ package final class HealthMonitor {
 
   // MARK: Events
 
-  package func start(isNew: Bool) { self.isNew = isNew }
+  func start(isNew: Bool) { self.isNew = isNew }
   func noteCaughtUp() { isNew = false }
 
-  package func resetHistory(_ status: ReplicaStatus) {
+  func resetHistory(_ status: ReplicaStatus) {
     freshness = Freshness()
     history = NodeHistory(view: status.view, members: status.members, writers: status.writers, me: status.me)
   }
 
-  package func note(_ notice: Notice) {
+  func note(_ notice: Notice) {
     if case .injected(let flip) = notice { injectedFlip = "\(flip)" }
     if case .entered(_, me: .some) = notice { isNew = false }
     if case .dropped = notice { standby = .dropped }
@@ -55,7 +55,7 @@ package final class HealthMonitor {
   }
 
   /// Describes the bit flip that was injected since the last call, if any.
-  package func takeInjectedFlip() -> String? { injectedFlip.take() }
+  func takeInjectedFlip() -> String? { injectedFlip.take() }
 
   /// - Returns: whether the book has just failed verification.
   func endTurn(_ replica: borrowing Replica) -> Bool {
@@ -106,12 +106,12 @@ package final class HealthMonitor {
   func isFetchingLog(_ replica: borrowing Replica) -> Bool { isNew && replica.member == nil && wantsMembership }
 
   /// Whether a majority is heard, directly or through other nodes.
-  package func reachesMajority(_ replica: borrowing Replica) -> Bool {
+  func reachesMajority(_ replica: borrowing Replica) -> Bool {
     !isFinalityStopped && (isRelayed || replica.hearsMajority)
   }
 
   /// Why an order that arrives now could not become final; nil if it could.
-  package func obstacle(
+  func obstacle(
     _ replica: borrowing Replica, _ phase: NodePhase, now: LogicalTime, _ leave: PendingLeave
   ) -> String? {
     if phase.isStopping || leave.isHandingOver { return "this node is stopping" }
@@ -173,7 +173,7 @@ package final class HealthMonitor {
 
 extension Replica {
   /// How far the time of stamps is ahead of this node's own clock.
-  package func clockLeadMilliseconds(_ now: LogicalTime) -> Int64 {
+  func clockLeadMilliseconds(_ now: LogicalTime) -> Int64 {
     Int64(clamping: time(now).wallMilliseconds) - Int64(clamping: now.wallMilliseconds)
   }
 }
@@ -222,7 +222,7 @@ extension RequestRefusal {
       "this node started without a log and is fetching it from its peers; retry in a moment, or ask another node")
   }
 
-  package static var rebuilding: RequestRefusal {
+  static var rebuilding: RequestRefusal {
     RequestRefusal(
       .rebuilding,
       "this node's book failed verification and is being rebuilt; retry on another node (details: `rialto findings`)")

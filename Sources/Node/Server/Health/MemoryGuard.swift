@@ -7,7 +7,7 @@ import RialtoClient
 ///
 /// A book reuses the memory of orders that have ended, but never returns it. So a node that is short of memory takes
 /// orders again once its book has shrunk, up to the size that the book had before.
-package struct MemoryGuard {
+struct MemoryGuard {
   /// While memory is short, a client that has this much to read is dropped.
   static let clientQueueBytesMax = 1 << 20
   /// A node cannot refuse a cancel-all or an expiry. Ending a whole book at once takes this much for each order.
@@ -16,7 +16,7 @@ package struct MemoryGuard {
   /// The most orders that have rested at once.
   private var peak = 0
   /// Nil while the node takes new orders.
-  package private(set) var refusal: RequestRefusal?
+  private(set) var refusal: RequestRefusal?
 
   mutating func update(_ use: MemoryUse?, restingOrders resting: Int) {
     peak = max(peak, resting)

@@ -5,7 +5,7 @@ import Replica
 import RialtoClient
 
 /// Membership events and pauses of finality, by this node's clock. A benchmark gets exact times without polling often.
-package struct NodeHistory {
+struct NodeHistory {
   /// The newest ones are kept.
   static let eventsMax = 96
   static let pausesMax = 64
@@ -13,10 +13,10 @@ package struct NodeHistory {
   /// A shorter wait does not count as a pause.
   static let pauseMicrosecondsMin: UInt64 = 20_000
 
-  package private(set) var events: [NodeEvent] = []
-  package private(set) var pauses: [FinalityPause] = []
-  package private(set) var writerChanges: [(origin: OriginIndex, writes: Bool, view: UInt64, at: UInt64)] = []
-  package private(set) var viewEnteredAt: UInt64
+  private(set) var events: [NodeEvent] = []
+  private(set) var pauses: [FinalityPause] = []
+  private(set) var writerChanges: [(origin: OriginIndex, writes: Bool, view: UInt64, at: UInt64)] = []
+  private(set) var viewEnteredAt: UInt64
   private var view: UInt64
   private var members: [OriginIndex]
   private var nonWriters: [OriginIndex]
@@ -76,13 +76,13 @@ package struct NodeHistory {
   }
 
   /// Whether a view that has just been decided makes a member of this node, which was none.
-  package func isAdmitted(by notice: Notice) -> Bool {
+  func isAdmitted(by notice: Notice) -> Bool {
     if case .entered(_, .some) = notice { return me == nil }
     return false
   }
 
   /// For how long nothing has become final although something waits.
-  package var waitingMilliseconds: UInt64 {
+  var waitingMilliseconds: UInt64 {
     waitingSince.map { UInt64((NIODeadline.now() - $0).nanoseconds / 1_000_000) } ?? 0
   }
 

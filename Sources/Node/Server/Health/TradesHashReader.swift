@@ -3,12 +3,12 @@ import RialtoClient
 import Storage
 
 /// Follows the hash of all trades, which is computed beside the loop, in steps, until it has the newest fill.
-package struct TradesHashReader {
-  package struct Reading {
+struct TradesHashReader {
+  struct Reading {
     /// Nil before the first step.
-    package var hash: Hash256?
+    var hash: Hash256?
     /// The hash covers tables with this many fills; nil if it has not reached their end.
-    package var fills: UInt64?
+    var fills: UInt64?
   }
 
   /// The number of the newest step, and of the newest one that has failed or reached the end of the tables.
@@ -19,7 +19,7 @@ package struct TradesHashReader {
   private var partial = Reading()
 
   /// The outcome of step `ended`, or for a read that could not wait for it, the hash so far.
-  package func reading(for admission: Admission) throws -> Reading { admission.isWhole ? try outcome.get() : partial }
+  func reading(for admission: Admission) throws -> Reading { admission.isWhole ? try outcome.get() : partial }
 
   /// - Returns: false if a step is under way.
   fileprivate mutating func beginStep() -> Bool {

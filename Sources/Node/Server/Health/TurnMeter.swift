@@ -8,9 +8,9 @@ import RialtoClient
 ///
 /// A reading of the thread's processor time is a system call, so the meter takes at most one in a millisecond. A turn
 /// may therefore be charged up to a millisecond of the turns before it, or pass that much on to the next.
-package final class TurnMeter: NIOEventLoopMetricsDelegate, @unchecked Sendable {
+final class TurnMeter: NIOEventLoopMetricsDelegate, @unchecked Sendable {
   /// The names are shown in the status, the metrics and the log.
-  package enum Work: Int, CaseIterable {
+  enum Work: Int, CaseIterable {
     /// Sockets, TLS, and tasks without a name.
     case other
     case peers, clients, orders, reads, status, audit, comparison, tick, snapshot, present, history, tables, scrub
@@ -29,7 +29,7 @@ package final class TurnMeter: NIOEventLoopMetricsDelegate, @unchecked Sendable 
   /// How long the last commit took, for the log.
   var commitMicroseconds: UInt64 = 0
   /// Called before each poll of the sockets.
-  package var onPoll: () -> Void = {}
+  var onPoll: () -> Void = {}
 
   private let logger: Logger
   private let processorTime: () -> TimeAmount
@@ -49,12 +49,12 @@ package final class TurnMeter: NIOEventLoopMetricsDelegate, @unchecked Sendable 
   private var lastSlowest = RecentPeak<NodeTurn>(period: .seconds(5))
   private var lastTickGap = RecentPeak<TimeAmount>(period: .seconds(5))
 
-  package init(logger: Logger, processorTime: @escaping () -> TimeAmount = { .usedByThread }) {
+  init(logger: Logger, processorTime: @escaping () -> TimeAmount = { .usedByThread }) {
     (self.logger, self.processorTime) = (logger, processorTime)
   }
 
   /// Charges the time from now on to this work, until another begins or the turn ends.
-  package func begin(_ next: Work, at time: @autoclosure () -> NIODeadline = .now()) {
+  func begin(_ next: Work, at time: @autoclosure () -> NIODeadline = .now()) {
     guard next != work else { return }
     let now = time()
     charge(until: now)
@@ -63,7 +63,7 @@ package final class TurnMeter: NIOEventLoopMetricsDelegate, @unchecked Sendable 
     lastTickGap.add(now - last, at: now) { now - last }
   }
 
-  package func processedTick(info: NIOEventLoopTickInfo) {
+  func processedTick(info: NIOEventLoopTickInfo) {
     endTurn(tasksBegan: info.startTime, at: info.endTime)
     PollObserver().processedTick(info: info)
     onPoll()
@@ -117,14 +117,14 @@ package final class TurnMeter: NIOEventLoopMetricsDelegate, @unchecked Sendable 
       work: "\(main)", at: NodeConfiguration.systemMicroseconds())
   }
 
-  package func add(to condition: inout NodeStatus.Condition) {
+  func add(to condition: inout NodeStatus.Condition) {
     condition.longestTurn = longest
     (condition.recentLongestTurn, condition.recentSlowestTurn) = (recentLongest.value, recentSlowest.value)
   }
 
   /// Logs the delays that can get a writer dropped. A gap between ticks that no turn's work and no sync explains means
   /// that the process got no processor.
-  package func explainDrop(syncMilliseconds: UInt64, at now: NIODeadline = .now()) {
+  func explainDrop(syncMilliseconds: UInt64, at now: NIODeadline = .now()) {
     guard let turn = lastSlowest.value, let lastTick else { return }
     logger.warning(
       "longest delays before the drop",
@@ -158,7 +158,7 @@ private struct RecentPeak<Value> {
 
 extension TimeAmount {
   /// The processor time of the calling thread.
-  package static var usedByThread: TimeAmount {
+  static var usedByThread: TimeAmount {
     var time = timespec()
     clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time)
     return .seconds(Int64(time.tv_sec)) + .nanoseconds(Int64(time.tv_nsec))

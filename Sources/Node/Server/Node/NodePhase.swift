@@ -1,5 +1,5 @@
 /// Why a node cannot write to its disk. Meanwhile it takes no orders and has no links, but it still answers reads.
-package enum DiskOutage {
+enum DiskOutage {
   /// Lasts until the node is restarted.
   case full
   /// Another program has held the write lock for too long. Ends when the lock is released.
@@ -10,7 +10,7 @@ package enum DiskOutage {
   /// Whether the node resumes without a restart.
   var isTemporary: Bool { self != .full }
 
-  package var text: String {
+  var text: String {
     switch self {
     case .full:
       "this node's disk is full: it takes no orders and serves only final data; free space, then restart it"
@@ -27,7 +27,7 @@ package enum DiskOutage {
 /// The life cycle of a node.
 ///
 /// A disk outage can begin during a reload or a stop, and it outlasts both. So these phases carry it along.
-package enum NodePhase: Equatable {
+enum NodePhase: Equatable {
   /// Can transition to: `readOnly`, `reloading`, `stopping`, `halted`, `stopped` (if the start fails).
   case running
   /// The replica stands still. To its peers the node looks as if it had crashed.
@@ -51,7 +51,7 @@ package enum NodePhase: Equatable {
   /// Can transition to: nothing.
   case stopped
 
-  package var outage: DiskOutage? {
+  var outage: DiskOutage? {
     switch self {
     case .running, .stopped: nil
     case .readOnly(let outage): outage
@@ -60,14 +60,14 @@ package enum NodePhase: Equatable {
   }
 
   /// Whether the replica may take inputs, write and send.
-  package var isActive: Bool {
+  var isActive: Bool {
     switch self {
     case .running, .stopping(nil): true
     case .readOnly, .reloading, .stopping(.some), .halted, .stopped: false
     }
   }
 
-  package var isStopping: Bool {
+  var isStopping: Bool {
     switch self {
     case .running, .readOnly, .reloading: false
     case .stopping, .halted, .stopped: true
@@ -77,7 +77,7 @@ package enum NodePhase: Equatable {
   var isReloading: Bool { if case .reloading = self { true } else { false } }
 
   /// Whether the node is neither reloading nor stopping.
-  package var isServing: Bool { !isReloading && !isStopping }
+  var isServing: Bool { !isReloading && !isStopping }
 
   // MARK: Transitions
 

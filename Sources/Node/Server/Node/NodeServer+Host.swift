@@ -42,7 +42,7 @@ extension NodeServer: Host {
   package func flush() { outbox.flush() }
 
   /// Crashes, for `--die-at`.
-  package func die() -> Never {
+  func die() -> Never {
     kill(getpid(), SIGKILL)
     // The signal may take a moment, and nothing may be sent meanwhile.
     while true { pause() }
@@ -81,10 +81,4 @@ extension NodeServer: Host {
   }
 
   package func halt(_ reason: String) { stopForGood(reason, hasFailed: true) }
-
-  package func dial(_ text: String) { delegate?.dial(text) }
-  package func left() { delegate?.left() }
-  package func willReadLog() { delegate?.willReadLog() }
-  package func noticed(_ notice: Notice) { delegate?.noticed(notice) }
-  package func noticed(_ event: RuntimeEvent) { delegate?.noticed(event) }
 }

@@ -19,20 +19,20 @@ extension NodeServer {
   // MARK: Turns
 
   /// Gives the replica one input. Its effects follow at the end of this turn, or at the next tick if none is urgent.
-  package func input(_ input: Input) {
+  func input(_ input: Input) {
     guard phase.isActive else { return }
     if runtime.input(input) || runtime.isWriteHeld { scheduleTurn() } else { hastenTick() }
   }
 
   /// Gives the replica a fresh budget whenever the loop has looked at its sockets.
-  package func beginTurnsAtPolls() { meter.onPoll = { [weak runtime] in runtime?.replica.beginTurn() } }
+  func beginTurnsAtPolls() { meter.onPoll = { [weak runtime] in runtime?.replica.beginTurn() } }
 
-  package func scheduleTurn() {
+  func scheduleTurn() {
     // Runs when everything that is readable now has been read.
     if timer.requestTurn() { loop.execute { [self] in turn() } }
   }
 
-  package func turn() {
+  func turn() {
     timer.beginTurn()
     meter.begin(.orders)
     switch phase {
@@ -40,7 +40,7 @@ extension NodeServer {
     case .readOnly, .stopping(.some):
       if resumeIfUnlocked() { return }
       serveReads()
-      delegate?.serveInspections()
+      serveInspections()
       outbox.release()
       outbox.flush()
     case .reloading, .halted, .stopped: break
@@ -55,9 +55,9 @@ extension NodeServer {
     if runtime.hasEffects || replica.hasBacklog || !awaitsBatches() { stepReplica(now: started) }
     meter.commitMicroseconds = disk.commits.lastMicroseconds
     if health.endTurn(replica) { distrustBook() }
-    if parted.hasWaiting { delegate?.compareWaitingExtents() }
+    if parted.hasWaiting { compareWaitingExtents() }
     serveReads()
-    delegate?.serveInspections()
+    serveInspections()
     let ended = NIODeadline.now()
     orders.finalize(through: replica.hasBacklog ? replica.viewStamp : replica.finalStamp, now: ended)
     outbox.flush()
@@ -117,7 +117,7 @@ extension NodeServer {
   /// Whether something besides the replica advances one step with each tick.
   private var hasWorkForTicks: Bool {
     !market.subscriptions.isEmpty || followers.hasWaiting || orders.waitingCommands > 0 || tables.isCatchingUp
-      || delegate?.hasWorkForTicks == true
+      || backup?.isUnderWay == true || fetcher.isFetching || pruner.isPruning || inspector.isWaiting
   }
 
   /// New work should not wait for an idle tick.
@@ -127,7 +127,7 @@ extension NodeServer {
     scheduleTick(milliseconds: Self.tickMilliseconds)
   }
 
-  package func scheduleTick(milliseconds: Int64) {
+  func scheduleTick(milliseconds: Int64) {
     timer.scheduleTick(milliseconds: milliseconds) { [self] in
       tick()
       if !phase.isStopping { scheduleTick(milliseconds: tickPauseMilliseconds) }
@@ -139,7 +139,7 @@ extension NodeServer {
     meter.begin(.tick)
     // Before the turn, which may take long: the loop has just read all sockets.
     closeSilentConnections()
-    delegate?.shareKeys()
+    shareKeys()
     present.tendImage()
     guard phase.outage == nil else {
       tendTables()
@@ -148,7 +148,7 @@ extension NodeServer {
     // The store records page damage seen by any reader.
     if let damage = disk.pageDamage, salvages(after: damage) { return }
     health.tick(
-      &replica, now: now(), awaitedByReads: delegate?.stampAwaited(byReads: awaitedStamp),
+      &replica, now: now(), awaitedByReads: stampAwaited(byReads: awaitedStamp),
       refusesOrders: !lostDisks.names.isEmpty)
     checkMemory()
     runtime.input(.tick)
@@ -159,7 +159,7 @@ extension NodeServer {
     meter.begin(.present)
     if isRunning { tendPresent() }
     meter.begin(.history)
-    if isRunning { delegate?.tendHistory() }
+    if isRunning { tendHistory() }
     meter.begin(.tables)
     tendTables()
     if isRunning, disk.isJournalFull {

@@ -13,8 +13,6 @@ import Wire
 /// Each part owns its state, and none refers back to the server. The extensions pass events to the parts and carry out
 /// what they return. Only this file changes the phase. Everything runs on one event loop.
 ///
-/// It has the path of an order. The module `Services` starts it, and does all other work as its `NodeDelegate`.
-///
 /// A write to a socket can close it, and the server hears of that during the write. So code that borrows the replica
 /// must not write to a socket: it returns its answer instead.
 public final class NodeServer: @unchecked Sendable {
@@ -24,50 +22,66 @@ public final class NodeServer: @unchecked Sendable {
   // First, so that its offset does not change when other parts change size.
   /// Where a command on this host reaches this node.
   public let address: Address
-  package let configuration: NodeConfiguration
-  package let cluster: Hash256
-  package let group: MultiThreadedEventLoopGroup
-  package let loop: any EventLoop
-  package let logger: Logger
+  let configuration: NodeConfiguration
+  let cluster: Hash256
+  let group: MultiThreadedEventLoopGroup
+  let loop: any EventLoop
+  let logger: Logger
   private let stopped: EventLoopPromise<String?>
-  package private(set) var phase = NodePhase.running
-  /// Set at the start. It refers back to the server, which lets go of it when the files are closed.
-  package var delegate: (any NodeDelegate)?
+  private(set) var phase = NodePhase.running
 
-  package let runtime: Runtime<NodeServer>
+  let runtime: Runtime<NodeServer>
   let timer: TurnTimer
-  package let meter: TurnMeter
-  package let health: HealthMonitor
-  package var memory = MemoryGuard()
+  let meter: TurnMeter
+  let health: HealthMonitor
+  var memory = MemoryGuard()
 
   package let disk: NodeDisk
-  package let tables: TableKeeper
-  package let present = NodePresent()
+  let tables: TableKeeper
+  let present = NodePresent()
 
-  package let addresses: NodeAddresses
+  let addresses: NodeAddresses
   let outbox = Outbox()
-  package let connections: ConnectionTable
-  package let links: PeerLinks
-  package let access: AccessControl
-  package let leaving = PendingLeave()
+  let connections: ConnectionTable
+  let links: PeerLinks
+  let access: AccessControl
+  let leaving = PendingLeave()
   /// Whether the node has stopped for a cause that a restart would meet again. Read it after `waitUntilStopped`.
   package private(set) var needsOperator = false
-  package let lostDisks = LostDisks()
-  package let parted = PartedPeers()
-  package let incidents: KnownIncidents
+  let lostDisks = LostDisks()
+  let parted = PartedPeers()
+  let incidents: KnownIncidents
 
-  package let sessions: ClientSessions
-  package let orders: OrderIntake
+  let sessions: ClientSessions
+  let orders: OrderIntake
   let market = MarketSubscriptions()
-  package let followers: FinalSubscriptions
-  package let reads: Gatekeeper
-  package var looks = FinalLooks()
+  let followers: FinalSubscriptions
+  let reads: Gatekeeper
+  var looks = FinalLooks()
   var hashPause = HashPause()
-  package let auditor = FundsAuditor()
-  package var tradesHash = TradesHashReader()
+  let auditor = FundsAuditor()
+  var tradesHash = TradesHashReader()
   let slicer: TimeSlicer
 
-  package init(
+  /// Tells this process from others with the same key.
+  let boot = UInt64.random(in: 1 ... .max)
+  let started = NIODeadline.now()
+  let dials: DialHistory
+  let keyExchange: SharedKeyExchange?
+  /// The content of the node's `AddressFile`; nil if it keeps none.
+  var savedAddresses: AddressFile?
+  let inspector: NodeInspector
+  let peerQueries: PeerQueries
+  let tableRepair: TableRepair
+  let pruner: HistoryPruner
+  let fetcher: HistoryFetcher
+  let adminFetcher: AdminFetcher
+  /// The newest backup that a client has asked for.
+  var backup: BackupSender?
+  /// The content of the node's `LastBackupFile`.
+  var lastBackupMilliseconds: UInt64 = 0
+
+  init(
     configuration: NodeConfiguration, group: MultiThreadedEventLoopGroup, meter: TurnMeter, disk: NodeDisk,
     settings: ReplicaConfiguration, addresses: NodeAddresses, expelled: [PublicKey], incidents: KnownIncidents
   ) {
@@ -90,6 +104,15 @@ public final class NodeServer: @unchecked Sendable {
     reads = Gatekeeper(directory: configuration.dataDirectory, on: loop)
     tables = TableKeeper(disk, configuration)
     followers = FinalSubscriptions(present: present)
+    dials = DialHistory(logger: logger)
+    keyExchange =
+      configuration.isSecure && configuration.wantsMembership ? SharedKeyExchange(configuration, access: access) : nil
+    inspector = NodeInspector(name: configuration.name)
+    peerQueries = PeerQueries(configuration, group: group)
+    tableRepair = TableRepair(disk, tables, reads, peerQueries, logger: logger)
+    pruner = HistoryPruner(disk, configuration)
+    fetcher = HistoryFetcher(disk, peerQueries, logger: logger)
+    adminFetcher = AdminFetcher(disk, peerQueries, logger: logger)
     runtime.host = self
     reads.node = self
     links.isHeardByOthers = { [unowned self] in runtime.isHeardByOthers($0, inLast: $1) }
@@ -112,7 +135,7 @@ public final class NodeServer: @unchecked Sendable {
   /// The credential for this node's own requests; nil if the cluster needs none.
   package var credential: Credential? { configuration.credential() }
 
-  package var replica: Replica {
+  var replica: Replica {
     _read { yield runtime.replica }
     _modify { yield &runtime.replica }
   }
@@ -125,7 +148,7 @@ public final class NodeServer: @unchecked Sendable {
   }
 
   /// The start has salvaged the file itself, so a reload that was scheduled for that has nothing to do.
-  package func cancelReload() { phase.endReload() }
+  func cancelReload() { phase.endReload() }
 
   /// Replaces the replica with one that is loaded from disk, as a restart would.
   func reloadFromDisk() {
@@ -140,7 +163,7 @@ public final class NodeServer: @unchecked Sendable {
     followers.removeAll()
     phase.endReload()
     do {
-      try delegate?.recover()
+      try recover()
     } catch {
       fail("cannot read the log: \(error)")
     }
@@ -148,7 +171,7 @@ public final class NodeServer: @unchecked Sendable {
 
   /// Schedules a salvage of the file and a reload, if the error means that pages are damaged.
   /// - Returns: whether it does.
-  package func salvages(after error: StoreError) -> Bool {
+  func salvages(after error: StoreError) -> Bool {
     // After page damage a store refuses all writes, and that error hides the cause.
     let error = disk.pageDamage ?? error
     guard error.needsSalvage, !phase.isStopping else { return false }
@@ -158,7 +181,7 @@ public final class NodeServer: @unchecked Sendable {
       // The start may have salvaged the file meanwhile.
       guard phase.isReloading else { return }
       do {
-        try delegate?.replaceStore(after: error)
+        try replaceStore(after: error)
       } catch {
         return fail("\(error)")
       }
@@ -232,7 +255,7 @@ public final class NodeServer: @unchecked Sendable {
   private func handOver() {
     guard !phase.isStopping, leaving.beginHandOver() else { return }
     guard phase == .running else { return stopNow(nil) }
-    delegate?.rememberAddresses()
+    rememberAddresses()
     // Orders that were gathered are taken while the node still writes.
     if orders.waitingCommands > 0 { turn() }
     input(.handOver)
@@ -247,13 +270,13 @@ public final class NodeServer: @unchecked Sendable {
   func fail(_ reason: String) { stopNow(reason, hasFailed: true) }
 
   /// Stops for a cause that only an operator can remove.
-  package func stopForGood(_ reason: String, hasFailed: Bool = false) {
+  func stopForGood(_ reason: String, hasFailed: Bool = false) {
     needsOperator = true
     stopNow(reason, hasFailed: hasFailed)
   }
 
   /// - Parameter reason: nil if the node was asked to stop.
-  package func stopNow(_ reason: String?, hasFailed: Bool = false) {
+  func stopNow(_ reason: String?, hasFailed: Bool = false) {
     if let reason { logger.critical("stopping: \(reason)") }
     guard phase.beginStop(hasFailed: hasFailed) else { return }
     // The tables may stay behind: the next start derives the missing rows from the log.
@@ -282,7 +305,7 @@ public final class NodeServer: @unchecked Sendable {
     }
   }
 
-  package func abandonStart(after error: any Error) {
+  func abandonStart(after error: any Error) {
     _ = closeFiles()
     stopped.fail(error)
   }
@@ -290,12 +313,11 @@ public final class NodeServer: @unchecked Sendable {
   /// - Returns: false if they were already closed.
   private func closeFiles() -> Bool {
     guard phase.endStop() else { return false }
-    delegate?.endBackup(.shuttingDown, "this node is stopping")
+    endBackup(.shuttingDown, "this node is stopping")
     slicer.stop()
     reads.close()
-    delegate?.closeFiles()
+    keyExchange?.file.close()
     disk.close()
-    delegate = nil
     return true
   }
 }

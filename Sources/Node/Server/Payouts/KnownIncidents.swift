@@ -5,19 +5,19 @@ import Replica
 /// The incidents that a node knows besides those of its book: its cluster's restore, and the set-backs in its file.
 ///
 /// The file holds a lock until its entry is final. Before rules 5 there is no such entry.
-package final class KnownIncidents {
+final class KnownIncidents {
   /// An `Incident`.
-  package static let frameType: UInt8 = 0x3b
+  static let frameType: UInt8 = 0x3b
 
   private let file: IncidentFile
   private let restore: Incident?
   /// Reconciled ones too, so that their evidence never locks again.
-  package private(set) var setBacks: [Incident]
+  private(set) var setBacks: [Incident]
   private var isSaved = true
   /// The newest open set-back that the node's log has named.
-  package var announced: Incident?
+  var announced: Incident?
 
-  package init(_ configuration: NodeConfiguration) throws(StartError) {
+  init(_ configuration: NodeConfiguration) throws(StartError) {
     file = IncidentFile(in: configuration.dataDirectory)
     restore = configuration.genesis.restores.last.map {
       Incident(since: $0.completeThrough, evidence: $0.floor, through: $0.floor, survivor: nil)
@@ -26,13 +26,13 @@ package final class KnownIncidents {
   }
 
   /// - Returns: whether it is news.
-  package func add(_ incident: Incident) -> Bool {
+  func add(_ incident: Incident) -> Bool {
     guard !incident.isRestore, !setBacks.contains(incident) else { return false }
     (setBacks, isSaved) = (setBacks.suffix(IncidentRecord.countMax - 1) + [incident], false)
     return true
   }
 
-  package func saveIfNeeded() throws(StartError) {
+  func saveIfNeeded() throws(StartError) {
     if !isSaved { try file.save(setBacks) }
     isSaved = true
   }
@@ -54,19 +54,19 @@ package final class KnownIncidents {
 
 extension NodeServer {
   /// Empty while the book is wrong: the node then takes no commands, and answers no lookups.
-  package var openIncidents: [Incident] {
+  var openIncidents: [Incident] {
     guard replica.healthState.serves else { return [] }
     let final = replica.finalKey.stamp
     return replica.withBook { incidents.open(in: $0, finalThrough: final, of: cluster) }
   }
 
-  package var openSetBacks: [Incident] { wasEverSetBack ? openIncidents.filter { !$0.isRestore } : [] }
+  var openSetBacks: [Incident] { wasEverSetBack ? openIncidents.filter { !$0.isRestore } : [] }
 
   var wasEverSetBack: Bool {
     !incidents.setBacks.isEmpty || replica.withBook { $0.incidentRecords.contains { !$0.incident.isRestore } }
   }
 
-  package var logsIncidents: Bool {
+  var logsIncidents: Bool {
     replica.adoptedRules >= .budgets && replica.withBook { $0.incidentRecords.count < IncidentRecord.countMax }
   }
 }

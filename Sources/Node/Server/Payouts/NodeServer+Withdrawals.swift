@@ -5,7 +5,7 @@ import Replica
 import RialtoClient
 
 extension RequestRefusal {
-  package static let withheld = RequestRefusal(
+  static let withheld = RequestRefusal(
     .unsupported,
     "the cluster was set back and lacks final entries, so it neither confirms nor denies a withdrawal; pay nothing "
       + "out, and ask again after `rialto funds reconcile`")
@@ -16,7 +16,7 @@ extension NodeServer {
   /// The start of the lost history, while a set-back withholds the outcomes of withdrawals; otherwise nil.
   ///
   /// A restore withholds nothing, because its cluster has refused new withdrawals from its start.
-  package var withheldSince: Stamp? { openSetBacks.map(\.since).min() }
+  var withheldSince: Stamp? { openSetBacks.map(\.since).min() }
 
   /// Why a withdrawal or a reconciliation among the commands is not logged; nil if none is held back.
   func withdrawalRefusal(_ commands: [EngineCommand], of session: ClientSession?) -> String? {

@@ -7,7 +7,7 @@ import Transport
 import Wire
 
 /// All connections of a node, and their limit. Members have reserved slots, and idle connections are closed first.
-package final class ConnectionTable {
+final class ConnectionTable {
   /// A handshake takes milliseconds, so a connection that has not begun one by then is idle.
   private static let handshakeMilliseconds: Int64 = 1_000
   private static let idleMilliseconds = ClientSessions.silenceMilliseconds / 2
@@ -26,7 +26,7 @@ package final class ConnectionTable {
   var all: some Collection<Connection> { connections.values }
 
   /// - Parameter mayUseTLS: a dialled connection then does; for an accepted one, its first bytes decide.
-  package func add(_ connection: Connection, to channel: any Channel, mayUseTLS: Bool) {
+  func add(_ connection: Connection, to channel: any Channel, mayUseTLS: Bool) {
     connections[ObjectIdentifier(connection)] = connection
     // The channel of a failed dial was never active, so its connection reports no end.
     channel.closeFuture.assumeIsolated().whenComplete { [weak self] _ in self?.remove(connection) }
@@ -47,7 +47,7 @@ package final class ConnectionTable {
 
   /// Whether another connection fits, from a client or a member.
   /// - Parameter members: of the current view.
-  package func makeRoom(members: Int) -> Bool {
+  func makeRoom(members: Int) -> Bool {
     if connections.count >= limits.forClients(members: members) { closeIdle() }
     if connections.count < limits.count { return true }
     warnOfLimit()
@@ -57,7 +57,7 @@ package final class ConnectionTable {
   /// Why a client is refused now. Only open sessions count: otherwise the clients of a burst would all be refused
   /// because of each other.
   /// - Parameter account: nil for an admin.
-  package func clientRefusal(for account: AccountID?, members: Int) -> Refusal? {
+  func clientRefusal(for account: AccountID?, members: Int) -> Refusal? {
     let limit = limits.forClients(members: members)
     if connections.count > limit { closeIdle() }
     guard sessions.all.count >= limit else { return nil }
@@ -84,7 +84,7 @@ package final class ConnectionTable {
 
   /// Makes room if the system could not accept a connection for lack of file descriptors.
   /// - Returns: whether that was the reason.
-  package func makeRoom(after error: IOError) -> Bool {
+  func makeRoom(after error: IOError) -> Bool {
     guard [EMFILE, ENFILE].contains(error.errnoCode) else { return false }
     closeIdle()
     warnOfLimit(files: ConnectionLimits.filesMax())

@@ -3,11 +3,11 @@ import NIOCore
 import Wire
 
 /// The frames with which secure members share their account keys.
-package enum KeyFrames {
-  package static let type: UInt8 = 0x3e
+enum KeyFrames {
+  static let type: UInt8 = 0x3e
   /// Says that a node takes `type`.
-  package static let offer = PeerMessage.keysOffer
-  package static let offerBody = offer.body
+  static let offer = PeerMessage.keysOffer
+  static let offerBody = offer.body
 
   static func contain(_ frame: Frame) -> Bool {
     frame.type == type || frame.type == offer.frameType && frame.body.readableBytesView.elementsEqual(offerBody)

@@ -8,9 +8,9 @@ import RialtoClient
 /// Tells a lost majority of disks from nodes that are only down: waiting helps in one case, and never in the other.
 ///
 /// A node that cannot join says so on its links. It stands for a lost disk if a member has its key or its name.
-package final class LostDisks {
+final class LostDisks {
   /// `name prefixed`. The sender is no member, wants to be one, and hears no majority.
-  package static let frameType: UInt8 = 0x3d
+  static let frameType: UInt8 = 0x3d
   /// A claim is repeated every second, and counts for this long.
   private static let claimSeconds: Int64 = 3
   /// Two members replace a lost disk by themselves, within this time.
@@ -19,11 +19,11 @@ package final class LostDisks {
   private var claims: [PublicKey: (name: String, at: NIODeadline)] = [:]
   private var lostSince: NIODeadline?
   /// The words of a node of the cluster that a restore has made of this one, until a majority is heard again.
-  package var replacement: String?
+  var replacement: String?
   /// The members whose disks are gone or were set back; empty unless the others are too few for a majority.
-  package private(set) var names: [String] = []
+  private(set) var names: [String] = []
 
-  package func note(_ key: PublicKey, waitsAs name: String, at now: NIODeadline) {
+  func note(_ key: PublicKey, waitsAs name: String, at now: NIODeadline) {
     if claims[key] != nil || claims.count < Limits.membersMax { claims[key] = (name, now) }
   }
 
@@ -31,7 +31,7 @@ package final class LostDisks {
   ///   - linked: the keys of the nodes that run: this one and its peers.
   ///   - setBack: peers that have continued from older copies. One is enough, because that took a majority.
   /// - Returns: whether the loss of the majority is news.
-  package func review(_ view: ViewValue, linked: [PublicKey], setBack: [PublicKey], at now: NIODeadline) -> Bool {
+  func review(_ view: ViewValue, linked: [PublicKey], setBack: [PublicKey], at now: NIODeadline) -> Bool {
     claims = claims.filter { now - $0.value.at < .seconds(Self.claimSeconds) }
     let lost = view.members.map { view.origins[$0.origin.int] }.filter { member in
       claims[member.publicKey] != nil || setBack.contains(member.publicKey)
@@ -49,7 +49,7 @@ package final class LostDisks {
 
 extension NodeServer {
   /// Why no order can become final, and what helps; nil unless waiting does not.
-  package var lastingObstacle: String? {
+  var lastingObstacle: String? {
     if let replacement = lostDisks.replacement { return replacement }
     guard !lostDisks.names.isEmpty else { return nil }
     let start =

@@ -5,13 +5,13 @@ import Transport
 import Wire
 
 /// Where a node listens, and which address it advertises to whom.
-package struct NodeAddresses {
-  package let listeners: Listeners
+struct NodeAddresses {
+  let listeners: Listeners
   private let configuration: NodeConfiguration
   /// From `--advertise`.
   private let advertised: Address?
 
-  package init(_ listeners: Listeners, _ configuration: NodeConfiguration) {
+  init(_ listeners: Listeners, _ configuration: NodeConfiguration) {
     (self.listeners, self.configuration) = (listeners, configuration)
     advertised = configuration.advertise.map { Address(host: $0.host, port: $0.port == 0 ? listeners.port : $0.port) }
   }
@@ -24,7 +24,7 @@ package struct NodeAddresses {
   }
 
   /// The address to advertise before there are connections; nil if they have to show it.
-  package var initial: Address? {
+  var initial: Address? {
     if let address = advertised ?? listeners.only { return address }
     // Nodes on this host see it under loopback, which other hosts cannot dial.
     return listeners.isWildcard ? HostAddress.find().map { Address(host: $0.description, port: listeners.port) } : nil
@@ -45,7 +45,7 @@ package struct NodeAddresses {
   }
 
   /// Warns if the host name to listen on resolves only to loopback.
-  package func warnIfOnlyLoopback() {
+  func warnIfOnlyLoopback() {
     let host = configuration.listen.host
     guard HostReach(host: host) == .network, listeners.hosts.allSatisfy(\.isLoopback) else { return }
     configuration.logger.warning(
@@ -56,7 +56,7 @@ package struct NodeAddresses {
   // MARK: Over a connection
 
   /// Where the other side of a connection can dial this node; nil if it cannot.
-  package func advertised(over connection: Connection) -> Address? {
+  func advertised(over connection: Connection) -> Address? {
     if let advertised { return isReachable(advertised, over: connection) ? advertised : nil }
     guard let seen = listeners.address(seenAs: connection.local) ?? listeners.only else { return nil }
     return isReachable(seen, over: connection) ? seen : nil
@@ -71,7 +71,7 @@ package struct NodeAddresses {
   }
 
   /// The addresses of both ends, as far as a link shows them.
-  package func ends(of connection: Connection) -> LinkEnds {
+  func ends(of connection: Connection) -> LinkEnds {
     var ends = LinkEnds(isSameHost: connection.isOnSameHost, isOneOfSeveral: connection.isOneOfSeveral)
     if advertised == nil, listeners.only == nil, let seen = advertised(over: connection) {
       ends.here = seen.description
@@ -95,7 +95,7 @@ package struct NodeAddresses {
 
 extension Connection {
   /// Loopback leads from one side to the other.
-  package var isOnSameHost: Bool {
+  var isOnSameHost: Bool {
     guard let remote = remote.flatMap({ IPAddress($0.host) }) else { return false }
     return remote.isLoopback || remote == local
   }

@@ -1,5 +1,6 @@
 import Gossip
 import Logging
+import Membership
 import NIOCore
 import OrderBook
 import Primitives
@@ -9,7 +10,7 @@ import Wire
 
 /// Routes the events of connections to links and sessions.
 extension NodeServer: ConnectionOwner {
-  package func name(of peer: PeerIndex) -> String {
+  func name(of peer: PeerIndex) -> String {
     replica.origin(of: peer).flatMap { replica.registered($0)?.name } ?? "a node that follows"
   }
 
@@ -18,7 +19,7 @@ extension NodeServer: ConnectionOwner {
   public func connectionEstablished(_ connection: Connection, _ established: Handshake.Established) {
     switch established.peer {
     case .client(let account, let name): sessions.open(connection, account: AccountID(account), name: name)
-    case .member(let key, let boot, _): delegate?.addLink(connection, to: key, boot: boot)
+    case .member(let key, let boot, _): addLink(connection, to: key, boot: boot)
     }
   }
 
@@ -33,14 +34,14 @@ extension NodeServer: ConnectionOwner {
     case .member:
       meter.begin(.peers)
       if KeyFrames.contain(frame) {
-        delegate?.receiveKeys(frame, from: connection)
+        receiveKeys(frame, from: connection)
         return
       }
       guard let peer = links.peer(of: connection), !links.isCut(from: connection.established?.publicKey) else { return }
       guard !parted.contains(connection) else { return }
       do throws(CodecError) {
         if frame.isEvidence {
-          try delegate?.receiveEvidence(frame, from: peer, over: connection)
+          try receiveEvidence(frame, from: peer, over: connection)
           return
         }
         let message = try frame.decodePeerMessage()
@@ -50,7 +51,7 @@ extension NodeServer: ConnectionOwner {
           return access.deny(connection, denial)
         }
         input(.message(from: peer, message))
-        if case .version = message { delegate?.sendEvidence(to: peer) }
+        if case .version = message { sendEvidence(to: peer) }
       } catch {
         logger.warning("unreadable frame", metadata: ["node": "\(name(of: peer))", "error": "\(error)"])
         connection.abort(reason: "unreadable frame: \(error)")
@@ -87,10 +88,10 @@ extension NodeServer: ConnectionOwner {
     case .member:
       guard let peer = links.peer(of: connection) else { return }
       logger.info("link down", metadata: ["node": "\(name(of: peer))", "reason": "\(reason)"])
-      delegate?.noteIfOutdated(peer, connection)
+      noteIfOutdated(peer, connection)
       links.remove(peer)
       if !phase.isStopping { input(.linkDown(peer)) }
-    case nil: delegate?.handshakeFailed(connection, reason: reason)
+    case nil: handshakeFailed(connection, reason: reason)
     }
     if let dialed = connection.dialedAddress, !phase.isStopping { input(.dialFailed(dialed, isRefused: false)) }
   }
@@ -100,7 +101,7 @@ extension NodeServer: ConnectionOwner {
     if timer.takeLinkCheck(at: now) { links.closeSilent(at: now) }
     guard timer.takeSweep(at: now) else { return }
     reviewConnections()
-    delegate?.reviewPeers(at: now)
+    reviewPeers(at: now)
     sessions.dropSilent(at: now)
     sessions.dropSlowAccounts()
   }
@@ -123,5 +124,183 @@ extension Frame {
         return .failure(error)
       }
     }.get()
+  }
+}
+
+/// Dials and accepts connections, and makes links of those between nodes.
+extension NodeServer {
+  private static let dialMilliseconds: Int64 = 2_000
+
+  /// Tries an address once. A name is looked up each time, and its addresses take turns.
+  package func dial(_ text: String) {
+    guard !phase.isStopping else { return }
+    guard let target = Address(text) else {
+      logger.error("'\(text)' is not an address of the form host:port")
+      return
+    }
+    HostLookup.places(of: target, on: loop).whenComplete { [self] result in
+      guard !phase.isStopping else { return }
+      switch result {
+      case .success(let places): dial(places, as: text)
+      case .failure(let error):
+        dials.warn("cannot look up a peer", "\(error)", about: text)
+        input(.dialFailed(text, isRefused: false))
+      }
+    }
+  }
+
+  private func dial(_ places: [SocketAddress], as text: String) {
+    let own = configuration.key.publicKey
+    let chosen = dials.next(of: places.compactMap(\.address), called: text, own: own, isLinked: links.isLinked)
+    guard let chosen, let place = places.first(where: { $0.address == chosen }) else {
+      return input(.dialFailed(text, isRefused: false))
+    }
+    logger.debug("dialling", metadata: ["address": "\(text)", "at": "\(chosen)"])
+    let here = NIOLoopBound(self, eventLoop: loop)
+    let usesTLS = configuration.isSecure || place.ip?.isLoopback != true && !dials.takePlain(text)
+    Sockets.dial(place, group: group, timeoutMilliseconds: Self.dialMilliseconds) { channel in
+      let node = here.value
+      let connection = Connection(dialedAddress: text, owner: node) { connection in
+        Handshake.member(
+          clusterID: node.cluster, boot: node.boot, listenAddress: node.addresses.advertised(over: connection),
+          nonce: Hello.newNonce(), signatures: node.configuration.key,
+          admits: { !here.value.links.isCut(from: $0) })
+      }
+      connection.isOneOfSeveral = places.count > 1
+      node.add(connection, to: channel, mayUseTLS: usesTLS)
+    }.whenFailure { [self] error in
+      logger.debug(
+        "cannot reach a peer",
+        metadata: ["address": "\(text)", "at": "\(chosen)", "error": "\(Sockets.reason(error))"])
+      input(.dialFailed(text, isRefused: Sockets.isRefusal(error)))
+    }
+  }
+
+  func accept(_ channel: any Channel) {
+    guard !phase.isStopping, connections.makeRoom(members: replica.viewValue.members.count) else {
+      channel.close(promise: nil)
+      return
+    }
+    let here = NIOLoopBound(self, eventLoop: loop)
+    let connection = Connection(dialedAddress: nil, owner: self) { [self] connection in
+      let gate = connection.authenticator
+      var handshake = Handshake.responder(
+        clusterID: cluster, boot: boot, listenAddress: addresses.advertised(over: connection),
+        welcome: Welcome(nodeName: name, origin: replica.member, stamp: replica.clockStamp),
+        nonce: Hello.newNonce(),
+        signatures: configuration.key, admits: { _ in true }, admission: { here.value.refusal(of: $0, gate?.principal) }
+      )
+      handshake.earlierClusters = configuration.genesis.earlierClusterIDs
+      return handshake
+    }
+    add(connection, to: channel, mayUseTLS: true)
+  }
+
+  /// The system keeps the connection waiting, and the listener retries.
+  func cannotAccept(_ error: IOError) {
+    if !phase.isStopping, connections.makeRoom(after: error) { return }
+    logger.debug("cannot accept a connection", metadata: ["error": "\(Sockets.reason(error))"])
+  }
+
+  private func add(_ connection: Connection, to channel: any Channel, mayUseTLS: Bool) {
+    connection.gate = Authenticator(connection, access) { [unowned self] in
+      (replica.viewValue, timeOfDay)
+    }
+    connections.add(connection, to: channel, mayUseTLS: mayUseTLS)
+  }
+
+  private func refusal(of hello: Hello, _ principal: Principal?) -> Refusal? {
+    switch hello.sender {
+    case .client(let named, _):
+      connections.clientRefusal(
+        for: principal?.holder(naming: AccountID(named)), members: replica.viewValue.members.count)
+    case .member(let key, let boot, _) where isOutdated(key, boot: boot): PeerLinks.outdatedRefusal
+    case .member(let key, let boot, _):
+      phase.outage.map { Refusal(.notReady, $0.text) } ?? links.refusal(of: key, boot: boot)
+    }
+  }
+
+  /// A peer's version shows only on a link, and an earlier version prints only the refusal of a handshake. So the peer
+  /// learns the reason when it dials again. It usually ends the link itself, at the first view that it cannot read.
+  func noteIfOutdated(_ peer: PeerIndex, _ link: Connection) {
+    guard let rules = replica.rules(of: peer), rules < replica.viewValue.rules else { return }
+    links.noteOutdated(link)
+    dials.warn(
+      "a peer is refused", "its program is too old for this cluster; upgrade it", about: link.remote?.host ?? "")
+  }
+
+  private func isOutdated(_ key: PublicKey, boot: UInt64) -> Bool {
+    links.isOutdated(key, boot: boot) && replica.viewValue.rules > .first
+  }
+
+  func addLink(_ connection: Connection, to key: PublicKey, boot: UInt64) {
+    if links.isCut(from: key) { return connection.abort(reason: PeerLinks.cutReason) }
+    if let outage = phase.outage { return connection.abort(reason: outage.text) }
+    if isOutdated(key, boot: boot) { return connection.abort(reason: "its program is too old") }
+    if connection.dialedAddress != nil { dials.meet(key, at: connection.remote) }
+    switch links.add(connection, to: key, boot: boot, own: configuration.key.publicKey) {
+    case .refused(let reason): connection.close(reason: reason)
+    case .added(let peer, let replaced):
+      replaced?.close(reason: "replaced by another connection")
+      if replaced != nil { input(.linkDown(peer)) }
+      linkUp(connection, peer, key)
+    }
+  }
+
+  private func linkUp(_ link: Connection, _ peer: PeerIndex, _ key: PublicKey) {
+    let ends = addresses.ends(of: link)
+    dials.meet(key, at: Address(ends.there))
+    if let dialed = link.dialedAddress { dials.succeeded(dialed) }
+    keyExchange?.offer(over: link, to: key)
+    input(.linkUp(peer, key: key, address: link.dialedAddress ?? "", ends))
+    logger.info("link up", metadata: ["node": "\(name(of: peer))", "from": "\(link.remoteAddress)"])
+    // Peers would have to wait until this node dials them, and two such nodes would never meet.
+    if addresses.advertised(over: link) == nil {
+      let advice = "it listens on \(listening); use --listen 0.0.0.0:PORT"
+      dials.warn("peers cannot dial this node", advice, about: "this node")
+    }
+    if parted.contains(link) { sendExtent(to: peer) }
+    access.sendExpelled(over: link)
+    link.flush()
+    endTransitionIfDone()
+  }
+
+  func handshakeFailed(_ connection: Connection, reason: String) {
+    access.countFailure(of: connection)
+    renewInvitation(after: connection)
+    if let refusal = connection.refusal, !phase.isStopping {
+      noteIfReplaced(refusal)
+      stopIfShutOut(by: refusal, wasDialled: connection.dialedAddress != nil)
+    }
+    guard let dialed = connection.dialedAddress else { return }
+    if connection.tlsError == .notSpoken, !configuration.isSecure {
+      dials.tryPlain(dialed)
+    } else if connection.refusal?.code == .yourself {
+      // All nodes may be given the same list of peers, which then includes each of them.
+      dials.meet(configuration.key.publicKey, at: connection.remote)
+    } else if !access.isRenewingInvitation || connection.refusal.map(Denial.isCuredByInvitation) != true {
+      dials.warn("no handshake", reason, about: dialed)
+    }
+  }
+
+  /// Stops this node if all peers refuse it for good: another process has its key, or it has no right to join.
+  private func stopIfShutOut(by refusal: Refusal, wasDialled: Bool) {
+    if configuration.clusterSecret != nil, Denial.isCuredByInvitation(refusal) { return }
+    // A refused member keeps trying, because the peer may not have heard of it yet.
+    let isUninvited = refusal.code == .notAMember && wasDialled && health.isNew && replica.member == nil
+    let isExpelled = refusal == Denial.expelled.refusal && wasDialled
+    let lacksSecure = refusal == Denial.plainNode.refusal && !configuration.isSecure
+    guard refusal.code == .duplicate || isUninvited || isExpelled || lacksSecure else { return }
+    // An open joiner stops at once: members of earlier versions cannot tell that it is open, and would send it the log.
+    guard links.noteRefusal() || lacksSecure && isUninvited, !replica.isOnlyMember else { return }
+    stopForGood("no peer admits this node: \(refusal.text)")
+  }
+}
+
+extension Principal {
+  /// The account whose share of the connections a client uses; nil for an admin.
+  fileprivate func holder(naming account: AccountID) -> AccountID? {
+    if case .account(let key) = self, !key.scopes.isSuperset(of: .admin) { return key.account }
+    return self == .anonymous ? account : nil
   }
 }

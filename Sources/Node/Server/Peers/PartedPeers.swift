@@ -8,21 +8,21 @@ import Transport
 ///
 /// Both sides ignore each other's frames, so neither history gets entries or views of the other.
 /// - Source: `docs/internals/views.md`, rule 40.
-package final class PartedPeers {
+final class PartedPeers {
   /// The extent of one process of a member.
-  package struct Testimony {
-    package let key: PublicKey
-    package let boot: UInt64
-    package let origin: OriginIndex
-    package let extent: FinalExtent
+  struct Testimony {
+    let key: PublicKey
+    let boot: UInt64
+    let origin: OriginIndex
+    let extent: FinalExtent
 
-    package init(key: PublicKey, boot: UInt64, origin: OriginIndex, extent: FinalExtent) {
+    init(key: PublicKey, boot: UInt64, origin: OriginIndex, extent: FinalExtent) {
       (self.key, self.boot, self.origin, self.extent) = (key, boot, origin, extent)
     }
   }
 
   /// A `FinalExtent`.
-  package static let frameType: UInt8 = 0x3c
+  static let frameType: UInt8 = 0x3c
   /// Nodes that were set back make something final soon after their start, perhaps after a link has come up.
   private static let repeatSeconds: Int64 = 30
   /// The peers that get each repeat, until one has parted. Any one node of the other side reveals the contradiction.
@@ -35,34 +35,34 @@ package final class PartedPeers {
   /// The last extents that were ahead of this node. Their senders may be gone when it passes them.
   private var waiting: [PublicKey: Testimony] = [:]
 
-  package var hasWaiting: Bool { !waiting.isEmpty }
+  var hasWaiting: Bool { !waiting.isEmpty }
 
   /// The peers that lack final entries of this node.
-  package var setBack: [PublicKey] { peers.filter(\.value.wasSetBack).map(\.key) }
+  var setBack: [PublicKey] { peers.filter(\.value.wasSetBack).map(\.key) }
 
-  package func contains(_ link: Connection) -> Bool {
+  func contains(_ link: Connection) -> Bool {
     !peers.isEmpty && link.established?.publicKey.flatMap { peers[$0]?.boot } == link.tag
   }
 
   /// The peers that are told the extent again.
-  package func dueRepeats(among linked: @autoclosure () -> [PeerIndex], at now: NIODeadline) -> [PeerIndex] {
+  func dueRepeats(among linked: @autoclosure () -> [PeerIndex], at now: NIODeadline) -> [PeerIndex] {
     guard now < repeatsUntil else { return [] }
     return peers.isEmpty ? Array(linked().shuffled().prefix(Self.repeatFanout)) : linked()
   }
 
   /// - Returns: whether it is the first, so that all other peers are to be compared too.
-  package func add(_ key: PublicKey, boot: UInt64, wasSetBack: Bool, at now: NIODeadline) -> Bool {
+  func add(_ key: PublicKey, boot: UInt64, wasSetBack: Bool, at now: NIODeadline) -> Bool {
     let isFirst = peers.isEmpty
     if isFirst { repeatsUntil = now + .seconds(Self.repeatSeconds) }
     peers[key] = (boot, wasSetBack)
     return isFirst
   }
 
-  package func remove(_ key: PublicKey) { peers[key] = nil }
+  func remove(_ key: PublicKey) { peers[key] = nil }
 
-  package func wait(with testimony: Testimony) { waiting[testimony.key] = testimony }
+  func wait(with testimony: Testimony) { waiting[testimony.key] = testimony }
 
-  package func hasWaiting(through stamp: Stamp) -> Bool { waiting.values.contains { $0.extent.newest <= stamp } }
+  func hasWaiting(through stamp: Stamp) -> Bool { waiting.values.contains { $0.extent.newest <= stamp } }
 
-  package func takeWaiting() -> [Testimony] { Array(exchange(&waiting, with: [:]).values) }
+  func takeWaiting() -> [Testimony] { Array(exchange(&waiting, with: [:]).values) }
 }

@@ -10,12 +10,12 @@ import Wire
 /// The links to other nodes, at most one for each, and the cuts that were injected into them.
 ///
 /// A link's `tag` is the boot number of the process at its other end.
-package final class PeerLinks {
+final class PeerLinks {
   /// A process counts as running if it was heard this recently.
   static let twinMilliseconds: Int64 = 600
-  package static let cutReason = "cut by an injected fault"
+  static let cutReason = "cut by an injected fault"
   /// With this code, an earlier version logs the text, and exits with it if it is new to the cluster.
-  package static let outdatedRefusal = Refusal(
+  static let outdatedRefusal = Refusal(
     .notAMember,
     "this cluster runs version \(NodeConfiguration.version) or later, and the program of this node is too old for it: "
       + "upgrade this node, and start it again on the same directory")
@@ -26,7 +26,7 @@ package final class PeerLinks {
 
   private static let kindNames = PeerMessage.Kind.allCases.map(\.name)
 
-  package enum Admission {
+  enum Admission {
     case added(PeerIndex, replacing: Connection?)
     case refused(reason: String)
   }
@@ -49,9 +49,9 @@ package final class PeerLinks {
 
   init(outbox: Outbox) { self.outbox = outbox }
 
-  package subscript(peer: PeerIndex) -> Connection? { peer.int < links.count ? links[peer.int] : nil }
+  subscript(peer: PeerIndex) -> Connection? { peer.int < links.count ? links[peer.int] : nil }
 
-  package var all: [(peer: PeerIndex, link: Connection)] {
+  var all: [(peer: PeerIndex, link: Connection)] {
     links.enumerated().compactMap { index, link in link.map { (PeerIndex(UInt32(index)), $0) } }
   }
 
@@ -60,7 +60,7 @@ package final class PeerLinks {
     links.firstIndex { $0 === connection }.map { PeerIndex(UInt32($0)) }
   }
 
-  package func isLinked(to key: PublicKey) -> Bool { links.contains { $0?.established?.publicKey == key } }
+  func isLinked(to key: PublicKey) -> Bool { links.contains { $0?.established?.publicKey == key } }
 
   func send(_ message: PeerMessage, over link: Connection) {
     outbox.add(peer: link)
@@ -70,7 +70,7 @@ package final class PeerLinks {
     sent[kind].bytes += UInt64(bytes)
   }
 
-  package func addTraffic(to cluster: inout NodeStatus.Cluster) {
+  func addTraffic(to cluster: inout NodeStatus.Cluster) {
     let byName = Dictionary(uniqueKeysWithValues: zip(Self.kindNames, sent))
     (cluster.framesByKind, cluster.bytesByKind) = (byName.mapValues { $0.frames }, byName.mapValues { $0.bytes })
     cluster.messagesSent = sent.reduce(0) { $0 + $1.frames }
@@ -80,7 +80,7 @@ package final class PeerLinks {
   // MARK: Adding and removing
 
   /// Why a node is refused during its handshake; nil if it is not.
-  package func refusal(of key: PublicKey, boot: UInt64) -> Refusal? {
+  func refusal(of key: PublicKey, boot: UInt64) -> Refusal? {
     if isCut(from: key) { return Refusal(.notReady, Self.cutReason) }
     return twin(of: key, boot: boot).map {
       Refusal(
@@ -90,12 +90,12 @@ package final class PeerLinks {
     }
   }
 
-  package func noteOutdated(_ link: Connection) {
+  func noteOutdated(_ link: Connection) {
     if outdated.count >= Limits.peerAddressesMax { outdated.removeAll() }
     if let key = link.established?.publicKey { outdated[key] = (link.tag, .now() + .seconds(Self.outdatedSeconds)) }
   }
 
-  package func isOutdated(_ key: PublicKey, boot: UInt64) -> Bool {
+  func isOutdated(_ key: PublicKey, boot: UInt64) -> Bool {
     outdated[key].map { $0.boot == boot && .now() < $0.until } ?? false
   }
 
@@ -111,7 +111,7 @@ package final class PeerLinks {
   }
 
   /// Makes an established connection a link. The caller closes the one that is refused or replaced.
-  package func add(_ connection: Connection, to key: PublicKey, boot: UInt64, own: PublicKey) -> Admission {
+  func add(_ connection: Connection, to key: PublicKey, boot: UInt64, own: PublicKey) -> Admission {
     if let twin = twin(of: key, boot: boot) {
       return .refused(reason: "another process with the same key is connected from \(twin.remoteAddress)")
     }
@@ -136,7 +136,7 @@ package final class PeerLinks {
 
   /// Records that a peer has refused this node for a lasting reason.
   /// - Returns: whether the node has no link, and has been refused for too long.
-  package func noteRefusal() -> Bool {
+  func noteRefusal() -> Bool {
     let now = NIODeadline.now()
     let since = refusedSince ?? now
     refusedSince = since
@@ -158,7 +158,7 @@ package final class PeerLinks {
   // MARK: Injected cuts
 
   /// Replaces all cuts.
-  package func cut(_ list: [CutLink]) {
+  func cut(_ list: [CutLink]) {
     cuts = Dictionary(list.map { ($0.node, $0.direction) }) { first, _ in first }
     cutSince = .now()
     for case let link? in links where link.established?.publicKey.flatMap({ cuts[$0.nodeID] }) == .both {
@@ -166,13 +166,13 @@ package final class PeerLinks {
     }
   }
 
-  package func isCut(from key: @autoclosure () -> PublicKey?) -> Bool {
+  func isCut(from key: @autoclosure () -> PublicKey?) -> Bool {
     guard !cuts.isEmpty, let key = key() else { return false }
     return cuts[key.nodeID] != nil
   }
 
   /// The names of the nodes that are cut off, in the order of the view.
-  package func cutNames(in view: ViewValue) -> [String] {
+  func cutNames(in view: ViewValue) -> [String] {
     var seen = Set<String>()
     guard !cuts.isEmpty else { return [] }
     return view.origins.filter { cuts[$0.origin.node] != nil && seen.insert($0.name).inserted }.map(\.name)

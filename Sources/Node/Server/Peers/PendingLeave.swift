@@ -1,22 +1,22 @@
 import Replica
 
 /// The request that this node leave its cluster, or only the writers: a node that stops hands over and stays a member.
-package final class PendingLeave {
+final class PendingLeave {
   /// How long the members have to decide on a view without this node.
-  package static let timeoutMilliseconds: Int64 = 3_000
+  static let timeoutMilliseconds: Int64 = 3_000
   /// The replica ends a hand-over within a second, unless it stands still or waits for its disk.
   static let handOverMillisecondsMax: Int64 = 1_500
 
   private var call: ClientCall?
-  package private(set) var isHandingOver = false
+  private(set) var isHandingOver = false
 
-  package var isUnderWay: Bool { call != nil }
+  var isUnderWay: Bool { call != nil }
 
   /// - Returns: false if it has already begun.
   func beginHandOver() -> Bool { !exchange(&isHandingOver, with: true) }
 
   /// - Returns: why the node stays; nil if the leave has begun.
-  package func begin(_ call: ClientCall, _ replica: borrowing Replica, outage: DiskOutage?) -> String? {
+  func begin(_ call: ClientCall, _ replica: borrowing Replica, outage: DiskOutage?) -> String? {
     if isUnderWay { return "this node is already leaving" }
     if isHandingOver { return "this node is stopping" }
     if let outage { return outage.text }
@@ -28,5 +28,5 @@ package final class PendingLeave {
   }
 
   /// - Returns: the call to answer.
-  package func end() -> ClientCall? { call.take() }
+  func end() -> ClientCall? { call.take() }
 }

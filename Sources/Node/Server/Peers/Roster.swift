@@ -7,14 +7,14 @@ import RialtoClient
 ///
 /// It has the form of a key that nobody holds, and is stored and passed on in the list of expelled keys. So earlier
 /// versions carry it along. It bars nobody, because a node that joins again has a new origin.
-package enum Departure {
+enum Departure {
   private static let prefix = Array("rialto: this origin has left: ".utf8)
 
-  package static func mark(of origin: OriginIndex) -> PublicKey? {
+  static func mark(of origin: OriginIndex) -> PublicKey? {
     PublicKey(bytes: prefix + [UInt8(truncatingIfNeeded: origin.int >> 8), UInt8(truncatingIfNeeded: origin.int)])
   }
 
-  package static func origin(of mark: PublicKey) -> OriginIndex? {
+  static func origin(of mark: PublicKey) -> OriginIndex? {
     guard isMark(mark) else { return nil }
     return OriginIndex(UInt32(mark.bytes[prefix.count]) << 8 | UInt32(mark.bytes[prefix.count + 1]))
   }
@@ -23,22 +23,22 @@ package enum Departure {
 }
 
 /// Current, former and dropped members, as they follow from a view and the list of expelled keys.
-package struct Roster {
-  package typealias Node = (origin: OriginIndex, node: RegisteredOrigin)
+struct Roster {
+  typealias Node = (origin: OriginIndex, node: RegisteredOrigin)
 
-  package let view: ViewValue
-  package let expelled: [PublicKey]
+  let view: ViewValue
+  let expelled: [PublicKey]
   /// Lower origins are of the cluster from which this one was restored.
   var firstOrigin = OriginIndex(0)
 
   /// The members of the view that have neither left nor been expelled.
-  package var members: [Node] {
+  var members: [Node] {
     view.members.compactMap { member in view.register[member.origin].map { (member.origin, $0) } }
       .filter { !expelled.contains($0.1.publicKey) && Departure.mark(of: $0.0).map(expelled.contains) != true }
   }
 
   /// The origins that have left, and the last ones of expelled nodes.
-  package var departed: [OriginIndex] {
+  var departed: [OriginIndex] {
     expelled.compactMap { Departure.origin(of: $0) ?? view.register.index(of: $0) }
   }
 
@@ -46,7 +46,7 @@ package struct Roster {
   private var nodes: [Node] { view.register.newest.filter { $0 >= firstOrigin }.map { ($0, view.origins[$0.int]) } }
 
   /// One for each key that may return, oldest first.
-  package var formerMembers: [RegisteredOrigin] {
+  var formerMembers: [RegisteredOrigin] {
     let others = Set(members.map(\.node.publicKey) + expelled)
     return nodes.map(\.node).filter { !others.contains($0.publicKey) }
   }
@@ -54,7 +54,7 @@ package struct Roster {
   /// The last origin of each node that the view has removed, and that has neither left nor been expelled; newest first.
   ///
   /// A node that has joined under the name of an earlier one replaces it.
-  package var dropped: [Node] {
+  var dropped: [Node] {
     let gone = Set(expelled)
     var names = Set<String>()
     return nodes.reversed().compactMap { origin, node in
@@ -68,13 +68,13 @@ package struct Roster {
   }
 
   /// The mark by which the node with this key records its own departure.
-  package func departureMark(of key: PublicKey) -> PublicKey? {
+  func departureMark(of key: PublicKey) -> PublicKey? {
     view.register.index(of: key).flatMap(Departure.mark(of:))
   }
 
   /// The marks that record the departure of a node that is down.
   /// - Parameter connected: the keys of this node and of its linked peers.
-  package func departureMarks(named name: String, connected: [PublicKey]) throws(RequestRefusal) -> [PublicKey] {
+  func departureMarks(named name: String, connected: [PublicKey]) throws(RequestRefusal) -> [PublicKey] {
     guard view.origins.contains(where: { $0.name == name }) else {
       throw RequestRefusal(.notFound, "no member ever had that name: see `rialto status --cluster`")
     }
@@ -89,14 +89,14 @@ package struct Roster {
     return (named + dropped.filter { $0.node.name == name }).compactMap { Departure.mark(of: $0.origin) }
   }
 
-  package func isMajority(_ keys: [PublicKey]) -> Bool {
+  func isMajority(_ keys: [PublicKey]) -> Bool {
     !keys.isEmpty && members.count { keys.contains($0.node.publicKey) } > view.members.count / 2
   }
 
   /// The keys of all nodes that were ever admitted under a name, and of connected invitees with their tickets. A former
   /// member may also be named by its id.
   /// - Parameter links: the key and principal of each linked peer.
-  package func keysToExpel(
+  func keysToExpel(
     named name: String, own: PublicKey, links: [(key: PublicKey?, principal: Principal?)]
   ) throws(RequestRefusal) -> [PublicKey] {
     let named = view.origins.dropFirst(firstOrigin.int).filter { $0.name == name }
@@ -120,9 +120,9 @@ package struct Roster {
 }
 
 extension Replica {
-  package var isOnlyMember: Bool { member != nil && viewValue.members.count == 1 }
+  var isOnlyMember: Bool { member != nil && viewValue.members.count == 1 }
 }
 
 extension RegisteredOrigin {
-  package var shortID: String { origin.node.hash.prefix(12) }
+  var shortID: String { origin.node.hash.prefix(12) }
 }

@@ -2,13 +2,13 @@ import NIOCore
 import RialtoClient
 
 /// Paces the looks at the final book, which the reads share. The pauses bound the share of the time that looks take.
-package struct FinalLooks {
+struct FinalLooks {
   /// The pause after a look, as a multiple of the time that the look took.
   private static let restFactor: Int64 = 9
 
   private(set) var restEnd = NIODeadline.distantPast
   /// The questions for the ledger that were admitted to the look under way.
-  package var questions: [(question: MoneyQuestion, call: ClientCall)] = []
+  var questions: [(question: MoneyQuestion, call: ClientCall)] = []
 
   mutating func rest(afterLookFrom start: NIODeadline, to end: NIODeadline) {
     restEnd = end + (end - start) * Self.restFactor

@@ -3,7 +3,7 @@ import Primitives
 import Replica
 
 /// Audits the final ledger in steps. One scan answers all the questions that came before it began.
-package final class FundsAuditor {
+final class FundsAuditor {
   private static let stepUnits = 4_096
 
   private enum Stage {
@@ -17,7 +17,7 @@ package final class FundsAuditor {
   private(set) var begun: UInt64 = 0
   private(set) var ended: UInt64 = 0
   /// The sums of the last scan that has ended; nil if the book was wrong.
-  package private(set) var result: (assets: [AssetAudit], stamp: Stamp)?
+  private(set) var result: (assets: [AssetAudit], stamp: Stamp)?
 
   var isIdle: Bool { if case .idle = stage { true } else { false } }
 

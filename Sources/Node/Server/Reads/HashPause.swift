@@ -41,7 +41,7 @@ extension NodeServer {
   }
 
   /// What a read needs that names the book hash.
-  package func bookHash(of book: BookState) -> ReadNeeds {
+  func bookHash(of book: BookState) -> ReadNeeds {
     ReadNeeds(book: book, worker: isBookHashReady() ? nil : .bookHash)
   }
 

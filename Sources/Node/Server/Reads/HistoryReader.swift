@@ -5,7 +5,7 @@ import RialtoClient
 import Storage
 
 /// Why memory and tables together cannot give a whole answer.
-package enum HistoryGap: Error, Equatable {
+enum HistoryGap: Error, Equatable {
   /// Memory has forgotten what the tables do not have yet. They need this many final entries and fills.
   case behind(entries: UInt64 = 0, fills: UInt64 = 0)
   /// The answer reaches back before the start of the tables.
@@ -13,7 +13,7 @@ package enum HistoryGap: Error, Equatable {
 }
 
 /// Where the tables of a node begin that joined from a snapshot, or has dropped old rows.
-package typealias HistoryBeginning = (fills: UInt64, stamp: Stamp)
+typealias HistoryBeginning = (fills: UInt64, stamp: Stamp)
 
 /// The trades in memory that a window asks for.
 struct RecentPart<Row: Sendable>: Sendable {
@@ -48,12 +48,12 @@ struct RecentRows<Row: Sendable>: Sendable {
 /// the reader throws the `HistoryGap`.
 ///
 /// It holds no reference to the node, so that long lists can be read in another thread.
-package struct HistoryReader {
+struct HistoryReader {
   let store: StoreReader
   /// Nil if nothing that is asked about can be older than the tables.
   let beginning: HistoryBeginning?
 
-  package init(store: StoreReader, beginning: HistoryBeginning?) { (self.store, self.beginning) = (store, beginning) }
+  init(store: StoreReader, beginning: HistoryBeginning?) { (self.store, self.beginning) = (store, beginning) }
 
   // MARK: Trades
 
@@ -180,7 +180,7 @@ extension FinalOrder {
 
 extension StoreReader {
   /// Where the tables begin; nil if that is before `earliest`, so that they have all that is asked about.
-  package func historyBeginning(asking earliest: Stamp) throws -> HistoryBeginning? {
+  func historyBeginning(asking earliest: Stamp) throws -> HistoryBeginning? {
     try historyBeginning().flatMap { earliest > $0.stamp ? nil : $0 }
   }
 }

@@ -3,7 +3,7 @@ import Primitives
 import RialtoClient
 
 /// Answers `MoneyQuestion`s from one book.
-package struct LedgerReader {
+struct LedgerReader {
   /// The stamp that answers carry.
   private let stamp: Stamp
   /// Later entries are not final.
@@ -18,7 +18,7 @@ package struct LedgerReader {
   }
 
   /// - Parameter account: the only account whose transfers may be found by their id; nil for all.
-  package func answer(
+  func answer(
     _ question: MoneyQuestion, for account: AccountID?, from book: borrowing MatchingEngine
   ) -> Result<MoneyAnswer, RequestRefusal> {
     switch question {
@@ -53,7 +53,7 @@ package struct LedgerReader {
     }
   }
 
-  package static func page(of assets: [AssetAudit], after: Asset?, at stamp: Stamp) -> MoneyAnswer {
+  static func page(of assets: [AssetAudit], after: Asset?, at stamp: Stamp) -> MoneyAnswer {
     .audit(FundsAudit(stamp: stamp, assets: page(assets) { follows($0.asset, after) }))
   }
 

@@ -4,7 +4,7 @@ import RialtoClient
 import Storage
 
 /// Reads one page of an account's movements from the tables. It merges the account's fills and its lists of transfers.
-package struct MovementReader {
+struct MovementReader {
   private typealias Movement = AccountStatement.Movement
 
   /// The next rows of one list.
@@ -23,13 +23,13 @@ package struct MovementReader {
   /// The rows of one list that a page reads.
   var rowsMax: Int
 
-  package init(store: StoreReader, range: MovementRange, rowsMax: Int = 600) {
+  init(store: StoreReader, range: MovementRange, rowsMax: Int = 600) {
     (self.store, self.range, self.rowsMax) = (store, range, rowsMax)
   }
 
   /// - Returns: `movements`, or `historyBegins` if the range starts too early for these tables.
   /// - Throws: `HistoryGap.behind`.
-  package func answer() throws -> MoneyAnswer {
+  func answer() throws -> MoneyAnswer {
     // An account cannot trade before its first money has come.
     let funded = range.account == .fees ? Stamp.zero : try firstCredit() ?? Stamp(.max)
     let start = max(range.after, MovementPlace(funded))

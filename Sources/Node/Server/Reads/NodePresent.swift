@@ -9,7 +9,7 @@ import RialtoClient
 import Storage
 
 /// Owns a node's present. One that began with a snapshot's book is completed from a peer.
-package final class NodePresent {
+final class NodePresent {
   /// Final entries that are kept while a member is asked for its present; with more, the attempt is abandoned.
   private static let keptEntriesMax = 500_000
   private static let pauseMillisecondsMin: Int64 = 125
@@ -28,7 +28,7 @@ package final class NodePresent {
     case fetched(PresentState)
   }
 
-  package private(set) var state = PresentState()
+  private(set) var state = PresentState()
   /// Whether the snapshot and the log alone could not restore it.
   private var needsSaving = false
   private var completion = Completion.waiting(until: .now())
@@ -46,14 +46,14 @@ package final class NodePresent {
   func follow(_ account: AccountID) { state.follow(account) }
   func unfollow(_ account: AccountID) { state.unfollow(account) }
 
-  package func reset(to state: PresentState, needsSaving: Bool) {
+  func reset(to state: PresentState, needsSaving: Bool) {
     (self.state, self.needsSaving) = (state, needsSaving)
     (completion, pauseMilliseconds) = (.waiting(until: .now()), Self.pauseMillisecondsMin)
   }
 
   /// Loads the present for a replica that has restored its snapshot and is about to replay the log after it.
   /// - Returns: false if neither a saved present nor the tables can be read.
-  package func load(restoredEntries: UInt64, _ admission: Admission, logger: Logger) -> Bool {
+  func load(restoredEntries: UInt64, _ admission: Admission, logger: Logger) -> Bool {
     reset(to: PresentState(), needsSaving: false)
     guard restoredEntries > 0 else { return true }
     do {
@@ -94,7 +94,7 @@ package final class NodePresent {
 
   /// Calls `then` with the next complete copy.
   /// - Returns: false if too many wait for it.
-  package func awaitImage(then: @escaping (PresentImage) -> Void) -> Bool {
+  func awaitImage(then: @escaping (PresentImage) -> Void) -> Bool {
     guard imageWaiters.count < Self.imageWaitersMax else { return false }
     imageWaiters.append(then)
     return true
@@ -132,7 +132,7 @@ package final class NodePresent {
   }
 
   /// - Parameter fetched: nil if no member has a complete one.
-  package func endAsking(with fetched: PresentState?, at now: NIODeadline) {
+  func endAsking(with fetched: PresentState?, at now: NIODeadline) {
     guard case .asking(let entries, let kept) = completion else { return }
     // It needs every entry after its own last one, unless it is ahead of this node.
     guard let whole = fetched, whole.entries >= (kept == nil ? state.entries : entries) else {
@@ -154,7 +154,7 @@ package final class NodePresent {
 
 extension PresentState {
   /// Only the open orders of the final book. Another member has the rest.
-  package convenience init(finalBookOf replica: inout Replica) {
+  convenience init(finalBookOf replica: inout Replica) {
     let (key, fills) = (replica.finalKey, replica.status.finalFills)
     let (instruments, open, pending) = replica.withFinalBook { ($0.listings, $0.openOrders, $0.pendingOrders) }
     self.init(
@@ -166,7 +166,7 @@ extension PresentState {
 
   /// As of where the tables end.
   /// - Complexity: O(orders + fills).
-  package convenience init(tables store: StoreReader, beginning: HistoryBeginning?) throws {
+  convenience init(tables store: StoreReader, beginning: HistoryBeginning?) throws {
     let instruments = try store.instruments().compactMap { dot, entry -> (Dot, Instrument)? in
       if case .command(.instrument(let instrument)) = entry.payload { (dot, instrument) } else { nil }
     }
@@ -184,7 +184,7 @@ extension PresentState {
     try store.forEachFill(after: beginning?.fills ?? 0) { replay($0) }
   }
 
-  package func candlePage(of instrument: Dot, _ length: CandleLength, before period: UInt64) -> CandlePage {
+  func candlePage(of instrument: Dot, _ length: CandleLength, before period: UInt64) -> CandlePage {
     let (all, isCut) = candles(of: instrument, length)
     let before = all.prefix { $0.period < period }
     let older: CandlePage.Older = before.count > CandlePage.candlesMax ? .candles : isCut ? .trades : .nothing

@@ -5,7 +5,7 @@ import RialtoClient
 /// Judges whether this node's answers are current.
 extension NodeServer {
   /// How much longer the final state counts as current; nil if it does not now.
-  package var currentMilliseconds: Int64? {
+  var currentMilliseconds: Int64? {
     guard presentRefusal == nil else { return nil }
     if decidesAlone { return Freshness.ageMillisecondsMax }
     return phase.outage == nil ? health.freshness.remaining(at: now().monotonicMilliseconds) : nil
@@ -13,21 +13,21 @@ extension NodeServer {
 
   /// Nothing becomes final without the only member, whatever happens to its disk. But after a start, the end of its log
   /// must become final again.
-  package var decidesAlone: Bool {
+  var decidesAlone: Bool {
     replica.isOnlyMember && (health.freshness.currentAt != nil || !replica.isBusy)
   }
 
   /// Why the final state is not known to be current; nil if it is.
-  package var doubt: String? { currentMilliseconds == nil ? causeOfDoubt : nil }
+  var doubt: String? { currentMilliseconds == nil ? causeOfDoubt : nil }
 
   /// The same, but nil while a node that has just started or woken up is still finding out.
-  package var staleness: String? {
+  var staleness: String? {
     isOutOfOrder || health.freshness.hasProbeFailed(at: now().monotonicMilliseconds) ? doubt : nil
   }
 
   var isOutOfOrder: Bool { phase.outage != nil || presentRefusal != nil }
 
-  package var causeOfDoubt: String {
+  var causeOfDoubt: String {
     if let text = phase.outage?.text ?? presentRefusal?.text ?? lastingObstacle { return text }
     if !replica.hearsMajority { return "this node hears no majority of the members" }
     if disk.syncer.busyMilliseconds >= NodeStatus.syncMillisecondsMax { return "this node's disk is stalled" }
@@ -50,7 +50,46 @@ extension LogicalTime {
 
 extension NodeServer {
   /// Why the node cannot answer from its present now; nil if it can.
-  package var presentRefusal: RequestRefusal? {
+  var presentRefusal: RequestRefusal? {
     replica.healthState.serves ? fetchingRefusal : .rebuilding
+  }
+}
+
+/// Tells clients whether this node's answers are current, and holds back those that need a majority behind them.
+extension NodeServer {
+  /// Says that the read's item does not exist. If that needs a majority, the node first gets it, and looks again.
+  func deny(_ read: ClientRead, send: () -> Void) {
+    let session = read.call.session
+    guard !read.isConfirmed, !decidesAlone, let item = read.query.soughtItem(for: session) else {
+      return send()
+    }
+    reads.admit(.majority(book: .fetching), for: session) { [self] in
+      answer(ClientRead(query: read.query, call: read.call, isConfirmed: true), $0)
+    } orElse: { [self] in
+      read.call.refuse($0.code == .notReady ? .unconfirmedAbsence(of: item.rawValue, because: causeOfDoubt) : $0)
+    }
+  }
+
+  func sendFreshness(asksMajority: Bool, _ call: ClientCall) {
+    let isKnown = { [self] in currentMilliseconds != nil && (!asksMajority || decidesAlone) }
+    if isKnown() { return answerCurrent(call) }
+    reads.admit(.majority(book: .wrong), for: call.session) { [self] _ in
+      answerCurrent(call)
+    } orElse: { [self] refusal in
+      guard refusal.code == .notReady else { return call.refuse(refusal) }
+      if isKnown() {
+        answerCurrent(call)
+      } else {
+        call.answer(.record(FreshnessAnswer.stale(causeOfDoubt).bytes))
+      }
+    }
+  }
+
+  private func answerCurrent(_ call: ClientCall) {
+    if let refusal = presentRefusal { return call.answer(.record(FreshnessAnswer.stale(refusal.text).bytes)) }
+    // A gateway answers from its copy of an account, so that copy must get the final entries first.
+    collectFinal()
+    followers.sendWaiting()
+    call.answer(.record(FreshnessAnswer.current(forMilliseconds: UInt64(currentMilliseconds ?? 0)).bytes))
   }
 }

@@ -1,5 +1,6 @@
 import EventLog
 import NIOCore
+import OrderBook
 import Primitives
 import Replica
 import RialtoClient
@@ -10,7 +11,7 @@ extension NodeServer {
   private static let auditSlice = TimeAmount.milliseconds(1)
 
   /// Answers the questions and updates the followers, all from one look at the final book.
-  package func lookAtLedger(_ questions: [(question: MoneyQuestion, call: ClientCall)]) {
+  func lookAtLedger(_ questions: [(question: MoneyQuestion, call: ClientCall)]) {
     collectFinal()
     guard replica.healthState.serves else {
       for (_, call) in questions { call.refuse(.rebuilding) }
@@ -50,7 +51,7 @@ extension NodeServer {
     }
   }
 
-  package func ledgerReader(at stamp: Stamp, for session: ClientSession? = nil) -> LedgerReader {
+  func ledgerReader(at stamp: Stamp, for session: ClientSession? = nil) -> LedgerReader {
     let attested = replica.newestAttestedByMajority
     let point = LedgerPoint(key: replica.finalKey, entries: replica.finalEntries, fills: replica.finalFills)
     var reader = LedgerReader(
@@ -61,12 +62,50 @@ extension NodeServer {
 }
 
 extension ClientCall {
-  package func send(_ result: Result<MoneyAnswer, RequestRefusal>) {
+  func send(_ result: Result<MoneyAnswer, RequestRefusal>) {
     switch result {
     case .success(let found):
       let bytes = found.known(to: session.features).bytes
       answerIfFits(bytes.count <= ClientLimits.inspectionBytesMax ? .record(bytes) : nil)
     case .failure(let refusal): refuse(refusal)
+    }
+  }
+}
+
+/// Answers questions about money from the book.
+extension NodeServer {
+  /// Answers a question that shares no look at the final book.
+  func answer(_ question: MoneyQuestion, _ read: ClientRead, isFinal: Bool) {
+    let call = read.call
+    // Only a look can count open orders.
+    if case .usage = question { return lookAtLedger([(question, call)]) }
+    let reader = ledgerReader(at: isFinal ? replica.finalThrough : replica.clockStamp, for: call.session)
+    let found = replica.withBook { reader.answer(question, for: call.session.confinement, from: $0) }
+    if let unstored = replica.oldestUnstoredTransfer, let stamp = try? found.get().newestTransfer, stamp >= unstored {
+      // A new answer could have newer transfers, and wait again. Only a lock that has come meanwhile calls for one.
+      let wasWithheld = withheldSince
+      return reads.admit(ReadNeeds(book: .fetching, steps: [.init(.transfersStored, stamp.value)]), call) {
+        [self] _ in
+        if withheldSince == wasWithheld { call.send(found) } else { answer(question, read, isFinal: isFinal) }
+      }
+    }
+    if case .success(.transfer(nil)) = found { deny(read) { call.send(found) } } else { call.send(found) }
+  }
+
+  func audit(after: Asset?, _ call: ClientCall) {
+    reads.admit(ReadNeeds(book: .fetching, steps: [.init(.audited)], patience: nil), call) { [self] _ in
+      guard let (assets, stamp) = auditor.result else { return call.refuse(.rebuilding) }
+      call.send(.success(LedgerReader.page(of: assets, after: after, at: stamp)))
+    }
+  }
+}
+
+extension MoneyAnswer {
+  fileprivate var newestTransfer: Stamp? {
+    switch self {
+    case .transfer(let record): record?.stamp
+    case .transfers(let page): page.records.first?.stamp
+    default: nil
     }
   }
 }

@@ -3,7 +3,7 @@ import RialtoClient
 /// Keeps the reads of one account from taking all of the loop's time.
 extension NodeServer {
   /// Runs a read now, or after the account's earlier ones. Refuses the call if too many of those wait.
-  package func inSlice(_ call: ClientCall, _ read: @escaping () -> Void) {
+  func inSlice(_ call: ClientCall, _ read: @escaping () -> Void) {
     if !inSlice(of: call.session, read) { call.refuse(.noTurn) }
   }
 

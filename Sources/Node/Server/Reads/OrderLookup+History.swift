@@ -7,7 +7,7 @@ import RialtoClient
 
 /// Questions about final orders and trades.
 extension OrderLookup {
-  package func answer(_ question: HistoryQuestion, _ replica: borrowing Replica) throws -> ReadPlan {
+  func answer(_ question: HistoryQuestion, _ replica: borrowing Replica) throws -> ReadPlan {
     switch question {
     case .checkpoints(let last): return .answer(checkpoints(through: last, replica).answer)
     case .holdings: return .answer(try holdings().answer)
@@ -121,7 +121,7 @@ extension OrderLookup {
   }
 
   /// The newest trades, newest first. Those of the tentative tail come before the final ones, unless `isFinal`.
-  package func newestTrades(
+  func newestTrades(
     _ symbol: Symbol?, _ count: Int, isFinal: Bool, _ replica: borrowing Replica
   ) throws -> ReadPlan {
     let dot = symbol.flatMap { replica.instrument($0) }

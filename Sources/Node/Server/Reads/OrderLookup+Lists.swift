@@ -5,7 +5,7 @@ import RialtoClient
 
 /// Questions about final order lists. Memory has every open one.
 extension OrderLookup {
-  package func answer(_ question: ListQuestion, _ replica: borrowing Replica) throws -> ReadPlan {
+  func answer(_ question: ListQuestion, _ replica: borrowing Replica) throws -> ReadPlan {
     switch question {
     case .one(let reference):
       let found = try list(reference, replica).map { [$0] } ?? []
@@ -85,5 +85,5 @@ extension ListPage {
     self.init(lists.map { ListDetail($0, symbol($0.instrument)) })
   }
 
-  package var answer: QueryAnswer { .record(bytes) }
+  var answer: QueryAnswer { .record(bytes) }
 }

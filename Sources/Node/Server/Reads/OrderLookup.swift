@@ -16,7 +16,7 @@ struct FoundOrder {
 }
 
 /// How to answer a read.
-package enum ReadPlan {
+enum ReadPlan {
   case answer(QueryAnswer)
   /// The answer says that the order or list does not exist.
   case deny(QueryAnswer)
@@ -27,12 +27,12 @@ package enum ReadPlan {
 }
 
 /// A lookup needs rows whose search may take long. The search runs on another thread, and then the lookup runs again.
-package struct TableSearch: Error {
-  package let run: @Sendable (StoreReader, inout SearchedRows) throws -> Void
+struct TableSearch: Error {
+  let run: @Sendable (StoreReader, inout SearchedRows) throws -> Void
 }
 
 /// The results of one lookup's searches.
-package struct SearchedRows: Sendable {
+struct SearchedRows: Sendable {
   /// An order's fills in the tables.
   struct Fills {
     let all: [StoredFill]
@@ -54,21 +54,20 @@ package struct SearchedRows: Sendable {
   /// An order may trade faster than its fills can be searched, so the searches are limited.
   var fillSearchesLeft = 3
 
-  package init() {}
+  init() {}
 }
 
 /// Looks up the orders and trades of one account. Memory has every open order; the tables have older ones.
 ///
 /// On the loop it reads only single rows by their keys. Its methods throw `TableSearch` for other rows, and also
 /// `HistoryGap`, `RequestRefusal` and `StoreError`.
-package struct OrderLookup {
+struct OrderLookup {
   let account: AccountID
   let present: NodePresent
   let admission: Admission
   let searched: SearchedRows
 
-  package init(account: AccountID, present: NodePresent, admission: Admission, searched: SearchedRows = SearchedRows())
-  {
+  init(account: AccountID, present: NodePresent, admission: Admission, searched: SearchedRows = SearchedRows()) {
     (self.account, self.present, self.admission, self.searched) = (account, present, admission, searched)
   }
 
@@ -79,11 +78,11 @@ package struct OrderLookup {
   /// The account has no older order.
   var earliest: Stamp { present.state.earliestOrder(of: account) }
 
-  package func missingText(isFinal: Bool) -> String {
+  func missingText(isFinal: Bool) -> String {
     "no such order of account \(account)\(isFinal ? " is final" : "")"
   }
 
-  package func order(_ reference: OrderReference, isFinal: Bool, _ replica: borrowing Replica) throws -> ReadPlan {
+  func order(_ reference: OrderReference, isFinal: Bool, _ replica: borrowing Replica) throws -> ReadPlan {
     if case .dot(let named) = reference, let end = replica.end(ofSealed: named.origin), named.sequence > end,
       try resolve(named, replica).dot == named, try voidOrder(named, replica) == nil
     {
@@ -106,7 +105,7 @@ package struct OrderLookup {
       ? .askPeers(fallback: .order(detail)) : .answer(.order(detail))
   }
 
-  package func openOrders(after: Dot, isFinal: Bool, _ replica: inout Replica) -> QueryAnswer {
+  func openOrders(after: Dot, isFinal: Bool, _ replica: inout Replica) -> QueryAnswer {
     let (stamp, count) = (replica.viewStamp, ClientLimits.ordersPerPageMax + 1)
     let orders: [(state: OrderState, isFinal: Bool)] =
       isFinal
@@ -327,7 +326,7 @@ package struct OrderLookup {
   }
 
   /// The order that a dot stands for now: another one if that was void and was sent again, or only repeats it.
-  package func resolve(_ dot: Dot, _ replica: borrowing Replica) throws -> (dot: Dot, isRepetition: Bool) {
+  func resolve(_ dot: Dot, _ replica: borrowing Replica) throws -> (dot: Dot, isRepetition: Bool) {
     let known = try present.state.order(dot)?.state ?? admission.tables.order(dot)
     let remembered = replica.withBook { $0.order(account: account, named: dot) }
     if known != nil || replica.entry(dot) != nil {

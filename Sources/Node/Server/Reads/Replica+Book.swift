@@ -6,11 +6,11 @@ import RialtoClient
 /// Reads of the book, in the types of the client protocol.
 extension Replica {
   /// Delisted ones too.
-  package var listings: [Listing] { withBook { $0.listings } }
+  var listings: [Listing] { withBook { $0.listings } }
   /// Those that are not delisted: no two have the same symbol.
-  package var instruments: [(dot: Dot, instrument: Instrument)] { withBook { $0.instruments } }
+  var instruments: [(dot: Dot, instrument: Instrument)] { withBook { $0.instruments } }
 
-  package func instrument(_ symbol: Symbol) -> Dot? { instruments.first { $0.instrument.symbol == symbol }?.dot }
+  func instrument(_ symbol: Symbol) -> Dot? { instruments.first { $0.instrument.symbol == symbol }?.dot }
 
   func sides(of instrument: Dot, depth: Int) -> MarketSides {
     let stamp = viewStamp
@@ -29,7 +29,7 @@ extension Replica {
       asks: book.levels(of: instrument, .sell, limit: depth, asOf: stamp).map(level))
   }
 
-  package mutating func book(_ symbol: Symbol, depth: Int, isFinal: Bool) throws(RequestRefusal) -> BookAnswer {
+  mutating func book(_ symbol: Symbol, depth: Int, isFinal: Bool) throws(RequestRefusal) -> BookAnswer {
     let stamp = viewStamp
     var answer: BookAnswer?
     if isFinal {

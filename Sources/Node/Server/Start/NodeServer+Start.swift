@@ -15,7 +15,7 @@ extension NodeServer {
       let listeners: Listeners
       do {
         listeners = try await Listeners.open(
-          on: configuration.listen, group: group, onFailure: { relay.services?.cannotAccept($0) }
+          on: configuration.listen, group: group, onFailure: { relay.server?.cannotAccept($0) }
         ) { relay.accept($0) }
       } catch {
         throw StartError(
@@ -23,10 +23,10 @@ extension NodeServer {
           isOfAddress: true)
       }
       let opening = group.next().submit {
-        let services = try open(
+        let server = try open(
           configuration, group: group, meter: meter, addresses: NodeAddresses(listeners, configuration))
-        relay.services = services
-        return services.server
+        relay.server = server
+        return server
       }
       return try await opening.get()
     } catch {
@@ -38,7 +38,7 @@ extension NodeServer {
   /// Runs on the event loop, because a store belongs to one thread.
   private static func open(
     _ configuration: NodeConfiguration, group: MultiThreadedEventLoopGroup, meter: TurnMeter, addresses: NodeAddresses
-  ) throws -> NodeServices {
+  ) throws -> NodeServer {
     let expelled = try ExpelledFile.load(configuration.dataDirectory)
     let incidents = try KnownIncidents(configuration)
     if configuration.isSecure { try SecureFile(in: configuration.dataDirectory).create() }
@@ -46,9 +46,8 @@ extension NodeServer {
     let server = NodeServer(
       configuration: configuration, group: group, meter: meter, disk: disk, settings: settings, addresses: addresses,
       expelled: expelled, incidents: incidents)
-    let services = NodeServices(server)
     do {
-      try services.recoverAtStart(settings)
+      try server.recoverAtStart(settings)
     } catch {
       server.abandonStart(after: error)
       throw error
@@ -60,22 +59,22 @@ extension NodeServer {
       server.logger.warning("this node admits members without --secure until it has seen all members secure")
     }
     if configuration.remembersAddresses {
-      services.savedAddresses = AddressFile.load(from: configuration.dataDirectory) ?? AddressFile(port: 0)
-      services.rememberAddresses()
+      server.savedAddresses = AddressFile.load(from: configuration.dataDirectory) ?? AddressFile(port: 0)
+      server.rememberAddresses()
     }
-    services.lastBackupMilliseconds = LastBackupFile(in: configuration.dataDirectory).load()
-    services.beginSharingKeys()
+    server.lastBackupMilliseconds = LastBackupFile(in: configuration.dataDirectory).load()
+    server.beginSharingKeys()
     server.scheduleTick(milliseconds: 0)
-    return services
+    return server
   }
 }
 
 /// Hands accepted channels to the node. Until it exists they are closed, and the other side retries.
 private final class AcceptRelay: @unchecked Sendable {
   /// Set and read on the event loop only.
-  weak var services: NodeServices?
+  weak var server: NodeServer?
 
   func accept(_ channel: any Channel) {
-    if let services { services.accept(channel) } else { channel.close(promise: nil) }
+    if let server { server.accept(channel) } else { channel.close(promise: nil) }
   }
 }

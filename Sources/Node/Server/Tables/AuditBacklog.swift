@@ -4,34 +4,34 @@ import Primitives
 /// Final entries that the tables of orders and fills may lack.
 ///
 /// They are kept in memory up to a limit. Beyond it nothing is kept, and the tables are made from the log.
-package struct AuditBacklog: Sendable {
+struct AuditBacklog: Sendable {
   /// Shorter runs are merged up to this length, so the number of runs does not grow with the number of turns.
   static let mergedItems = 2_048
   /// The same for their events. A merge may copy the whole run, and one entry can have megabytes of them.
   static let mergedWords = 65_536
 
   /// The limits of entries allow each so many words of events: those of a fill.
-  package static let wordsPerItem = 10
+  static let wordsPerItem = 10
 
   /// Oldest first; none is empty.
-  package private(set) var runs: [AppliedRun] = []
+  private(set) var runs: [AppliedRun] = []
   /// The entries of `runs` that count. In a `prefix`, more may follow them.
   private var items = 0
   /// The words of all events in memory.
-  package private(set) var words = 0
+  private(set) var words = 0
   /// Missing entries through this key are only in the log.
   private(set) var gap: OrderKey?
   /// Whether new final entries are kept.
-  package private(set) var isKeeping = true
+  private(set) var isKeeping = true
 
-  package init() {}
+  init() {}
 
   /// Whether tables that end there need the log.
-  package func isBehind(_ position: OrderKey) -> Bool { !isKeeping || position < gap ?? .zero }
+  func isBehind(_ position: OrderKey) -> Bool { !isKeeping || position < gap ?? .zero }
 
   /// - Returns: whether the backlog shares the run's memory.
   @discardableResult
-  package mutating func append(_ run: AppliedRun) -> Bool {
+  mutating func append(_ run: AppliedRun) -> Bool {
     guard isKeeping, !run.isEmpty else { return false }
     items += run.items.count
     words += run.wordCount
@@ -50,7 +50,7 @@ package struct AuditBacklog: Sendable {
     return false
   }
 
-  package mutating func fallBehind() {
+  mutating func fallBehind() {
     (runs, items, words, gap) = ([], 0, 0, nil)
     isKeeping = false
   }
@@ -84,7 +84,7 @@ package struct AuditBacklog: Sendable {
   }
 
   /// The entries after a position, through the run with which their events reach so many words.
-  package func count(after position: OrderKey, wordsMax: Int) -> Int {
+  func count(after position: OrderKey, wordsMax: Int) -> Int {
     var (entries, words) = (0, 0)
     for run in runs where words < wordsMax && run.lastKey ?? .zero > position {
       entries += run.items.count - run.first(after: position)
@@ -94,7 +94,7 @@ package struct AuditBacklog: Sendable {
   }
 
   /// Entries that are kept.
-  package func count(after position: OrderKey) -> Int {
+  func count(after position: OrderKey) -> Int {
     var count = items
     for run in runs {
       let first = run.first(after: position)

@@ -6,12 +6,12 @@ import Storage
 /// Passes final entries to the present, the subscribers and the tables.
 extension NodeServer {
   /// A read-only node cannot undo the changes of other programs.
-  package func restoreChangedRows() { if phase.outage == nil { disk.restoreChangedRows() } }
+  func restoreChangedRows() { if phase.outage == nil { disk.restoreChangedRows() } }
 
-  package func collectFinal() {
+  func collectFinal() {
     guard replica.finalRunCount > 0 else { return }
     let run = replica.takeFinalRun()
-    if delegate?.takeForRepair(run) == true { return }
+    if takeForRepair(run) { return }
     present.bounds.areTablesNear = tables.backlog.isKeeping
     present.bounds.stored = (disk.tables.counts.entries, disk.tables.counts.fills)
     let encoded = present.take(run, room: followers.room)
@@ -27,7 +27,7 @@ extension NodeServer {
   func distrustBook() {
     market.dropTrades()
     disk.forgetPresent()
-    delegate?.endBackup(.rebuilding, RequestRefusal.rebuilding.text)
+    endBackup(.rebuilding, RequestRefusal.rebuilding.text)
     for session in market.removeAll() + followers.removeAll() { session.drop(ClientError.wrongBookGoodbye) }
   }
 
@@ -36,9 +36,9 @@ extension NodeServer {
   /// Saves the present, and fetches a complete one from a peer if this one began with a snapshot.
   func tendPresent() {
     collectFinal()
-    if replica.isBookProven, isRunning { delegate?.tendRepair() }
+    if replica.isBookProven, isRunning { tendRepair() }
     guard replica.healthState.serves, isRunning else { return }
-    if present.beginAsking(at: .now()) { delegate?.fetchPresent() }
+    if present.beginAsking(at: .now()) { fetchPresent() }
     if let before = present.adopt() {
       logger.info("balances, candles and the times of open orders have come from another member")
       followers.resubscribe(after: before)
@@ -61,7 +61,7 @@ extension NodeServer {
     wakeReads()
     if isDiskAwaited { tables.hurry() }
     if tables.takeCheck(at: now) { restoreChangedRows() }
-    let stored = delegate?.tendBackup(at: now) ?? runtime.storedFinal
+    let stored = tendBackup(at: now)
     disk.releaseSave(storedEntries: stored.entries)
     var onProgress: (@Sendable () -> Void)?
     if isDiskAwaited {

@@ -7,7 +7,7 @@ import RialtoClient
 import Storage
 
 /// The node's side of its tables: keeps their backlog, and wakes their thread.
-package final class TableKeeper {
+final class TableKeeper {
   /// Commits and final entries wait this long for more, since every transaction rewrites the last page of each tree.
   private static let lingerMilliseconds: Int64 = 250
   /// Every member pays for each transaction. So in a large view, a few entries wait longer.
@@ -22,8 +22,8 @@ package final class TableKeeper {
   private let disk: NodeDisk
   private let logger: Logger
   private let backlogMax: Int
-  package private(set) var others: OtherPrograms
-  package private(set) var backlog = AuditBacklog()
+  private(set) var others: OtherPrograms
+  private(set) var backlog = AuditBacklog()
   private var budget = TableBudget()
   private var lastAccepted: UInt64 = 0
   /// Whether a reader wants the tables written now.
@@ -41,21 +41,21 @@ package final class TableKeeper {
     others = OtherPrograms(disk, configuration)
   }
 
-  package var isNodeIdle: Bool { budget.isIdle(at: .now()) }
+  var isNodeIdle: Bool { budget.isIdle(at: .now()) }
   /// Whether the thread has work for many wakings.
   var isCatchingUp: Bool { backlog.gap != nil || disk.report.tables.isIndexing }
 
   // MARK: The backlog
 
   /// Final entries that are not in the audit tables yet.
-  package func lag(_ replica: borrowing Replica) -> UInt64 {
+  func lag(_ replica: borrowing Replica) -> UInt64 {
     let position = disk.tables.auditPosition
     guard backlog.isBehind(position) else { return UInt64(backlog.count(after: position)) }
     return replica.finalEntries - min(replica.finalEntries, disk.tables.counts.entries)
   }
 
   /// - Returns: whether the backlog shares the run's memory.
-  package func append(_ run: AppliedRun) -> Bool {
+  func append(_ run: AppliedRun) -> Bool {
     lastFinal = .now()
     defer { fallBehind(ifOver: backlogMax) }
     return backlog.append(run)
@@ -82,19 +82,19 @@ package final class TableKeeper {
   }
 
   /// Prepares for a new replica, whose final entries continue where the tables end.
-  package func reset() {
+  func reset() {
     (backlog, isSuspended) = (AuditBacklog(), false)
     disk.forgetAudit()
   }
 
   /// Writes no final entries until `resume`, because the tables are about to be rolled back.
-  package func suspend() {
+  func suspend() {
     isSuspended = true
     backlog.fallBehind()
   }
 
   /// The log supplies the entries after the tables' end.
-  package func resume() { isSuspended = false }
+  func resume() { isSuspended = false }
 
   // MARK: The thread
 
@@ -114,7 +114,7 @@ package final class TableKeeper {
   }
 
   /// The node's own backup keeps the write-ahead log growing: that is no reason for a warning.
-  package func excuseReader(at now: NIODeadline) { others.excuseReader(at: now) }
+  func excuseReader(at now: NIODeadline) { others.excuseReader(at: now) }
 
   /// Whether it is time to check for rows that other programs have changed.
   func takeCheck(at now: NIODeadline) -> Bool {
@@ -173,7 +173,7 @@ package final class TableKeeper {
   }
 
   /// Gives the tables more time for a while, because a client has asked for rows that they lack.
-  package func prioritize() {
+  func prioritize() {
     isUrgent = true
     budget.want(at: .now())
   }

@@ -10,7 +10,7 @@ import Storage
 ///
 /// No order waits for it. It has no clock, and works when the node wakes it. For rare changes the node borrows the
 /// store.
-package final class TableThread: @unchecked Sendable {
+final class TableThread: @unchecked Sendable {
   /// How far it has come.
   struct Report: Sendable {
     var tables: StoreProgress
@@ -40,7 +40,7 @@ package final class TableThread: @unchecked Sendable {
   /// On full processors the event loop goes first. With a much lower priority, other programs could starve the tables.
   private static let niceness: Int32 = 5
 
-  package typealias Chore = @Sendable (Store) throws(StoreError) -> Void
+  typealias Chore = @Sendable (Store) throws(StoreError) -> Void
 
   // Used by this thread, or by the node while it has borrowed them.
   private let store: Store

@@ -9,15 +9,15 @@ import Transport
 import Wire
 
 /// Enforces the `AccessPolicy` and the limits of accounts, and counts refusals.
-package final class AccessControl {
+final class AccessControl {
   /// From member to member: `count · public key…` of all nodes that the sender knows to be expelled, and the marks of
   /// `Departure`. Without TLS only the marks count.
-  package static let expelledFrameType: UInt8 = 0x3f
+  static let expelledFrameType: UInt8 = 0x3f
 
   private let sessions: ClientSessions
   private let logger: Logger
   private let secureFile: SecureFile
-  package private(set) var policy: AccessPolicy
+  private(set) var policy: AccessPolicy
   /// For accounts that have limits. Looked up only.
   private var allowances: [AccountID: AccountAllowance]
   /// The limits of the key file. Looked up only.
@@ -27,8 +27,8 @@ package final class AccessControl {
   /// The accounts for which removed keys could trade, until the replica is told; nil for all.
   private var revoked: Set<AccountID?> = []
   /// This node is asking for a new invitation, or has just asked.
-  package var isRenewingInvitation = false
-  package private(set) var refusals = RefusalTally(reasons: Denial.Reason.allCases.map(\.rawValue))
+  var isRenewingInvitation = false
+  private(set) var refusals = RefusalTally(reasons: Denial.Reason.allCases.map(\.rawValue))
 
   init(_ configuration: NodeConfiguration, expelled: [PublicKey], sessions: ClientSessions) {
     (self.sessions, logger, secureFile) = (sessions, configuration.logger, SecureFile(in: configuration.dataDirectory))
@@ -60,9 +60,9 @@ package final class AccessControl {
   }
 
   /// A key is gone, and this node cannot tell whose it was.
-  package func revokeAll() { revoked.insert(nil) }
+  func revokeAll() { revoked.insert(nil) }
 
-  package func takeRevoked() -> [AccountID?] { revoked.isEmpty ? [] : Array(exchange(&revoked, with: [])) }
+  func takeRevoked() -> [AccountID?] { revoked.isEmpty ? [] : Array(exchange(&revoked, with: [])) }
 
   /// An account whose limits are unchanged keeps its counts.
   @discardableResult
@@ -75,16 +75,16 @@ package final class AccessControl {
   }
 
   /// Takes the cluster's keys as they are on disk. They admit nobody before `noteKeysAreCurrent`.
-  package func beginSharing(_ keys: SharedKeys) {
+  func beginSharing(_ keys: SharedKeys) {
     (policy.shared, policy.sharesKeys, policy.awaitsKeys) = (keys, true, true)
     for case .limit(let account, _, _) in keys.all { renewLimits(of: account) }
   }
 
-  package func noteKeysAreCurrent() { policy.awaitsKeys = false }
+  func noteKeysAreCurrent() { policy.awaitsKeys = false }
 
   /// Takes changes of the cluster's keys.
   /// - Returns: whether a key has changed.
-  package func merge(_ records: [KeyRecord]) -> Bool {
+  func merge(_ records: [KeyRecord]) -> Bool {
     var (added, removed, limits) = (0, 0, 0)
     let held = records.compactMap { if case .key(let name) = $0.subject { policy.key(name) } else { nil } }
     defer { noteRemovals(among: held) }
@@ -106,7 +106,7 @@ package final class AccessControl {
 
   func setClusterSecret(_ secret: ClusterSecret) { policy.clusterSecret = secret }
 
-  package func accept(_ invitation: AcceptedInvitation) -> Bool { policy.accept(invitation) }
+  func accept(_ invitation: AcceptedInvitation) -> Bool { policy.accept(invitation) }
 
   func endTransition(on disk: NodeDisk) {
     policy.endTransition()
@@ -125,7 +125,7 @@ package final class AccessControl {
   }
 
   /// Counts a handshake that failed before the policy was consulted.
-  package func countFailure(of connection: Connection) {
+  func countFailure(of connection: Connection) {
     if let error = connection.tlsError, error != .notSpoken { count(.tls, from: connection) }
     if connection.ownRefusal?.code == .badProof, connection.authenticator?.isDenied == false {
       count(.proof, from: connection)
@@ -201,14 +201,14 @@ package final class AccessControl {
   // MARK: Expelled nodes
 
   /// - Returns: whether any key is new.
-  package func expel(_ keys: [PublicKey]) -> Bool {
+  func expel(_ keys: [PublicKey]) -> Bool {
     guard policy.expel(keys) else { return false }
     logger.notice("a node has left or is expelled", metadata: ["in_all": "\(policy.expelled.count)"])
     return true
   }
 
   /// Also called for every new link, so that a member that was down learns the list.
-  package func sendExpelled(over link: Connection) {
+  func sendExpelled(over link: Connection) {
     let keys = policy.expelled.filter { link.isSecure || Departure.isMark($0) }
     guard !keys.isEmpty else { return }
     if !link.isSecure {
@@ -223,8 +223,7 @@ package final class AccessControl {
   }
 
   /// The keys of a peer's list that this node accepts from that peer.
-  package func credibleKeys(in frame: Frame, from link: Connection, _ view: ViewValue) throws(CodecError) -> [PublicKey]
-  {
+  func credibleKeys(in frame: Frame, from link: Connection, _ view: ViewValue) throws(CodecError) -> [PublicKey] {
     let nodes = try [UInt8](frame.body.readableBytesView).decode { (reader) throws(CodecError) in
       try reader.readList("expelled nodes", max: Limits.originsMax) { (reader) throws(CodecError) in
         try reader.readPublicKey()

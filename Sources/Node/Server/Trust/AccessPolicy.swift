@@ -4,7 +4,7 @@ import RialtoClient
 import Wire
 
 /// The identity under which a connection was admitted.
-package enum Principal: Hashable {
+enum Principal: Hashable {
   /// Has shown no credential, at a node that requires none. May do everything.
   case anonymous
   /// A node that a view has admitted, or a client with the key of one. May do everything.
@@ -19,7 +19,7 @@ package enum Principal: Hashable {
 }
 
 /// Decides who may connect, and who may stay. It has neither clock nor socket.
-package struct AccessPolicy {
+struct AccessPolicy {
   /// The evidence of a node that is not secure. No `JoinProof` is this short.
   private static let openEvidence: [UInt8] = [0]
 
@@ -29,20 +29,20 @@ package struct AccessPolicy {
   private let own: Ed25519
   let isSecure: Bool
   /// The cluster is becoming secure node by node, so members that are not secure yet may connect.
-  package private(set) var isInTransition: Bool
+  private(set) var isInTransition: Bool
   private var introduction: Introduction?
   /// Sent to peers: that this node is not secure, or else its join proof if it was invited.
   private(set) var evidence: [UInt8]
   /// By name; nil without a file of them.
   private(set) var keys: [String: AccountKey]?
   /// The keys of the cluster; empty unless `sharesKeys`.
-  package var shared = SharedKeys()
+  var shared = SharedKeys()
   var sharesKeys = false
   /// Since its start, this node has not learnt which shared keys were added or removed while it was down.
-  package var awaitsKeys = false
-  package var clusterSecret: ClusterSecret?
+  var awaitsKeys = false
+  var clusterSecret: ClusterSecret?
   /// Nodes, tickets of invitations and marks of departures; in the order in which they became known here.
-  package private(set) var expelled: [PublicKey]
+  private(set) var expelled: [PublicKey]
 
   init(_ configuration: NodeConfiguration, expelled: [PublicKey], isInTransition: Bool) {
     self.isInTransition = isInTransition
@@ -71,7 +71,7 @@ package struct AccessPolicy {
     self.keys = Dictionary(keys.map { ($0.key, $0) }) { first, _ in first }
   }
 
-  package func key(_ name: String) -> AccountKey? { shared.key(name, orOfFile: keys) }
+  func key(_ name: String) -> AccountKey? { shared.key(name, orOfFile: keys) }
 
   /// - Returns: whether one of them is new.
   mutating func expel(_ nodes: [PublicKey]) -> Bool {
@@ -85,7 +85,7 @@ package struct AccessPolicy {
   // MARK: Nodes
 
   /// Whether a view has admitted this key, and it was not expelled since.
-  package func knows(_ node: PublicKey, _ view: ViewValue) -> Bool {
+  func knows(_ node: PublicKey, _ view: ViewValue) -> Bool {
     if node == own.publicKey { return true }
     if expelled.contains(node) { return false }
     // A new node knows only the founders at first, and has not heard which of them were expelled.

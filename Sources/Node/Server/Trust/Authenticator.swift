@@ -4,25 +4,25 @@ import Transport
 import Wire
 
 /// Authenticates one connection during its handshake, and remembers its principal.
-package final class Authenticator: HandshakeGate, @unchecked Sendable {
+final class Authenticator: HandshakeGate, @unchecked Sendable {
   private unowned let connection: Connection
   private unowned let access: AccessControl
   private let cluster: () -> (view: ViewValue, now: UInt64)
-  package private(set) var principal = Principal.anonymous
+  private(set) var principal = Principal.anonymous
   private(set) var isDenied = false
 
   /// - Parameter cluster: the current view, and the cluster's time in milliseconds since 1970.
-  package init(
+  init(
     _ connection: Connection, _ access: AccessControl, cluster: @escaping () -> (view: ViewValue, now: UInt64)
   ) {
     (self.connection, self.access, self.cluster) = (connection, access, cluster)
   }
 
-  package func evidence(for peer: Hello, binding: Hash256) -> [UInt8] {
+  func evidence(for peer: Hello, binding: Hash256) -> [UInt8] {
     peer.sender.role == .member ? access.policy.evidence : []
   }
 
-  package func examine(_ peer: Hello, _ evidence: [UInt8], binding: Hash256?) throws(Refusal) -> [UInt8] {
+  func examine(_ peer: Hello, _ evidence: [UInt8], binding: Hash256?) throws(Refusal) -> [UInt8] {
     let (policy, (view, now)) = (access.policy, cluster())
     var reply: [UInt8] = []
     do throws(Denial) {
@@ -42,7 +42,7 @@ package final class Authenticator: HandshakeGate, @unchecked Sendable {
     return reply
   }
 
-  package func confirm(_ reply: [UInt8], of peer: Hello, binding: Hash256?) throws(Refusal) {}
+  func confirm(_ reply: [UInt8], of peer: Hello, binding: Hash256?) throws(Refusal) {}
 
   /// Checks that the connection may stay, and updates its principal.
   func review(_ view: ViewValue, now: UInt64) throws(Denial) {
@@ -52,5 +52,5 @@ package final class Authenticator: HandshakeGate, @unchecked Sendable {
 }
 
 extension Connection {
-  package var authenticator: Authenticator? { gate as? Authenticator }
+  var authenticator: Authenticator? { gate as? Authenticator }
 }

@@ -7,14 +7,14 @@ import RialtoClient
 extension NodeServer {
   /// - Parameter caller: the admin whom the connection names. The node cannot check that, so it keeps both names.
   /// - Returns: nil if the connection has proved nothing and names nobody.
-  package func author(of session: ClientSession, naming caller: KeyName?) -> Author? {
+  func author(of session: ClientSession, naming caller: KeyName?) -> Author? {
     let proved = keyName(of: session)
     guard let caller else { return proved.map { Author($0) } }
     return Author(caller, via: proved ?? KeyName(label: "(no key)"))
   }
 
   /// Nil if no command is an admin's. A gateway may do everything, but its customers' payments are their own.
-  package func author(of submit: SubmitRequest, _ session: ClientSession) -> Author? {
+  func author(of submit: SubmitRequest, _ session: ClientSession) -> Author? {
     guard session.confinement == nil, submit.engineCommands.contains(where: \.takesAuthor) else { return nil }
     let isForCustomer = submit.caller == nil && (session.lane != 0 || session.features.mayBeOfReleasedGateway)
     if isForCustomer, !submit.engineCommands.contains(where: { $0.needsAdmin(for: session.account) }) { return nil }

@@ -4,12 +4,12 @@ import RialtoClient
 
 /// Reviews who may stay connected.
 extension NodeServer {
-  package var roster: Roster {
+  var roster: Roster {
     Roster(view: replica.viewValue, expelled: access.policy.expelled, firstOrigin: configuration.genesis.firstOrigin)
   }
 
   /// Milliseconds since 1970 in the cluster's time, on which most members agree.
-  package var timeOfDay: UInt64 { replica.time(now()).wallMilliseconds }
+  var timeOfDay: UInt64 { replica.time(now()).wallMilliseconds }
 
   /// Replaces the keys of the key file, and drops the clients whose key is gone or has changed.
   public func setKeys(_ keys: [AccountKey]) {
@@ -19,14 +19,14 @@ extension NodeServer {
     }
   }
 
-  package func reviewConnections() {
+  func reviewConnections() {
     endTransitionIfDone()
     let view = replica.viewValue
     access.review(connections.all, view, now: timeOfDay)
   }
 
   /// Ends the transition to a secure cluster once every other member is connected and secure.
-  package func endTransitionIfDone() {
+  func endTransitionIfDone() {
     guard access.policy.isInTransition else { return }
     let principals = links.all.map { $0.link.authenticator?.principal }
     let others = roster.members.map(\.node.publicKey).filter { $0 != configuration.key.publicKey }
@@ -34,7 +34,7 @@ extension NodeServer {
   }
 
   /// Replaces the secret, and drops the clients that have proved a line which is gone.
-  package func setClusterSecret(_ secret: ClusterSecret) {
+  func setClusterSecret(_ secret: ClusterSecret) {
     loop.execute { [self] in
       access.setClusterSecret(secret)
       reviewConnections()

@@ -6,13 +6,13 @@ import RialtoClient
 import Storage
 
 /// Keeps the node's history between its bounds, and serves it to members that lack it.
-extension NodeServices {
+extension NodeServer {
   /// The node wants the history after this stamp.
   private var wantedSince: Stamp { pruner.cutoff(atMilliseconds: configuration.wallClock()) }
 
   func tendHistory() {
     guard runtime.replica.healthState.serves, !runtime.isKeepingSnapshot else { return }
-    let (time, isIdle) = (NIODeadline.now(), server.tables.isNodeIdle)
+    let (time, isIdle) = (NIODeadline.now(), tables.isNodeIdle)
     // A secure member would refuse the key of a node that is still joining.
     let hasJoined = runtime.replica.member != nil || !configuration.wantsMembership
     // First, because its steps are rarer: the thread takes one step at a time.
@@ -22,7 +22,7 @@ extension NodeServices {
     }
     // A clock that jumps ahead of the cluster must not drop history early.
     let cutoff = min(wantedSince, pruner.cutoff(atMilliseconds: runtime.replica.viewStamp.milliseconds))
-    pruner.tend(through: cutoff, isNodeIdle: isIdle, at: time) { replica.unneededEntries(server.now()) }
+    pruner.tend(through: cutoff, isNodeIdle: isIdle, at: time) { replica.unneededEntries(now()) }
   }
 
   /// Whether a gap in this table may soon be closed.

@@ -5,29 +5,29 @@ import Transport
 
 /// A node with the cluster secret gets a new invitation by itself, if its own has expired or if it knows none of the
 /// present members.
-extension NodeServices {
+extension NodeServer {
   private static let renewalPauseSeconds: Int64 = 1
 
   /// Asks the node at the other end of a failed handshake, if one of the two did not know the other.
   func renewInvitation(after connection: Connection) {
-    guard let secret = server.access.policy.clusterSecret, connection.dialedAddress != nil,
+    guard let secret = access.policy.clusterSecret, connection.dialedAddress != nil,
       let address = connection.remote,
       let refusal = connection.refusal ?? connection.ownRefusal, Denial.isCuredByInvitation(refusal),
-      replica.member == nil || !replica.hearsMajority, !server.access.isRenewingInvitation, !server.phase.isStopping
+      replica.member == nil || !replica.hearsMajority, !access.isRenewingInvitation, !phase.isStopping
     else { return }
-    server.access.isRenewingInvitation = true
-    let survey = PeerSurvey(secret: secret, key: configuration.key, group: server.group)
+    access.isRenewingInvitation = true
+    let survey = PeerSurvey(secret: secret, key: configuration.key, group: group)
     let isObserver = !configuration.wantsMembership
-    let asking = loop.makeFutureWithTask { [cluster = server.cluster, name = server.name] in
+    let asking = loop.makeFutureWithTask { [cluster = cluster, name = name] in
       try await survey.invitation(from: address, cluster: cluster, name: name, isObserver: isObserver)
     }
     asking.whenComplete { [self] result in
-      guard !server.phase.isStopping else { return }
-      loop.scheduleTask(in: .seconds(Self.renewalPauseSeconds)) { [self] in server.access.isRenewingInvitation = false }
+      guard !phase.isStopping else { return }
+      loop.scheduleTask(in: .seconds(Self.renewalPauseSeconds)) { [self] in access.isRenewingInvitation = false }
       do {
         try keep(try result.get().accepted(by: configuration.key.publicKey))
       } catch ClientError.requestRefused(let refusal) where refusal.text == Denial.expelled.refusal.text {
-        server.stopForGood("no peer admits this node: \(refusal.text)")
+        stopForGood("no peer admits this node: \(refusal.text)")
       } catch {
         dials.warn("cannot get a new invitation", PeerSurvey.reason(error), about: "the node at \(address)")
       }
@@ -36,11 +36,11 @@ extension NodeServices {
 
   private func keep(_ invitation: AcceptedInvitation) throws(StartError) {
     // The other node may be the one that has been away.
-    guard invitation.introduction.grant.view >= replica.viewValue.number, server.access.accept(invitation) else {
+    guard invitation.introduction.grant.view >= replica.viewValue.number, access.accept(invitation) else {
       return
     }
     logger.notice("this node has a new invitation")
     let directory = configuration.dataDirectory
-    try server.disk.writeSmallFile { () throws(StartError) in try invitation.save(in: directory) }
+    try disk.writeSmallFile { () throws(StartError) in try invitation.save(in: directory) }
   }
 }

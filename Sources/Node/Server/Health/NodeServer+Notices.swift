@@ -4,29 +4,29 @@ import RialtoClient
 import Runtime
 
 /// Logs the notices of the replica and the runtime.
-extension NodeServices {
-  func noticed(_ notice: Notice) {
-    if configuration.diesAt == .decided, server.health.history.isAdmitted(by: notice), replica.leases.used > 0 {
-      server.die()
+extension NodeServer {
+  package func noticed(_ notice: Notice) {
+    if configuration.diesAt == .decided, health.history.isAdmitted(by: notice), replica.leases.used > 0 {
+      die()
     }
-    server.health.note(notice)
+    health.note(notice)
     if case .entered = notice { reportDepartures() }
     if case .finding(let finding) = notice {
-      return server.reads.admitOwn { [self] admission in
+      return reads.admitOwn { [self] admission in
         logger.error("\(FindingFormatter(replica, admission).text(of: finding))")
       }
     }
-    let peers = Dictionary(uniqueKeysWithValues: server.links.all.map { ($0.peer, server.name(of: $0.peer)) })
+    let peers = Dictionary(uniqueKeysWithValues: links.all.map { ($0.peer, name(of: $0.peer)) })
     let text = notice.text(NoticeNames(register: replica.viewValue.register, peers: peers))
     logger.log(level: notice.level, "\(text)")
-    if case .dropped = notice, !server.leaving.isHandingOver {
-      let sync = max(server.disk.commits.microseconds(perMille: 1_000) / 1_000, server.disk.syncer.busyMilliseconds)
-      server.meter.explainDrop(syncMilliseconds: sync)
+    if case .dropped = notice, !leaving.isHandingOver {
+      let sync = max(disk.commits.microseconds(perMille: 1_000) / 1_000, disk.syncer.busyMilliseconds)
+      meter.explainDrop(syncMilliseconds: sync)
     }
-    if case .olderProgram(let peer) = notice { server.disconnect(peer, reason: "its program is too old") }
+    if case .olderProgram(let peer) = notice { disconnect(peer, reason: "its program is too old") }
   }
 
-  func noticed(_ event: RuntimeEvent) {
+  package func noticed(_ event: RuntimeEvent) {
     switch event {
     case .snapshotDamaged(let number, let reason):
       logger.error("snapshot \(number) is damaged and not used: \(reason)")
@@ -42,7 +42,7 @@ extension NodeServices {
         "log read",
         metadata: [
           "entries": "\(report.entries)", "batches": "\(report.batches)", "snapshot": "\(snapshot)",
-          "address": "\(server.address)",
+          "address": "\(address)",
         ])
     case .unreadable(let reason): logger.error("cannot reread the log: \(reason)")
     case .snapshotKept(let info):

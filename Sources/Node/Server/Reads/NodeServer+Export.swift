@@ -6,17 +6,17 @@ import Replica
 import RialtoClient
 
 /// Serves exports from the tables, off the loop.
-extension NodeServices {
+extension NodeServer {
   /// A row waits at most this long for a majority's attestations. Members that joined an idle cluster attest nothing.
   private static let attestationWaitMilliseconds: Int64 = 3_000
 
   func answer(_ question: ExportQuestion, _ call: ClientCall) {
-    server.collectFinal()
+    collectFinal()
     let reader = ExportReader(
       ExportLineage(configuration.genesis), releasedThrough: exportableThrough,
       final: (replica.finalEntries, replica.finalKey.stamp))
     // An export promises all rows that were final at its start, so it gets no two seconds of grace without a majority.
-    let stall = server.doubt ?? (server.health.reachesMajority(replica) ? "" : server.causeOfDoubt)
+    let stall = doubt ?? (health.reachesMajority(replica) ? "" : causeOfDoubt)
     readInBackground(.bulkRows, call) { store in
       try store.withTables { try reader.answer(question, from: store) }
     } then: { [self] found in
@@ -27,23 +27,23 @@ extension NodeServices {
       var answer = found
       if case .page(var page) = found {
         page.stall = stall.clipped(utf8Max: Limits.reasonBytesMax)
-        if !page.hasMore, page.completeThrough < min(page.finalStamp, exportableThrough) { server.tables.prioritize() }
+        if !page.hasMore, page.completeThrough < min(page.finalStamp, exportableThrough) { tables.prioritize() }
         // Exports of 0.3.0 cannot read that field.
-        if page.omission.isEmpty, call.session.features.contains(.shares), let since = server.withheldSince {
+        if page.omission.isEmpty, call.session.features.contains(.shares), let since = withheldSince {
           page.omission =
             "the cluster was set back: rows after \(UTCTime.text(seconds: since.second)) may have other cursors now. "
             + "Set aside those that you exported earlier, and resume from the last row before that time"
         }
         answer = .page(page)
       }
-      if found == .behind { server.tables.prioritize() }
+      if found == .behind { tables.prioritize() }
       call.answer(.record(answer.bytes))
     }
   }
 
   /// An exported row cannot be recalled. So it leaves only after the other members could contradict this node's book.
   private var exportableThrough: Stamp {
-    let (attested, time) = (replica.newestAttestedByMajority, server.now())
+    let (attested, time) = (replica.newestAttestedByMajority, now())
     let old = Int64(clamping: time.wallMilliseconds) + replica.clockLeadMilliseconds(time)
     let waited = Stamp(UInt64(clamping: old - Self.attestationWaitMilliseconds) << 16)
     return max(waited, attested == 0 ? .zero : Checkpoint.lastStamp(attested))

@@ -7,13 +7,13 @@ import Storage
 import Synchronization
 
 /// Serves the pages of statements, and the lists of deposits and withdrawals, from the tables and off the loop.
-extension NodeServices {
+extension NodeServer {
   /// `--keep` moves the start of history. A refusal names a time that lasts this long, or half the age that is kept.
   private static let adviceMillisecondsMax: UInt64 = 600_000
 
   func answer(_ range: MovementRange, _ read: ClientRead) {
     let call = read.call
-    server.collectFinal()
+    collectFinal()
     readTables(.bulkRows, HistoryRead(.movements(range), read)) {
       try MovementReader(store: $0, range: range).answer()
     } then: { [self] answer in
@@ -53,8 +53,8 @@ extension NodeServices {
 
   func answer(_ search: ExternalTransferSearch, _ read: ClientRead) {
     let call = read.call
-    if !search.isDeposit, server.withheldSince != nil { return call.refuse(.withheld) }
-    server.collectFinal()
+    if !search.isDeposit, withheldSince != nil { return call.refuse(.withheld) }
+    collectFinal()
     let entries = replica.finalEntries
     let newest = replica.withBook { book -> Stamp in
       let numbers = book.transferNumbers(of: search.account, below: book.transferCount, count: 1)

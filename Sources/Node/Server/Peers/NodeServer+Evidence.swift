@@ -5,7 +5,7 @@ import Transport
 import Wire
 
 /// Routes the evidence of lost entries, lost disks and expelled nodes.
-extension NodeServices {
+extension NodeServer {
   func sendEvidence(to peer: PeerIndex) {
     sendExtent(to: peer)
     sendIncidents(to: peer)
@@ -16,7 +16,7 @@ extension NodeServices {
     case PartedPeers.frameType: try receiveExtent(frame, from: peer, over: link)
     case KnownIncidents.frameType: try receiveIncident(frame, from: peer)
     case AccessControl.expelledFrameType:
-      expelOrLog(try server.access.credibleKeys(in: frame, from: link, replica.viewValue))
+      expelOrLog(try access.credibleKeys(in: frame, from: link, replica.viewValue))
     case LostDisks.frameType: if let key = link.established?.publicKey { try receiveLostDisk(frame.body, from: key) }
     default: throw .invalid(field: "frame type")
     }

@@ -7,18 +7,18 @@ import Replica
 import RialtoClient
 
 /// Collects a node's status from its parts.
-extension NodeServices {
+extension NodeServer {
   /// A status names at most this many dropped nodes.
   private static let droppedMax = 64
 
   /// - Parameter trades: nil for a brief status.
   func sendStatus(_ call: ClientCall, trades: TradesHashReader.Reading?) {
-    server.reads.admit(server.bookHash(of: .wrong), call) { [self] admission in
+    reads.admit(bookHash(of: .wrong), call) { [self] admission in
       var status = briefStatus(isOnSameHost: call.session.connection.isOnSameHost, admission)
       if let trades {
         status.tradesHash = (trades.hash ?? .zero).description
         // A lag of 0 promises that the hash covers every final fill.
-        if status.auditLag == 0, trades.fills != server.disk.tables.counts.fills {
+        if status.auditLag == 0, trades.fills != disk.tables.counts.fills {
           (status.auditLag, status.queues.audit) = (1, 1)
         }
       }
@@ -29,25 +29,25 @@ extension NodeServices {
   var progress: NodeProgress {
     let inner = replica.status
     return NodeProgress(
-      finalEntries: inner.entries - min(inner.entries, inner.tentative), behindEntries: server.tables.lag(replica),
-      restingOrders: UInt64(inner.restingOrders), isLocked: server.tables.others.holdsLock)
+      finalEntries: inner.entries - min(inner.entries, inner.tentative), behindEntries: tables.lag(replica),
+      restingOrders: UInt64(inner.restingOrders), isLocked: tables.others.holdsLock)
   }
 
   /// The status without the hash of the trades.
   /// - Parameter isOnSameHost: whether the client is on this host, and can dial loopback addresses.
-  private func briefStatus(isOnSameHost: Bool, _ admission: Server.Admission) -> NodeStatus {
-    server.meter.begin(.status)
+  private func briefStatus(isOnSameHost: Bool, _ admission: Admission) -> NodeStatus {
+    meter.begin(.status)
     let inner = replica.status
-    let now = server.now()
+    let now = now()
     // In the cluster's time: this node's clock may be off, and the oldest entry may come from another node.
     let time = replica.time(now).wallMilliseconds
     let age = inner.oldestTentative.map { time - min(time, $0.milliseconds) } ?? 0
     // An entry with a stamp in the future has no age, but it still waits.
-    let lag = inner.tentative > 0 ? max(age, server.health.history.waitingMilliseconds) : 0
+    let lag = inner.tentative > 0 ? max(age, health.history.waitingMilliseconds) : 0
     let logs = logExtents(from: OriginIndex(0), inner.vector, admission)
     var status = NodeStatus(
-      name: inner.me.flatMap { replica.registered($0)?.name } ?? server.name,
-      nodeID: configuration.key.publicKey.nodeID.description, clusterID: server.cluster.description,
+      name: inner.me.flatMap { replica.registered($0)?.name } ?? name,
+      nodeID: configuration.key.publicKey.nodeID.description, clusterID: cluster.description,
       origin: inner.me?.value, view: inner.view, entries: inner.entries, orders: inner.finalOrders,
       fills: inner.finalFills, applied: inner.applied, tentative: inner.tentative,
       finalStamp: inner.finalStamp.value, lagMilliseconds: Int64(clamping: lag),
@@ -55,10 +55,10 @@ extension NodeServices {
       tradesHash: "", vector: logs.held, peers: peers(isOnSameHost: isOnSameHost),
       uptimeSeconds: UInt64((NIODeadline.now() - started).nanoseconds / 1_000_000_000),
       version: NodeConfiguration.version)
-    status.auditLag = server.tables.lag(replica)
-    status.journalBytes = server.disk.journal.writtenBytes
-    status.journalLag = server.disk.journal.number - server.disk.tables.filed
-    status.tablesLock = server.tables.others.lockText
+    status.auditLag = tables.lag(replica)
+    status.journalBytes = disk.journal.writtenBytes
+    status.journalLag = disk.journal.number - disk.tables.filed
+    status.tablesLock = tables.others.lockText
     addHistory(to: &status, admission)
     status.lastBackupMilliseconds = lastBackupMilliseconds
     status.missing = inner.missing
@@ -75,30 +75,30 @@ extension NodeServices {
     status.rollbackDepthMax = inner.rollbackDepthMax
     status.bookMismatches = inner.bookMismatches
     status.duplicateBatches = inner.duplicateBatches
-    status.ready = inner.isReady && server.phase.outage == nil
+    status.ready = inner.isReady && phase.outage == nil
     status.members = names(inner.members)
     addWriters(to: &status, inner, now: now)
-    status.obstacle = server.lastingObstacle ?? server.health.obstacle(replica, server.phase, now: now, server.leaving)
-    status.lostDisks = server.lostDisks.names
-    if !server.lostDisks.names.isEmpty { status.ready = false }
+    status.obstacle = lastingObstacle ?? health.obstacle(replica, phase, now: now, leaving)
+    status.lostDisks = lostDisks.names
+    if !lostDisks.names.isEmpty { status.ready = false }
     addIncidents(to: &status)
     status.isObserver = !configuration.wantsMembership && inner.me == nil
     status.dropped = absentNodes.prefix(Self.droppedMax).reversed().map { origin, node in
       MissingNode(name: node.name, address: replica.address(of: origin, onSameHost: isOnSameHost) ?? "")
     }
     status.clockLeadMilliseconds = replica.clockLeadMilliseconds(now)
-    status.walBytes = server.disk.tables.walBytes
-    status.longReader = server.tables.others.longReaderText
+    status.walBytes = disk.tables.walBytes
+    status.longReader = tables.others.longReaderText
     status.isWedged = inner.isWedged
-    status.staleness = server.staleness
-    status.isFinalityStopped = server.health.isFinalityStopped
+    status.staleness = staleness
+    status.isFinalityStopped = health.isFinalityStopped
     status.awaited = replica.awaitedNodes(now)?.description
     status.viewChanges = inner.viewChanges
     status.quarantined = inner.quarantined
     status.undone = inner.undone
-    status.fsyncP50Microseconds = server.disk.commits.microseconds(perMille: 500)
-    status.syncMilliseconds = server.disk.syncer.busyMilliseconds
-    status.fsyncP99Microseconds = server.disk.commits.microseconds(perMille: 990)
+    status.fsyncP50Microseconds = disk.commits.microseconds(perMille: 500)
+    status.syncMilliseconds = disk.syncer.busyMilliseconds
+    status.fsyncP99Microseconds = disk.commits.microseconds(perMille: 990)
     let mutex = replica.joinMutex(now)
     status.joinMutex = JoinMutexStatus(
       holder: mutex.holder?.description,
@@ -108,13 +108,13 @@ extension NodeServices {
       usedTotal: replica.leases.used)
     status.joinMutex.lastHolderName = replica.viewValue.origins.last { $0.leaseRound > 0 }?.name
     status.queues.unapplied = inner.entries - min(inner.applied, inner.entries)
-    status.queues.uncommitted = UInt64(server.runtime.uncommitted)
+    status.queues.uncommitted = UInt64(runtime.uncommitted)
     status.queues.audit = status.auditLag
     status.queues.peerBytes = status.peers.reduce(0) { $0 + $1.queuedBytes }
-    status.queues.clientBytes = server.sessions.all.reduce(0) { $0 + UInt64($1.connection.queuedBytes) }
-    status.queues.reads = UInt64(server.readsAwaitingBook)
-    status.cutFrom = server.links.cutNames(in: replica.viewValue)
-    status.health = server.phase.outage == .full ? NodeStatus.diskFull : replica.healthState.description
+    status.queues.clientBytes = sessions.all.reduce(0) { $0 + UInt64($1.connection.queuedBytes) }
+    status.queues.reads = UInt64(readsAwaitingBook)
+    status.cutFrom = links.cutNames(in: replica.viewValue)
+    status.health = phase.outage == .full ? NodeStatus.diskFull : replica.healthState.description
     let scrub = replica.scrubProgress
     status.scrubPerMille = scrub.perMille
     status.scrubPasses = scrub.passes
@@ -122,21 +122,21 @@ extension NodeServices {
     status.findingsOpen = replica.findings.open
     status.findingsTotal = replica.findings.total
     status.lastFinding = replica.findings.findings.last.map { FindingFormatter(replica, admission).text(of: $0) } ?? ""
-    server.links.addTraffic(to: &status.cluster)
-    status.viewEnteredAt = server.health.history.viewEnteredAt
-    status.events = server.health.history.events.map { event in
+    links.addTraffic(to: &status.cluster)
+    status.viewEnteredAt = health.history.viewEnteredAt
+    status.events = health.history.events.map { event in
       var event = event
       event.member = event.origin.flatMap { replica.registered(OriginIndex($0))?.name }
       return event
     }
     status.latencies = latencies
-    status.refusals = server.access.refusals.totals
+    status.refusals = access.refusals.totals
     status.isSecure = configuration.isSecure
-    status.exposure = server.exposure
+    status.exposure = exposure
     if configuration.isSecure {
-      status.formerMembers = server.roster.formerMembers.suffix(256).map { FormerMember(name: $0.name, id: $0.shortID) }
+      status.formerMembers = roster.formerMembers.suffix(256).map { FormerMember(name: $0.name, id: $0.shortID) }
     }
-    status.pauses = server.health.history.pauses
+    status.pauses = health.history.pauses
     status.clockMilliseconds = max(time, replica.clockStamp.milliseconds)
     status.tellsRejections = true
     status.tellsAccounts = true
@@ -150,16 +150,16 @@ extension NodeServices {
         ids.count, ids.countMax, ids.seconds
       )
     }
-    status.obstacle = status.obstacle ?? server.memory.refusal?.text
+    status.obstacle = status.obstacle ?? memory.refusal?.text
     blameDisk(&status)
-    server.meter.add(to: &status.condition)
+    meter.add(to: &status.condition)
     return status
   }
 
   /// Names a sync that lasts as the obstacle, and a slow one as the likely reason why this node is no writer.
   private func blameDisk(_ status: inout NodeStatus) {
-    let last = server.disk.commits.lastMicroseconds
-    if status.isSyncStalled, server.phase == .running {
+    let last = disk.commits.lastMicroseconds
+    if status.isSyncStalled, phase == .running {
       let seconds = ((status.syncMilliseconds ?? 0) / 1_000).grouped
       status.obstacle = "this node has waited \(seconds) s for a sync, and acks nothing until it ends; check its disk"
     } else if status.onlyFollows, last >= configuration.writers.dropAfterMicroseconds {
@@ -176,7 +176,7 @@ extension NodeServices {
     // A node that has no majority and is no member hears no promises, not even those of healthy members.
     status.holdingUp = inner.me == nil && !replica.hearsMajority ? [] : names(replica.holdingUp(now))
     status.writersDropped = inner.writersDropped
-    status.writerChanges = server.health.history.writerChanges.map {
+    status.writerChanges = health.history.writerChanges.map {
       WriterChange(member: names([$0.origin])[0], writes: $0.writes, view: $0.view, at: $0.at)
     }
     status.rules = inner.rules.rawValue
@@ -187,14 +187,14 @@ extension NodeServices {
 
   /// The voters that are away, and the linked nodes that have an older program.
   private func nodesToUpgrade(to rules: Rules) -> [String] {
-    let linked = server.links.all.compactMap { replica.origin(of: $0.peer) }
-    let tieBreaker = server.roster.dropped.map(\.origin).filter { $0 == replica.viewValue.tieBreaker }
+    let linked = links.all.compactMap { replica.origin(of: $0.peer) }
+    let tieBreaker = roster.dropped.map(\.origin).filter { $0 == replica.viewValue.tieBreaker }
     let away = (replica.viewValue.members.map(\.origin) + tieBreaker).filter {
       $0 != replica.member && !linked.contains($0)
     }
-    let older = server.links.all.map(\.peer).filter { replica.rules(of: $0) ?? .first < rules }.map { peer in
-      guard replica.origin(of: peer) == nil, let link = server.links[peer] else { return server.name(of: peer) }
-      return "\(server.name(of: peer)) from \(link.remote?.host ?? "an unknown host")"
+    let older = links.all.map(\.peer).filter { replica.rules(of: $0) ?? .first < rules }.map { peer in
+      guard replica.origin(of: peer) == nil, let link = links[peer] else { return name(of: peer) }
+      return "\(name(of: peer)) from \(link.remote?.host ?? "an unknown host")"
     }
     return Set(names(away) + older).sorted()
   }
@@ -202,24 +202,24 @@ extension NodeServices {
   /// The missing nodes that `peers` does not show as such. A node that is no member need not be linked to every
   /// member, so it misses only those that do not write either.
   private var absentNodes: [Roster.Node] {
-    guard replica.member == nil else { return server.roster.dropped }
-    let linked = server.links.all.compactMap { replica.origin(of: $0.peer) }
+    guard replica.member == nil else { return roster.dropped }
+    let linked = links.all.compactMap { replica.origin(of: $0.peer) }
     let own = configuration.key.publicKey
-    return server.roster.members.filter { origin, node in
+    return roster.members.filter { origin, node in
       !replica.viewValue.isWriter(origin) && !linked.contains(origin) && node.publicKey != own
-    } + server.roster.dropped
+    } + roster.dropped
   }
 
   private var latencies: NodeLatencies {
     var latencies = NodeLatencies()
-    latencies.accepted = server.orders.times.accepted
-    latencies.final = server.orders.times.final
-    latencies.sync = server.disk.commits.all
+    latencies.accepted = orders.times.accepted
+    latencies.final = orders.times.final
+    latencies.sync = disk.commits.all
     return latencies
   }
 
   /// Includes every origin that was ever admitted, even one that has written nothing.
-  func logExtents(from first: OriginIndex, _ held: VersionVector, _ admission: Server.Admission) -> LogExtents {
+  func logExtents(from first: OriginIndex, _ held: VersionVector, _ admission: Admission) -> LogExtents {
     let count = max(held.ends.last.map { $0.origin.int + 1 } ?? 0, replica.viewValue.origins.count)
     let origins = (0..<count).dropFirst(first.int).prefix(NodeStatus.listedOriginsMax).map { OriginIndex(UInt32($0)) }
     let store = admission.file
@@ -231,7 +231,7 @@ extension NodeServices {
 
   func peers(isOnSameHost: Bool) -> [PeerStatus] {
     let me = replica.member
-    let linked = server.links.all.map {
+    let linked = links.all.map {
       (peer: $0.peer, origin: replica.origin(of: $0.peer), bytes: $0.link.queuedBytes)
     }
     return replica.viewValue.members.map(\.origin).filter { $0 != me }.map { origin in

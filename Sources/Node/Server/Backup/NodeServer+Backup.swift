@@ -8,7 +8,7 @@ import RialtoClient
 import Runtime
 
 /// Sends backups, one at a time.
-extension NodeServices {
+extension NodeServer {
   /// A shorter write-ahead log never ends a backup.
   private static let walBytesIgnored: UInt64 = 128 << 20
 
@@ -16,10 +16,10 @@ extension NodeServices {
     if slice == 0 {
       if let refusal = backupRefusal { return call.refuse(refusal) }
       backup = BackupSender(
-        call.session, covering: (replica.finalKey, replica.finalEntries), stored: server.runtime.storedFinal,
+        call.session, covering: (replica.finalKey, replica.finalEntries), stored: runtime.storedFinal,
         configuration,
         loop: loop
-      ) { [weak self] in if self?.server.phase.isServing == true { self?.server.scheduleTurn() } }
+      ) { [weak self] in if self?.phase.isServing == true { self?.scheduleTurn() } }
     }
     guard let backup, backup.session === call.session else {
       return call.refuse(.notFound, "this node has ended the backup; begin again")
@@ -29,10 +29,10 @@ extension NodeServices {
   }
 
   private func remember(_ backup: BackupSender) {
-    let (file, time) = (LastBackupFile(in: configuration.dataDirectory), server.now().wallMilliseconds)
+    let (file, time) = (LastBackupFile(in: configuration.dataDirectory), now().wallMilliseconds)
     let began = time - min(time, backup.ageMilliseconds)
     lastBackupMilliseconds = began
-    do { try server.disk.writeSmallFile { () throws(StartError) in try file.save(began) } } catch {
+    do { try disk.writeSmallFile { () throws(StartError) in try file.save(began) } } catch {
       logger.warning("a restart will forget the time of this backup: \(error)")
     }
   }
@@ -42,7 +42,7 @@ extension NodeServices {
   private var backupRefusal: RequestRefusal? {
     if let backup, backup.session.isClosed { backup.end(.notFound, "the client has gone") }
     if backup?.isUnderWay == true { return RequestRefusal(.busy, "this node is sending another backup; retry later") }
-    return server.phase.isStopping ? RequestRefusal(.shuttingDown, "this node is stopping") : nil
+    return phase.isStopping ? RequestRefusal(.shuttingDown, "this node is stopping") : nil
   }
 
   /// The earliest stamp that a read or a backup waits for. An idle cluster closes its last second only if a node asks.
@@ -54,20 +54,20 @@ extension NodeServices {
 
   /// - Returns: how far the tables and the saved present may advance.
   func tendBackup(at now: NIODeadline) -> FinalPosition {
-    guard let backup, backup.isUnderWay else { return server.runtime.storedFinal }
-    server.tables.excuseReader(at: now)
-    backup.yieldsToOrders = !server.tables.isNodeIdle
-    if backup.awaitsCheckpoint { server.runtime.storeCheckpoints() }
+    guard let backup, backup.isUnderWay else { return runtime.storedFinal }
+    tables.excuseReader(at: now)
+    backup.yieldsToOrders = !tables.isNodeIdle
+    if backup.awaitsCheckpoint { runtime.storeCheckpoints() }
     backup.tend(
-      server.reads, checkpoint: replica.checkpoints.newest?.number ?? 0, isReadOnly: server.phase.outage != nil, at: now
+      reads, checkpoint: replica.checkpoints.newest?.number ?? 0, isReadOnly: phase.outage != nil, at: now
     )
     // The write-ahead log grows with every order until the backup ends, and must not fill the disk.
     var space = statvfs()
-    if server.disk.tables.walHeldBytes > Self.walBytesIgnored, statvfs(configuration.dataDirectory, &space) == 0,
-      server.disk.tables.walBytes > UInt64(space.f_bavail) * UInt64(space.f_frsize)
+    if disk.tables.walHeldBytes > Self.walBytesIgnored, statvfs(configuration.dataDirectory, &space) == 0,
+      disk.tables.walBytes > UInt64(space.f_bavail) * UInt64(space.f_frsize)
     {
       backup.end(.storage, "this node's disk has too little room for the orders that arrive during a backup")
     }
-    return backup.limit(server.runtime.storedFinal)
+    return backup.limit(runtime.storedFinal)
   }
 }

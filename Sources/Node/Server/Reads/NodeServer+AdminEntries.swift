@@ -2,14 +2,14 @@ import Replica
 import RialtoClient
 import Storage
 
-extension NodeServices {
+extension NodeServer {
   /// Answers with the entries that are final now. It waits for the tables only if they lack one of those.
   func sendAdminEntries(before: UInt64?, count: Int, _ call: ClientCall, _ admission: Admission) throws {
     guard replica.adoptedRules >= .shares else { return call.refuse(.listsNoAdminEntries) }
-    server.collectFinal()
+    collectFinal()
     let last = min(replica.finalAdminEntries, max(before ?? .max, 1) - 1)
     guard try admission.tables.adminCount() < last else { return sendAdminEntries(downFrom: last, count, call) }
-    server.reads.admit(ReadNeeds(book: .fetching, steps: [.init(.entriesInTables)], toleratesLag: true), call) {
+    reads.admit(ReadNeeds(book: .fetching, steps: [.init(.entriesInTables)], toleratesLag: true), call) {
       [self] _ in
       sendAdminEntries(downFrom: last, count, call)
     }

@@ -5,10 +5,10 @@ import Replica
 import RialtoClient
 
 /// Inviting, expelling and leaving.
-extension NodeServices {
+extension NodeServer {
   /// The keys of this node and of its linked peers.
   var connectedKeys: [PublicKey] {
-    server.links.all.compactMap { $0.link.established?.publicKey } + [configuration.key.publicKey]
+    links.all.compactMap { $0.link.established?.publicKey } + [configuration.key.publicKey]
   }
 
   /// - Returns: the bytes of the answer.
@@ -20,18 +20,18 @@ extension NodeServices {
     switch request {
     case .invite(let name, let milliseconds, let ticket):
       guard try freeName(name) else { throw RequestRefusal(.malformed, "a member has that name: choose another one") }
-      return try invite(name, until: server.timeOfDay + milliseconds, ticket).bytes
+      return try invite(name, until: timeOfDay + milliseconds, ticket).bytes
     case .join(let name, let milliseconds, let ticket, let node):
       let isObserver = milliseconds == 0
       try makeRoom(for: node, named: name, isObserver: isObserver)
-      return try invite(name, until: isObserver ? 0 : server.timeOfDay + milliseconds, ticket).bytes
-    case .leave(let name): keys = try server.roster.departureMarks(named: name, connected: connectedKeys)
+      return try invite(name, until: isObserver ? 0 : timeOfDay + milliseconds, ticket).bytes
+    case .leave(let name): keys = try roster.departureMarks(named: name, connected: connectedKeys)
     case .expel(let name):
       guard configuration.isSecure else {
         throw RequestRefusal(.unsupported, "without --secure, anybody may come back under a new key")
       }
-      let peers = server.links.all.map { ($0.link.established?.publicKey, $0.link.authenticator?.principal) }
-      keys = try server.roster.keysToExpel(named: name, own: configuration.key.publicKey, links: peers)
+      let peers = links.all.map { ($0.link.established?.publicKey, $0.link.authenticator?.principal) }
+      keys = try roster.keysToExpel(named: name, own: configuration.key.publicKey, links: peers)
     }
     do { try expel(keys) } catch { throw RequestRefusal(.storage, "\(error)") }
     if case .expel = request, configuration.clusterSecret != nil { return [1] }
@@ -41,9 +41,9 @@ extension NodeServices {
   /// A new node replaces a member that is down.
   /// - Returns: false if a member has the name, and is running or cannot be removed now.
   private func freeName(_ name: String) throws(RequestRefusal) -> Bool {
-    guard let namesake = server.roster.members.first(where: { $0.node.name == name }) else { return true }
+    guard let namesake = roster.members.first(where: { $0.node.name == name }) else { return true }
     guard !replica.viewValue.isWriter(namesake.origin),
-      let marks = try? server.roster.departureMarks(named: name, connected: connectedKeys)
+      let marks = try? roster.departureMarks(named: name, connected: connectedKeys)
     else { return false }
     do { try expel(marks) } catch { throw RequestRefusal(.storage, "\(error)") }
     return true
@@ -51,10 +51,10 @@ extension NodeServices {
 
   /// Without a majority the node is invited all the same: it waits as a joiner, and replaces its namesake later.
   private func makeRoom(for node: PublicKey, named name: String, isObserver: Bool) throws(RequestRefusal) {
-    guard !server.access.policy.expelled.contains(node) else {
+    guard !access.policy.expelled.contains(node) else {
       throw RequestRefusal(.malformed, Denial.expelled.refusal.text)
     }
-    let namesakes = server.roster.members.map(\.node).filter { $0.name == name }.map(\.publicKey)
+    let namesakes = roster.members.map(\.node).filter { $0.name == name }.map(\.publicKey)
     guard !namesakes.contains(node) else { return }
     guard !namesakes.contains(where: connectedKeys.contains) else {
       throw RequestRefusal(.malformed, "a running member has the name \(name); give this node another --name")
@@ -65,16 +65,16 @@ extension NodeServices {
   private func invite(
     _ name: String, until expiry: UInt64, _ ticket: PublicKey
   ) throws(RequestRefusal) -> Introduction {
-    let members = server.roster.members
-    server.endTransitionIfDone()
+    let members = roster.members
+    endTransitionIfDone()
     // The new node would refuse the members that are still open.
-    guard !server.access.policy.isInTransition else {
+    guard !access.policy.isInTransition else {
       throw RequestRefusal(.notReady, "not all members are secure yet: restart the others with --secure first")
     }
-    let own = server.addresses.initial ?? server.address
+    let own = addresses.initial ?? address
     let isLocal = HostReach(host: own.host) == .sameHost
     let grant = InvitationGrant(
-      name: name, view: replica.viewValue.number, expiry: expiry, ticket: ticket, cluster: server.cluster,
+      name: name, view: replica.viewValue.number, expiry: expiry, ticket: ticket, cluster: cluster,
       by: configuration.key)
     logger.notice("node invited", metadata: ["name": "\(name.debugDescription)"])
     return Introduction(
@@ -87,12 +87,12 @@ extension NodeServices {
 
   /// Members remove these nodes from the view, and stop talking to those that are named by their keys.
   private func expel(_ keys: [PublicKey]) throws(StartError) {
-    guard server.access.expel(keys) else { return }
-    server.reviewConnections()
+    guard access.expel(keys) else { return }
+    reviewConnections()
     reportDepartures()
-    for (_, link) in server.links.all { server.access.sendExpelled(over: link) }
-    let (expelled, directory) = (server.access.policy.expelled, configuration.dataDirectory)
-    try server.disk.writeSmallFile { () throws(StartError) in try ExpelledFile.save(expelled, in: directory) }
+    for (_, link) in links.all { access.sendExpelled(over: link) }
+    let (expelled, directory) = (access.policy.expelled, configuration.dataDirectory)
+    try disk.writeSmallFile { () throws(StartError) in try ExpelledFile.save(expelled, in: directory) }
   }
 
   func expelOrLog(_ keys: [PublicKey]) {
@@ -101,13 +101,13 @@ extension NodeServices {
 
   /// Tells the replica which members to remove. A new view may show further origins of an expelled key.
   func reportDepartures() {
-    if !server.access.policy.expelled.isEmpty { server.input(.departed(server.roster.departed)) }
+    if !access.policy.expelled.isEmpty { input(.departed(roster.departed)) }
   }
 
   /// A node that joins under the name of a member that is down takes its place.
   func replaceAbsentNamesake() {
-    guard let mark = replica.absentNamesake(server.now()).flatMap(Departure.mark),
-      !server.access.policy.expelled.contains(mark)
+    guard let mark = replica.absentNamesake(now()).flatMap(Departure.mark),
+      !access.policy.expelled.contains(mark)
     else { return }
     logger.warning("the member with this node's name is down; this node takes its place")
     expelOrLog([mark])
@@ -117,57 +117,57 @@ extension NodeServices {
 
   /// Asks for a view without this node, and stops once it is decided. Without a majority the node stays.
   func leave(_ call: ClientCall) {
-    if let reason = server.leaving.begin(call, replica, outage: server.phase.outage) {
+    if let reason = leaving.begin(call, replica, outage: phase.outage) {
       return call.refuse(.notReady, reason)
     }
     logger.notice("leaving")
-    server.input(.leave)
+    input(.leave)
     if leavesWithoutVoting { left() } else { waitToLeave(as: replica.member) }
   }
 
   /// A ballot of this node would make all members wait for its slow disk. Its departure mark lets them decide alone.
   private var leavesWithoutVoting: Bool {
-    server.disk.syncer.isSlow && replica.viewValue.rules >= .writers && replica.areOwnCommandsFinal
-      && server.roster.isMajority(connectedKeys.filter { $0 != configuration.key.publicKey })
+    disk.syncer.isSlow && replica.viewValue.rules >= .writers && replica.areOwnCommandsFinal
+      && roster.isMajority(connectedKeys.filter { $0 != configuration.key.publicKey })
   }
 
   private func waitToLeave(as member: OriginIndex?) {
     loop.scheduleTask(in: .milliseconds(PendingLeave.timeoutMilliseconds)) { [self] in
-      guard !server.phase.isStopping, server.leaving.isUnderWay else { return }
+      guard !phase.isStopping, leaving.isUnderWay else { return }
       // The members had already removed this node. It rejoins, sends what they lack, and then leaves.
       if replica.member != member { return waitToLeave(as: replica.member) }
       if leavesWithoutVoting { return left() }
-      let call = server.leaving.end()
-      server.input(.stay)
-      server.turn()
-      if server.disk.syncer.isSlow {
+      let call = leaving.end()
+      input(.stay)
+      turn()
+      if disk.syncer.isSlow {
         call?.refuse(
-          .notReady, "this node's disk is too slow; stop it, then run `rialto leave \(server.name)` at another member")
+          .notReady, "this node's disk is too slow; stop it, then run `rialto leave \(name)` at another member")
         return logger.warning("the disk is too slow for this node to leave; it stays a member")
       }
-      let missing = replica.awaitedNodes(server.now()).map { ": it hears nothing from \($0)" } ?? ""
+      let missing = replica.awaitedNodes(now()).map { ": it hears nothing from \($0)" } ?? ""
       call?.refuse(.notReady, "no majority lets this node go\(missing); it stays a member")
       logger.warning("no majority has let this node go; it stays a member")
     }
   }
 
-  func left() {
+  package func left() {
     logger.notice("this node has left the cluster")
     // The mark tells the members not to report this node as missing.
-    if let mark = server.roster.departureMark(of: configuration.key.publicKey) { expelOrLog([mark]) }
+    if let mark = roster.departureMark(of: configuration.key.publicKey) { expelOrLog([mark]) }
     let file = LeftFile(in: configuration.dataDirectory)
-    do { try server.disk.writeSmallFile { () throws(StartError) in try file.create() } } catch {
+    do { try disk.writeSmallFile { () throws(StartError) in try file.create() } } catch {
       logger.error("\(error)")
     }
-    server.leaving.end()?.answer(.done)
-    server.stopNow(nil)
+    leaving.end()?.answer(.done)
+    stopNow(nil)
   }
 
   /// Saves the addresses if they have changed.
   func rememberAddresses() {
     guard let old = savedAddresses else { return }
-    var new = AddressFile(port: server.addresses.listeners.port)
-    for (origin, node) in server.roster.members where node.publicKey != configuration.key.publicKey {
+    var new = AddressFile(port: addresses.listeners.port)
+    for (origin, node) in roster.members where node.publicKey != configuration.key.publicKey {
       let key = node.publicKey.description
       new.members[key] = replica.address(of: origin) ?? old.members[key]
     }

@@ -8,7 +8,7 @@ import RialtoClient
 import Storage
 
 /// Serves comparisons and injected faults.
-extension NodeServices {
+extension NodeServer {
   /// An overview waits for tables that lack at most this many entries.
   private static let overviewEntriesAwaitedMax: UInt64 = 30_000
   private static let overviewPatience = TimeAmount.milliseconds(2_500)
@@ -17,12 +17,12 @@ extension NodeServices {
 
   func answer(_ question: Question, _ call: ClientCall) {
     // A comparison wants to see a wrong book too.
-    let needs = if case .book = question { server.bookHash(of: .wrong) } else { ReadNeeds(book: .wrong) }
-    server.reads.admit(needs, call) { [self] admission in
-      server.meter.begin(.comparison)
+    let needs = if case .book = question { bookHash(of: .wrong) } else { ReadNeeds(book: .wrong) }
+    reads.admit(needs, call) { [self] admission in
+      meter.begin(.comparison)
       switch inspector.handle(question, call, &replica) {
       case .answer(let answer): call.send(answer)
-      case .wait: server.scheduleTurn()
+      case .wait: scheduleTurn()
       case .index(let book): index(book, call)
       case .search(let capture):
         readInBackground(.bulkRows, call, showsDamage: true, { _ in capture.answer(question) }, then: { call.send($0) })
@@ -35,7 +35,7 @@ extension NodeServices {
 
   /// A comparison has an answer of its own for a node that is behind.
   private func admit(after steps: [ReadNeeds.Step], _ call: ClientCall, _ run: @escaping (Admission) -> Void) {
-    server.reads.admit(ReadNeeds(book: .wrong, steps: steps), for: call.session, run) {
+    reads.admit(ReadNeeds(book: .wrong, steps: steps), for: call.session, run) {
       call.send(.unavailable($0.text))
     }
   }
@@ -44,12 +44,12 @@ extension NodeServices {
   func serveInspections() {
     inspector.dropExpired()
     guard inspector.isWaiting else { return }
-    server.meter.begin(.comparison)
+    meter.begin(.comparison)
     for (call, book) in inspector.takeFinished(&replica) {
       if let book {
         index(book, call)
       } else {
-        call.send(.unavailable("that stamp did not become final at \(server.name) in time"))
+        call.send(.unavailable("that stamp did not become final at \(name) in time"))
       }
     }
   }
@@ -64,16 +64,16 @@ extension NodeServices {
 
   /// Waits briefly for the tables, so that they have the fills of the newest checkpoint unless they are far behind.
   private func sendOverview(_ call: ClientCall, _ admission: Admission) {
-    server.tables.prioritize()
+    tables.prioritize()
     let isNear =
-      !server.tables.backlog.isBehind(server.disk.tables.auditPosition)
-      && server.tables.lag(replica) <= Self.overviewEntriesAwaitedMax
+      !tables.backlog.isBehind(disk.tables.auditPosition)
+      && tables.lag(replica) <= Self.overviewEntriesAwaitedMax
     let (whole, patience) = (overview(admission.tables), isNear ? Self.overviewPatience : .zero)
     let needs = ReadNeeds(book: .wrong, steps: [.init(.entriesInTables)], patience: patience, toleratesLag: true)
-    server.reads.admit(needs, call) { [self] _ in
+    reads.admit(needs, call) { [self] _ in
       var overview = whole
-      overview.fills = min(whole.fills, server.disk.tables.counts.fills)
-      overview.tables = min(whole.tables, server.disk.tables.auditPosition)
+      overview.fills = min(whole.fills, disk.tables.counts.fills)
+      overview.tables = min(whole.tables, disk.tables.auditPosition)
       call.send(.overview(overview))
     }
   }
@@ -82,13 +82,13 @@ extension NodeServices {
   private func overview(_ store: StoreReader) -> Overview {
     let status = replica.status
     return Overview(
-      name: server.name, node: configuration.key.publicKey.nodeID, cluster: store.identity.cluster, isRunning: true,
+      name: name, node: configuration.key.publicKey.nodeID, cluster: store.identity.cluster, isRunning: true,
       view: status.view,
       members: status.members.count, finalStamp: replica.finalThrough, finalEntries: replica.finalEntries,
       finalVector: replica.finalVectorHash(), checkpoint: replica.checkpoints.newest,
       attestedByMajority: replica.isAttestedByMajority(replica.newestAttestedNumber)
         ? replica.newestAttestedNumber : 0,
-      logBegins: store.logBegins, fills: status.finalFills, snapshots: server.disk.snapshots.map(\.number),
+      logBegins: store.logBegins, fills: status.finalFills, snapshots: disk.snapshots.map(\.number),
       tables: replica.finalKey,
       health: replica.healthState.serves ? "" : "\(replica.healthState)")
   }
@@ -97,12 +97,12 @@ extension NodeServices {
   private func sendVoidEntry(_ dot: Dot, _ call: ClientCall, entries: UInt64? = nil) {
     guard dot.sequence > replica.presentEnd(of: dot.origin) ?? .max else { return call.send(.past(nil)) }
     admit(after: [.init(.entriesInTables, entries ?? 0), .init(.cutsFiled)], call) { [self] admission in
-      server.collectFinal()
+      collectFinal()
       do {
         call.send(.past(try voidEntry(dot, call.session.account, admission)))
       } catch HistoryGap.behind(let wanted, _) {
         guard entries != nil else { return sendVoidEntry(dot, call, entries: wanted) }
-        call.send(.unavailable(server.refusal(for: .behind(.entriesInTables, wanted: wanted)).text))
+        call.send(.unavailable(refusal(for: .behind(.entriesInTables, wanted: wanted)).text))
       } catch {
         call.refuse(RequestRefusal(reading: error))
       }
@@ -118,7 +118,7 @@ extension NodeServices {
     past.batch = try stored.voidBatch(with: dot)
     var owner = account
     if case .command(.order(let order))? = try store.voidEntry(dot)?.payload { owner = order.account }
-    let now = try OrderLookup(account: owner, present: server.present, admission: admission).resolve(dot, replica).dot
+    let now = try OrderLookup(account: owner, present: present, admission: admission).resolve(dot, replica).dot
     if now != dot { past.again = now }
     // A closed log may reopen: only a copy, or the author's own record, shows that an entry past its end is void.
     let isKnown = past.again != nil || past.batch != nil && replica.isVoid(setAside: dot)
@@ -128,7 +128,7 @@ extension NodeServices {
   /// Entries may be final while only peers have them on disk. The file would seem to lack them.
   private func needsJournal(_ question: Question) -> Bool {
     func isUnstored(_ origin: OriginIndex, _ sequence: UInt64) -> Bool {
-      sequence > server.disk.end(of: origin) && sequence <= replica.heldSequence(of: origin)
+      sequence > disk.end(of: origin) && sequence <= replica.heldSequence(of: origin)
     }
     return switch question {
     case .heads: true
@@ -167,11 +167,11 @@ extension NodeServices {
     switch fault {
     case .links(let cuts):
       logger.notice("links cut", metadata: ["nodes": "\(cuts.count)"])
-      server.links.cut(cuts)
+      links.cut(cuts)
     case .corrupt(let kind, let seed): return try corrupt(kind, seed: seed)
     case .pause(let milliseconds):
-      server.input(.inject(.pause(milliseconds: milliseconds)))
-      server.turn()
+      input(.inject(.pause(milliseconds: milliseconds)))
+      turn()
       logger.notice("repairs are paused", metadata: ["ms": "\(milliseconds)"])
     }
     return .done
@@ -181,11 +181,11 @@ extension NodeServices {
     try checkDemo(needsSoundBook: true)
     switch kind {
     case .bitflipBook:
-      _ = server.health.takeInjectedFlip()
-      server.input(.inject(.flipBookBit(seed: seed)))
+      _ = health.takeInjectedFlip()
+      input(.inject(.flipBookBit(seed: seed)))
       // A notice among the effects describes the flip.
-      server.turn()
-      if let flip = server.health.takeInjectedFlip() { return injected(flip) }
+      turn()
+      if let flip = health.takeInjectedFlip() { return injected(flip) }
       throw RequestRefusal(.notFound, "no order rests here: there is no bit to flip")
     case .bitflipBalance:
       if let flip = replica.flipBalanceBit(seed: seed) { return injected("\(flip)") }
@@ -197,11 +197,11 @@ extension NodeServices {
       guard replica.canBeExpelled else {
         throw RequestRefusal(.notFound, "fewer than three members: nobody could expel this one for it")
       }
-      server.input(.inject(.equivocate))
+      input(.inject(.equivocate))
       return injected(
         "the next batch with a limit order goes out in two versions, both signed: every second peer gets the other one")
     case .skipFill:
-      server.input(.inject(.skipFill))
+      input(.inject(.skipFill))
       return injected("the next final fill is left out of ledger, checkpoint and audit tables")
     }
   }
@@ -214,7 +214,7 @@ extension NodeServices {
 
   func slowSyncs(milliseconds: UInt64) throws(RequestRefusal) -> QueryAnswer {
     try checkDemo(needsSoundBook: false)
-    server.disk.syncer.delayMilliseconds = milliseconds
+    disk.syncer.delayMilliseconds = milliseconds
     logger.notice("syncs are delayed", metadata: ["ms": "\(milliseconds)"])
     return .done
   }
@@ -223,7 +223,7 @@ extension NodeServices {
     try checkDemo(needsSoundBook: true)
     let done: String?
     do {
-      done = try server.disk.inject { faults in
+      done = try disk.inject { faults in
         switch fault.kind {
         case .bitflipLog: try faults.damageLog(.flippedBit, seed: fault.seed, run: fault.run)
         case .dropEntry: try faults.damageLog(.droppedRow, seed: fault.seed, run: fault.run)

@@ -23,13 +23,13 @@ struct HistoryRead {
 
 /// A read that memory and tables cannot answer completely waits for the tables, goes to another member, or is refused.
 /// It never gets a partial answer.
-extension NodeServices {
-  func answer(_ question: HistoryQuestion, _ asked: ClientRead, _ admission: Server.Admission) {
+extension NodeServer {
+  func answer(_ question: HistoryQuestion, _ asked: ClientRead, _ admission: Admission) {
     let read = HistoryRead(asked) { try await question.forward(to: $0) }
     serve(read, admission) { [self] in try $0.answer(question, replica) }
   }
 
-  func answer(_ question: ListQuestion, _ asked: ClientRead, _ admission: Server.Admission) {
+  func answer(_ question: ListQuestion, _ asked: ClientRead, _ admission: Admission) {
     var read = HistoryRead(asked) { try await question.forward(to: $0) }
     if case .one = question { read.missing = "no such list of account \(read.call.session.account) is final" }
     serve(read, admission) { [self] in try $0.answer(question, replica) }
@@ -37,12 +37,12 @@ extension NodeServices {
 
   /// - Parameter mayWait: false once the read has waited for the tables.
   func serve(
-    _ read: HistoryRead, _ admission: Server.Admission, mayWait: Bool = true, searched: SearchedRows = SearchedRows(),
+    _ read: HistoryRead, _ admission: Admission, mayWait: Bool = true, searched: SearchedRows = SearchedRows(),
     _ plan: @escaping (OrderLookup) throws -> ReadPlan
   ) {
-    server.collectFinal()
+    collectFinal()
     let lookup = OrderLookup(
-      account: read.call.session.account, present: server.present, admission: admission, searched: searched)
+      account: read.call.session.account, present: present, admission: admission, searched: searched)
     do {
       switch try plan(lookup) {
       case .answer(let answer): read.call.answer(history: answer)
@@ -65,8 +65,8 @@ extension NodeServices {
         try search.run(store, &rows)
         return rows
       } then: { [self] rows in
-        server.inSlice(read.call) { [self] in
-          server.reads.admit(ReadNeeds(book: .fetching), read.call) { [self] in
+        inSlice(read.call) { [self] in
+          reads.admit(ReadNeeds(book: .fetching), read.call) { [self] in
             serve(read, $0, mayWait: mayWait, searched: rows, plan)
           }
         }
@@ -100,14 +100,14 @@ extension NodeServices {
     }
   }
 
-  private func bridge(_ gap: HistoryGap, _ read: HistoryRead, retry: ((Server.Admission) -> Void)?) {
+  private func bridge(_ gap: HistoryGap, _ read: HistoryRead, retry: ((Admission) -> Void)?) {
     switch gap {
     case .behind(let entries, let fills):
-      server.tables.prioritize()
-      guard let retry else { return read.call.refuse(server.refusal(for: .behind(.entriesInTables, wanted: entries))) }
-      server.reads.admit(.tables(entries: entries, fills: fills), read.call, retry)
+      tables.prioritize()
+      guard let retry else { return read.call.refuse(refusal(for: .behind(.entriesInTables, wanted: entries))) }
+      reads.admit(.tables(entries: entries, fills: fills), read.call, retry)
     case .beforeBeginning:
-      let since = (server.disk.historyStart?.mark.stamp ?? .zero).utcText
+      let since = (disk.historyStart?.mark.stamp ?? .zero).utcText
       let cause = configuration.keepMilliseconds == nil ? "joined from a snapshot or ran with" : "runs with"
       forward(read) { [self] outcome in
         let (unaware, unreachable) = (outcome.unaware, outcome.unreachable)
@@ -138,19 +138,19 @@ extension NodeServices {
     for call: ClientCall, _ query: @escaping @Sendable (RialtoClient) async throws -> QueryAnswer?,
     then: @escaping (PeerQueries.Outcome<QueryAnswer>) -> Void
   ) {
-    server.reads.admit(ReadNeeds(book: .wrong, worker: .peer), call) { [self] _ in
+    reads.admit(ReadNeeds(book: .wrong, worker: .peer), call) { [self] _ in
       peerQueries.ask(reachablePeers, as: call.session.account, query) { [self] outcome in
-        server.reads.finish(at: .peer, for: call.session)
+        reads.finish(at: .peer, for: call.session)
         then(outcome)
-        server.scheduleTurn()
+        scheduleTurn()
       }
     }
   }
 
   var reachablePeers: [PeerQueries.Peer] {
     replica.viewValue.members.map(\.origin).filter { $0 != replica.member }.compactMap { origin in
-      guard let node = replica.registered(origin), !server.links.isCut(from: node.publicKey),
-        replica.viewValue.isWriter(origin) || server.links.isLinked(to: node.publicKey),
+      guard let node = replica.registered(origin), !links.isCut(from: node.publicKey),
+        replica.viewValue.isWriter(origin) || links.isLinked(to: node.publicKey),
         let address = replica.address(of: origin).flatMap({ Address($0) })
       else { return nil }
       return (node.name, address, node.publicKey)

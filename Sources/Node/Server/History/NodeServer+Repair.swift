@@ -5,16 +5,16 @@ import Present
 import Replica
 
 /// Derives the tables and the present again after a repair or a reload.
-extension NodeServices {
+extension NodeServer {
   func tendRepair() {
     let peers = replica.isOnlyMember ? nil : reachablePeers
     let isLogSound = !replica.findings.findings.contains { $0.cause == .logDamage && $0.state.isOpen }
     switch tableRepair.tend(finalEntries: replica.finalEntries, peers: peers, isLogSound: isLogSound) {
     case nil: break
-    case .lostSnapshot?: server.input(.rewindFailed)
-    case .corrected(let rows)?: server.input(.rowsCorrected(rows))
+    case .lostSnapshot?: input(.rewindFailed)
+    case .corrected(let rows)?: input(.rowsCorrected(rows))
     case .finished(let state)?:
-      server.present.reset(to: state ?? PresentState(finalBookOf: &replica), needsSaving: true)
+      present.reset(to: state ?? PresentState(finalBookOf: &replica), needsSaving: true)
       replica.noteTablesDerived()
     }
   }
@@ -22,27 +22,27 @@ extension NodeServices {
   func takeForRepair(_ run: AppliedRun) -> Bool {
     if let rewind = run.rewind { tableRepair.begin(at: rewind.snapshot) }
     guard tableRepair.isUnderWay else { return false }
-    _ = server.tables.append(run)
+    _ = tables.append(run)
     tableRepair.keep(run)
     return true
   }
 
   func fetchPresent() {
     peerQueries.fetchPresent(from: reachablePeers) { [self] fetched in
-      server.present.endAsking(with: fetched, at: .now())
-      server.scheduleTurn()
+      present.endAsking(with: fetched, at: .now())
+      scheduleTurn()
     }
   }
 
-  func willReadLog() {
+  package func willReadLog() {
     tableRepair.reset(isRepairing: replica.findings.openOfBook != nil)
     pruner.reset()
     fetcher.reset()
     adminFetcher.reset()
-    if tableRepair.isUnderWay { return server.present.reset(to: PresentState(), needsSaving: false) }
-    server.reads.admitOwn { [self] in
-      if server.present.load(restoredEntries: replica.restoredEntries, $0, logger: logger) { return }
-      server.present.reset(to: PresentState(finalBookOf: &replica), needsSaving: false)
+    if tableRepair.isUnderWay { return present.reset(to: PresentState(), needsSaving: false) }
+    reads.admitOwn { [self] in
+      if present.load(restoredEntries: replica.restoredEntries, $0, logger: logger) { return }
+      present.reset(to: PresentState(finalBookOf: &replica), needsSaving: false)
     }
   }
 }

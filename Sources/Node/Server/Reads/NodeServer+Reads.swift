@@ -18,31 +18,31 @@ struct ClientRead {
 }
 
 /// Takes each query through the gate, and to the code that answers it.
-extension NodeServices {
+extension NodeServer {
   func receive(_ query: Query, _ call: ClientCall) {
-    server.reads.admit(query.needs, call) { [self] in answer(ClientRead(query: query, call: call), $0) }
+    reads.admit(query.needs, call) { [self] in answer(ClientRead(query: query, call: call), $0) }
   }
 
   /// - Precondition: the node meets the query's `needs`.
   func answer(_ read: ClientRead, _ admission: Admission) {
     // The tentative entries of a read-only node may never have left it.
-    let isFinal = read.query.level ?? .tentative != .tentative || server.phase.outage != nil
+    let isFinal = read.query.level ?? .tentative != .tentative || phase.outage != nil
     guard isFinal, let look = read.query.look(hasTentative: replica.hasTentative) else {
       return dispatch(read, isFinal: isFinal, admission)
     }
-    server.reads.admit(ReadNeeds(book: .fetching, worker: look), read.call) { [self] admission in
+    reads.admit(ReadNeeds(book: .fetching, worker: look), read.call) { [self] admission in
       switch read.query {
       case .money(.audit(let after)): audit(after: after, read.call)
-      case .money(let question): server.looks.questions.append((question, read.call))
+      case .money(let question): looks.questions.append((question, read.call))
       default: dispatch(read, isFinal: true, admission)
       }
     }
   }
 
   private func dispatch(_ read: ClientRead, isFinal: Bool, _ admission: Admission) {
-    server.meter.begin(.reads)
+    meter.begin(.reads)
     let (call, level) = (read.call, isFinal ? ReadLevel.final : .tentative)
-    let lookup = OrderLookup(account: call.session.account, present: server.present, admission: admission)
+    let lookup = OrderLookup(account: call.session.account, present: present, admission: admission)
     do {
       switch read.query {
       case .book(let symbol, let depth, _): sendBook(symbol, depth: depth, isFinal: isFinal, call)
@@ -52,12 +52,12 @@ extension NodeServices {
         }
         serve(read, admission) { [self] in try $0.order(reference, isFinal: isFinal, replica) }
       case .openOrders(let after, _):
-        server.collectFinal()
+        collectFinal()
         call.answer(history: lookup.openOrders(after: after, isFinal: isFinal, &replica))
       case .trades(let symbol, let count, _):
         let read = HistoryRead(read) { .trades(try await $0.trades(symbol: symbol, count: count, level: level)) }
         serve(read, admission) { [self] in try $0.newestTrades(symbol, count, isFinal: isFinal, replica) }
-      case .status: sendStatus(call, trades: try server.tradesHash.reading(for: admission))
+      case .status: sendStatus(call, trades: try tradesHash.reading(for: admission))
       case .peers: call.answerIfFits(QueryAnswer.peers(peers(isOnSameHost: call.session.connection.isOnSameHost)))
       case .instruments:
         call.answer(.instruments(replica.instruments.map { InstrumentRecord(dot: $0.dot, instrument: $0.instrument) }))
@@ -71,13 +71,13 @@ extension NodeServices {
       case .log(let origin, Query.endOfLog, _): call.answer(.log([], held: replica.heldSequence(of: origin)))
       case .log(let origin, let from, let through):
         let batches = try admission.batches(of: origin, from: from, through: through, for: call.session.features)
-        call.answer(.log(batches, held: server.disk.end(of: origin)))
+        call.answer(.log(batches, held: disk.end(of: origin)))
       case .fault(let fault): call.answer(try inject(fault))
       case .briefStatus: sendStatus(call, trades: nil)
       case .history(let question): answer(question, read, admission)
       case .lists(let question): answer(question, read, admission)
       case .preview(let question):
-        call.answer(.record(replica.preview(question.order, replacing: question.replaced, server.now()).bytes))
+        call.answer(.record(replica.preview(question.order, replacing: question.replaced, now()).bytes))
       case .money(.movements(let range)): answer(range, read)
       case .money(.externalTransfers(let search)): answer(search, read)
       case .money(let question): answer(question, read, isFinal: isFinal)
@@ -106,7 +106,7 @@ extension NodeServices {
   }
 
   private func sendBook(_ symbol: Symbol, depth: Int, isFinal: Bool, _ call: ClientCall) {
-    server.reads.admit(server.bookHash(of: .fetching), call) { [self] _ in
+    reads.admit(bookHash(of: .fetching), call) { [self] _ in
       do throws(RequestRefusal) {
         call.answer(.book(try replica.book(symbol, depth: depth, isFinal: isFinal)))
       } catch {
@@ -116,26 +116,26 @@ extension NodeServices {
   }
 
   private func answer(_ question: PresentQuestion, _ call: ClientCall, _ admission: Admission) {
-    server.collectFinal()
+    collectFinal()
     switch question {
     case .logs(let first): call.answer(.record(logExtents(from: first, replica.status.vector, admission).bytes))
     case .candles(let instrument, let length, let period):
-      call.answer(.record(server.present.state.candlePage(of: instrument, length, before: period).bytes))
+      call.answer(.record(present.state.candlePage(of: instrument, length, before: period).bytes))
     case .piece(offset: 0):
       if let imageRefusal { return call.refuse(imageRefusal) }
-      let isWaiting = server.present.awaitImage { [weak self] in self?.send($0, to: call) }
+      let isWaiting = present.awaitImage { [weak self] in self?.send($0, to: call) }
       if !isWaiting { call.refuse(.crowded("for the present")) }
     case .piece(let offset): call.answer(.record(call.session.presentPiece(at: offset)))
     }
   }
 
   private var imageRefusal: RequestRefusal? {
-    server.present.state.beginning == nil ? nil : RequestRefusal(.notFound, "this node's present is incomplete")
+    present.state.beginning == nil ? nil : RequestRefusal(.notFound, "this node's present is incomplete")
   }
 
   private func send(_ image: PresentImage, to call: ClientCall) {
     guard call.isOpen else { return }
-    if let refusal = server.presentRefusal ?? imageRefusal { return call.refuse(refusal) }
+    if let refusal = presentRefusal ?? imageRefusal { return call.refuse(refusal) }
     readInBackground(.bulkRows, call, { _ in image.bytes }) { bytes in
       call.session.hold(present: bytes)
       call.answer(.record(call.session.presentPiece(at: 0)))
@@ -150,18 +150,18 @@ extension NodeServices {
     _ worker: ReadWorker, _ call: ClientCall, showsDamage: Bool = false,
     _ body: @escaping @Sendable (StoreReader) throws -> Value, then: @escaping (Value) -> Void
   ) {
-    if !showsDamage { server.restoreChangedRows() }
-    server.reads.read(at: worker, book: showsDamage ? .wrong : .fetching, for: call.session, body) {
+    if !showsDamage { restoreChangedRows() }
+    reads.read(at: worker, book: showsDamage ? .wrong : .fetching, for: call.session, body) {
       [self, edition = tableRepair.edition] result in
-      server.meter.begin(.reads)
-      if case .failure(let error as StoreError) = result { _ = server.salvages(after: error) }
+      meter.begin(.reads)
+      if case .failure(let error as StoreError) = result { _ = salvages(after: error) }
       guard call.isOpen else { return }
       let isSound = replica.healthState.serves && edition == tableRepair.edition
       switch result {
       case .success(let value): if showsDamage || isSound { then(value) } else { call.refuse(.rebuilding) }
       case .failure(let error): call.refuse(RequestRefusal(reading: error))
       }
-      server.scheduleTurn()
+      scheduleTurn()
     }
   }
 }

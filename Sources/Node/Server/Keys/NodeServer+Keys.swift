@@ -6,13 +6,13 @@ import Transport
 import Wire
 
 /// The account keys that secure members share: requests to change or follow them, and their exchange over links.
-extension NodeServices {
+extension NodeServer {
   func beginSharingKeys() {
     keyExchange?.file.onWritten = { [weak self, loop] in
       loop.execute { [weak self] in
-        guard let self, server.phase.isServing else { return }
+        guard let self, phase.isServing else { return }
         shareKeys()
-        server.scheduleTurn()
+        scheduleTurn()
       }
     }
     shareKeys()
@@ -22,47 +22,47 @@ extension NodeServices {
   func shareKeys() {
     reportRemovedKeys()
     guard let keyExchange else { return }
-    if server.access.policy.awaitsKeys || !keyExchange.file.isIntact, hasComparedKeys(keyExchange) {
-      server.access.noteKeysAreCurrent()
+    if access.policy.awaitsKeys || !keyExchange.file.isIntact, hasComparedKeys(keyExchange) {
+      access.noteKeysAreCurrent()
       keyExchange.file.noteIntact()
     }
     let now = NIODeadline.now()
     let areCompared = replica.hasVoidCommands && hasKeysOfPeers(keyExchange)
-    if replica.areKeysCompared != areCompared { server.input(.keysCompared(areCompared)) }
+    if replica.areKeysCompared != areCompared { input(.keysCompared(areCompared)) }
     // In the file a removal replaces its key, and does not name the account.
-    keyExchange.tend(replica.viewValue, mayStore: replica.hasStoredRevocations || server.phase.outage != nil, now: now)
+    keyExchange.tend(replica.viewValue, mayStore: replica.hasStoredRevocations || phase.outage != nil, now: now)
     guard !keyExchange.calls.isEmpty else { return }
-    keyExchange.calls.answer(server.access.policy.shared, now: now) { progress(through: $0, keyExchange) }
+    keyExchange.calls.answer(access.policy.shared, now: now) { progress(through: $0, keyExchange) }
   }
 
   /// Keeps the commands of removed keys out of the book, if they wait or become void.
   private func reportRemovedKeys() {
-    guard server.phase.isActive else { return }
-    let accounts = server.access.takeRevoked()
+    guard phase.isActive else { return }
+    let accounts = access.takeRevoked()
     guard !accounts.isEmpty else { return }
-    server.input(.keysRemoved(accounts))
+    input(.keysRemoved(accounts))
     // A held command does not name its key, and its client may have gone.
-    for held in server.orders.isHolding
-      ? server.orders.takeUnheld(now: .now(), mayHold: nil) : server.orders.take(of: accounts)
+    for held in orders.isHolding
+      ? orders.takeUnheld(now: .now(), mayHold: nil) : orders.take(of: accounts)
     {
-      server.refused(held.session, firstRequest: held.firstRequest, count: held.commands.count, .notReady)
+      refused(held.session, firstRequest: held.firstRequest, count: held.commands.count, .notReady)
     }
   }
 
   /// Whether this node has compared its keys over its present links: with a majority, or with all that it can reach.
   private func hasKeysOfPeers(_ exchange: SharedKeyExchange) -> Bool {
-    let sharing = server.links.all.map(\.link).filter(exchange.isShared)
-    return !server.access.policy.awaitsKeys && (sharing.allSatisfy(exchange.isCompared) || hasComparedKeys(exchange))
+    let sharing = links.all.map(\.link).filter(exchange.isShared)
+    return !access.policy.awaitsKeys && (sharing.allSatisfy(exchange.isCompared) || hasComparedKeys(exchange))
   }
 
   func receiveKeys(_ frame: Frame, from link: Connection) {
     do {
-      if try keyExchange?.receive(frame, from: link) == true { server.reviewConnections() }
+      if try keyExchange?.receive(frame, from: link) == true { reviewConnections() }
     } catch {
       return link.abort(reason: "unreadable frame: \(error)")
     }
     shareKeys()
-    server.scheduleTurn()
+    scheduleTurn()
   }
 
   /// Whether this node has every change that a majority has stored, as far as any member still has it.
@@ -71,7 +71,7 @@ extension NodeServices {
     guard replica.member != nil else { return false }
     var compared = [configuration.key.publicKey]
     var intact = exchange.file.isIntact ? compared : []
-    for (peer, link) in server.links.all {
+    for (peer, link) in links.all {
       let isShared = exchange.isShared(over: link)
       guard let key = link.established?.publicKey,
         isShared ? exchange.isCompared(over: link) : replica.rules(of: peer) != nil
@@ -80,16 +80,16 @@ extension NodeServices {
       // A peer that shares no keys has stored none, and so has lost none.
       if !isShared || exchange.isIntact(over: link) { intact.append(key) }
     }
-    let roster = server.roster
+    let roster = roster
     guard roster.isMajority(compared) else { return false }
     let members = roster.members.map(\.node.publicKey)
     // Half of the members include one of every majority. The members of a new cluster have no files, and no records.
     return 2 * members.count(where: intact.contains) >= roster.view.members.count
-      || members.allSatisfy(compared.contains) || server.access.policy.shared.count == 0
+      || members.allSatisfy(compared.contains) || access.policy.shared.count == 0
   }
 
   private func progress(through serial: UInt64, _ exchange: SharedKeyExchange) -> [KeyOutcome.Member] {
-    let (view, linked) = (replica.viewValue, server.links.all)
+    let (view, linked) = (replica.viewValue, links.all)
     return view.members.compactMap { view.register[$0.origin] }.map { node in
       let progress: KeyOutcome.Progress
       if node.publicKey == configuration.key.publicKey {
@@ -115,41 +115,41 @@ extension NodeServices {
   func answer(_ request: KeyRequest, _ call: ClientCall) throws(RequestRefusal) {
     guard let exchange = keyExchange else {
       let state = configuration.isSecure ? "an observer" : "not secure"
-      throw RequestRefusal(.unsupported, "\(server.name) is \(state), and \(KeyRequest.unsupportedEnding)")
+      throw RequestRefusal(.unsupported, "\(name) is \(state), and \(KeyRequest.unsupportedEnding)")
     }
-    guard !server.access.policy.awaitsKeys else { throw RequestRefusal(.notReady, Denial.staleKeys.refusal.text) }
+    guard !access.policy.awaitsKeys else { throw RequestRefusal(.notReady, Denial.staleKeys.refusal.text) }
     let records: [KeyRecord]
     var added: KeyRecord?
     let account: AccountID?
     var news: (verb: String, key: AccountKey, caller: KeyName?)?
     switch request {
     case .changes(let serial, let waits):
-      if waits, serial == server.access.policy.shared.serial { return try exchange.calls.follow(call, after: serial) }
+      if waits, serial == access.policy.shared.serial { return try exchange.calls.follow(call, after: serial) }
       return call.answer(
-        .record(server.access.policy.shared.page(after: serial).known(to: call.session.features).bytes))
+        .record(access.policy.shared.page(after: serial).known(to: call.session.features).bytes))
     case .add(let label, let owner, let scopes, let comment, let limits, let publicKey, let caller):
       let new = AccountKey(label: label, account: owner, scopes: scopes, publicKey: publicKey)
       guard new.isKnownToReleased || replica.viewValue.rules >= .shares else { throw .hasOnlyReleasedKeys }
-      let key = KeyRecord.key(new, comment: comment, version: server.timeOfDay)
+      let key = KeyRecord.key(new, comment: comment, version: timeOfDay)
       // A key must not work anywhere before its limits do.
-      records = server.access.policy.shared.records(changing: limits, of: owner, now: server.timeOfDay) + [key]
+      records = access.policy.shared.records(changing: limits, of: owner, now: timeOfDay) + [key]
       (added, account, news) = (key, owner, ("added", new, caller))
       try checkAddition(records, exchange)
     case .limit(let owner, let limits):
       (records, account) = (
-        server.access.policy.shared.records(changing: limits, of: owner, now: server.timeOfDay), owner
+        access.policy.shared.records(changing: limits, of: owner, now: timeOfDay), owner
       )
       try checkAddition(records, exchange)
     // A removal needs no majority to begin: it is better in force at some members than at none.
     case .remove(let key, let caller):
-      guard server.access.policy.shared[.key(key)] != nil else {
+      guard access.policy.shared[.key(key)] != nil else {
         throw RequestRefusal(.notFound, "the cluster has no such key")
       }
       guard call.session.key?.key != key else {
         throw RequestRefusal(.malformed, "a key cannot remove itself: connect with another admin key")
       }
       (records, account) = ([.removal(key: key)], nil)
-      news = server.access.policy.key(key).map { ("removed", $0, caller) }
+      news = access.policy.key(key).map { ("removed", $0, caller) }
     }
     try exchange.calls.checkRoomForChange()
     if let (verb, key, caller) = news {
@@ -158,19 +158,19 @@ extension NodeServices {
         "key \(verb)",
         metadata: [
           "key": "\(key.name)", "account": "\(key.account)", "scopes": "\(key.scopes.words.joined(separator: ","))",
-          "by": "\(server.author(of: call.session, naming: caller)?.description ?? "unknown")",
+          "by": "\(author(of: call.session, naming: caller)?.description ?? "unknown")",
         ])
     }
-    if server.access.merge(records) { server.reviewConnections() }
-    let limits = account.map { LimitChange.setting(server.access.policy.shared.limits(of: $0)) } ?? []
+    if access.merge(records) { reviewConnections() }
+    let limits = account.map { LimitChange.setting(access.policy.shared.limits(of: $0)) } ?? []
     exchange.calls.add(
-      KeyCalls.Change(call: call, serial: server.access.policy.shared.serial, added: added, limits: limits))
+      KeyCalls.Change(call: call, serial: access.policy.shared.serial, added: added, limits: limits))
     shareKeys()
   }
 
   private func checkAddition(_ records: [KeyRecord], _ exchange: SharedKeyExchange) throws(RequestRefusal) {
-    let new = records.count { server.access.policy.shared[$0.subject] == nil }
-    guard new == 0 || server.access.policy.shared.count + new <= SharedKeys.recordsMax else {
+    let new = records.count { access.policy.shared[$0.subject] == nil }
+    guard new == 0 || access.policy.shared.count + new <= SharedKeys.recordsMax else {
       throw RequestRefusal(
         .tooMany, "a cluster keeps \(SharedKeys.recordsMax.grouped) keys, removed keys and limits at most; use --keys")
     }
@@ -184,7 +184,7 @@ extension NodeServices {
 
 extension KeyOutcome.Progress {
   /// Follows the member's name.
-  package var text: String {
+  var text: String {
     switch self {
     case .stored: "has it on disk"
     case .notConnected: "is not connected"

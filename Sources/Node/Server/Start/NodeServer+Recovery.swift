@@ -1,0 +1,36 @@
+import Replica
+import Storage
+
+/// Loads the replica from disk.
+extension NodeServer {
+  /// Page damage may show only while the log is read.
+  func recoverAtStart(_ settings: ReplicaConfiguration) throws {
+    do {
+      try recover(settings)
+    } catch {
+      guard let damage = DiskLoader.damage(error) ?? disk.pageDamage else { throw error }
+      try replaceStore(after: damage)
+      cancelReload()
+      try recover()
+    }
+  }
+
+  private var loader: DiskLoader { DiskLoader(configuration, addresses) }
+
+  func recover() throws { try recover(try loader.settings(from: disk)) }
+
+  private func recover(_ settings: ReplicaConfiguration) throws {
+    restoreChangedRows()
+    try runtime.begin(without: try runtime.recover(settings))
+    replica.beginTurn()
+    beginTurnsAtPolls()
+    health.resetHistory(replica.status)
+    reportDepartures()
+  }
+
+  func replaceStore(after error: StoreError) throws {
+    runtime.dropEverything()
+    reads.forgetFile()
+    try disk.replace { try loader.salvage(after: error) }
+  }
+}
