@@ -28,7 +28,7 @@ final class LoneNode: Host {
       cluster: genesis.clusterID, records: records, name: "n1", listenAddress: "127.0.0.1:1", seeds: [],
       bootMilliseconds: PipelineFlow.startMilliseconds, seed: 1)
     runtime = Runtime(settings, signatures: key)
-    runtime.host = self
+    runtime.attach(self)
     runtime.replica.keepsFinalRun = keepsFinalRun
     disk.onWrite = { write in
       write.batches.forEach(append)

@@ -42,13 +42,12 @@ package final class Runtime<Machine: Host> {
     replica = Replica(configuration: settings, signatures: signatures)
   }
 
-  /// Set once it is there; it owns this object.
-  package var host: Machine {
-    get {
-      guard let owner else { preconditionFailure("a runtime has a host before it has inputs") }
-      return owner
-    }
-    set { owner = newValue }
+  /// The host owns this object, and so outlives it.
+  package func attach(_ host: Machine) { owner = host }
+
+  var host: Machine {
+    guard let owner else { preconditionFailure("a runtime has a host before it has inputs") }
+    return owner
   }
 
   // MARK: Turns

@@ -38,7 +38,7 @@ final class VirtualCluster {
       self.index = index
       self.disk = disk
       self.cluster = cluster
-      runtime.host = self
+      runtime.attach(self)
     }
 
     var replica: Replica {

@@ -19,7 +19,7 @@ extension NodeServer {
         call.session, covering: (replica.finalKey, replica.finalEntries), stored: runtime.storedFinal,
         configuration,
         loop: loop
-      ) { [weak self] in if self?.phase.isServing == true { self?.scheduleTurn() } }
+      ) { [weak self] in if self?.phase.isServing == true { self?.driver.scheduleTurn() } }
     }
     guard let backup, backup.session === call.session else {
       return call.refuse(.notFound, "this node has ended the backup; begin again")
@@ -29,7 +29,7 @@ extension NodeServer {
   }
 
   private func remember(_ backup: BackupSender) {
-    let (file, time) = (LastBackupFile(in: configuration.dataDirectory), now().wallMilliseconds)
+    let (file, time) = (LastBackupFile(in: configuration.dataDirectory), driver.now().wallMilliseconds)
     let began = time - min(time, backup.ageMilliseconds)
     lastBackupMilliseconds = began
     do { try disk.writeSmallFile { () throws(StartError) in try file.save(began) } } catch {

@@ -20,19 +20,19 @@ extension NodeServer {
     sessions.close(session)
     market.remove(session)
     followers.remove(session)
-    if !phase.isStopping { input(.sessionClosed(session.id)) }
+    if !phase.isStopping { driver.input(.sessionClosed(session.id)) }
     orders.noteClosed(session)
   }
 
   func receiveRequest(_ frame: Frame, on connection: Connection) {
     guard let (request, session) = sessions.request(in: frame, on: connection) else {
-      if frame.type != Request.Kind.lane.rawValue { scheduleTurn() }
+      if frame.type != Request.Kind.lane.rawValue { driver.scheduleTurn() }
       return
     }
     session.dropIfSlow()
     let waitingBefore = orders.waitingCommands
     // Orders that join others need no turn: one is set for those.
-    defer { if !gathers(allOf: request, after: waitingBefore) { scheduleTurn() } }
+    defer { if !gathers(allOf: request, after: waitingBefore) { driver.scheduleTurn() } }
     guard access.permits(request, session) else { return }
     let draft = followers.draft(for: request, of: session.account)
     guard
@@ -117,7 +117,7 @@ extension NodeServer {
     }
     let all = submit.engineCommands.indices
     if let refusal = memory.refusal { runs = refuseOrders(in: runs ?? [all], of: submit, session, with: refusal) }
-    let author = author(of: submit, session)
+    let author = access.author(of: submit, session)
     guard let runs else { return orders.add(all, of: submit, from: session, author: author) }
     for run in runs { orders.add(run, of: submit, from: session, author: author) }
   }
@@ -131,7 +131,7 @@ extension NodeServer {
     return gathersOrders()
   }
 
-  func gathersOrders() -> Bool { waits(until: orders.holdOrders(replica.round, at: .now())) }
+  func gathersOrders() -> Bool { driver.waits(until: orders.holdOrders(replica.round, at: .now())) }
 
   /// The submissions that a ready node takes now: none while it gathers more, or while a commit is under way. If a
   /// commit lasts, it refuses them.
@@ -144,8 +144,8 @@ extension NodeServer {
       refuse(orders.takeExcess(), isCommitting ? stalled : "too many commands wait at this node; retry later")
     }
     // A second batch could not leave before the commit that has waited for its round.
-    if gathersOrders() || (isCommitting || runtime.isWriteHeld) && !isAboutToStop { return [] }
-    return orders.takeBatch(at: .now(), isLast: isAboutToStop) { replica.tryOut($0, room: $1) }
+    if gathersOrders() || (isCommitting || runtime.isWriteHeld) && !life.isAboutToStop { return [] }
+    return orders.takeBatch(at: .now(), isLast: life.isAboutToStop) { replica.tryOut($0, room: $1) }
   }
 
   private func refuse(_ submissions: [Submission], _ text: String) {
@@ -157,7 +157,7 @@ extension NodeServer {
 
   /// The submissions that a node which is not ready refuses now. It holds the others while it expects to write soon.
   func takeRefused(now: NIODeadline) -> [Submission] {
-    let staysMember = configuration.wantsMembership && !leaving.isUnderWay && !leaving.isHandingOver
+    let staysMember = configuration.wantsMembership && !life.leaving.isUnderWay && !life.leaving.isHandingOver
     guard staysMember, !phase.isStopping, replica.healthState.serves, !health.isFetchingLog(replica),
       replica.hearsMajority || orders.isHolding
     else { return orders.takeUnheld(now: now, mayHold: nil) }

@@ -41,6 +41,7 @@ package final class NodeDisk {
   /// The highest mark that was asked for.
   private var mark = FileMark.plain
   private var isCutting: () -> Bool = { false }
+  private var isReadOnly: () -> Bool = { false }
   private var onFailure: (String, any Error) -> Void = { _, _ in }
   /// Gives nil while the present is still being copied.
   private var present: () -> PresentImage? = { nil }
@@ -71,10 +72,10 @@ package final class NodeDisk {
   ///   - isCutting: whether the replica has cut a log that is still whole in the journal.
   ///   - onFailure: called for every failed write, except those of the tables' thread.
   func connect(
-    present: @escaping () -> PresentImage?, isCutting: @escaping () -> Bool,
+    present: @escaping () -> PresentImage?, isCutting: @escaping () -> Bool, isReadOnly: @escaping () -> Bool,
     onFailure: @escaping (String, any Error) -> Void
   ) {
-    (self.present, self.isCutting, self.onFailure) = (present, isCutting, onFailure)
+    (self.present, self.isCutting, self.isReadOnly, self.onFailure) = (present, isCutting, isReadOnly, onFailure)
   }
 
   /// Replaces a damaged file.
@@ -177,9 +178,9 @@ package final class NodeDisk {
   /// The newest rows that a gap separates from the rest of the tables.
   var olderHistory: HistorySpan? { try? store.historySpans().last }
 
-  /// Undoes what other programs have changed in the tables, also while this node was stopped.
+  /// Undoes what other programs have changed in the tables, also while this node was stopped. A read-only node cannot.
   func restoreChangedRows() {
-    guard (try? store.hasChangedRows()) == true else { return }
+    guard !isReadOnly(), (try? store.hasChangedRows()) == true else { return }
     let rows = ifUnlocked("cannot write the audit tables") { (store) throws(StoreError) in
       try store.tables.restoreChangedRows()
     }

@@ -17,7 +17,7 @@ struct Admission {
 
   /// The same, after undoing what other programs have changed in the tables.
   var tables: StoreReader {
-    node.restoreChangedRows()
+    node.disk.restoreChangedRows()
     return file
   }
 
@@ -30,8 +30,7 @@ struct Admission {
 /// The node, as its gate sees it.
 protocol GateHost: AnyObject, ReadProgress {
   var disk: NodeDisk { get }
-  func restoreChangedRows()
-  func scheduleTurn()
+  var driver: ReplicaDriver { get }
   /// A read has begun to wait for the stage.
   func hasten(_ stage: ReadStage)
   /// Runs `read` in the account's turn, after it has waited for the stage.
@@ -168,7 +167,8 @@ final class Gatekeeper {
       return true
     case .refused(let obstacle): read.refuse(node.refusal(for: obstacle))
     case .waits(let stage): node.hasten(stage)
-    case .queued(let worker): if ReadWorker.onLoop.contains(worker) { node.scheduleTurn() } else { start(worker) }
+    case .queued(let worker):
+      if ReadWorker.onLoop.contains(worker) { node.driver.scheduleTurn() } else { start(worker) }
     }
     return false
   }

@@ -58,13 +58,13 @@ extension NodeServer: GateHost {
   func hasten(_ stage: ReadStage) {
     switch stage {
     // The next tick passes `awaitedStamp` on.
-    case .confirmed, .final, .transfersStored: scheduleTurn()
+    case .confirmed, .final, .transfersStored: driver.scheduleTurn()
     case .journalled, .filed, .cutsFiled, .entriesInTables, .fillsInTables:
       tables.prioritize()
       if reads.gate.count(at: stage) == 1 { loop.execute { [self] in tendTablesBetweenTicks() } }
     case .audited: if auditor.begin() { scheduleAudit(in: .zero) }
     case .tradesHashed:
-      restoreChangedRows()
+      disk.restoreChangedRows()
       if !replica.isBusy { tables.hurryIfQuiet() }
       hashTrades()
     }
@@ -74,7 +74,7 @@ extension NodeServer: GateHost {
     // An admin's status tests the node's health, so it waits for no customer.
     guard stage == .tradesHashed, session.confinement == nil else { return inSlice(of: session, read) }
     read()
-    scheduleTurn()
+    driver.scheduleTurn()
     return true
   }
 

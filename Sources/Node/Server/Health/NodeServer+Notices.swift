@@ -16,10 +16,10 @@ extension NodeServer {
         logger.error("\(FindingFormatter(replica, admission).text(of: finding))")
       }
     }
-    let peers = Dictionary(uniqueKeysWithValues: links.all.map { ($0.peer, name(of: $0.peer)) })
+    let peers = Dictionary(uniqueKeysWithValues: links.all.map { ($0.peer, links.name(of: $0.peer)) })
     let text = notice.text(NoticeNames(register: replica.viewValue.register, peers: peers))
     logger.log(level: notice.level, "\(text)")
-    if case .dropped = notice, !leaving.isHandingOver {
+    if case .dropped = notice, !life.leaving.isHandingOver {
       let sync = max(disk.commits.microseconds(perMille: 1_000) / 1_000, disk.syncer.busyMilliseconds)
       meter.explainDrop(syncMilliseconds: sync)
     }

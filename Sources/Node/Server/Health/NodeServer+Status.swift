@@ -38,7 +38,7 @@ extension NodeServer {
   private func briefStatus(isOnSameHost: Bool, _ admission: Admission) -> NodeStatus {
     meter.begin(.status)
     let inner = replica.status
-    let now = now()
+    let now = driver.now()
     // In the cluster's time: this node's clock may be off, and the oldest entry may come from another node.
     let time = replica.time(now).wallMilliseconds
     let age = inner.oldestTentative.map { time - min(time, $0.milliseconds) } ?? 0
@@ -78,7 +78,7 @@ extension NodeServer {
     status.ready = inner.isReady && phase.outage == nil
     status.members = names(inner.members)
     addWriters(to: &status, inner, now: now)
-    status.obstacle = lastingObstacle ?? health.obstacle(replica, phase, now: now, leaving)
+    status.obstacle = lastingObstacle ?? health.obstacle(replica, phase, now: now, life.leaving)
     status.lostDisks = lostDisks.names
     if !lostDisks.names.isEmpty { status.ready = false }
     addIncidents(to: &status)
@@ -134,7 +134,7 @@ extension NodeServer {
     status.isSecure = configuration.isSecure
     status.exposure = exposure
     if configuration.isSecure {
-      status.formerMembers = roster.formerMembers.suffix(256).map { FormerMember(name: $0.name, id: $0.shortID) }
+      status.formerMembers = access.roster.formerMembers.suffix(256).map { FormerMember(name: $0.name, id: $0.shortID) }
     }
     status.pauses = health.history.pauses
     status.clockMilliseconds = max(time, replica.clockStamp.milliseconds)
@@ -188,13 +188,13 @@ extension NodeServer {
   /// The voters that are away, and the linked nodes that have an older program.
   private func nodesToUpgrade(to rules: Rules) -> [String] {
     let linked = links.all.compactMap { replica.origin(of: $0.peer) }
-    let tieBreaker = roster.dropped.map(\.origin).filter { $0 == replica.viewValue.tieBreaker }
+    let tieBreaker = access.roster.dropped.map(\.origin).filter { $0 == replica.viewValue.tieBreaker }
     let away = (replica.viewValue.members.map(\.origin) + tieBreaker).filter {
       $0 != replica.member && !linked.contains($0)
     }
     let older = links.all.map(\.peer).filter { replica.rules(of: $0) ?? .first < rules }.map { peer in
-      guard replica.origin(of: peer) == nil, let link = links[peer] else { return name(of: peer) }
-      return "\(name(of: peer)) from \(link.remote?.host ?? "an unknown host")"
+      guard replica.origin(of: peer) == nil, let link = links[peer] else { return links.name(of: peer) }
+      return "\(links.name(of: peer)) from \(link.remote?.host ?? "an unknown host")"
     }
     return Set(names(away) + older).sorted()
   }
@@ -202,12 +202,12 @@ extension NodeServer {
   /// The missing nodes that `peers` does not show as such. A node that is no member need not be linked to every
   /// member, so it misses only those that do not write either.
   private var absentNodes: [Roster.Node] {
-    guard replica.member == nil else { return roster.dropped }
+    guard replica.member == nil else { return access.roster.dropped }
     let linked = links.all.compactMap { replica.origin(of: $0.peer) }
     let own = configuration.key.publicKey
-    return roster.members.filter { origin, node in
+    return access.roster.members.filter { origin, node in
       !replica.viewValue.isWriter(origin) && !linked.contains(origin) && node.publicKey != own
-    } + roster.dropped
+    } + access.roster.dropped
   }
 
   private var latencies: NodeLatencies {

@@ -54,7 +54,7 @@ extension NodeServer {
       }
     } then: { [self] result in
       meter.begin(.reads)
-      if case .failure(let error as StoreError) = result { _ = salvages(after: error) }
+      if case .failure(let error as StoreError) = result { _ = life.salvages(after: error) }
       tradesHash.endStep(result)
       wakeReads()
       if tradesHash.ended < tradesHash.begun || reads.gate.count(at: .tradesHashed) > 0 { hashTrades() }

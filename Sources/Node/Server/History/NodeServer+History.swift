@@ -17,12 +17,12 @@ extension NodeServer {
     let hasJoined = runtime.replica.member != nil || !configuration.wantsMembership
     // First, because its steps are rarer: the thread takes one step at a time.
     if configuration.fetchesHistory, hasJoined {
-      adminFetcher.tend(isNodeIdle: isIdle, at: time) { reachablePeers }
-      fetcher.tend(since: wantedSince, isNodeIdle: isIdle, at: time) { reachablePeers }
+      adminFetcher.tend(isNodeIdle: isIdle, at: time) { links.reachablePeers }
+      fetcher.tend(since: wantedSince, isNodeIdle: isIdle, at: time) { links.reachablePeers }
     }
     // A clock that jumps ahead of the cluster must not drop history early.
     let cutoff = min(wantedSince, pruner.cutoff(atMilliseconds: runtime.replica.viewStamp.milliseconds))
-    pruner.tend(through: cutoff, isNodeIdle: isIdle, at: time) { replica.unneededEntries(now()) }
+    pruner.tend(through: cutoff, isNodeIdle: isIdle, at: time) { replica.unneededEntries(driver.now()) }
   }
 
   /// Whether a gap in this table may soon be closed.

@@ -7,12 +7,12 @@ import Replica
 /// Derives the tables and the present again after a repair or a reload.
 extension NodeServer {
   func tendRepair() {
-    let peers = replica.isOnlyMember ? nil : reachablePeers
+    let peers = replica.isOnlyMember ? nil : links.reachablePeers
     let isLogSound = !replica.findings.findings.contains { $0.cause == .logDamage && $0.state.isOpen }
     switch tableRepair.tend(finalEntries: replica.finalEntries, peers: peers, isLogSound: isLogSound) {
     case nil: break
-    case .lostSnapshot?: input(.rewindFailed)
-    case .corrected(let rows)?: input(.rowsCorrected(rows))
+    case .lostSnapshot?: driver.input(.rewindFailed)
+    case .corrected(let rows)?: driver.input(.rowsCorrected(rows))
     case .finished(let state)?:
       present.reset(to: state ?? PresentState(finalBookOf: &replica), needsSaving: true)
       replica.noteTablesDerived()
@@ -28,9 +28,9 @@ extension NodeServer {
   }
 
   func fetchPresent() {
-    peerQueries.fetchPresent(from: reachablePeers) { [self] fetched in
+    peerQueries.fetchPresent(from: links.reachablePeers) { [self] fetched in
       present.endAsking(with: fetched, at: .now())
-      scheduleTurn()
+      driver.scheduleTurn()
     }
   }
 

@@ -22,7 +22,7 @@ extension NodeServer {
       meter.begin(.comparison)
       switch inspector.handle(question, call, &replica) {
       case .answer(let answer): call.send(answer)
-      case .wait: scheduleTurn()
+      case .wait: driver.scheduleTurn()
       case .index(let book): index(book, call)
       case .search(let capture):
         readInBackground(.bulkRows, call, showsDamage: true, { _ in capture.answer(question) }, then: { call.send($0) })
@@ -170,8 +170,8 @@ extension NodeServer {
       links.cut(cuts)
     case .corrupt(let kind, let seed): return try corrupt(kind, seed: seed)
     case .pause(let milliseconds):
-      input(.inject(.pause(milliseconds: milliseconds)))
-      turn()
+      driver.input(.inject(.pause(milliseconds: milliseconds)))
+      driver.turn()
       logger.notice("repairs are paused", metadata: ["ms": "\(milliseconds)"])
     }
     return .done
@@ -182,9 +182,9 @@ extension NodeServer {
     switch kind {
     case .bitflipBook:
       _ = health.takeInjectedFlip()
-      input(.inject(.flipBookBit(seed: seed)))
+      driver.input(.inject(.flipBookBit(seed: seed)))
       // A notice among the effects describes the flip.
-      turn()
+      driver.turn()
       if let flip = health.takeInjectedFlip() { return injected(flip) }
       throw RequestRefusal(.notFound, "no order rests here: there is no bit to flip")
     case .bitflipBalance:
@@ -197,11 +197,11 @@ extension NodeServer {
       guard replica.canBeExpelled else {
         throw RequestRefusal(.notFound, "fewer than three members: nobody could expel this one for it")
       }
-      input(.inject(.equivocate))
+      driver.input(.inject(.equivocate))
       return injected(
         "the next batch with a limit order goes out in two versions, both signed: every second peer gets the other one")
     case .skipFill:
-      input(.inject(.skipFill))
+      driver.input(.inject(.skipFill))
       return injected("the next final fill is left out of ledger, checkpoint and audit tables")
     }
   }

@@ -12,7 +12,7 @@ extension NodeServer {
       loop.execute { [weak self] in
         guard let self, phase.isServing else { return }
         shareKeys()
-        scheduleTurn()
+        driver.scheduleTurn()
       }
     }
     shareKeys()
@@ -28,7 +28,7 @@ extension NodeServer {
     }
     let now = NIODeadline.now()
     let areCompared = replica.hasVoidCommands && hasKeysOfPeers(keyExchange)
-    if replica.areKeysCompared != areCompared { input(.keysCompared(areCompared)) }
+    if replica.areKeysCompared != areCompared { driver.input(.keysCompared(areCompared)) }
     // In the file a removal replaces its key, and does not name the account.
     keyExchange.tend(replica.viewValue, mayStore: replica.hasStoredRevocations || phase.outage != nil, now: now)
     guard !keyExchange.calls.isEmpty else { return }
@@ -40,7 +40,7 @@ extension NodeServer {
     guard phase.isActive else { return }
     let accounts = access.takeRevoked()
     guard !accounts.isEmpty else { return }
-    input(.keysRemoved(accounts))
+    driver.input(.keysRemoved(accounts))
     // A held command does not name its key, and its client may have gone.
     for held in orders.isHolding
       ? orders.takeUnheld(now: .now(), mayHold: nil) : orders.take(of: accounts)
@@ -57,12 +57,12 @@ extension NodeServer {
 
   func receiveKeys(_ frame: Frame, from link: Connection) {
     do {
-      if try keyExchange?.receive(frame, from: link) == true { reviewConnections() }
+      if try keyExchange?.receive(frame, from: link) == true { access.reviewConnections() }
     } catch {
       return link.abort(reason: "unreadable frame: \(error)")
     }
     shareKeys()
-    scheduleTurn()
+    driver.scheduleTurn()
   }
 
   /// Whether this node has every change that a majority has stored, as far as any member still has it.
@@ -80,7 +80,7 @@ extension NodeServer {
       // A peer that shares no keys has stored none, and so has lost none.
       if !isShared || exchange.isIntact(over: link) { intact.append(key) }
     }
-    let roster = roster
+    let roster = access.roster
     guard roster.isMajority(compared) else { return false }
     let members = roster.members.map(\.node.publicKey)
     // Half of the members include one of every majority. The members of a new cluster have no files, and no records.
@@ -130,14 +130,14 @@ extension NodeServer {
     case .add(let label, let owner, let scopes, let comment, let limits, let publicKey, let caller):
       let new = AccountKey(label: label, account: owner, scopes: scopes, publicKey: publicKey)
       guard new.isKnownToReleased || replica.viewValue.rules >= .shares else { throw .hasOnlyReleasedKeys }
-      let key = KeyRecord.key(new, comment: comment, version: timeOfDay)
+      let key = KeyRecord.key(new, comment: comment, version: driver.timeOfDay)
       // A key must not work anywhere before its limits do.
-      records = access.policy.shared.records(changing: limits, of: owner, now: timeOfDay) + [key]
+      records = access.policy.shared.records(changing: limits, of: owner, now: driver.timeOfDay) + [key]
       (added, account, news) = (key, owner, ("added", new, caller))
       try checkAddition(records, exchange)
     case .limit(let owner, let limits):
       (records, account) = (
-        access.policy.shared.records(changing: limits, of: owner, now: timeOfDay), owner
+        access.policy.shared.records(changing: limits, of: owner, now: driver.timeOfDay), owner
       )
       try checkAddition(records, exchange)
     // A removal needs no majority to begin: it is better in force at some members than at none.
@@ -158,10 +158,10 @@ extension NodeServer {
         "key \(verb)",
         metadata: [
           "key": "\(key.name)", "account": "\(key.account)", "scopes": "\(key.scopes.words.joined(separator: ","))",
-          "by": "\(author(of: call.session, naming: caller)?.description ?? "unknown")",
+          "by": "\(access.author(of: call.session, naming: caller)?.description ?? "unknown")",
         ])
     }
-    if access.merge(records) { reviewConnections() }
+    if access.merge(records) { access.reviewConnections() }
     let limits = account.map { LimitChange.setting(access.policy.shared.limits(of: $0)) } ?? []
     exchange.calls.add(
       KeyCalls.Change(call: call, serial: access.policy.shared.serial, added: added, limits: limits))

@@ -25,7 +25,7 @@ extension NodeServer: Host {
       guard phase == .running else { return }
       meter.begin(.reload)
       runtime.read(reading)
-      scheduleTurn()
+      driver.scheduleTurn()
     }
   }
 
@@ -63,7 +63,8 @@ extension NodeServer: Host {
     guard let client = sessions[session] else { return }
     orders.noteRefusal(to: client)
     let lost = lastingObstacle.map { RequestRefusal(.notReady, $0) }
-    let refusal = reason == .notReady ? lost ?? health.notReady(replica, now: now(), leaving) : reason.refusal
+    let refusal =
+      reason == .notReady ? lost ?? health.notReady(replica, now: driver.now(), life.leaving) : reason.refusal
     client.refuse(firstRequest, count: count, refusal)
   }
 
@@ -80,5 +81,5 @@ extension NodeServer: Host {
     collectFinal()
   }
 
-  package func halt(_ reason: String) { stopForGood(reason, hasFailed: true) }
+  package func halt(_ reason: String) { life.stopForGood(reason, hasFailed: true) }
 }

@@ -5,11 +5,8 @@ import Runtime
 /// Turns and ticks. A turn is what the loop does between two waits: inputs go to the replica as they arrive, and the
 /// end of the turn commits them all at once.
 extension NodeServer {
-  private static let tickMilliseconds: Int64 = 5
   /// In a large cluster, where many nodes tick.
   private static let slowTickMilliseconds: Int64 = 10
-  /// An idle cluster should leave the machine alone.
-  private static let idleTickMilliseconds: Int64 = 25
   /// Between two slices of a backlog. The loop reads its sockets only while no task is due.
   private static let backlogPause = TimeAmount.microseconds(50)
   /// Bytes of the stored log that one tick checks against its chain. An idle node reads at most 1.3 MB a second.
@@ -18,22 +15,7 @@ extension NodeServer {
 
   // MARK: Turns
 
-  /// Gives the replica one input. Its effects follow at the end of this turn, or at the next tick if none is urgent.
-  func input(_ input: Input) {
-    guard phase.isActive else { return }
-    if runtime.input(input) || runtime.isWriteHeld { scheduleTurn() } else { hastenTick() }
-  }
-
-  /// Gives the replica a fresh budget whenever the loop has looked at its sockets.
-  func beginTurnsAtPolls() { meter.onPoll = { [weak runtime] in runtime?.replica.beginTurn() } }
-
-  func scheduleTurn() {
-    // Runs when everything that is readable now has been read.
-    if timer.requestTurn() { loop.execute { [self] in turn() } }
-  }
-
-  func turn() {
-    timer.beginTurn()
+  func runTurn() {
     meter.begin(.orders)
     switch phase {
     case .running, .stopping(nil): activeTurn()
@@ -61,8 +43,8 @@ extension NodeServer {
     let ended = NIODeadline.now()
     orders.finalize(through: replica.hasBacklog ? replica.viewStamp : replica.finalStamp, now: ended)
     outbox.flush()
-    if replica.hasBacklog { _ = waits(until: .now() + Self.backlogPause) }
-    hastenTick()
+    if replica.hasBacklog { _ = driver.waits(until: .now() + Self.backlogPause) }
+    driver.hastenTick()
   }
 
   private func stepReplica(now: NIODeadline) {
@@ -84,34 +66,29 @@ extension NodeServer {
     orders.note(round, replica.takeActivity(), at: ended)
     // The step may have ended the wait of orders.
     if orders.waitingCommands > 0, runtime.isDiskIdle, !gathersOrders() {
-      if replica.mayTry, !isAboutToStop { scheduleTurn() } else { _ = waits(until: .now() + Self.backlogPause) }
+      if replica.mayTry, !life.isAboutToStop {
+        driver.scheduleTurn()
+      } else {
+        _ = driver.waits(until: .now() + Self.backlogPause)
+      }
     }
-    if round.final >= round.newest || !waits(until: orders.roundEnd(at: ended)) { outbox.release() }
+    if round.final >= round.newest || !driver.waits(until: orders.roundEnd(at: ended)) { outbox.release() }
   }
 
   /// Whether the next commit waits for the batches of the other writers.
   private func awaitsBatches() -> Bool {
-    replica.round.awaitsWriters && waits(until: orders.roundEnd(at: .now()))
-  }
-
-  var isAboutToStop: Bool { phase.isStopping || leaving.isHandingOver }
-
-  /// Sets a turn for the deadline, if there is one. A node that is about to stop waits for nothing.
-  func waits(until deadline: NIODeadline?) -> Bool {
-    guard let deadline, !isAboutToStop else { return false }
-    timer.scheduleTurn(at: deadline) { [self] in turn() }
-    return true
+    replica.round.awaitsWriters && driver.waits(until: orders.roundEnd(at: .now()))
   }
 
   // MARK: Ticks
 
   /// The pause before the next tick.
-  private var tickPauseMilliseconds: Int64 {
+  var tickPauseMilliseconds: Int64 {
     if !runtime.isKeepingSnapshot, readsAwaitingBook == 0, !replica.isBookProven {
       if replica.mayDoze, !hasWorkForTicks { return Int64(Replica.dozeMicroseconds / 1_000) }
-      if replica.isAtEase { return Self.idleTickMilliseconds }
+      if replica.isAtEase { return ReplicaDriver.idleTickMilliseconds }
     }
-    return replica.isPrompt ? Self.tickMilliseconds : Self.slowTickMilliseconds
+    return replica.isPrompt ? ReplicaDriver.tickMilliseconds : Self.slowTickMilliseconds
   }
 
   /// Whether something besides the replica advances one step with each tick.
@@ -120,21 +97,7 @@ extension NodeServer {
       || backup?.isUnderWay == true || fetcher.isFetching || pruner.isPruning || inspector.isWaiting
   }
 
-  /// New work should not wait for an idle tick.
-  private func hastenTick() {
-    let scheduled = timer.tickMilliseconds
-    guard scheduled >= Self.idleTickMilliseconds, !phase.isStopping, tickPauseMilliseconds < scheduled else { return }
-    scheduleTick(milliseconds: Self.tickMilliseconds)
-  }
-
-  func scheduleTick(milliseconds: Int64) {
-    timer.scheduleTick(milliseconds: milliseconds) { [self] in
-      tick()
-      if !phase.isStopping { scheduleTick(milliseconds: tickPauseMilliseconds) }
-    }
-  }
-
-  private func tick() {
+  func tick() {
     guard phase.isServing else { return }
     meter.begin(.tick)
     // Before the turn, which may take long: the loop has just read all sockets.
@@ -143,16 +106,16 @@ extension NodeServer {
     present.tendImage()
     guard phase.outage == nil else {
       tendTables()
-      return turn()
+      return driver.turn()
     }
     // The store records page damage seen by any reader.
-    if let damage = disk.pageDamage, salvages(after: damage) { return }
+    if let damage = disk.pageDamage, life.salvages(after: damage) { return }
     health.tick(
-      &replica, now: now(), awaitedByReads: stampAwaited(byReads: awaitedStamp),
+      &replica, now: driver.now(), awaitedByReads: stampAwaited(byReads: awaitedStamp),
       refusesOrders: !lostDisks.names.isEmpty)
     checkMemory()
     runtime.input(.tick)
-    turn()
+    driver.turn()
     // Each step can fail, and end the active phase.
     meter.begin(.snapshot)
     if isRunning { runtime.keepSnapshots() }

@@ -10,10 +10,6 @@ import Wire
 
 /// Routes the events of connections to links and sessions.
 extension NodeServer: ConnectionOwner {
-  func name(of peer: PeerIndex) -> String {
-    replica.origin(of: peer).flatMap { replica.registered($0)?.name } ?? "a node that follows"
-  }
-
   // MARK: Opening
 
   public func connectionEstablished(_ connection: Connection, _ established: Handshake.Established) {
@@ -50,10 +46,10 @@ extension NodeServer: ConnectionOwner {
         {
           return access.deny(connection, denial)
         }
-        input(.message(from: peer, message))
+        driver.input(.message(from: peer, message))
         if case .version = message { sendEvidence(to: peer) }
       } catch {
-        logger.warning("unreadable frame", metadata: ["node": "\(name(of: peer))", "error": "\(error)"])
+        logger.warning("unreadable frame", metadata: ["node": "\(links.name(of: peer))", "error": "\(error)"])
         connection.abort(reason: "unreadable frame: \(error)")
       }
     case nil: break
@@ -63,7 +59,7 @@ extension NodeServer: ConnectionOwner {
   public func connection(_ connection: Connection, isWritable: Bool) {
     switch connection.established?.peer {
     case .member:
-      if let peer = links.peer(of: connection) { input(.linkWritable(peer, isWritable)) }
+      if let peer = links.peer(of: connection) { driver.input(.linkWritable(peer, isWritable)) }
     case .client:
       if !isWritable { sessions[connection]?.dropIfSlow() }
     case nil: break
@@ -87,20 +83,24 @@ extension NodeServer: ConnectionOwner {
     case .client: closeSession(connection)
     case .member:
       guard let peer = links.peer(of: connection) else { return }
-      logger.info("link down", metadata: ["node": "\(name(of: peer))", "reason": "\(reason)"])
+      logger.info("link down", metadata: ["node": "\(links.name(of: peer))", "reason": "\(reason)"])
       noteIfOutdated(peer, connection)
       links.remove(peer)
-      if !phase.isStopping { input(.linkDown(peer)) }
+      if !phase.isStopping { driver.input(.linkDown(peer)) }
     case nil: handshakeFailed(connection, reason: reason)
     }
-    if let dialed = connection.dialedAddress, !phase.isStopping { input(.dialFailed(dialed, isRefused: false)) }
+    if let dialed = connection.dialedAddress, !phase.isStopping { driver.input(.dialFailed(dialed, isRefused: false)) }
   }
 
   func closeSilentConnections() {
     let now = NIODeadline.now()
-    if timer.takeLinkCheck(at: now) { links.closeSilent(at: now) }
-    guard timer.takeSweep(at: now) else { return }
-    reviewConnections()
+    if now - lastLinkCheck > .milliseconds(200) {
+      lastLinkCheck = now
+      links.closeSilent(at: now)
+    }
+    guard now - lastSweep > .seconds(1) else { return }
+    lastSweep = now
+    access.reviewConnections()
     reviewPeers(at: now)
     sessions.dropSilent(at: now)
     sessions.dropSlowAccounts()
@@ -144,7 +144,7 @@ extension NodeServer {
       case .success(let places): dial(places, as: text)
       case .failure(let error):
         dials.warn("cannot look up a peer", "\(error)", about: text)
-        input(.dialFailed(text, isRefused: false))
+        driver.input(.dialFailed(text, isRefused: false))
       }
     }
   }
@@ -153,7 +153,7 @@ extension NodeServer {
     let own = configuration.key.publicKey
     let chosen = dials.next(of: places.compactMap(\.address), called: text, own: own, isLinked: links.isLinked)
     guard let chosen, let place = places.first(where: { $0.address == chosen }) else {
-      return input(.dialFailed(text, isRefused: false))
+      return driver.input(.dialFailed(text, isRefused: false))
     }
     logger.debug("dialling", metadata: ["address": "\(text)", "at": "\(chosen)"])
     let here = NIOLoopBound(self, eventLoop: loop)
@@ -172,7 +172,7 @@ extension NodeServer {
       logger.debug(
         "cannot reach a peer",
         metadata: ["address": "\(text)", "at": "\(chosen)", "error": "\(Sockets.reason(error))"])
-      input(.dialFailed(text, isRefused: Sockets.isRefusal(error)))
+      driver.input(.dialFailed(text, isRefused: Sockets.isRefusal(error)))
     }
   }
 
@@ -203,9 +203,7 @@ extension NodeServer {
   }
 
   private func add(_ connection: Connection, to channel: any Channel, mayUseTLS: Bool) {
-    connection.gate = Authenticator(connection, access) { [unowned self] in
-      (replica.viewValue, timeOfDay)
-    }
+    connection.gate = Authenticator(connection, access)
     connections.add(connection, to: channel, mayUseTLS: mayUseTLS)
   }
 
@@ -238,11 +236,11 @@ extension NodeServer {
     if let outage = phase.outage { return connection.abort(reason: outage.text) }
     if isOutdated(key, boot: boot) { return connection.abort(reason: "its program is too old") }
     if connection.dialedAddress != nil { dials.meet(key, at: connection.remote) }
-    switch links.add(connection, to: key, boot: boot, own: configuration.key.publicKey) {
+    switch links.add(connection, to: key, boot: boot) {
     case .refused(let reason): connection.close(reason: reason)
     case .added(let peer, let replaced):
       replaced?.close(reason: "replaced by another connection")
-      if replaced != nil { input(.linkDown(peer)) }
+      if replaced != nil { driver.input(.linkDown(peer)) }
       linkUp(connection, peer, key)
     }
   }
@@ -252,8 +250,8 @@ extension NodeServer {
     dials.meet(key, at: Address(ends.there))
     if let dialed = link.dialedAddress { dials.succeeded(dialed) }
     keyExchange?.offer(over: link, to: key)
-    input(.linkUp(peer, key: key, address: link.dialedAddress ?? "", ends))
-    logger.info("link up", metadata: ["node": "\(name(of: peer))", "from": "\(link.remoteAddress)"])
+    driver.input(.linkUp(peer, key: key, address: link.dialedAddress ?? "", ends))
+    logger.info("link up", metadata: ["node": "\(links.name(of: peer))", "from": "\(link.remoteAddress)"])
     // Peers would have to wait until this node dials them, and two such nodes would never meet.
     if addresses.advertised(over: link) == nil {
       let advice = "it listens on \(listening); use --listen 0.0.0.0:PORT"
@@ -262,7 +260,7 @@ extension NodeServer {
     if parted.contains(link) { sendExtent(to: peer) }
     access.sendExpelled(over: link)
     link.flush()
-    endTransitionIfDone()
+    access.endTransitionIfDone()
   }
 
   func handshakeFailed(_ connection: Connection, reason: String) {
@@ -293,7 +291,7 @@ extension NodeServer {
     guard refusal.code == .duplicate || isUninvited || isExpelled || lacksSecure else { return }
     // An open joiner stops at once: members of earlier versions cannot tell that it is open, and would send it the log.
     guard links.noteRefusal() || lacksSecure && isUninvited, !replica.isOnlyMember else { return }
-    stopForGood("no peer admits this node: \(refusal.text)")
+    life.stopForGood("no peer admits this node: \(refusal.text)")
   }
 }
 

@@ -51,7 +51,7 @@ extension NodeServer {
     }
     guard logsIncidents, replica.isReady, let incident = open.first(where: { !isInBook($0) }) else { return }
     // No client has session 0.
-    input(
+    driver.input(
       .submit(
         Submission(session: SessionID(0), firstRequest: 0, commands: [.lockPayouts(incident)], wantsReports: false)))
   }

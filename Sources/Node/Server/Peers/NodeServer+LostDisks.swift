@@ -23,8 +23,8 @@ extension NodeServer {
     }
     // They count as heard for a moment after their first frames.
     let setBack =
-      !runtime.replica.hearsMajority || roster.isMajority(parted.setBack) ? parted.setBack : []
-    if lostDisks.review(view, linked: connectedKeys, setBack: setBack, at: now),
+      !runtime.replica.hearsMajority || access.roster.isMajority(parted.setBack) ? parted.setBack : []
+    if lostDisks.review(view, linked: links.connectedKeys, setBack: setBack, at: now),
       let text = lastingObstacle
     {
       logger.critical("\(text)")

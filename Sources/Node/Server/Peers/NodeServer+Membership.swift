@@ -6,11 +6,6 @@ import RialtoClient
 
 /// Inviting, expelling and leaving.
 extension NodeServer {
-  /// The keys of this node and of its linked peers.
-  var connectedKeys: [PublicKey] {
-    links.all.compactMap { $0.link.established?.publicKey } + [configuration.key.publicKey]
-  }
-
   /// - Returns: the bytes of the answer.
   func perform(_ request: MemberRequest) throws(RequestRefusal) -> [UInt8] {
     guard replica.member != nil else {
@@ -20,18 +15,18 @@ extension NodeServer {
     switch request {
     case .invite(let name, let milliseconds, let ticket):
       guard try freeName(name) else { throw RequestRefusal(.malformed, "a member has that name: choose another one") }
-      return try invite(name, until: timeOfDay + milliseconds, ticket).bytes
+      return try invite(name, until: driver.timeOfDay + milliseconds, ticket).bytes
     case .join(let name, let milliseconds, let ticket, let node):
       let isObserver = milliseconds == 0
       try makeRoom(for: node, named: name, isObserver: isObserver)
-      return try invite(name, until: isObserver ? 0 : timeOfDay + milliseconds, ticket).bytes
-    case .leave(let name): keys = try roster.departureMarks(named: name, connected: connectedKeys)
+      return try invite(name, until: isObserver ? 0 : driver.timeOfDay + milliseconds, ticket).bytes
+    case .leave(let name): keys = try access.roster.departureMarks(named: name, connected: links.connectedKeys)
     case .expel(let name):
       guard configuration.isSecure else {
         throw RequestRefusal(.unsupported, "without --secure, anybody may come back under a new key")
       }
       let peers = links.all.map { ($0.link.established?.publicKey, $0.link.authenticator?.principal) }
-      keys = try roster.keysToExpel(named: name, own: configuration.key.publicKey, links: peers)
+      keys = try access.roster.keysToExpel(named: name, own: configuration.key.publicKey, links: peers)
     }
     do { try expel(keys) } catch { throw RequestRefusal(.storage, "\(error)") }
     if case .expel = request, configuration.clusterSecret != nil { return [1] }
@@ -41,9 +36,9 @@ extension NodeServer {
   /// A new node replaces a member that is down.
   /// - Returns: false if a member has the name, and is running or cannot be removed now.
   private func freeName(_ name: String) throws(RequestRefusal) -> Bool {
-    guard let namesake = roster.members.first(where: { $0.node.name == name }) else { return true }
+    guard let namesake = access.roster.members.first(where: { $0.node.name == name }) else { return true }
     guard !replica.viewValue.isWriter(namesake.origin),
-      let marks = try? roster.departureMarks(named: name, connected: connectedKeys)
+      let marks = try? access.roster.departureMarks(named: name, connected: links.connectedKeys)
     else { return false }
     do { try expel(marks) } catch { throw RequestRefusal(.storage, "\(error)") }
     return true
@@ -54,9 +49,9 @@ extension NodeServer {
     guard !access.policy.expelled.contains(node) else {
       throw RequestRefusal(.malformed, Denial.expelled.refusal.text)
     }
-    let namesakes = roster.members.map(\.node).filter { $0.name == name }.map(\.publicKey)
+    let namesakes = access.roster.members.map(\.node).filter { $0.name == name }.map(\.publicKey)
     guard !namesakes.contains(node) else { return }
-    guard !namesakes.contains(where: connectedKeys.contains) else {
+    guard !namesakes.contains(where: links.connectedKeys.contains) else {
       throw RequestRefusal(.malformed, "a running member has the name \(name); give this node another --name")
     }
     if !isObserver { _ = try freeName(name) }
@@ -65,8 +60,8 @@ extension NodeServer {
   private func invite(
     _ name: String, until expiry: UInt64, _ ticket: PublicKey
   ) throws(RequestRefusal) -> Introduction {
-    let members = roster.members
-    endTransitionIfDone()
+    let members = access.roster.members
+    access.endTransitionIfDone()
     // The new node would refuse the members that are still open.
     guard !access.policy.isInTransition else {
       throw RequestRefusal(.notReady, "not all members are secure yet: restart the others with --secure first")
@@ -88,7 +83,7 @@ extension NodeServer {
   /// Members remove these nodes from the view, and stop talking to those that are named by their keys.
   private func expel(_ keys: [PublicKey]) throws(StartError) {
     guard access.expel(keys) else { return }
-    reviewConnections()
+    access.reviewConnections()
     reportDepartures()
     for (_, link) in links.all { access.sendExpelled(over: link) }
     let (expelled, directory) = (access.policy.expelled, configuration.dataDirectory)
@@ -101,12 +96,12 @@ extension NodeServer {
 
   /// Tells the replica which members to remove. A new view may show further origins of an expelled key.
   func reportDepartures() {
-    if !access.policy.expelled.isEmpty { input(.departed(roster.departed)) }
+    if !access.policy.expelled.isEmpty { driver.input(.departed(access.roster.departed)) }
   }
 
   /// A node that joins under the name of a member that is down takes its place.
   func replaceAbsentNamesake() {
-    guard let mark = replica.absentNamesake(now()).flatMap(Departure.mark),
+    guard let mark = replica.absentNamesake(driver.now()).flatMap(Departure.mark),
       !access.policy.expelled.contains(mark)
     else { return }
     logger.warning("the member with this node's name is down; this node takes its place")
@@ -117,35 +112,35 @@ extension NodeServer {
 
   /// Asks for a view without this node, and stops once it is decided. Without a majority the node stays.
   func leave(_ call: ClientCall) {
-    if let reason = leaving.begin(call, replica, outage: phase.outage) {
+    if let reason = life.leaving.begin(call, replica, outage: phase.outage) {
       return call.refuse(.notReady, reason)
     }
     logger.notice("leaving")
-    input(.leave)
+    driver.input(.leave)
     if leavesWithoutVoting { left() } else { waitToLeave(as: replica.member) }
   }
 
   /// A ballot of this node would make all members wait for its slow disk. Its departure mark lets them decide alone.
   private var leavesWithoutVoting: Bool {
     disk.syncer.isSlow && replica.viewValue.rules >= .writers && replica.areOwnCommandsFinal
-      && roster.isMajority(connectedKeys.filter { $0 != configuration.key.publicKey })
+      && access.roster.isMajority(links.connectedKeys.filter { $0 != configuration.key.publicKey })
   }
 
   private func waitToLeave(as member: OriginIndex?) {
     loop.scheduleTask(in: .milliseconds(PendingLeave.timeoutMilliseconds)) { [self] in
-      guard !phase.isStopping, leaving.isUnderWay else { return }
+      guard !phase.isStopping, life.leaving.isUnderWay else { return }
       // The members had already removed this node. It rejoins, sends what they lack, and then leaves.
       if replica.member != member { return waitToLeave(as: replica.member) }
       if leavesWithoutVoting { return left() }
-      let call = leaving.end()
-      input(.stay)
-      turn()
+      let call = life.leaving.end()
+      driver.input(.stay)
+      driver.turn()
       if disk.syncer.isSlow {
         call?.refuse(
           .notReady, "this node's disk is too slow; stop it, then run `rialto leave \(name)` at another member")
         return logger.warning("the disk is too slow for this node to leave; it stays a member")
       }
-      let missing = replica.awaitedNodes(now()).map { ": it hears nothing from \($0)" } ?? ""
+      let missing = replica.awaitedNodes(driver.now()).map { ": it hears nothing from \($0)" } ?? ""
       call?.refuse(.notReady, "no majority lets this node go\(missing); it stays a member")
       logger.warning("no majority has let this node go; it stays a member")
     }
@@ -154,20 +149,20 @@ extension NodeServer {
   package func left() {
     logger.notice("this node has left the cluster")
     // The mark tells the members not to report this node as missing.
-    if let mark = roster.departureMark(of: configuration.key.publicKey) { expelOrLog([mark]) }
+    if let mark = access.roster.departureMark(of: configuration.key.publicKey) { expelOrLog([mark]) }
     let file = LeftFile(in: configuration.dataDirectory)
     do { try disk.writeSmallFile { () throws(StartError) in try file.create() } } catch {
       logger.error("\(error)")
     }
-    leaving.end()?.answer(.done)
-    stopNow(nil)
+    life.leaving.end()?.answer(.done)
+    life.stopNow(nil)
   }
 
   /// Saves the addresses if they have changed.
   func rememberAddresses() {
     guard let old = savedAddresses else { return }
     var new = AddressFile(port: addresses.listeners.port)
-    for (origin, node) in roster.members where node.publicKey != configuration.key.publicKey {
+    for (origin, node) in access.roster.members where node.publicKey != configuration.key.publicKey {
       let key = node.publicKey.description
       new.members[key] = replica.address(of: origin) ?? old.members[key]
     }

@@ -27,7 +27,7 @@ extension NodeServer {
       do {
         try keep(try result.get().accepted(by: configuration.key.publicKey))
       } catch ClientError.requestRefused(let refusal) where refusal.text == Denial.expelled.refusal.text {
-        stopForGood("no peer admits this node: \(refusal.text)")
+        life.stopForGood("no peer admits this node: \(refusal.text)")
       } catch {
         dials.warn("cannot get a new invitation", PeerSurvey.reason(error), about: "the node at \(address)")
       }

@@ -2,6 +2,7 @@ import Gossip
 import Membership
 import NIOCore
 import Primitives
+import Replica
 import RialtoClient
 import Runtime
 import Transport
@@ -10,7 +11,7 @@ import Wire
 /// The links to other nodes, at most one for each, and the cuts that were injected into them.
 ///
 /// A link's `tag` is the boot number of the process at its other end.
-final class PeerLinks {
+final class PeerLinks: NodePart {
   /// A process counts as running if it was heard this recently.
   static let twinMilliseconds: Int64 = 600
   static let cutReason = "cut by an injected fault"
@@ -31,7 +32,9 @@ final class PeerLinks {
     case refused(reason: String)
   }
 
+  let driver: ReplicaDriver
   private let outbox: Outbox
+  private let own: PublicKey
   /// By peer index.
   private var links: [Connection?] = []
   /// By `PeerMessage.Kind`.
@@ -44,10 +47,9 @@ final class PeerLinks {
   private var outdated: [PublicKey: (boot: UInt64, until: NIODeadline)] = [:]
   private var timeout = LinkTimeout()
 
-  /// Whether other nodes have heard a peer within so many microseconds, while its link had nothing to carry.
-  var isHeardByOthers: (PeerIndex, UInt64) -> Bool = { _, _ in false }
-
-  init(outbox: Outbox) { self.outbox = outbox }
+  init(_ driver: ReplicaDriver, _ outbox: Outbox, own: PublicKey) {
+    (self.driver, self.outbox, self.own) = (driver, outbox, own)
+  }
 
   subscript(peer: PeerIndex) -> Connection? { peer.int < links.count ? links[peer.int] : nil }
 
@@ -61,6 +63,26 @@ final class PeerLinks {
   }
 
   func isLinked(to key: PublicKey) -> Bool { links.contains { $0?.established?.publicKey == key } }
+
+  func name(of peer: PeerIndex) -> String {
+    replica.origin(of: peer).flatMap { replica.registered($0)?.name } ?? "a node that follows"
+  }
+
+  /// The keys of this node and of its linked peers.
+  var connectedKeys: [PublicKey] {
+    all.compactMap { $0.link.established?.publicKey } + [own]
+  }
+
+  /// The other members that may answer a query.
+  var reachablePeers: [PeerQueries.Peer] {
+    replica.viewValue.members.map(\.origin).filter { $0 != replica.member }.compactMap { origin in
+      guard let node = replica.registered(origin), !isCut(from: node.publicKey),
+        replica.viewValue.isWriter(origin) || isLinked(to: node.publicKey),
+        let address = replica.address(of: origin).flatMap({ Address($0) })
+      else { return nil }
+      return (node.name, address, node.publicKey)
+    }
+  }
 
   func send(_ message: PeerMessage, over link: Connection) {
     outbox.add(peer: link)
@@ -106,12 +128,13 @@ final class PeerLinks {
     return links.lazy.compactMap { $0 }.first { link in
       guard link.established?.publicKey == key, link.tag != boot, link.isOpen else { return false }
       return now - link.lastRead < .milliseconds(Self.twinMilliseconds)
-        || peer(of: link).map { isHeardByOthers($0, UInt64(Self.twinMilliseconds) * 1_000) } == true
+        || peer(of: link).map { driver.runtime.isHeardByOthers($0, inLast: UInt64(Self.twinMilliseconds) * 1_000) }
+          == true
     }
   }
 
   /// Makes an established connection a link. The caller closes the one that is refused or replaced.
-  func add(_ connection: Connection, to key: PublicKey, boot: UInt64, own: PublicKey) -> Admission {
+  func add(_ connection: Connection, to key: PublicKey, boot: UInt64) -> Admission {
     if let twin = twin(of: key, boot: boot) {
       return .refused(reason: "another process with the same key is connected from \(twin.remoteAddress)")
     }
@@ -150,7 +173,7 @@ final class PeerLinks {
       // A link that is cut one way is still read, but its frames are discarded.
       let heard = isCut(from: link.established?.publicKey) ? min(link.lastRead, cutSince) : link.lastRead
       guard now - heard > .microseconds(Int64(limit)) else { continue }
-      if isHeardByOthers(PeerIndex(UInt32(index)), limit) { continue }
+      if driver.runtime.isHeardByOthers(PeerIndex(UInt32(index)), inLast: limit) { continue }
       link.abort(reason: "nothing heard for \(limit / 1_000) ms")
     }
   }

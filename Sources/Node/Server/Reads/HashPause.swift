@@ -54,6 +54,6 @@ extension NodeServer {
     replica.setMatching(paused: hashPause.isOn)
     if mayRead { reads.serve(.bookHash, countMax: 1) }
     // A tick ends the rest.
-    if hashPause.isOn || mayRead { _ = waits(until: .now() + TimeSlicer.pause) }
+    if hashPause.isOn || mayRead { _ = driver.waits(until: .now() + TimeSlicer.pause) }
   }
 }

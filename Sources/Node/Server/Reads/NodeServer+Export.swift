@@ -43,7 +43,7 @@ extension NodeServer {
 
   /// An exported row cannot be recalled. So it leaves only after the other members could contradict this node's book.
   private var exportableThrough: Stamp {
-    let (attested, time) = (replica.newestAttestedByMajority, now())
+    let (attested, time) = (replica.newestAttestedByMajority, driver.now())
     let old = Int64(clamping: time.wallMilliseconds) + replica.clockLeadMilliseconds(time)
     let waited = Stamp(UInt64(clamping: old - Self.attestationWaitMilliseconds) << 16)
     return max(waited, attested == 0 ? .zero : Checkpoint.lastStamp(attested))

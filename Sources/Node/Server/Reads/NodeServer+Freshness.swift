@@ -8,7 +8,7 @@ extension NodeServer {
   var currentMilliseconds: Int64? {
     guard presentRefusal == nil else { return nil }
     if decidesAlone { return Freshness.ageMillisecondsMax }
-    return phase.outage == nil ? health.freshness.remaining(at: now().monotonicMilliseconds) : nil
+    return phase.outage == nil ? health.freshness.remaining(at: driver.now().monotonicMilliseconds) : nil
   }
 
   /// Nothing becomes final without the only member, whatever happens to its disk. But after a start, the end of its log
@@ -22,7 +22,7 @@ extension NodeServer {
 
   /// The same, but nil while a node that has just started or woken up is still finding out.
   var staleness: String? {
-    isOutOfOrder || health.freshness.hasProbeFailed(at: now().monotonicMilliseconds) ? doubt : nil
+    isOutOfOrder || health.freshness.hasProbeFailed(at: driver.now().monotonicMilliseconds) ? doubt : nil
   }
 
   var isOutOfOrder: Bool { phase.outage != nil || presentRefusal != nil }
@@ -37,7 +37,7 @@ extension NodeServer {
 
   /// Once this stamp is final here, the node has all that is final anywhere now.
   var stampBeyondAllFinal: Stamp {
-    let now = now()
+    let now = driver.now()
     let time = Stamp(milliseconds: replica.time(now).wallMilliseconds)
     let shortfall = health.freshness.shortfall(of: time, at: now.monotonicMilliseconds)
     return Stamp(milliseconds: replica.stampBeyondAllFinal(now).milliseconds + shortfall)

@@ -139,21 +139,11 @@ extension NodeServer {
     then: @escaping (PeerQueries.Outcome<QueryAnswer>) -> Void
   ) {
     reads.admit(ReadNeeds(book: .wrong, worker: .peer), call) { [self] _ in
-      peerQueries.ask(reachablePeers, as: call.session.account, query) { [self] outcome in
+      peerQueries.ask(links.reachablePeers, as: call.session.account, query) { [self] outcome in
         reads.finish(at: .peer, for: call.session)
         then(outcome)
-        scheduleTurn()
+        driver.scheduleTurn()
       }
-    }
-  }
-
-  var reachablePeers: [PeerQueries.Peer] {
-    replica.viewValue.members.map(\.origin).filter { $0 != replica.member }.compactMap { origin in
-      guard let node = replica.registered(origin), !links.isCut(from: node.publicKey),
-        replica.viewValue.isWriter(origin) || links.isLinked(to: node.publicKey),
-        let address = replica.address(of: origin).flatMap({ Address($0) })
-      else { return nil }
-      return (node.name, address, node.publicKey)
     }
   }
 }

@@ -77,7 +77,7 @@ extension NodeServer {
       case .history(let question): answer(question, read, admission)
       case .lists(let question): answer(question, read, admission)
       case .preview(let question):
-        call.answer(.record(replica.preview(question.order, replacing: question.replaced, now()).bytes))
+        call.answer(.record(replica.preview(question.order, replacing: question.replaced, driver.now()).bytes))
       case .money(.movements(let range)): answer(range, read)
       case .money(.externalTransfers(let search)): answer(search, read)
       case .money(let question): answer(question, read, isFinal: isFinal)
@@ -150,18 +150,18 @@ extension NodeServer {
     _ worker: ReadWorker, _ call: ClientCall, showsDamage: Bool = false,
     _ body: @escaping @Sendable (StoreReader) throws -> Value, then: @escaping (Value) -> Void
   ) {
-    if !showsDamage { restoreChangedRows() }
+    if !showsDamage { disk.restoreChangedRows() }
     reads.read(at: worker, book: showsDamage ? .wrong : .fetching, for: call.session, body) {
       [self, edition = tableRepair.edition] result in
       meter.begin(.reads)
-      if case .failure(let error as StoreError) = result { _ = salvages(after: error) }
+      if case .failure(let error as StoreError) = result { _ = life.salvages(after: error) }
       guard call.isOpen else { return }
       let isSound = replica.healthState.serves && edition == tableRepair.edition
       switch result {
       case .success(let value): if showsDamage || isSound { then(value) } else { call.refuse(.rebuilding) }
       case .failure(let error): call.refuse(RequestRefusal(reading: error))
       }
-      scheduleTurn()
+      driver.scheduleTurn()
     }
   }
 }

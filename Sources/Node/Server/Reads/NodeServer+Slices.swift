@@ -15,7 +15,7 @@ extension NodeServer {
       meter.begin(.reads)
       if draft?.advance() == false { return false }
       read()
-      scheduleTurn()
+      driver.scheduleTurn()
       return true
     }
   }

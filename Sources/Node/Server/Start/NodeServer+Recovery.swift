@@ -10,7 +10,7 @@ extension NodeServer {
     } catch {
       guard let damage = DiskLoader.damage(error) ?? disk.pageDamage else { throw error }
       try replaceStore(after: damage)
-      cancelReload()
+      life.cancelReload()
       try recover()
     }
   }
@@ -20,10 +20,11 @@ extension NodeServer {
   func recover() throws { try recover(try loader.settings(from: disk)) }
 
   private func recover(_ settings: ReplicaConfiguration) throws {
-    restoreChangedRows()
+    disk.restoreChangedRows()
     try runtime.begin(without: try runtime.recover(settings))
     replica.beginTurn()
-    beginTurnsAtPolls()
+    // The replica gets a fresh budget whenever the loop has looked at its sockets.
+    meter.onPoll = { [weak runtime] in runtime?.replica.beginTurn() }
     health.resetHistory(replica.status)
     reportDepartures()
   }

@@ -54,7 +54,7 @@ extension NodeServer {
     }
     server.health.start(isNew: disk.tables.heads.isEmpty && server.replica.member == nil)
     addresses.warnIfOnlyLoopback()
-    server.endTransitionIfDone()
+    server.access.endTransitionIfDone()
     if server.access.policy.isInTransition {
       server.logger.warning("this node admits members without --secure until it has seen all members secure")
     }
@@ -64,7 +64,7 @@ extension NodeServer {
     }
     server.lastBackupMilliseconds = LastBackupFile(in: configuration.dataDirectory).load()
     server.beginSharingKeys()
-    server.scheduleTick(milliseconds: 0)
+    server.driver.scheduleTick(milliseconds: 0)
     return server
   }
 }

@@ -5,9 +5,6 @@ import Storage
 
 /// Passes final entries to the present, the subscribers and the tables.
 extension NodeServer {
-  /// A read-only node cannot undo the changes of other programs.
-  func restoreChangedRows() { if phase.outage == nil { disk.restoreChangedRows() } }
-
   func collectFinal() {
     guard replica.finalRunCount > 0 else { return }
     let run = replica.takeFinalRun()
@@ -60,7 +57,7 @@ extension NodeServer {
     guard phase.isServing else { return }
     wakeReads()
     if isDiskAwaited { tables.hurry() }
-    if tables.takeCheck(at: now) { restoreChangedRows() }
+    if tables.takeCheck(at: now) { disk.restoreChangedRows() }
     let stored = tendBackup(at: now)
     disk.releaseSave(storedEntries: stored.entries)
     var onProgress: (@Sendable () -> Void)?
@@ -72,7 +69,7 @@ extension NodeServer {
 
   func tendTablesBetweenTicks() {
     // The scheduled turn may write what a read waits for.
-    if timer.isTurnScheduled { turn() }
+    if driver.isTurnScheduled { driver.turn() }
     tendTables()
   }
 }

@@ -4,17 +4,24 @@ import Membership
 import NIOCore
 import OrderBook
 import Primitives
+import Replica
 import RialtoClient
 import Transport
 import Wire
 
 /// Enforces the `AccessPolicy` and the limits of accounts, and counts refusals.
-final class AccessControl {
+final class AccessControl: NodePart {
   /// From member to member: `count · public key…` of all nodes that the sender knows to be expelled, and the marks of
   /// `Departure`. Without TLS only the marks count.
   static let expelledFrameType: UInt8 = 0x3f
 
+  let driver: ReplicaDriver
+  private let disk: NodeDisk
   private let sessions: ClientSessions
+  private let connections: ConnectionTable
+  private let links: PeerLinks
+  private let ownKey: PublicKey
+  private let firstOrigin: OriginIndex
   private let logger: Logger
   private let secureFile: SecureFile
   private(set) var policy: AccessPolicy
@@ -30,13 +37,20 @@ final class AccessControl {
   var isRenewingInvitation = false
   private(set) var refusals = RefusalTally(reasons: Denial.Reason.allCases.map(\.rawValue))
 
-  init(_ configuration: NodeConfiguration, expelled: [PublicKey], sessions: ClientSessions) {
-    (self.sessions, logger, secureFile) = (sessions, configuration.logger, SecureFile(in: configuration.dataDirectory))
+  init(
+    _ configuration: NodeConfiguration, _ driver: ReplicaDriver, _ disk: NodeDisk, _ sessions: ClientSessions,
+    _ connections: ConnectionTable, _ links: PeerLinks, expelled: [PublicKey]
+  ) {
+    (self.driver, self.disk, self.sessions, self.connections, self.links) = (driver, disk, sessions, connections, links)
+    (ownKey, firstOrigin) = (configuration.key.publicKey, configuration.genesis.firstOrigin)
+    (logger, secureFile) = (configuration.logger, SecureFile(in: configuration.dataDirectory))
     let isInTransition = configuration.isSecure && secureFile.isInTransition
     policy = AccessPolicy(configuration, expelled: expelled, isInTransition: isInTransition)
     fileLimits = AccountLimits.of(configuration.keys ?? [])
     allowances = fileLimits.mapValues(AccountAllowance.init)
   }
+
+  var roster: Roster { Roster(view: replica.viewValue, expelled: policy.expelled, firstOrigin: firstOrigin) }
 
   /// Replaces the keys of the key file.
   func setKeys(_ keys: [AccountKey]) {
@@ -108,7 +122,12 @@ final class AccessControl {
 
   func accept(_ invitation: AcceptedInvitation) -> Bool { policy.accept(invitation) }
 
-  func endTransition(on disk: NodeDisk) {
+  /// Ends the transition to a secure cluster once every other member is connected and secure.
+  func endTransitionIfDone() {
+    guard policy.isInTransition else { return }
+    let principals = links.all.map { $0.link.authenticator?.principal }
+    let others = roster.members.map(\.node.publicKey).filter { $0 != ownKey }
+    guard others.allSatisfy({ principals.contains(.node($0)) }) else { return }
     policy.endTransition()
     logger.notice("all members are secure; nodes without --secure are refused from now on")
     do {
@@ -141,8 +160,10 @@ final class AccessControl {
   }
 
   /// Closes the connections that have lost their right, and logs recent refusals.
-  func review(_ connections: some Collection<Connection>, _ view: ViewValue, now: UInt64) {
-    for connection in connections where connection.isOpen && connection.established != nil {
+  func reviewConnections() {
+    endTransitionIfDone()
+    let (view, now) = (replica.viewValue, driver.timeOfDay)
+    for connection in connections.all where connection.isOpen && connection.established != nil {
       do { try connection.authenticator?.review(view, now: now) } catch { deny(connection, error) }
     }
     if let line = refusals.takeLine() { logger.warning("\(line)") }

@@ -7,23 +7,17 @@ import Wire
 final class Authenticator: HandshakeGate, @unchecked Sendable {
   private unowned let connection: Connection
   private unowned let access: AccessControl
-  private let cluster: () -> (view: ViewValue, now: UInt64)
   private(set) var principal = Principal.anonymous
   private(set) var isDenied = false
 
-  /// - Parameter cluster: the current view, and the cluster's time in milliseconds since 1970.
-  init(
-    _ connection: Connection, _ access: AccessControl, cluster: @escaping () -> (view: ViewValue, now: UInt64)
-  ) {
-    (self.connection, self.access, self.cluster) = (connection, access, cluster)
-  }
+  init(_ connection: Connection, _ access: AccessControl) { (self.connection, self.access) = (connection, access) }
 
   func evidence(for peer: Hello, binding: Hash256) -> [UInt8] {
     peer.sender.role == .member ? access.policy.evidence : []
   }
 
   func examine(_ peer: Hello, _ evidence: [UInt8], binding: Hash256?) throws(Refusal) -> [UInt8] {
-    let (policy, (view, now)) = (access.policy, cluster())
+    let (policy, view, now) = (access.policy, access.replica.viewValue, access.driver.timeOfDay)
     var reply: [UInt8] = []
     do throws(Denial) {
       switch peer.sender {

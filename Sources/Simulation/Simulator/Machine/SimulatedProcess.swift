@@ -52,7 +52,7 @@ package final class SimulatedProcess {
     historyRarity = [1, 8, 200, nil][world.generator.pick(0...3)]
     runtime = Runtime(settings, signatures: world.keys[node.index])
     runtime.retainedEntries = world.profile.retainedEntries
-    runtime.host = self
+    runtime.attach(self)
   }
 
   package var replica: Replica {

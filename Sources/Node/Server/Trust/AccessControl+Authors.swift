@@ -4,7 +4,7 @@ import Primitives
 import RialtoClient
 
 /// Decides whom an admin entry names.
-extension NodeServer {
+extension AccessControl {
   /// - Parameter caller: the admin whom the connection names. The node cannot check that, so it keeps both names.
   /// - Returns: nil if the connection has proved nothing and names nobody.
   func author(of session: ClientSession, naming caller: KeyName?) -> Author? {

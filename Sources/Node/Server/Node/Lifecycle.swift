@@ -1,0 +1,225 @@
+import Logging
+import NIOCore
+import Replica
+import RialtoClient
+import Runtime
+import Storage
+
+/// Holds a node's phase, which only this file changes. Parts ask here for a stop or a salvage.
+final class Lifecycle {
+  fileprivate(set) var phase = NodePhase.running
+  let leaving = PendingLeave()
+  /// Whether the node has stopped for a cause that a restart would meet again.
+  private(set) var needsOperator = false
+  fileprivate var onStop: (_ reason: String?) -> Void = { _ in }
+  fileprivate var onDamage: (StoreError) -> Void = { _ in }
+  private let disk: NodeDisk
+  private let logger: Logger
+
+  init(_ disk: NodeDisk, _ logger: Logger) { (self.disk, self.logger) = (disk, logger) }
+
+  var isAboutToStop: Bool { phase.isStopping || leaving.isHandingOver }
+
+  /// - Parameter reason: nil if the node was asked to stop.
+  func stopNow(_ reason: String?, hasFailed: Bool = false) {
+    if let reason { logger.critical("stopping: \(reason)") }
+    if phase.beginStop(hasFailed: hasFailed) { onStop(reason) }
+  }
+
+  /// Stops without writing or sending anything more, because the node cannot keep a promise.
+  func fail(_ reason: String) { stopNow(reason, hasFailed: true) }
+
+  /// Stops for a cause that only an operator can remove.
+  func stopForGood(_ reason: String, hasFailed: Bool = false) {
+    needsOperator = true
+    stopNow(reason, hasFailed: hasFailed)
+  }
+
+  /// Schedules a salvage of the file and a reload, if the error means that pages are damaged.
+  /// - Returns: whether it does.
+  func salvages(after error: StoreError) -> Bool {
+    // After page damage a store refuses all writes, and that error hides the cause.
+    let error = disk.pageDamage ?? error
+    guard error.needsSalvage, !phase.isStopping else { return false }
+    guard !phase.isReloading else { return true }
+    phase.beginReload()
+    onDamage(error)
+    return true
+  }
+
+  /// The start has salvaged the file itself, so a reload that was scheduled for that has nothing to do.
+  func cancelReload() { phase.endReload() }
+}
+
+/// Carries out the changes of the phase.
+extension NodeServer {
+  /// How long a node that stops waits for its last commits.
+  private static let lastCommitMilliseconds: Int64 = 700
+
+  /// The callbacks keep the server alive until its files are closed.
+  func followLifecycle() {
+    (life.onStop, life.onDamage) = (shutDown, salvage)
+    disk.connect(
+      present: { [present] in present.image() }, isCutting: { [runtime] in runtime.isCutting },
+      isReadOnly: { [unowned life] in life.phase.outage != nil }, onFailure: { [unowned self] in cannotWrite($0, $1) })
+  }
+
+  // MARK: Reloading
+
+  package func mustRecover() {
+    life.phase.beginReload()
+    loop.execute { [self] in reloadFromDisk() }
+  }
+
+  /// Replaces the replica with one that is loaded from disk, as a restart would.
+  func reloadFromDisk() {
+    guard !phase.isStopping else { return }
+    meter.begin(.reload)
+    sessions.dropAll("this node is reloading from disk; reconnect")
+    for link in links.removeAll() { link.close(reason: "reloading") }
+    runtime.dropEverything()
+    _ = orders.takeAll()
+    market.removeAll()
+    market.dropTrades()
+    followers.removeAll()
+    life.phase.endReload()
+    do {
+      try recover()
+    } catch {
+      life.fail("cannot read the log: \(error)")
+    }
+  }
+
+  private func salvage(after error: StoreError) {
+    loop.execute { [self] in
+      // The start may have salvaged the file meanwhile.
+      guard phase.isReloading else { return }
+      do {
+        try replaceStore(after: error)
+      } catch {
+        return life.fail("\(error)")
+      }
+      reloadFromDisk()
+    }
+  }
+
+  // MARK: Disk outages
+
+  /// After a failed write or sync the disk's content is unknown, so the node stops: it might acknowledge lost entries.
+  /// A full or locked disk still holds all earlier writes, so the node only becomes read-only.
+  func cannotWrite(_ failure: String, _ error: any Error) {
+    // The other writes of the same turn fail as well.
+    guard phase.outage == nil else { return }
+    if let error = error as? StoreError, life.salvages(after: error) { return }
+    switch error as? StoreError {
+    case .full?:
+      logger.critical("\(failure): \(error)")
+      becomeReadOnly(.full)
+      logger.critical("Unanswered orders may or may not be there after the restart.")
+    case .locked?:
+      logger.error("\(failure): \(error)")
+      becomeReadOnly(.locked)
+    default: life.fail("\(failure): \(error)")
+    }
+  }
+
+  /// The thread of the tables has given up, so a node in a temporary outage would wait forever.
+  func tableThreadFailed(_ error: StoreError) {
+    if phase.outage?.isTemporary == true { life.phase.setOutage(nil) }
+    cannotWrite("cannot write the tables", error)
+  }
+
+  /// Discards everything unsent and drops all connections. Peers then drop this node as a writer.
+  func becomeReadOnly(_ outage: DiskOutage) {
+    life.phase.setOutage(outage)
+    logger.critical("\(outage.text)")
+    runtime.dropEverything()
+    _ = orders.takeAll()
+    for link in links.removeAll() { link.abort(reason: outage.text) }
+    // Some clients wait for answers that will never come. After reconnecting they are told to use another node.
+    sessions.dropAll(outage.text)
+  }
+
+  /// - Returns: whether a temporary outage has ended; the node then reloads.
+  func resumeIfUnlocked() -> Bool {
+    guard phase.outage?.isTemporary == true, disk.isUnlocked() else { return false }
+    life.phase.setOutage(nil)
+    logger.notice("the file is writable and has caught up; reloading from disk")
+    mustRecover()
+    return true
+  }
+
+  // MARK: Stopping
+
+  /// Completes when the node has stopped, and ends its threads. Call it once.
+  /// - Returns: nil if the node was asked to stop, else why it had to.
+  public func waitUntilStopped() async throws -> String? {
+    let reason = try await stopped.futureResult.get()
+    try await group.shutdownGracefully()
+    return reason
+  }
+
+  /// Hands over, tells the clients and closes everything. The node stays a member.
+  ///
+  /// To hand over, the node makes its accepted orders final and has itself dropped as a writer. So the other nodes do
+  /// not wait for it, and it keeps its origin.
+  public func stop() { loop.execute { self.handOver() } }
+
+  private func handOver() {
+    guard !phase.isStopping, life.leaving.beginHandOver() else { return }
+    guard phase == .running else { return life.stopNow(nil) }
+    rememberAddresses()
+    // Orders that were gathered are taken while the node still writes.
+    if orders.waitingCommands > 0 { driver.turn() }
+    driver.input(.handOver)
+    driver.scheduleTurn()
+    loop.scheduleTask(in: .milliseconds(PendingLeave.handOverMillisecondsMax)) { [self] in life.stopNow(nil) }
+  }
+
+  /// The stop waits for the end of the turn, which may still have final answers for clients.
+  package func handedOver() { loop.execute { [self] in life.stopNow(nil) } }
+
+  private func shutDown(_ reason: String?) {
+    // The tables may stay behind: the next start derives the missing rows from the log.
+    driver.cancelTick()
+    addresses.listeners.close()
+    guard reason == nil else { return sayGoodbye(reason) }
+    runtime.input(.stop)
+    finishCommits(until: .now() + .milliseconds(Self.lastCommitMilliseconds))
+  }
+
+  /// Runs the last turns. A commit that is not durable by the deadline is never acknowledged.
+  private func finishCommits(until deadline: NIODeadline) {
+    driver.turn()
+    guard isRunning, runtime.isCommitting, .now() < deadline else { return sayGoodbye(nil) }
+    loop.scheduleTask(in: .milliseconds(1)) { [self] in finishCommits(until: deadline) }
+  }
+
+  private func sayGoodbye(_ reason: String?) {
+    for session in sessions.all { session.send(.goodbye(reason == nil ? "the node is stopping" : "the node failed")) }
+    outbox.flush()
+    for connection in connections.all { connection.close(reason: "stopping") }
+    // The sockets need a moment to send the goodbyes.
+    loop.scheduleTask(in: .milliseconds(50)) { [self] in
+      for connection in connections.all { connection.abort(reason: "stopping") }
+      if closeFiles() { stopped.succeed(reason) }
+    }
+  }
+
+  func abandonStart(after error: any Error) {
+    _ = closeFiles()
+    stopped.fail(error)
+  }
+
+  /// - Returns: false if they were already closed.
+  private func closeFiles() -> Bool {
+    guard life.phase.endStop() else { return false }
+    endBackup(.shuttingDown, "this node is stopping")
+    slicer.stop()
+    reads.close()
+    keyExchange?.file.close()
+    disk.close()
+    (life.onStop, life.onDamage, driver.callbacks) = ({ _ in }, { _ in }, .init())
+    return true
+  }
+}

@@ -1,0 +1,120 @@
+import Logging
+import NIOCore
+import Primitives
+import Replica
+import RialtoClient
+import Runtime
+
+/// Gives a node's parts its replica and clock, and schedules its turns and ticks. It knows none of those parts.
+final class ReplicaDriver: @unchecked Sendable {
+  static let tickMilliseconds: Int64 = 5
+  /// An idle cluster should leave the machine alone.
+  static let idleTickMilliseconds: Int64 = 25
+
+  struct Callbacks {
+    var turn: () -> Void = {}
+    var tick: () -> Void = {}
+    /// The pause before the next tick.
+    var tickPauseMilliseconds: () -> Int64 = { .max }
+  }
+
+  let runtime: Runtime<NodeServer>
+  let loop: any EventLoop
+  let meter: TurnMeter
+  let logger: Logger
+  var callbacks = Callbacks()
+  private(set) var isTurnScheduled = false
+  private let life: Lifecycle
+  private let wallClock: () -> UInt64
+  private let laterTurn: Alarm
+  private let nextTick: Alarm
+  private var scheduledPauseMilliseconds: Int64 = 0
+
+  init(
+    _ runtime: Runtime<NodeServer>, _ life: Lifecycle, _ meter: TurnMeter, on loop: any EventLoop,
+    _ configuration: NodeConfiguration
+  ) {
+    (self.runtime, self.life, self.meter, self.loop) = (runtime, life, meter, loop)
+    (logger, wallClock) = (configuration.logger, configuration.wallClock)
+    (laterTurn, nextTick) = (Alarm(on: loop), Alarm(on: loop))
+  }
+
+  var phase: NodePhase { life.phase }
+
+  func now() -> LogicalTime {
+    LogicalTime(wallMilliseconds: wallClock(), monotonicMicroseconds: NIODeadline.now().uptimeNanoseconds / 1000)
+  }
+
+  /// Milliseconds since 1970 in the cluster's time, on which most members agree.
+  var timeOfDay: UInt64 { runtime.replica.time(now()).wallMilliseconds }
+
+  /// Gives the replica one input. Its effects follow at the end of this turn, or at the next tick if none is urgent.
+  func input(_ input: Input) {
+    guard phase.isActive else { return }
+    if runtime.input(input) || runtime.isWriteHeld { scheduleTurn() } else { hastenTick() }
+  }
+
+  /// Runs `body` on the loop after a delay, unless the node is stopping by then.
+  func after(_ delay: TimeAmount, _ body: @escaping () -> Void) {
+    loop.assumeIsolated().scheduleTask(in: delay) { [self] in if !phase.isStopping { body() } }
+  }
+
+  // MARK: Turns
+
+  /// Runs a turn now.
+  func turn() {
+    isTurnScheduled = false
+    callbacks.turn()
+  }
+
+  /// Runs a turn when everything that is readable now has been read.
+  func scheduleTurn() {
+    if !exchange(&isTurnScheduled, with: true) { loop.execute { [self] in turn() } }
+  }
+
+  /// Makes sure of a turn by the deadline, if there is one. A node that is about to stop waits for nothing.
+  func waits(until deadline: NIODeadline?) -> Bool {
+    guard let deadline, !life.isAboutToStop else { return false }
+    // An earlier turn sets its own successor.
+    if deadline < laterTurn.deadline ?? .distantFuture { laterTurn.set(for: deadline) { [self] in turn() } }
+    return true
+  }
+
+  // MARK: Ticks
+
+  /// Replaces the scheduled tick. Each tick schedules the next one.
+  func scheduleTick(milliseconds: Int64) {
+    scheduledPauseMilliseconds = milliseconds
+    nextTick.set(for: .now() + .milliseconds(milliseconds)) { [self] in
+      callbacks.tick()
+      if !phase.isStopping { scheduleTick(milliseconds: callbacks.tickPauseMilliseconds()) }
+    }
+  }
+
+  /// New work should not wait for an idle tick.
+  func hastenTick() {
+    guard nextTick.deadline != nil, scheduledPauseMilliseconds >= Self.idleTickMilliseconds, !phase.isStopping,
+      callbacks.tickPauseMilliseconds() < scheduledPauseMilliseconds
+    else { return }
+    scheduleTick(milliseconds: Self.tickMilliseconds)
+  }
+
+  func cancelTick() { nextTick.cancel() }
+}
+
+/// A part of a node that works with its replica. It belongs to the node's event loop.
+///
+/// A write to a socket can close it, and the node hears of that during the write. So code that borrows the replica
+/// must not write to a socket: it returns its answer instead.
+protocol NodePart: AnyObject {
+  var driver: ReplicaDriver { get }
+}
+
+extension NodePart {
+  var phase: NodePhase { driver.phase }
+
+  var replica: Replica {
+    _read { yield driver.runtime.replica }
+    _modify { yield &driver.runtime.replica }
+  }
+}
