@@ -19,7 +19,7 @@ import Testing
   }
 
   private func lock(_ server: NodeServer, at stamp: UInt64) async throws {
-    try await server.loop.submit { server.lockPayouts(for: incident(at: stamp)) }.get()
+    try await server.loop.submit { server.payouts.lockPayouts(for: incident(at: stamp)) }.get()
   }
 
   @Test func aTransferIsToldOnlyOnceItsFinalityIsOnDisk() async throws {

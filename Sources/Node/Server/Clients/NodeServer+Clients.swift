@@ -79,8 +79,10 @@ extension NodeServer {
       let request = SubscribeRequest(request: number, symbol: nil, content: .accountOrders)
       subscribe(request, ClientCall(session: session, number: number), isResumable: true, after: after, draft: draft)
     case .submit(let submit):
-      if let refusal = olderReconciliationRefusal(submit) { return session.refuse(submit.firstRequest, refusal) }
-      receive(withLoggableReconciliation(submit), session)
+      if let refusal = payouts.olderReconciliationRefusal(submit) {
+        return session.refuse(submit.firstRequest, refusal)
+      }
+      receive(payouts.withLoggableReconciliation(submit), session)
     case .query(let number, let query): receive(query, ClientCall(session: session, number: number))
     case .subscribe(let request):
       subscribe(request, ClientCall(session: session, number: request.request), draft: draft)
@@ -103,7 +105,7 @@ extension NodeServer {
     guard submit.engineCommands.hasWholeLists else { return refuse(.malformed, RequestRefusal.partOfList.text) }
     if let outage = phase.outage { return refuse(.storage, outage.text) }
     // A restore would keep these commands.
-    if !lostDisks.names.isEmpty, let text = lastingObstacle { return refuse(.notReady, text) }
+    if !lostDisks.names.isEmpty, let text = lostDisks.lastingObstacle { return refuse(.notReady, text) }
     if let foreign = submit.engineCommands.first(where: { !$0.mayBeSent(by: account) }) {
       if foreign == .tick || foreign.isAdoption || foreign.locksPayouts {
         return refuse(.malformed, "only nodes log ticks and locks, and adopt rules; leave the command out")
@@ -111,7 +113,7 @@ extension NodeServer {
       access.count(.scope, from: session.connection)
       return refuse(.wrongAccount, "this connection acts for account \(account); a command names another one")
     }
-    if let text = withdrawalRefusal(submit.engineCommands, of: session) { return refuse(.unsupported, text) }
+    if let text = payouts.withdrawalRefusal(submit.engineCommands, of: session) { return refuse(.unsupported, text) }
     var runs = access.runsWithinLimits(submit, session) {
       replica.openOrderCount(of: account) + orders.count(of: account)
     }
@@ -192,7 +194,7 @@ extension NodeServer {
       return call.refuse(.tooMany, "at most \(ClientSession.accountSubscriptionsMax) subscriptions per account")
     }
     if content.isDisjoint(with: [.levels, .trades]) {
-      if let fetchingRefusal { return call.refuse(fetchingRefusal) }
+      if let refusal = readiness.fetchingRefusal { return call.refuse(refusal) }
       collectFinal()
       return followers.add(call, content, isResumable: isResumable, after: after, draft: draft)
     }

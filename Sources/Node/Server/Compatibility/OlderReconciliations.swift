@@ -17,7 +17,7 @@ extension MatchingEngine {
   }
 }
 
-extension NodeServer {
+extension PayoutLock {
   private func isOlderReconciliation(_ sent: Transfer) -> Bool {
     sent.isReconciliation && sent == Transfer(reconciling: cluster)
   }

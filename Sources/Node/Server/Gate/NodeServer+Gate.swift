@@ -8,10 +8,7 @@ extension NodeServer: GateHost {
   /// A read does not wait for tables that lack more entries: they would not catch up in time.
   private static let awaitedEntriesMax: UInt64 = 1_000_000
 
-  var bookState: BookState {
-    guard replica.healthState.serves else { return .wrong }
-    return health.isFetchingLog(replica) ? .fetching : .whole
-  }
+  var bookState: BookState { readiness.bookState }
 
   func reached(_ stage: ReadStage) -> UInt64 {
     if ReadStage.onDisk.contains(stage) { disk.poll() }
@@ -31,7 +28,7 @@ extension NodeServer: GateHost {
 
   func newest(_ stage: ReadStage) -> UInt64 {
     switch stage {
-    case .confirmed: stampBeyondAllFinal.value
+    case .confirmed: readiness.stampBeyondAllFinal.value
     case .final, .transfersStored: replica.viewStamp.value
     case .journalled, .entriesInTables: replica.finalEntries
     case .filed: disk.journal.number
@@ -44,7 +41,7 @@ extension NodeServer: GateHost {
 
   func isStuck(_ stage: ReadStage) -> Bool {
     switch stage {
-    case .confirmed: isOutOfOrder || staleness != nil && !replica.hearsMajority
+    case .confirmed: readiness.isOutOfOrder || readiness.staleness != nil && !replica.hearsMajority
     case .final, .journalled, .audited, .tradesHashed: false
     case .transfersStored: phase.outage != nil
     // A lock that has already lasted will not be released in a moment.
@@ -106,7 +103,7 @@ extension NodeServer: GateHost {
   func refusal(for obstacle: ReadObstacle) -> RequestRefusal {
     switch obstacle {
     case .book(.wrong): .rebuilding
-    case .book(.fetching), .book(.whole): fetchingRefusal ?? .fetchingLog
+    case .book(.fetching), .book(.whole): readiness.fetchingRefusal ?? .fetchingLog
     case .behind(let stage, let position): refusal(behind: stage, position)
     case .crowded(.confirmed), .crowded(.final): .crowded("for a stamp")
     case .crowded(.audited): .crowded("for an audit")
@@ -121,7 +118,8 @@ extension NodeServer: GateHost {
     let advice = "retry in a few seconds, or ask another node"
     switch stage {
     case .confirmed:
-      return RequestRefusal(.notReady, "an answer from here may be out of date; ask another node (\(causeOfDoubt))")
+      return RequestRefusal(
+        .notReady, "an answer from here may be out of date; ask another node (\(readiness.causeOfDoubt))")
     case .final:
       return RequestRefusal(
         .timedOut,

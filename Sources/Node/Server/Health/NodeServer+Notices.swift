@@ -10,7 +10,7 @@ extension NodeServer {
       die()
     }
     health.note(notice)
-    if case .entered = notice { reportDepartures() }
+    if case .entered = notice { members.reportDepartures() }
     if case .finding(let finding) = notice {
       return reads.admitOwn { [self] admission in
         logger.error("\(FindingFormatter(replica, admission).text(of: finding))")

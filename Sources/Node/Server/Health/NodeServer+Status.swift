@@ -78,10 +78,10 @@ extension NodeServer {
     status.ready = inner.isReady && phase.outage == nil
     status.members = names(inner.members)
     addWriters(to: &status, inner, now: now)
-    status.obstacle = lastingObstacle ?? health.obstacle(replica, phase, now: now, life.leaving)
+    status.obstacle = readiness.obstacle
     status.lostDisks = lostDisks.names
     if !lostDisks.names.isEmpty { status.ready = false }
-    addIncidents(to: &status)
+    payouts.addIncidents(to: &status)
     status.isObserver = !configuration.wantsMembership && inner.me == nil
     status.dropped = absentNodes.prefix(Self.droppedMax).reversed().map { origin, node in
       MissingNode(name: node.name, address: replica.address(of: origin, onSameHost: isOnSameHost) ?? "")
@@ -90,7 +90,7 @@ extension NodeServer {
     status.walBytes = disk.tables.walBytes
     status.longReader = tables.others.longReaderText
     status.isWedged = inner.isWedged
-    status.staleness = staleness
+    status.staleness = readiness.staleness
     status.isFinalityStopped = health.isFinalityStopped
     status.awaited = replica.awaitedNodes(now)?.description
     status.viewChanges = inner.viewChanges

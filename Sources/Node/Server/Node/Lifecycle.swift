@@ -168,7 +168,7 @@ extension NodeServer {
   private func handOver() {
     guard !phase.isStopping, life.leaving.beginHandOver() else { return }
     guard phase == .running else { return life.stopNow(nil) }
-    rememberAddresses()
+    members.rememberAddresses()
     // Orders that were gathered are taken while the node still writes.
     if orders.waitingCommands > 0 { driver.turn() }
     driver.input(.handOver)

@@ -62,15 +62,12 @@ extension NodeServer: Host {
   package func refused(_ session: SessionID, firstRequest: UInt64, count: Int, _ reason: RefusalReason) {
     guard let client = sessions[session] else { return }
     orders.noteRefusal(to: client)
-    let lost = lastingObstacle.map { RequestRefusal(.notReady, $0) }
-    let refusal =
-      reason == .notReady ? lost ?? health.notReady(replica, now: driver.now(), life.leaving) : reason.refusal
-    client.refuse(firstRequest, count: count, refusal)
+    client.refuse(firstRequest, count: count, reason == .notReady ? readiness.notReady : reason.refusal)
   }
 
   package func report(_ reports: [OrderReport], to session: SessionID) {
     guard let client = sessions[session] else { return }
-    let reports = withoutPayouts(reports, for: client)
+    let reports = payouts.withoutPayouts(reports, for: client)
     if reports.contains(where: \.isFinal) { client.send(reports) } else { outbox.hold { client.send(reports) } }
   }
 
@@ -81,5 +78,6 @@ extension NodeServer: Host {
     collectFinal()
   }
 
+  package func left() { members.left() }
   package func halt(_ reason: String) { life.stopForGood(reason, hasFailed: true) }
 }

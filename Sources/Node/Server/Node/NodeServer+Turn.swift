@@ -37,7 +37,7 @@ extension NodeServer {
     if runtime.hasEffects || replica.hasBacklog || !awaitsBatches() { stepReplica(now: started) }
     meter.commitMicroseconds = disk.commits.lastMicroseconds
     if health.endTurn(replica) { distrustBook() }
-    if parted.hasWaiting { compareWaitingExtents() }
+    extents.compareWaiting()
     serveReads()
     serveInspections()
     let ended = NIODeadline.now()
@@ -55,7 +55,7 @@ extension NodeServer {
     if before.final >= before.newest { outbox.release() }
     let commit = disk.journal.number
     for var submission in replica.isReady ? takeOrders() : takeRefused(now: now) {
-      if refuseIfLocked(submission) { continue }
+      if payouts.refuseIfLocked(submission, of: sessions[submission.session]) { continue }
       if sessions[submission.session] == nil { submission.wantsReports = false }
       submission.usesReserve = replica.isReady && orders.grantsReserve(to: submission, room: replica.roomForCommands)
       runtime.input(.submit(submission))

@@ -39,9 +39,6 @@ public final class NodeServer: NodePart, @unchecked Sendable {
   let connections: ConnectionTable
   let links: PeerLinks
   let access: AccessControl
-  let lostDisks = LostDisks()
-  let parted = PartedPeers()
-  let incidents: KnownIncidents
 
   let sessions: ClientSessions
   let orders: OrderIntake
@@ -60,8 +57,6 @@ public final class NodeServer: NodePart, @unchecked Sendable {
   let started = NIODeadline.now()
   let dials: DialHistory
   let keyExchange: SharedKeyExchange?
-  /// The content of the node's `AddressFile`; nil if it keeps none.
-  var savedAddresses: AddressFile?
   let inspector: NodeInspector
   let peerQueries: PeerQueries
   let tableRepair: TableRepair
@@ -72,13 +67,17 @@ public final class NodeServer: NodePart, @unchecked Sendable {
   var backup: BackupSender?
   /// The content of the node's `LastBackupFile`.
   var lastBackupMilliseconds: UInt64 = 0
+  let payouts: PayoutLock
+  let lostDisks: LostDisks
+  let extents: ExtentExchange
+  let readiness: Readiness
+  let members: MemberChanges
   // PARTS
 
   init(
     configuration: NodeConfiguration, group: MultiThreadedEventLoopGroup, meter: TurnMeter, disk: NodeDisk,
     settings: ReplicaConfiguration, addresses: NodeAddresses, expelled: [PublicKey], incidents: KnownIncidents
   ) {
-    self.incidents = incidents
     (self.configuration, self.group, self.disk, self.addresses) = (configuration, group, disk, addresses)
     (loop, logger, cluster) = (group.next(), configuration.logger, configuration.genesis.clusterID)
     address = addresses.local
@@ -107,6 +106,11 @@ public final class NodeServer: NodePart, @unchecked Sendable {
     pruner = HistoryPruner(disk, configuration)
     fetcher = HistoryFetcher(disk, peerQueries, logger: logger)
     adminFetcher = AdminFetcher(disk, peerQueries, logger: logger)
+    payouts = PayoutLock(configuration, driver, links, incidents)
+    lostDisks = LostDisks(configuration, driver, links, access)
+    extents = ExtentExchange(driver, disk, links, payouts, lostDisks)
+    readiness = Readiness(driver, disk, health, lostDisks, life.leaving)
+    members = MemberChanges(configuration, driver, life, disk, addresses, links, access)
     // WIRING
     runtime.attach(self)
     reads.node = self

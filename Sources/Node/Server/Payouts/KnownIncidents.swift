@@ -1,6 +1,5 @@
 import OrderBook
 import Primitives
-import Replica
 
 /// The incidents that a node knows besides those of its book: its cluster's restore, and the set-backs in its file.
 ///
@@ -49,24 +48,5 @@ final class KnownIncidents {
     let reconciled = covering.count
     for incident in all where !covering.contains(where: { $0.covers(incident) }) { covering.append(incident) }
     return Array(covering[reconciled...])
-  }
-}
-
-extension NodeServer {
-  /// Empty while the book is wrong: the node then takes no commands, and answers no lookups.
-  var openIncidents: [Incident] {
-    guard replica.healthState.serves else { return [] }
-    let final = replica.finalKey.stamp
-    return replica.withBook { incidents.open(in: $0, finalThrough: final, of: cluster) }
-  }
-
-  var openSetBacks: [Incident] { wasEverSetBack ? openIncidents.filter { !$0.isRestore } : [] }
-
-  var wasEverSetBack: Bool {
-    !incidents.setBacks.isEmpty || replica.withBook { $0.incidentRecords.contains { !$0.incident.isRestore } }
-  }
-
-  var logsIncidents: Bool {
-    replica.adoptedRules >= .budgets && replica.withBook { $0.incidentRecords.count < IncidentRecord.countMax }
   }
 }

@@ -4,11 +4,12 @@ import NIOCore
 import Primitives
 import Replica
 import RialtoClient
+import Wire
 
 /// Tells a lost majority of disks from nodes that are only down: waiting helps in one case, and never in the other.
 ///
 /// A node that cannot join says so on its links. It stands for a lost disk if a member has its key or its name.
-final class LostDisks {
+final class LostDisks: NodePart {
   /// `name prefixed`. The sender is no member, wants to be one, and hears no majority.
   static let frameType: UInt8 = 0x3d
   /// A claim is repeated every second, and counts for this long.
@@ -16,14 +17,77 @@ final class LostDisks {
   /// Two members replace a lost disk by themselves, within this time.
   private static let patienceSeconds: Int64 = 3
 
+  private let configuration: NodeConfiguration
+  let driver: ReplicaDriver
+  private let links: PeerLinks
+  private let access: AccessControl
   private var claims: [PublicKey: (name: String, at: NIODeadline)] = [:]
   private var lostSince: NIODeadline?
   /// The words of a node of the cluster that a restore has made of this one, until a majority is heard again.
-  var replacement: String?
+  private var replacement: String?
   /// The members whose disks are gone or were set back; empty unless the others are too few for a majority.
   private(set) var names: [String] = []
 
-  func note(_ key: PublicKey, waitsAs name: String, at now: NIODeadline) {
+  init(_ configuration: NodeConfiguration, _ driver: ReplicaDriver, _ links: PeerLinks, _ access: AccessControl) {
+    (self.configuration, self.driver, self.links, self.access) = (configuration, driver, links, access)
+  }
+
+  /// Called every second.
+  /// - Parameter parted: the peers that have continued from older copies.
+  func watch(setBack parted: [PublicKey], at now: NIODeadline) {
+    let view = replica.viewValue
+    if replica.hearsMajority { replacement = nil }
+    // A joiner of a restored cluster knows only the old founders at first.
+    guard view.number > 0 || configuration.genesis.restores.isEmpty else { return }
+    if configuration.wantsMembership, replica.member == nil, !replica.hearsMajority {
+      note(configuration.key.publicKey, waitsAs: configuration.name, at: now)
+      var body = ByteWriter()
+      body.writeText(configuration.name)
+      // Earlier versions end a link at a frame that they do not know.
+      for (peer, link) in links.all where replica.rules(of: peer) ?? .first > .first {
+        link.write(type: LostDisks.frameType, body: body.bytes)
+        link.flush()
+      }
+    }
+    // They count as heard for a moment after their first frames.
+    let setBack =
+      !replica.hearsMajority || access.roster.isMajority(parted) ? parted : []
+    if review(view, linked: links.connectedKeys, setBack: setBack, at: now),
+      let text = lastingObstacle
+    {
+      driver.logger.critical("\(text)")
+    }
+  }
+
+  func noteIfReplaced(_ refusal: Refusal) {
+    guard refusal.code == .cluster, refusal.text.contains(Refusal.restoreWords), !replica.hearsMajority
+    else { return }
+    replacement = refusal.text
+  }
+
+  func receive(_ body: ByteBuffer, from key: PublicKey) throws(CodecError) {
+    let name = try Array(body.readableBytesView).decode { (reader) throws(CodecError) in
+      try reader.readText("name", max: Limits.nameBytesMax)
+    }
+    note(key, waitsAs: name, at: .now())
+  }
+
+  /// Why no order can become final, and what helps; nil unless waiting does not.
+  var lastingObstacle: String? {
+    if let replacement = replacement { return replacement }
+    guard !names.isEmpty else { return nil }
+    let start =
+      "a majority of the disks is gone (\(names.prefix(4).joined(separator: ", "))), or was set back to "
+      + "older copies: stop all nodes, and "
+    guard replica.member != nil else { return start + "run `rialto restore` on a surviving directory or a backup" }
+    func advice(_ path: String) -> String {
+      start + "restore from this node's directory: `rialto restore \(path) --data NEW`"
+    }
+    let text = advice(URL(fileURLWithPath: configuration.dataDirectory).path)
+    return text.utf8.count <= Limits.reasonBytesMax ? text : advice("DIR")
+  }
+
+  private func note(_ key: PublicKey, waitsAs name: String, at now: NIODeadline) {
     if claims[key] != nil || claims.count < Limits.membersMax { claims[key] = (name, now) }
   }
 
@@ -31,7 +95,7 @@ final class LostDisks {
   ///   - linked: the keys of the nodes that run: this one and its peers.
   ///   - setBack: peers that have continued from older copies. One is enough, because that took a majority.
   /// - Returns: whether the loss of the majority is news.
-  func review(_ view: ViewValue, linked: [PublicKey], setBack: [PublicKey], at now: NIODeadline) -> Bool {
+  private func review(_ view: ViewValue, linked: [PublicKey], setBack: [PublicKey], at now: NIODeadline) -> Bool {
     claims = claims.filter { now - $0.value.at < .seconds(Self.claimSeconds) }
     let lost = view.members.map { view.origins[$0.origin.int] }.filter { member in
       claims[member.publicKey] != nil || setBack.contains(member.publicKey)
@@ -44,27 +108,5 @@ final class LostDisks {
       || lostSince.map { now - $0 >= .seconds(Self.patienceSeconds) } ?? false
     names = isLost && replacement == nil ? lost.map(\.name).sorted() : []
     return isLost && !wasKnown
-  }
-}
-
-extension NodeServer {
-  /// Why no order can become final, and what helps; nil unless waiting does not.
-  var lastingObstacle: String? {
-    if let replacement = lostDisks.replacement { return replacement }
-    guard !lostDisks.names.isEmpty else { return nil }
-    let start =
-      "a majority of the disks is gone (\(lostDisks.names.prefix(4).joined(separator: ", "))), or was set back to "
-      + "older copies: stop all nodes, and "
-    guard replica.member != nil else { return start + "run `rialto restore` on a surviving directory or a backup" }
-    func advice(_ path: String) -> String {
-      start + "restore from this node's directory: `rialto restore \(path) --data NEW`"
-    }
-    let text = advice(URL(fileURLWithPath: configuration.dataDirectory).path)
-    return text.utf8.count <= Limits.reasonBytesMax ? text : advice("DIR")
-  }
-
-  /// The refusal of reads while a new node fetches the log; nil if it has it.
-  var fetchingRefusal: RequestRefusal? {
-    health.isFetchingLog(replica) ? lastingObstacle.map { RequestRefusal(.notReady, $0) } ?? .fetchingLog : nil
   }
 }

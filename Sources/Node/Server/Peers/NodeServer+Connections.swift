@@ -34,7 +34,7 @@ extension NodeServer: ConnectionOwner {
         return
       }
       guard let peer = links.peer(of: connection), !links.isCut(from: connection.established?.publicKey) else { return }
-      guard !parted.contains(connection) else { return }
+      guard !extents.isParted(connection) else { return }
       do throws(CodecError) {
         if frame.isEvidence {
           try receiveEvidence(frame, from: peer, over: connection)
@@ -257,7 +257,7 @@ extension NodeServer {
       let advice = "it listens on \(listening); use --listen 0.0.0.0:PORT"
       dials.warn("peers cannot dial this node", advice, about: "this node")
     }
-    if parted.contains(link) { sendExtent(to: peer) }
+    if extents.isParted(link) { extents.send(to: peer) }
     access.sendExpelled(over: link)
     link.flush()
     access.endTransitionIfDone()
@@ -267,7 +267,7 @@ extension NodeServer {
     access.countFailure(of: connection)
     renewInvitation(after: connection)
     if let refusal = connection.refusal, !phase.isStopping {
-      noteIfReplaced(refusal)
+      lostDisks.noteIfReplaced(refusal)
       stopIfShutOut(by: refusal, wasDialled: connection.dialedAddress != nil)
     }
     guard let dialed = connection.dialedAddress else { return }

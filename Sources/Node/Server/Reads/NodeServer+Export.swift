@@ -16,7 +16,7 @@ extension NodeServer {
       ExportLineage(configuration.genesis), releasedThrough: exportableThrough,
       final: (replica.finalEntries, replica.finalKey.stamp))
     // An export promises all rows that were final at its start, so it gets no two seconds of grace without a majority.
-    let stall = doubt ?? (health.reachesMajority(replica) ? "" : causeOfDoubt)
+    let stall = readiness.doubt ?? (health.reachesMajority(replica) ? "" : readiness.causeOfDoubt)
     readInBackground(.bulkRows, call) { store in
       try store.withTables { try reader.answer(question, from: store) }
     } then: { [self] found in
@@ -29,7 +29,7 @@ extension NodeServer {
         page.stall = stall.clipped(utf8Max: Limits.reasonBytesMax)
         if !page.hasMore, page.completeThrough < min(page.finalStamp, exportableThrough) { tables.prioritize() }
         // Exports of 0.3.0 cannot read that field.
-        if page.omission.isEmpty, call.session.features.contains(.shares), let since = withheldSince {
+        if page.omission.isEmpty, call.session.features.contains(.shares), let since = payouts.withheldSince {
           page.omission =
             "the cluster was set back: rows after \(UTCTime.text(seconds: since.second)) may have other cursors now. "
             + "Set aside those that you exported earlier, and resume from the last row before that time"

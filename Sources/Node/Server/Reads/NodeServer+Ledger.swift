@@ -56,7 +56,7 @@ extension NodeServer {
     let point = LedgerPoint(key: replica.finalKey, entries: replica.finalEntries, fills: replica.finalFills)
     var reader = LedgerReader(
       stamp: stamp, point: point, attestedThrough: attested == 0 ? .zero : Checkpoint.lastStamp(attested))
-    reader.withheldSince = session?.booksPaidOut == true ? nil : withheldSince
+    reader.withheldSince = session?.booksPaidOut == true ? nil : payouts.withheldSince
     return reader
   }
 }
@@ -83,10 +83,10 @@ extension NodeServer {
     let found = replica.withBook { reader.answer(question, for: call.session.confinement, from: $0) }
     if let unstored = replica.oldestUnstoredTransfer, let stamp = try? found.get().newestTransfer, stamp >= unstored {
       // A new answer could have newer transfers, and wait again. Only a lock that has come meanwhile calls for one.
-      let wasWithheld = withheldSince
+      let wasWithheld = payouts.withheldSince
       return reads.admit(ReadNeeds(book: .fetching, steps: [.init(.transfersStored, stamp.value)]), call) {
         [self] _ in
-        if withheldSince == wasWithheld { call.send(found) } else { answer(question, read, isFinal: isFinal) }
+        if payouts.withheldSince == wasWithheld { call.send(found) } else { answer(question, read, isFinal: isFinal) }
       }
     }
     if case .success(.transfer(nil)) = found { deny(read) { call.send(found) } } else { call.send(found) }

@@ -53,7 +53,7 @@ extension NodeServer {
 
   func answer(_ search: ExternalTransferSearch, _ read: ClientRead) {
     let call = read.call
-    if !search.isDeposit, withheldSince != nil { return call.refuse(.withheld) }
+    if !search.isDeposit, payouts.withheldSince != nil { return call.refuse(.withheld) }
     collectFinal()
     let entries = replica.finalEntries
     let newest = replica.withBook { book -> Stamp in

@@ -82,7 +82,7 @@ extension NodeServer {
       case .money(.externalTransfers(let search)): answer(search, read)
       case .money(let question): answer(question, read, isFinal: isFinal)
       case .present(let question): answer(question, call, admission)
-      case .leave: leave(call)
+      case .leave: members.leave(call)
       case .damage(let fault): call.answer(try inject(fault))
       case .flip(let kind, let seed): call.answer(try flip(kind, seed: seed))
       case .slowSyncs(let milliseconds): call.answer(try slowSyncs(milliseconds: milliseconds))
@@ -95,7 +95,7 @@ extension NodeServer {
       case .olderHistory(let bytes): answer(try OlderHistoryQuestion(bytes: bytes), call)
       case .export(let bytes): answer(try ExportQuestion(bytes: bytes), call)
       case .keys(let bytes): try answer(KeyRequest(bytes: bytes), call)
-      case .members(let bytes): call.answer(.record(try perform(MemberRequest(bytes: bytes))))
+      case .members(let bytes): call.answer(.record(try members.perform(MemberRequest(bytes: bytes))))
       case .unreadable(_, let error): throw error
       }
     } catch let error as CodecError {
@@ -135,7 +135,7 @@ extension NodeServer {
 
   private func send(_ image: PresentImage, to call: ClientCall) {
     guard call.isOpen else { return }
-    if let refusal = presentRefusal ?? imageRefusal { return call.refuse(refusal) }
+    if let refusal = readiness.presentRefusal ?? imageRefusal { return call.refuse(refusal) }
     readInBackground(.bulkRows, call, { _ in image.bytes }) { bytes in
       call.session.hold(present: bytes)
       call.answer(.record(call.session.presentPiece(at: 0)))

@@ -26,7 +26,7 @@ extension NodeServer {
     // The replica gets a fresh budget whenever the loop has looked at its sockets.
     meter.onPoll = { [weak runtime] in runtime?.replica.beginTurn() }
     health.resetHistory(replica.status)
-    reportDepartures()
+    members.reportDepartures()
   }
 
   func replaceStore(after error: StoreError) throws {

@@ -58,10 +58,7 @@ extension NodeServer {
     if server.access.policy.isInTransition {
       server.logger.warning("this node admits members without --secure until it has seen all members secure")
     }
-    if configuration.remembersAddresses {
-      server.savedAddresses = AddressFile.load(from: configuration.dataDirectory) ?? AddressFile(port: 0)
-      server.rememberAddresses()
-    }
+    server.members.rememberAddresses()
     server.lastBackupMilliseconds = LastBackupFile(in: configuration.dataDirectory).load()
     server.beginSharingKeys()
     server.driver.scheduleTick(milliseconds: 0)

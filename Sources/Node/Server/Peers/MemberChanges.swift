@@ -4,8 +4,28 @@ import Primitives
 import Replica
 import RialtoClient
 
-/// Inviting, expelling and leaving.
-extension NodeServer {
+/// Invites and expels nodes, lets this one leave, and keeps the file of the members' addresses.
+final class MemberChanges: NodePart {
+  private let configuration: NodeConfiguration
+  let driver: ReplicaDriver
+  private let life: Lifecycle
+  private let disk: NodeDisk
+  private let addresses: NodeAddresses
+  private let links: PeerLinks
+  private let access: AccessControl
+  /// The content of the node's `AddressFile`; nil if it keeps none.
+  private var savedAddresses: AddressFile?
+
+  init(
+    _ configuration: NodeConfiguration, _ driver: ReplicaDriver, _ life: Lifecycle, _ disk: NodeDisk,
+    _ addresses: NodeAddresses, _ links: PeerLinks, _ access: AccessControl
+  ) {
+    (self.configuration, self.driver, self.life, self.disk) = (configuration, driver, life, disk)
+    (self.addresses, self.links, self.access) = (addresses, links, access)
+    guard configuration.remembersAddresses else { return }
+    savedAddresses = AddressFile.load(from: configuration.dataDirectory) ?? AddressFile(port: 0)
+  }
+
   /// - Returns: the bytes of the answer.
   func perform(_ request: MemberRequest) throws(RequestRefusal) -> [UInt8] {
     guard replica.member != nil else {
@@ -66,12 +86,13 @@ extension NodeServer {
     guard !access.policy.isInTransition else {
       throw RequestRefusal(.notReady, "not all members are secure yet: restart the others with --secure first")
     }
-    let own = addresses.initial ?? address
+    let own = addresses.initial ?? addresses.local
     let isLocal = HostReach(host: own.host) == .sameHost
     let grant = InvitationGrant(
-      name: name, view: replica.viewValue.number, expiry: expiry, ticket: ticket, cluster: cluster,
+      name: name, view: replica.viewValue.number, expiry: expiry, ticket: ticket,
+      cluster: configuration.genesis.clusterID,
       by: configuration.key)
-    logger.notice("node invited", metadata: ["name": "\(name.debugDescription)"])
+    driver.logger.notice("node invited", metadata: ["name": "\(name.debugDescription)"])
     return Introduction(
       grant: grant, isSecure: configuration.isSecure, genesis: configuration.genesis,
       members: members.map { index, node in
@@ -91,7 +112,7 @@ extension NodeServer {
   }
 
   func expelOrLog(_ keys: [PublicKey]) {
-    do { try expel(keys) } catch { logger.error("\(error)") }
+    do { try expel(keys) } catch { driver.logger.error("\(error)") }
   }
 
   /// Tells the replica which members to remove. A new view may show further origins of an expelled key.
@@ -104,7 +125,7 @@ extension NodeServer {
     guard let mark = replica.absentNamesake(driver.now()).flatMap(Departure.mark),
       !access.policy.expelled.contains(mark)
     else { return }
-    logger.warning("the member with this node's name is down; this node takes its place")
+    driver.logger.warning("the member with this node's name is down; this node takes its place")
     expelOrLog([mark])
   }
 
@@ -115,7 +136,7 @@ extension NodeServer {
     if let reason = life.leaving.begin(call, replica, outage: phase.outage) {
       return call.refuse(.notReady, reason)
     }
-    logger.notice("leaving")
+    driver.logger.notice("leaving")
     driver.input(.leave)
     if leavesWithoutVoting { left() } else { waitToLeave(as: replica.member) }
   }
@@ -127,8 +148,8 @@ extension NodeServer {
   }
 
   private func waitToLeave(as member: OriginIndex?) {
-    loop.scheduleTask(in: .milliseconds(PendingLeave.timeoutMilliseconds)) { [self] in
-      guard !phase.isStopping, life.leaving.isUnderWay else { return }
+    driver.after(.milliseconds(PendingLeave.timeoutMilliseconds)) { [self] in
+      guard life.leaving.isUnderWay else { return }
       // The members had already removed this node. It rejoins, sends what they lack, and then leaves.
       if replica.member != member { return waitToLeave(as: replica.member) }
       if leavesWithoutVoting { return left() }
@@ -137,28 +158,31 @@ extension NodeServer {
       driver.turn()
       if disk.syncer.isSlow {
         call?.refuse(
-          .notReady, "this node's disk is too slow; stop it, then run `rialto leave \(name)` at another member")
-        return logger.warning("the disk is too slow for this node to leave; it stays a member")
+          .notReady,
+          "this node's disk is too slow; stop it, then run `rialto leave \(configuration.name)` at another member")
+        return driver.logger.warning("the disk is too slow for this node to leave; it stays a member")
       }
       let missing = replica.awaitedNodes(driver.now()).map { ": it hears nothing from \($0)" } ?? ""
       call?.refuse(.notReady, "no majority lets this node go\(missing); it stays a member")
-      logger.warning("no majority has let this node go; it stays a member")
+      driver.logger.warning("no majority has let this node go; it stays a member")
     }
   }
 
-  package func left() {
-    logger.notice("this node has left the cluster")
+  func left() {
+    driver.logger.notice("this node has left the cluster")
     // The mark tells the members not to report this node as missing.
     if let mark = access.roster.departureMark(of: configuration.key.publicKey) { expelOrLog([mark]) }
     let file = LeftFile(in: configuration.dataDirectory)
     do { try disk.writeSmallFile { () throws(StartError) in try file.create() } } catch {
-      logger.error("\(error)")
+      driver.logger.error("\(error)")
     }
     life.leaving.end()?.answer(.done)
     life.stopNow(nil)
   }
 
-  /// Saves the addresses if they have changed.
+  // MARK: Addresses
+
+  /// Saves the members' addresses if they have changed.
   func rememberAddresses() {
     guard let old = savedAddresses else { return }
     var new = AddressFile(port: addresses.listeners.port)
@@ -168,6 +192,6 @@ extension NodeServer {
     }
     guard new != old else { return }
     savedAddresses = new
-    new.save(in: configuration.dataDirectory, logger: logger)
+    new.save(in: configuration.dataDirectory, logger: driver.logger)
   }
 }

@@ -2,8 +2,20 @@ import Primitives
 import Replica
 import RialtoClient
 
-/// Judges whether this node's answers are current.
-extension NodeServer {
+/// Judges whether this node can take orders, and whether its answers are current. If not, it names the cause.
+final class Readiness: NodePart {
+  let driver: ReplicaDriver
+  private let disk: NodeDisk
+  private let health: HealthMonitor
+  private let lostDisks: LostDisks
+  private let leaving: PendingLeave
+
+  init(
+    _ driver: ReplicaDriver, _ disk: NodeDisk, _ health: HealthMonitor, _ lostDisks: LostDisks, _ leaving: PendingLeave
+  ) {
+    (self.driver, self.disk, self.health, self.lostDisks, self.leaving) = (driver, disk, health, lostDisks, leaving)
+  }
+
   /// How much longer the final state counts as current; nil if it does not now.
   var currentMilliseconds: Int64? {
     guard presentRefusal == nil else { return nil }
@@ -28,7 +40,7 @@ extension NodeServer {
   var isOutOfOrder: Bool { phase.outage != nil || presentRefusal != nil }
 
   var causeOfDoubt: String {
-    if let text = phase.outage?.text ?? presentRefusal?.text ?? lastingObstacle { return text }
+    if let text = phase.outage?.text ?? presentRefusal?.text ?? lostDisks.lastingObstacle { return text }
     if !replica.hearsMajority { return "this node hears no majority of the members" }
     if disk.syncer.busyMilliseconds >= NodeStatus.syncMillisecondsMax { return "this node's disk is stalled" }
     return replica.isWriter
@@ -42,54 +54,33 @@ extension NodeServer {
     let shortfall = health.freshness.shortfall(of: time, at: now.monotonicMilliseconds)
     return Stamp(milliseconds: replica.stampBeyondAllFinal(now).milliseconds + shortfall)
   }
-}
 
-extension LogicalTime {
-  var monotonicMilliseconds: Int64 { Int64(monotonicMicroseconds / 1_000) }
-}
-
-extension NodeServer {
   /// Why the node cannot answer from its present now; nil if it can.
   var presentRefusal: RequestRefusal? {
     replica.healthState.serves ? fetchingRefusal : .rebuilding
   }
+
+  /// The refusal of reads while a new node fetches the log; nil if it has it.
+  var fetchingRefusal: RequestRefusal? {
+    health.isFetchingLog(replica)
+      ? lostDisks.lastingObstacle.map { RequestRefusal(.notReady, $0) } ?? .fetchingLog : nil
+  }
+
+  var bookState: BookState {
+    guard replica.healthState.serves else { return .wrong }
+    return health.isFetchingLog(replica) ? .fetching : .whole
+  }
+
+  /// Why an order that arrives now could not become final; nil if it could.
+  var obstacle: String? { lostDisks.lastingObstacle ?? health.obstacle(replica, phase, now: driver.now(), leaving) }
+
+  /// Why this node takes no orders now.
+  var notReady: RequestRefusal {
+    lostDisks.lastingObstacle.map { RequestRefusal(.notReady, $0) }
+      ?? health.notReady(replica, now: driver.now(), leaving)
+  }
 }
 
-/// Tells clients whether this node's answers are current, and holds back those that need a majority behind them.
-extension NodeServer {
-  /// Says that the read's item does not exist. If that needs a majority, the node first gets it, and looks again.
-  func deny(_ read: ClientRead, send: () -> Void) {
-    let session = read.call.session
-    guard !read.isConfirmed, !decidesAlone, let item = read.query.soughtItem(for: session) else {
-      return send()
-    }
-    reads.admit(.majority(book: .fetching), for: session) { [self] in
-      answer(ClientRead(query: read.query, call: read.call, isConfirmed: true), $0)
-    } orElse: { [self] in
-      read.call.refuse($0.code == .notReady ? .unconfirmedAbsence(of: item.rawValue, because: causeOfDoubt) : $0)
-    }
-  }
-
-  func sendFreshness(asksMajority: Bool, _ call: ClientCall) {
-    let isKnown = { [self] in currentMilliseconds != nil && (!asksMajority || decidesAlone) }
-    if isKnown() { return answerCurrent(call) }
-    reads.admit(.majority(book: .wrong), for: call.session) { [self] _ in
-      answerCurrent(call)
-    } orElse: { [self] refusal in
-      guard refusal.code == .notReady else { return call.refuse(refusal) }
-      if isKnown() {
-        answerCurrent(call)
-      } else {
-        call.answer(.record(FreshnessAnswer.stale(causeOfDoubt).bytes))
-      }
-    }
-  }
-
-  private func answerCurrent(_ call: ClientCall) {
-    if let refusal = presentRefusal { return call.answer(.record(FreshnessAnswer.stale(refusal.text).bytes)) }
-    // A gateway answers from its copy of an account, so that copy must get the final entries first.
-    collectFinal()
-    followers.sendWaiting()
-    call.answer(.record(FreshnessAnswer.current(forMilliseconds: UInt64(currentMilliseconds ?? 0)).bytes))
-  }
+extension LogicalTime {
+  var monotonicMilliseconds: Int64 { Int64(monotonicMicroseconds / 1_000) }
 }

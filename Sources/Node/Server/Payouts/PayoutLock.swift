@@ -1,0 +1,196 @@
+import EventLog
+import Formats
+import Gossip
+import NIOCore
+import OrderBook
+import Primitives
+import Replica
+import RialtoClient
+import Wire
+
+/// Holds all payouts back while an incident is open: a ledger that lacks withdrawals could pay the same money twice.
+///
+/// It stores the evidence of lost final entries, and spreads it to all nodes.
+/// - Source: `docs/internals/views.md`, rule 41.
+final class PayoutLock: NodePart {
+  private static let incidentsInStatusMax = 64
+
+  private let configuration: NodeConfiguration
+  let driver: ReplicaDriver
+  private let links: PeerLinks
+  let cluster: Hash256
+  private let incidents: KnownIncidents
+
+  init(_ configuration: NodeConfiguration, _ driver: ReplicaDriver, _ links: PeerLinks, _ incidents: KnownIncidents) {
+    (self.configuration, self.driver, self.links) = (configuration, driver, links)
+    (self.incidents, cluster) = (incidents, configuration.genesis.clusterID)
+  }
+
+  /// Empty while the book is wrong: the node then takes no commands, and answers no lookups.
+  var openIncidents: [Incident] {
+    guard replica.healthState.serves else { return [] }
+    let final = replica.finalKey.stamp
+    return replica.withBook { incidents.open(in: $0, finalThrough: final, of: cluster) }
+  }
+
+  var openSetBacks: [Incident] { wasEverSetBack ? openIncidents.filter { !$0.isRestore } : [] }
+
+  private var wasEverSetBack: Bool {
+    !incidents.setBacks.isEmpty || replica.withBook { $0.incidentRecords.contains { !$0.incident.isRestore } }
+  }
+
+  var logsIncidents: Bool {
+    replica.adoptedRules >= .budgets && replica.withBook { $0.incidentRecords.count < IncidentRecord.countMax }
+  }
+
+  // MARK: Commands and reports
+
+  /// The start of the lost history, while a set-back withholds the outcomes of withdrawals; otherwise nil.
+  ///
+  /// A restore withholds nothing, because its cluster has refused new withdrawals from its start.
+  var withheldSince: Stamp? { openSetBacks.map(\.since).min() }
+
+  /// Why a withdrawal or a reconciliation among the commands is not logged; nil if none is held back.
+  func withdrawalRefusal(_ commands: [EngineCommand], of session: ClientSession?) -> String? {
+    for command in commands {
+      if case .reconcile(let incident) = command, !mayReconcile(incident) {
+        return "this node does not know that incident"
+      }
+      guard case .transfer(let transfer) = command, transfer.kind == .withdrawal, replica.healthState.serves else {
+        continue
+      }
+      // A repeat moves nothing.
+      if replica.withBook({ $0.transfer(transfer.id, owner: nil) != nil }) { continue }
+      if session?.booksPaidOut == true, !configuration.genesis.restores.isEmpty || wasEverSetBack {
+        if let obstacle = obstacle(to: transfer) { return obstacle }
+      } else if let incident = openIncidents.last {
+        return incident.isRestore ? Reconciliation.refusalText : Reconciliation.setBackText
+      }
+    }
+    return nil
+  }
+
+  /// A period that reaches into the future would cover losses that are yet to come.
+  func mayReconcile(_ incident: Incident) -> Bool {
+    incident.through <= replica.finalThrough || openIncidents.contains(incident)
+  }
+
+  /// Refuses a submission with a withdrawal, if a lock has come while it waited for its batch.
+  func refuseIfLocked(_ submission: Submission, of session: ClientSession?) -> Bool {
+    guard let text = withdrawalRefusal(submission.commands, of: session) else { return false }
+    session?.refuse(submission.firstRequest, count: submission.commands.count, RequestRefusal(.unsupported, text))
+    return true
+  }
+
+  /// Leaves out the success of withdrawals that were under way when the lock came.
+  func withoutPayouts(_ reports: [OrderReport], for session: ClientSession) -> [OrderReport] {
+    // Orders pass here, so the cheap tests come first. A lock in the book is announced within a second.
+    let mayBeLocked =
+      incidents.announced != nil || replica.withBook { $0.incidentRecords.last?.isReconciliation == false }
+    guard mayBeLocked, !session.booksPaidOut, withheldSince != nil else { return reports }
+    return reports.filter { report in
+      guard report.isFinal, report.state != .rejected,
+        case .command(.transfer(let transfer))? = replica.entry(report.entry)?.payload
+      else { return true }
+      return transfer.kind != .withdrawal
+    }
+  }
+
+  /// A rejection would stand for ever, and the money that was paid out would stay in the account.
+  private func obstacle(to withdrawal: Transfer) -> String? {
+    if replica.withBook({ $0.refusal(of: withdrawal) }) == .frozen {
+      return "the account is frozen; first remove its keys, so that it cannot trade or pay, then unfreeze it for "
+        + "this booking with `rialto account set`. The id stays unused"
+    }
+    let balances = withdrawal.from.map { account in replica.withBook { $0.balances(of: account) } } ?? []
+    let balance = balances.first { $0.asset == withdrawal.asset }
+    guard balance?.free ?? .zero < withdrawal.amount else { return nil }
+    return "only \(balance?.free ?? .zero) is free, and \(balance?.locked ?? .zero) locked; first repeat the account's "
+      + "lost deposits and cancel its reopened orders. The id stays unused"
+  }
+
+  // MARK: Evidence
+
+  /// An observer's word locks nothing, even if it was a member once.
+  var mayTestify: Bool { configuration.wantsMembership || replica.member != nil }
+
+  func lockPayouts(for incident: Incident) {
+    guard !incidents.setBacks.contains(where: { $0.covers(incident) }), incidents.add(incident) else {
+      return
+    }
+    tendIncidents()
+    for (peer, _) in links.all { sendIncidents(to: peer) }
+  }
+
+  /// Reaches the writers if this node is none, and all upgraded nodes before rules 5.
+  func sendIncidents(to peer: PeerIndex) {
+    // Earlier versions end a link at a frame that they do not know.
+    guard mayTestify, let link = links[peer], replica.rules(of: peer) ?? .first >= .budgets else { return }
+    for incident in incidents.setBacks where !isInBook(incident) {
+      link.write(type: KnownIncidents.frameType, body: incident.bytes)
+      link.flush()
+    }
+  }
+
+  func receiveIncident(_ frame: Frame, from peer: PeerIndex) throws(CodecError) {
+    let incident = try frame.decode(Incident.init(from:))
+    if replica.origin(of: peer) != nil, incidents.add(incident) { tendIncidents() }
+  }
+
+  /// Called every second, because a write may fail and an entry may become void.
+  func tendIncidents() {
+    do {
+      try incidents.saveIfNeeded()
+    } catch {
+      driver.logger.error("cannot store the lock of payouts: \(error)")
+    }
+    let open = openSetBacks
+    if exchange(&incidents.announced, with: open.last) != open.last, let text = advice(on: open) {
+      driver.logger.critical("\(text)")
+    }
+    guard logsIncidents, replica.isReady, let incident = open.first(where: { !isInBook($0) }) else { return }
+    // No client has session 0.
+    driver.input(
+      .submit(
+        Submission(session: SessionID(0), firstRequest: 0, commands: [.lockPayouts(incident)], wantsReports: false)))
+  }
+
+  /// Called every second. A peer ignores the word of a member whose admission it has not seen yet.
+  func repeatIncidents() {
+    guard !openSetBacks.isEmpty else { return }
+    for (peer, _) in links.all { sendIncidents(to: peer) }
+  }
+
+  private func isInBook(_ incident: Incident) -> Bool {
+    replica.withBook { $0.incidentRecords.contains { $0.incident.covers(incident) } }
+  }
+
+  func addIncidents(to status: inout NodeStatus) {
+    let open = openIncidents
+    status.awaitsReconciliation =
+      !open.isEmpty || !replica.healthState.serves && !configuration.genesis.restores.isEmpty
+    status.incidents = open.prefix(Self.incidentsInStatusMax).map(\.bytes)
+    status.payoutLock = advice(on: openSetBacks)
+    guard open.contains(where: \.isRestore) else { return }
+    status.payoutLock? += ". The cluster was also restored: book the withdrawals since its backup too"
+  }
+
+  private func advice(on setBacks: [Incident]) -> String? {
+    guard let since = setBacks.map(\.since).min(), let through = setBacks.map(\.through).max() else { return nil }
+    let survivor = setBacks.last?.survivor.flatMap { replica.registered($0)?.name } ?? "a member"
+    let start = since == .zero ? "its start" : UTCTime.text(seconds: since.second)
+    return """
+      withdrawals are locked: disks were set back, and the cluster lacks final entries between \(start) and \
+      \(UTCTime.text(seconds: through.second + 1)) that \(survivor) has. Repeat the lost deposits, book the lost \
+      withdrawals with --paid-out, and run `rialto funds reconcile`. Or stop all nodes, and run `rialto restore` on \
+      the directory of \(survivor)
+      """
+  }
+}
+
+extension RequestRefusal {
+  static let withheld = RequestRefusal(
+    .unsupported,
+    "the cluster was set back and lacks final entries, so it neither confirms nor denies a withdrawal; pay nothing "
+      + "out, and ask again after `rialto funds reconcile`")
+}

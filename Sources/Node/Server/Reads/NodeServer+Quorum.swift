@@ -1,0 +1,40 @@
+import RialtoClient
+
+extension NodeServer {
+  /// Says that the read's item does not exist. If that needs a majority, the node first gets it, and looks again.
+  func deny(_ read: ClientRead, send: () -> Void) {
+    let session = read.call.session
+    guard !read.isConfirmed, !readiness.decidesAlone, let item = read.query.soughtItem(for: session) else {
+      return send()
+    }
+    reads.admit(.majority(book: .fetching), for: session) { [self] in
+      answer(ClientRead(query: read.query, call: read.call, isConfirmed: true), $0)
+    } orElse: { [self] in
+      read.call.refuse(
+        $0.code == .notReady ? .unconfirmedAbsence(of: item.rawValue, because: readiness.causeOfDoubt) : $0)
+    }
+  }
+
+  func sendFreshness(asksMajority: Bool, _ call: ClientCall) {
+    let isKnown = { [self] in readiness.currentMilliseconds != nil && (!asksMajority || readiness.decidesAlone) }
+    if isKnown() { return answerCurrent(call) }
+    reads.admit(.majority(book: .wrong), for: call.session) { [self] _ in
+      answerCurrent(call)
+    } orElse: { [self] refusal in
+      guard refusal.code == .notReady else { return call.refuse(refusal) }
+      if isKnown() {
+        answerCurrent(call)
+      } else {
+        call.answer(.record(FreshnessAnswer.stale(readiness.causeOfDoubt).bytes))
+      }
+    }
+  }
+
+  private func answerCurrent(_ call: ClientCall) {
+    if let refusal = readiness.presentRefusal { return call.answer(.record(FreshnessAnswer.stale(refusal.text).bytes)) }
+    // A gateway answers from its copy of an account, so that copy must get the final entries first.
+    collectFinal()
+    followers.sendWaiting()
+    call.answer(.record(FreshnessAnswer.current(forMilliseconds: UInt64(readiness.currentMilliseconds ?? 0)).bytes))
+  }
+}
