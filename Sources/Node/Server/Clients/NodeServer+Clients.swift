@@ -38,7 +38,7 @@ extension NodeServer {
     guard
       draft != nil
         || request.takesSlice(isConfined: session.confinement != nil, awaitsSubscription: session.awaitsSubscription)
-        || request.subscribesToMarket && !isBookHashReady()
+        || request.subscribesToMarket && !hashReads.isReady()
     else { return serve(request, session) }
     serveInSlice(request, session, draft: draft)
   }
@@ -56,9 +56,9 @@ extension NodeServer {
       if isPing { serve(request, session) } else { session.refuse(request.numbers.first, .noTurn) }
     }
     if let subscription { session.beginWait(ofSubscription: subscription) }
-    let isTaken = inSlice(of: session, after: draft) { [self] in
+    let isTaken = reads.inSlice(of: session, after: draft) { [self] in
       guard request.subscribesToMarket || isPing && session.awaitsSubscription else { return run() }
-      reads.admit(bookHash(of: .wrong), for: session, { _ in run() }, orElse: { _ in refuse() })
+      reads.admit(hashReads.needs(of: .wrong), for: session, { _ in run() }, orElse: { _ in refuse() })
     }
     if !isTaken { refuse() }
   }
@@ -195,7 +195,7 @@ extension NodeServer {
     }
     if content.isDisjoint(with: [.levels, .trades]) {
       if let refusal = readiness.fetchingRefusal { return call.refuse(refusal) }
-      collectFinal()
+      finalFeed.collectFinal()
       return followers.add(call, content, isResumable: isResumable, after: after, draft: draft)
     }
     // The snapshot includes all earlier changes, so the new subscriber must not get them again.

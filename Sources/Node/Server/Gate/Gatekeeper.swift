@@ -1,5 +1,6 @@
 import NIOCore
 import Primitives
+import Replica
 import RialtoClient
 import Storage
 
@@ -8,39 +9,27 @@ import Storage
 struct Admission {
   /// False if the read tolerates lag, and a step has failed.
   let isWhole: Bool
-  private let node: any GateHost
+  private let disk: NodeDisk
 
-  fileprivate init(isWhole: Bool, _ node: any GateHost) { (self.isWhole, self.node) = (isWhole, node) }
+  fileprivate init(isWhole: Bool, _ disk: NodeDisk) { (self.isWhole, self.disk) = (isWhole, disk) }
 
   /// The file, in one consistent state until the loop's current task ends. Read only single rows from it.
-  var file: StoreReader { node.disk.reader(for: self) }
+  var file: StoreReader { disk.reader(for: self) }
 
   /// The same, after undoing what other programs have changed in the tables.
   var tables: StoreReader {
-    node.disk.restoreChangedRows()
+    disk.restoreChangedRows()
     return file
   }
 
   /// The stored log, whether it is filed or not.
-  var log: WholeLog { WholeLog(file, node.disk.journal) }
+  var log: WholeLog { WholeLog(file, disk.journal) }
 
-  var hasFiledCuts: Bool { node.disk.hasFiledCuts }
-}
-
-/// The node, as its gate sees it.
-protocol GateHost: AnyObject, ReadProgress {
-  var disk: NodeDisk { get }
-  var driver: ReplicaDriver { get }
-  /// A read has begun to wait for the stage.
-  func hasten(_ stage: ReadStage)
-  /// Runs `read` in the account's turn, after it has waited for the stage.
-  /// - Returns: false if the account gets no turn.
-  func resume(_ session: ClientSession, after stage: ReadStage, _ read: @escaping () -> Void) -> Bool
-  func refusal(for obstacle: ReadObstacle) -> RequestRefusal
+  var hasFiledCuts: Bool { disk.hasFiledCuts }
 }
 
 /// Carries out the verdicts of a node's `ReadGate`, and owns the threads that read its file.
-final class Gatekeeper {
+final class Gatekeeper: NodePart {
   /// On full processors the event loop and the lookups go first.
   private static let bulkNiceness: Int32 = 5
 
@@ -55,15 +44,21 @@ final class Gatekeeper {
 
   private typealias Gate = ReadGate<Read>
 
-  /// Nil once the node has stopped.
-  weak var node: (any GateHost)?
+  let driver: ReplicaDriver
+  private let disk: NodeDisk
+  private let health: HealthMonitor
+  /// Nil once the node has stopped. Some stages advance by reads of their own, so they cannot exist before the gate.
+  weak var stages: ReadStages?
+  /// Keeps the reads of one account from taking all of the loop's time.
+  private let slicer: TimeSlicer
   private(set) var gate = ReadGate<Read>()
   private let lookups: ReadingThread
   private let bulk: ReadingThread
 
-  init(directory: String, on loop: any EventLoop) {
-    lookups = ReadingThread(directory: directory, niceness: 0, loop: loop)
-    bulk = ReadingThread(directory: directory, niceness: Self.bulkNiceness, loop: loop)
+  init(_ driver: ReplicaDriver, _ disk: NodeDisk, _ health: HealthMonitor, directory: String) {
+    (self.driver, self.disk, self.health, slicer) = (driver, disk, health, TimeSlicer(on: driver.loop))
+    lookups = ReadingThread(directory: directory, niceness: 0, loop: driver.loop)
+    bulk = ReadingThread(directory: directory, niceness: Self.bulkNiceness, loop: driver.loop)
   }
 
   // MARK: Asking
@@ -93,7 +88,7 @@ final class Gatekeeper {
   ) {
     admit(ReadNeeds(book: book, worker: worker), for: session) { [self] admission in
       (worker == .bulkRows ? bulk : lookups).run(for: admission, body) { [self] result in
-        guard node != nil else { return }
+        guard stages != nil else { return }
         finish(at: worker, for: session)
         then(result)
       }
@@ -104,33 +99,79 @@ final class Gatekeeper {
 
   /// Frees the read's place at a worker that is not on the loop.
   func finish(at worker: ReadWorker, for session: ClientSession?) {
-    guard node != nil else { return }
+    guard stages != nil else { return }
     gate.finish(at: worker, of: session?.holder)
     start(worker)
   }
 
-  // MARK: The node's side
+  // MARK: Slices
+
+  /// Runs a read now, or after the account's earlier ones. Refuses the call if too many of those wait.
+  func inSlice(_ call: ClientCall, _ read: @escaping () -> Void) {
+    if !inSlice(of: call.session, read) { call.refuse(.noTurn) }
+  }
+
+  /// - Parameter draft: it is advanced to its end first, in slices of its own.
+  /// - Returns: false if too many reads of the account wait.
+  func inSlice(of session: ClientSession, after draft: OpeningDraft? = nil, _ read: @escaping () -> Void) -> Bool {
+    slicer.run(for: session.holder) { [self] in
+      guard !phase.isStopping, !session.isClosed, !session.isDropped else { return true }
+      driver.meter.begin(.reads)
+      if draft?.advance() == false { return false }
+      read()
+      driver.scheduleTurn()
+      return true
+    }
+  }
+
+  /// Runs `read` in the account's turn, after it has waited for the stage.
+  /// - Returns: false if the account gets no turn.
+  private func run(_ read: @escaping () -> Void, of session: ClientSession, after stage: ReadStage) -> Bool {
+    // An admin's status tests the node's health, so it waits for no customer.
+    guard stage == .tradesHashed, session.confinement == nil else { return inSlice(of: session, read) }
+    read()
+    driver.scheduleTurn()
+    return true
+  }
+
+  // MARK: The reads that wait
+
+  /// The earliest stamp that a read waits for.
+  var awaitedStamp: Stamp? {
+    if gate.isEmpty { return nil }
+    return [.confirmed, .final].compactMap { gate.lowestPosition(at: $0) }.min().map { Stamp($0) }
+  }
+
+  /// The reads that wait for a stamp, the final book or its hash.
+  var readsAwaitingBook: Int {
+    let ofStamps = gate.count(at: .confirmed) + gate.count(at: .final)
+    return ReadWorker.onLoop.reduce(ofStamps) { $0 + gate.count(at: $1) }
+  }
+
+  var isDiskAwaited: Bool { ReadStage.onDisk.contains { gate.count(at: $0) > 0 } }
 
   /// Lets the reads continue whose position is reached or whose time is up.
   func wake() {
-    guard !gate.isEmpty, let node else { return }
-    for (ticket, stage) in gate.takeDue(node, at: .now()) {
+    guard !gate.isEmpty, let stages else { return }
+    // The client has said how far the log must reach, and it does.
+    if let stamp = awaitedStamp, stamp <= replica.viewStamp { health.noteCaughtUp() }
+    for (ticket, stage) in gate.takeDue(stages, at: .now()) {
       let resume = { [self] in enter(ticket, at: .now()) }
       guard let session = ticket.read.session else {
         resume()
         continue
       }
-      if !node.resume(session, after: stage, resume) { ticket.read.refuse(.noTurn) }
+      if !run(resume, of: session, after: stage) { ticket.read.refuse(.noTurn) }
     }
   }
 
   /// Runs as many reads of a worker on the loop as it takes at once.
   func serve(_ worker: ReadWorker, countMax: Int = .max) {
-    guard let node else { return }
+    guard let stages else { return }
     var served: [(ticket: Gate.Ticket, verdict: Gate.Verdict)] = []
-    while served.count < countMax, let next = gate.next(at: worker, node) { served.append(next) }
+    while served.count < countMax, let next = gate.next(at: worker, stages) { served.append(next) }
     for (ticket, _) in served { gate.finish(at: worker, of: ticket.account) }
-    for (ticket, verdict) in served { carryOut(verdict, ticket.read, node) }
+    for (ticket, verdict) in served { carryOut(verdict, ticket.read, stages) }
   }
 
   func removeClosed() { gate.abandon { !$0.isWanted } }
@@ -140,35 +181,36 @@ final class Gatekeeper {
 
   /// Drops the reads that wait, and closes the threads after those that are under way.
   func close() {
-    (node, gate) = (nil, Gate())
+    slicer.stop()
+    (stages, gate) = (nil, Gate())
     for thread in [lookups, bulk] { thread.close() }
   }
 
   // MARK: Verdicts
 
   private func enter(_ ticket: Gate.Ticket, at now: NIODeadline) {
-    guard let node, ticket.read.isWanted else { return }
-    carryOut(gate.enter(ticket, node, at: now), ticket.read, node)
+    guard let stages, ticket.read.isWanted else { return }
+    carryOut(gate.enter(ticket, stages, at: now), ticket.read, stages)
   }
 
   private func start(_ worker: ReadWorker) {
-    while let node, let (ticket, verdict) = gate.next(at: worker, node) {
-      if !carryOut(verdict, ticket.read, node) { gate.finish(at: worker, of: ticket.account) }
+    while let stages, let (ticket, verdict) = gate.next(at: worker, stages) {
+      if !carryOut(verdict, ticket.read, stages) { gate.finish(at: worker, of: ticket.account) }
     }
   }
 
   /// - Returns: whether the read has begun.
   @discardableResult
-  private func carryOut(_ verdict: Gate.Verdict, _ read: Read, _ node: any GateHost) -> Bool {
+  private func carryOut(_ verdict: Gate.Verdict, _ read: Read, _ stages: ReadStages) -> Bool {
     guard read.isWanted else { return false }
     switch verdict {
     case .admitted(let isWhole):
-      read.run(Admission(isWhole: isWhole, node))
+      read.run(Admission(isWhole: isWhole, disk))
       return true
-    case .refused(let obstacle): read.refuse(node.refusal(for: obstacle))
-    case .waits(let stage): node.hasten(stage)
+    case .refused(let obstacle): read.refuse(stages.refusal(for: obstacle))
+    case .waits(let stage): stages.hasten(stage)
     case .queued(let worker):
-      if ReadWorker.onLoop.contains(worker) { node.driver.scheduleTurn() } else { start(worker) }
+      if ReadWorker.onLoop.contains(worker) { driver.scheduleTurn() } else { start(worker) }
     }
     return false
   }

@@ -13,7 +13,7 @@ extension NodeServer {
 
   /// - Parameter trades: nil for a brief status.
   func sendStatus(_ call: ClientCall, trades: TradesHashReader.Reading?) {
-    reads.admit(bookHash(of: .wrong), call) { [self] admission in
+    reads.admit(hashReads.needs(of: .wrong), call) { [self] admission in
       var status = briefStatus(isOnSameHost: call.session.connection.isOnSameHost, admission)
       if let trades {
         status.tradesHash = (trades.hash ?? .zero).description
@@ -59,8 +59,8 @@ extension NodeServer {
     status.journalBytes = disk.journal.writtenBytes
     status.journalLag = disk.journal.number - disk.tables.filed
     status.tablesLock = tables.others.lockText
-    addHistory(to: &status, admission)
-    status.lastBackupMilliseconds = lastBackupMilliseconds
+    history.addHistory(to: &status, admission)
+    status.lastBackupMilliseconds = backups.lastBackupMilliseconds
     status.missing = inner.missing
     status.snapshotNumber = inner.snapshotNumber
     status.snapshotEntries = inner.snapshotEntries
@@ -112,7 +112,7 @@ extension NodeServer {
     status.queues.audit = status.auditLag
     status.queues.peerBytes = status.peers.reduce(0) { $0 + $1.queuedBytes }
     status.queues.clientBytes = sessions.all.reduce(0) { $0 + UInt64($1.connection.queuedBytes) }
-    status.queues.reads = UInt64(readsAwaitingBook)
+    status.queues.reads = UInt64(reads.readsAwaitingBook)
     status.cutFrom = links.cutNames(in: replica.viewValue)
     status.health = phase.outage == .full ? NodeStatus.diskFull : replica.healthState.description
     let scrub = replica.scrubProgress

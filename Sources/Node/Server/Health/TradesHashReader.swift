@@ -3,7 +3,10 @@ import RialtoClient
 import Storage
 
 /// Follows the hash of all trades, which is computed beside the loop, in steps, until it has the newest fill.
-struct TradesHashReader {
+final class TradesHashReader {
+  /// Other bulk reads run between two steps.
+  private static let hashedFillsMax: UInt64 = 8_192
+
   struct Reading {
     /// Nil before the first step.
     var hash: Hash256?
@@ -11,6 +14,10 @@ struct TradesHashReader {
     var fills: UInt64?
   }
 
+  private let driver: ReplicaDriver
+  private let life: Lifecycle
+  private let disk: NodeDisk
+  private let reads: Gatekeeper
   /// The number of the newest step, and of the newest one that has failed or reached the end of the tables.
   private(set) var begun: UInt64 = 0
   private(set) var ended: UInt64 = 0
@@ -18,17 +25,32 @@ struct TradesHashReader {
   private var outcome = Result<Reading, any Error>.success(Reading())
   private var partial = Reading()
 
+  init(_ driver: ReplicaDriver, _ life: Lifecycle, _ disk: NodeDisk, _ reads: Gatekeeper) {
+    (self.driver, self.life, self.disk, self.reads) = (driver, life, disk, reads)
+  }
+
   /// The outcome of step `ended`, or for a read that could not wait for it, the hash so far.
   func reading(for admission: Admission) throws -> Reading { admission.isWhole ? try outcome.get() : partial }
 
-  /// - Returns: false if a step is under way.
-  fileprivate mutating func beginStep() -> Bool {
-    guard !exchange(&isReading, with: true) else { return false }
+  /// Takes steps until the hash has every fill of the tables, and no read waits for it.
+  func advance() {
+    guard !exchange(&isReading, with: true) else { return }
     begun += 1
-    return true
+    reads.read(at: .bulkRows, book: .wrong, for: nil) { [edition = disk.tables.tradesEdition] store in
+      try store.withTables {
+        let (hash, isAtEnd) = try store.tradesHash(edition: edition, fillsMax: Self.hashedFillsMax)
+        return Reading(hash: hash, fills: isAtEnd ? store.counts().fills : nil)
+      }
+    } then: { [self] result in
+      driver.meter.begin(.reads)
+      if case .failure(let error as StoreError) = result { _ = life.salvages(after: error) }
+      endStep(result)
+      reads.wake()
+      if ended < begun || reads.gate.count(at: .tradesHashed) > 0 { advance() }
+    }
   }
 
-  fileprivate mutating func endStep(_ result: Result<Reading, any Error>) {
+  private func endStep(_ result: Result<Reading, any Error>) {
     isReading = false
     if case .success(let reading) = result {
       partial.hash = reading.hash
@@ -37,27 +59,5 @@ struct TradesHashReader {
     (ended, outcome) = (begun, result)
     // A status is answered even while the thread has no room.
     if case .failure(is RequestRefusal) = result { outcome = .success(partial) }
-  }
-}
-
-extension NodeServer {
-  /// Other bulk reads run between two steps.
-  private static let hashedFillsMax: UInt64 = 8_192
-
-  /// Takes steps until the hash has every fill of the tables, and no read waits for it.
-  func hashTrades() {
-    guard tradesHash.beginStep() else { return }
-    reads.read(at: .bulkRows, book: .wrong, for: nil) { [edition = disk.tables.tradesEdition] store in
-      try store.withTables {
-        let (hash, isAtEnd) = try store.tradesHash(edition: edition, fillsMax: Self.hashedFillsMax)
-        return TradesHashReader.Reading(hash: hash, fills: isAtEnd ? store.counts().fills : nil)
-      }
-    } then: { [self] result in
-      meter.begin(.reads)
-      if case .failure(let error as StoreError) = result { _ = life.salvages(after: error) }
-      tradesHash.endStep(result)
-      wakeReads()
-      if tradesHash.ended < tradesHash.begun || reads.gate.count(at: .tradesHashed) > 0 { hashTrades() }
-    }
   }
 }

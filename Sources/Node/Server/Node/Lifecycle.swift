@@ -61,7 +61,7 @@ extension NodeServer {
     (life.onStop, life.onDamage) = (shutDown, salvage)
     disk.connect(
       present: { [present] in present.image() }, isCutting: { [runtime] in runtime.isCutting },
-      isReadOnly: { [unowned life] in life.phase.outage != nil }, onFailure: { [unowned self] in cannotWrite($0, $1) })
+      isReadOnly: { [weak life] in life?.phase.outage != nil }, onFailure: { [weak self] in self?.cannotWrite($0, $1) })
   }
 
   // MARK: Reloading
@@ -214,8 +214,7 @@ extension NodeServer {
   /// - Returns: false if they were already closed.
   private func closeFiles() -> Bool {
     guard life.phase.endStop() else { return false }
-    endBackup(.shuttingDown, "this node is stopping")
-    slicer.stop()
+    backups.end(.shuttingDown, "this node is stopping")
     reads.close()
     keyExchange?.file.close()
     disk.close()

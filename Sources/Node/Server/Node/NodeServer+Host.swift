@@ -75,9 +75,14 @@ extension NodeServer: Host {
 
   package func becameFinal() {
     outbox.flushPeers()
-    collectFinal()
+    finalFeed.collectFinal()
   }
 
   package func left() { members.left() }
+  package func willReadLog() {
+    history.reset()
+    finalFeed.willReadLog()
+  }
+
   package func halt(_ reason: String) { life.stopForGood(reason, hasFailed: true) }
 }

@@ -1,5 +1,6 @@
 import NIOCore
 import Replica
+import RialtoClient
 import Runtime
 
 /// Turns and ticks. A turn is what the loop does between two waits: inputs go to the replica as they arrive, and the
@@ -22,7 +23,6 @@ extension NodeServer {
     case .readOnly, .stopping(.some):
       if resumeIfUnlocked() { return }
       serveReads()
-      serveInspections()
       outbox.release()
       outbox.flush()
     case .reloading, .halted, .stopped: break
@@ -36,10 +36,12 @@ extension NodeServer {
     // The batches of a round go to the disk and into the book together.
     if runtime.hasEffects || replica.hasBacklog || !awaitsBatches() { stepReplica(now: started) }
     meter.commitMicroseconds = disk.commits.lastMicroseconds
-    if health.endTurn(replica) { distrustBook() }
+    if health.endTurn(replica) {
+      backups.end(.rebuilding, RequestRefusal.rebuilding.text)
+      finalFeed.distrustBook()
+    }
     extents.compareWaiting()
     serveReads()
-    serveInspections()
     let ended = NIODeadline.now()
     orders.finalize(through: replica.hasBacklog ? replica.viewStamp : replica.finalStamp, now: ended)
     outbox.flush()
@@ -80,11 +82,18 @@ extension NodeServer {
     replica.round.awaitsWriters && driver.waits(until: orders.roundEnd(at: .now()))
   }
 
+  private func serveReads() {
+    hashReads.serve()
+    reads.wake()
+    ledgerReads.lookIfDue()
+    comparisons.serve()
+  }
+
   // MARK: Ticks
 
   /// The pause before the next tick.
   var tickPauseMilliseconds: Int64 {
-    if !runtime.isKeepingSnapshot, readsAwaitingBook == 0, !replica.isBookProven {
+    if !runtime.isKeepingSnapshot, reads.readsAwaitingBook == 0, !replica.isBookProven {
       if replica.mayDoze, !hasWorkForTicks { return Int64(Replica.dozeMicroseconds / 1_000) }
       if replica.isAtEase { return ReplicaDriver.idleTickMilliseconds }
     }
@@ -94,7 +103,7 @@ extension NodeServer {
   /// Whether something besides the replica advances one step with each tick.
   private var hasWorkForTicks: Bool {
     !market.subscriptions.isEmpty || followers.hasWaiting || orders.waitingCommands > 0 || tables.isCatchingUp
-      || backup?.isUnderWay == true || fetcher.isFetching || pruner.isPruning || inspector.isWaiting
+      || backups.isSending || history.isBusy || comparisons.isWaiting
   }
 
   func tick() {
@@ -111,7 +120,7 @@ extension NodeServer {
     // The store records page damage seen by any reader.
     if let damage = disk.pageDamage, life.salvages(after: damage) { return }
     health.tick(
-      &replica, now: driver.now(), awaitedByReads: stampAwaited(byReads: awaitedStamp),
+      &replica, now: driver.now(), awaitedByReads: backups.stampAwaited(byReads: reads.awaitedStamp),
       refusesOrders: !lostDisks.names.isEmpty)
     checkMemory()
     runtime.input(.tick)
@@ -120,9 +129,9 @@ extension NodeServer {
     meter.begin(.snapshot)
     if isRunning { runtime.keepSnapshots() }
     meter.begin(.present)
-    if isRunning { tendPresent() }
+    if isRunning { finalFeed.tendPresent() }
     meter.begin(.history)
-    if isRunning { tendHistory() }
+    if isRunning { history.tend() }
     meter.begin(.tables)
     tendTables()
     if isRunning, disk.isJournalFull {

@@ -45,11 +45,6 @@ public final class NodeServer: NodePart, @unchecked Sendable {
   let market = MarketSubscriptions()
   let followers: FinalSubscriptions
   let reads: Gatekeeper
-  var looks = FinalLooks()
-  var hashPause = HashPause()
-  let auditor = FundsAuditor()
-  var tradesHash = TradesHashReader()
-  let slicer: TimeSlicer
   var (lastLinkCheck, lastSweep) = (NIODeadline.now(), NIODeadline.now())
 
   /// Tells this process from others with the same key.
@@ -57,21 +52,27 @@ public final class NodeServer: NodePart, @unchecked Sendable {
   let started = NIODeadline.now()
   let dials: DialHistory
   let keyExchange: SharedKeyExchange?
-  let inspector: NodeInspector
   let peerQueries: PeerQueries
   let tableRepair: TableRepair
-  let pruner: HistoryPruner
-  let fetcher: HistoryFetcher
-  let adminFetcher: AdminFetcher
-  /// The newest backup that a client has asked for.
-  var backup: BackupSender?
-  /// The content of the node's `LastBackupFile`.
-  var lastBackupMilliseconds: UInt64 = 0
   let payouts: PayoutLock
   let lostDisks: LostDisks
   let extents: ExtentExchange
   let readiness: Readiness
   let members: MemberChanges
+  let finalFeed: FinalFeed
+  let history: HistoryKeeper
+  let backups: BackupService
+  let hashReads: BookHashReads
+  let stages: ReadStages
+  let ledgerReads: LedgerReads
+  let comparisons: Comparisons
+  let background: BackgroundReads
+  let quorum: QuorumReads
+  let tradesHash: TradesHashReader
+  let orderReads: OrderReads
+  let statementReads: StatementReads
+  let exportReads: ExportReads
+  let faults: FaultInjection
   // PARTS
 
   init(
@@ -87,33 +88,45 @@ public final class NodeServer: NodePart, @unchecked Sendable {
     life = Lifecycle(disk, logger)
     driver = ReplicaDriver(runtime, life, meter, on: loop, configuration)
     self.meter = meter
-    slicer = TimeSlicer(on: loop)
     health = HealthMonitor(configuration)
     sessions = ClientSessions(outbox: outbox, logger: logger)
     orders = OrderIntake(gatherMicroseconds: configuration.gatherMicroseconds) { [sessions] in sessions[$0]?.holder }
     connections = ConnectionTable(sessions: sessions, logger: logger)
     links = PeerLinks(driver, outbox, own: configuration.key.publicKey)
     access = AccessControl(configuration, driver, disk, sessions, connections, links, expelled: expelled)
-    reads = Gatekeeper(directory: configuration.dataDirectory, on: loop)
+    reads = Gatekeeper(driver, disk, health, directory: configuration.dataDirectory)
     tables = TableKeeper(disk, configuration)
     followers = FinalSubscriptions(present: present)
     dials = DialHistory(logger: logger)
     keyExchange =
       configuration.isSecure && configuration.wantsMembership ? SharedKeyExchange(configuration, access: access) : nil
-    inspector = NodeInspector(name: configuration.name)
     peerQueries = PeerQueries(configuration, group: group)
     tableRepair = TableRepair(disk, tables, reads, peerQueries, logger: logger)
-    pruner = HistoryPruner(disk, configuration)
-    fetcher = HistoryFetcher(disk, peerQueries, logger: logger)
-    adminFetcher = AdminFetcher(disk, peerQueries, logger: logger)
     payouts = PayoutLock(configuration, driver, links, incidents)
     lostDisks = LostDisks(configuration, driver, links, access)
     extents = ExtentExchange(driver, disk, links, payouts, lostDisks)
     readiness = Readiness(driver, disk, health, lostDisks, life.leaving)
     members = MemberChanges(configuration, driver, life, disk, addresses, links, access)
+    finalFeed = FinalFeed(driver, disk, tables, present, links, market, followers, reads, peerQueries, tableRepair)
+    history = HistoryKeeper(configuration, driver, tables, links, disk, peerQueries)
+    backups = BackupService(configuration, driver, disk, tables, reads)
+    background = BackgroundReads(driver, life, disk, reads, tableRepair)
+    quorum = QuorumReads(readiness, reads, finalFeed, followers)
+    hashReads = BookHashReads(driver, reads)
+    let auditor = FundsAuditor(driver, reads)
+    tradesHash = TradesHashReader(driver, life, disk, reads)
+    stages = ReadStages(driver, disk, tables, readiness, reads, auditor, tradesHash, name: configuration.name)
+    ledgerReads = LedgerReads(driver, payouts, followers, finalFeed, reads, quorum, hashReads, auditor)
+    orderReads = OrderReads(
+      configuration, driver, disk, tables, present, links, peerQueries, finalFeed, reads, background, quorum)
+    statementReads = StatementReads(configuration, driver, payouts, finalFeed, history, quorum, orderReads)
+    exportReads = ExportReads(
+      configuration, driver, tables, health, payouts, readiness, finalFeed, history, reads, background)
+    comparisons = Comparisons(configuration, driver, disk, tables, present, finalFeed, reads, background, hashReads)
+    faults = FaultInjection(driver, disk, health, links, isDemo: configuration.isDemo)
     // WIRING
     runtime.attach(self)
-    reads.node = self
+    stages.onDiskAwaited = { [weak self, loop] in loop.execute { [weak self] in self?.tendTablesBetweenTicks() } }
     followLifecycle()
     driver.callbacks = .init(turn: runTurn, tick: tick, tickPauseMilliseconds: { [self] in tickPauseMilliseconds })
     disk.syncer.onLateEnd = { [weak driver, loop] in loop.execute { [weak driver] in driver?.turn() } }

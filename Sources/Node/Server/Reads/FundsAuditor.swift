@@ -1,10 +1,13 @@
+import NIOCore
 import OrderBook
 import Primitives
 import Replica
 
 /// Audits the final ledger in steps. One scan answers all the questions that came before it began.
-final class FundsAuditor {
+final class FundsAuditor: NodePart {
   private static let stepUnits = 4_096
+  /// An audit works for this long, and then leaves the loop to others for as long.
+  private static let slice = TimeAmount.milliseconds(1)
 
   private enum Stage {
     case idle
@@ -12,6 +15,8 @@ final class FundsAuditor {
     case scanning(FundsScan, Stamp)
   }
 
+  let driver: ReplicaDriver
+  private let reads: Gatekeeper
   private var stage = Stage.idle
   /// How many scans have looked at the ledger, and how many have ended.
   private(set) var begun: UInt64 = 0
@@ -19,16 +24,29 @@ final class FundsAuditor {
   /// The sums of the last scan that has ended; nil if the book was wrong.
   private(set) var result: (assets: [AssetAudit], stamp: Stamp)?
 
-  var isIdle: Bool { if case .idle = stage { true } else { false } }
-
-  /// - Returns: false if a scan is under way already.
-  func begin() -> Bool {
-    guard isIdle else { return false }
-    stage = .preparing(FundsScan())
-    return true
+  init(_ driver: ReplicaDriver, _ reads: Gatekeeper) {
+    (self.driver, self.reads) = (driver, reads)
   }
 
-  func step(_ replica: inout Replica) {
+  private var isIdle: Bool { if case .idle = stage { true } else { false } }
+
+  /// Begins a scan, unless one is running.
+  func begin(in pause: TimeAmount = .zero) {
+    guard isIdle else { return }
+    stage = .preparing(FundsScan())
+    driver.after(pause, work)
+  }
+
+  private func work() {
+    driver.meter.begin(.audit)
+    let began = NIODeadline.now()
+    repeat { step() } while !isIdle && .now() < began + Self.slice
+    guard isIdle else { return driver.after(Self.slice, work) }
+    reads.wake()
+    if reads.gate.count(at: .audited) > 0 { begin(in: Self.slice) }
+  }
+
+  private func step() {
     switch stage {
     case .idle: break
     case .preparing where !replica.healthState.serves:

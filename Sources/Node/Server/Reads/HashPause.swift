@@ -1,6 +1,4 @@
 import NIOCore
-import Replica
-import RialtoClient
 
 /// Paces the reads that name the book hash while more has changed than one slice can hash.
 ///
@@ -31,29 +29,5 @@ struct HashPause {
       if pause == nil { restEnd = now + rest }
     }
     return true
-  }
-}
-
-extension NodeServer {
-  /// Whether a read may name the book hash now. It may do a slice for that.
-  func isBookHashReady() -> Bool {
-    reads.gate.count(at: .bookHash) == 0 && hashPause.restEnd <= .now() && replica.prepareBookHash()
-  }
-
-  /// What a read needs that names the book hash.
-  func bookHash(of book: BookState) -> ReadNeeds {
-    ReadNeeds(book: book, worker: isBookHashReady() ? nil : .bookHash)
-  }
-
-  /// Does a slice or a read. Called in every turn.
-  func serveBookHash() {
-    let waiting = reads.gate.count(at: .bookHash)
-    guard waiting > 0 else { return }
-    meter.begin(.reads)
-    let mayRead = hashPause.allowsRead(of: waiting, at: .now()) { replica.prepareBookHash() }
-    replica.setMatching(paused: hashPause.isOn)
-    if mayRead { reads.serve(.bookHash, countMax: 1) }
-    // A tick ends the rest.
-    if hashPause.isOn || mayRead { _ = driver.waits(until: .now() + TimeSlicer.pause) }
   }
 }

@@ -13,14 +13,17 @@ import Wire
 struct ClientRead {
   let query: Query
   let call: ClientCall
-  /// Whether a majority has confirmed, since the query came, that the node lacks nothing final.
-  var isConfirmed = false
+  /// Answers it again once a majority has confirmed that the node lacks nothing final; nil if that has happened.
+  let answerConfirmed: ((Admission) -> Void)?
 }
 
 /// Takes each query through the gate, and to the code that answers it.
 extension NodeServer {
   func receive(_ query: Query, _ call: ClientCall) {
-    reads.admit(query.needs, call) { [self] in answer(ClientRead(query: query, call: call), $0) }
+    let read = ClientRead(query: query, call: call) { [self] in
+      answer(ClientRead(query: query, call: call, answerConfirmed: nil), $0)
+    }
+    reads.admit(query.needs, call) { [self] in answer(read, $0) }
   }
 
   /// - Precondition: the node meets the query's `needs`.
@@ -32,8 +35,8 @@ extension NodeServer {
     }
     reads.admit(ReadNeeds(book: .fetching, worker: look), read.call) { [self] admission in
       switch read.query {
-      case .money(.audit(let after)): audit(after: after, read.call)
-      case .money(let question): looks.questions.append((question, read.call))
+      case .money(.audit(let after)): ledgerReads.audit(after: after, read.call)
+      case .money(let question): ledgerReads.addToLook(question, read.call)
       default: dispatch(read, isFinal: true, admission)
       }
     }
@@ -41,30 +44,22 @@ extension NodeServer {
 
   private func dispatch(_ read: ClientRead, isFinal: Bool, _ admission: Admission) {
     meter.begin(.reads)
-    let (call, level) = (read.call, isFinal ? ReadLevel.final : .tentative)
-    let lookup = OrderLookup(account: call.session.account, present: present, admission: admission)
+    let call = read.call
     do {
       switch read.query {
       case .book(let symbol, let depth, _): sendBook(symbol, depth: depth, isFinal: isFinal, call)
-      case .order(let reference, _):
-        let read = HistoryRead(read, missing: lookup.missingText(isFinal: isFinal)) {
-          .order(try await $0.order(reference, level: level))
-        }
-        serve(read, admission) { [self] in try $0.order(reference, isFinal: isFinal, replica) }
-      case .openOrders(let after, _):
-        collectFinal()
-        call.answer(history: lookup.openOrders(after: after, isFinal: isFinal, &replica))
-      case .trades(let symbol, let count, _):
-        let read = HistoryRead(read) { .trades(try await $0.trades(symbol: symbol, count: count, level: level)) }
-        serve(read, admission) { [self] in try $0.newestTrades(symbol, count, isFinal: isFinal, replica) }
+      case .order(let reference, _): orderReads.sendOrder(reference, isFinal: isFinal, read, admission)
+      case .openOrders(let after, _): orderReads.sendOpenOrders(after: after, isFinal: isFinal, call, admission)
+      case .trades(let symbol, let count, _): orderReads.sendTrades(symbol, count, isFinal: isFinal, read, admission)
       case .status: sendStatus(call, trades: try tradesHash.reading(for: admission))
       case .peers: call.answerIfFits(QueryAnswer.peers(peers(isOnSameHost: call.session.connection.isOnSameHost)))
       case .instruments:
         call.answer(.instruments(replica.instruments.map { InstrumentRecord(dot: $0.dot, instrument: $0.instrument) }))
       case .finality: call.answer(.finality(replica.viewStamp))
-      case .freshness(let asksMajority): sendFreshness(asksMajority: asksMajority, call)
+      case .freshness(let asksMajority): quorum.sendFreshness(asksMajority: asksMajority, call)
       case .progress: call.answer(.record(progress.bytes))
-      case .adminEntries(let before, let count): try sendAdminEntries(before: before, count: count, call, admission)
+      case .adminEntries(let before, let count):
+        try exportReads.sendAdminEntries(before: before, count: count, call, admission)
       case .findings:
         let formatter = FindingFormatter(replica, admission)
         call.answerIfFits(QueryAnswer.findings(replica.findings.findings.map(formatter.report)))
@@ -72,28 +67,28 @@ extension NodeServer {
       case .log(let origin, let from, let through):
         let batches = try admission.batches(of: origin, from: from, through: through, for: call.session.features)
         call.answer(.log(batches, held: disk.end(of: origin)))
-      case .fault(let fault): call.answer(try inject(fault))
+      case .fault(let fault): call.answer(try faults.inject(fault))
       case .briefStatus: sendStatus(call, trades: nil)
-      case .history(let question): answer(question, read, admission)
-      case .lists(let question): answer(question, read, admission)
+      case .history(let question): orderReads.answer(question, read, admission)
+      case .lists(let question): orderReads.answer(question, read, admission)
       case .preview(let question):
         call.answer(.record(replica.preview(question.order, replacing: question.replaced, driver.now()).bytes))
-      case .money(.movements(let range)): answer(range, read)
-      case .money(.externalTransfers(let search)): answer(search, read)
-      case .money(let question): answer(question, read, isFinal: isFinal)
+      case .money(.movements(let range)): statementReads.answer(range, read)
+      case .money(.externalTransfers(let search)): statementReads.answer(search, read)
+      case .money(let question): ledgerReads.answer(question, read, isFinal: isFinal)
       case .present(let question): answer(question, call, admission)
       case .leave: members.leave(call)
-      case .damage(let fault): call.answer(try inject(fault))
-      case .flip(let kind, let seed): call.answer(try flip(kind, seed: seed))
-      case .slowSyncs(let milliseconds): call.answer(try slowSyncs(milliseconds: milliseconds))
+      case .damage(let fault): call.answer(try faults.inject(fault))
+      case .flip(let kind, let seed): call.answer(try faults.flip(kind, seed: seed))
+      case .slowSyncs(let milliseconds): call.answer(try faults.slowSyncs(milliseconds: milliseconds))
       case .paidOut:
         call.session.booksPaidOut = true
         call.answer(.record([]))
-      case .backup(let slice): sendBackup(slice: slice, call)
+      case .backup(let slice): backups.send(slice: slice, call)
       case .candidate: call.refuse(.unsupported, "this node has a cluster already")
-      case .comparison(let bytes): answer(try Question(bytes: bytes), call)
-      case .olderHistory(let bytes): answer(try OlderHistoryQuestion(bytes: bytes), call)
-      case .export(let bytes): answer(try ExportQuestion(bytes: bytes), call)
+      case .comparison(let bytes): comparisons.answer(try Question(bytes: bytes), call)
+      case .olderHistory(let bytes): exportReads.answer(try OlderHistoryQuestion(bytes: bytes), call)
+      case .export(let bytes): exportReads.answer(try ExportQuestion(bytes: bytes), call)
       case .keys(let bytes): try answer(KeyRequest(bytes: bytes), call)
       case .members(let bytes): call.answer(.record(try members.perform(MemberRequest(bytes: bytes))))
       case .unreadable(_, let error): throw error
@@ -106,7 +101,7 @@ extension NodeServer {
   }
 
   private func sendBook(_ symbol: Symbol, depth: Int, isFinal: Bool, _ call: ClientCall) {
-    reads.admit(bookHash(of: .fetching), call) { [self] _ in
+    reads.admit(hashReads.needs(of: .fetching), call) { [self] _ in
       do throws(RequestRefusal) {
         call.answer(.book(try replica.book(symbol, depth: depth, isFinal: isFinal)))
       } catch {
@@ -116,7 +111,7 @@ extension NodeServer {
   }
 
   private func answer(_ question: PresentQuestion, _ call: ClientCall, _ admission: Admission) {
-    collectFinal()
+    finalFeed.collectFinal()
     switch question {
     case .logs(let first): call.answer(.record(logExtents(from: first, replica.status.vector, admission).bytes))
     case .candles(let instrument, let length, let period):
@@ -136,32 +131,9 @@ extension NodeServer {
   private func send(_ image: PresentImage, to call: ClientCall) {
     guard call.isOpen else { return }
     if let refusal = readiness.presentRefusal ?? imageRefusal { return call.refuse(refusal) }
-    readInBackground(.bulkRows, call, { _ in image.bytes }) { bytes in
+    background.read(.bulkRows, call, { _ in image.bytes }) { bytes in
       call.session.hold(present: bytes)
       call.answer(.record(call.session.presentPiece(at: 0)))
-    }
-  }
-
-  /// Reads this node's file on another thread, and refuses the call if that fails.
-  /// - Parameters:
-  ///   - showsDamage: the client wants to see even the rows of a wrong book.
-  ///   - then: called on the loop, unless the client has gone.
-  func readInBackground<Value: Sendable>(
-    _ worker: ReadWorker, _ call: ClientCall, showsDamage: Bool = false,
-    _ body: @escaping @Sendable (StoreReader) throws -> Value, then: @escaping (Value) -> Void
-  ) {
-    if !showsDamage { disk.restoreChangedRows() }
-    reads.read(at: worker, book: showsDamage ? .wrong : .fetching, for: call.session, body) {
-      [self, edition = tableRepair.edition] result in
-      meter.begin(.reads)
-      if case .failure(let error as StoreError) = result { _ = life.salvages(after: error) }
-      guard call.isOpen else { return }
-      let isSound = replica.healthState.serves && edition == tableRepair.edition
-      switch result {
-      case .success(let value): if showsDamage || isSound { then(value) } else { call.refuse(.rebuilding) }
-      case .failure(let error): call.refuse(RequestRefusal(reading: error))
-      }
-      driver.scheduleTurn()
     }
   }
 }
@@ -197,11 +169,5 @@ extension Admission {
       throw RequestRefusal(.tooMany, "the batch with entry \(origin)-\(from) is too long for a frame")
     }
     return batches
-  }
-}
-
-extension RequestRefusal {
-  init(reading error: any Error) {
-    self = error as? RequestRefusal ?? RequestRefusal(.storage, "cannot read the file: \(error)")
   }
 }

@@ -59,7 +59,6 @@ extension NodeServer {
       server.logger.warning("this node admits members without --secure until it has seen all members secure")
     }
     server.members.rememberAddresses()
-    server.lastBackupMilliseconds = LastBackupFile(in: configuration.dataDirectory).load()
     server.beginSharingKeys()
     server.driver.scheduleTick(milliseconds: 0)
     return server

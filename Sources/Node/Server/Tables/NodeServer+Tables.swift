@@ -5,44 +5,6 @@ import Storage
 
 /// Passes final entries to the present, the subscribers and the tables.
 extension NodeServer {
-  func collectFinal() {
-    guard replica.finalRunCount > 0 else { return }
-    let run = replica.takeFinalRun()
-    if takeForRepair(run) { return }
-    present.bounds.areTablesNear = tables.backlog.isKeeping
-    present.bounds.stored = (disk.tables.counts.entries, disk.tables.counts.fills)
-    let encoded = present.take(run, room: followers.room)
-    market.collect(run)
-    if encoded.news.changesListings { market.requestRound() }
-    if !tables.append(run) { replica.reuse(consume run) }
-    followers.publish(encoded)
-  }
-
-  // MARK: A wrong book
-
-  /// The book has failed verification: drops everything that was derived from it.
-  func distrustBook() {
-    market.dropTrades()
-    disk.forgetPresent()
-    endBackup(.rebuilding, RequestRefusal.rebuilding.text)
-    for session in market.removeAll() + followers.removeAll() { session.drop(ClientError.wrongBookGoodbye) }
-  }
-
-  // MARK: Ticks
-
-  /// Saves the present, and fetches a complete one from a peer if this one began with a snapshot.
-  func tendPresent() {
-    collectFinal()
-    if replica.isBookProven, isRunning { tendRepair() }
-    guard replica.healthState.serves, isRunning else { return }
-    if present.beginAsking(at: .now()) { fetchPresent() }
-    if let before = present.adopt() {
-      logger.info("balances, candles and the times of open orders have come from another member")
-      followers.resubscribe(after: before)
-    }
-    present.saveIfNeeded(to: disk)
-  }
-
   /// Polls the thread of the tables, serves the reads that wait for it, and wakes it if it is time.
   func tendTables() {
     guard phase.isServing else { return }
@@ -55,13 +17,13 @@ extension NodeServer {
     if let failure = disk.report.failure { tableThreadFailed(failure) }
     tables.noteProgress(at: now)
     guard phase.isServing else { return }
-    wakeReads()
-    if isDiskAwaited { tables.hurry() }
+    reads.wake()
+    if reads.isDiskAwaited { tables.hurry() }
     if tables.takeCheck(at: now) { disk.restoreChangedRows() }
-    let stored = tendBackup(at: now)
+    let stored = backups.tend(at: now)
     disk.releaseSave(storedEntries: stored.entries)
     var onProgress: (@Sendable () -> Void)?
-    if isDiskAwaited {
+    if reads.isDiskAwaited {
       onProgress = { [weak self, loop] in loop.execute { [weak self] in self?.tendTablesBetweenTicks() } }
     }
     tables.wakeIfDue(replica, stored: stored.key, isReadOnly: phase.outage != nil, at: now, onProgress: onProgress)

@@ -54,6 +54,12 @@ final class TableKeeper {
     return replica.finalEntries - min(replica.finalEntries, disk.tables.counts.entries)
   }
 
+  /// The refusal of a read that needs rows which the tables still lack.
+  func lagRefusal(_ replica: borrowing Replica) -> RequestRefusal {
+    let entries = max(lag(replica), 1).counted("entry")
+    return RequestRefusal(.busy, "order history is \(entries) behind here; \(RequestRefusal.retryAdvice)")
+  }
+
   /// - Returns: whether the backlog shares the run's memory.
   func append(_ run: AppliedRun) -> Bool {
     lastFinal = .now()

@@ -1,5 +1,7 @@
 import Formats
 import Membership
+import OrderBook
+import Primitives
 import Replica
 import RialtoClient
 import Storage
@@ -21,9 +23,51 @@ struct HistoryRead {
   var call: ClientCall { asked.call }
 }
 
-/// A read that memory and tables cannot answer completely waits for the tables, goes to another member, or is refused.
-/// It never gets a partial answer.
-extension NodeServer {
+/// Serves orders, lists and trades. A read that memory and tables cannot answer completely waits for the tables, goes
+/// to another member, or is refused. It never gets a partial answer.
+final class OrderReads: NodePart {
+  private let configuration: NodeConfiguration
+  let driver: ReplicaDriver
+  private let disk: NodeDisk
+  private let tables: TableKeeper
+  private let present: NodePresent
+  private let links: PeerLinks
+  private let peerQueries: PeerQueries
+  private let finalFeed: FinalFeed
+  private let reads: Gatekeeper
+  private let background: BackgroundReads
+  private let quorum: QuorumReads
+
+  init(
+    _ configuration: NodeConfiguration, _ driver: ReplicaDriver, _ disk: NodeDisk, _ tables: TableKeeper,
+    _ present: NodePresent, _ links: PeerLinks, _ peerQueries: PeerQueries, _ finalFeed: FinalFeed, _ reads: Gatekeeper,
+    _ background: BackgroundReads, _ quorum: QuorumReads
+  ) {
+    (self.configuration, self.driver, self.disk, self.tables) = (configuration, driver, disk, tables)
+    (self.present, self.links, self.peerQueries, self.finalFeed) = (present, links, peerQueries, finalFeed)
+    (self.reads, self.background, self.quorum) = (reads, background, quorum)
+  }
+
+  func sendOrder(_ reference: OrderReference, isFinal: Bool, _ asked: ClientRead, _ admission: Admission) {
+    let lookup = OrderLookup(account: asked.call.session.account, present: present, admission: admission)
+    let read = HistoryRead(asked, missing: lookup.missingText(isFinal: isFinal)) {
+      .order(try await $0.order(reference, level: isFinal ? .final : .tentative))
+    }
+    serve(read, admission) { [self] in try $0.order(reference, isFinal: isFinal, replica) }
+  }
+
+  func sendOpenOrders(after: Dot, isFinal: Bool, _ call: ClientCall, _ admission: Admission) {
+    finalFeed.collectFinal()
+    let lookup = OrderLookup(account: call.session.account, present: present, admission: admission)
+    call.answer(history: lookup.openOrders(after: after, isFinal: isFinal, &replica))
+  }
+
+  func sendTrades(_ symbol: Symbol?, _ count: Int, isFinal: Bool, _ asked: ClientRead, _ admission: Admission) {
+    let level = isFinal ? ReadLevel.final : .tentative
+    let read = HistoryRead(asked) { .trades(try await $0.trades(symbol: symbol, count: count, level: level)) }
+    serve(read, admission) { [self] in try $0.newestTrades(symbol, count, isFinal: isFinal, replica) }
+  }
+
   func answer(_ question: HistoryQuestion, _ asked: ClientRead, _ admission: Admission) {
     let read = HistoryRead(asked) { try await question.forward(to: $0) }
     serve(read, admission) { [self] in try $0.answer(question, replica) }
@@ -36,17 +80,17 @@ extension NodeServer {
   }
 
   /// - Parameter mayWait: false once the read has waited for the tables.
-  func serve(
+  private func serve(
     _ read: HistoryRead, _ admission: Admission, mayWait: Bool = true, searched: SearchedRows = SearchedRows(),
     _ plan: @escaping (OrderLookup) throws -> ReadPlan
   ) {
-    collectFinal()
+    finalFeed.collectFinal()
     let lookup = OrderLookup(
       account: read.call.session.account, present: present, admission: admission, searched: searched)
     do {
       switch try plan(lookup) {
       case .answer(let answer): read.call.answer(history: answer)
-      case .deny(let answer): deny(read.asked) { read.call.answer(history: answer) }
+      case .deny(let answer): quorum.deny(read.asked) { read.call.answer(history: answer) }
       case .readTables(let earliest, let body):
         readTables(.listRows, read) {
           try body(HistoryReader(store: $0, beginning: try $0.historyBeginning(asking: earliest)))
@@ -65,7 +109,7 @@ extension NodeServer {
         try search.run(store, &rows)
         return rows
       } then: { [self] rows in
-        inSlice(read.call) { [self] in
+        reads.inSlice(read.call) { [self] in
           reads.admit(ReadNeeds(book: .fetching), read.call) { [self] in
             serve(read, $0, mayWait: mayWait, searched: rows, plan)
           }
@@ -74,7 +118,7 @@ extension NodeServer {
     } catch let gap as HistoryGap {
       bridge(gap, read, retry: mayWait ? { [self] in serve(read, $0, mayWait: false, plan) } : nil)
     } catch let refusal as RequestRefusal where refusal.code == .notFound {
-      deny(read.asked) { read.call.refuse(refusal) }
+      quorum.deny(read.asked) { read.call.refuse(refusal) }
     } catch {
       read.call.refuse(RequestRefusal(reading: error))
     }
@@ -84,7 +128,7 @@ extension NodeServer {
     _ worker: ReadWorker, _ read: HistoryRead, mayWait: Bool = true,
     _ body: @escaping @Sendable (StoreReader) throws -> Value, then: @escaping (Value) -> Void
   ) {
-    readInBackground(worker, read.call) { store -> Result<Value, HistoryGap> in
+    background.read(worker, read.call) { store -> Result<Value, HistoryGap> in
       do {
         return .success(try store.withTables { try body(store) })
       } catch let gap as HistoryGap {
@@ -104,7 +148,7 @@ extension NodeServer {
     switch gap {
     case .behind(let entries, let fills):
       tables.prioritize()
-      guard let retry else { return read.call.refuse(refusal(for: .behind(.entriesInTables, wanted: entries))) }
+      guard let retry else { return read.call.refuse(tables.lagRefusal(replica)) }
       reads.admit(.tables(entries: entries, fills: fills), read.call, retry)
     case .beforeBeginning:
       let since = (disk.historyStart?.mark.stamp ?? .zero).utcText
@@ -116,7 +160,7 @@ extension NodeServer {
         if !unaware.isEmpty { text += "; \(unaware.joined(separator: ", ")) cannot tell either" }
         if !unreachable.isEmpty { text += "; \(unreachable.joined(separator: ", ")) did not answer: ask there" }
         if read.missing == nil { text += ". Ask for later times, or at a node whose history begins earlier" }
-        deny(read.asked) { read.call.refuse(.notFound, text) }
+        quorum.deny(read.asked) { read.call.refuse(.notFound, text) }
       }
     }
   }

@@ -1,26 +1,5 @@
 import RialtoClient
 
-/// Keeps the reads of one account from taking all of the loop's time.
-extension NodeServer {
-  /// Runs a read now, or after the account's earlier ones. Refuses the call if too many of those wait.
-  func inSlice(_ call: ClientCall, _ read: @escaping () -> Void) {
-    if !inSlice(of: call.session, read) { call.refuse(.noTurn) }
-  }
-
-  /// - Parameter draft: it is advanced to its end first, in slices of its own.
-  /// - Returns: false if too many reads of the account wait.
-  func inSlice(of session: ClientSession, after draft: OpeningDraft? = nil, _ read: @escaping () -> Void) -> Bool {
-    slicer.run(for: session.holder) { [self] in
-      guard !phase.isStopping, !session.isClosed, !session.isDropped else { return true }
-      meter.begin(.reads)
-      if draft?.advance() == false { return false }
-      read()
-      driver.scheduleTurn()
-      return true
-    }
-  }
-}
-
 extension Request {
   /// Whether it is a read that waits for a slice. Of an admin's requests only those do that a gateway makes for its
   /// customers: the others test the node's health, or must precede the next command.

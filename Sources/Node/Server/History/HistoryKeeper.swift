@@ -5,23 +5,54 @@ import Replica
 import RialtoClient
 import Storage
 
-/// Keeps the node's history between its bounds, and serves it to members that lack it.
-extension NodeServer {
+/// Keeps the node's history between its bounds: fetches the rows that it lacks, and drops those that are too old.
+final class HistoryKeeper: NodePart {
+  private let configuration: NodeConfiguration
+  let driver: ReplicaDriver
+  private let tables: TableKeeper
+  private let links: PeerLinks
+  private let pruner: HistoryPruner
+  private let fetcher: HistoryFetcher
+  private let adminFetcher: AdminFetcher
+
+  init(
+    _ configuration: NodeConfiguration, _ driver: ReplicaDriver, _ tables: TableKeeper, _ links: PeerLinks,
+    _ disk: NodeDisk, _ peerQueries: PeerQueries
+  ) {
+    (self.configuration, self.driver, self.tables, self.links) = (configuration, driver, tables, links)
+    pruner = HistoryPruner(disk, configuration)
+    fetcher = HistoryFetcher(disk, peerQueries, logger: driver.logger)
+    adminFetcher = AdminFetcher(disk, peerQueries, logger: driver.logger)
+  }
+
   /// The node wants the history after this stamp.
   private var wantedSince: Stamp { pruner.cutoff(atMilliseconds: configuration.wallClock()) }
 
-  func tendHistory() {
-    guard runtime.replica.healthState.serves, !runtime.isKeepingSnapshot else { return }
+  /// Whether it advances with each tick.
+  var isBusy: Bool { fetcher.isFetching || pruner.isPruning }
+
+  /// History up to this stamp is not kept at that time; zero if all is.
+  func cutoff(atMilliseconds time: UInt64) -> Stamp { pruner.cutoff(atMilliseconds: time) }
+
+  /// The thread of the tables may have been replaced, together with its waiting work.
+  func reset() {
+    pruner.reset()
+    fetcher.reset()
+    adminFetcher.reset()
+  }
+
+  func tend() {
+    guard replica.healthState.serves, !driver.runtime.isKeepingSnapshot else { return }
     let (time, isIdle) = (NIODeadline.now(), tables.isNodeIdle)
     // A secure member would refuse the key of a node that is still joining.
-    let hasJoined = runtime.replica.member != nil || !configuration.wantsMembership
+    let hasJoined = replica.member != nil || !configuration.wantsMembership
     // First, because its steps are rarer: the thread takes one step at a time.
     if configuration.fetchesHistory, hasJoined {
       adminFetcher.tend(isNodeIdle: isIdle, at: time) { links.reachablePeers }
       fetcher.tend(since: wantedSince, isNodeIdle: isIdle, at: time) { links.reachablePeers }
     }
     // A clock that jumps ahead of the cluster must not drop history early.
-    let cutoff = min(wantedSince, pruner.cutoff(atMilliseconds: runtime.replica.viewStamp.milliseconds))
+    let cutoff = min(wantedSince, pruner.cutoff(atMilliseconds: replica.viewStamp.milliseconds))
     pruner.tend(through: cutoff, isNodeIdle: isIdle, at: time) { replica.unneededEntries(driver.now()) }
   }
 
@@ -29,20 +60,6 @@ extension NodeServer {
   func expectsOlderRows(of table: ExportTable) -> Bool {
     guard !replica.isOnlyMember else { return false }
     return table == .admin ? adminFetcher.expectsRows : fetcher.expectsRows(since: wantedSince)
-  }
-
-  func answer(_ question: OlderHistoryQuestion, _ call: ClientCall) {
-    readInBackground(.bulkRows, call) { store -> [UInt8]? in
-      try store.withTables {
-        switch question {
-        case .rows(let request): try store.historyPage(request)?.bytes
-        case .tradesHash(let after, let last): try store.tradesHash(continuing: after, through: last)?.bytes
-        }
-      }
-    } then: { bytes in
-      guard let bytes else { return call.refuse(.notFound, "this node does not have that history") }
-      call.answerIfFits(bytes.count <= ClientLimits.inspectionBytesMax ? .record(bytes) : nil)
-    }
   }
 
   func addHistory(to status: inout NodeStatus, _ admission: Admission) {

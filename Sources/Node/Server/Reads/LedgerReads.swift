@@ -6,19 +6,44 @@ import Replica
 import RialtoClient
 
 /// Serves balances, transfers and listings. They come from the book alone, never from the present or the tables.
-extension NodeServer {
-  /// An audit works for this long, and then leaves the loop to others for as long.
-  private static let auditSlice = TimeAmount.milliseconds(1)
+///
+/// Reads share a look at the final book. The pauses between two looks bound the time that they take.
+final class LedgerReads: NodePart {
+  /// The pause after a look, as a multiple of the time that the look took.
+  private static let restFactor: Int64 = 9
+
+  let driver: ReplicaDriver
+  private let payouts: PayoutLock
+  private let followers: FinalSubscriptions
+  private let finalFeed: FinalFeed
+  private let reads: Gatekeeper
+  private let quorum: QuorumReads
+  private let hashReads: BookHashReads
+  private let auditor: FundsAuditor
+  private var restEnd = NIODeadline.distantPast
+  /// The questions that were admitted to the current look.
+  private var questions: [(question: MoneyQuestion, call: ClientCall)] = []
+
+  init(
+    _ driver: ReplicaDriver, _ payouts: PayoutLock, _ followers: FinalSubscriptions, _ finalFeed: FinalFeed,
+    _ reads: Gatekeeper, _ quorum: QuorumReads, _ hashReads: BookHashReads, _ auditor: FundsAuditor
+  ) {
+    (self.driver, self.payouts, self.followers, self.finalFeed) = (driver, payouts, followers, finalFeed)
+    (self.reads, self.quorum, self.hashReads, self.auditor) = (reads, quorum, hashReads, auditor)
+  }
+
+  /// Adds a question to the current look.
+  func addToLook(_ question: MoneyQuestion, _ call: ClientCall) { questions.append((question, call)) }
 
   /// Answers the questions and updates the followers, all from one look at the final book.
-  func lookAtLedger(_ questions: [(question: MoneyQuestion, call: ClientCall)]) {
-    collectFinal()
+  private func lookAtLedger(_ questions: [(question: MoneyQuestion, call: ClientCall)]) {
+    finalFeed.collectFinal()
     guard replica.healthState.serves else {
       for (_, call) in questions { call.refuse(.rebuilding) }
       return
     }
     guard !questions.isEmpty || followers.awaitsLedger else { return }
-    meter.begin(.reads)
+    driver.meter.begin(.reads)
     let stamp = replica.finalThrough
     let (reader, unstored) = (ledgerReader(at: stamp), replica.oldestUnstoredTransfer)
     // Sending can close a session, which the replica must hear of. So nothing is sent during the look.
@@ -39,19 +64,7 @@ extension NodeServer {
     for (asked, answer) in zip(questions, answers) { asked.call.send(answer) }
   }
 
-  func scheduleAudit(in pause: TimeAmount) {
-    loop.scheduleTask(in: pause) { [self] in
-      guard !phase.isStopping else { return }
-      meter.begin(.audit)
-      let began = NIODeadline.now()
-      repeat { auditor.step(&replica) } while !auditor.isIdle && .now() < began + Self.auditSlice
-      guard auditor.isIdle else { return scheduleAudit(in: Self.auditSlice) }
-      wakeReads()
-      if reads.gate.count(at: .audited) > 0, auditor.begin() { scheduleAudit(in: Self.auditSlice) }
-    }
-  }
-
-  func ledgerReader(at stamp: Stamp, for session: ClientSession? = nil) -> LedgerReader {
+  private func ledgerReader(at stamp: Stamp, for session: ClientSession? = nil) -> LedgerReader {
     let attested = replica.newestAttestedByMajority
     let point = LedgerPoint(key: replica.finalKey, entries: replica.finalEntries, fills: replica.finalFills)
     var reader = LedgerReader(
@@ -59,21 +72,7 @@ extension NodeServer {
     reader.withheldSince = session?.booksPaidOut == true ? nil : payouts.withheldSince
     return reader
   }
-}
 
-extension ClientCall {
-  func send(_ result: Result<MoneyAnswer, RequestRefusal>) {
-    switch result {
-    case .success(let found):
-      let bytes = found.known(to: session.features).bytes
-      answerIfFits(bytes.count <= ClientLimits.inspectionBytesMax ? .record(bytes) : nil)
-    case .failure(let refusal): refuse(refusal)
-    }
-  }
-}
-
-/// Answers questions about money from the book.
-extension NodeServer {
   /// Answers a question that shares no look at the final book.
   func answer(_ question: MoneyQuestion, _ read: ClientRead, isFinal: Bool) {
     let call = read.call
@@ -89,13 +88,40 @@ extension NodeServer {
         if payouts.withheldSince == wasWithheld { call.send(found) } else { answer(question, read, isFinal: isFinal) }
       }
     }
-    if case .success(.transfer(nil)) = found { deny(read) { call.send(found) } } else { call.send(found) }
+    if case .success(.transfer(nil)) = found { quorum.deny(read) { call.send(found) } } else { call.send(found) }
   }
 
   func audit(after: Asset?, _ call: ClientCall) {
     reads.admit(ReadNeeds(book: .fetching, steps: [.init(.audited)], patience: nil), call) { [self] _ in
       guard let (assets, stamp) = auditor.result else { return call.refuse(.rebuilding) }
       call.send(.success(LedgerReader.page(of: assets, after: after, at: stamp)))
+    }
+  }
+
+  /// Serves the reads and followers that wait for the final book, if it is time. Called in every turn.
+  func lookIfDue() {
+    // Without a tentative tail a look costs little, and followers need not wait for their turn.
+    if followers.awaitsLedger, !replica.hasTentative { lookAtLedger([]) }
+    let waiting = reads.gate.count(at: .levelsLook) + reads.gate.count(at: .ledgerLook)
+    // A look would mark the changes of the tail for hashing again.
+    guard waiting > 0 || followers.awaitsLedger, !hashReads.pausesMatching else { return }
+    let start = NIODeadline.now()
+    guard start >= restEnd else { return }
+    reads.serve(.levelsLook)
+    reads.serve(.ledgerLook)
+    lookAtLedger(exchange(&questions, with: []))
+    let end = NIODeadline.now()
+    restEnd = end + (end - start) * Self.restFactor
+  }
+}
+
+extension ClientCall {
+  fileprivate func send(_ result: Result<MoneyAnswer, RequestRefusal>) {
+    switch result {
+    case .success(let found):
+      let bytes = found.known(to: session.features).bytes
+      answerIfFits(bytes.count <= ClientLimits.inspectionBytesMax ? .record(bytes) : nil)
+    case .failure(let refusal): refuse(refusal)
     }
   }
 }

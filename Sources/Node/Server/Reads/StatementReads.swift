@@ -7,19 +7,35 @@ import Storage
 import Synchronization
 
 /// Serves the pages of statements, and the lists of deposits and withdrawals, from the tables and off the loop.
-extension NodeServer {
+final class StatementReads: NodePart {
   /// `--keep` moves the start of history. A refusal names a time that lasts this long, or half the age that is kept.
   private static let adviceMillisecondsMax: UInt64 = 600_000
 
+  private let configuration: NodeConfiguration
+  let driver: ReplicaDriver
+  private let payouts: PayoutLock
+  private let finalFeed: FinalFeed
+  private let history: HistoryKeeper
+  private let quorum: QuorumReads
+  private let orderReads: OrderReads
+
+  init(
+    _ configuration: NodeConfiguration, _ driver: ReplicaDriver, _ payouts: PayoutLock, _ finalFeed: FinalFeed,
+    _ history: HistoryKeeper, _ quorum: QuorumReads, _ orderReads: OrderReads
+  ) {
+    (self.configuration, self.driver, self.payouts, self.finalFeed) = (configuration, driver, payouts, finalFeed)
+    (self.history, self.quorum, self.orderReads) = (history, quorum, orderReads)
+  }
+
   func answer(_ range: MovementRange, _ read: ClientRead) {
     let call = read.call
-    collectFinal()
-    readTables(.bulkRows, HistoryRead(.movements(range), read)) {
+    finalFeed.collectFinal()
+    orderReads.readTables(.bulkRows, HistoryRead(.movements(range), read)) {
       try MovementReader(store: $0, range: range).answer()
     } then: { [self] answer in
       guard case .historyBegins(let stamp, _) = answer else { return call.answer(.record(answer.bytes)) }
       let margin = min(Self.adviceMillisecondsMax, (configuration.keepMilliseconds ?? 0) / 2)
-      let lasting = max(stamp, pruner.cutoff(atMilliseconds: configuration.wallClock() + margin))
+      let lasting = max(stamp, history.cutoff(atMilliseconds: configuration.wallClock() + margin))
       guard call.session.name == ClientSession.peerName else { return forward(range, call, own: (stamp, lasting)) }
       call.answer(.record(MoneyAnswer.historyBegins(stamp, lasting: lasting).bytes))
     }
@@ -30,7 +46,7 @@ extension NodeServer {
   /// A busy member may have the page, so the client is told to retry.
   private func forward(_ range: MovementRange, _ call: ClientCall, own: (begins: Stamp, lasting: Stamp)) {
     let earliest = Mutex(own)
-    askPeers(for: call) { client in
+    orderReads.askPeers(for: call) { client in
       let answer = try await client.askAboutMovements(.movements(range))
       guard case .historyBegins(let begins, let lasting) = answer else { return .record(answer.bytes) }
       earliest.withLock { $0 = (min($0.begins, begins), min($0.lasting, lasting)) }
@@ -54,14 +70,14 @@ extension NodeServer {
   func answer(_ search: ExternalTransferSearch, _ read: ClientRead) {
     let call = read.call
     if !search.isDeposit, payouts.withheldSince != nil { return call.refuse(.withheld) }
-    collectFinal()
+    finalFeed.collectFinal()
     let entries = replica.finalEntries
     let newest = replica.withBook { book -> Stamp in
       let numbers = book.transferNumbers(of: search.account, below: book.transferCount, count: 1)
       guard let number = numbers.first else { return .zero }
       return book.transfer(number: number)?.stamp ?? Stamp(.max)
     }
-    readTables(.listRows, HistoryRead(.externalTransfers(search), read)) { store -> MoneyAnswer in
+    orderReads.readTables(.listRows, HistoryRead(.externalTransfers(search), read)) { store -> MoneyAnswer in
       guard store.auditPosition.stamp > newest || store.counts().entries >= entries else {
         throw HistoryGap.behind(entries: entries)
       }
@@ -72,7 +88,7 @@ extension NodeServer {
       return .externalTransfers(found.records, total: found.total)
     } then: { [self] answer in
       guard case .externalTransfers(_, total: 0) = answer else { return call.answer(.record(answer.bytes)) }
-      deny(read) { call.answer(.record(answer.bytes)) }
+      quorum.deny(read) { call.answer(.record(answer.bytes)) }
     }
   }
 }

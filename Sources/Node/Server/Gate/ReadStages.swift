@@ -3,10 +3,31 @@ import Primitives
 import Replica
 import RialtoClient
 
-/// Tells the gate how far each stage has come, and clients why it has refused them.
-extension NodeServer: GateHost {
+/// Reports to the gate how far each stage has come, hastens the stages that reads wait for, and words the refusals.
+final class ReadStages: NodePart, ReadProgress {
   /// A read does not wait for tables that lack more entries: they would not catch up in time.
   private static let awaitedEntriesMax: UInt64 = 1_000_000
+
+  let driver: ReplicaDriver
+  private let disk: NodeDisk
+  private let tables: TableKeeper
+  private let readiness: Readiness
+  private let reads: Gatekeeper
+  private let auditor: FundsAuditor
+  private let tradesHash: TradesHashReader
+  /// Called when the first read begins to wait for the disk.
+  var onDiskAwaited: () -> Void = {}
+  private let name: String
+
+  init(
+    _ driver: ReplicaDriver, _ disk: NodeDisk, _ tables: TableKeeper, _ readiness: Readiness, _ reads: Gatekeeper,
+    _ auditor: FundsAuditor, _ tradesHash: TradesHashReader, name: String
+  ) {
+    (self.driver, self.disk, self.tables, self.readiness, self.reads) = (driver, disk, tables, readiness, reads)
+    (self.auditor, self.tradesHash) = (auditor, tradesHash)
+    self.name = name
+    reads.stages = self
+  }
 
   var bookState: BookState { readiness.bookState }
 
@@ -15,7 +36,7 @@ extension NodeServer: GateHost {
     return switch stage {
     case .confirmed, .final: replica.viewStamp.value
     // `storedFinal` also waits for commits of tentative entries.
-    case .journalled: replica.isFinalDurable ? replica.finalEntries : runtime.storedFinal.entries
+    case .journalled: replica.isFinalDurable ? replica.finalEntries : driver.runtime.storedFinal.entries
     case .transfersStored: replica.oldestUnstoredTransfer.map { $0.value - 1 } ?? .max
     case .filed: disk.tables.filed
     case .cutsFiled: disk.hasFiledCuts ? 1 : 0
@@ -58,44 +79,13 @@ extension NodeServer: GateHost {
     case .confirmed, .final, .transfersStored: driver.scheduleTurn()
     case .journalled, .filed, .cutsFiled, .entriesInTables, .fillsInTables:
       tables.prioritize()
-      if reads.gate.count(at: stage) == 1 { loop.execute { [self] in tendTablesBetweenTicks() } }
-    case .audited: if auditor.begin() { scheduleAudit(in: .zero) }
+      if reads.gate.count(at: stage) == 1 { onDiskAwaited() }
+    case .audited: auditor.begin()
     case .tradesHashed:
       disk.restoreChangedRows()
       if !replica.isBusy { tables.hurryIfQuiet() }
-      hashTrades()
+      tradesHash.advance()
     }
-  }
-
-  func resume(_ session: ClientSession, after stage: ReadStage, _ read: @escaping () -> Void) -> Bool {
-    // An admin's status tests the node's health, so it waits for no customer.
-    guard stage == .tradesHashed, session.confinement == nil else { return inSlice(of: session, read) }
-    read()
-    driver.scheduleTurn()
-    return true
-  }
-
-  // MARK: The reads that wait
-
-  /// The earliest stamp that a read waits for.
-  var awaitedStamp: Stamp? {
-    if reads.gate.isEmpty { return nil }
-    return [.confirmed, .final].compactMap { reads.gate.lowestPosition(at: $0) }.min().map { Stamp($0) }
-  }
-
-  /// The reads that wait for a stamp, the final book or its hash.
-  var readsAwaitingBook: Int {
-    let ofStamps = reads.gate.count(at: .confirmed) + reads.gate.count(at: .final)
-    return ReadWorker.onLoop.reduce(ofStamps) { $0 + reads.gate.count(at: $1) }
-  }
-
-  var isDiskAwaited: Bool { ReadStage.onDisk.contains { reads.gate.count(at: $0) > 0 } }
-
-  /// Lets the reads continue whose wait is over.
-  func wakeReads() {
-    // The client has said how far the log must reach, and it does.
-    if let stamp = awaitedStamp, stamp <= replica.viewStamp { health.noteCaughtUp() }
-    reads.wake()
   }
 
   // MARK: Refusals
@@ -115,7 +105,7 @@ extension NodeServer: GateHost {
   }
 
   private func refusal(behind stage: ReadStage, _ position: UInt64) -> RequestRefusal {
-    let advice = "retry in a few seconds, or ask another node"
+    let advice = RequestRefusal.retryAdvice
     switch stage {
     case .confirmed:
       return RequestRefusal(
@@ -131,28 +121,18 @@ extension NodeServer: GateHost {
       let reason = disk.report.lock.map { "\($0.error)" } ?? advice
       return RequestRefusal(.storage, "the file of \(name) is behind its journal: \(reason)")
     case .cutsFiled: return RequestRefusal(.busy, "\(name) has not stored which entries are void; \(advice)")
-    case .entriesInTables, .fillsInTables, .tradesHashed:
-      return RequestRefusal(
-        .busy, "order history is \(max(tables.lag(replica), 1).counted("entry")) behind here; \(advice)")
+    case .entriesInTables, .fillsInTables, .tradesHashed: return tables.lagRefusal(replica)
     case .audited: return RequestRefusal(.busy, "the audit has not ended; \(advice)")
     }
   }
 }
 
 extension RequestRefusal {
+  static let retryAdvice = "retry in a few seconds, or ask another node"
   static let noTurn = crowded("for their turn")
 
   /// A queue of reads has no place for the account.
   static func crowded(_ purpose: String) -> RequestRefusal {
     RequestRefusal(.busy, "too many reads are already waiting \(purpose); wait for answers, or try another node")
-  }
-}
-
-extension NodeServer {
-  /// Called at the end of every turn.
-  func serveReads() {
-    serveBookHash()
-    wakeReads()
-    lookIfDue()
   }
 }

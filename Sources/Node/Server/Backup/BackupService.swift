@@ -8,18 +8,37 @@ import RialtoClient
 import Runtime
 
 /// Sends backups, one at a time.
-extension NodeServer {
+final class BackupService: NodePart {
   /// A shorter write-ahead log never ends a backup.
   private static let walBytesIgnored: UInt64 = 128 << 20
 
-  func sendBackup(slice: UInt64, _ call: ClientCall) {
+  private let configuration: NodeConfiguration
+  let driver: ReplicaDriver
+  private let disk: NodeDisk
+  private let tables: TableKeeper
+  private let reads: Gatekeeper
+  /// The newest backup that a client has asked for.
+  private var backup: BackupSender?
+  /// The content of the node's `LastBackupFile`.
+  private(set) var lastBackupMilliseconds: UInt64
+
+  init(
+    _ configuration: NodeConfiguration, _ driver: ReplicaDriver, _ disk: NodeDisk, _ tables: TableKeeper,
+    _ reads: Gatekeeper
+  ) {
+    (self.configuration, self.driver, self.disk, self.tables, self.reads) = (configuration, driver, disk, tables, reads)
+    lastBackupMilliseconds = LastBackupFile(in: configuration.dataDirectory).load()
+  }
+
+  var isSending: Bool { backup?.isUnderWay == true }
+
+  func send(slice: UInt64, _ call: ClientCall) {
     if slice == 0 {
       if let refusal = backupRefusal { return call.refuse(refusal) }
       backup = BackupSender(
-        call.session, covering: (replica.finalKey, replica.finalEntries), stored: runtime.storedFinal,
-        configuration,
-        loop: loop
-      ) { [weak self] in if self?.phase.isServing == true { self?.driver.scheduleTurn() } }
+        call.session, covering: (replica.finalKey, replica.finalEntries), stored: driver.runtime.storedFinal,
+        configuration, loop: driver.loop
+      ) { [weak driver] in if driver?.phase.isServing == true { driver?.scheduleTurn() } }
     }
     guard let backup, backup.session === call.session else {
       return call.refuse(.notFound, "this node has ended the backup; begin again")
@@ -33,15 +52,15 @@ extension NodeServer {
     let began = time - min(time, backup.ageMilliseconds)
     lastBackupMilliseconds = began
     do { try disk.writeSmallFile { () throws(StartError) in try file.save(began) } } catch {
-      logger.warning("a restart will forget the time of this backup: \(error)")
+      driver.logger.warning("a restart will forget the time of this backup: \(error)")
     }
   }
 
-  func endBackup(_ cause: RefusalCause, _ reason: String) { backup?.end(cause, reason) }
+  func end(_ cause: RefusalCause, _ reason: String) { backup?.end(cause, reason) }
 
   private var backupRefusal: RequestRefusal? {
     if let backup, backup.session.isClosed { backup.end(.notFound, "the client has gone") }
-    if backup?.isUnderWay == true { return RequestRefusal(.busy, "this node is sending another backup; retry later") }
+    if isSending { return RequestRefusal(.busy, "this node is sending another backup; retry later") }
     return phase.isStopping ? RequestRefusal(.shuttingDown, "this node is stopping") : nil
   }
 
@@ -53,11 +72,11 @@ extension NodeServer {
   }
 
   /// - Returns: how far the tables and the saved present may advance.
-  func tendBackup(at now: NIODeadline) -> FinalPosition {
-    guard let backup, backup.isUnderWay else { return runtime.storedFinal }
+  func tend(at now: NIODeadline) -> FinalPosition {
+    guard let backup, backup.isUnderWay else { return driver.runtime.storedFinal }
     tables.excuseReader(at: now)
     backup.yieldsToOrders = !tables.isNodeIdle
-    if backup.awaitsCheckpoint { runtime.storeCheckpoints() }
+    if backup.awaitsCheckpoint { driver.runtime.storeCheckpoints() }
     backup.tend(
       reads, checkpoint: replica.checkpoints.newest?.number ?? 0, isReadOnly: phase.outage != nil, at: now
     )
@@ -68,6 +87,6 @@ extension NodeServer {
     {
       backup.end(.storage, "this node's disk has too little room for the orders that arrive during a backup")
     }
-    return backup.limit(runtime.storedFinal)
+    return backup.limit(driver.runtime.storedFinal)
   }
 }

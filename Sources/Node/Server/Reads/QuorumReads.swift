@@ -1,15 +1,25 @@
 import RialtoClient
 
-extension NodeServer {
+/// Says whether this node's answers are current, and holds back those that need a majority behind them.
+final class QuorumReads {
+  private let readiness: Readiness
+  private let reads: Gatekeeper
+  private let finalFeed: FinalFeed
+  private let followers: FinalSubscriptions
+
+  init(_ readiness: Readiness, _ reads: Gatekeeper, _ finalFeed: FinalFeed, _ followers: FinalSubscriptions) {
+    (self.readiness, self.reads, self.finalFeed, self.followers) = (readiness, reads, finalFeed, followers)
+  }
+
   /// Says that the read's item does not exist. If that needs a majority, the node first gets it, and looks again.
   func deny(_ read: ClientRead, send: () -> Void) {
     let session = read.call.session
-    guard !read.isConfirmed, !readiness.decidesAlone, let item = read.query.soughtItem(for: session) else {
+    guard let answerAgain = read.answerConfirmed, !readiness.decidesAlone,
+      let item = read.query.soughtItem(for: session)
+    else {
       return send()
     }
-    reads.admit(.majority(book: .fetching), for: session) { [self] in
-      answer(ClientRead(query: read.query, call: read.call, isConfirmed: true), $0)
-    } orElse: { [self] in
+    reads.admit(.majority(book: .fetching), for: session, answerAgain) { [self] in
       read.call.refuse(
         $0.code == .notReady ? .unconfirmedAbsence(of: item.rawValue, because: readiness.causeOfDoubt) : $0)
     }
@@ -33,7 +43,7 @@ extension NodeServer {
   private func answerCurrent(_ call: ClientCall) {
     if let refusal = readiness.presentRefusal { return call.answer(.record(FreshnessAnswer.stale(refusal.text).bytes)) }
     // A gateway answers from its copy of an account, so that copy must get the final entries first.
-    collectFinal()
+    finalFeed.collectFinal()
     followers.sendWaiting()
     call.answer(.record(FreshnessAnswer.current(forMilliseconds: UInt64(readiness.currentMilliseconds ?? 0)).bytes))
   }

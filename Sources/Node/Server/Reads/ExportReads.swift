@@ -1,0 +1,113 @@
+import EventLog
+import Exporting
+import Formats
+import Primitives
+import Replica
+import RialtoClient
+import Storage
+
+/// Serves pages of whole tables, off the loop: exports, admin entries, and the history that another member lacks.
+final class ExportReads: NodePart {
+  /// A row waits at most this long for a majority's attestations. Members that joined an idle cluster attest nothing.
+  private static let attestationWaitMilliseconds: Int64 = 3_000
+
+  private let configuration: NodeConfiguration
+  let driver: ReplicaDriver
+  private let tables: TableKeeper
+  private let health: HealthMonitor
+  private let payouts: PayoutLock
+  private let readiness: Readiness
+  private let finalFeed: FinalFeed
+  private let history: HistoryKeeper
+  private let reads: Gatekeeper
+  private let background: BackgroundReads
+
+  init(
+    _ configuration: NodeConfiguration, _ driver: ReplicaDriver, _ tables: TableKeeper, _ health: HealthMonitor,
+    _ payouts: PayoutLock, _ readiness: Readiness, _ finalFeed: FinalFeed, _ history: HistoryKeeper,
+    _ reads: Gatekeeper, _ background: BackgroundReads
+  ) {
+    (self.configuration, self.driver, self.tables, self.health) = (configuration, driver, tables, health)
+    (self.payouts, self.readiness, self.finalFeed, self.history) = (payouts, readiness, finalFeed, history)
+    (self.reads, self.background) = (reads, background)
+  }
+
+  func answer(_ question: ExportQuestion, _ call: ClientCall) {
+    finalFeed.collectFinal()
+    let reader = ExportReader(
+      ExportLineage(configuration.genesis), releasedThrough: exportableThrough,
+      final: (replica.finalEntries, replica.finalKey.stamp))
+    // An export promises all rows that were final at its start, so it gets no two seconds of grace without a majority.
+    let stall = readiness.doubt ?? (health.reachesMajority(replica) ? "" : readiness.causeOfDoubt)
+    background.read(.bulkRows, call) { store in
+      try store.withTables { try reader.answer(question, from: store) }
+    } then: { [self] found in
+      // The command would advise skipping those rows.
+      if case .begins = found, history.expectsOlderRows(of: question.table) {
+        return call.refuse(.notReady, "this node is still fetching older history; retry later, or ask another node")
+      }
+      var answer = found
+      if case .page(var page) = found {
+        page.stall = stall.clipped(utf8Max: Limits.reasonBytesMax)
+        if !page.hasMore, page.completeThrough < min(page.finalStamp, exportableThrough) { tables.prioritize() }
+        // Exports of 0.3.0 cannot read that field.
+        if page.omission.isEmpty, call.session.features.contains(.shares), let since = payouts.withheldSince {
+          page.omission =
+            "the cluster was set back: rows after \(UTCTime.text(seconds: since.second)) may have other cursors now. "
+            + "Set aside those that you exported earlier, and resume from the last row before that time"
+        }
+        answer = .page(page)
+      }
+      if found == .behind { tables.prioritize() }
+      call.answer(.record(answer.bytes))
+    }
+  }
+
+  /// An exported row cannot be recalled. So it leaves only after the other members could contradict this node's book.
+  private var exportableThrough: Stamp {
+    let (attested, time) = (replica.newestAttestedByMajority, driver.now())
+    let old = Int64(clamping: time.wallMilliseconds) + replica.clockLeadMilliseconds(time)
+    let waited = Stamp(UInt64(clamping: old - Self.attestationWaitMilliseconds) << 16)
+    return max(waited, attested == 0 ? .zero : Checkpoint.lastStamp(attested))
+  }
+
+  /// Answers with the entries that are final now. It waits for the tables only if they lack one of those.
+  func sendAdminEntries(before: UInt64?, count: Int, _ call: ClientCall, _ admission: Admission) throws {
+    guard replica.adoptedRules >= .shares else { return call.refuse(.listsNoAdminEntries) }
+    finalFeed.collectFinal()
+    let last = min(replica.finalAdminEntries, max(before ?? .max, 1) - 1)
+    guard try admission.tables.adminCount() < last else { return sendAdminEntries(downFrom: last, count, call) }
+    reads.admit(ReadNeeds(book: .fetching, steps: [.init(.entriesInTables)], toleratesLag: true), call) {
+      [self] _ in
+      sendAdminEntries(downFrom: last, count, call)
+    }
+  }
+
+  private func sendAdminEntries(downFrom last: UInt64, _ count: Int, _ call: ClientCall) {
+    background.read(.bulkRows, call) { store in
+      try store.withTables { try (total: store.adminCount(), rows: store.adminEntries(downFrom: last, count: count)) }
+    } then: { found in
+      if found.total < last {
+        call.refuse(.busy, "this node's tables have not reached admin entry \(last); retry in a few seconds")
+      } else if found.rows.isEmpty, last > 0 {
+        call.refuse(.notFound, "this node has not fetched admin entry \(last) yet; retry, or ask another node")
+      } else {
+        call.answer(.record(AdminPage(entries: found.rows).bytes))
+      }
+    }
+  }
+
+  func answer(_ question: OlderHistoryQuestion, _ call: ClientCall) {
+    background.read(.bulkRows, call) { store -> [UInt8]? in
+      try store.withTables {
+        switch question {
+        case .rows(let request): try store.historyPage(request)?.bytes
+        case .tradesHash(let after, let last): try store.tradesHash(continuing: after, through: last)?.bytes
+        }
+      }
+    } then: { bytes in
+      guard let bytes else { return call.refuse(.notFound, "this node does not have that history") }
+      call.answerIfFits(bytes.count <= ClientLimits.inspectionBytesMax ? .record(bytes) : nil)
+    }
+  }
+}
