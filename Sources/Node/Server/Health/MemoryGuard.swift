@@ -1,5 +1,3 @@
-import Logging
-import OrderBook
 import Resources
 import RialtoClient
 
@@ -27,45 +25,5 @@ struct MemoryGuard {
       "\(NodeStatus.memoryWords) of \(use.limitBytes >> 20) MiB and takes no new orders; cancel orders, or "
       + "raise the limit"
     refusal = isFull ? RequestRefusal(.busy, text) : nil
-  }
-}
-
-extension NodeServer {
-  func checkMemory() {
-    let wasRefusing = memory.refusal != nil
-    let use = configuration.memoryUse()
-    let resting = use == nil ? 0 : replica.status.restingOrders
-    configuration.reserveMemory(resting * MemoryGuard.reservedBytesPerOrder)
-    memory.update(use, restingOrders: resting)
-    if let refusal = memory.refusal, !wasRefusing { logger.error("\(refusal.text)") }
-    if memory.refusal == nil, wasRefusing { logger.warning("this node takes new orders again") }
-    guard use?.isShort == true else { return }
-    for session in sessions.all {
-      // One account's updates must not end the connection of all.
-      let shared = session.link.lanes.count > 1 ? Follower.queuedBytesMax : 0
-      guard session.connection.queuedBytes > MemoryGuard.clientQueueBytesMax + shared else { continue }
-      session.drop("too slow for a node that is near its memory limit")
-    }
-  }
-
-  /// Refuses the new orders among some commands of a request.
-  /// - Returns: the indices of the other commands, in runs.
-  func refuseOrders(
-    in runs: [Range<Int>], of submit: SubmitRequest, _ session: ClientSession, with refusal: RequestRefusal
-  ) -> [Range<Int>] {
-    var kept: [Range<Int>] = []
-    for run in runs {
-      var index = run.lowerBound
-      while index < run.upperBound {
-        let group = submit.engineCommands.group(at: index)
-        if case .order = submit.engineCommands[index] {
-          session.refuse(submit.firstRequest + UInt64(index), count: group.count, refusal)
-        } else {
-          kept.join(group)
-        }
-        index = group.upperBound
-      }
-    }
-    return kept
   }
 }

@@ -216,7 +216,7 @@ extension NodeServer {
     guard life.phase.endStop() else { return false }
     backups.end(.shuttingDown, "this node is stopping")
     reads.close()
-    keyExchange?.file.close()
+    keys.close()
     disk.close()
     (life.onStop, life.onDamage, driver.callbacks) = ({ _ in }, { _ in }, .init())
     return true

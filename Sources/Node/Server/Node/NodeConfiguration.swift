@@ -89,6 +89,9 @@ public struct NodeConfiguration: Sendable {
     self.logger = logger
   }
 
+  /// Whether this node has the cluster's account keys.
+  var sharesKeys: Bool { isSecure && wantsMembership }
+
   /// The credential for this node's own requests; nil if the cluster needs none.
   package func credential(expecting peer: PublicKey? = nil) -> Credential? {
     isSecure || keys != nil ? Credential(node: key, expected: peer) : nil

@@ -51,25 +51,14 @@ extension NodeServer: Host {
   // MARK: Clients
 
   package func accepted(_ session: SessionID, firstRequest: UInt64, first: Dot, stamps: [Stamp]) {
-    let client = sessions[session]
-    orders.accept(stamps, firstRequest: firstRequest, from: client)
-    guard let client else { return }
-    let run = AcceptedRun(firstRequest: firstRequest, firstDot: first, stamps: stamps)
-    func answer() { client.send { $0.write(accepted: run) } }
-    if client.wantsReports { outbox.hold(answer) } else { answer() }
+    commands.accepted(session, firstRequest: firstRequest, first: first, stamps: stamps)
   }
 
   package func refused(_ session: SessionID, firstRequest: UInt64, count: Int, _ reason: RefusalReason) {
-    guard let client = sessions[session] else { return }
-    orders.noteRefusal(to: client)
-    client.refuse(firstRequest, count: count, reason == .notReady ? readiness.notReady : reason.refusal)
+    commands.refused(session, firstRequest: firstRequest, count: count, reason)
   }
 
-  package func report(_ reports: [OrderReport], to session: SessionID) {
-    guard let client = sessions[session] else { return }
-    let reports = payouts.withoutPayouts(reports, for: client)
-    if reports.contains(where: \.isFinal) { client.send(reports) } else { outbox.hold { client.send(reports) } }
-  }
+  package func report(_ reports: [OrderReport], to session: SessionID) { commands.report(reports, to: session) }
 
   // MARK: The node itself
 

@@ -56,18 +56,13 @@ extension NodeServer {
     orders.note(before, replica.takeActivity(), at: now)
     if before.final >= before.newest { outbox.release() }
     let commit = disk.journal.number
-    for var submission in replica.isReady ? takeOrders() : takeRefused(now: now) {
-      if payouts.refuseIfLocked(submission, of: sessions[submission.session]) { continue }
-      if sessions[submission.session] == nil { submission.wantsReports = false }
-      submission.usesReserve = replica.isReady && orders.grantsReserve(to: submission, room: replica.roomForCommands)
-      runtime.input(.submit(submission))
-    }
+    commands.submitWaiting(now: now)
     runtime.endTurn(mayWrite: !awaitsBatches())
     let (round, ended) = (replica.round, NIODeadline.now())
     if disk.journal.number != commit { orders.noteCommit(inTurnOf: ended - now) }
     orders.note(round, replica.takeActivity(), at: ended)
     // The step may have ended the wait of orders.
-    if orders.waitingCommands > 0, runtime.isDiskIdle, !gathersOrders() {
+    if orders.waitingCommands > 0, runtime.isDiskIdle, !commands.gathersOrders() {
       if replica.mayTry, !life.isAboutToStop {
         driver.scheduleTurn()
       } else {
@@ -111,7 +106,7 @@ extension NodeServer {
     meter.begin(.tick)
     // Before the turn, which may take long: the loop has just read all sockets.
     closeSilentConnections()
-    shareKeys()
+    keys.share()
     present.tendImage()
     guard phase.outage == nil else {
       tendTables()
@@ -122,7 +117,7 @@ extension NodeServer {
     health.tick(
       &replica, now: driver.now(), awaitedByReads: backups.stampAwaited(byReads: reads.awaitedStamp),
       refusesOrders: !lostDisks.names.isEmpty)
-    checkMemory()
+    commands.checkMemory()
     runtime.input(.tick)
     driver.turn()
     // Each step can fail, and end the active phase.
@@ -144,7 +139,7 @@ extension NodeServer {
       runtime.scrubLog(bytesMax: bytes, passMicroseconds: configuration.scrubMicroseconds)
     }
     meter.begin(.market)
-    if market.isRoundDue { publishMarket() }
+    if market.isRoundDue { subscriptions.publishMarket() }
     followers.sendWaiting()
     followers.namePosition(to: sessions.all, at: .now())
     meter.begin(.clients)

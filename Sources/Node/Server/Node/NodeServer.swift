@@ -28,7 +28,6 @@ public final class NodeServer: NodePart, @unchecked Sendable {
   let runtime: Runtime<NodeServer>
   let meter: TurnMeter
   let health: HealthMonitor
-  var memory = MemoryGuard()
 
   package let disk: NodeDisk
   let tables: TableKeeper
@@ -49,9 +48,7 @@ public final class NodeServer: NodePart, @unchecked Sendable {
 
   /// Tells this process from others with the same key.
   let boot = UInt64.random(in: 1 ... .max)
-  let started = NIODeadline.now()
   let dials: DialHistory
-  let keyExchange: SharedKeyExchange?
   let peerQueries: PeerQueries
   let tableRepair: TableRepair
   let payouts: PayoutLock
@@ -66,13 +63,10 @@ public final class NodeServer: NodePart, @unchecked Sendable {
   let stages: ReadStages
   let ledgerReads: LedgerReads
   let comparisons: Comparisons
-  let background: BackgroundReads
-  let quorum: QuorumReads
-  let tradesHash: TradesHashReader
-  let orderReads: OrderReads
-  let statementReads: StatementReads
-  let exportReads: ExportReads
-  let faults: FaultInjection
+  let commands: CommandHandler
+  let keys: KeySharing
+  let subscriptions: SubscriptionHandler
+  let requests: RequestRouter
   // PARTS
 
   init(
@@ -98,8 +92,6 @@ public final class NodeServer: NodePart, @unchecked Sendable {
     tables = TableKeeper(disk, configuration)
     followers = FinalSubscriptions(present: present)
     dials = DialHistory(logger: logger)
-    keyExchange =
-      configuration.isSecure && configuration.wantsMembership ? SharedKeyExchange(configuration, access: access) : nil
     peerQueries = PeerQueries(configuration, group: group)
     tableRepair = TableRepair(disk, tables, reads, peerQueries, logger: logger)
     payouts = PayoutLock(configuration, driver, links, incidents)
@@ -110,20 +102,33 @@ public final class NodeServer: NodePart, @unchecked Sendable {
     finalFeed = FinalFeed(driver, disk, tables, present, links, market, followers, reads, peerQueries, tableRepair)
     history = HistoryKeeper(configuration, driver, tables, links, disk, peerQueries)
     backups = BackupService(configuration, driver, disk, tables, reads)
-    background = BackgroundReads(driver, life, disk, reads, tableRepair)
-    quorum = QuorumReads(readiness, reads, finalFeed, followers)
+    let background = BackgroundReads(driver, life, disk, reads, tableRepair)
+    let quorum = QuorumReads(readiness, reads, finalFeed, followers)
     hashReads = BookHashReads(driver, reads)
     let auditor = FundsAuditor(driver, reads)
-    tradesHash = TradesHashReader(driver, life, disk, reads)
+    let tradesHash = TradesHashReader(driver, life, disk, reads)
     stages = ReadStages(driver, disk, tables, readiness, reads, auditor, tradesHash, name: configuration.name)
     ledgerReads = LedgerReads(driver, payouts, followers, finalFeed, reads, quorum, hashReads, auditor)
-    orderReads = OrderReads(
+    let orderReads = OrderReads(
       configuration, driver, disk, tables, present, links, peerQueries, finalFeed, reads, background, quorum)
-    statementReads = StatementReads(configuration, driver, payouts, finalFeed, history, quorum, orderReads)
-    exportReads = ExportReads(
+    let statementReads = StatementReads(configuration, driver, payouts, finalFeed, history, quorum, orderReads)
+    let exportReads = ExportReads(
       configuration, driver, tables, health, payouts, readiness, finalFeed, history, reads, background)
     comparisons = Comparisons(configuration, driver, disk, tables, present, finalFeed, reads, background, hashReads)
-    faults = FaultInjection(driver, disk, health, links, isDemo: configuration.isDemo)
+    let faults = FaultInjection(driver, disk, health, links, isDemo: configuration.isDemo)
+    commands = CommandHandler(
+      configuration, driver, life, disk, outbox, sessions, orders, access, payouts, lostDisks, readiness)
+    keys = KeySharing(configuration, driver, links, access, commands)
+    let statusReporter = StatusReporter(
+      configuration, driver, disk, tables, health, addresses, sessions, links, access, orders, reads, payouts,
+      lostDisks, readiness, history, backups, hashReads, commands)
+    let presentReads = PresentReads(driver, present, readiness, finalFeed, background, statusReporter)
+    let queries = QueryRouter(
+      driver, disk, reads, members, keys, backups, quorum, hashReads, tradesHash, ledgerReads, orderReads,
+      statementReads, exportReads, presentReads, comparisons, faults, statusReporter)
+    subscriptions = SubscriptionHandler(driver, sessions, market, followers, readiness, finalFeed)
+    requests = RequestRouter(
+      driver, sessions, access, orders, followers, reads, hashReads, commands, queries, subscriptions)
     // WIRING
     runtime.attach(self)
     stages.onDiskAwaited = { [weak self, loop] in loop.execute { [weak self] in self?.tendTablesBetweenTicks() } }
@@ -164,5 +169,5 @@ public final class NodeServer: NodePart, @unchecked Sendable {
   }
 
   /// Whether this node has the cluster's keys. Any thread may ask.
-  package var sharesKeys: Bool { configuration.isSecure && configuration.wantsMembership }
+  package var sharesKeys: Bool { configuration.sharesKeys }
 }

@@ -26,11 +26,11 @@ extension NodeServer: ConnectionOwner {
     switch connection.established?.peer {
     case .client:
       meter.begin(.clients)
-      receiveRequest(frame, on: connection)
+      requests.receive(frame, on: connection)
     case .member:
       meter.begin(.peers)
       if KeyFrames.contain(frame) {
-        receiveKeys(frame, from: connection)
+        keys.receive(frame, from: connection)
         return
       }
       guard let peer = links.peer(of: connection), !links.isCut(from: connection.established?.publicKey) else { return }
@@ -80,7 +80,7 @@ extension NodeServer: ConnectionOwner {
     connections.remove(connection)
     logger.debug("connection closed", metadata: ["reason": "\(reason)"])
     switch connection.established?.peer {
-    case .client: closeSession(connection)
+    case .client: requests.closeSession(connection)
     case .member:
       guard let peer = links.peer(of: connection) else { return }
       logger.info("link down", metadata: ["node": "\(links.name(of: peer))", "reason": "\(reason)"])
@@ -249,7 +249,7 @@ extension NodeServer {
     let ends = addresses.ends(of: link)
     dials.meet(key, at: Address(ends.there))
     if let dialed = link.dialedAddress { dials.succeeded(dialed) }
-    keyExchange?.offer(over: link, to: key)
+    keys.offer(over: link, to: key)
     driver.input(.linkUp(peer, key: key, address: link.dialedAddress ?? "", ends))
     logger.info("link up", metadata: ["node": "\(links.name(of: peer))", "from": "\(link.remoteAddress)"])
     // Peers would have to wait until this node dials them, and two such nodes would never meet.

@@ -59,7 +59,7 @@ extension NodeServer {
       server.logger.warning("this node admits members without --secure until it has seen all members secure")
     }
     server.members.rememberAddresses()
-    server.beginSharingKeys()
+    server.keys.start()
     server.driver.scheduleTick(milliseconds: 0)
     return server
   }

@@ -1,26 +1,49 @@
 import NIOCore
 import OrderBook
+import Primitives
 import Replica
 import RialtoClient
 import Transport
 import Wire
 
 /// The account keys that secure members share: requests to change or follow them, and their exchange over links.
-extension NodeServer {
-  func beginSharingKeys() {
-    keyExchange?.file.onWritten = { [weak self, loop] in
+final class KeySharing: NodePart, @unchecked Sendable {
+  private let configuration: NodeConfiguration
+  let driver: ReplicaDriver
+  private let links: PeerLinks
+  private let access: AccessControl
+  private let commands: CommandHandler
+  /// Nil unless this node is a secure member.
+  private let keyExchange: SharedKeyExchange?
+
+  init(
+    _ configuration: NodeConfiguration, _ driver: ReplicaDriver, _ links: PeerLinks, _ access: AccessControl,
+    _ commands: CommandHandler
+  ) {
+    (self.configuration, self.driver, self.links, self.access) = (configuration, driver, links, access)
+    self.commands = commands
+    keyExchange = configuration.sharesKeys ? SharedKeyExchange(configuration, access: access) : nil
+  }
+
+  func start() {
+    keyExchange?.file.onWritten = { [weak self, loop = driver.loop] in
       loop.execute { [weak self] in
         guard let self, phase.isServing else { return }
-        shareKeys()
+        share()
         driver.scheduleTurn()
       }
     }
-    shareKeys()
+    share()
   }
 
+  func close() { keyExchange?.file.close() }
+
+  /// MUST precede everything else on a link. The caller flushes it.
+  func offer(over link: Connection, to key: PublicKey) { keyExchange?.offer(over: link, to: key) }
+
   /// Called at every tick, and after each message, request or write about keys.
-  func shareKeys() {
-    reportRemovedKeys()
+  func share() {
+    commands.withdrawRevoked()
     guard let keyExchange else { return }
     if access.policy.awaitsKeys || !keyExchange.file.isIntact, hasComparedKeys(keyExchange) {
       access.noteKeysAreCurrent()
@@ -35,33 +58,19 @@ extension NodeServer {
     keyExchange.calls.answer(access.policy.shared, now: now) { progress(through: $0, keyExchange) }
   }
 
-  /// Keeps the commands of removed keys out of the book, if they wait or become void.
-  private func reportRemovedKeys() {
-    guard phase.isActive else { return }
-    let accounts = access.takeRevoked()
-    guard !accounts.isEmpty else { return }
-    driver.input(.keysRemoved(accounts))
-    // A held command does not name its key, and its client may have gone.
-    for held in orders.isHolding
-      ? orders.takeUnheld(now: .now(), mayHold: nil) : orders.take(of: accounts)
-    {
-      refused(held.session, firstRequest: held.firstRequest, count: held.commands.count, .notReady)
-    }
-  }
-
   /// Whether this node has compared its keys over its present links: with a majority, or with all that it can reach.
   private func hasKeysOfPeers(_ exchange: SharedKeyExchange) -> Bool {
     let sharing = links.all.map(\.link).filter(exchange.isShared)
     return !access.policy.awaitsKeys && (sharing.allSatisfy(exchange.isCompared) || hasComparedKeys(exchange))
   }
 
-  func receiveKeys(_ frame: Frame, from link: Connection) {
+  func receive(_ frame: Frame, from link: Connection) {
     do {
       if try keyExchange?.receive(frame, from: link) == true { access.reviewConnections() }
     } catch {
       return link.abort(reason: "unreadable frame: \(error)")
     }
-    shareKeys()
+    share()
     driver.scheduleTurn()
   }
 
@@ -115,7 +124,7 @@ extension NodeServer {
   func answer(_ request: KeyRequest, _ call: ClientCall) throws(RequestRefusal) {
     guard let exchange = keyExchange else {
       let state = configuration.isSecure ? "an observer" : "not secure"
-      throw RequestRefusal(.unsupported, "\(name) is \(state), and \(KeyRequest.unsupportedEnding)")
+      throw RequestRefusal(.unsupported, "\(configuration.name) is \(state), and \(KeyRequest.unsupportedEnding)")
     }
     guard !access.policy.awaitsKeys else { throw RequestRefusal(.notReady, Denial.staleKeys.refusal.text) }
     let records: [KeyRecord]
@@ -154,7 +163,7 @@ extension NodeServer {
     try exchange.calls.checkRoomForChange()
     if let (verb, key, caller) = news {
       // This is the only record of the change's author, so the default level must show it.
-      logger.warning(
+      driver.logger.warning(
         "key \(verb)",
         metadata: [
           "key": "\(key.name)", "account": "\(key.account)", "scopes": "\(key.scopes.words.joined(separator: ","))",
@@ -165,7 +174,7 @@ extension NodeServer {
     let limits = account.map { LimitChange.setting(access.policy.shared.limits(of: $0)) } ?? []
     exchange.calls.add(
       KeyCalls.Change(call: call, serial: access.policy.shared.serial, added: added, limits: limits))
-    shareKeys()
+    share()
   }
 
   private func checkAddition(_ records: [KeyRecord], _ exchange: SharedKeyExchange) throws(RequestRefusal) {
@@ -184,7 +193,7 @@ extension NodeServer {
 
 extension KeyOutcome.Progress {
   /// Follows the member's name.
-  var text: String {
+  package var text: String {
     switch self {
     case .stored: "has it on disk"
     case .notConnected: "is not connected"

@@ -6,13 +6,47 @@ import Primitives
 import Replica
 import RialtoClient
 
-/// Collects a node's status from its parts.
-extension NodeServer {
+/// Collects a node's status from its parts. It changes none of them.
+final class StatusReporter: NodePart {
   /// A status names at most this many dropped nodes.
   private static let droppedMax = 64
 
+  private let configuration: NodeConfiguration
+  let driver: ReplicaDriver
+  private let disk: NodeDisk
+  private let tables: TableKeeper
+  private let health: HealthMonitor
+  private let addresses: NodeAddresses
+  private let sessions: ClientSessions
+  private let links: PeerLinks
+  private let access: AccessControl
+  private let orders: OrderIntake
+  private let reads: Gatekeeper
+  private let payouts: PayoutLock
+  private let lostDisks: LostDisks
+  private let readiness: Readiness
+  private let history: HistoryKeeper
+  private let backups: BackupService
+  private let hashReads: BookHashReads
+  private let commands: CommandHandler
+  private let started = NIODeadline.now()
+
+  init(
+    _ configuration: NodeConfiguration, _ driver: ReplicaDriver, _ disk: NodeDisk, _ tables: TableKeeper,
+    _ health: HealthMonitor, _ addresses: NodeAddresses, _ sessions: ClientSessions, _ links: PeerLinks,
+    _ access: AccessControl, _ orders: OrderIntake, _ reads: Gatekeeper, _ payouts: PayoutLock, _ lostDisks: LostDisks,
+    _ readiness: Readiness, _ history: HistoryKeeper, _ backups: BackupService, _ hashReads: BookHashReads,
+    _ commands: CommandHandler
+  ) {
+    (self.configuration, self.driver, self.disk, self.tables) = (configuration, driver, disk, tables)
+    (self.health, self.addresses, self.sessions, self.links, self.access) = (health, addresses, sessions, links, access)
+    (self.orders, self.reads, self.payouts, self.lostDisks) = (orders, reads, payouts, lostDisks)
+    (self.readiness, self.history, self.backups, self.hashReads) = (readiness, history, backups, hashReads)
+    self.commands = commands
+  }
+
   /// - Parameter trades: nil for a brief status.
-  func sendStatus(_ call: ClientCall, trades: TradesHashReader.Reading?) {
+  func send(_ call: ClientCall, trades: TradesHashReader.Reading?) {
     reads.admit(hashReads.needs(of: .wrong), call) { [self] admission in
       var status = briefStatus(isOnSameHost: call.session.connection.isOnSameHost, admission)
       if let trades {
@@ -36,7 +70,7 @@ extension NodeServer {
   /// The status without the hash of the trades.
   /// - Parameter isOnSameHost: whether the client is on this host, and can dial loopback addresses.
   private func briefStatus(isOnSameHost: Bool, _ admission: Admission) -> NodeStatus {
-    meter.begin(.status)
+    driver.meter.begin(.status)
     let inner = replica.status
     let now = driver.now()
     // In the cluster's time: this node's clock may be off, and the oldest entry may come from another node.
@@ -46,8 +80,8 @@ extension NodeServer {
     let lag = inner.tentative > 0 ? max(age, health.history.waitingMilliseconds) : 0
     let logs = logExtents(from: OriginIndex(0), inner.vector, admission)
     var status = NodeStatus(
-      name: inner.me.flatMap { replica.registered($0)?.name } ?? name,
-      nodeID: configuration.key.publicKey.nodeID.description, clusterID: cluster.description,
+      name: inner.me.flatMap { replica.registered($0)?.name } ?? configuration.name,
+      nodeID: configuration.key.publicKey.nodeID.description, clusterID: configuration.genesis.clusterID.description,
       origin: inner.me?.value, view: inner.view, entries: inner.entries, orders: inner.finalOrders,
       fills: inner.finalFills, applied: inner.applied, tentative: inner.tentative,
       finalStamp: inner.finalStamp.value, lagMilliseconds: Int64(clamping: lag),
@@ -108,7 +142,7 @@ extension NodeServer {
       usedTotal: replica.leases.used)
     status.joinMutex.lastHolderName = replica.viewValue.origins.last { $0.leaseRound > 0 }?.name
     status.queues.unapplied = inner.entries - min(inner.applied, inner.entries)
-    status.queues.uncommitted = UInt64(runtime.uncommitted)
+    status.queues.uncommitted = UInt64(driver.runtime.uncommitted)
     status.queues.audit = status.auditLag
     status.queues.peerBytes = status.peers.reduce(0) { $0 + $1.queuedBytes }
     status.queues.clientBytes = sessions.all.reduce(0) { $0 + UInt64($1.connection.queuedBytes) }
@@ -132,7 +166,7 @@ extension NodeServer {
     status.latencies = latencies
     status.refusals = access.refusals.totals
     status.isSecure = configuration.isSecure
-    status.exposure = exposure
+    status.exposure = addresses.exposure
     if configuration.isSecure {
       status.formerMembers = access.roster.formerMembers.suffix(256).map { FormerMember(name: $0.name, id: $0.shortID) }
     }
@@ -150,9 +184,9 @@ extension NodeServer {
         ids.count, ids.countMax, ids.seconds
       )
     }
-    status.obstacle = status.obstacle ?? memory.refusal?.text
+    status.obstacle = status.obstacle ?? commands.memory.refusal?.text
     blameDisk(&status)
-    meter.add(to: &status.condition)
+    driver.meter.add(to: &status.condition)
     return status
   }
 

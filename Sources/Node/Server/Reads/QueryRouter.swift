@@ -2,7 +2,6 @@ import Exporting
 import Inspect
 import NIOCore
 import OrderBook
-import Present
 import Primitives
 import Replica
 import RialtoClient
@@ -17,8 +16,39 @@ struct ClientRead {
   let answerConfirmed: ((Admission) -> Void)?
 }
 
-/// Takes each query through the gate, and to the code that answers it.
-extension NodeServer {
+/// Takes each query through the gate, and to the handler that answers it.
+final class QueryRouter: NodePart {
+  let driver: ReplicaDriver
+  private let disk: NodeDisk
+  private let reads: Gatekeeper
+  private let members: MemberChanges
+  private let keys: KeySharing
+  private let backups: BackupService
+  private let quorum: QuorumReads
+  private let hashReads: BookHashReads
+  private let tradesHash: TradesHashReader
+  private let ledgerReads: LedgerReads
+  private let orderReads: OrderReads
+  private let statementReads: StatementReads
+  private let exportReads: ExportReads
+  private let presentReads: PresentReads
+  private let comparisons: Comparisons
+  private let faults: FaultInjection
+  private let statusReporter: StatusReporter
+
+  init(
+    _ driver: ReplicaDriver, _ disk: NodeDisk, _ reads: Gatekeeper, _ members: MemberChanges, _ keys: KeySharing,
+    _ backups: BackupService, _ quorum: QuorumReads, _ hashReads: BookHashReads, _ tradesHash: TradesHashReader,
+    _ ledgerReads: LedgerReads, _ orderReads: OrderReads, _ statementReads: StatementReads, _ exportReads: ExportReads,
+    _ presentReads: PresentReads, _ comparisons: Comparisons, _ faults: FaultInjection, _ statusReporter: StatusReporter
+  ) {
+    (self.driver, self.disk, self.reads, self.members, self.keys) = (driver, disk, reads, members, keys)
+    (self.backups, self.quorum, self.hashReads, self.tradesHash) = (backups, quorum, hashReads, tradesHash)
+    (self.ledgerReads, self.orderReads, self.statementReads) = (ledgerReads, orderReads, statementReads)
+    (self.exportReads, self.presentReads, self.comparisons) = (exportReads, presentReads, comparisons)
+    (self.faults, self.statusReporter) = (faults, statusReporter)
+  }
+
   func receive(_ query: Query, _ call: ClientCall) {
     let read = ClientRead(query: query, call: call) { [self] in
       answer(ClientRead(query: query, call: call, answerConfirmed: nil), $0)
@@ -27,7 +57,7 @@ extension NodeServer {
   }
 
   /// - Precondition: the node meets the query's `needs`.
-  func answer(_ read: ClientRead, _ admission: Admission) {
+  private func answer(_ read: ClientRead, _ admission: Admission) {
     // The tentative entries of a read-only node may never have left it.
     let isFinal = read.query.level ?? .tentative != .tentative || phase.outage != nil
     guard isFinal, let look = read.query.look(hasTentative: replica.hasTentative) else {
@@ -43,7 +73,7 @@ extension NodeServer {
   }
 
   private func dispatch(_ read: ClientRead, isFinal: Bool, _ admission: Admission) {
-    meter.begin(.reads)
+    driver.meter.begin(.reads)
     let call = read.call
     do {
       switch read.query {
@@ -51,13 +81,14 @@ extension NodeServer {
       case .order(let reference, _): orderReads.sendOrder(reference, isFinal: isFinal, read, admission)
       case .openOrders(let after, _): orderReads.sendOpenOrders(after: after, isFinal: isFinal, call, admission)
       case .trades(let symbol, let count, _): orderReads.sendTrades(symbol, count, isFinal: isFinal, read, admission)
-      case .status: sendStatus(call, trades: try tradesHash.reading(for: admission))
-      case .peers: call.answerIfFits(QueryAnswer.peers(peers(isOnSameHost: call.session.connection.isOnSameHost)))
+      case .status: statusReporter.send(call, trades: try tradesHash.reading(for: admission))
+      case .peers:
+        call.answerIfFits(QueryAnswer.peers(statusReporter.peers(isOnSameHost: call.session.connection.isOnSameHost)))
       case .instruments:
         call.answer(.instruments(replica.instruments.map { InstrumentRecord(dot: $0.dot, instrument: $0.instrument) }))
       case .finality: call.answer(.finality(replica.viewStamp))
       case .freshness(let asksMajority): quorum.sendFreshness(asksMajority: asksMajority, call)
-      case .progress: call.answer(.record(progress.bytes))
+      case .progress: call.answer(.record(statusReporter.progress.bytes))
       case .adminEntries(let before, let count):
         try exportReads.sendAdminEntries(before: before, count: count, call, admission)
       case .findings:
@@ -68,7 +99,7 @@ extension NodeServer {
         let batches = try admission.batches(of: origin, from: from, through: through, for: call.session.features)
         call.answer(.log(batches, held: disk.end(of: origin)))
       case .fault(let fault): call.answer(try faults.inject(fault))
-      case .briefStatus: sendStatus(call, trades: nil)
+      case .briefStatus: statusReporter.send(call, trades: nil)
       case .history(let question): orderReads.answer(question, read, admission)
       case .lists(let question): orderReads.answer(question, read, admission)
       case .preview(let question):
@@ -76,7 +107,7 @@ extension NodeServer {
       case .money(.movements(let range)): statementReads.answer(range, read)
       case .money(.externalTransfers(let search)): statementReads.answer(search, read)
       case .money(let question): ledgerReads.answer(question, read, isFinal: isFinal)
-      case .present(let question): answer(question, call, admission)
+      case .present(let question): presentReads.answer(question, call, admission)
       case .leave: members.leave(call)
       case .damage(let fault): call.answer(try faults.inject(fault))
       case .flip(let kind, let seed): call.answer(try faults.flip(kind, seed: seed))
@@ -89,7 +120,7 @@ extension NodeServer {
       case .comparison(let bytes): comparisons.answer(try Question(bytes: bytes), call)
       case .olderHistory(let bytes): exportReads.answer(try OlderHistoryQuestion(bytes: bytes), call)
       case .export(let bytes): exportReads.answer(try ExportQuestion(bytes: bytes), call)
-      case .keys(let bytes): try answer(KeyRequest(bytes: bytes), call)
+      case .keys(let bytes): try keys.answer(KeyRequest(bytes: bytes), call)
       case .members(let bytes): call.answer(.record(try members.perform(MemberRequest(bytes: bytes))))
       case .unreadable(_, let error): throw error
       }
@@ -107,33 +138,6 @@ extension NodeServer {
       } catch {
         call.refuse(error)
       }
-    }
-  }
-
-  private func answer(_ question: PresentQuestion, _ call: ClientCall, _ admission: Admission) {
-    finalFeed.collectFinal()
-    switch question {
-    case .logs(let first): call.answer(.record(logExtents(from: first, replica.status.vector, admission).bytes))
-    case .candles(let instrument, let length, let period):
-      call.answer(.record(present.state.candlePage(of: instrument, length, before: period).bytes))
-    case .piece(offset: 0):
-      if let imageRefusal { return call.refuse(imageRefusal) }
-      let isWaiting = present.awaitImage { [weak self] in self?.send($0, to: call) }
-      if !isWaiting { call.refuse(.crowded("for the present")) }
-    case .piece(let offset): call.answer(.record(call.session.presentPiece(at: offset)))
-    }
-  }
-
-  private var imageRefusal: RequestRefusal? {
-    present.state.beginning == nil ? nil : RequestRefusal(.notFound, "this node's present is incomplete")
-  }
-
-  private func send(_ image: PresentImage, to call: ClientCall) {
-    guard call.isOpen else { return }
-    if let refusal = readiness.presentRefusal ?? imageRefusal { return call.refuse(refusal) }
-    background.read(.bulkRows, call, { _ in image.bytes }) { bytes in
-      call.session.hold(present: bytes)
-      call.answer(.record(call.session.presentPiece(at: 0)))
     }
   }
 }

@@ -1,0 +1,203 @@
+import Logging
+import NIOCore
+import OrderBook
+import Primitives
+import Replica
+import RialtoClient
+import Runtime
+
+/// Checks the commands of clients, decides when they enter the replica, and sends their outcomes.
+final class CommandHandler: NodePart {
+  private let configuration: NodeConfiguration
+  let driver: ReplicaDriver
+  private let life: Lifecycle
+  private let disk: NodeDisk
+  private let outbox: Outbox
+  private let sessions: ClientSessions
+  private let orders: OrderIntake
+  private let access: AccessControl
+  private let payouts: PayoutLock
+  private let lostDisks: LostDisks
+  private let readiness: Readiness
+  private(set) var memory = MemoryGuard()
+
+  init(
+    _ configuration: NodeConfiguration, _ driver: ReplicaDriver, _ life: Lifecycle, _ disk: NodeDisk, _ outbox: Outbox,
+    _ sessions: ClientSessions, _ orders: OrderIntake, _ access: AccessControl, _ payouts: PayoutLock,
+    _ lostDisks: LostDisks, _ readiness: Readiness
+  ) {
+    (self.configuration, self.driver, self.life, self.disk, self.outbox) = (configuration, driver, life, disk, outbox)
+    (self.sessions, self.orders, self.access, self.payouts) = (sessions, orders, access, payouts)
+    (self.lostDisks, self.readiness) = (lostDisks, readiness)
+  }
+
+  func receive(_ sent: SubmitRequest, _ session: ClientSession) {
+    if let refusal = payouts.olderReconciliationRefusal(sent) { return session.refuse(sent.firstRequest, refusal) }
+    let submit = payouts.withLoggableReconciliation(sent)
+    func refuse(_ code: RefusalCause, _ text: String) {
+      session.refuse(submit.firstRequest, count: submit.engineCommands.count, RequestRefusal(code, text))
+    }
+    let account = session.account
+    guard session.claimNumbers(of: submit) else { return refuse(.malformed, "request numbers must ascend") }
+    guard submit.engineCommands.hasWholeLists else { return refuse(.malformed, RequestRefusal.partOfList.text) }
+    if let outage = phase.outage { return refuse(.storage, outage.text) }
+    // A restore would keep these commands.
+    if !lostDisks.names.isEmpty, let text = lostDisks.lastingObstacle { return refuse(.notReady, text) }
+    if let foreign = submit.engineCommands.first(where: { !$0.mayBeSent(by: account) }) {
+      if foreign == .tick || foreign.isAdoption || foreign.locksPayouts {
+        return refuse(.malformed, "only nodes log ticks and locks, and adopt rules; leave the command out")
+      }
+      access.count(.scope, from: session.connection)
+      return refuse(.wrongAccount, "this connection acts for account \(account); a command names another one")
+    }
+    if let text = payouts.withdrawalRefusal(submit.engineCommands, of: session) { return refuse(.unsupported, text) }
+    var runs = access.runsWithinLimits(submit, session) {
+      replica.openOrderCount(of: account) + orders.count(of: account)
+    }
+    let all = submit.engineCommands.indices
+    if let refusal = memory.refusal { runs = refuseOrders(in: runs ?? [all], of: submit, session, with: refusal) }
+    let author = access.author(of: submit, session)
+    guard let runs else { return orders.add(all, of: submit, from: session, author: author) }
+    for run in runs { orders.add(run, of: submit, from: session, author: author) }
+  }
+
+  /// Whether the request has only added orders that wait for more. If so, a turn is set for them.
+  func gathers(allOf request: Request, after waitingBefore: Int) -> Bool {
+    guard case .submit(let submit) = request, orders.waitingCommands == waitingBefore + submit.engineCommands.count
+    else {
+      return false
+    }
+    return gathersOrders()
+  }
+
+  func gathersOrders() -> Bool { driver.waits(until: orders.holdOrders(replica.round, at: .now())) }
+
+  /// Gives the replica the submissions whose wait is over. It refuses them if it is not ready.
+  func submitWaiting(now: NIODeadline) {
+    for var submission in replica.isReady ? takeOrders() : takeRefused(now: now) {
+      if payouts.refuseIfLocked(submission, of: sessions[submission.session]) { continue }
+      if sessions[submission.session] == nil { submission.wantsReports = false }
+      submission.usesReserve = replica.isReady && orders.grantsReserve(to: submission, room: replica.roomForCommands)
+      driver.runtime.input(.submit(submission))
+    }
+  }
+
+  /// The submissions that a ready node takes now: none while it gathers more, or while a commit is under way. If a
+  /// commit lasts, it refuses them.
+  private func takeOrders() -> [Submission] {
+    let isCommitting = driver.runtime.isCommitting && !phase.isStopping
+    let stalled = "this node's disk is stalled; retry on another node"
+    if isCommitting, disk.syncer.busyMilliseconds >= OrderIntake.holdMillisecondsMax {
+      refuse(orders.takeAll(), stalled)
+    } else if orders.waitingCommands > Limits.tentativeEntriesMax {
+      refuse(orders.takeExcess(), isCommitting ? stalled : "too many commands wait at this node; retry later")
+    }
+    // A second batch could not leave before the commit that has waited for its round.
+    if gathersOrders() || (isCommitting || driver.runtime.isWriteHeld) && !life.isAboutToStop { return [] }
+    return orders.takeBatch(at: .now(), isLast: life.isAboutToStop) { replica.tryOut($0, room: $1) }
+  }
+
+  private func refuse(_ submissions: [Submission], _ text: String) {
+    let refusal = RequestRefusal(.notReady, text)
+    for submission in submissions {
+      sessions[submission.session]?.refuse(submission.firstRequest, count: submission.commands.count, refusal)
+    }
+  }
+
+  /// The submissions that a node which is not ready refuses now. It holds the others while it expects to write soon.
+  private func takeRefused(now: NIODeadline) -> [Submission] {
+    let staysMember = configuration.wantsMembership && !life.leaving.isUnderWay && !life.leaving.isHandingOver
+    guard staysMember, !phase.isStopping, readiness.bookState == .whole,
+      replica.hearsMajority || orders.isHolding
+    else { return orders.takeUnheld(now: now, mayHold: nil) }
+    return orders.takeUnheld(now: now) { [sessions] in sessions[$0.session]?.features.contains(.reroutes) != true }
+  }
+
+  /// Keeps the commands of removed keys out of the book, if they wait or become void.
+  func withdrawRevoked() {
+    guard phase.isActive else { return }
+    let accounts = access.takeRevoked()
+    guard !accounts.isEmpty else { return }
+    driver.input(.keysRemoved(accounts))
+    // A held command does not name its key, and its client may have gone.
+    for held in orders.isHolding
+      ? orders.takeUnheld(now: .now(), mayHold: nil) : orders.take(of: accounts)
+    {
+      refused(held.session, firstRequest: held.firstRequest, count: held.commands.count, .notReady)
+    }
+  }
+
+  // MARK: Outcomes
+
+  func accepted(_ session: SessionID, firstRequest: UInt64, first: Dot, stamps: [Stamp]) {
+    let client = sessions[session]
+    orders.accept(stamps, firstRequest: firstRequest, from: client)
+    guard let client else { return }
+    let run = AcceptedRun(firstRequest: firstRequest, firstDot: first, stamps: stamps)
+    func answer() { client.send { $0.write(accepted: run) } }
+    if client.wantsReports { outbox.hold(answer) } else { answer() }
+  }
+
+  func refused(_ session: SessionID, firstRequest: UInt64, count: Int, _ reason: RefusalReason) {
+    guard let client = sessions[session] else { return }
+    orders.noteRefusal(to: client)
+    client.refuse(firstRequest, count: count, reason == .notReady ? readiness.notReady : reason.refusal)
+  }
+
+  func report(_ reports: [OrderReport], to session: SessionID) {
+    guard let client = sessions[session] else { return }
+    let reports = payouts.withoutPayouts(reports, for: client)
+    if reports.contains(where: \.isFinal) { client.send(reports) } else { outbox.hold { client.send(reports) } }
+  }
+
+  // MARK: Memory
+
+  func checkMemory() {
+    let wasRefusing = memory.refusal != nil
+    let use = configuration.memoryUse()
+    let resting = use == nil ? 0 : replica.status.restingOrders
+    configuration.reserveMemory(resting * MemoryGuard.reservedBytesPerOrder)
+    memory.update(use, restingOrders: resting)
+    if let refusal = memory.refusal, !wasRefusing { driver.logger.error("\(refusal.text)") }
+    if memory.refusal == nil, wasRefusing { driver.logger.warning("this node takes new orders again") }
+    guard use?.isShort == true else { return }
+    for session in sessions.all {
+      // One account's updates must not end the connection of all.
+      let shared = session.link.lanes.count > 1 ? Follower.queuedBytesMax : 0
+      guard session.connection.queuedBytes > MemoryGuard.clientQueueBytesMax + shared else { continue }
+      session.drop("too slow for a node that is near its memory limit")
+    }
+  }
+
+  /// Refuses the new orders among some commands of a request.
+  /// - Returns: the indices of the other commands, in runs.
+  private func refuseOrders(
+    in runs: [Range<Int>], of submit: SubmitRequest, _ session: ClientSession, with refusal: RequestRefusal
+  ) -> [Range<Int>] {
+    var kept: [Range<Int>] = []
+    for run in runs {
+      var index = run.lowerBound
+      while index < run.upperBound {
+        let group = submit.engineCommands.group(at: index)
+        if case .order = submit.engineCommands[index] {
+          session.refuse(submit.firstRequest + UInt64(index), count: group.count, refusal)
+        } else {
+          kept.join(group)
+        }
+        index = group.upperBound
+      }
+    }
+    return kept
+  }
+}
+
+extension EngineCommand {
+  /// Whether a connection that acts for this account may send it. The key's scopes decide about others' transfers.
+  fileprivate func mayBeSent(by sender: AccountID) -> Bool {
+    switch self {
+    case .order, .cancel, .amend, .cancelAll, .cancelAfter, .list: account == sender
+    case .instrument, .change, .transfer, .rememberIDs, .account, .reconcile: true
+    case .tick, .adoptRules, .lockPayouts: false
+    }
+  }
+}

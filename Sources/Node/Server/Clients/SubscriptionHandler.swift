@@ -1,0 +1,101 @@
+import OrderBook
+import Primitives
+import Replica
+import RialtoClient
+
+/// Begins and ends the subscriptions of clients, and publishes the market's changes.
+final class SubscriptionHandler: NodePart {
+  let driver: ReplicaDriver
+  private let sessions: ClientSessions
+  private let market: MarketSubscriptions
+  private let followers: FinalSubscriptions
+  private let readiness: Readiness
+  private let finalFeed: FinalFeed
+
+  init(
+    _ driver: ReplicaDriver, _ sessions: ClientSessions, _ market: MarketSubscriptions, _ followers: FinalSubscriptions,
+    _ readiness: Readiness, _ finalFeed: FinalFeed
+  ) {
+    (self.driver, self.sessions, self.market, self.followers) = (driver, sessions, market, followers)
+    (self.readiness, self.finalFeed) = (readiness, finalFeed)
+  }
+
+  func subscribe(
+    _ request: SubscribeRequest, _ call: ClientCall, isResumable: Bool = false, after: UInt64? = nil,
+    draft: OpeningDraft?
+  ) {
+    let (session, content) = (call.session, request.content)
+    if content == .ownRejections {
+      session.subscribeToRejections()
+      return call.answer(.subscribed)
+    }
+    guard replica.healthState.serves else { return call.refuse(.rebuilding) }
+    if let outage = phase.outage { return call.refuse(.storage, outage.text) }
+    if content.contains(.accountOrders), content != .accountOrders || request.symbol != nil {
+      return call.refuse(.unsupported, "a subscription to an account's orders takes neither a symbol nor market data")
+    }
+    if let symbol = request.symbol, replica.instrument(symbol) == nil {
+      return call.refuse(.unknownSymbol, "no instrument \(symbol)")
+    }
+    guard market.count(of: session) + followers.count(of: session) < ClientSession.subscriptionsMax else {
+      return call.refuse(.tooMany, "at most \(ClientSession.subscriptionsMax) subscriptions per connection")
+    }
+    if let account = session.confinement,
+      count(confinedTo: account) >= ClientSession.accountSubscriptionsMax
+    {
+      return call.refuse(.tooMany, "at most \(ClientSession.accountSubscriptionsMax) subscriptions per account")
+    }
+    if content.isDisjoint(with: [.levels, .trades]) {
+      if let refusal = readiness.fetchingRefusal { return call.refuse(refusal) }
+      finalFeed.collectFinal()
+      return followers.add(call, content, isResumable: isResumable, after: after, draft: draft)
+    }
+    // The snapshot includes all earlier changes, so the new subscriber must not get them again.
+    publishMarket()
+    let subscription = market.add(call, request)
+    call.answer(.subscribed)
+    publish(MarketRound(replica.listings), to: subscription)
+  }
+
+  func unsubscribe(_ number: UInt64, _ session: ClientSession) {
+    session.cancelIfWaiting(subscription: number)
+    market.remove(session, number)
+    followers.remove(session, number)
+  }
+
+  func unsubscribeAll(_ session: ClientSession) {
+    market.remove(session)
+    followers.remove(session)
+  }
+
+  /// Sends what a ping's answer must follow: a subscriber that gets the pong has seen every earlier change.
+  func catchUp(_ session: ClientSession) {
+    if market.count(of: session) > 0 { publishMarket() }
+    followers.sendWaiting()
+  }
+
+  private func count(confinedTo account: AccountID) -> Int {
+    let own = sessions.all.filter { $0.confinement == account }.flatMap(\.link.lanes.values)
+    return own.reduce(market.count(confinedTo: account)) { $0 + followers.count(of: $1) }
+  }
+
+  /// Sends every subscriber the changes since the last round, including those that the time alone has caused.
+  func publishMarket() {
+    guard let round = market.takeRound(&replica) else { return }
+    for subscription in market.subscriptions {
+      subscription.call.session.dropIfSlow()
+      publish(round, to: subscription)
+    }
+  }
+
+  private func publish(_ round: MarketRound, to subscription: MarketSubscription) {
+    // An older client keeps an instrument's tick and lot as long as its connection, and would show wrong prices.
+    if !subscription.call.session.features.contains(.money), let symbol = subscription.redefinedSymbol(in: round) {
+      return subscription.call.session.drop("\(symbol) was delisted and defined again; reconnect")
+    }
+    for listing in round.listings {
+      let messages = subscription.messages(of: round, listing, &replica)
+      for message in messages { subscription.call.session.send(message) }
+    }
+  }
+}
