@@ -51,7 +51,7 @@ import Wire
       let server = try cluster.server("n1")
       var orders = [try await place(cluster.connect("n1"), instrument)]
       for start in 1...3 {
-        try await server.loop.submit { server.mustRecover() }.get()
+        try await server.loop.submit { server.life.reload() }.get()
         try await eventually("the term is over") { cluster.log.count("continues as a new origin") == start }
         let client = try await cluster.connect("n1")
         try await eventually("it takes orders") { try await client.status().ready }

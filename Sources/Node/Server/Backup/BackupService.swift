@@ -52,7 +52,7 @@ final class BackupService: NodePart {
     let began = time - min(time, backup.ageMilliseconds)
     lastBackupMilliseconds = began
     do { try disk.writeSmallFile { () throws(StartError) in try file.save(began) } } catch {
-      driver.logger.warning("a restart will forget the time of this backup: \(error)")
+      logger.warning("a restart will forget the time of this backup: \(error)")
     }
   }
 

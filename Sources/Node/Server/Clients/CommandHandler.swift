@@ -158,8 +158,8 @@ final class CommandHandler: NodePart {
     let resting = use == nil ? 0 : replica.status.restingOrders
     configuration.reserveMemory(resting * MemoryGuard.reservedBytesPerOrder)
     memory.update(use, restingOrders: resting)
-    if let refusal = memory.refusal, !wasRefusing { driver.logger.error("\(refusal.text)") }
-    if memory.refusal == nil, wasRefusing { driver.logger.warning("this node takes new orders again") }
+    if let refusal = memory.refusal, !wasRefusing { logger.error("\(refusal.text)") }
+    if memory.refusal == nil, wasRefusing { logger.warning("this node takes new orders again") }
     guard use?.isShort == true else { return }
     for session in sessions.all {
       // One account's updates must not end the connection of all.

@@ -15,7 +15,7 @@ import StoredReplica
 ///
 /// Commits go into the journal on the sync thread. The file is written by another thread and read here, so a
 /// program that holds its write lock delays only the tables.
-package final class NodeDisk {
+final class NodeDisk {
   /// Batches that are dropped from the log at once.
   private static let compactionBatches = 128
   /// If the tables lack more of the journal, the node is read-only until they have caught up.
@@ -278,40 +278,40 @@ package final class NodeDisk {
 }
 
 /// Reads a node's log beside other work.
-package struct NodeLogReader: LogReader {
+struct NodeLogReader: LogReader {
   fileprivate let disk: NodeDisk
   fileprivate var recovery: LogRecovery<WholeLog>
 
-  package mutating func next() throws -> Batch? {
+  mutating func next() throws -> Batch? {
     // The journal and the tables must show the same state.
     _ = disk.store
     return try recovery.next()
   }
 
-  package var damages: [LogDamage] { recovery.report.damages }
+  var damages: [LogDamage] { recovery.report.damages }
 }
 
 extension NodeDisk: Disk {
   // MARK: At a start
 
-  package func record(_ key: String) throws -> [UInt8]? { try withFile { try $0.reader.record(key) } }
+  func record(_ key: String) throws -> [UInt8]? { try withFile { try $0.reader.record(key) } }
 
-  package func keep(_ records: [(key: String, value: [UInt8])], removing keys: [String]) throws {
+  func keep(_ records: [(key: String, value: [UInt8])], removing keys: [String]) throws {
     try withFile { store in
       try store.log.commit(batches: [], records: records)
       for key in keys { try store.log.removeRecord(key) }
     }
   }
 
-  package var snapshots: [SnapshotInfo] { tables.snapshots }
-  package func snapshot(_ info: SnapshotInfo) throws -> Snapshot { try store.snapshot(info) }
-  package func drop(_ info: SnapshotInfo) throws { try withFile { try $0.log.drop(info) } }
-  package var isCompacted: Bool { !store.logBase.isEmpty }
-  package func forgetLog() throws { try withFile { try $0.forgetLog() } }
-  package var historyKey: OrderKey { tables.auditPosition }
-  package var historyEntries: UInt64 { tables.counts.entries }
+  var snapshots: [SnapshotInfo] { tables.snapshots }
+  func snapshot(_ info: SnapshotInfo) throws -> Snapshot { try store.snapshot(info) }
+  func drop(_ info: SnapshotInfo) throws { try withFile { try $0.log.drop(info) } }
+  var isCompacted: Bool { !store.logBase.isEmpty }
+  func forgetLog() throws { try withFile { try $0.forgetLog() } }
+  var historyKey: OrderKey { tables.auditPosition }
+  var historyEntries: UInt64 { tables.counts.entries }
 
-  package func recover(
+  func recover(
     own: OriginIndex?, from bases: [LogBase], chainStart: (OriginIndex) -> Hash256,
     willCut: ([LogDamage]) throws -> Void, _ body: (Batch) throws -> Void
   ) throws -> RecoveryReport {
@@ -324,14 +324,14 @@ extension NodeDisk: Disk {
     }
   }
 
-  package func voidBatches(
+  func voidBatches(
     of origin: OriginIndex, from first: UInt64, through last: UInt64, chainStart: Hash256
   ) throws -> [Batch] {
     try withFile { try $0.reader.voidBatches(of: origin, from: first, through: last) }
   }
 
   /// The tables know each origin's newest order. For other kinds of entries they know only the very last one.
-  package func lostEnds(besides holes: [LogHole]) -> [LogHole] {
+  func lostEnds(besides holes: [LogHole]) -> [LogHole] {
     let (store, heads) = (store, tables.heads)
     var lost: [LogHole] = []
     for origin in heads.keys.sorted() where !holes.contains(where: { $0.origin == origin }) {
@@ -347,13 +347,13 @@ extension NodeDisk: Disk {
     return lost
   }
 
-  package func restoreCheckpoints(_ list: CheckpointList) throws {
+  func restoreCheckpoints(_ list: CheckpointList) throws {
     try withFile { if try $0.reader.checkpoints().isEmpty { try $0.log.commit(batches: [], checkpoints: list) } }
   }
 
   // MARK: While the node runs
 
-  package func write(_ write: DiskWrite) -> DiskProgress {
+  func write(_ write: DiskWrite) -> DiskProgress {
     let commit = JournalCommit(
       batches: write.batches, ends: write.ends, records: write.records, checkpoints: write.checkpoints)
     if commit.isEmpty { return .durable }
@@ -367,10 +367,10 @@ extension NodeDisk: Disk {
     return finishCommit(waiting: syncer.patienceMilliseconds)
   }
 
-  package func base(of origin: OriginIndex) -> LogBase? { store.base(of: origin) }
-  package func end(of origin: OriginIndex) -> UInt64 { journal.end(of: origin) }
+  func base(of origin: OriginIndex) -> LogBase? { store.base(of: origin) }
+  func end(of origin: OriginIndex) -> UInt64 { journal.end(of: origin) }
 
-  package func soundBatches(_ range: LogRange, chainStart: Hash256, bytesMax: Int) -> [SealedBatch] {
+  func soundBatches(_ range: LogRange, chainStart: Hash256, bytesMax: Int) -> [SealedBatch] {
     do throws(StoreError) {
       return try log.soundBatches(of: range.origin, from: range.from, through: range.through, bytesMax: bytesMax)
     } catch {
@@ -379,11 +379,11 @@ extension NodeDisk: Disk {
     }
   }
 
-  package func reader(from bases: [LogBase], chainStart: @escaping (OriginIndex) -> Hash256) throws -> NodeLogReader {
+  func reader(from bases: [LogBase], chainStart: @escaping (OriginIndex) -> Hash256) throws -> NodeLogReader {
     NodeLogReader(disk: self, recovery: try LogRecovery(log, chainStart: chainStart, base: bases))
   }
 
-  package func scrub(
+  func scrub(
     _ scrubber: inout LogScrubber, start: (OriginIndex) -> Head, end: (OriginIndex) -> Head?,
     isSigned: (OriginIndex, LogRow) -> Bool, bytesMax: Int
   ) -> [LogHole]? {
@@ -401,12 +401,12 @@ extension NodeDisk: Disk {
     }
   }
 
-  package func repair(_ hole: LogHole, _ batches: [Batch]) -> Bool? { attempt { try $0.log.repair(hole, batches) } }
-  package func beginLog(after hole: LogHole) -> Bool? { attempt { try $0.log.beginLog(after: hole) } }
+  func repair(_ hole: LogHole, _ batches: [Batch]) -> Bool? { attempt { try $0.log.repair(hole, batches) } }
+  func beginLog(after hole: LogHole) -> Bool? { attempt { try $0.log.beginLog(after: hole) } }
 
   // MARK: Snapshots
 
-  package func piece(of info: SnapshotInfo, at offset: UInt64) -> [UInt8]? {
+  func piece(of info: SnapshotInfo, at offset: UInt64) -> [UInt8]? {
     do throws(StoreError) {
       return try store.piece(of: info, at: offset)
     } catch {
@@ -415,12 +415,12 @@ extension NodeDisk: Disk {
     }
   }
 
-  package func write(_ snapshot: Snapshot, pieces: Range<Int>) -> Bool {
+  func write(_ snapshot: Snapshot, pieces: Range<Int>) -> Bool {
     thread.offer { (store) throws(StoreError) in try store.log.write(snapshot, pieces: pieces) }
   }
 
   /// False until the thread has done it.
-  package func finish(_ snapshot: Snapshot) -> Bool {
+  func finish(_ snapshot: Snapshot) -> Bool {
     poll()
     if snapshots.contains(snapshot.info) { return true }
     guard heldSave == nil, !report.hasChore, let present = present() else { return false }
@@ -451,14 +451,14 @@ extension NodeDisk: Disk {
     report.hasChore = true
   }
 
-  package func dropSnapshots(after number: UInt64) -> Bool {
+  func dropSnapshots(after number: UInt64) -> Bool {
     heldSave = nil
     return attempt { store -> Void in
       for info in store.reader.snapshots where info.number > number { try store.log.drop(info) }
     } != nil
   }
 
-  package func install(
+  func install(
     _ snapshot: Snapshot, _ contents: consuming SnapshotContents, ends: [(origin: OriginIndex, sequence: UInt64)],
     records: [(key: String, value: [UInt8])]
   ) -> Bool {
@@ -473,7 +473,7 @@ extension NodeDisk: Disk {
     } != nil
   }
 
-  package func compact(retaining entries: UInt64, of unneeded: [UInt64]) {
+  func compact(retaining entries: UInt64, of unneeded: [UInt64]) {
     _ = thread.offer { [logger] (store) throws(StoreError) in
       let dropped = try store.log.compact(retaining: entries, of: unneeded, batchesMax: Self.compactionBatches)
       if dropped > 0 { logger.debug("log compacted", metadata: ["batches": "\(dropped)"]) }

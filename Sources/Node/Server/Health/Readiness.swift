@@ -56,9 +56,7 @@ final class Readiness: NodePart {
   }
 
   /// Why the node cannot answer from its present now; nil if it can.
-  var presentRefusal: RequestRefusal? {
-    replica.healthState.serves ? fetchingRefusal : .rebuilding
-  }
+  var presentRefusal: RequestRefusal? { replica.healthState.serves ? fetchingRefusal : .rebuilding }
 
   /// The refusal of reads while a new node fetches the log; nil if it has it.
   var fetchingRefusal: RequestRefusal? {

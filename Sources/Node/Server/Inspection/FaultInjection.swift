@@ -26,13 +26,13 @@ final class FaultInjection: NodePart {
     try checkDemo(needsSoundBook: false)
     switch fault {
     case .links(let cuts):
-      driver.logger.notice("links cut", metadata: ["nodes": "\(cuts.count)"])
+      logger.notice("links cut", metadata: ["nodes": "\(cuts.count)"])
       links.cut(cuts)
     case .corrupt(let kind, let seed): return try corrupt(kind, seed: seed)
     case .pause(let milliseconds):
       driver.input(.inject(.pause(milliseconds: milliseconds)))
       driver.turn()
-      driver.logger.notice("repairs are paused", metadata: ["ms": "\(milliseconds)"])
+      logger.notice("repairs are paused", metadata: ["ms": "\(milliseconds)"])
     }
     return .done
   }
@@ -75,7 +75,7 @@ final class FaultInjection: NodePart {
   func slowSyncs(milliseconds: UInt64) throws(RequestRefusal) -> QueryAnswer {
     try checkDemo(needsSoundBook: false)
     disk.syncer.delayMilliseconds = milliseconds
-    driver.logger.notice("syncs are delayed", metadata: ["ms": "\(milliseconds)"])
+    logger.notice("syncs are delayed", metadata: ["ms": "\(milliseconds)"])
     return .done
   }
 
@@ -100,7 +100,7 @@ final class FaultInjection: NodePart {
   }
 
   private func injected(_ damage: String) -> QueryAnswer {
-    driver.logger.warning("fault injected", metadata: ["what": "\(damage)"])
+    logger.warning("fault injected", metadata: ["what": "\(damage)"])
     return .damaged(damage)
   }
 }

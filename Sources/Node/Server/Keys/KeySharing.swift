@@ -163,7 +163,7 @@ final class KeySharing: NodePart, @unchecked Sendable {
     try exchange.calls.checkRoomForChange()
     if let (verb, key, caller) = news {
       // This is the only record of the change's author, so the default level must show it.
-      driver.logger.warning(
+      logger.warning(
         "key \(verb)",
         metadata: [
           "key": "\(key.name)", "account": "\(key.account)", "scopes": "\(key.scopes.words.joined(separator: ","))",

@@ -5,14 +5,14 @@ import RialtoClient
 import Runtime
 import Storage
 
-/// Holds a node's phase, which only this file changes. Parts ask here for a stop or a salvage.
+/// Holds a node's phase, which only this file changes. Parts ask here for a stop or a reload.
 final class Lifecycle {
   fileprivate(set) var phase = NodePhase.running
   let leaving = PendingLeave()
   /// Whether the node has stopped for a cause that a restart would meet again.
   private(set) var needsOperator = false
   fileprivate var onStop: (_ reason: String?) -> Void = { _ in }
-  fileprivate var onDamage: (StoreError) -> Void = { _ in }
+  fileprivate var onReload: (_ damage: StoreError?) -> Void = { _ in }
   private let disk: NodeDisk
   private let logger: Logger
 
@@ -35,20 +35,22 @@ final class Lifecycle {
     stopNow(reason, hasFailed: hasFailed)
   }
 
+  /// Schedules a reload from disk.
+  /// - Parameter damage: the file is salvaged first.
+  func reload(after damage: StoreError? = nil) {
+    phase.beginReload()
+    onReload(damage)
+  }
+
   /// Schedules a salvage of the file and a reload, if the error means that pages are damaged.
   /// - Returns: whether it does.
   func salvages(after error: StoreError) -> Bool {
     // After page damage a store refuses all writes, and that error hides the cause.
     let error = disk.pageDamage ?? error
     guard error.needsSalvage, !phase.isStopping else { return false }
-    guard !phase.isReloading else { return true }
-    phase.beginReload()
-    onDamage(error)
+    if !phase.isReloading { reload(after: error) }
     return true
   }
-
-  /// The start has salvaged the file itself, so a reload that was scheduled for that has nothing to do.
-  func cancelReload() { phase.endReload() }
 }
 
 /// Carries out the changes of the phase.
@@ -56,19 +58,57 @@ extension NodeServer {
   /// How long a node that stops waits for its last commits.
   private static let lastCommitMilliseconds: Int64 = 700
 
-  /// The callbacks keep the server alive until its files are closed.
   func followLifecycle() {
-    (life.onStop, life.onDamage) = (shutDown, salvage)
+    (life.onStop, life.onReload) = (shutDown, scheduleReload)
     disk.connect(
       present: { [present] in present.image() }, isCutting: { [runtime] in runtime.isCutting },
       isReadOnly: { [weak life] in life?.phase.outage != nil }, onFailure: { [weak self] in self?.cannotWrite($0, $1) })
   }
 
-  // MARK: Reloading
+  // MARK: Loading
 
-  package func mustRecover() {
-    life.phase.beginReload()
-    loop.execute { [self] in reloadFromDisk() }
+  /// Page damage may show only while the log is read.
+  func recoverAtStart(_ settings: ReplicaConfiguration) throws {
+    do {
+      try recover(settings)
+    } catch {
+      guard let damage = DiskLoader.damage(error) ?? disk.pageDamage else { throw error }
+      try replaceStore(after: damage)
+      // The file is salvaged, so a reload that was scheduled for that has nothing to do.
+      life.phase.endReload()
+      try recover()
+    }
+  }
+
+  private var loader: DiskLoader { DiskLoader(configuration, addresses) }
+
+  private func recover() throws { try recover(try loader.settings(from: disk)) }
+
+  private func recover(_ settings: ReplicaConfiguration) throws {
+    disk.restoreChangedRows()
+    try runtime.begin(without: try runtime.recover(settings))
+    replica.beginTurn()
+    // The replica gets a fresh budget whenever the loop has looked at its sockets.
+    meter.onPoll = { [weak runtime] in runtime?.replica.beginTurn() }
+    health.resetHistory(replica.status)
+    members.reportDepartures()
+  }
+
+  private func replaceStore(after error: StoreError) throws {
+    runtime.dropEverything()
+    reads.forgetFile()
+    try disk.replace { try loader.salvage(after: error) }
+  }
+
+  private func scheduleReload(after damage: StoreError?) {
+    loop.execute { [self] in
+      if let damage {
+        // The start may have salvaged the file meanwhile.
+        guard phase.isReloading else { return }
+        do { try replaceStore(after: damage) } catch { return life.fail("\(error)") }
+      }
+      reloadFromDisk()
+    }
   }
 
   /// Replaces the replica with one that is loaded from disk, as a restart would.
@@ -90,24 +130,11 @@ extension NodeServer {
     }
   }
 
-  private func salvage(after error: StoreError) {
-    loop.execute { [self] in
-      // The start may have salvaged the file meanwhile.
-      guard phase.isReloading else { return }
-      do {
-        try replaceStore(after: error)
-      } catch {
-        return life.fail("\(error)")
-      }
-      reloadFromDisk()
-    }
-  }
-
   // MARK: Disk outages
 
   /// After a failed write or sync the disk's content is unknown, so the node stops: it might acknowledge lost entries.
   /// A full or locked disk still holds all earlier writes, so the node only becomes read-only.
-  func cannotWrite(_ failure: String, _ error: any Error) {
+  private func cannotWrite(_ failure: String, _ error: any Error) {
     // The other writes of the same turn fail as well.
     guard phase.outage == nil else { return }
     if let error = error as? StoreError, life.salvages(after: error) { return }
@@ -145,7 +172,7 @@ extension NodeServer {
     guard phase.outage?.isTemporary == true, disk.isUnlocked() else { return false }
     life.phase.setOutage(nil)
     logger.notice("the file is writable and has caught up; reloading from disk")
-    mustRecover()
+    life.reload()
     return true
   }
 
@@ -176,9 +203,6 @@ extension NodeServer {
     loop.scheduleTask(in: .milliseconds(PendingLeave.handOverMillisecondsMax)) { [self] in life.stopNow(nil) }
   }
 
-  /// The stop waits for the end of the turn, which may still have final answers for clients.
-  package func handedOver() { loop.execute { [self] in life.stopNow(nil) } }
-
   private func shutDown(_ reason: String?) {
     // The tables may stay behind: the next start derives the missing rows from the log.
     driver.cancelTick()
@@ -191,7 +215,7 @@ extension NodeServer {
   /// Runs the last turns. A commit that is not durable by the deadline is never acknowledged.
   private func finishCommits(until deadline: NIODeadline) {
     driver.turn()
-    guard isRunning, runtime.isCommitting, .now() < deadline else { return sayGoodbye(nil) }
+    guard phase.isActive, runtime.isCommitting, .now() < deadline else { return sayGoodbye(nil) }
     loop.scheduleTask(in: .milliseconds(1)) { [self] in finishCommits(until: deadline) }
   }
 
@@ -218,7 +242,7 @@ extension NodeServer {
     reads.close()
     keys.close()
     disk.close()
-    (life.onStop, life.onDamage, driver.callbacks) = ({ _ in }, { _ in }, .init())
+    (life.onStop, life.onReload, driver.callbacks) = ({ _ in }, { _ in }, .init())
     return true
   }
 }

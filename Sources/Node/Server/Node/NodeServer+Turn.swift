@@ -2,6 +2,7 @@ import NIOCore
 import Replica
 import RialtoClient
 import Runtime
+import Storage
 
 /// Turns and ticks. A turn is what the loop does between two waits: inputs go to the replica as they arrive, and the
 /// end of the turn commits them all at once.
@@ -14,9 +15,16 @@ extension NodeServer {
   private static let scrubBytesIdle = 64 * 1024
   private static let scrubBytesBusy = 24 * 1024
 
+  /// The callbacks keep the server alive until its files are closed.
+  func takeTurns() {
+    driver.callbacks = .init(turn: turn, tick: tick, tickPauseMilliseconds: { [self] in tickPauseMilliseconds })
+    disk.syncer.onLateEnd = { [weak driver, loop] in loop.execute { [weak driver] in driver?.turn() } }
+    stages.onDiskAwaited = { [weak self, loop] in loop.execute { [weak self] in self?.tendTablesBetweenTicks() } }
+  }
+
   // MARK: Turns
 
-  func runTurn() {
+  private func turn() {
     meter.begin(.orders)
     switch phase {
     case .running, .stopping(nil): activeTurn()
@@ -32,7 +40,7 @@ extension NodeServer {
   private func activeTurn() {
     let started = NIODeadline.now()
     if runtime.isCommitting, disk.finishCommit(waiting: 0) == .durable { runtime.commitEnded() }
-    guard isRunning else { return }
+    guard phase.isActive else { return }
     // The batches of a round go to the disk and into the book together.
     if runtime.hasEffects || replica.hasBacklog || !awaitsBatches() { stepReplica(now: started) }
     meter.commitMicroseconds = disk.commits.lastMicroseconds
@@ -87,7 +95,7 @@ extension NodeServer {
   // MARK: Ticks
 
   /// The pause before the next tick.
-  var tickPauseMilliseconds: Int64 {
+  private var tickPauseMilliseconds: Int64 {
     if !runtime.isKeepingSnapshot, reads.readsAwaitingBook == 0, !replica.isBookProven {
       if replica.mayDoze, !hasWorkForTicks { return Int64(Replica.dozeMicroseconds / 1_000) }
       if replica.isAtEase { return ReplicaDriver.idleTickMilliseconds }
@@ -101,11 +109,11 @@ extension NodeServer {
       || backups.isSending || history.isBusy || comparisons.isWaiting
   }
 
-  func tick() {
+  private func tick() {
     guard phase.isServing else { return }
     meter.begin(.tick)
     // Before the turn, which may take long: the loop has just read all sockets.
-    closeSilentConnections()
+    connector.closeSilent()
     keys.share()
     present.tendImage()
     guard phase.outage == nil else {
@@ -122,19 +130,19 @@ extension NodeServer {
     driver.turn()
     // Each step can fail, and end the active phase.
     meter.begin(.snapshot)
-    if isRunning { runtime.keepSnapshots() }
+    if phase.isActive { runtime.keepSnapshots() }
     meter.begin(.present)
-    if isRunning { finalFeed.tendPresent() }
+    if phase.isActive { finalFeed.tendPresent() }
     meter.begin(.history)
-    if isRunning { history.tend() }
+    if phase.isActive { history.tend() }
     meter.begin(.tables)
     tendTables()
-    if isRunning, disk.isJournalFull {
+    if phase.isActive, disk.isJournalFull {
       logger.error("the journal has reached its limit")
       becomeReadOnly(.journalFull)
     }
     meter.begin(.scrub)
-    if isRunning, configuration.scrubMicroseconds > 0 {
+    if phase.isActive, configuration.scrubMicroseconds > 0 {
       let bytes = tables.isNodeIdle ? Self.scrubBytesIdle : Self.scrubBytesBusy
       runtime.scrubLog(bytesMax: bytes, passMicroseconds: configuration.scrubMicroseconds)
     }
@@ -144,5 +152,35 @@ extension NodeServer {
     followers.namePosition(to: sessions.all, at: .now())
     meter.begin(.clients)
     outbox.flush()
+  }
+
+  /// Polls the thread of the tables, serves the reads that wait for it, and wakes it if it is time.
+  private func tendTables() {
+    guard phase.isServing else { return }
+    let now = NIODeadline.now()
+    tables.noteLoad(accepted: orders.accepted, isBusy: replica.isBusy, at: now)
+    // A crash may have come between the entry and the mark.
+    if replica.hasSetIDLimit { disk.raiseMark(to: .idLimit) }
+    disk.raiseMark(to: FileMark(replica.viewValue.rules))
+    disk.poll()
+    if let failure = disk.report.failure { tableThreadFailed(failure) }
+    tables.noteProgress(at: now)
+    guard phase.isServing else { return }
+    reads.wake()
+    if reads.isDiskAwaited { tables.hurry() }
+    if tables.takeCheck(at: now) { disk.restoreChangedRows() }
+    let stored = backups.tend(at: now)
+    disk.releaseSave(storedEntries: stored.entries)
+    var onProgress: (@Sendable () -> Void)?
+    if reads.isDiskAwaited {
+      onProgress = { [weak self, loop] in loop.execute { [weak self] in self?.tendTablesBetweenTicks() } }
+    }
+    tables.wakeIfDue(replica, stored: stored.key, isReadOnly: phase.outage != nil, at: now, onProgress: onProgress)
+  }
+
+  private func tendTablesBetweenTicks() {
+    // The scheduled turn may write what a read waits for.
+    if driver.isTurnScheduled { driver.turn() }
+    tendTables()
   }
 }

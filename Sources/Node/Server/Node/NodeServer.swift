@@ -10,78 +10,66 @@ import Wire
 
 /// One running node: a runtime on a file, sockets and the system's clock.
 ///
-/// Each part owns its state, and none refers back to the server. The extensions pass events to the parts and carry out
-/// what they return. Only this file changes the phase. Everything runs on one event loop.
+/// It makes the node's parts, calls them in each turn and tick, and starts and stops them. A part owns its state, and
+/// gets the parts that it needs, never the server. Everything runs on one event loop.
 public final class NodeServer: NodePart, @unchecked Sendable {
   // First, so that its offset does not change when other parts change size.
   /// Where a command on this host reaches this node.
   public let address: Address
   let configuration: NodeConfiguration
-  let cluster: Hash256
   let group: MultiThreadedEventLoopGroup
-  let loop: any EventLoop
-  let logger: Logger
   let stopped: EventLoopPromise<String?>
   let life: Lifecycle
   let driver: ReplicaDriver
-
-  let runtime: Runtime<NodeServer>
-  let meter: TurnMeter
   let health: HealthMonitor
+  private let host: NodeHost
 
-  package let disk: NodeDisk
+  // The disk, and what follows from final entries
+  let disk: NodeDisk
   let tables: TableKeeper
   let present = NodePresent()
-
-  let addresses: NodeAddresses
-  let outbox = Outbox()
-  let connections: ConnectionTable
-  let links: PeerLinks
-  let access: AccessControl
-
-  let sessions: ClientSessions
-  let orders: OrderIntake
-  let market = MarketSubscriptions()
-  let followers: FinalSubscriptions
-  let reads: Gatekeeper
-  var (lastLinkCheck, lastSweep) = (NIODeadline.now(), NIODeadline.now())
-
-  /// Tells this process from others with the same key.
-  let boot = UInt64.random(in: 1 ... .max)
-  let dials: DialHistory
-  let peerQueries: PeerQueries
-  let tableRepair: TableRepair
-  let payouts: PayoutLock
-  let lostDisks: LostDisks
-  let extents: ExtentExchange
-  let readiness: Readiness
-  let members: MemberChanges
   let finalFeed: FinalFeed
   let history: HistoryKeeper
   let backups: BackupService
-  let hashReads: BookHashReads
+
+  // Connections and peers
+  let addresses: NodeAddresses
+  let outbox = Outbox()
+  let connections: ConnectionTable
+  let connector: Connector
+  let links: PeerLinks
+  let access: AccessControl
+  let keys: KeySharing
+  let members: MemberChanges
+  let extents: ExtentExchange
+  let lostDisks: LostDisks
+  let payouts: PayoutLock
+
+  // Clients
+  let sessions: ClientSessions
+  let orders: OrderIntake
+  let commands: CommandHandler
+  let market = MarketSubscriptions()
+  let followers: FinalSubscriptions
+  let subscriptions: SubscriptionHandler
+  let reads: Gatekeeper
   let stages: ReadStages
+  let hashReads: BookHashReads
   let ledgerReads: LedgerReads
   let comparisons: Comparisons
-  let commands: CommandHandler
-  let keys: KeySharing
-  let subscriptions: SubscriptionHandler
-  let requests: RequestRouter
-  // PARTS
 
   init(
     configuration: NodeConfiguration, group: MultiThreadedEventLoopGroup, meter: TurnMeter, disk: NodeDisk,
     settings: ReplicaConfiguration, addresses: NodeAddresses, expelled: [PublicKey], incidents: KnownIncidents
   ) {
     (self.configuration, self.group, self.disk, self.addresses) = (configuration, group, disk, addresses)
-    (loop, logger, cluster) = (group.next(), configuration.logger, configuration.genesis.clusterID)
+    let (loop, logger) = (group.next(), configuration.logger)
     address = addresses.local
     stopped = loop.makePromise(of: String?.self)
-    runtime = Runtime(settings, signatures: configuration.key)
+    let runtime = Runtime<NodeHost>(settings, signatures: configuration.key)
     runtime.retainedEntries = configuration.retainedEntries
     life = Lifecycle(disk, logger)
     driver = ReplicaDriver(runtime, life, meter, on: loop, configuration)
-    self.meter = meter
     health = HealthMonitor(configuration)
     sessions = ClientSessions(outbox: outbox, logger: logger)
     orders = OrderIntake(gatherMicroseconds: configuration.gatherMicroseconds) { [sessions] in sessions[$0]?.holder }
@@ -91,17 +79,19 @@ public final class NodeServer: NodePart, @unchecked Sendable {
     reads = Gatekeeper(driver, disk, health, directory: configuration.dataDirectory)
     tables = TableKeeper(disk, configuration)
     followers = FinalSubscriptions(present: present)
-    dials = DialHistory(logger: logger)
-    peerQueries = PeerQueries(configuration, group: group)
-    tableRepair = TableRepair(disk, tables, reads, peerQueries, logger: logger)
+    let dials = DialHistory(logger: logger)
+    let peerQueries = PeerQueries(configuration, group: group)
+    let tableRepair = TableRepair(disk, tables, reads, peerQueries, logger: logger)
+
     payouts = PayoutLock(configuration, driver, links, incidents)
     lostDisks = LostDisks(configuration, driver, links, access)
     extents = ExtentExchange(driver, disk, links, payouts, lostDisks)
-    readiness = Readiness(driver, disk, health, lostDisks, life.leaving)
+    let readiness = Readiness(driver, disk, health, lostDisks, life.leaving)
     members = MemberChanges(configuration, driver, life, disk, addresses, links, access)
     finalFeed = FinalFeed(driver, disk, tables, present, links, market, followers, reads, peerQueries, tableRepair)
     history = HistoryKeeper(configuration, driver, tables, links, disk, peerQueries)
     backups = BackupService(configuration, driver, disk, tables, reads)
+
     let background = BackgroundReads(driver, life, disk, reads, tableRepair)
     let quorum = QuorumReads(readiness, reads, finalFeed, followers)
     hashReads = BookHashReads(driver, reads)
@@ -116,6 +106,7 @@ public final class NodeServer: NodePart, @unchecked Sendable {
       configuration, driver, tables, health, payouts, readiness, finalFeed, history, reads, background)
     comparisons = Comparisons(configuration, driver, disk, tables, present, finalFeed, reads, background, hashReads)
     let faults = FaultInjection(driver, disk, health, links, isDemo: configuration.isDemo)
+
     commands = CommandHandler(
       configuration, driver, life, disk, outbox, sessions, orders, access, payouts, lostDisks, readiness)
     keys = KeySharing(configuration, driver, links, access, commands)
@@ -127,18 +118,28 @@ public final class NodeServer: NodePart, @unchecked Sendable {
       driver, disk, reads, members, keys, backups, quorum, hashReads, tradesHash, ledgerReads, orderReads,
       statementReads, exportReads, presentReads, comparisons, faults, statusReporter)
     subscriptions = SubscriptionHandler(driver, sessions, market, followers, readiness, finalFeed)
-    requests = RequestRouter(
+    let requests = RequestRouter(
       driver, sessions, access, orders, followers, reads, hashReads, commands, queries, subscriptions)
-    // WIRING
-    runtime.attach(self)
-    stages.onDiskAwaited = { [weak self, loop] in loop.execute { [weak self] in self?.tendTablesBetweenTicks() } }
+
+    let linkHandler = LinkHandler(driver, addresses, links, dials, access, payouts, lostDisks, extents, members, keys)
+    let renewal = InvitationRenewal(configuration, driver, life, group, disk, dials, access)
+    connector = Connector(
+      configuration, driver, life, group, health, addresses, sessions, connections, links, dials, access, lostDisks,
+      renewal, linkHandler, requests)
+    host = NodeHost(
+      configuration, driver, life, disk, health, addresses, outbox, links, reads, members, finalFeed, history, commands,
+      connector)
+    runtime.attach(host)
     followLifecycle()
-    driver.callbacks = .init(turn: runTurn, tick: tick, tickPauseMilliseconds: { [self] in tickPauseMilliseconds })
-    disk.syncer.onLateEnd = { [weak driver, loop] in loop.execute { [weak driver] in driver?.turn() } }
+    takeTurns()
   }
 
+  var runtime: Runtime<NodeHost> { driver.runtime }
+  var loop: any EventLoop { driver.loop }
+  var meter: TurnMeter { driver.meter }
+
   public var name: String { configuration.name }
-  public var clusterID: Hash256 { cluster }
+  public var clusterID: Hash256 { configuration.genesis.clusterID }
   /// Where this node listens, as text for people.
   public var listening: String { addresses.listening }
   /// Where other hosts reach this node, as far as it knows without asking them.
@@ -161,7 +162,7 @@ public final class NodeServer: NodePart, @unchecked Sendable {
   }
 
   /// Replaces the secret, and drops the clients that have proved a line which is gone.
-  func setClusterSecret(_ secret: ClusterSecret) {
+  package func setClusterSecret(_ secret: ClusterSecret) {
     loop.execute { [self] in
       access.setClusterSecret(secret)
       access.reviewConnections()

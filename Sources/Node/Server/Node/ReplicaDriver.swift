@@ -18,7 +18,7 @@ final class ReplicaDriver: @unchecked Sendable {
     var tickPauseMilliseconds: () -> Int64 = { .max }
   }
 
-  let runtime: Runtime<NodeServer>
+  let runtime: Runtime<NodeHost>
   let loop: any EventLoop
   let meter: TurnMeter
   let logger: Logger
@@ -31,7 +31,7 @@ final class ReplicaDriver: @unchecked Sendable {
   private var scheduledPauseMilliseconds: Int64 = 0
 
   init(
-    _ runtime: Runtime<NodeServer>, _ life: Lifecycle, _ meter: TurnMeter, on loop: any EventLoop,
+    _ runtime: Runtime<NodeHost>, _ life: Lifecycle, _ meter: TurnMeter, on loop: any EventLoop,
     _ configuration: NodeConfiguration
   ) {
     (self.runtime, self.life, self.meter, self.loop) = (runtime, life, meter, loop)
@@ -112,6 +112,7 @@ protocol NodePart: AnyObject {
 
 extension NodePart {
   var phase: NodePhase { driver.phase }
+  var logger: Logger { driver.logger }
 
   var replica: Replica {
     _read { yield driver.runtime.replica }

@@ -142,11 +142,11 @@ final class PayoutLock: NodePart {
     do {
       try incidents.saveIfNeeded()
     } catch {
-      driver.logger.error("cannot store the lock of payouts: \(error)")
+      logger.error("cannot store the lock of payouts: \(error)")
     }
     let open = openSetBacks
     if exchange(&incidents.announced, with: open.last) != open.last, let text = advice(on: open) {
-      driver.logger.critical("\(text)")
+      logger.critical("\(text)")
     }
     guard logsIncidents, replica.isReady, let incident = open.first(where: { !isInBook($0) }) else { return }
     // No client has session 0.

@@ -86,11 +86,11 @@ final class ExtentExchange: NodePart {
     let isFirst = parted.add(testimony.key, boot: testimony.boot, wasSetBack: wasSetBack, at: .now())
     let other = replica.registered(testimony.origin)?.name ?? "a member"
     if wasSetBack {
-      driver.logger.error(
+      logger.error(
         "\(other) has continued from an older copy, without entries that are final here; it is ignored")
     }
     if isLacking {
-      driver.logger.error(
+      logger.error(
         """
         \(other) has final entries that this node's history lacks, and is ignored. Once withdrawals are reconciled, \
         it can rejoin with an empty directory

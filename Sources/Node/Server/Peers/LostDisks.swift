@@ -50,18 +50,14 @@ final class LostDisks: NodePart {
       }
     }
     // They count as heard for a moment after their first frames.
-    let setBack =
-      !replica.hearsMajority || access.roster.isMajority(parted) ? parted : []
-    if review(view, linked: links.connectedKeys, setBack: setBack, at: now),
-      let text = lastingObstacle
-    {
-      driver.logger.critical("\(text)")
+    let setBack = !replica.hearsMajority || access.roster.isMajority(parted) ? parted : []
+    if review(view, linked: links.connectedKeys, setBack: setBack, at: now), let text = lastingObstacle {
+      logger.critical("\(text)")
     }
   }
 
   func noteIfReplaced(_ refusal: Refusal) {
-    guard refusal.code == .cluster, refusal.text.contains(Refusal.restoreWords), !replica.hearsMajority
-    else { return }
+    guard refusal.code == .cluster, refusal.text.contains(Refusal.restoreWords), !replica.hearsMajority else { return }
     replacement = refusal.text
   }
 
@@ -74,7 +70,7 @@ final class LostDisks: NodePart {
 
   /// Why no order can become final, and what helps; nil unless waiting does not.
   var lastingObstacle: String? {
-    if let replacement = replacement { return replacement }
+    if let replacement { return replacement }
     guard !names.isEmpty else { return nil }
     let start =
       "a majority of the disks is gone (\(names.prefix(4).joined(separator: ", "))), or was set back to "

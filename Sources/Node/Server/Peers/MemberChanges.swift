@@ -92,7 +92,7 @@ final class MemberChanges: NodePart {
       name: name, view: replica.viewValue.number, expiry: expiry, ticket: ticket,
       cluster: configuration.genesis.clusterID,
       by: configuration.key)
-    driver.logger.notice("node invited", metadata: ["name": "\(name.debugDescription)"])
+    logger.notice("node invited", metadata: ["name": "\(name.debugDescription)"])
     return Introduction(
       grant: grant, isSecure: configuration.isSecure, genesis: configuration.genesis,
       members: members.map { index, node in
@@ -112,7 +112,7 @@ final class MemberChanges: NodePart {
   }
 
   func expelOrLog(_ keys: [PublicKey]) {
-    do { try expel(keys) } catch { driver.logger.error("\(error)") }
+    do { try expel(keys) } catch { logger.error("\(error)") }
   }
 
   /// Tells the replica which members to remove. A new view may show further origins of an expelled key.
@@ -125,7 +125,7 @@ final class MemberChanges: NodePart {
     guard let mark = replica.absentNamesake(driver.now()).flatMap(Departure.mark),
       !access.policy.expelled.contains(mark)
     else { return }
-    driver.logger.warning("the member with this node's name is down; this node takes its place")
+    logger.warning("the member with this node's name is down; this node takes its place")
     expelOrLog([mark])
   }
 
@@ -136,7 +136,7 @@ final class MemberChanges: NodePart {
     if let reason = life.leaving.begin(call, replica, outage: phase.outage) {
       return call.refuse(.notReady, reason)
     }
-    driver.logger.notice("leaving")
+    logger.notice("leaving")
     driver.input(.leave)
     if leavesWithoutVoting { left() } else { waitToLeave(as: replica.member) }
   }
@@ -160,21 +160,21 @@ final class MemberChanges: NodePart {
         call?.refuse(
           .notReady,
           "this node's disk is too slow; stop it, then run `rialto leave \(configuration.name)` at another member")
-        return driver.logger.warning("the disk is too slow for this node to leave; it stays a member")
+        return logger.warning("the disk is too slow for this node to leave; it stays a member")
       }
       let missing = replica.awaitedNodes(driver.now()).map { ": it hears nothing from \($0)" } ?? ""
       call?.refuse(.notReady, "no majority lets this node go\(missing); it stays a member")
-      driver.logger.warning("no majority has let this node go; it stays a member")
+      logger.warning("no majority has let this node go; it stays a member")
     }
   }
 
   func left() {
-    driver.logger.notice("this node has left the cluster")
+    logger.notice("this node has left the cluster")
     // The mark tells the members not to report this node as missing.
     if let mark = access.roster.departureMark(of: configuration.key.publicKey) { expelOrLog([mark]) }
     let file = LeftFile(in: configuration.dataDirectory)
     do { try disk.writeSmallFile { () throws(StartError) in try file.create() } } catch {
-      driver.logger.error("\(error)")
+      logger.error("\(error)")
     }
     life.leaving.end()?.answer(.done)
     life.stopNow(nil)
@@ -192,6 +192,6 @@ final class MemberChanges: NodePart {
     }
     guard new != old else { return }
     savedAddresses = new
-    new.save(in: configuration.dataDirectory, logger: driver.logger)
+    new.save(in: configuration.dataDirectory, logger: logger)
   }
 }

@@ -15,7 +15,7 @@ extension NodeServer {
       let listeners: Listeners
       do {
         listeners = try await Listeners.open(
-          on: configuration.listen, group: group, onFailure: { relay.server?.cannotAccept($0) }
+          on: configuration.listen, group: group, onFailure: { relay.connector?.cannotAccept($0) }
         ) { relay.accept($0) }
       } catch {
         throw StartError(
@@ -25,7 +25,7 @@ extension NodeServer {
       let opening = group.next().submit {
         let server = try open(
           configuration, group: group, meter: meter, addresses: NodeAddresses(listeners, configuration))
-        relay.server = server
+        relay.connector = server.connector
         return server
       }
       return try await opening.get()
@@ -68,9 +68,9 @@ extension NodeServer {
 /// Hands accepted channels to the node. Until it exists they are closed, and the other side retries.
 private final class AcceptRelay: @unchecked Sendable {
   /// Set and read on the event loop only.
-  weak var server: NodeServer?
+  weak var connector: Connector?
 
   func accept(_ channel: any Channel) {
-    if let server { server.accept(channel) } else { channel.close(promise: nil) }
+    if let connector { connector.accept(channel) } else { channel.close(promise: nil) }
   }
 }

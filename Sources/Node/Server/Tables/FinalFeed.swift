@@ -57,7 +57,7 @@ final class FinalFeed: NodePart {
     guard replica.healthState.serves, phase.isActive else { return }
     if present.beginAsking(at: .now()) { fetchPresent() }
     if let before = present.adopt() {
-      driver.logger.info("balances, candles and the times of open orders have come from another member")
+      logger.info("balances, candles and the times of open orders have come from another member")
       followers.resubscribe(after: before)
     }
     present.saveIfNeeded(to: disk)
@@ -98,7 +98,7 @@ final class FinalFeed: NodePart {
     tableRepair.reset(isRepairing: replica.findings.openOfBook != nil)
     if tableRepair.isUnderWay { return present.reset(to: PresentState(), needsSaving: false) }
     reads.admitOwn { [self] in
-      if present.load(restoredEntries: replica.restoredEntries, $0, logger: driver.logger) { return }
+      if present.load(restoredEntries: replica.restoredEntries, $0, logger: logger) { return }
       present.reset(to: PresentState(finalBookOf: &replica), needsSaving: false)
     }
   }

@@ -22,7 +22,6 @@ final class AccessControl: NodePart {
   private let links: PeerLinks
   private let ownKey: PublicKey
   private let firstOrigin: OriginIndex
-  private let logger: Logger
   private let secureFile: SecureFile
   private(set) var policy: AccessPolicy
   /// For accounts that have limits. Looked up only.
@@ -33,8 +32,6 @@ final class AccessControl: NodePart {
   private var departuresSent: [UInt64: Int] = [:]
   /// The accounts for which removed keys could trade, until the replica is told; nil for all.
   private var revoked: Set<AccountID?> = []
-  /// This node is asking for a new invitation, or has just asked.
-  var isRenewingInvitation = false
   private(set) var refusals = RefusalTally(reasons: Denial.Reason.allCases.map(\.rawValue))
 
   init(
@@ -43,7 +40,7 @@ final class AccessControl: NodePart {
   ) {
     (self.driver, self.disk, self.sessions, self.connections, self.links) = (driver, disk, sessions, connections, links)
     (ownKey, firstOrigin) = (configuration.key.publicKey, configuration.genesis.firstOrigin)
-    (logger, secureFile) = (configuration.logger, SecureFile(in: configuration.dataDirectory))
+    secureFile = SecureFile(in: configuration.dataDirectory)
     let isInTransition = configuration.isSecure && secureFile.isInTransition
     policy = AccessPolicy(configuration, expelled: expelled, isInTransition: isInTransition)
     fileLimits = AccountLimits.of(configuration.keys ?? [])

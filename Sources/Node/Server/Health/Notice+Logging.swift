@@ -3,31 +3,10 @@ import Replica
 import RialtoClient
 import Runtime
 
-/// Logs the notices of the replica and the runtime.
-extension NodeServer {
-  package func noticed(_ notice: Notice) {
-    if configuration.diesAt == .decided, health.history.isAdmitted(by: notice), replica.leases.used > 0 {
-      die()
-    }
-    health.note(notice)
-    if case .entered = notice { members.reportDepartures() }
-    if case .finding(let finding) = notice {
-      return reads.admitOwn { [self] admission in
-        logger.error("\(FindingFormatter(replica, admission).text(of: finding))")
-      }
-    }
-    let peers = Dictionary(uniqueKeysWithValues: links.all.map { ($0.peer, links.name(of: $0.peer)) })
-    let text = notice.text(NoticeNames(register: replica.viewValue.register, peers: peers))
-    logger.log(level: notice.level, "\(text)")
-    if case .dropped = notice, !life.leaving.isHandingOver {
-      let sync = max(disk.commits.microseconds(perMille: 1_000) / 1_000, disk.syncer.busyMilliseconds)
-      meter.explainDrop(syncMilliseconds: sync)
-    }
-    if case .olderProgram(let peer) = notice { disconnect(peer, reason: "its program is too old") }
-  }
-
-  package func noticed(_ event: RuntimeEvent) {
-    switch event {
+extension RuntimeEvent {
+  /// - Parameter address: the node's own.
+  func log(to logger: Logger, address: Address) {
+    switch self {
     case .snapshotDamaged(let number, let reason):
       logger.error("snapshot \(number) is damaged and not used: \(reason)")
     case .baseLost: logger.error("the log is compacted and no usable snapshot is left: both are set aside")
@@ -54,7 +33,7 @@ extension NodeServer {
 }
 
 extension Notice {
-  fileprivate var level: Logger.Level {
+  var level: Logger.Level {
     switch self {
     case .dropping(_, .stopping): .notice
     case .bookMismatch, .fork, .attestationDiffers, .checkpointChanged, .checkpointContradicted, .fillDiffers,

@@ -1,29 +1,49 @@
 import Logging
 import NIOCore
+import NIOPosix
 import RialtoClient
 import Transport
 
 /// A node with the cluster secret gets a new invitation by itself, if its own has expired or if it knows none of the
 /// present members.
-extension NodeServer {
+final class InvitationRenewal: NodePart, @unchecked Sendable {
   private static let renewalPauseSeconds: Int64 = 1
 
+  private let configuration: NodeConfiguration
+  let driver: ReplicaDriver
+  private let life: Lifecycle
+  private let group: MultiThreadedEventLoopGroup
+  private let disk: NodeDisk
+  private let dials: DialHistory
+  private let access: AccessControl
+  /// This node is asking for a new invitation, or has just asked.
+  private(set) var isRenewing = false
+
+  init(
+    _ configuration: NodeConfiguration, _ driver: ReplicaDriver, _ life: Lifecycle,
+    _ group: MultiThreadedEventLoopGroup, _ disk: NodeDisk, _ dials: DialHistory, _ access: AccessControl
+  ) {
+    (self.configuration, self.driver, self.life, self.group, self.disk) = (configuration, driver, life, group, disk)
+    (self.dials, self.access) = (dials, access)
+  }
+
   /// Asks the node at the other end of a failed handshake, if one of the two did not know the other.
-  func renewInvitation(after connection: Connection) {
+  func renew(after connection: Connection) {
     guard let secret = access.policy.clusterSecret, connection.dialedAddress != nil,
       let address = connection.remote,
       let refusal = connection.refusal ?? connection.ownRefusal, Denial.isCuredByInvitation(refusal),
-      replica.member == nil || !replica.hearsMajority, !access.isRenewingInvitation, !phase.isStopping
+      replica.member == nil || !replica.hearsMajority, !isRenewing, !phase.isStopping
     else { return }
-    access.isRenewingInvitation = true
+    isRenewing = true
     let survey = PeerSurvey(secret: secret, key: configuration.key, group: group)
     let isObserver = !configuration.wantsMembership
-    let asking = loop.makeFutureWithTask { [cluster = cluster, name = name] in
+    let asking = driver.loop.makeFutureWithTask {
+      [cluster = configuration.genesis.clusterID, name = configuration.name] in
       try await survey.invitation(from: address, cluster: cluster, name: name, isObserver: isObserver)
     }
     asking.whenComplete { [self] result in
       guard !phase.isStopping else { return }
-      loop.scheduleTask(in: .seconds(Self.renewalPauseSeconds)) { [self] in access.isRenewingInvitation = false }
+      driver.after(.seconds(Self.renewalPauseSeconds)) { [self] in isRenewing = false }
       do {
         try keep(try result.get().accepted(by: configuration.key.publicKey))
       } catch ClientError.requestRefused(let refusal) where refusal.text == Denial.expelled.refusal.text {

@@ -1,0 +1,145 @@
+import Gossip
+import Logging
+import Membership
+import NIOCore
+import Primitives
+import Replica
+import Transport
+import Wire
+
+/// Makes links of the connections between nodes, and passes each frame to the replica or to the part that it is for.
+final class LinkHandler: NodePart {
+  let driver: ReplicaDriver
+  private let addresses: NodeAddresses
+  private let links: PeerLinks
+  private let dials: DialHistory
+  private let access: AccessControl
+  private let payouts: PayoutLock
+  private let lostDisks: LostDisks
+  private let extents: ExtentExchange
+  private let members: MemberChanges
+  private let keys: KeySharing
+
+  init(
+    _ driver: ReplicaDriver, _ addresses: NodeAddresses, _ links: PeerLinks, _ dials: DialHistory,
+    _ access: AccessControl, _ payouts: PayoutLock, _ lostDisks: LostDisks, _ extents: ExtentExchange,
+    _ members: MemberChanges, _ keys: KeySharing
+  ) {
+    (self.driver, self.addresses, self.links, self.dials, self.access) = (driver, addresses, links, dials, access)
+    (self.payouts, self.lostDisks, self.extents, self.members, self.keys) = (payouts, lostDisks, extents, members, keys)
+  }
+
+  /// Why a node is refused during its handshake; nil if it is not.
+  func refusal(of key: PublicKey, boot: UInt64) -> Refusal? {
+    if isOutdated(key, boot: boot) { return PeerLinks.outdatedRefusal }
+    return phase.outage.map { Refusal(.notReady, $0.text) } ?? links.refusal(of: key, boot: boot)
+  }
+
+  func add(_ connection: Connection, to key: PublicKey, boot: UInt64) {
+    if links.isCut(from: key) { return connection.abort(reason: PeerLinks.cutReason) }
+    if let outage = phase.outage { return connection.abort(reason: outage.text) }
+    if isOutdated(key, boot: boot) { return connection.abort(reason: "its program is too old") }
+    if connection.dialedAddress != nil { dials.meet(key, at: connection.remote) }
+    switch links.add(connection, to: key, boot: boot) {
+    case .refused(let reason): connection.close(reason: reason)
+    case .added(let peer, let replaced):
+      replaced?.close(reason: "replaced by another connection")
+      if replaced != nil { driver.input(.linkDown(peer)) }
+      linkUp(connection, peer, key)
+    }
+  }
+
+  private func linkUp(_ link: Connection, _ peer: PeerIndex, _ key: PublicKey) {
+    let ends = addresses.ends(of: link)
+    dials.meet(key, at: Address(ends.there))
+    if let dialed = link.dialedAddress { dials.succeeded(dialed) }
+    keys.offer(over: link, to: key)
+    driver.input(.linkUp(peer, key: key, address: link.dialedAddress ?? "", ends))
+    logger.info("link up", metadata: ["node": "\(links.name(of: peer))", "from": "\(link.remoteAddress)"])
+    // Peers would have to wait until this node dials them, and two such nodes would never meet.
+    if addresses.advertised(over: link) == nil {
+      let advice = "it listens on \(addresses.listening); use --listen 0.0.0.0:PORT"
+      dials.warn("peers cannot dial this node", advice, about: "this node")
+    }
+    if extents.isParted(link) { extents.send(to: peer) }
+    access.sendExpelled(over: link)
+    link.flush()
+    access.endTransitionIfDone()
+  }
+
+  /// A peer's version shows only on a link, and an earlier version prints only the refusal of a handshake. So the peer
+  /// learns the reason when it dials again. It usually ends the link itself, at the first view that it cannot read.
+  private func noteIfOutdated(_ peer: PeerIndex, _ link: Connection) {
+    guard let rules = replica.rules(of: peer), rules < replica.viewValue.rules else { return }
+    links.noteOutdated(link)
+    dials.warn(
+      "a peer is refused", "its program is too old for this cluster; upgrade it", about: link.remote?.host ?? "")
+  }
+
+  private func isOutdated(_ key: PublicKey, boot: UInt64) -> Bool {
+    links.isOutdated(key, boot: boot) && replica.viewValue.rules > .first
+  }
+
+  func closed(_ connection: Connection, _ peer: PeerIndex, reason: String) {
+    logger.info("link down", metadata: ["node": "\(links.name(of: peer))", "reason": "\(reason)"])
+    noteIfOutdated(peer, connection)
+    links.remove(peer)
+    if !phase.isStopping { driver.input(.linkDown(peer)) }
+  }
+
+  // MARK: Frames
+
+  func receive(_ frame: Frame, over link: Connection) {
+    if KeyFrames.contain(frame) { return keys.receive(frame, from: link) }
+    guard let peer = links.peer(of: link), !links.isCut(from: link.established?.publicKey), !extents.isParted(link)
+    else { return }
+    do throws(CodecError) {
+      switch frame.type {
+      case PartedPeers.frameType: try extents.receive(frame, from: peer, over: link)
+      case KnownIncidents.frameType: try payouts.receiveIncident(frame, from: peer)
+      case AccessControl.expelledFrameType:
+        members.expelOrLog(try access.credibleKeys(in: frame, from: link, replica.viewValue))
+      case LostDisks.frameType:
+        if let key = link.established?.publicKey { try lostDisks.receive(frame.body, from: key) }
+      default: receive(try frame.decodePeerMessage(), from: peer, over: link)
+      }
+    } catch {
+      logger.warning("unreadable frame", metadata: ["node": "\(links.name(of: peer))", "error": "\(error)"])
+      link.abort(reason: "unreadable frame: \(error)")
+    }
+  }
+
+  private func receive(_ message: PeerMessage, from peer: PeerIndex, over link: Connection) {
+    if case .view(let signed) = message, let principal = link.authenticator?.principal,
+      let denial = access.policy.denial(of: signed, from: principal, replica.viewValue)
+    {
+      return access.deny(link, denial)
+    }
+    driver.input(.message(from: peer, message))
+    guard case .version = message else { return }
+    extents.send(to: peer)
+    payouts.sendIncidents(to: peer)
+  }
+
+  /// Called every second.
+  func review(at now: NIODeadline) {
+    members.replaceAbsentNamesake()
+    members.rememberAddresses()
+    extents.resend(at: now)
+    payouts.tendIncidents()
+    payouts.repeatIncidents()
+    lostDisks.watch(setBack: extents.setBack, at: now)
+  }
+}
+
+extension Frame {
+  fileprivate func decodePeerMessage() throws(CodecError) -> PeerMessage {
+    try body.withUnsafeReadableBytes { raw -> Result<PeerMessage, CodecError> in
+      do throws(CodecError) {
+        return .success(try PeerMessage(frameType: type, body: raw))
+      } catch {
+        return .failure(error)
+      }
+    }.get()
+  }
+}
