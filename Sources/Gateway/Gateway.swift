@@ -4,54 +4,90 @@ import RialtoClient
 
 /// Speaks HTTP, WebSocket and FIX for a node, as a client of it.
 ///
-/// It starts and stops its parts, and answers the requests that the `Router` passes on.
+/// It connects, starts and stops its parts. Each part gets only the parts that it uses.
 ///
 /// One event loop is the executor of all parts: a call from one to another, or from a channel's handler with
 /// `assumeIsolated`, stays on the thread, and so does an `await`.
-public actor Gateway {
-  let configuration: GatewayConfiguration
+package actor Gateway {
+  private let configuration: GatewayConfiguration
   private let group: MultiThreadedEventLoopGroup
-  nonisolated let loop: any EventLoop
   nonisolated let executor: LoopExecutor
-
-  let upstream: Upstream
+  nonisolated let upstream: Upstream
   nonisolated let marketData: MarketData
-  nonisolated let trading: Trading
   nonisolated let access: Access
-  nonisolated let verifier: SignatureVerifier
   nonisolated let cluster: ClusterReporter
-  nonisolated let statements: StatementDownloads
-  let origins: OriginPolicy
-  private var ports: Ports?
+  nonisolated let sessions: AccountSessions
+  nonisolated let subscriptions: AccountSubscriptions
+  nonisolated let router: Router
+  nonisolated let listener: Listener
+  private let verifier: SignatureVerifier
+  private let statements: StatementDownloads
+  private let fixTasks: FIXTasks
+  private let fixPort: FIXPort
+  private let ports: Ports
   /// With the port that it has.
   package private(set) var fixAddress: Address?
 
-  var listener: Listener? { ports?.listener }
-  var catalog: MarketCatalog { marketData.catalog }
-
-  public nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
+  nonisolated var health: HealthRoutes { router.health }
+  package nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
 
   /// Neither listens nor follows the market: as it is, it only answers a `ProbeServer`.
   package init(reportingOn configuration: GatewayConfiguration) {
     precondition(!configuration.nodes.isEmpty, "a gateway without nodes")
     self.configuration = configuration
     group = MultiThreadedEventLoopGroup(numberOfThreads: 1, metricsDelegate: PollObserver())
-    loop = group.next()
+    let loop = group.next()
     executor = LoopExecutor(loop)
     upstream = Upstream(configuration, loop: loop)
     marketData = MarketData(configuration, upstream, on: executor)
     access = Access(configuration, upstream)
-    verifier = SignatureVerifier(on: loop)
-    trading = Trading(configuration, upstream, marketData, access, on: executor)
     cluster = ClusterReporter(configuration, upstream, marketData, on: executor)
-    statements = StatementDownloads(trading, on: executor)
-    origins = OriginPolicy(trusted: configuration.origins, listenHost: configuration.listen.host, access: access)
+    let catalog = marketData.catalog
+    listener = Listener(access, catalog, on: loop)
+
+    sessions = AccountSessions(
+      upstream, SessionMonitor(upstream, catalog, executor), AccountReporter(marketData, credit: configuration.credit),
+      listsVoidOrders: configuration.isInNode)
+    let (freshness, credit) = (Freshness(sessions, upstream, catalog), CreditCheck(configuration, sessions, marketData))
+    let (finder, repeats) = (OrderFinder(sessions, freshness), RepeatFinder(sessions, catalog))
+    let admission = OrderAdmission(sessions, credit, access, catalog)
+    subscriptions = AccountSubscriptions(sessions, freshness, credit)
+
+    let fixRouter = FIXRouter(
+      orders: FIXOrderEntry(sessions, admission, credit, finder, repeats, marketData),
+      queries: FIXQueries(sessions, freshness, finder, marketData))
+    let logger = configuration.logger
+    let fixLogons = FIXLogons(fixRouter, sessions, subscriptions, freshness, marketData, listener, access, logger)
+    (fixTasks, fixPort) = (fixLogons.tasks, FIXPort(upstream, access, logger))
+
+    let orders = OrderRoutes(sessions, admission, credit, repeats, marketData, access)
+    let cancels = CancelRoutes(sessions, finder, marketData, access)
+    let previews = PreviewRoutes(sessions, freshness, admission, credit, repeats, marketData, access)
+    let queries = OrderQueryRoutes(sessions, freshness, finder, marketData)
+    router = Router(
+      access: access, freshness: freshness, marketData: marketData, orders: orders,
+      lists: ListRoutes(sessions, admission, credit, repeats, marketData), cancels: cancels,
+      replacements: ReplaceRoutes(orders, cancels, previews, admission, marketData), previews: previews,
+      queries: queries, history: HistoryRoutes(sessions, freshness, marketData),
+      accounts: AccountRoutes(sessions, freshness, credit, marketData),
+      customers: CustomerRoutes(sessions, freshness, queries, access, catalog),
+      keys: KeyRoutes(freshness, listener, marketData, access), transfers: TransferRoutes(sessions, marketData),
+      movements: MovementRoutes(sessions), instruments: InstrumentRoutes(sessions, marketData, access),
+      health: HealthRoutes(configuration, upstream, marketData, cluster, access, listener, fixLogons, fixPort))
+
+    (verifier, statements) = (SignatureVerifier(on: loop), StatementDownloads(sessions))
+    let origins = OriginPolicy(trusted: configuration.origins, listenHost: configuration.listen.host, access: access)
+    let ownRoutes = OwnRoutes(sessions, freshness, queries, router.health, cluster, listener, origins, access)
+    let upgrader = SocketUpgrader(router, subscriptions, marketData, listener, origins, verifier, access)
+    let endpoint = HTTPEndpoint(router, ownRoutes, statements, upgrader, origins, verifier, access, executor)
+    ports = Ports(listener, endpoint, fixLogons, fixPort, access, on: loop)
   }
 
   /// Listens at once; until a node answers, requests that need one are refused with the reason.
   /// - Returns: the gateway, and where it listens.
   /// - Throws: `GatewayError` if it cannot listen.
-  public static func start(_ configuration: GatewayConfiguration) async throws -> (gateway: Gateway, address: Address) {
+  package static func start(_ configuration: GatewayConfiguration) async throws -> (gateway: Gateway, address: Address)
+  {
     let gateway = Gateway(reportingOn: configuration)
     do {
       return (gateway, try await gateway.open())
@@ -62,29 +98,29 @@ public actor Gateway {
   }
 
   private func open() async throws -> Address {
-    let listener = Listener(Router(trading, verifier, origins, sideRoutes: self))
-    let ports = Ports(configuration, listener, on: loop)
-    self.ports = ports
     let address: Address?
     do {
       (address, fixAddress) = try await ports.open(
-        http: configuration.servesHTTP ? configuration.listen : nil, fix: configuration.fix)
+        http: configuration.servesHTTP ? configuration.listen : nil, fix: configuration.fix,
+        hasTLS: configuration.tls != nil)
     } catch {
-      await ports.close(trading)
-      self.ports = nil
+      await ports.close()
       throw error
     }
     upstream.connection.start()
-    await marketData.start { [cluster, trading] id in
+    await marketData.start { [cluster, self] id in
       await cluster.survey.keep(to: id)
-      await trading.noteNewNode()
+      await noteNewNode()
     }
-    ports.fixPort?.startWatching(listener.fix.tasks)
+    fixPort.startWatching(fixTasks)
     return address ?? configuration.listen
   }
 
-  /// Tells the sockets, then closes everything.
-  public nonisolated func stop() async {
+  /// Orders may become final there, whatever the last node said.
+  private func noteNewNode() { sessions.monitor.isFinalityStopped = false }
+
+  /// Notifies the sockets, then closes everything.
+  package nonisolated func stop() async {
     await close()
     // Nothing of this actor runs after its loop.
     try? await group.shutdownGracefully()
@@ -92,34 +128,29 @@ public actor Gateway {
 
   private func close() async {
     verifier.stop()
-    await ports?.close(trading)
-    let tasks = ports.take()?.listener.fix.tasks
+    await ports.close()
     // The orders of lost FIX sessions are being cancelled.
-    await tasks?.wait(milliseconds: 1_000, trading)
+    await fixTasks.wait(milliseconds: 1_000)
     await statements.stop()
-    await trading.stop()
+    await sessions.stop()
     await marketData.stop()
     await cluster.stop()
-    await tasks?.wait(milliseconds: Listener.stoppingSeconds * 1_000, trading)
+    await fixTasks.wait(milliseconds: Listener.stoppingSeconds * 1_000)
   }
 
   /// Replaces the keys. Sockets and listen keys of one that is gone or has changed end.
-  public func setKeys(_ new: [AccountKey]) { setKeys(table: GatewayKeyTable(new)) }
+  func setKeys(_ new: [AccountKey]) { setKeys(table: GatewayKeyTable(new)) }
 
-  package func setKeys(table: GatewayKeyTable) { revoke(access.setKeys(table)) }
+  package func setKeys(table: GatewayKeyTable) { sessions.withdrawCommands(of: access.setKeys(table)) }
 
   /// Changes some keys and limits, in a time that does not grow with the number of the others.
   /// - Parameter changes: by name; nil removes a key.
   package func changeKeys(_ changes: [String: AccountKey?], limits: [AccountID: AccountLimits]) {
-    revoke(access.changeKeys(changes, limits: limits))
+    sessions.withdrawCommands(of: access.changeKeys(changes, limits: limits))
   }
 
-  private func revoke(_ revoked: Set<AccountID>) {
-    if !revoked.isEmpty { trading.assumeIsolated { $0.withdrawCommands(of: revoked) } }
-  }
-
-  /// Any key may have been removed, so no command under way goes to a node again.
-  package func withdrawAllCommands() async { await trading.withdrawCommands(of: nil) }
+  /// Any key may have been removed, so no command in flight goes to a node again.
+  package func withdrawAllCommands() { sessions.withdrawCommands(of: nil) }
 
   package func noteKeysArrived() { access.noteKeysArrived() }
 
@@ -134,26 +165,5 @@ public actor Gateway {
   /// - Parameter prepare: gets the next node before any command is sent there.
   package func beforeEachMove(_ prepare: @escaping MovePreparation) async {
     await upstream.connection.beforeEachMove(prepare)
-  }
-
-  // MARK: Readiness
-
-  /// - Throws: 503 and why, if such commands could not become final through this gateway.
-  func readiness(for purpose: ReadinessPurpose) async throws(APIError) -> JSON {
-    let obstacle = await upstream.obstacle(to: purpose, moves: configuration.isInNode)
-    guard listener?.isClosing == false else { throw .notReady("This gateway is stopping.") }
-    if let reason = obstacle ?? access.obstacle(to: purpose) { throw .notReady(reason) }
-    let client = try await marketData.connectedClient()
-    // Without balances, funds cannot be checked, and every order is refused.
-    do throws(ClientError) {
-      if purpose == .orders, configuration.checksFunds, !catalog.markets.all.allSatisfy(\.isFunded) {
-        _ = try await client.holdings()
-      }
-    } catch {
-      if case .requestRefused(let refusal) = error, refusal.code == .notFound { throw .notReady(refusal.text) }
-    }
-    // A load balancer sends FIX clients as soon as it has this answer.
-    await ports?.fixPort?.listen(trading)
-    return JSON.object { $0["ready"] = true }
   }
 }

@@ -1,41 +1,39 @@
-import Formats
 import Logging
-import Reports
 import Resources
 import RialtoClient
 
 /// All that a gateway needs to know before it starts.
-public struct GatewayConfiguration: Sendable {
+package struct GatewayConfiguration: Sendable {
   /// Port 0 lets the system pick one.
-  public var listen: Address
+  package var listen: Address
   /// If false, `listen` is not used.
   package var servesHTTP = true
   /// Where it speaks FIX. Beyond loopback that needs `tls`.
   package var fix: Address?
   /// Nodes to ask; of several, the next one is taken when one is lost.
-  public var nodes: [Address]
+  package var nodes: [Address]
   /// The gateway runs in the process of its only node. While that is no writer, it uses a member that is.
   package var isInNode = false
   /// The patience of its `SharedConnection`.
-  package var moveMilliseconds: UInt64 = 1_000
+  var moveMilliseconds: UInt64 = 1_000
   /// The keys that may sign requests; nil accepts the demo keys.
-  public var keys: [AccountKey]?
+  package var keys: [AccountKey]?
   /// More keys will come from a node. The gateway is not ready before `Gateway.noteKeysArrived`.
   package var awaitsKeys = false
   /// The credential for connecting to nodes. It must be valid for every account.
-  public var credential: Credential?
+  package var credential: Credential?
   /// With it, clients must speak TLS.
   package var tls: TLSContext?
   /// Pages of other origins that may sign requests.
-  public var origins: [String] = []
+  package var origins: [String] = []
   /// An account's initial balance in every asset that the ledger does not know. It holds for this gateway only.
-  public var credit: UInt64 = 1_000_000
+  package var credit: UInt64 = 1_000_000
   /// Whether to refuse orders of unfunded instruments that cost more than their account's credit.
-  public var checksFunds = false
+  package var checksFunds = false
   /// Requests a minute of one address, and new orders in ten seconds of one account.
-  public var requestsPerMinute = 1_200_000
-  public var ordersPerTenSeconds = 1_000_000
-  public var logger: Logger
+  package var requestsPerMinute = 1_200_000
+  package var ordersPerTenSeconds = 1_000_000
+  package var logger: Logger
   /// How many lines of its log this process has dropped, for the metrics.
   package var droppedLogLines: @Sendable () -> UInt64 = { 0 }
   /// How near the process is to its memory limit; nil without one.
@@ -48,7 +46,7 @@ public struct GatewayConfiguration: Sendable {
   /// By listing: what candles and tickers show of the time before its first trade.
   package var pasts: [Dot: any MarketPast] = [:]
 
-  public init(listen: Address, nodes: [Address], logger: Logger) {
+  package init(listen: Address, nodes: [Address], logger: Logger) {
     self.listen = listen
     self.nodes = nodes
     self.logger = logger
@@ -56,7 +54,7 @@ public struct GatewayConfiguration: Sendable {
 }
 
 /// Why a gateway cannot start; a sentence for a person.
-public struct GatewayError: Error, CustomStringConvertible {
-  public let description: String
-  package init(_ description: String) { self.description = description }
+package struct GatewayError: Error, CustomStringConvertible {
+  package let description: String
+  init(_ description: String) { self.description = description }
 }

@@ -1,11 +1,10 @@
-import Formats
 import Logging
 import NIOCore
 import Resources
 import RialtoClient
 
 /// Decides who may do what at the gateway, and how often. Belongs to the gateway's event loop, and never waits.
-package final class Access: @unchecked Sendable {
+final class Access: @unchecked Sendable {
   /// Calls that are not answered yet, and an account's share of them.
   private static let callsMax = 65_536
   private static let callsShare = CallSession.inFlightMax
@@ -13,35 +12,38 @@ package final class Access: @unchecked Sendable {
   private let configuration: GatewayConfiguration
   private let upstream: Upstream
   private var logger: Logger { configuration.logger }
+  var speaksFIX: Bool { configuration.fix != nil }
+  /// Whether its keys are those of a secure cluster.
+  var sharesKeys: Bool { configuration.awaitsKeys }
 
-  package private(set) var keys: KeyRing
+  private(set) var keys: KeyRing
   private var awaitsKeys: Bool
-  private(set) var listenKeys = ListenKeys()
+  var listenKeys = ListenKeys()
   private var signatures = SpentSignatures()
   /// Sockets and streams that have used a key.
   private var sockets: [ObjectIdentifier: (keys: [AccountKey], close: () -> Void)] = [:]
   private var socketCounts: [AccountID: Int] = [:]
 
   private var calls = SharedLimit<CommandHolder>(callsMax, share: callsShare)
-  package private(set) var limits: RateLimits
+  private(set) var limits: RateLimits
   private(set) var accountLimits: [AccountID: AccountLimits]
   /// Set near the memory limit. The gateway then takes no new sockets and orders, so that the kernel does not kill it.
-  package private(set) var memoryShortage: String?
-  package private(set) var refusals = RefusalTally(
+  private(set) var memoryShortage: String?
+  private(set) var refusals = RefusalTally(
     reasons: (APIError.reasons.values + [APIError.statementsReason]).sorted())
 
-  package private(set) var tls: TLSContext?
+  private(set) var tls: TLSContext?
   /// The last fault of the certificate that was logged.
   private var loggedCertificateFault: String?
 
-  package init(_ configuration: GatewayConfiguration, _ upstream: Upstream) {
+  init(_ configuration: GatewayConfiguration, _ upstream: Upstream) {
     (self.configuration, self.upstream) = (configuration, upstream)
     (keys, awaitsKeys, tls) = (KeyRing(configuration.keys), configuration.awaitsKeys, configuration.tls)
     (limits, accountLimits) = (RateLimits(configuration), AccountLimits.of(configuration.keys ?? []))
   }
 
   /// Why no such command would be let in; nil if one would.
-  package func obstacle(to purpose: ReadinessPurpose) -> String? {
+  func obstacle(to purpose: ReadinessPurpose) -> String? {
     certificateFault() ?? keysObstacle ?? (purpose == .orders ? shortageForOrders : nil)
   }
 
@@ -59,7 +61,7 @@ package final class Access: @unchecked Sendable {
 
   /// - Returns: as `KeyRing.accounts(revokedBy:)`.
   @discardableResult
-  package func setKeys(_ table: GatewayKeyTable) -> Set<AccountID> {
+  func setKeys(_ table: GatewayKeyTable) -> Set<AccountID> {
     let old = keys
     (keys, accountLimits) = (KeyRing(table: table), table.limits)
     endUsesOfInvalidKeys()
@@ -67,7 +69,7 @@ package final class Access: @unchecked Sendable {
   }
 
   /// As `setKeys`, for the named keys and accounts only.
-  package func changeKeys(_ changes: [String: AccountKey?], limits: [AccountID: AccountLimits]) -> Set<AccountID> {
+  func changeKeys(_ changes: [String: AccountKey?], limits: [AccountID: AccountLimits]) -> Set<AccountID> {
     accountLimits.merge(limits) { $1 }
     let ended = keys.apply(changes)
     if !ended.isEmpty { endUsesOfInvalidKeys() }
@@ -79,9 +81,9 @@ package final class Access: @unchecked Sendable {
     for socket in sockets.values where !socket.keys.allSatisfy(keys.isValid) { socket.close() }
   }
 
-  package func noteKeysArrived() { awaitsKeys = false }
+  func noteKeysArrived() { awaitsKeys = false }
 
-  /// Why this gateway cannot tell yet which keys are valid; nil if it can.
+  /// Why this gateway does not know yet which keys are valid; nil if it can.
   private var keysObstacle: String? {
     awaitsKeys ? upstream.fault?.text ?? "This gateway has not got the cluster's account keys yet." : nil
   }
@@ -132,36 +134,14 @@ package final class Access: @unchecked Sendable {
   }
 
   /// - Parameter refusal: why this client may not have the demo keys, which trade for every account; nil if it may.
-  package func checkDemoKeys(_ refusal: @autoclosure () -> APIError?) throws(APIError) {
+  func checkDemoKeys(_ refusal: @autoclosure () -> APIError?) throws(APIError) {
     if keys.takesDemoKeys, let refusal = refusal() { throw refusal }
-  }
-
-  package func listenKey(_ call: Call) throws(APIError) -> JSON { try listenKeys.answer(call) }
-
-  package func keyRestrictions(_ call: Call) -> JSON {
-    let lacking: [StaticString] = [
-      "ipRestrict", "permitsUniversalTransfer", "enableMargin", "enableFutures", "enableVanillaOptions",
-      "enablePortfolioMarginTrading",
-    ]
-    let scopes = call.account?.scopes ?? []
-    let hasFIX = configuration.fix != nil && call.account?.hasSecret == true
-    return JSON.object { json in
-      // A gateway is not told when a key was added.
-      json["createTime"] = 0
-      json["enableReading"] = true
-      json["enableSpotAndMarginTrading"] = scopes.allows(.orders)
-      json["enableInternalTransfer"] = scopes.contains(.trade)
-      json["enableWithdrawals"] = scopes.contains(.admin)
-      for name in lacking { json[name] = false }
-      json["enableFixApiTrade"] = hasFIX && scopes.allows(.orders)
-      json["enableFixReadOnly"] = hasFIX
-    }
   }
 
   /// Notes that a socket uses a key, until `detach`. Demo keys have no limits, and never change.
   /// - Parameter close: called if the key is removed or changed.
   /// - Throws: -1015 if the account has all the sockets that it may have.
-  package func attach(_ key: AccountKey, to socket: AnyObject, close: @escaping () -> Void) throws(APIError) {
+  func attach(_ key: AccountKey, to socket: AnyObject, close: @escaping () -> Void) throws(APIError) {
     if keys.takesDemoKeys { return }
     let used = sockets[ObjectIdentifier(socket)]?.keys ?? []
     if used.contains(where: { $0.key == key.key }) { return }
@@ -175,7 +155,7 @@ package final class Access: @unchecked Sendable {
     sockets[ObjectIdentifier(socket)] = (used + [key], close)
   }
 
-  package func detach(_ socket: AnyObject) {
+  func detach(_ socket: AnyObject) {
     for account in Set(sockets.removeValue(forKey: ObjectIdentifier(socket))?.keys.map(\.account) ?? []) {
       socketCounts[account] = socketCounts[account].flatMap { $0 > 1 ? $0 - 1 : nil }
     }
@@ -191,7 +171,7 @@ package final class Access: @unchecked Sendable {
 
   /// For requests that would do harm a second time, and name no order.
   /// - Throws: -1022 if this gateway has seen the request before.
-  package func refuseReplay(_ parameters: Parameters, of account: AccountID) throws(APIError) {
+  func refuseReplay(_ parameters: Parameters, of account: AccountID) throws(APIError) {
     if let signature = signature(parameters) { try signatures.spend(signature, of: account, now: .now()) }
   }
 
@@ -200,7 +180,7 @@ package final class Access: @unchecked Sendable {
     if let reason = error.reason { refusals.count(reason, from: address.description) }
   }
 
-  package func countRequest(of address: ClientAddress) throws(APIError) { try limits.countRequest(of: address) }
+  func countRequest(of address: ClientAddress) throws(APIError) { try limits.countRequest(of: address) }
   func noteRequest(of account: AccountID) { limits.noteRequest(of: account) }
 
   /// Customers behind a proxy share an address. So at its limit, a signed request still passes within its account's
@@ -247,13 +227,13 @@ package final class Access: @unchecked Sendable {
 
   // MARK: The certificate
 
-  package func setTLS(_ tls: TLSContext) {
+  func setTLS(_ tls: TLSContext) {
     self.tls = tls
     checkCertificate()
   }
 
   /// Why clients refuse the certificate at a time, in seconds since 1970; nil if they do not, or there is none.
-  package func certificateFault(at now: Int = Int(NodeClock.machine.nowMilliseconds / 1_000)) -> String? {
+  func certificateFault(at now: Int = Int(NodeClock.machine.nowMilliseconds / 1_000)) -> String? {
     guard let (from, until) = tls?.validity else { return nil }
     let subject = "the certificate in --tls-cert (or its issuer's)"
     if now > until {
@@ -272,14 +252,18 @@ package final class Access: @unchecked Sendable {
     loggedCertificateFault = fault
     if let fault { logger.error("\(fault)") } else { logger.warning("the certificate is valid now") }
   }
-}
 
-extension Operation {
-  fileprivate var cancels: Bool { self == .cancelOrder || self == .cancelOpenOrders || self == .cancelList }
+  /// Counts an error, and makes its answer.
+  func refusal(_ error: APIError, to address: ClientAddress) -> HTTPResponse {
+    note(error, from: address)
+    var response = HTTPResponse(error)
+    response.usedWeight = limits.requests(of: address)
+    return response
+  }
 }
 
 extension SocketAddress {
-  package var isLoopback: Bool {
+  var isLoopback: Bool {
     switch self {
     case .v4: ipAddress?.hasPrefix("127.") == true
     case .v6: ipAddress == "::1" || ipAddress?.hasPrefix("::ffff:127.") == true
@@ -299,7 +283,7 @@ extension APIError {
 
   fileprivate var reason: String? { self == .tooManyStatements ? Self.statementsReason : Self.reasons[code] }
 
-  package static let tooManyStatements = APIError(
+  static let tooManyStatements = APIError(
     429, -1003, "Too many statements are under way; wait until one has ended.", retryAfter: 1)
   static let crowded = unavailable("Too many requests are unanswered; wait for their answers.")
   static let withoutTLS = APIError(400, -1002, "This port speaks TLS: use https:// or wss://.")

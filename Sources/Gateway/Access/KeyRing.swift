@@ -30,7 +30,7 @@ private final class DemoKeys {
 }
 
 /// Keys that may sign, and whether they have. Belongs to one thread.
-package struct KeyRing {
+struct KeyRing {
   /// Nil while demo keys are taken.
   private var keys: [String: AccountKey]?
   /// While false, requests need not look for one.
@@ -55,15 +55,15 @@ package struct KeyRing {
     return held.filter { !isValid($0) }
   }
 
-  package var takesDemoKeys: Bool { keys == nil }
+  var takesDemoKeys: Bool { keys == nil }
   var isEmpty: Bool { keys?.isEmpty == true }
 
-  package subscript(_ name: String) -> AccountKey? {
+  subscript(_ name: String) -> AccountKey? {
     if let keys { keys[name] } else { demoKeys[name] }
   }
 
   /// Whether a key is still what it was when somebody signed with it.
-  package func isValid(_ key: AccountKey) -> Bool { self[key.key]?.grantsSame(as: key) == true }
+  func isValid(_ key: AccountKey) -> Bool { self[key.key]?.grantsSame(as: key) == true }
 
   /// The accounts for which a key could trade that a newer ring lacks.
   func accounts(revokedBy newer: KeyRing) -> Set<AccountID> {

@@ -1,4 +1,3 @@
-import Formats
 import NIOCore
 import RialtoClient
 
@@ -11,6 +10,10 @@ struct ListenKeys {
   private var all: [String: (owner: AccountKey, until: NIODeadline)] = [:]
   /// By the owner's key, which has one at a time.
   private var names: [String: String] = [:]
+  /// Counts the keys that were ended, so that sockets need not check theirs every second.
+  private(set) var removals = 0
+
+  func expiry(of name: String) -> NIODeadline? { all[name]?.until }
 
   /// - Returns: nil if it does not exist, or not any more.
   func owner(of name: String) -> AccountKey? {
@@ -32,7 +35,7 @@ struct ListenKeys {
   }
 
   @discardableResult
-  private mutating func renew(_ name: String, of owner: AccountKey) -> String {
+  mutating func renew(_ name: String, of owner: AccountKey) -> String {
     all[name] = (owner, .now() + .minutes(Self.minutes))
     return name
   }
@@ -41,25 +44,9 @@ struct ListenKeys {
     for (name, (owner, _)) in all where !isValid(owner) { remove(name, of: owner) }
   }
 
-  private mutating func remove(_ name: String, of owner: AccountKey) {
+  mutating func remove(_ name: String, of owner: AccountKey) {
     all[name] = nil
+    removals += 1
     if names[owner.key] == name { names[owner.key] = nil }
-  }
-
-  /// Creates, renews or ends the caller's listen key.
-  mutating func answer(_ call: Call) throws(APIError) -> JSON {
-    guard let owner = call.account else { throw .noKey }
-    if call.operation == .createListenKey {
-      let name = try create(for: owner)
-      return JSON.object { $0["listenKey"] = name }
-    }
-    let name = try call.parameters.text("listenKey")
-    guard self.owner(of: name)?.key == owner.key else { throw .listenKey }
-    if call.operation == .renewListenKey {
-      renew(name, of: owner)
-    } else {
-      remove(name, of: owner)
-    }
-    return .raw("{}")
   }
 }

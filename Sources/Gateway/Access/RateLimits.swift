@@ -1,10 +1,8 @@
-import Formats
 import NIOCore
-import OrderBook
 import RialtoClient
 
 /// Counts requests and orders against their limits.
-package struct RateLimits {
+struct RateLimits {
   /// At the limit of its address, an account may still use one of so many parts of that limit.
   private static let shareParts = 10
 
@@ -18,7 +16,7 @@ package struct RateLimits {
   }
 
   /// Requests of an address in this minute.
-  package func requests(of address: ClientAddress) -> Int { requests[address] }
+  func requests(of address: ClientAddress) -> Int { requests[address] }
 
   /// - Throws: -1003 beyond the limit.
   mutating func countRequest(of address: ClientAddress) throws(APIError) {
@@ -44,7 +42,7 @@ package struct RateLimits {
   }
 
   /// Both limits, in the API's terms.
-  package var json: JSON {
+  var json: JSON {
     JSON.array {
       $0.element { writeRequestLimit(count: nil, to: &$0) }
       $0.element { writeOrderLimit(count: nil, to: &$0) }
@@ -52,7 +50,7 @@ package struct RateLimits {
   }
 
   /// The limits of those that are given, with how much of them is used.
-  package func json(of account: AccountID?, _ address: ClientAddress? = nil) -> JSON {
+  func json(of account: AccountID?, _ address: ClientAddress? = nil) -> JSON {
     JSON.array {
       if let account { $0.element { writeOrderLimit(count: orders[account], to: &$0) } }
       if let address { $0.element { writeRequestLimit(count: requests[address], to: &$0) } }
@@ -123,10 +121,10 @@ struct WindowCounter<Key: Hashable> {
 }
 
 /// The unit that requests are counted for: an IPv4 address, or an IPv6 /64 network, which one user holds entirely.
-package struct ClientAddress: Hashable, Sendable, CustomStringConvertible {
+struct ClientAddress: Hashable, Sendable, CustomStringConvertible {
   private let network: UInt64
 
-  package var description: String {
+  var description: String {
     if network >> 32 == 0 { return [24, 16, 8, 0].map { "\(network >> $0 & 0xff)" }.joined(separator: ".") }
     return [48, 32, 16, 0].map { String(network >> $0 & 0xffff, radix: 16) }.joined(separator: ":") + "::/64"
   }

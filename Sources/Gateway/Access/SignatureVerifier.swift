@@ -4,7 +4,7 @@ import RialtoClient
 /// Verifies Ed25519 and RSA signatures, before their requests are served. Belongs to the gateway's event loop.
 ///
 /// A signature costs as much as many orders, whether it is valid or not. So accounts take turns, in short slices.
-package final class SignatureVerifier: @unchecked Sendable {
+final class SignatureVerifier: @unchecked Sendable {
   /// Requests that wait, and an account's share of them. A connection has at most one.
   private static let waitingMax = 2_048
   private static let waitingShare = 64
@@ -22,7 +22,7 @@ package final class SignatureVerifier: @unchecked Sendable {
   private var places = SharedLimit<AccountID>(waitingMax, share: waitingShare)
   private let sha = SHA256()
 
-  package init(on loop: any EventLoop) { slicer = TimeSlicer(on: loop, slice: Self.slice) }
+  init(on loop: any EventLoop) { slicer = TimeSlicer(on: loop, slice: Self.slice) }
 
   /// Leaves the verdict in `parameters`, and calls `done`: at once if no signatures wait.
   func verify(
@@ -46,7 +46,7 @@ package final class SignatureVerifier: @unchecked Sendable {
     finish(.failure(.closing))
   }
 
-  package func stop() { slicer.stop() }
+  func stop() { slicer.stop() }
 
   /// A `Form` leaves the signature percent-encoded. Base64 has no spaces, so a bare plus sign stands for itself.
   private static func bytes(_ signature: String) -> [UInt8]? {

@@ -7,7 +7,7 @@ import RialtoClient
 /// Belongs to the gateway's event loop.
 final class AccountBacklog: @unchecked Sendable {
   static let bytesMax = ControlGroup.own.fit(128 * 1024 * 1024, parts: 16)
-  /// A follower with so many unsent bytes gets time to read them.
+  /// A follower with this many unsent bytes gets time to read them.
   static let congestedBytes = WebSocket.waitingBytesMax / 2
   /// The account's requests wait too, so one backlog pauses only this long in all.
   static let patience = TimeAmount.seconds(3)
@@ -49,14 +49,15 @@ final class AccountBacklog: @unchecked Sendable {
     if isEmpty { step() } else { append(events: events(), step) }
   }
 
-  /// Takes rows a slice at a time, the first one now unless earlier steps wait.
-  func run<Row>(_ rows: [Row], bytesEach: Int = MemoryLayout<Row>.stride, _ take: @escaping (ArraySlice<Row>) -> Void) {
+  /// Applies rows a slice at a time, the first one now unless earlier steps wait.
+  func run<Row>(_ rows: [Row], bytesEach: Int = MemoryLayout<Row>.stride, _ apply: @escaping (ArraySlice<Row>) -> Void)
+  {
     for start in stride(from: 0, to: rows.count, by: Self.sliceEvents) {
       let part = rows[start...].prefix(Self.sliceEvents)
       if start == 0, isEmpty {
-        take(part)
+        apply(part)
       } else {
-        append(events: part.count, bytes: part.count * bytesEach) { take(part) }
+        append(events: part.count, bytes: part.count * bytesEach) { apply(part) }
       }
     }
   }

@@ -6,7 +6,7 @@ import RialtoClient
 /// through here.
 struct AccountBook: Sendable {
   /// How many trades may queue while the totals of earlier trades are fetched. Beyond this the fetch fails.
-  static let tradesWaitingMax = 100_000
+  private static let tradesWaitingMax = 100_000
 
   /// The account's position in one instrument.
   struct Position: Sendable {
@@ -27,9 +27,6 @@ struct AccountBook: Sendable {
   }
 
   private(set) var orders = OpenOrders()
-  private var dots: [ClientOrderID: Dot] = [:]
-  /// Expiry times of good-till-date orders.
-  private var dates: [Dot: Stamp] = [:]
   private(set) var positions: [InstrumentName: Position] = [:]
   private var counting = Counting.off
   var lists = OpenLists()
@@ -39,23 +36,23 @@ struct AccountBook: Sendable {
   /// Adds orders that were open before the first event.
   mutating func add(_ open: ArraySlice<AccountOrder>) {
     lists.add(open)
-    for order in open { take(order) }
+    for order in open { record(order) }
   }
 
   /// - Returns: nil if no open order has that name.
   subscript(_ reference: OrderReference) -> AccountOrder? {
     switch reference {
     case .dot(let dot): orders[dot]
-    case .client(let id): dots[id].flatMap { orders[$0] }
+    case .client(let id): orders.dot(of: id).flatMap { orders[$0] }
     }
   }
 
   /// Whether an open order or list has this client id.
-  func has(_ id: ClientOrderID) -> Bool { dots[id] != nil || lists[.client(id)] != nil }
+  func has(_ id: ClientOrderID) -> Bool { orders.dot(of: id) != nil || lists[.client(id)] != nil }
 
   // MARK: Events
 
-  /// The present names of the orders that these events will rename.
+  /// The current names of the orders that these events will rename.
   func names(replacedBy events: [AccountEvent]) -> [Dot: String] {
     var names: [Dot: String] = [:]
     for place in events.indices where events[place].kind == .amended {
@@ -67,19 +64,19 @@ struct AccountBook: Sendable {
 
   /// - Parameter events: those of one entry.
   /// - Returns: the lists that they start or end, as they are at that moment.
-  @discardableResult mutating func take(_ events: [AccountEvent]) -> [ListDetail] {
+  @discardableResult mutating func apply(_ events: [AccountEvent]) -> [ListDetail] {
     var changed: [ListDetail] = []
     for place in events.indices {
-      // Only an order's last state counts, so one that ends on arrival never enters the tables.
+      // Only an order's last state counts, so one that ends on arrival is never stored.
       let isOutdated = place + 1 < events.count && events[place + 1].order.dot == events[place].order.dot
-      if !isOutdated { take(events[place].order) }
-      if let trade = events[place].trade { take(trade, in: events[place].order.instrumentName) }
-      if !events[place].order.detail.protection.isNone, let list = lists.take(events[place]) { changed.append(list) }
+      if !isOutdated { record(events[place].order) }
+      if let trade = events[place].trade { record(trade, in: events[place].order.instrumentName) }
+      if !events[place].order.detail.protection.isNone, let list = lists.apply(events[place]) { changed.append(list) }
     }
     return changed
   }
 
-  private mutating func take(_ trade: AccountTrade, in instrument: InstrumentName) {
+  private mutating func record(_ trade: AccountTrade, in instrument: InstrumentName) {
     switch counting {
     case .off: break
     case .waits(var trades):
@@ -91,19 +88,10 @@ struct AccountBook: Sendable {
   }
 
   /// Records an order's new state.
-  private mutating func take(_ order: AccountOrder) {
-    let id = order.detail.clientOrderID
+  private mutating func record(_ order: AccountOrder) {
     let isOpen = !order.detail.status.isTerminal
-    let before = orders.take(order)
+    let before = orders.update(order)
     guard isOpen || before != nil else { return }
-    // An amend may have given it another id.
-    if let former = before?.detail.clientOrderID, !isOpen || former != id, let place = dots.index(forKey: former),
-      dots[place].value == order.dot
-    {
-      dots.remove(at: place)
-    }
-    if isOpen, !id.isNone { dots[id] = order.dot }
-    if order.detail.expiry != .zero { dates[order.dot] = isOpen ? order.detail.expiry : nil }
     // The two legs of an OCO lock the larger of their needs.
     let other = order.otherLeg.flatMap { orders[$0]?.locked } ?? (0, 0)
     let (lots, value) = larger(isOpen ? order.locked : (0, 0), other)
@@ -120,15 +108,6 @@ struct AccountBook: Sendable {
     positions[instrument, default: .none].lock(more, for: (0, 0))
   }
 
-  // MARK: Dates
-
-  func isDue(atMilliseconds now: UInt64) -> Bool { dates.values.contains { $0.milliseconds <= now } }
-
-  /// The orders whose date is at or before `stamp`, the earliest first.
-  func dueOrders(through stamp: Stamp) -> [Dot] {
-    dates.lazy.filter { $0.value <= stamp }.sorted { ($0.value, $0.key) < ($1.value, $1.key) }.map(\.key)
-  }
-
   /// Ends orders whose date is final.
   ///
   /// The book drops them with its next entry, which may be long after. `AccountEvent.expired` comes only then, and must
@@ -140,7 +119,7 @@ struct AccountBook: Sendable {
       order.detail.openLots = 0
       order.detail.isWaiting = false
       order.changed = order.detail.expiry
-      take(order)
+      record(order)
       return AccountEvent(.expired, order)
     }
   }
@@ -168,6 +147,36 @@ struct AccountBook: Sendable {
 
   private mutating func count(_ trade: AccountTrade, _ instrument: InstrumentName) {
     positions[instrument, default: .none].traded.add(trade.side, lots: trade.quantityLots, priceTicks: trade.priceTicks)
+  }
+
+  /// The credit in these assets, in this order, after the final trades and open orders of unfunded instruments.
+  /// - Parameter credit: the account's initial balance in each asset.
+  func balances(_ names: [String], _ assets: Assets, _ markets: Markets, credit: UInt64) -> [AssetBalance] {
+    var balances = names.map { name in
+      let decimals = assets.decimals(of: name)
+      return AssetBalance(asset: name, decimals: decimals, total: SignedAmount(UInt128(credit), exponent: decimals))
+    }
+    let places = Dictionary(names.enumerated().map { ($1, $0) }) { first, _ in first }
+    for (instrument, position) in positions {
+      guard let market = markets[instrument], !market.isFunded else { continue }
+      let traded = position.traded
+      if let place = places[market.base] {
+        let exponent = balances[place].decimals - market.quantityDecimals
+        func amount(_ lots: UInt128) -> SignedAmount {
+          SignedAmount(lots, times: UInt128(market.instrument.lot.mantissa), exponent: exponent)
+        }
+        balances[place].total += amount(traded.boughtLots) - amount(traded.soldLots)
+        balances[place].locked += amount(position.lockedLots)
+      }
+      if let place = places[market.quote] {
+        let exponent = balances[place].decimals - market.moneyDecimals
+        let unit = UInt128(market.instrument.tick.mantissa) * UInt128(market.instrument.lot.mantissa)
+        func amount(_ value: UInt128) -> SignedAmount { SignedAmount(value, times: unit, exponent: exponent) }
+        balances[place].total += amount(traded.soldValue) - amount(traded.boughtValue)
+        balances[place].locked += amount(position.lockedValue)
+      }
+    }
+    return balances
   }
 }
 

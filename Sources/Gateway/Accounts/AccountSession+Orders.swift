@@ -3,24 +3,22 @@ import RialtoClient
 /// The account's open orders and lists, with those that are not final yet.
 extension AccountSession {
   /// Orders that are not final yet, without repeats of other orders.
-  package var tentativeOrders: [AccountOrder] {
-    firstTentative.flatMap { id, dot -> [AccountOrder] in
-      guard let submission = tentative[dot], submission.clientOrderID == id, !book.has(id) else { return [] }
-      return submission.orders
-    }
+  var tentativeOrders: [AccountOrder] {
+    submissions.originals.filter { $0.clientOrderID.map(book.has) == false }.flatMap(\.orders)
   }
 
   /// Orders and lists from the moment that they are sent until they are final, each once; and amends that hold funds.
   var ordersInFlight: [Submission] {
     var seen: Set<ClientOrderID> = []
     // If several orders share an id, any one of them may take effect.
-    return (Array(tentative.values) + unanswered.all).sorted { $0.hold > $1.hold }.filter { submission in
+    let all = Array(submissions.tentative.values) + submissions.unanswered.all
+    return all.sorted { $0.hold > $1.hold }.filter { submission in
       submission.clientOrderID.map { !book.has($0) && seen.insert($0).inserted } ?? (submission.hold != (0, 0))
     }
   }
 
   /// An open order, or one that is not final yet.
-  package subscript(_ reference: OrderReference) -> AccountOrder? {
+  subscript(_ reference: OrderReference) -> AccountOrder? {
     if let order = book[reference] { return order }
     switch reference {
     case .dot(let dot):
@@ -28,21 +26,17 @@ extension AccountSession {
       let entries = (0...ListRole.otocoWorking.distance).lazy.map {
         Dot(origin: dot.origin, sequence: dot.sequence &+ $0)
       }
-      return entries.compactMap { self.tentative[$0] }.first?.orders.first { $0.dot == dot }
-    case .client(let id):
-      return firstTentative[id].flatMap { tentative[$0] }?.orders.first { $0.detail.clientOrderID == id }
+      return entries.compactMap { self.submissions.tentative[$0] }.first?.orders.first { $0.dot == dot }
+    case .client(let id): return submissions[reference]?.orders.first { $0.detail.clientOrderID == id }
     }
   }
 
   /// An open list, or one that is not final yet.
   func list(_ reference: OrderReference) -> ListDetail? {
     if let list = book.lists[reference] { return list }
-    let submission: Submission? =
-      switch reference {
-      case .dot(let dot): tentative[dot]
-      case .client(let id): firstTentative[id].flatMap { tentative[$0] }.flatMap { $0.clientOrderID == id ? $0 : nil }
-      }
-    guard let submission, let list = submission.list else { return nil }
+    guard let submission = submissions[reference], let list = submission.list else { return nil }
+    // The id may be that of one of its orders.
+    if case .client(let id) = reference, id != list.clientID { return nil }
     return ListDetail(orders: submission.orders, clientID: list.clientID)
   }
 
@@ -56,7 +50,7 @@ extension AccountSession {
 
 extension Array {
   /// Reads each age once, and moves no order while it sorts.
-  package func oldestFirst(by age: (Element) -> (milliseconds: UInt64, number: UInt64)) -> [Element] {
+  func oldestFirst(by age: (Element) -> (milliseconds: UInt64, number: UInt64)) -> [Element] {
     var ages = indices.map { (age: age(self[$0]), place: $0) }
     ages.sort { $0.age < $1.age }
     return ages.map { self[$0.place] }

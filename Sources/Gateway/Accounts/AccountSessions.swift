@@ -1,120 +1,169 @@
 import NIOCore
 import RialtoClient
 
-/// The accounts that somebody trades for or follows, and what they share.
+/// Opens a session for each account that trades or is followed, and sends queries and commands on the account's lane.
 ///
 /// Belongs to the gateway's event loop.
-package final class AccountSessions: @unchecked Sendable {
-  /// Followers may fill only so many eighths of the sessions, so that a customer can always cancel.
+final class AccountSessions: @unchecked Sendable {
+  /// Followers may fill only this many eighths of the sessions, so that a customer can always cancel.
   private static let followedEighthsMax = 7
-  /// A session is closed after this long without a request.
-  static let idleMillisecondsMax: Int64 = 300_000
-  static let tickMilliseconds: Int64 = 250
-  /// Waits that end within the same so many milliseconds share a timer.
-  private static let timerMilliseconds: Int64 = 16
-  /// So many orders are worth a batch of their own at the node.
+  /// This many orders are worth a batch of their own at the node.
   static let outgoingMax = 64
 
-  private(set) weak var trading: Trading?
-  let upstream: Upstream
-  /// Whether an answered order stays listed after a move has shown that it is void. The gateway's own node is alive,
-  /// and will resubmit or reject it.
-  let listsVoidOrders: Bool
-  /// How many sessions have a follower or a watcher.
-  var followed = 0
-  package private(set) var all: [AccountID: AccountSession] = [:]
-  /// No majority is connected: nothing is worth waiting for.
-  var isFinalityStopped = false
-  private var reports: UInt64 = 0
+  let executor: LoopExecutor
+  let monitor: SessionMonitor
+  /// Runs long answers in slices, for which the accounts take turns.
+  let slicer: TimeSlicer
+  private let upstream: Upstream
+  private let reporter: AccountReporter
+  private let listsVoidOrders: Bool
+  private(set) var all: [AccountID: AccountSession] = [:]
   private var outgoing = 0
-  let loop: any EventLoop
-  private var ticks: RepeatedTask?
-  private var due: [Int64: [(session: AccountSession, entry: Dot)]] = [:]
-  /// The last generated client order id. Its upper half tells gateways apart, its lower half counts.
+  /// The last generated client order id. Its upper half distinguishes gateways, its lower half counts.
   private var lastID = UInt64.random(in: 1 << 31..<1 << 32) << 32
 
-  init(_ loop: any EventLoop, _ upstream: Upstream, listsVoidOrders: Bool) {
-    (self.loop, self.upstream, self.listsVoidOrders) = (loop, upstream, listsVoidOrders)
+  init(_ upstream: Upstream, _ monitor: SessionMonitor, _ reporter: AccountReporter, listsVoidOrders: Bool) {
+    (self.upstream, self.monitor, self.reporter, self.listsVoidOrders) = (upstream, monitor, reporter, listsVoidOrders)
+    (executor, slicer) = (monitor.executor, TimeSlicer(on: monitor.executor.loop))
   }
+
+  /// Returns once nothing of it runs any more, since the event loop ends next.
+  nonisolated(nonsending) func stop() async {
+    let readers = all.values.compactMap(\.funds)
+    for session in all.values { session.close() }
+    slicer.stop()
+    for reader in readers { await reader.waitForEnd() }
+    await monitor.waitForEnd()
+  }
+
+  // MARK: Opening
+
+  /// An account's session, once it is connected and has applied the entries that have arrived.
+  nonisolated(nonsending) func session(_ account: AccountID) async throws(APIError) -> AccountSession {
+    executor.checkIsolated()
+    if all[account] == nil {
+      do { try await upstream.connection.node() } catch { throw upstream.unreachable(error.cause) }
+    }
+    let session = if let known = all[account] { known } else { try open(account) }
+    session.lastUsedMilliseconds = Uptime.milliseconds
+    if session.isReady, session.backlog.isEmpty { return session }
+    let withdrawals = session.withdrawals
+    session.waitingRequests += 1
+    defer { session.waitingRequests -= 1 }
+    if let error = await withCheckedContinuation({ session.whenReady($0) }) { throw error }
+    guard session.withdrawals == withdrawals else { throw .unavailable("The account's keys have changed meanwhile.") }
+    return session
+  }
+
+  /// The same without waiting, for new commands: entries may still be in its backlog.
+  /// - Returns: nil unless it is connected, and no earlier request waits.
+  func readySession(_ account: AccountID) -> AccountSession? {
+    guard let session = all[account], session.isReady, session.waitingRequests == 0 else { return nil }
+    session.lastUsedMilliseconds = Uptime.milliseconds
+    return session
+  }
+
+  /// For a request that has had its turn: it waits only if the session must connect.
+  nonisolated(nonsending) func connectedSession(_ account: AccountID) async throws(APIError) -> AccountSession {
+    guard let session = all[account], session.isReady else { return try await session(account) }
+    session.lastUsedMilliseconds = Uptime.milliseconds
+    return session
+  }
+
+  /// An account's session, once it has asked for the names of ended orders in open lists.
+  nonisolated(nonsending) func sessionWithLists(_ account: AccountID) async throws(APIError) -> AccountSession {
+    let session = try await session(account)
+    if session.book.lists.isComplete { return session }
+    await session.completeLists()
+    return try await self.session(account)
+  }
+
+  /// At the limit it closes the session that has been idle longest.
+  /// - Throws: `unavailable` if none is idle.
+  private func open(_ account: AccountID) throws(APIError) -> AccountSession {
+    if all.count >= upstream.connection.accountsMax {
+      let idle = all.values.filter(\.isIdle).min { $0.lastUsedMilliseconds < $1.lastUsedMilliseconds }
+      guard let idle else { throw .unavailable("Too many accounts are in use.") }
+      idle.close()
+    }
+    let session = AccountSession(account, upstream, monitor, reporter, listsVoidOrders: listsVoidOrders) { [self] in
+      all[account] = nil
+    }
+    all[account] = session
+    monitor.add(session)
+    return session
+  }
+
+  func checkRoom(toFollow session: AccountSession) throws(APIError) {
+    let followedMax = upstream.connection.accountsMax / 8 * Self.followedEighthsMax
+    guard !session.isFollowed, monitor.followed.count >= followedMax else { return }
+    throw .unavailable("Too many accounts are followed at this gateway.")
+  }
+
+  // MARK: Queries
+
+  nonisolated(nonsending) func client(of account: AccountID) async throws(APIError) -> RialtoClient {
+    guard let client = try await connectedSession(account).client else { throw .unavailable("No node is reachable.") }
+    return client
+  }
+
+  nonisolated(nonsending) func ask<Value: Sendable>(
+    _ account: AccountID, _ query: (RialtoClient) async throws -> Value
+  ) async throws(APIError) -> Value {
+    let client = try await client(of: account)
+    do { return try await query(client) } catch { throw APIError(reading: ClientError(error)) }
+  }
+
+  /// Tentative, as listings are: a change may be final at another node already, and the next order will meet it.
+  nonisolated(nonsending) func conditions(
+    of account: AccountID, in instrument: Dot = .none
+  ) async throws(APIError) -> OrderConditions {
+    try await ask(account) { try await $0.conditions(of: account, in: instrument, level: .tentative) }
+  }
+
+  // MARK: Commands
 
   func makeClientOrderID() -> ClientOrderID {
     lastID &+= 1
     return ClientOrderID(lastID)
   }
 
-  /// Number of the next report to a client.
-  func nextReport() -> UInt64 {
-    reports += 1
-    return reports
-  }
-
-  /// Counts an order that was sent.
-  /// - Returns: true for every `outgoingMax`-th.
-  func countOutgoing() -> Bool {
+  /// Writes the orders of all accounts before the end of this turn, if they are many. The nodes then work on them
+  /// while the gateway reads more; otherwise each side would wait for the other.
+  /// - Precondition: not called from a callback of the connection.
+  func writeEarlyIfMany(after session: AccountSession) {
     outgoing = (outgoing + 1) % Self.outgoingMax
-    return outgoing == 0
+    if outgoing == 0 { session.writeNow() }
   }
 
-  // MARK: Sessions
-
-  package func checkRoom(toFollow session: AccountSession) throws(APIError) {
-    guard !session.isFollowed, followed >= upstream.connection.accountsMax / 8 * Self.followedEighthsMax else { return }
-    throw .unavailable("Too many accounts are followed at this gateway.")
+  /// Executes an account's own command, and returns its stamp.
+  /// - Throws: also if the book rejects it.
+  @discardableResult
+  nonisolated(nonsending) func apply(_ command: EngineCommand, as account: AccountID) async throws(APIError) -> Stamp {
+    let outcome = try await execute(as: account) { try await $0.execute(command) }
+    if let rejection = outcome.rejectCause { throw rejection.apiError }
+    return outcome.acceptance.stamp
   }
 
-  /// At the limit it closes the session that has been idle longest.
-  /// - Throws: `unavailable` if none is idle.
-  func add(_ account: AccountID, of trading: Trading) throws(APIError) -> AccountSession {
-    self.trading = trading
-    if all.count >= upstream.connection.accountsMax {
-      let idle = all.values.filter(\.isIdle).min { $0.lastUsedMilliseconds < $1.lastUsedMilliseconds }
-      guard let idle else { throw .unavailable("Too many accounts are in use.") }
-      idle.close()
-    }
-    let session = AccountSession(account, self)
-    all[account] = session
-    if ticks == nil {
-      let delay = TimeAmount.milliseconds(Self.tickMilliseconds)
-      ticks = loop.scheduleRepeatedTask(initialDelay: delay, delay: delay) { [self] _ in
-        self.trading?.assumeIsolated { $0.tickAccounts() }
-      }
-    }
-    return session
+  /// Sends a command on an account's lane.
+  /// - Throws: -1007 if its outcome is unknown.
+  nonisolated(nonsending) func execute<Value: Sendable>(
+    as account: AccountID, _ send: (RialtoClient) async throws -> Value
+  ) async throws(APIError) -> Value {
+    let client = try await client(of: account)
+    do { return try await send(client) } catch { throw APIError(executing: ClientError(error)) }
   }
 
-  func remove(_ session: AccountSession) {
-    guard all[session.account] === session else { return }
-    all[session.account] = nil
-    if all.isEmpty {
-      ticks?.cancel()
-      ticks = nil
-    }
+  /// Executes an admin's command. The node logs the key's name with it.
+  nonisolated(nonsending) func execute(
+    _ command: EngineCommand, for call: Call
+  ) async throws(APIError) -> FinalOutcome {
+    try await execute(as: try call.signer()) { try await $0.execute(command, for: call.caller) }
   }
 
-  // MARK: Time
-
-  /// Stops waiting for an entry to become final.
-  func expire(_ entry: Dot, of session: AccountSession, atMilliseconds time: Int64) {
-    let timer = time / Self.timerMilliseconds + 1
-    let timers = due.count
-    due[timer, default: []].append((session, entry))
-    guard due.count > timers else { return }
-    loop.scheduleTask(deadline: .uptimeNanoseconds(UInt64(timer * Self.timerMilliseconds) * 1_000_000)) { [self] in
-      for (session, entry) in due.removeValue(forKey: timer) ?? [] where session.tentative[entry] != nil {
-        // The entry may have arrived in time, and wait in the backlog.
-        session.backlog.run { session.stopWaiting(for: entry) }
-      }
-    }
-  }
-
-  /// - Returns: whether a request has waited for long.
-  func tick() -> Bool {
-    let now = Uptime.milliseconds
-    var isStuck = false
-    for session in all.values {
-      if session.tick(now) { isStuck = true }
-      if now - session.lastUsedMilliseconds > Self.idleMillisecondsMax, session.isIdle { session.close() }
-    }
-    return isStuck
+  /// A removed key may have signed the commands in flight, so none of them goes to a node again.
+  /// - Parameter revoked: nil stands for all accounts.
+  func withdrawCommands(of revoked: Set<AccountID>?) {
+    for account in revoked ?? Set(all.keys) { all[account]?.withdrawCommands() }
   }
 }

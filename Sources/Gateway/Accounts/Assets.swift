@@ -1,22 +1,17 @@
-import Formats
 import RialtoClient
 
 /// An account's balance in one asset, as clients see it: money in the ledger, or else credit.
-package struct AssetBalance: Sendable {
-  package let asset: String
-  package let decimals: Int
-  package var total: SignedAmount
+struct AssetBalance: Sendable {
+  let asset: String
+  let decimals: Int
+  var total: SignedAmount
   /// The amount that open orders reserve.
-  package var locked: SignedAmount
-
-  package init(asset: String, decimals: Int, total: SignedAmount, locked: SignedAmount = .zero) {
-    (self.asset, self.decimals, self.total, self.locked) = (asset, decimals, total, locked)
-  }
+  var locked = SignedAmount.zero
 
   var free: SignedAmount { total - locked }
 
   /// Writes the members under the given names: requests and events use different ones.
-  package func write(
+  func write(
     _ assetName: StaticString, _ freeName: StaticString, _ lockedName: StaticString, to json: inout JSON
   ) {
     json[assetName] = asset
@@ -42,7 +37,7 @@ extension AssetBalance {
 /// The assets that instruments and the ledger know.
 ///
 /// An asset in the ledger never shows credit, even if an unfunded instrument trades it: funded orders cannot spend it.
-package struct Assets: Sendable {
+struct Assets: Sendable {
   /// For an asset that no instrument trades.
   private static let decimalsDefault = 8
 
@@ -51,18 +46,18 @@ package struct Assets: Sendable {
   /// The final ledger never drops an asset.
   private var inFinalLedger: Set<String> = []
   /// With the assets of funded instruments, whose definitions may still become void.
-  package private(set) var inLedger: Set<String> = []
+  private(set) var inLedger: Set<String> = []
   /// Ascending.
-  package private(set) var names: [String] = []
+  private(set) var names: [String] = []
 
-  package func decimals(of name: String) -> Int { decimals[name] ?? Self.decimalsDefault }
+  func decimals(of name: String) -> Int { decimals[name] ?? Self.decimalsDefault }
 
-  package func balance(_ money: Balance) -> AssetBalance {
+  func balance(_ money: Balance) -> AssetBalance {
     AssetBalance(money, decimals: decimals(of: money.asset.description))
   }
 
   /// The assets whose balance is credit.
-  package var onCredit: [String] { names.filter { !inLedger.contains($0) } }
+  var onCredit: [String] { names.filter { !inLedger.contains($0) } }
 
   mutating func take(_ markets: Markets) {
     (decimals, inLedger) = ([:], inFinalLedger)
@@ -80,37 +75,5 @@ package struct Assets: Sendable {
     inFinalLedger.formUnion(added)
     inLedger.formUnion(added)
     if inLedger.count != count { names = inLedger.union(decimals.keys).sorted() }
-  }
-}
-
-extension AccountBook {
-  /// The credit in these assets, in this order, after the final trades and open orders of unfunded instruments.
-  /// - Parameter credit: the account's initial balance in each asset.
-  func balances(_ names: [String], _ assets: Assets, _ markets: Markets, credit: UInt64) -> [AssetBalance] {
-    var balances = names.map { name in
-      let decimals = assets.decimals(of: name)
-      return AssetBalance(asset: name, decimals: decimals, total: SignedAmount(UInt128(credit), exponent: decimals))
-    }
-    let places = Dictionary(names.enumerated().map { ($1, $0) }) { first, _ in first }
-    for (instrument, position) in positions {
-      guard let market = markets[instrument], !market.isFunded else { continue }
-      let traded = position.traded
-      if let place = places[market.base] {
-        let exponent = balances[place].decimals - market.quantityDecimals
-        func amount(_ lots: UInt128) -> SignedAmount {
-          SignedAmount(lots, times: UInt128(market.instrument.lot.mantissa), exponent: exponent)
-        }
-        balances[place].total += amount(traded.boughtLots) - amount(traded.soldLots)
-        balances[place].locked += amount(position.lockedLots)
-      }
-      if let place = places[market.quote] {
-        let exponent = balances[place].decimals - market.moneyDecimals
-        let unit = UInt128(market.instrument.tick.mantissa) * UInt128(market.instrument.lot.mantissa)
-        func amount(_ value: UInt128) -> SignedAmount { SignedAmount(value, times: unit, exponent: exponent) }
-        balances[place].total += amount(traded.soldValue) - amount(traded.boughtValue)
-        balances[place].locked += amount(position.lockedValue)
-      }
-    }
-    return balances
   }
 }

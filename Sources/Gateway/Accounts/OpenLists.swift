@@ -2,7 +2,7 @@ import RialtoClient
 
 /// An account's lists that have an open order, as final events make them.
 ///
-/// No event tells that a list has ended, so this derives it. The account's open orders bound its size.
+/// No event says that a list has ended, so this derives it. The account's open orders bound its size.
 struct OpenLists: Sendable {
   private struct Record {
     var list: ListDetail
@@ -31,7 +31,7 @@ struct OpenLists: Sendable {
   }
 
   /// - Returns: the order's list, if the event has started or ended it.
-  mutating func take(_ event: AccountEvent) -> ListDetail? {
+  mutating func apply(_ event: AccountEvent) -> ListDetail? {
     guard let role = event.order.detail.protection.role else { return nil }
     let (order, dot) = (event.order, role.list(of: event.order.dot))
     if event.kind == .placed {
@@ -60,7 +60,7 @@ struct OpenLists: Sendable {
     let dot = role.list(of: order.dot)
     let allBits = role.kind.roles.reduce(0) { $0 | $1.bit }
     var record = records.removeValue(forKey: dot) ?? Record(list: ListDetail(of: order, role), unnamed: allBits)
-    record.list.take(order)
+    record.list.record(order)
     (record.open, record.unnamed) = (record.open | role.bit, record.unnamed & ~role.bit)
     if record.unnamed == 0 { incomplete.remove(dot) } else { incomplete.insert(dot) }
     if !record.list.clientID.isNone { dots[record.list.clientID] = dot }
@@ -73,7 +73,7 @@ extension ListRole {
 }
 
 extension ListDetail {
-  /// The list of an order. Its orders have no client order ids until `take` has seen them.
+  /// The list of an order. Its orders have no client order ids until `record` has seen them.
   fileprivate init(of order: AccountOrder, _ role: ListRole) {
     let (detail, dot) = (order.detail, role.list(of: order.dot))
     self.init(
@@ -87,11 +87,11 @@ extension ListDetail {
   init?(orders: [AccountOrder], clientID: ClientOrderID) {
     guard let first = orders.first, let role = first.detail.protection.role else { return nil }
     self.init(of: first, role)
-    for order in orders { take(order) }
+    for order in orders { record(order) }
     (self.clientID, isDone) = (clientID, orders.allSatisfy(\.detail.status.isTerminal))
   }
 
-  fileprivate mutating func take(_ order: AccountOrder) {
+  fileprivate mutating func record(_ order: AccountOrder) {
     changedStamp = max(changedStamp, order.changed)
     for place in orders.indices where orders[place].dot == order.dot {
       orders[place].clientOrderID = order.detail.clientOrderID

@@ -1,6 +1,6 @@
 import RialtoClient
 
-/// An account's open orders, by dot and by instrument.
+/// An account's open orders. Each is stored once, by its dot; the indexes hold only dots.
 struct OpenOrders: Sendable {
   /// One state of an order. Orders are large, so tables that grow and lists that wait copy only references.
   final class Row: Sendable {
@@ -10,37 +10,48 @@ struct OpenOrders: Sendable {
   }
 
   private var rows: [Dot: Row] = [:]
-  private var byInstrument: [InstrumentName: [Dot: Row]] = [:]
+  private var byClientID: [ClientOrderID: Dot] = [:]
+  private var byInstrument: [InstrumentName: Set<Dot>] = [:]
+  /// Good-till-date orders, with their expiry.
+  private var byExpiry: [Dot: Stamp] = [:]
 
   var count: Int { rows.count }
+  var nextExpiry: Stamp? { byExpiry.values.min() }
 
   subscript(dot: Dot) -> AccountOrder? { rows[dot]?.order }
+  func dot(of id: ClientOrderID) -> Dot? { byClientID[id] }
 
   /// Records an order's state, or forgets the order if it has ended.
   /// - Returns: its previous state.
-  mutating func take(_ order: AccountOrder) -> AccountOrder? {
-    let (dot, row) = (order.dot, order.detail.status.isTerminal ? nil : Row(order))
-    let before = if let row { rows.updateValue(row, forKey: dot) } else { rows.removeValue(forKey: dot) }
-    if let name = before?.order.instrumentName, row == nil || name != order.instrumentName {
-      Self.remove(dot, from: &byInstrument[name])
+  mutating func update(_ order: AccountOrder) -> AccountOrder? {
+    let (dot, id, isOpen) = (order.dot, order.detail.clientOrderID, !order.detail.status.isTerminal)
+    let before = isOpen ? rows.updateValue(Row(order), forKey: dot) : rows.removeValue(forKey: dot)
+    guard isOpen || before != nil else { return nil }
+    if let name = before?.order.instrumentName, !isOpen || name != order.instrumentName {
+      byInstrument[name]?.remove(dot)
+      // A set never shrinks, and a pass over it costs its capacity.
+      if byInstrument[name]?.isEmpty == true { byInstrument[name] = nil }
     }
-    if let row { byInstrument[order.instrumentName, default: [:]][dot] = row }
+    // An amend may have given it another id.
+    if let former = before?.order.detail.clientOrderID, !isOpen || former != id, byClientID[former] == dot {
+      byClientID[former] = nil
+    }
+    if isOpen { byInstrument[order.instrumentName, default: []].insert(dot) }
+    if isOpen, !id.isNone { byClientID[id] = dot }
+    if order.detail.expiry != .zero { byExpiry[dot] = isOpen ? order.detail.expiry : nil }
     return before?.order
-  }
-
-  /// A dictionary never shrinks, and a pass over it costs its capacity.
-  private static func remove(_ dot: Dot, from rows: inout [Dot: Row]?) {
-    rows?[dot] = nil
-    if rows?.isEmpty == true { rows = nil }
   }
 
   /// In no order.
   /// - Complexity: O(instruments + orders that it returns).
   func rows(in isMeant: (InstrumentName) -> Bool) -> [Row] {
-    byInstrument.reduce(into: []) { if isMeant($1.key) { $0 += $1.value.values } }
+    // A pass over a dense store is faster than a lookup for each order.
+    if rows.count >= rows.capacity / 8, byInstrument.keys.allSatisfy(isMeant) { return Array(rows.values) }
+    return byInstrument.reduce(into: []) { if isMeant($1.key) { $0 += $1.value.compactMap { rows[$0] } } }
   }
-}
 
-extension Market {
-  func isNamed(_ name: InstrumentName) -> Bool { name == .dot(dot) || name == .symbol(instrument.symbol) }
+  /// The orders that expire at or before `stamp`, the earliest first.
+  func expiring(through stamp: Stamp) -> [Dot] {
+    byExpiry.lazy.filter { $0.value <= stamp }.sorted { ($0.value, $0.key) < ($1.value, $1.key) }.map(\.key)
+  }
 }

@@ -1,6 +1,6 @@
 import RialtoClient
 
-/// Whether an `AccountSession` knows its account's present.
+/// Whether an `AccountSession` knows its account's current state.
 enum SessionPhase: Equatable {
   /// Can transition to: `ready`, `closed`.
   case opening
@@ -22,7 +22,7 @@ enum SessionPhase: Equatable {
     case close(ClientError)
   }
 
-  mutating func take(_ event: AccountFeedEvent) -> [Action] {
+  mutating func handle(_ event: AccountFeedEvent) -> [Action] {
     guard self != .closed else { return [] }
     switch event {
     case .opened(let orders, let through, let more):

@@ -3,11 +3,11 @@ import OrderBook
 /// How much of an asset: a whole number of its smallest parts, of either sign.
 ///
 /// It has 256 bits, since money has the decimals of prices and quantities together. Beyond them it wraps.
-package struct SignedAmount: Hashable, Sendable {
+struct SignedAmount: Hashable, Sendable {
   private var high: UInt128
   private var low: UInt128
 
-  package static let zero = SignedAmount(0)
+  static let zero = SignedAmount(0)
 
   /// `count × factor × 10^exponent`.
   init(_ count: UInt128, times factor: UInt128 = 1, exponent: Int = 0) {

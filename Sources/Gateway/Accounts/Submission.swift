@@ -1,6 +1,6 @@
 import RialtoClient
 
-/// A command on its way through the log, and the request that waits for its result.
+/// The one record of a request in flight: its command, its progress through the log, and the caller that waits.
 ///
 /// Belongs to the gateway's event loop.
 final class Submission: FinalityWaiter, @unchecked Sendable {
@@ -26,7 +26,7 @@ final class Submission: FinalityWaiter, @unchecked Sendable {
 
   let command: EngineCommand
   /// If it places a list, `command` is the list's own entry.
-  private(set) var list: OrderList?
+  var list: OrderList?
   /// The instrument that it concerns; nil for a cancel in all of them.
   let symbol: Symbol?
   /// The client's name for a cancel, if it gave one.
@@ -34,16 +34,17 @@ final class Submission: FinalityWaiter, @unchecked Sendable {
   /// By `Uptime.milliseconds`.
   let deadlineMilliseconds: Int64
   /// The funds that an order reserves until it is final, if funds are checked.
-  var hold: Hold = (0, 0)
+  let hold: Hold
   /// A late one is answered `NEW`. So it waits its whole time even while nothing becomes final: a node that returns
-  /// from a cut may learn in that time that an earlier copy has filled.
+  /// from a partition may learn in that time that an earlier copy has filled.
   var acceptsTentative = false
-  private var waiter: ((Completion) -> Void)?
+  /// Called once, in the middle of the session's work. It must not call the session.
+  var waiter: ((Completion) -> Void)?
   var acceptance: Acceptance?
   /// A connection was lost before it was final.
   private(set) var wasSentBefore = false
-  /// Its place among its session's commands, from 1; 0 until the session has it.
-  var number: UInt64 = 0
+  /// The monitor's tick in which it was sent.
+  var tick: UInt64 = 0
   /// The events received so far, if its entry arrives in parts.
   var events: [AccountEvent] = []
   /// The lists that those events have started or ended.
@@ -51,23 +52,11 @@ final class Submission: FinalityWaiter, @unchecked Sendable {
   /// Its index in the `SubmissionSet` that has it.
   fileprivate var place: Int?
 
-  /// - Parameter waiter: called once, in the middle of the session's work. It must not call the session.
   init(
-    _ command: EngineCommand, _ symbol: Symbol?, name: String? = nil, withinMilliseconds: UInt64,
-    waiter: @escaping (Completion) -> Void
+    _ command: EngineCommand, _ symbol: Symbol?, name: String? = nil, withinMilliseconds: UInt64, hold: Hold = (0, 0)
   ) {
-    self.command = command
-    self.symbol = symbol
-    self.name = name
+    (self.command, self.symbol, self.name, self.hold) = (command, symbol, name, hold)
     deadlineMilliseconds = Uptime.milliseconds + Int64(withinMilliseconds)
-    self.waiter = waiter
-  }
-
-  convenience init(
-    _ list: OrderList, _ symbol: Symbol, withinMilliseconds: UInt64, waiter: @escaping (Completion) -> Void
-  ) {
-    self.init(list.commands[list.orders.count], symbol, withinMilliseconds: withinMilliseconds, waiter: waiter)
-    self.list = list
   }
 
   var isAwaited: Bool { waiter != nil }

@@ -1,5 +1,10 @@
 import RialtoClient
 
+extension ClientError {
+  /// For the error of a closure or task that only calls the client. Its type would need spelling out at each call.
+  init(_ error: any Error) { self = error as? ClientError ?? .cancelled }
+}
+
 extension APIError {
   static let closing = unavailable("The gateway is closing.")
 
@@ -18,7 +23,7 @@ extension APIError {
   }
 
   /// A node does not take a command. Nothing has happened.
-  package static func refused(_ refusal: RequestRefusal) -> APIError {
+  static func refused(_ refusal: RequestRefusal) -> APIError {
     if refusal.isOfAccountLimit { return APIError(429, -1015, "Refused: \(refusal.text).", retryAfter: 1) }
     if [Reconciliation.refusalText, Reconciliation.setBackText].contains(refusal.text) {
       return APIError(400, -2010, "Refused: \(refusal.text).")
@@ -31,4 +36,52 @@ extension APIError {
       .unavailable(refusal.text)
     }
   }
+
+  init(executing error: ClientError) {
+    switch error {
+    // Unlike a limit of orders, a share of transfer ids does not come back with time.
+    case .requestRefused(let refusal) where refusal.code == .tooMany && refusal.isOfAccountLimit:
+      self = APIError(400, -2010, "Refused: \(refusal.text).")
+    case .requestRefused(let refusal): self = .refused(refusal)
+    case .void: self = .unavailable("The node was cut off before it had replicated the request.")
+    case .tooManyWaiting, .connectFailed, .connectTimedOut, .refused: self = .unavailable("\(error)")
+    case .connectionLost, .goodbye, .closed, .timedOut, .protocolViolation, .cancelled: self = .timeout
+    }
+  }
+
+  /// Reading changes nothing, so any failure allows another try.
+  init(reading error: ClientError) {
+    switch error {
+    case .requestRefused(let refusal) where refusal.code == .timedOut: self = .timeout
+    // The text says what history the node lacks.
+    case .requestRefused(let refusal):
+      self = APIError(503, -1001, "The node cannot answer: \(refusal.text).")
+      isBeforeHistory = refusal.code == .notFound
+    case .timedOut: self = .timeout
+    default: self = .unavailable("\(error)")
+    }
+  }
+
+  static let keysInTheClear = APIError(
+    403, withoutTLS.code,
+    "Keys need HTTPS. Start the gateway with --tls-cert, or let its proxy send X-Forwarded-Proto: https.")
+
+  static let noSharedKeys = APIError(
+    400, unknownPath.code,
+    "Keys can be managed only at a gateway that follows the members of a secure cluster. Start the nodes with "
+      + "--cluster-secret or --secure, or keep the keys in a file: rialto account add --keys FILE.")
+
+  /// - Parameter before: the newest checkpoint before the one that was asked for.
+  static func noCheckpoint(before: UInt64?) -> APIError {
+    let hint = before.map { "the nearest earlier one is \($0)" } ?? "it has no earlier one either"
+    return APIError(404, -1130, "This node has no such checkpoint; \(hint).")
+  }
+
+  /// A demo cluster cannot do it as it is now.
+  static func notDone(_ reason: String) -> APIError { APIError(400, -1130, reason) }
+
+  static func notAmended(_ reason: String) -> APIError { APIError(400, -2038, reason) }
+
+  static let noUpgrade = APIError(
+    400, unknownPath.code, "This path is a WebSocket. A proxy must forward the Upgrade and Connection headers.")
 }

@@ -1,19 +1,18 @@
-import Formats
 import RialtoClient
 
 /// A refusal as clients know it. Libraries tell errors apart by these texts, so they are fixed to the letter.
-package struct APIError: Error, Hashable, Sendable {
-  package var status: Int
-  package var code: Int
-  package var message: String
+struct APIError: Error, Hashable, Sendable {
+  var status: Int
+  var code: Int
+  var message: String
   /// JSON text of the member `data`.
-  package var data: JSON?
+  var data: JSON?
   /// Seconds after which it may be tried again.
   var retryAfter: Int?
   /// The answer reaches back before the history that members keep, so a retry would not help.
-  package var isBeforeHistory = false
+  var isBeforeHistory = false
 
-  package init(_ status: Int, _ code: Int, _ message: String, data: JSON? = nil, retryAfter: Int? = nil) {
+  init(_ status: Int, _ code: Int, _ message: String, data: JSON? = nil, retryAfter: Int? = nil) {
     self.status = status
     self.code = code
     self.message = message
@@ -41,12 +40,12 @@ package struct APIError: Error, Hashable, Sendable {
 extension APIError {
   static let symbol = APIError(400, -1121, "Invalid symbol.")
   static let symbolStatus = APIError(400, -1122, "Invalid symbolStatus.")
-  package static let otherStatus = APIError(
+  static let otherStatus = APIError(
     400, -1220, "The symbol's status does not match the requested symbolStatus.")
   static let timeInForce = APIError(400, -1115, "Invalid timeInForce.")
   static let orderType = APIError(400, -1116, "Invalid orderType.")
   static let side = APIError(400, -1117, "Invalid side.")
-  package static let interval = APIError(400, -1120, "Invalid interval.")
+  static let interval = APIError(400, -1120, "Invalid interval.")
   static let priceFilter = APIError(400, -1013, "Filter failure: PRICE_FILTER")
   static let lotSize = APIError(400, -1013, "Filter failure: LOT_SIZE")
   static let notional = APIError(400, -1013, "Filter failure: NOTIONAL")
@@ -69,15 +68,15 @@ extension APIError {
   static let marketClosed = APIError(400, -2010, "Market is closed.")
   static let unknownToCancel = APIError(400, -2011, "Unknown order sent.")
   static let cancelRestricted = APIError(400, -2011, "Order was not canceled due to cancel restrictions.")
-  package static let unknownOrder = APIError(400, -2013, "Order does not exist.")
-  package static let unknownList = APIError(400, -2018, "Order list does not exist.")
+  static let unknownOrder = APIError(400, -2013, "Order does not exist.")
+  static let unknownList = APIError(400, -2018, "Order list does not exist.")
   static let late = APIError(400, -1021, "Timestamp for this request is outside of the recvWindow.")
   static let early = APIError(400, -1021, "Timestamp for this request was 1000ms ahead of the server's time.")
   static let signature = APIError(400, -1022, "Signature for this request is not valid.")
-  package static let noKey = APIError(401, -2014, "API-key format invalid.")
-  package static let permission = APIError(401, -2015, "Invalid API-key, IP, or permissions for action.")
-  package static let unknownPath = APIError(404, -1020, "This operation is not supported.")
-  package static let otherMethod = APIError(405, -1020, "This operation is not supported.")
+  static let noKey = APIError(401, -2014, "API-key format invalid.")
+  static let permission = APIError(401, -2015, "Invalid API-key, IP, or permissions for action.")
+  static let unknownPath = APIError(404, -1020, "This operation is not supported.")
+  static let otherMethod = APIError(405, -1020, "This operation is not supported.")
   static let listenKey = APIError(400, -1125, "This listenKey does not exist.")
   static let subscribed = APIError(400, -2035, "User Data Stream subscription already active.")
   static let noRequest = APIError(400, -1135, "Invalid JSON Request")
@@ -85,45 +84,45 @@ extension APIError {
   static let headersTooLong = APIError(431, -1130, "Data sent for parameter 'headers' is not valid.")
   /// No HTTP.
   static let unreadable = APIError(400, -1130, "Data sent for parameter 'request' is not valid.")
-  package static let timeout = APIError(
+  static let timeout = APIError(
     504, -1007, "Timeout waiting for response from backend server. Send status unknown; execution status unknown.")
 
-  package static func missing(_ name: String) -> APIError {
+  static func missing(_ name: String) -> APIError {
     APIError(400, -1102, "Mandatory parameter '\(name)' was not sent, was empty/null, or malformed.")
   }
   static func empty(_ name: String) -> APIError { APIError(400, -1105, "Parameter '\(name)' was empty.") }
   static func neither(_ one: String, _ other: String) -> APIError {
     APIError(400, -1102, "Param '\(one)' or '\(other)' must be sent, but both were empty/null!")
   }
-  package static func illegal(_ name: String, range: String) -> APIError {
+  static func illegal(_ name: String, range: String) -> APIError {
     APIError(400, -1100, "Illegal characters found in parameter '\(name)'; legal range is '\(range)'.")
   }
   static func overflow(_ name: String) -> APIError { APIError(400, -1108, "Parameter '\(name)' overflowed.") }
   static func tooPrecise(_ name: String) -> APIError {
     APIError(400, -1111, "Parameter '\(name)' has too much precision.")
   }
-  package static func superfluous(_ name: String) -> APIError {
+  static func superfluous(_ name: String) -> APIError {
     APIError(400, -1106, "Parameter '\(name)' sent when not required.")
   }
-  package static func invalid(_ name: String) -> APIError {
+  static func invalid(_ name: String) -> APIError {
     APIError(400, -1130, "Data sent for parameter '\(name)' is not valid.")
   }
-  package static func invalid(_ name: String, because reason: String) -> APIError {
+  static func invalid(_ name: String, because reason: String) -> APIError {
     APIError(400, -1130, invalid(name).message + " " + reason)
   }
-  package static func invalid(_ name: String, above limit: some BinaryInteger, _ unit: String) -> APIError {
+  static func invalid(_ name: String, above limit: some BinaryInteger, _ unit: String) -> APIError {
     invalid(name, because: "It is above the limit of \(limit) \(unit).")
   }
   /// The book has rejected a command that only Rialto has.
-  package static func rejected(_ reason: String) -> APIError { APIError(400, -1130, reason) }
+  static func rejected(_ reason: String) -> APIError { APIError(400, -1130, reason) }
   static func noStream(_ name: String) -> APIError {
     APIError(400, -1130, "Data sent for parameter 'streams' is not valid. No such stream: \(name)")
   }
-  package static func exclusive(_ one: String, _ other: String) -> APIError {
+  static func exclusive(_ one: String, _ other: String) -> APIError {
     APIError(400, -1128, "Combination of optional parameters invalid. Send either '\(one)' or '\(other)'.")
   }
   /// Nothing has happened; another node may take it.
-  package static func unavailable(_ reason: String) -> APIError {
+  static func unavailable(_ reason: String) -> APIError {
     APIError(503, -1001, "Internal error; unable to process your request. Please try again. \(reason)")
   }
   static func tooManyRequests(limit: Int, retryAfter: Int) -> APIError {
@@ -137,5 +136,5 @@ extension APIError {
   }
 
   /// As `unavailable`, without the words that only trading libraries need.
-  package static func notReady(_ reason: String) -> APIError { APIError(503, -1001, reason) }
+  static func notReady(_ reason: String) -> APIError { APIError(503, -1001, reason) }
 }

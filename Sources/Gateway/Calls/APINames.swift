@@ -88,8 +88,8 @@ enum APINames {
 }
 
 extension RejectCause {
-  /// How clients are told that the book has rejected an order, a cancel or an amend.
-  package var apiError: APIError {
+  /// The error for clients when the book has rejected an order, a cancel or an amend.
+  var apiError: APIError {
     switch self {
     case .unknownInstrument: .symbol
     case .invalidPrice, .invalidStop, .offPriceStep: .priceFilter
@@ -129,5 +129,19 @@ extension RejectCause {
     case .unsupported: .unavailable("The book rejected it: \(self).")
     default: .rejected("The book rejected it: \(self).")
     }
+  }
+
+  /// The reason in capitals: `INVALID_PRICE`.
+  var word: String {
+    if self == .wouldTrade { return "WOULD_MATCH_IMMEDIATELY" }
+    if self == .insufficientFunds { return "INSUFFICIENT_BALANCES" }
+    var word = ""
+    var wasLower = false
+    for character in "\(self)" {
+      if wasLower, character.isUppercase { word += "_" }
+      word += character.uppercased()
+      wasLower = character.isLowercase
+    }
+    return word
   }
 }

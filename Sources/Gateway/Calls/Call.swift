@@ -1,14 +1,18 @@
 import RialtoClient
 
-extension Trading {
-  func execute(_ command: EngineCommand, for call: Call) async throws(APIError) -> FinalOutcome {
-    try await execute(as: try call.signer()) { (client) throws(ClientError) in
-      try await client.execute(command, for: call.caller)
-    }
-  }
-}
+/// A request whose key and signature have been checked.
+struct Call: Sendable {
+  var operation: Operation
+  var parameters: Parameters
+  /// Nil if the operation needs no key.
+  var account: AccountKey?
 
-extension Call {
+  /// The account whose key signed the call.
+  func signer() throws(APIError) -> AccountID {
+    guard let account else { throw .noKey }
+    return account.account
+  }
+
   var isAdmin: Bool { account?.scopes.contains(.admin) == true }
 
   /// Only an admin could have meant another account.
@@ -28,4 +32,23 @@ extension Call {
 
   /// The name of its key, if that is an admin's. The node logs it with the command.
   var caller: KeyName? { isAdmin ? account?.name : nil }
+}
+
+/// Called on the gateway's event loop.
+typealias AnswerHandler = @Sendable (Result<Answer, APIError>) -> Void
+
+/// An operation's result: JSON text, the same over HTTP and over a socket.
+struct Answer: Sendable {
+  var json: JSON
+  /// New orders of the account in these ten seconds, after one was taken.
+  var orderCount: Int?
+  /// The stop that a request for one order asked for, if it is missing. Its route turns that into a warning.
+  var missingStops: [MissingStop] = []
+  /// Likewise: the order has ended before it was filled.
+  var hasEndedUnfilled = false
+
+  init(_ json: JSON, orderCount: Int? = nil) {
+    self.json = json
+    self.orderCount = orderCount
+  }
 }

@@ -1,7 +1,7 @@
 import OrderBook
 
 /// Exact decimals, in and out. No number here ever passes through floating point.
-package enum Decimal {
+enum Decimal {
   static let range = "^([0-9]{1,20})(\\.[0-9]{1,20})?$"
 
   /// How many increments a text is.
@@ -12,7 +12,7 @@ package enum Decimal {
   }
 
   /// - Throws: -1100 if it is no plain decimal; -1111 if it has more decimals than these, or than an amount has.
-  package static func amount(
+  static func amount(
     _ text: String, decimalsMax: Int = Amount.decimals, _ name: String
   ) throws(APIError) -> Amount {
     guard try number(text, name).decimals <= min(decimalsMax, Amount.decimals) else { throw .tooPrecise(name) }
@@ -20,20 +20,20 @@ package enum Decimal {
   }
 
   /// - Throws: as `amount`; -1130 above 1.
-  package static func feeRate(_ text: String, _ name: String) throws(APIError) -> FeeRate {
+  static func feeRate(_ text: String, _ name: String) throws(APIError) -> FeeRate {
     guard try number(text, name).decimals <= FeeRate.decimals else { throw .tooPrecise(name) }
     do { return try FeeRate(decimal: text) } catch { throw .invalid(name, because: "It \(error).") }
   }
 
   /// The same, and down to -1.
-  package static func signedFeeRate(_ text: String, _ name: String) throws(APIError) -> FeeRate {
+  static func signedFeeRate(_ text: String, _ name: String) throws(APIError) -> FeeRate {
     let digits = String(text.trimmingPrefix("-"))
     guard try number(digits, name).decimals <= FeeRate.decimals else { throw .tooPrecise(name) }
     do { return try FeeRate(signedDecimal: text) } catch { throw .invalid(name, because: "Send -1 to 1.") }
   }
 
   /// - Throws: as `amount`; -1130 with the range, unless the value is allowed.
-  package static func multiplier(
+  static func multiplier(
     _ text: String, _ name: String, range: String, isAllowed: (Multiplier) -> Bool
   ) throws(APIError) -> Multiplier {
     guard try number(text, name).decimals <= Multiplier.decimals else { throw .tooPrecise(name) }
@@ -44,7 +44,7 @@ package enum Decimal {
   }
 
   /// A tick or a lot, with as many decimals as the text has.
-  package static func increment(_ text: String, _ name: String) throws(APIError) -> Increment {
+  static func increment(_ text: String, _ name: String) throws(APIError) -> Increment {
     let number = try number(text, name)
     guard number.fractionDigits <= Increment.scaleMax else { throw .tooPrecise(name) }
     guard let increment = number.increment else { throw .invalid(name, because: "It is 0, or has too many digits.") }

@@ -1,5 +1,5 @@
 /// A part of the public API that Rialto does not have. A request for it is refused with its name.
-package struct MissingFeature: Sendable {
+struct MissingFeature: Sendable {
   private let name: String
   /// How its paths and its methods of the WebSocket API begin.
   private let prefixes: [String]
@@ -24,7 +24,7 @@ package struct MissingFeature: Sendable {
 
   /// The refusal of a request that is no operation.
   /// - Parameter request: a path, or a method of the WebSocket API.
-  package static func refusal(of request: String) -> APIError {
+  static func refusal(of request: String) -> APIError {
     var error = APIError.unknownPath
     if let feature = all.first(where: { $0.prefixes.contains { request.hasPrefix($0) } }) {
       error.message += " Rialto has no \(feature.name): \(request)"

@@ -1,8 +1,7 @@
-import Formats
 import RialtoClient
 
 /// The operations of the API, over HTTP or a WebSocket.
-package enum Operation: Int, CaseIterable, Sendable {
+enum Operation: Int, CaseIterable, Sendable {
   case ping, time, exchangeInfo, depth, trades, historicalTrades, aggregateTrades, klines, chartKlines
   case averagePrice, ticker24Hours, tickerWindow, tickerTradingDay, tickerPrice, tickerBook
   case executionRules, referencePrice
@@ -14,7 +13,7 @@ package enum Operation: Int, CaseIterable, Sendable {
   case createListenKey, renewListenKey, endListenKey, keys, addKey, removeKey
   case transfer, transfers, audit, changes, instruments, defineInstrument, changeInstrument, cancelAfter
 
-  package enum Permission: Sendable {
+  enum Permission: Sendable {
     /// Needs neither key nor signature.
     case anybody
     /// The key alone, without a signature.
@@ -197,13 +196,16 @@ package enum Operation: Int, CaseIterable, Sendable {
   var parameters: Set<String> { Self.routes[rawValue].parameters }
   var placesOrder: Bool { self == .placeOrder || self == .cancelReplace || placesList }
   var placesList: Bool { self == .placeOCO || self == .placeDeprecatedOCO || self == .placeOTO || self == .placeOTOCO }
+  var managesKeys: Bool { self == .keys || self == .addKey || self == .removeKey }
+  /// Whether it only asks about accounts. The order count is the gateway's own, and so always current.
+  var readsAccounts: Bool { permission == .read && self != .orderLimit || self == .audit || self == .changes }
 
   /// Refuses parameters that the operation does not take, before it has any effect.
   ///
   /// A read of the trading API only warns of names that the API lacks altogether: clients add them to bypass caches.
   /// Rialto's own operations refuse empty values too, but only on a socket: see `forgiveEmptyValues`.
   /// - Throws: -1106 or -1105 with the name of the first such parameter.
-  package func check(_ parameters: Parameters) throws(APIError) {
+  func check(_ parameters: Parameters) throws(APIError) {
     if let name = parameters.emptyNames.first(where: { !$0.isEmpty && !Route.common.contains($0) }),
       Self.routes[rawValue].isOwn
     {
@@ -214,37 +216,12 @@ package enum Operation: Int, CaseIterable, Sendable {
       throw .superfluous(name)
     }
   }
+
+  var cancels: Bool { self == .cancelOrder || self == .cancelOpenOrders || self == .cancelList }
 }
 
 extension AccountChange {
-  package static let parameters = [
+  static let parameters = [
     "frozen", "makerFee", "takerFee", "maxOpenOrders", "maxUnbackedOrders", "maxPayments", "maxRefusedPayments",
   ]
-}
-
-/// A request whose key and signature have been checked.
-package struct Call: Sendable {
-  package var operation: Operation
-  package var parameters: Parameters
-  /// Nil if the operation needs no key.
-  package var account: AccountKey?
-}
-
-/// Called on the gateway's event loop.
-typealias AnswerHandler = @Sendable (Result<Answer, APIError>) -> Void
-
-/// An operation's result: JSON text, the same over HTTP and over a socket.
-struct Answer: Sendable {
-  var json: JSON
-  /// New orders of the account in these ten seconds, after one was taken.
-  var orderCount: Int?
-  /// The stop that a request for one order asked for, if it is missing. Its route turns that into a warning.
-  var missingStops: [MissingStop] = []
-  /// Likewise: the order has ended before it was filled.
-  var hasEndedUnfilled = false
-
-  init(_ json: JSON, orderCount: Int? = nil) {
-    self.json = json
-    self.orderCount = orderCount
-  }
 }

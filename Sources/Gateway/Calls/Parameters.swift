@@ -1,11 +1,10 @@
-import Formats
 import RialtoClient
 
 /// Names and values as a client gave them, decoded; an empty value counts as missing.
 ///
 /// It notes which of them are read, and the answer warns of all others. So no route can ignore one in silence, as long
 /// as it reads only what it uses. Belongs to the one task that answers the request.
-package final class Parameters: @unchecked Sendable {
+final class Parameters: @unchecked Sendable {
   /// Nothing calls out while it changes, so the checks of exclusive access are off.
   @exclusivity(unchecked) private(set) var form: Form
   /// What the route has assumed or left out.
@@ -23,7 +22,7 @@ package final class Parameters: @unchecked Sendable {
 
   convenience init(_ pairs: [(String, String)] = []) { self.init(Form(decoded: pairs)) }
 
-  package subscript(_ name: String) -> String? { form.read(name) }
+  subscript(_ name: String) -> String? { form.read(name) }
 
   /// As the subscript, for values that are too long for a string without an allocation.
   /// - Parameter body: MUST NOT use the parameters.
@@ -39,7 +38,7 @@ package final class Parameters: @unchecked Sendable {
   var code: Hash256?? { read("signature", Hash256.init(digits:)) }
 
   /// Reads names that came without a value, and removes them from `emptyNames`.
-  package func takeEmptyNames(where isMeant: (String) -> Bool) -> [String] {
+  func takeEmptyNames(where isMeant: (String) -> Bool) -> [String] {
     defer { form.emptyNames = emptyNames.filter { !isMeant($0) } }
     return emptyNames.filter(isMeant)
   }
@@ -47,11 +46,11 @@ package final class Parameters: @unchecked Sendable {
   // MARK: Warnings
 
   /// Adds a sentence to the answer's warnings.
-  package func warn(_ text: String) { remarks.add(text) }
-  package func warn(ignoring name: String, because reason: String) { remarks.add(ignoring: name, because: reason) }
+  func warn(_ text: String) { remarks.add(text) }
+  func warn(ignoring name: String, because reason: String) { remarks.add(ignoring: name, because: reason) }
 
   /// - Parameter isRefused: a refusal may come before all parameters are read, so it does not name the unread ones.
-  package func warnings(isRefused: Bool = false) -> Warnings {
+  func warnings(isRefused: Bool = false) -> Warnings {
     var all = remarks
     if isRefused { return all }
     for place in form.places where !form.isRead(at: place) && !all.isFull {
@@ -68,16 +67,16 @@ package final class Parameters: @unchecked Sendable {
   // MARK: Values
 
   /// - Throws: -1102 if it is missing.
-  package func text(_ name: String) throws(APIError) -> String {
+  func text(_ name: String) throws(APIError) -> String {
     guard let value = self[name] else { throw .missing(name) }
     return value
   }
 
-  package static let integerRange = "^[0-9]{1,20}$"
-  package static let symbolRange = "^[A-Z0-9./_-]{1,16}$"
+  static let integerRange = "^[0-9]{1,20}$"
+  static let symbolRange = "^[A-Z0-9./_-]{1,16}$"
 
   /// - Throws: -1100 if it is no whole number; -1108 from 2^63 on.
-  package func integer(_ name: String) throws(APIError) -> UInt64? {
+  func integer(_ name: String) throws(APIError) -> UInt64? {
     guard var text = self[name] else { return nil }
     guard text.withUTF8({ $0.count <= 20 && $0.allSatisfy { (48...57).contains($0) } }) else {
       throw .illegal(name, range: Self.integerRange)
@@ -89,7 +88,7 @@ package final class Parameters: @unchecked Sendable {
   /// Milliseconds since 1970; a value of 10^14 and more is microseconds. An unlikely time causes a warning.
   /// - Parameter roundsUp: for a lower bound. A client that pages on from the last row's time plus a microsecond must
   ///   not get that row again.
-  package func time(_ name: String, roundsUp: Bool = false) throws(APIError) -> UInt64? {
+  func time(_ name: String, roundsUp: Bool = false) throws(APIError) -> UInt64? {
     guard let value = try integer(name) else { return nil }
     let isMicroseconds = value >= 100_000_000_000_000
     let time = UTCTime(milliseconds: isMicroseconds ? (value + (roundsUp ? 999 : 0)) / 1_000 : value)
@@ -102,7 +101,7 @@ package final class Parameters: @unchecked Sendable {
   }
 
   /// `true` or `false` in either case, since Python writes `True`.
-  package func flag(_ name: String) throws(APIError) -> Bool? {
+  func flag(_ name: String) throws(APIError) -> Bool? {
     guard let text = self[name] else { return nil }
     guard let value = Bool(text.lowercased()) else { throw .invalid(name) }
     return value
@@ -112,13 +111,13 @@ package final class Parameters: @unchecked Sendable {
   func refuseOthers(than known: Set<String>) throws(APIError) { try refuse { !known.contains($0) } }
 
   /// - Throws: -1106 with the first name that is refused.
-  package func refuse(where isRefused: (String) -> Bool) throws(APIError) {
+  func refuse(where isRefused: (String) -> Bool) throws(APIError) {
     for place in form.places where isRefused(form.name(at: place)) { throw .superfluous(form.name(at: place)) }
   }
 
   /// A value from a fixed set.
   /// - Throws: `error` for any other value; -1130 by default.
-  package func word<Value>(
+  func word<Value>(
     _ name: String, _ words: [String: Value], else error: @autoclosure () -> APIError? = nil
   ) throws(APIError) -> Value? {
     guard let text = self[name] else { return nil }
@@ -127,7 +126,7 @@ package final class Parameters: @unchecked Sendable {
   }
 
   /// A new value of a term, or `NONE` in either case, which removes the term.
-  package func term<Value>(
+  func term<Value>(
     _ name: String, _ value: (_ text: String, _ name: String) throws(APIError) -> Value?
   ) throws(APIError) -> TermChange<Value> {
     guard let text = self[name] else { return .keep }
@@ -136,7 +135,7 @@ package final class Parameters: @unchecked Sendable {
 
   /// How many rows are wanted; more than `max` are taken as `max`, with a warning.
   /// - Throws: -1130 for 0.
-  package func limit(default usual: Int = 500, max: Int = HistoryWindow.countMax) throws(APIError) -> Int {
+  func limit(default usual: Int = 500, max: Int = HistoryWindow.countMax) throws(APIError) -> Int {
     guard let limit = try integer("limit") else { return usual }
     guard limit > 0 else { throw .invalid("limit") }
     if limit > max { warn("Parameter 'limit' was lowered to its maximum of \(max).") }
@@ -145,7 +144,7 @@ package final class Parameters: @unchecked Sendable {
 
   /// Which rows of a list are wanted: `limit`, `startTime`, `endTime`, and the parameter that names the first row, if
   /// there is one.
-  package func window(first name: String? = nil) throws(APIError) -> HistoryWindow {
+  func window(first name: String? = nil) throws(APIError) -> HistoryWindow {
     let first = if let name { try integer(name) } else { nil as UInt64? }
     let since = try time("startTime", roundsUp: true)
     let until = try time("endTime")

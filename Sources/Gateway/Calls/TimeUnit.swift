@@ -1,11 +1,10 @@
-import Formats
 import RialtoClient
 
 /// The unit in which a client wants the times of answers and events.
-package enum TimeUnit: Sendable {
+enum TimeUnit: Sendable {
   case millisecond, microsecond
 
-  package static let header = "X-MBX-TIME-UNIT"
+  static let header = "X-MBX-TIME-UNIT"
 
   /// - Parameters:
   ///   - text: nil for the default.
@@ -18,10 +17,6 @@ package enum TimeUnit: Sendable {
     default: throw .invalid(name)
     }
   }
-}
-
-extension JSON {
-  func converted(to unit: TimeUnit) -> JSON { unit == .millisecond ? self : inMicroseconds }
 }
 
 /// How a client wants its answers written. The only encoding is JSON.

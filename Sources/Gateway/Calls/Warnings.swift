@@ -1,17 +1,14 @@
-import Formats
 import RialtoClient
 
 /// Sentences beside an answer that say what the gateway has ignored, assumed or left out.
-package struct Warnings: Sendable {
+struct Warnings: Sendable {
   /// Proxies have room for 4 KiB of headers.
   static let countMax = 8
   private static let bytesMax = 360
   private static let nameBytesMax = 64
 
   /// Printable ASCII, since they quote the client and become headers.
-  package private(set) var texts: [String] = []
-
-  package init() {}
+  private(set) var texts: [String] = []
 
   var isFull: Bool { texts.count > Self.countMax }
 
@@ -40,7 +37,7 @@ package struct Warnings: Sendable {
   }
 
   /// The member `warnings`, if there are any.
-  package func write(to json: inout JSON) {
+  func write(to json: inout JSON) {
     if !texts.isEmpty { json.array("warnings") { for text in texts { $0.element(text) } } }
   }
 

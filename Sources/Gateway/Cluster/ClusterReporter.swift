@@ -29,7 +29,7 @@ struct NodeChanges {
 }
 
 /// Reports on the gateway's node and on its cluster, when asked and as events.
-actor ClusterReporter {
+actor ClusterReporter: LoopActor {
   /// A status grows with the cluster, so a larger one is asked less often.
   private static let clusterIntervalMilliseconds = (min: 250, perNode: 40, max: 1_000)
   /// A trace makes every node search its arrival history. So traces take turns, and each account may wait for one.
@@ -38,12 +38,13 @@ actor ClusterReporter {
   /// Demo actions that may run at a time; each is a process.
   private static let actionsMax = 4
 
-  private let executor: LoopExecutor
+  nonisolated let executor: LoopExecutor
   private let upstream: Upstream
   private let marketData: MarketData
   /// The node in whose process the gateway runs.
   private let home: Address?
   let survey: ClusterSurvey
+  nonisolated let demo: (any DemoCluster)?
   private var demoActions = 0
   private let traceEntry: @Sendable (RialtoClient, Dot, Stamp) async -> JSON?
   private var tracingAccounts: Set<AccountID> = []
@@ -56,13 +57,11 @@ actor ClusterReporter {
   /// A new stream begins with it.
   private var lastStatus: ServerEvent?
 
-  nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
-
   init(
     _ configuration: GatewayConfiguration, _ upstream: Upstream, _ marketData: MarketData, on executor: LoopExecutor
   ) {
     (self.upstream, self.marketData, self.executor) = (upstream, marketData, executor)
-    traceEntry = configuration.traceEntry
+    (traceEntry, demo) = (configuration.traceEntry, configuration.demo)
     home = configuration.isInNode ? configuration.nodes[0] : nil
     // A local cluster names its nodes. Their first addresses would stay as unreachable nodes after a restart.
     let seeds = configuration.demo == nil || configuration.isInNode ? configuration.nodes : []
@@ -78,13 +77,13 @@ actor ClusterReporter {
 
   /// Queries the reported node.
   func askNode<Value: Sendable>(
-    _ question: @Sendable (RialtoClient) async throws -> Value
+    _ query: @Sendable (RialtoClient) async throws -> Value
   ) async throws(APIError) -> Value {
     guard let client = await reportedNode() else {
       let refusal = await marketData.refusal
       throw .notReady(upstream.fault?.text ?? refusal)
     }
-    do { return try await question(client) } catch { throw .notReady("\(error)") }
+    do { return try await query(client) } catch { throw .notReady("\(error)") }
   }
 
   func nodeStatus() async throws(APIError) -> NodeStatus { try await askNode { try await $0.status() } }
@@ -196,15 +195,4 @@ extension CheckpointHashes {
       "log_hash": logHash.description, "fills_hash": fillsHash.description, "fills": fills,
     ])
   }
-}
-
-extension APIError {
-  /// - Parameter before: the newest checkpoint before the one that was asked for.
-  static func noCheckpoint(before: UInt64?) -> APIError {
-    let hint = before.map { "the nearest earlier one is \($0)" } ?? "it has no earlier one either"
-    return APIError(404, -1130, "This node has no such checkpoint; \(hint).")
-  }
-
-  /// A demo cluster cannot do it as it is now.
-  static func notDone(_ reason: String) -> APIError { APIError(400, -1130, reason) }
 }

@@ -1,13 +1,12 @@
-import Formats
 import NIOCore
 import RialtoClient
 
 /// One Server-Sent Event, encoded once for all streams.
-package struct ServerEvent {
+struct ServerEvent {
   let bytes: ByteBuffer
 
   /// - Parameter data: one line, as all JSON here is.
-  package init(_ name: String, at milliseconds: UInt64, _ data: JSON) {
+  init(_ name: String, at milliseconds: UInt64, _ data: JSON) {
     var bytes = ByteBuffer(string: "event: \(name)\nid: \(milliseconds)\ndata: ")
     bytes.writeBytes(data.utf8)
     bytes.writeStaticString("\n\n")
@@ -16,28 +15,28 @@ package struct ServerEvent {
 }
 
 /// An answer that never ends: Server-Sent Events. Belongs to the gateway's event loop.
-package final class EventStream: OrderWatcher, @unchecked Sendable {
+final class EventStream: @unchecked Sendable {
   private let channel: any Channel
-  package let wantsCluster: Bool
+  let wantsCluster: Bool
   /// Number of the last cluster report that was sent to it.
-  package var lastReport = 0
+  var lastReport = 0
 
-  package init(_ channel: any Channel, wantsCluster: Bool) {
+  init(_ channel: any Channel, wantsCluster: Bool) {
     self.channel = channel
     self.wantsCluster = wantsCluster
   }
 
   /// False while the client does not read. An event that the next one replaces is left out then.
-  package var isWritable: Bool { channel.isWritable }
-  package var unsentBytes: Int { channel.waitingBytes }
+  var isWritable: Bool { channel.isWritable }
+  var unsentBytes: Int { channel.waitingBytes }
 
   /// Closes the stream instead if as much waits for the client as a WebSocket keeps.
-  package func send(_ event: ServerEvent) {
+  func send(_ event: ServerEvent) {
     guard unsentBytes <= WebSocket.waitingBytesMax else { return close() }
     channel.writeAndFlush(event.bytes, promise: nil)
   }
 
-  package func close() { channel.close(promise: nil) }
+  func close() { channel.close(promise: nil) }
 
-  package func whenClosed(_ body: @escaping @Sendable () -> Void) { channel.closeFuture.whenComplete { _ in body() } }
+  func whenClosed(_ body: @escaping @Sendable () -> Void) { channel.closeFuture.whenComplete { _ in body() } }
 }

@@ -1,7 +1,7 @@
 import RialtoClient
 
 /// Why nodes refuse a separate gateway until its operator acts.
-package enum GatewayFault: Sendable {
+enum GatewayFault: Sendable {
   /// Its cluster was replaced by a restore. Books, order ids and keys in its memory are those of the old one.
   case restored
   case credential
@@ -15,7 +15,7 @@ package enum GatewayFault: Sendable {
   }
 
   /// For clients and probes.
-  package var text: String {
+  var text: String {
     switch self {
     case .restored: "The cluster was restored, so this gateway needs a restart."
     case .credential: "The nodes refuse this gateway's own key or cluster secret; its operator must correct that."
@@ -29,14 +29,4 @@ package enum GatewayFault: Sendable {
       "this gateway cannot log in at \(node): \(refusal.text); check --cluster-secret or RIALTO_KEY_FILE"
     }
   }
-}
-
-extension Upstream {
-  /// The answer to a request that finds no node.
-  func unreachable(_ reason: String) -> APIError {
-    fault.map { .notReady($0.text) } ?? .unavailable(reason)
-  }
-
-  /// The error of the liveness probe; nil unless only a restart helps.
-  package var livenessError: APIError? { fault == .restored ? .notReady(GatewayFault.restored.text) : nil }
 }

@@ -4,17 +4,17 @@ import RialtoClient
 ///
 /// All members hold the same book, so they run short of memory together. A load balancer that asks about orders then
 /// removes all of them, and no client can send the cancels that would help.
-package enum ReadinessPurpose {
+enum ReadinessPurpose {
   case orders
   case cancels
 
   /// This is a parameter and not a route, so an earlier version ignores it and answers for orders.
-  package init(_ parameters: Parameters) {
+  init(_ parameters: Parameters) {
     let asked = parameters["for"] ?? "orders"
     self = asked == "cancels" ? .cancels : .orders
     if self == .orders, asked != "orders" { parameters.warn(ignoring: "for", because: "it must be orders or cancels") }
   }
 
   /// Whether a node that is not ready for orders is still good enough.
-  package func tolerates(_ status: NodeStatus?) -> Bool { self == .cancels && status?.takesOnlyCancels == true }
+  func tolerates(_ status: NodeStatus?) -> Bool { self == .cancels && status?.takesOnlyCancels == true }
 }

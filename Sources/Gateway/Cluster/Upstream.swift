@@ -5,7 +5,7 @@ import Synchronization
 
 /// The gateway's one connection, for the market and for all accounts. The client library chooses its node and moves
 /// it. This type logs that, and remembers the refusals that need an operator.
-package final class Upstream: Sendable {
+final class Upstream: Sendable {
   private final class Observer: Sendable {
     let fault = Mutex<GatewayFault?>(nil)
     /// The last line that the log has about each node that refuses.
@@ -40,10 +40,10 @@ package final class Upstream: Sendable {
     }
   }
 
-  package let connection: SharedConnection
+  let connection: SharedConnection
   private let observer: Observer
 
-  package init(_ configuration: GatewayConfiguration, loop: any EventLoop) {
+  init(_ configuration: GatewayConfiguration, loop: any EventLoop) {
     let (nodes, demo) = (configuration.nodes, configuration.demo)
     let home = configuration.isInNode ? nodes[0] : nil
     let observer = Observer(home: home, configuration.logger)
@@ -57,14 +57,19 @@ package final class Upstream: Sendable {
   }
 
   /// A restore counts until a node of the gateway's own cluster is ready, a refused credential until a node takes it.
-  package var fault: GatewayFault? { observer.fault.withLock { $0 } }
+  var fault: GatewayFault? { observer.fault.withLock { $0 } }
 
   /// Why such commands could not become final at the node in use; nil if they could.
   /// - Parameter moves: see `SharedConnection.examine`.
-  package nonisolated(nonsending) func obstacle(to purpose: ReadinessPurpose, moves: Bool) async -> String? {
+  nonisolated(nonsending) func obstacle(to purpose: ReadinessPurpose, moves: Bool) async -> String? {
     let (status, obstacle) = await connection.examine(moves: moves)
     if let obstacle, !purpose.tolerates(status) { return fault?.text ?? obstacle }
     observer.fault.withLock { $0 = nil }
     return nil
+  }
+
+  /// The answer to a request that finds no node.
+  func unreachable(_ reason: String) -> APIError {
+    fault.map { .notReady($0.text) } ?? .unavailable(reason)
   }
 }

@@ -2,13 +2,42 @@ import RialtoClient
 
 /// Stands in for the verdict of a node before 0.5.0, which cannot preview an order. It knows nothing of money.
 struct ReleasedPreview {
+  private static let rulesOfProtection: UInt8 = 4
+
   let order: Order
   let market: Market
   let conditions: OrderConditions
   /// The best price of the other side; 0 if that is empty, or `needsBestPrice` is false.
   var bestTicks: Int64 = 0
 
-  var needsBestPrice: Bool {
+  /// Gathers the facts, and judges by them. Call it on the gateway's event loop.
+  nonisolated(nonsending) static func verdict(
+    on query: PreviewQuestion, in known: Market, _ sessions: AccountSessions, _ repeats: RepeatFinder,
+    _ marketData: MarketData
+  ) async throws(APIError) -> OrderVerdict {
+    let (order, isReplacing) = (query.order, !query.replaced.isNone)
+    var verdict = OrderVerdict()
+    if !order.protection.isNone {
+      let rules = try await sessions.ask(order.account) { try await $0.briefStatus().rules }
+      if rules ?? 0 < Self.rulesOfProtection { verdict.rejectCause = .unsupported }
+    }
+    if isReplacing {
+      let session = try await sessions.session(order.account)
+      let old = session[.dot(query.replaced)]?.detail
+      verdict.cancelled = old.flatMap { $0.protection.listKind?.orders(of: $0.list) } ?? [query.replaced]
+      if await repeats.first(named: order.clientOrderID, in: session) != nil { verdict.rejectCause = .duplicateID }
+    }
+    let conditions = try await sessions.conditions(of: order.account, in: known.dot)
+    var market = known
+    if let listing = conditions.listing { market.update(listing) }
+    var preview = ReleasedPreview(order: order, market: market, conditions: conditions)
+    if preview.needsBestPrice { preview.bestTicks = try await marketData.bestTicks(of: market, for: order.side) }
+    verdict.rejectCause = verdict.rejectCause ?? preview.refusal(isReplacing: isReplacing)
+    verdict.isAtCap = conditions.usage.isAtCap()
+    return verdict
+  }
+
+  private var needsBestPrice: Bool {
     market.status == .postOnly || order.type == .market && (market.minNotional > .zero || order.quoteValue > 0)
   }
 
@@ -40,32 +69,5 @@ struct ReleasedPreview {
     let value = UInt128(price) * UInt128(order.quantityLots) + UInt128(order.quoteValue)
     guard value > 0, let amount = market.instrument.amount(ofValue: value) else { return false }
     return amount < market.minNotional
-  }
-}
-
-extension Trading {
-  private static let rulesOfProtection: UInt8 = 4
-
-  func verdictAtReleasedNode(_ question: PreviewQuestion, in known: Market) async throws(APIError) -> OrderVerdict {
-    let (order, isReplacing) = (question.order, !question.replaced.isNone)
-    var verdict = OrderVerdict()
-    if !order.protection.isNone {
-      let rules = try await ask(order.account) { (client) throws(ClientError) in try await client.briefStatus().rules }
-      if rules ?? 0 < Self.rulesOfProtection { verdict.rejectCause = .unsupported }
-    }
-    if isReplacing {
-      let session = try await session(order.account)
-      let old = session[.dot(question.replaced)]?.detail
-      verdict.cancelled = old.flatMap { $0.protection.listKind?.orders(of: $0.list) } ?? [question.replaced]
-      if await first(named: order.clientOrderID, in: session) != nil { verdict.rejectCause = .duplicateID }
-    }
-    let conditions = try await conditions(of: order.account, in: known.dot)
-    var market = known
-    if let listing = conditions.listing { market.update(listing) }
-    var preview = ReleasedPreview(order: order, market: market, conditions: conditions)
-    if preview.needsBestPrice { preview.bestTicks = try await marketData.bestTicks(of: market, for: order.side) }
-    verdict.rejectCause = verdict.rejectCause ?? preview.refusal(isReplacing: isReplacing)
-    verdict.isAtCap = conditions.usage.isAtCap()
-    return verdict
   }
 }

@@ -4,7 +4,7 @@ import RialtoClient
 /// session is lost. If this gateway cannot do so, the timer does. Belongs to the gateway's event loop.
 final class CancelOnDisconnect: @unchecked Sendable {
   static let timerMilliseconds: Int64 = 10_000
-  static let renewalMilliseconds: Int64 = 3_000
+  private static let renewalMilliseconds: Int64 = 3_000
   /// With an older renewal, this gateway was paused or cut off, and its client may be trading elsewhere by now.
   private static let overdueMilliseconds: Int64 = 5_000
 
@@ -16,17 +16,21 @@ final class CancelOnDisconnect: @unchecked Sendable {
     var deadlineMilliseconds: UInt64?
     /// Commands go one at a time, so that none undoes a later one.
     var lastCommand: Task<APIError?, Never>?
-    var commandsUnderWay = 0
+    var commandsInFlight = 0
   }
 
-  private let tasks: TradingTasks
+  private let sessions: AccountSessions
+  private let freshness: Freshness
+  private let tasks: FIXTasks
   private var watches: [AccountID: Watch] = [:]
 
-  init(_ tasks: TradingTasks) { self.tasks = tasks }
+  init(_ sessions: AccountSessions, _ freshness: Freshness, _ tasks: FIXTasks) {
+    (self.sessions, self.freshness, self.tasks) = (sessions, freshness, tasks)
+  }
 
   /// Returns when the end of an earlier session here can no longer cancel the client's orders, and the timer runs if
   /// the client wants it.
-  func prepare(_ client: FIXClient, isWanted: Bool, _ trading: isolated Trading) async throws(APIError) {
+  nonisolated(nonsending) func prepare(_ client: FIXClient, isWanted: Bool) async throws(APIError) {
     _ = await watches[client.account]?.lastCommand?.value
     guard isWanted, !client.connection.hasEnded else { return }
     watches[client.account, default: Watch()].clients.append(client)
@@ -40,20 +44,20 @@ final class CancelOnDisconnect: @unchecked Sendable {
     watches[account]?.clients.remove(at: place)
     guard let hasLoggedOut, let watch = watches[account], !hasLoggedOut || watch.clients.isEmpty else { return }
     let (isLast, latest) = (watch.clients.isEmpty, watch.renewedAtMilliseconds + Self.overdueMilliseconds)
-    enqueue(for: account) { [self] (trading) throws(APIError) in
-      guard try await ownsTimer(of: account, trading) else { return }
+    enqueue(for: account) { [self] (_) throws(APIError) in
+      guard try await ownsTimer(of: account) else { return }
       if !hasLoggedOut {
         guard Uptime.milliseconds < latest else { return }
-        try await trading.apply(.cancelAll(CancelAll(account: account)), as: account)
+        try await sessions.apply(.cancelAll(CancelAll(account: account)), as: account)
       }
-      if isLast { try await trading.apply(.cancelAfter(CancelAfter(account: account, milliseconds: 0)), as: account) }
+      if isLast { try await sessions.apply(.cancelAfter(CancelAfter(account: account, milliseconds: 0)), as: account) }
     }
   }
 
   /// False if a session at another gateway has renewed it last.
-  private func ownsTimer(of account: AccountID, _ trading: isolated Trading) async throws(APIError) -> Bool {
-    try await trading.requireMajority(for: account)
-    let funds = try await trading.ask(account) { (client) throws(ClientError) in try await client.funds() }
+  private nonisolated(nonsending) func ownsTimer(of account: AccountID) async throws(APIError) -> Bool {
+    try await freshness.requireMajority(for: account)
+    let funds = try await sessions.ask(account) { try await $0.funds() }
     return funds.deadline == nil || funds.deadline?.milliseconds == watches[account]?.deadlineMilliseconds
   }
 
@@ -64,7 +68,7 @@ final class CancelOnDisconnect: @unchecked Sendable {
       if age > Self.timerMilliseconds {
         for client in watch.clients { client.connection.logOut("The account's cancel-after could not be renewed.") }
       }
-      guard watch.commandsUnderWay == 0 else { continue }
+      guard watch.commandsInFlight == 0 else { continue }
       if watch.clients.isEmpty { watches[account] = nil } else if age >= Self.renewalMilliseconds { renew(account) }
     }
   }
@@ -72,8 +76,9 @@ final class CancelOnDisconnect: @unchecked Sendable {
   @discardableResult
   private func renew(_ account: AccountID) -> Task<APIError?, Never> {
     let (start, timer) = (Uptime.milliseconds, UInt64(Self.timerMilliseconds))
-    return enqueue(for: account) { [self] (trading) throws(APIError) in
-      let stamp = try await trading.apply(.cancelAfter(CancelAfter(account: account, milliseconds: timer)), as: account)
+    return enqueue(for: account) { [self] (_) throws(APIError) in
+      let stamp = try await sessions.apply(
+        .cancelAfter(CancelAfter(account: account, milliseconds: timer)), as: account)
       watches[account]?.renewedAtMilliseconds = start
       watches[account]?.deadlineMilliseconds = stamp.milliseconds + timer
     }
@@ -81,14 +86,14 @@ final class CancelOnDisconnect: @unchecked Sendable {
 
   @discardableResult
   private func enqueue(for account: AccountID, _ work: @escaping FIXClient.Work) -> Task<APIError?, Never> {
-    let task = tasks.run { [self, earlier = watches[account]?.lastCommand] trading -> APIError? in
-      defer { watches[account]?.commandsUnderWay -= 1 }
+    let task = tasks.run { [self, earlier = watches[account]?.lastCommand] loop -> APIError? in
+      defer { watches[account]?.commandsInFlight -= 1 }
       _ = await earlier?.value
-      do throws(APIError) { try await work(trading) } catch { return error }
+      do throws(APIError) { try await work(loop) } catch { return error }
       return nil
     }
     watches[account]?.lastCommand = task
-    watches[account]?.commandsUnderWay += 1
+    watches[account]?.commandsInFlight += 1
     return task
   }
 }

@@ -17,7 +17,7 @@ extension FIXBody {
     case .amended: add(.origClOrdID, news.formerNames[order.dot] ?? order.name)
     case .cancelled where ending != nil:
       add(.origClOrdID, order.name)
-      // Only this text tells such an order from one that a trade has filled.
+      // Only this text distinguishes such an order from one that a trade has filled.
       if ending?.isReplace == true { add(remarkOn: order) }
     case .traded:
       guard let trade = event.trade else { break }
@@ -151,6 +151,14 @@ extension FIXBody {
     add(.miscFeeCurr, asset.description)
     add(.miscFeeType, 4)
   }
+
+  /// - Parameter reason: MDReqRejReason (281), which has no value for "other".
+  init(endingMarketData id: String?, _ reason: Int?, _ text: String) {
+    self.init(.marketDataReject)
+    add(.mdReqID, id)
+    if let reason { add(.mdReqRejReason, reason) }
+    add(.text, text)
+  }
 }
 
 extension AccountTrade {
@@ -159,7 +167,7 @@ extension AccountTrade {
 }
 
 extension AccountEvent {
-  /// A repeat is no order. A reduction to nothing is told by the cancel that follows it.
+  /// A repeat is no order. A reduction to nothing is reported by the cancel that follows it.
   var isReported: Bool { order.detail.rejectCause != .repeated && (kind != .prevented || order.detail.openLots > 0) }
 
   /// ExecType (150). FIX 4.4 has none for a trigger, so that restates the order.

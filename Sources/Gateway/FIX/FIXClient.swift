@@ -5,15 +5,18 @@ import RialtoClient
 ///
 /// Belongs to the gateway's event loop.
 final class FIXClient: @unchecked Sendable {
-  static let unansweredMax = CallSession.inFlightMax
+  private static let unansweredMax = CallSession.inFlightMax
 
   let key: AccountKey
   let compID: String
   let connection: FIXConnection
   let subscriptions: FIXSubscriptions
   let names: FIXOrderNames
-  private let trading: Trading
-  private let tasks: TradingTasks
+  private let router: FIXRouter
+  private let sessions: AccountSessions
+  private let access: Access
+  private let catalog: MarketCatalog
+  private let tasks: FIXTasks
 
   private var unanswered = UnansweredRequests()
   /// A request that names the ClOrdID of an unanswered one, and waits for that answer.
@@ -24,12 +27,12 @@ final class FIXClient: @unchecked Sendable {
   private var ownOrders: Set<Dot>?
 
   init(
-    _ key: AccountKey, compID: String, on connection: FIXConnection, _ trading: Trading, _ tasks: TradingTasks,
-    _ names: FIXOrderNames
+    _ key: AccountKey, compID: String, on connection: FIXConnection, _ router: FIXRouter, _ sessions: AccountSessions,
+    _ access: Access, _ marketData: MarketData, _ tasks: FIXTasks, _ names: FIXOrderNames
   ) {
-    self.names = names
-    (self.key, self.compID, self.connection, self.trading, self.tasks) = (key, compID, connection, trading, tasks)
-    subscriptions = FIXSubscriptions(of: key.account, on: connection, trading.marketData, trading.slicer)
+    (self.key, self.compID, self.connection, self.router, self.names) = (key, compID, connection, router, names)
+    (self.sessions, self.access, catalog, self.tasks) = (sessions, access, marketData.catalog, tasks)
+    subscriptions = FIXSubscriptions(of: key.account, on: connection, marketData, sessions.slicer)
     ownOrders = key.scopes.allows(.read) ? nil : []
   }
 
@@ -44,40 +47,30 @@ final class FIXClient: @unchecked Sendable {
   // MARK: Requests
 
   /// Continues the work that had to wait.
-  func resume(_ trading: isolated Trading) {
-    if let message = deferred.take() { take(message, trading) }
+  func resume() {
+    if let message = deferred.take() { serve(message) }
     subscriptions.resume()
   }
 
-  func take(_ message: FIXMessage, _ trading: isolated Trading) {
+  func serve(_ message: FIXMessage) {
     let request = FIXRequest(message, of: self)
     if let named = message.clientOrderID(request.namingTag), unanswered.gives(named) { return deferred = message }
     unanswered.insert(request)
     do throws(APIError) {
       try admit(request)
-      switch request.kind {
-      case .newOrder, .cancel, .replace, .massCancel: try trading.command(request)
-      case .orderStatus: later(request) { (trading) throws(APIError) in try await trading.tellStatus(request) }
-      case .massStatus: first(request) { (trading) throws(APIError) in try await trading.tellOpenOrders(request) }
-      case .trades: first(request) { (trading) throws(APIError) in try await trading.tellTrades(request) }
-      case .marketData:
-        first(request) { [self] (trading) throws(APIError) in
-          try await subscriptions.take(message, trading.marketData)
-          finish(request)
-        }
-      }
+      try router.dispatch(request)
     } catch {
       refuse(request, error)
     }
   }
 
   private func admit(_ request: FIXRequest) throws(APIError) {
-    let (access, operation, message) = (trading.access, request.operation, request.message)
+    let (operation, message) = (request.operation, request.message)
     try access.countRequest(of: connection.address, operation) { _ in key }
     access.noteRequest(of: account)
     guard key.scopes.allows(operation.permission.scopes) else { throw .lacking(operation.permission.scopes) }
-    // The refusal of a cancel or replace tells its order's status, so that order is found first.
-    if !request.changesOrder { try message.checkTags(of: account, trading.marketData.catalog.markets) }
+    // The refusal of a cancel or replace names its order's status, so that order is found first.
+    if !request.changesOrder { try message.checkTags(of: account, catalog.markets) }
     if operation.permission == .orders, message.clientOrderID(.clOrdID) == nil {
       throw .value(of: .clOrdID, mustBe: "at most \(Limits.clientOrderIDBytesMax) bytes")
     }
@@ -86,24 +79,24 @@ final class FIXClient: @unchecked Sendable {
   }
 
   /// The rest of a request. It MUST see to the request's end, or throw.
-  typealias Work = @Sendable (isolated Trading) async throws(APIError) -> Void
+  typealias Work = @Sendable (isolated LoopExecutor) async throws(APIError) -> Void
 
   /// Continues a request in a task, while later requests are served.
   func later(_ request: FIXRequest, _ work: @escaping Work) {
-    tasks.run { [self] trading in
-      do throws(APIError) { try await work(trading) } catch { refuse(request, error) }
+    tasks.run { [self] loop in
+      do throws(APIError) { try await work(loop) } catch { refuse(request, error) }
     }
   }
 
   /// Continues a request in a task, for which later requests wait.
   func first(_ request: FIXRequest, _ work: @escaping Work) {
     holds += 1
-    later(request) { [self] (trading) throws(APIError) in
+    later(request) { [self] (loop) throws(APIError) in
       defer {
         holds -= 1
         connection.wake()
       }
-      try await work(trading)
+      try await work(loop)
     }
   }
 
@@ -113,13 +106,13 @@ final class FIXClient: @unchecked Sendable {
   func finish(_ request: FIXRequest, _ answer: FIXBody? = nil) {
     if let answer { connection.send(answer) }
     unanswered.remove(request)
-    trading.access.end(request.holder)
+    access.end(request.holder)
     connection.wakeWithAnswer()
   }
 
   func refuse(_ request: FIXRequest, _ error: APIError) {
     if request.isReported { return finish(request) }
-    trading.access.note(error, from: connection.address)
+    access.note(error, from: connection.address)
     // FIX has no answer that means "unknown": a client takes any of them for a refusal.
     if error == .timeout, request.operation.permission == .orders {
       let id = request.message.text(.clOrdID) ?? ""
@@ -128,27 +121,27 @@ final class FIXClient: @unchecked Sendable {
     if request.changesOrder { return refuseChange(request, error) }
     // Clients keep their orders by ClOrdID, so a rejection must not call the order that has this one rejected.
     guard request.kind == .newOrder, let first = open(.client(request.id)) ?? request.order, mayRead(first),
-      let market = trading.marketData.catalog.markets[first.instrumentName]
-    else { return finish(request, request.refusal(error, number: trading.accounts.makeClientOrderID())) }
-    let (order, number) = (first.ended(by: names.ending(of: first)), trading.accounts.makeClientOrderID())
+      let market = catalog.markets[first.instrumentName]
+    else { return finish(request, request.refusal(error, number: sessions.makeClientOrderID())) }
+    let (order, number) = (first.ended(by: names.ending(of: first)), sessions.makeClientOrderID())
     finish(request, FIXBody(duplicate: request.message, of: order, market, id: "R-\(number)", error))
   }
 
-  /// The refusal names the status that the last report has told.
+  /// The refusal names the status that the last report has shown.
   private func refuseChange(_ request: FIXRequest, _ error: APIError) {
     var references = request.order.map { [.dot($0.dot)] } ?? request.references
     if request.order == nil, let use = request.earlierUse { references.append(.dot(use.order)) }
     if let order = references.compactMap(open).first ?? request.order {
       request.order = order.ended(by: names.ending(of: order))
-      // The client's next request may be under way, and name the order by this id.
+      // The client's next request may be in flight, and name the order by this id.
       if !request.id.isNone, error != .duplicate, key.scopes.allows(.orders) {
-        names.add(request.id, for: order.dot, of: account, atMilliseconds: trading.marketData.catalog.milliseconds)
+        names.add(request.id, for: order.dot, of: account, atMilliseconds: catalog.milliseconds)
       }
     }
-    finish(request, request.refusal(error, number: trading.accounts.makeClientOrderID()))
+    finish(request, request.refusal(error, number: sessions.makeClientOrderID()))
   }
 
-  private func open(_ reference: OrderReference) -> AccountOrder? { trading.accounts.all[account]?.book[reference] }
+  private func open(_ reference: OrderReference) -> AccountOrder? { sessions.all[account]?.book[reference] }
 
   func mayRead(_ order: AccountOrder) -> Bool { ownOrders?.contains(order.dot) ?? true }
 
@@ -168,7 +161,7 @@ final class FIXClient: @unchecked Sendable {
 extension FIXClient: EntryFollower {
   var unsentBytes: Int { connection.waitingBytes }
 
-  func take(_ news: EntryNews, _ markets: Markets) {
+  func receive(_ news: EntryNews, _ markets: Markets) {
     for event in news.entry.events where event.isReported && !isNamesake(event.order) {
       let request = unanswered.request(answeredBy: event)
       request?.isReported = true

@@ -11,9 +11,9 @@ final class FIXConnection: ChannelDuplexHandler, @unchecked Sendable {
   typealias OutboundIn = Never
   typealias OutboundOut = ByteBuffer
 
-  /// With so many unsent bytes, a client may ask nothing more.
+  /// With this many unsent bytes, a client may ask nothing more.
   static let congestedBytes = 1024 * 1024
-  static let unsentBytesMax = WebSocket.waitingBytesMax
+  private static let unsentBytesMax = WebSocket.waitingBytesMax
   /// Rows of a long answer that are written in one of the account's slices of time.
   private static let rowsPerStep = 128
   /// The size of a write. A turn takes no further request once its answers have this size.
@@ -21,6 +21,9 @@ final class FIXConnection: ChannelDuplexHandler, @unchecked Sendable {
 
   let address: ClientAddress
   private let logons: FIXLogons
+  private let listener: Listener
+  private let access: Access
+  private let slicer: TimeSlicer
   private var context: ChannelHandlerContext?
   private var session = FIXSession(.now)
   private var outbox = FIXOutbox()
@@ -41,7 +44,9 @@ final class FIXConnection: ChannelDuplexHandler, @unchecked Sendable {
 
   private enum Departure { case clientLogsOut, gatewayStops }
 
-  init(_ logons: FIXLogons, _ address: ClientAddress) { (self.logons, self.address) = (logons, address) }
+  init(_ address: ClientAddress, _ logons: FIXLogons, _ listener: Listener, _ access: Access, _ slicer: TimeSlicer) {
+    (self.address, self.logons, self.listener, self.access, self.slicer) = (address, logons, listener, access, slicer)
+  }
 
   var hasEnded: Bool { session.phase == .ended }
   /// Whether a message would have to wait.
@@ -88,6 +93,8 @@ final class FIXConnection: ChannelDuplexHandler, @unchecked Sendable {
     wake()
   }
 
+  func checkSoon() { listener.checkSoon(context?.channel) }
+
   // MARK: Turns
 
   func takeTurn() {
@@ -95,7 +102,7 @@ final class FIXConnection: ChannelDuplexHandler, @unchecked Sendable {
     (isTurnDue, hasAnswer) = (true, false)
     let now = FIXSession.Moment.now
     writeWaiting(context, now)
-    logons.trading.assumeIsolated { serve(now, $0) }
+    serve(now)
     if let departure, client?.isAnswered != false, outbox.isEmpty {
       session.logOut(departure == .gatewayStops ? "The gateway is stopping; connect to another one." : nil, now)
     }
@@ -115,7 +122,7 @@ final class FIXConnection: ChannelDuplexHandler, @unchecked Sendable {
       if session.outputBytes >= Self.turnBytes { context.writeAndFlush(takeOutput(), promise: nil) }
     }
     guard isWritable, outbox.beginsWithSeries, let client, !exchange(&awaitsSlice, with: true) else { return }
-    let isTaken = logons.trading.slicer.run(for: client.account) { [self] in
+    let isTaken = slicer.run(for: client.account) { [self] in
       let now = FIXSession.Moment.now
       for _ in 0..<Self.rowsPerStep { if let body = outbox.popFirst() { session.send(body, now) } }
       awaitsSlice = false
@@ -132,26 +139,26 @@ final class FIXConnection: ChannelDuplexHandler, @unchecked Sendable {
       && outbox.bytes < Self.congestedBytes && outbox.seriesBytes == 0
   }
 
-  private func serve(_ now: FIXSession.Moment, _ trading: isolated Trading) {
-    if !hasEnded { client?.resume(trading) }
+  private func serve(_ now: FIXSession.Moment) {
+    if !hasEnded { client?.resume() }
     while !needsInput, session.phase != .authenticating, takesRequests {
       switch session.step(now) {
       case nil: needsInput = true
       case .handled: break
-      case .logon(let logon): logOn(logon, trading)
-      case .request(let request): client?.take(request, trading)
+      case .logon(let logon): logOn(logon)
+      case .request(let request): client?.serve(request)
       case .logout: departure = .clientLogsOut
       }
     }
   }
 
-  private func logOn(_ logon: FIXMessage, _ trading: isolated Trading) {
+  private func logOn(_ logon: FIXMessage) {
     do throws(APIError) {
       if lacksTLS { throw APIError(400, APIError.withoutTLS.code, "This port speaks TLS.") }
       client = try logons.admit(logon, on: self)
       if client == nil { session.close(refusing: "Its key is already logged on with this SenderCompID (49).") }
     } catch {
-      trading.access.note(error, from: address)
+      access.note(error, from: address)
       logOut(error.message)
     }
   }
@@ -159,6 +166,7 @@ final class FIXConnection: ChannelDuplexHandler, @unchecked Sendable {
   /// A close with unread input would reset the connection, and the client might never see its Logout.
   private func end(_ context: ChannelHandlerContext) {
     release()
+    checkSoon()
     guard session.outputBytes > 0 else { return context.close(promise: nil) }
     let (written, channel) = (context.writeAndFlush(takeOutput()), context.channel)
     if isInputClosed { return written.whenComplete { _ in channel.close(promise: nil) } }
@@ -210,7 +218,7 @@ final class FIXConnection: ChannelDuplexHandler, @unchecked Sendable {
   func channelWritabilityChanged(context: ChannelHandlerContext) {
     isWritable = context.channel.isWritable
     noteUnreadInput()
-    if isWritable { wake() }
+    if isWritable { wake() } else { checkSoon() }
   }
 
   func errorCaught(context: ChannelHandlerContext, error: any Error) {
@@ -236,10 +244,11 @@ extension FIXConnection: ListenerConnection {
   var isIdle: Bool { client == nil }
   var waitingBytes: Int { outbox.bytes + outbox.seriesBytes + session.outputBytes }
 
-  func check(_ now: NIODeadline) {
+  func check(_ now: NIODeadline) -> NIODeadline {
     if let endedAt, now - endedAt > .seconds(WebSocket.closingSeconds) { context?.close(promise: nil) }
-    if logons.trading.access.memoryShortage != nil { session.forgetReports() }
+    if access.memoryShortage != nil { session.forgetReports() }
     client?.subscriptions.check()
+    return endedAt != nil || client?.subscriptions.isEmpty == false ? now : .distantFuture
   }
 
   func stop() {

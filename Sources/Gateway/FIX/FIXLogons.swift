@@ -3,29 +3,43 @@ import Logging
 import RialtoClient
 
 /// Admits FIX clients, and knows who is logged on. Belongs to the gateway's event loop.
-package final class FIXLogons: @unchecked Sendable {
+final class FIXLogons: @unchecked Sendable {
   /// Each report is written once for each session of its account.
-  static let sessionsPerAccountMax = 32
+  private static let sessionsPerAccountMax = 32
 
-  let trading: Trading
-  package let tasks: TradingTasks
+  let tasks: FIXTasks
   let turns: FIXTurns
   private let names = FIXOrderNames()
-  let cancelOnDisconnect: CancelOnDisconnect
-  private let makeRoom: (ConnectionHolder) throws(APIError) -> Void
+  private let cancelOnDisconnect: CancelOnDisconnect
+  private let router: FIXRouter
+  private let sessions: AccountSessions
+  private let subscriptions: AccountSubscriptions
+  private let freshness: Freshness
+  private let marketData: MarketData
+  private let listener: Listener
+  private let access: Access
+  private let logger: Logger
   private var clients: [AccountID: [FIXClient]] = [:]
   /// Their Logon is not answered yet. They keep their place until then, which bounds that work.
   private var arriving: Set<ObjectIdentifier> = []
   private var refusals = LogonRefusals()
-  package private(set) var slowReaders: UInt64 = 0
+  private(set) var slowReaders: UInt64 = 0
 
-  /// - Parameter makeRoom: throws if the gateway has too many lasting connections.
-  init(_ trading: Trading, makeRoom: @escaping (ConnectionHolder) throws(APIError) -> Void) {
-    (self.trading, self.makeRoom, tasks) = (trading, makeRoom, TradingTasks(trading))
-    (turns, cancelOnDisconnect) = (FIXTurns(trading.executor.loop), CancelOnDisconnect(tasks))
+  init(
+    _ router: FIXRouter, _ sessions: AccountSessions, _ subscriptions: AccountSubscriptions, _ freshness: Freshness,
+    _ marketData: MarketData, _ listener: Listener, _ access: Access, _ logger: Logger
+  ) {
+    (self.router, self.sessions, self.subscriptions, self.freshness) = (router, sessions, subscriptions, freshness)
+    (self.marketData, self.listener, self.access, self.logger) = (marketData, listener, access, logger)
+    (tasks, turns) = (FIXTasks(on: sessions.executor), FIXTurns(sessions.executor.loop))
+    cancelOnDisconnect = CancelOnDisconnect(sessions, freshness, tasks)
   }
 
-  package var count: Int { clients.values.reduce(0) { $0 + $1.count } }
+  func makeConnection(from address: ClientAddress) -> FIXConnection {
+    FIXConnection(address, self, listener, access, sessions.slicer)
+  }
+
+  var count: Int { clients.values.reduce(0) { $0 + $1.count } }
   func countSlowReader() { slowReaders += 1 }
 
   func noteRefusal(_ cause: String, from address: ClientAddress) {
@@ -38,12 +52,11 @@ package final class FIXLogons: @unchecked Sendable {
     for line in refusals.takeSummary(atMilliseconds: Uptime.milliseconds) { log(line) }
   }
 
-  private func log(_ line: String) { trading.configuration.logger.warning("\(line)") }
+  private func log(_ line: String) { logger.warning("\(line)") }
 
   /// Checks a Logon, and answers it once the account's reports flow.
   /// - Returns: nil if its key and SenderCompID are logged on already.
   func admit(_ logon: FIXMessage, on connection: FIXConnection) throws(APIError) -> FIXClient? {
-    let access = trading.access
     let option = logon.text(.cancelOrdersOnDisconnect) ?? "N"
     guard option == "Y" || option == "N" else { throw .value(of: .cancelOrdersOnDisconnect, mustBe: "Y or N") }
     guard let name = logon.text(.username), let secret = logon[.password] else {
@@ -61,24 +74,24 @@ package final class FIXLogons: @unchecked Sendable {
       throw .refused(RequestRefusal(.busy, limitOf: key.account, limit))
     }
     if let shortage = access.memoryShortage { throw .unavailable(shortage) }
-    try makeRoom(.account(key.account))
-    let client = FIXClient(key, compID: compID, on: connection, trading, tasks, names)
+    try listener.makeRoomToListen(for: .account(key.account))
+    let client = FIXClient(key, compID: compID, on: connection, router, sessions, access, marketData, tasks, names)
     try access.attach(key, to: client) { connection.logOut("The key was removed or has changed.") }
     clients[key.account, default: []].append(client)
     arriving.insert(ObjectIdentifier(client))
-    tasks.run { await self.welcome(client, logon, cancelsOnDisconnect: option == "Y", $0) }
+    tasks.run { _ in await self.welcome(client, logon, cancelsOnDisconnect: option == "Y") }
     return client
   }
 
-  private func welcome(
-    _ client: FIXClient, _ logon: FIXMessage, cancelsOnDisconnect: Bool, _ trading: isolated Trading
+  private nonisolated(nonsending) func welcome(
+    _ client: FIXClient, _ logon: FIXMessage, cancelsOnDisconnect: Bool
   ) async {
     do throws(APIError) {
-      _ = try await trading.sessionForEntries(client.account)
+      _ = try await subscriptions.sessionForEntries(client.account)
       // Otherwise a node that lags would repeat reports that the client's last session has had.
-      try await trading.requireMajority(for: client.account)
-      try await cancelOnDisconnect.prepare(client, isWanted: cancelsOnDisconnect, trading)
-      try await trading.sessionForEntries(client.account).follow(entries: client)
+      try await freshness.requireMajority(for: client.account)
+      try await cancelOnDisconnect.prepare(client, isWanted: cancelsOnDisconnect)
+      try await subscriptions.sessionForEntries(client.account).follow(entries: client)
       client.connection.accept(logon)
     } catch {
       client.connection.logOut(error.message)
@@ -93,8 +106,8 @@ package final class FIXLogons: @unchecked Sendable {
     guard !arriving.contains(ObjectIdentifier(client)) else { return }
     clients[client.account]?.removeAll { $0 === client }
     if clients[client.account]?.isEmpty == true { clients[client.account] = nil }
-    trading.access.detach(client)
-    trading.assumeIsolated { $0.unfollow(client.account, client) }
+    access.detach(client)
+    subscriptions.unfollow(client.account, client)
     client.subscriptions.endAll()
     cancelOnDisconnect.remove(client, hasLoggedOut: hasLoggedOut)
   }

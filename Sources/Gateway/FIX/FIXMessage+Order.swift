@@ -4,7 +4,7 @@ import RialtoClient
 /// Reads the terms of an order. The session has checked the formats.
 extension FIXMessage {
   /// The book rejects a time that is ahead of its own. The gateway's estimate of that is ahead by the time
-  /// that its last question waited at the node.
+  /// that its last query waited at the node.
   private static let clockErrorMillisecondsMax: UInt64 = 5_000
   /// Not held, work, held, OK to cross, do not increase or reduce for a dividend, and trade along.
   private static let neutralInstructions: [Substring] = ["1", "2", "5", "B", "E", "F", "X"]
@@ -138,4 +138,7 @@ extension FIXMessage {
     default: throw .value(of: .selfMatchPreventionInstruction, mustBe: "1, 2 or 3")
     }
   }
+
+  /// Nil if it is missing or too long.
+  func clientOrderID(_ tag: FIXTag) -> ClientOrderID? { self[tag]?.withUnsafeBytes { ClientOrderID(bytes: $0) } }
 }

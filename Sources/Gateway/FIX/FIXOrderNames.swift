@@ -92,22 +92,3 @@ extension AccountOrder {
     return order
   }
 }
-
-extension Trading {
-  /// The order that a request names, also by a ClOrdID that only this gateway knows.
-  func order(
-    namedBy request: FIXRequest, _ look: ([OrderReference]) async throws(APIError) -> AccountOrder?
-  ) async throws(APIError) -> AccountOrder? {
-    guard let use = request.earlierUse else { return try await look(request.references) }
-    do throws(APIError) {
-      // An order that has the id itself comes first, unless it had ended long before.
-      if let own = try await look(request.references), own.refersTo.isNone {
-        let heldUntil = own.changed.milliseconds + Limits.clientOrderIDWindowMilliseconds
-        if !own.detail.status.isTerminal || heldUntil > use.milliseconds { return own }
-      }
-    } catch {
-      guard error.code == APIError.unknownOrder.code else { throw error }
-    }
-    return try await look([.dot(use.order)])
-  }
-}

@@ -1,24 +1,32 @@
 import FIX
 import RialtoClient
 
-/// The questions with which a FIX client recovers after a reconnect.
-extension Trading {
+/// The queries with which a FIX client recovers after a reconnect.
+actor FIXQueries: LoopActor {
   private static let tradesMax = 100_000
-  /// A second look finds an order that has ended during the first.
-  private static let looksMax = 3
 
-  func tellStatus(_ request: FIXRequest) async throws(APIError) {
+  private let sessions: AccountSessions
+  private let freshness: Freshness
+  private let finder: OrderFinder
+  private let marketData: MarketData
+  nonisolated var executor: LoopExecutor { sessions.executor }
+
+  init(_ sessions: AccountSessions, _ freshness: Freshness, _ finder: OrderFinder, _ marketData: MarketData) {
+    (self.sessions, self.freshness, self.finder, self.marketData) = (sessions, freshness, finder, marketData)
+  }
+
+  func reportStatus(_ request: FIXRequest) async throws(APIError) {
     let account = request.client.account
-    try await requireMajority(for: account)
+    try await freshness.requireMajority(for: account)
     var report: FIXBody
     do throws(APIError) {
-      let found = try await order(namedBy: request) { (references) throws(APIError) in
-        try await awaitOrder(references, of: account)
+      let found = try await request.findOrder { (references) throws(APIError) in
+        try await finder.awaitOrder(references, of: account)
       }
       guard let order = found else { throw .unknownOrder }
       let market = try await marketData.market(order.instrumentName)
       report = FIXBody(
-        status: try await reported(order), market, askedAs: request.message.text(.clOrdID),
+        status: try await finder.reported(order), market, askedAs: request.message.text(.clOrdID),
         request.client.names.ending(of: order))
     } catch {
       guard error.code == APIError.unknownOrder.code else { throw error }
@@ -30,29 +38,13 @@ extension Trading {
     request.client.finish(request, report)
   }
 
-  /// An order as the account's reports have left it, so that its status is neither behind them nor ahead.
-  /// The caller must send it before it suspends.
-  func reported(_ found: AccountOrder) async throws(APIError) -> AccountOrder {
-    var order = found
-    let account = found.detail.account
-    for _ in 0..<Self.looksMax {
-      // The node sends the account's waiting entries before the pong.
-      try await ask(account) { (client) throws(ClientError) in try await client.ping() }
-      let session = try await session(account)
-      if let open = session.book[.dot(order.dot)] { return open }
-      if order.detail.isFinal, order.detail.status.isTerminal { return order }
-      order = try await awaitOrder([.dot(order.dot)], of: account) ?? order
-    }
-    throw .notReady("The order is not final yet; ask again.")
-  }
-
-  func tellOpenOrders(_ request: FIXRequest) async throws(APIError) {
+  func reportOpenOrders(_ request: FIXRequest) async throws(APIError) {
     let (message, client) = (request.message, request.client)
     try message.checkScope(.massStatusReqType)
-    let (only, side) = (try await market(request), message.has(.side) ? try message.side() : nil)
-    try await requireMajority(for: client.account)
+    let (only, side) = (try await request.market(in: marketData), message.has(.side) ? try message.side() : nil)
+    try await freshness.requireMajority(for: client.account)
     try await marketData.synchronize(withInstruments: true)
-    let session = try await session(client.account)
+    let session = try await sessions.session(client.account)
     func numbered(_ report: consuming FIXBody, of count: Int, isLast: Bool) -> FIXBody {
       report.echo(.massStatusReqID, of: message)
       report.add(.totNumReports, count)
@@ -60,8 +52,8 @@ extension Trading {
       return report
     }
     // The orders and their place among the reports are taken in one step.
-    let isTaken = slicer.run(for: client.account) { [catalog] in
-      let markets = catalog.markets
+    let isTaken = sessions.slicer.run(for: client.account) { [marketData] in
+      let markets = marketData.catalog.markets
       // An order whose instrument is not known yet has not been reported either.
       var rows = session.book.orders.rows { only?.isNamed($0) ?? true && markets[$0] != nil }
       if let side { rows.removeAll { $0.order.detail.side != side } }
@@ -76,18 +68,21 @@ extension Trading {
     if !isTaken { throw .crowded }
   }
 
-  func tellTrades(_ request: FIXRequest) async throws(APIError) {
+  func reportTrades(_ request: FIXRequest) async throws(APIError) {
     let (message, client) = (request.message, request.client)
-    let (period, only) = (try message.tradePeriod(), try await market(request))
-    let asked = await node()
-    try await requireMajority(for: client.account)
+    let (period, only) = (try message.tradePeriod(), try await request.market(in: marketData))
+    let asked = await freshness.node()
+    try await freshness.requireMajority(for: client.account)
     try await marketData.synchronize(withInstruments: true)
-    let markets = only.map { [$0] + catalog.markets.namesakes(of: $0) } ?? catalog.markets.includingDelisted
+    let markets =
+      only.map { [$0] + marketData.catalog.markets.namesakes(of: $0) } ?? marketData.catalog.markets.includingDelisted
     var rows: [(market: Int, trade: AccountTrade)] = []
     for (place, market) in markets.enumerated() {
       var window = period
       while !client.connection.hasEnded {
-        let page = try await trades(of: client.account, in: market, order: .none, window)
+        let page = try await sessions.ask(client.account) { [window] lane in
+          try await lane.ownTrades(in: market, order: .none, window)
+        }
         rows += page.map { (place, $0) }
         guard rows.count <= Self.tradesMax else {
           throw .rejected("There are more than \(Self.tradesMax) fills; ask for a shorter time.")
@@ -97,7 +92,7 @@ extension Trading {
         window.first = last.number + 1
       }
     }
-    guard await node() === asked else { throw .notReady("The gateway has moved to another node; ask again.") }
+    guard await freshness.node() === asked else { throw .notReady("The gateway has moved to another node; ask again.") }
     rows.sort { $0.trade.number < $1.trade.number }
     var ack = FIXBody(acknowledging: message, result: 0)
     ack.add(.totNumTradeReports, rows.count)

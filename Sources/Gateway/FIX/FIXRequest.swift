@@ -16,7 +16,7 @@ final class FIXRequest: @unchecked Sendable {
   var order: AccountOrder?
   /// The command of a replace.
   var amend: Amend?
-  /// A report has told its outcome.
+  /// A report has shown its outcome.
   var isReported = false
 
   /// - Precondition: the session has passed it on as a request.
@@ -75,9 +75,26 @@ final class FIXRequest: @unchecked Sendable {
   var earlierUse: FIXOrderNames.Use? {
     references.hasClientID ? client.names.use(of: message.clientOrderID(namingTag), by: client.account) : nil
   }
-}
 
-extension FIXMessage {
-  /// Nil if it is missing or too long.
-  func clientOrderID(_ tag: FIXTag) -> ClientOrderID? { self[tag]?.withUnsafeBytes { ClientOrderID(bytes: $0) } }
+  /// The order that it names, also by a ClOrdID that only this gateway knows.
+  nonisolated(nonsending) func findOrder(
+    _ look: ([OrderReference]) async throws(APIError) -> AccountOrder?
+  ) async throws(APIError) -> AccountOrder? {
+    guard let use = earlierUse else { return try await look(references) }
+    do throws(APIError) {
+      // An order that has the id itself comes first, unless it had ended long before.
+      if let own = try await look(references), own.refersTo.isNone {
+        let heldUntil = own.changed.milliseconds + Limits.clientOrderIDWindowMilliseconds
+        if !own.detail.status.isTerminal || heldUntil > use.milliseconds { return own }
+      }
+    } catch {
+      guard error.code == APIError.unknownOrder.code else { throw error }
+    }
+    return try await look([.dot(use.order)])
+  }
+
+  /// Nil if it names none.
+  nonisolated(nonsending) func market(in marketData: MarketData) async throws(APIError) -> Market? {
+    if let name = message.symbol { try await marketData.market(name) } else { nil }
+  }
 }

@@ -52,11 +52,12 @@ final class FIXSubscriptions: @unchecked Sendable {
     (self.account, self.connection, self.marketData, self.slicer) = (account, connection, marketData, slicer)
   }
 
+  var isEmpty: Bool { requests.isEmpty && due.isEmpty }
   var owesSnapshots: Bool { newest?.phase == .awaitsSnapshot }
 
   // MARK: Requests
 
-  func take(_ request: FIXMessage, _ marketData: isolated MarketData) async throws(APIError) {
+  nonisolated(nonsending) func serve(_ request: FIXMessage) async throws(APIError) {
     let (id, kind) = (request.text(.mdReqID) ?? "", request.integer(.subscriptionRequestType))
     if kind == 2 {
       guard requests[id] != nil else { throw .value(of: .mdReqID, mustBe: "that of a subscription") }
@@ -69,7 +70,7 @@ final class FIXSubscriptions: @unchecked Sendable {
     let types = Set(request.texts(.mdEntryType))
     let sides = Side.allCases.filter { types.contains($0 == .buy ? "0" : "1") }
     guard types.isSubset(of: ["0", "1", "2"]), kind == 0 ? !sides.isEmpty : !types.isEmpty else { throw .entryTypes }
-    let markets = try await markets(of: request, marketData)
+    let markets = try await markets(of: request)
     try await marketData.synchronizeBooks()
     if connection.hasEnded { return }
     let added = markets.map {
@@ -78,14 +79,15 @@ final class FIXSubscriptions: @unchecked Sendable {
     if kind == 1 {
       try checkRoom(for: markets)
       requests[id] = added
-      for subscription in added { marketData.watch(subscription.view.market.dot, subscription) }
+      for subscription in added { watch(subscription) }
     }
     due.append(contentsOf: added)
     newest = added.last
+    connection.checkSoon()
   }
 
   /// Each once.
-  private func markets(of request: FIXMessage, _ marketData: isolated MarketData) async throws(APIError) -> [Market] {
+  private nonisolated(nonsending) func markets(of request: FIXMessage) async throws(APIError) -> [Market] {
     var (markets, seen): ([Market], Set<Dot>) = ([], [])
     for name in request.texts(.symbol) {
       let market = try await marketData.market(name)
@@ -100,6 +102,10 @@ final class FIXSubscriptions: @unchecked Sendable {
     let all = requests.values.joined().map(\.view.market.dot) + markets.map(\.dot)
     let counts = Dictionary(all.map { ($0, 1) }, uniquingKeysWith: +)
     guard all.count <= Self.symbolsMax, counts.values.max() ?? 0 <= Self.perSymbolMax else { throw .subscriptionLimit }
+  }
+
+  private func watch(_ subscription: Subscription) {
+    marketData.assumeIsolated { $0.watch(subscription.view.market.dot, subscription) }
   }
 
   private func end(_ id: String, because reason: String?) {
@@ -118,7 +124,7 @@ final class FIXSubscriptions: @unchecked Sendable {
 
   // MARK: Writing
 
-  /// Called once a second. The delisting of an empty book changes no level.
+  /// Called once a second unless it is empty. The delisting of an empty book changes no level.
   func check() {
     for subscription in requests.values.joined() where isDelisted(subscription) { subscription.noteBookChange() }
     if !due.isEmpty { connection.wake() }
@@ -156,16 +162,6 @@ final class FIXSubscriptions: @unchecked Sendable {
 
 extension FIXMessage {
   fileprivate func texts(_ tag: FIXTag) -> [String] { all(tag).map { String(decoding: $0, as: UTF8.self) } }
-}
-
-extension FIXBody {
-  /// - Parameter reason: MDReqRejReason (281), which has no value for "other".
-  init(endingMarketData id: String?, _ reason: Int?, _ text: String) {
-    self.init(.marketDataReject)
-    add(.mdReqID, id)
-    if let reason { add(.mdReqRejReason, reason) }
-    add(.text, text)
-  }
 }
 
 extension APIError {

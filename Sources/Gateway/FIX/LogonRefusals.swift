@@ -1,9 +1,9 @@
 /// Decides which refused Logons get a line in the log. Each cause has its own limit, so a flood hides no other cause.
 struct LogonRefusals {
-  static let periodMilliseconds: Int64 = 60_000
+  private static let periodMilliseconds: Int64 = 60_000
   static let linesPerCauseMax = 5
   /// Further causes of a period count as one.
-  static let causesMax = 32
+  private static let causesMax = 32
 
   private struct Tally {
     var logged: Set<String> = []

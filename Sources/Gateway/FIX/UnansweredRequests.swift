@@ -1,6 +1,6 @@
 import RialtoClient
 
-/// The requests of a FIX session that are under way.
+/// The requests of a FIX session that are in flight.
 ///
 /// It recognises a request's event by the order, and not by the entry. A command that is sent again after a move, or
 /// resubmitted by its node, takes effect in an entry that the gateway has not heard of.

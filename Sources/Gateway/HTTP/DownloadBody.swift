@@ -1,16 +1,16 @@
 import NIOCore
 
 /// The body of an answer whose length is not known at its start. Chunks let the client tell a cut from the end.
-package struct DownloadBody: Sendable {
+struct DownloadBody: Sendable {
   /// A client that takes longer for one piece loses its connection.
-  static let pieceSecondsMax: Int64 = 60
+  private static let pieceSecondsMax: Int64 = 60
 
-  package let channel: any Channel
+  let channel: any Channel
   /// False for HTTP/1.0.
   let isChunked: Bool
 
   /// Returns once the system has taken the piece. An empty one ends the body.
-  package func write(_ piece: [UInt8]) async throws {
+  func write(_ piece: [UInt8]) async throws {
     var buffer = ByteBuffer(string: isChunked ? String(piece.count, radix: 16) + "\r\n" : "")
     buffer.writeBytes(piece)
     if isChunked { buffer.writeStaticString("\r\n") }

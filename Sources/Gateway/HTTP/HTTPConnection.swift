@@ -4,10 +4,10 @@ import NIOWebSocket
 import RialtoClient
 
 /// One connection that speaks HTTP: its requests are answered one after the other. Belongs to the gateway's event loop.
-package final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unchecked Sendable {
-  package typealias InboundIn = HTTPServerRequestPart
-  package typealias OutboundIn = Never
-  package typealias OutboundOut = ByteBuffer
+final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unchecked Sendable {
+  typealias InboundIn = HTTPServerRequestPart
+  typealias OutboundIn = Never
+  typealias OutboundOut = ByteBuffer
 
   static let headerBytesMax = 16 * 1024
   static let bodyBytesMax = 64 * 1024
@@ -16,9 +16,9 @@ package final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandle
   static let waitingMax = 2_048
   /// A longer body is copied to the channel over several turns.
   static let pieceBytes = 1024 * 1024
-  static let idleSeconds: Int64 = 300
-  static let receivingSeconds: Int64 = 30
-  static let endingSeconds: Int64 = 2
+  private static let idleSeconds: Int64 = 300
+  private static let receivingSeconds: Int64 = 30
+  private static let endingSeconds: Int64 = 2
 
   private enum State {
     /// Nothing is asked. Can transition to: `receiving`, `answering`, `draining`.
@@ -41,13 +41,14 @@ package final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandle
     indirect case refusal(APIError)
   }
 
-  package let address: ClientAddress
-  package var holder: ConnectionHolder
+  let address: ClientAddress
+  var holder: ConnectionHolder
   /// Stands before this handler.
   let decoder: ByteToMessageHandler<RequestDecoder>
   private let requests = RequestDecoder()
-  private let router: Router
-  let listener: Listener
+  private let endpoint: HTTPEndpoint
+  private let listener: Listener
+  private let access: Access
   private var context: ChannelHandlerContext?
   private var state = State.idle {
     didSet { since = .now() }
@@ -64,22 +65,20 @@ package final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandle
   private var awaitsUpgrade = false
   private var hasHeardPart = false
 
-  init(_ router: Router, _ listener: Listener, _ address: ClientAddress) {
-    self.router = router
-    self.listener = listener
-    self.address = address
+  init(_ endpoint: HTTPEndpoint, _ listener: Listener, _ access: Access, _ address: ClientAddress) {
+    (self.endpoint, self.listener, self.access, self.address) = (endpoint, listener, access, address)
     holder = .address(address)
     decoder = ByteToMessageHandler(requests)
   }
 
   var isFromLoopback: Bool { context?.remoteAddress?.isLoopback == true }
 
-  package func handlerAdded(context: ChannelHandlerContext) { self.context = context }
-  package func handlerRemoved(context: ChannelHandlerContext) { self.context = nil }
+  func handlerAdded(context: ChannelHandlerContext) { self.context = context }
+  func handlerRemoved(context: ChannelHandlerContext) { self.context = nil }
 
   // MARK: Receiving
 
-  package func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+  func channelRead(context: ChannelHandlerContext, data: NIOAny) {
     hasHeardPart = true
     if isLast { return }
     switch Self.unwrapInboundIn(data) {
@@ -109,7 +108,7 @@ package final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandle
     }
   }
 
-  package func channelReadComplete(context: ChannelHandlerContext) {
+  func channelReadComplete(context: ChannelHandlerContext) {
     // Bytes that were no part of anything yet begin a request.
     if !hasHeardPart, state == .idle { state = .receiving }
     hasHeardPart = false
@@ -117,17 +116,17 @@ package final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandle
   }
 
   /// Reads nothing while a request waits: a client that sends faster than we answer waits in the system's buffers.
-  package func read(context: ChannelHandlerContext) {
+  func read(context: ChannelHandlerContext) {
     if waiting.isEmpty, !awaitsUpgrade { context.read() } else { isReadHeld = true }
   }
 
-  package func errorCaught(context: ChannelHandlerContext, error: any Error) {
+  func errorCaught(context: ChannelHandlerContext, error: any Error) {
     switch error {
     case HTTPParserError.headerOverflow: refuse(.headersTooLong)
     case is HTTPParserError: refuse(.unreadable)
     // The decoder complains of all that follows what it could not read.
     case is ByteToMessageDecoderError: break
-    case is TLSError: router.access.note(.withoutTLS, from: address)
+    case is TLSError: access.note(.withoutTLS, from: address)
     default: context.close(promise: nil)
     }
   }
@@ -140,7 +139,7 @@ package final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandle
     answerNext()
   }
 
-  package func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+  func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
     if let settled = event as? TLSHandler.Settled, settled.binding == nil { refuse(.withoutTLS) }
     if event as? ChannelEvent == .inputClosed {
       (isLast, isInputClosed) = (true, true)
@@ -164,19 +163,19 @@ package final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandle
     switch waiting.removeFirst() {
     case .refusal(let error):
       framing = HTTPResponse.Framing(nil)
-      finish(router.access.refusal(error, to: address))
+      finish(access.refusal(error, to: address))
     case .request(let request):
       framing = HTTPResponse.Framing(request.head)
       if !request.head.isKeepAlive || request.mayChangeProtocol {
         isLast = true
         waiting = []
       }
-      router.serve(request, on: self)
+      endpoint.serve(request, on: self)
     }
   }
 
   /// Answers the request that was given to the gateway last.
-  package func finish(_ response: HTTPResponse) {
+  func finish(_ response: HTTPResponse) {
     listener.count(response.status)
     if context != nil { listener.queue(response, for: self) }
   }
@@ -204,8 +203,9 @@ package final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandle
     resume(context)
   }
 
-  package func channelWritabilityChanged(context: ChannelHandlerContext) {
+  func channelWritabilityChanged(context: ChannelHandlerContext) {
     context.fireChannelWritabilityChanged()
+    if !context.channel.isWritable { listener.checkSoon(context.channel) }
     // Not at once: an answer may be being written.
     context.eventLoop.execute { [self] in if let context = self.context { resume(context) } }
   }
@@ -220,7 +220,7 @@ package final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandle
 
   /// Answers the request that was given to the gateway last with a body that does not end.
   /// - Returns: where to write that body; nil if the client has gone, or the gateway stops.
-  package func beginStream(_ response: HTTPResponse) -> (any Channel)? {
+  func beginStream(_ response: HTTPResponse) -> (any Channel)? {
     listener.count(response.status)
     guard let context else { return nil }
     guard !listener.isClosing else {
@@ -239,7 +239,7 @@ package final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandle
 
   /// The same for a long body that does end. Call `end` after it.
   /// - Returns: nil also if the request wants no body.
-  package func beginDownload(_ response: consuming HTTPResponse) -> DownloadBody? {
+  func beginDownload(_ response: consuming HTTPResponse) -> DownloadBody? {
     if !framing.isHTTP10 { response["Transfer-Encoding"] = "chunked" }
     guard let channel = beginStream(response) else { return nil }
     if framing.hasBody { return DownloadBody(channel: channel, isChunked: !framing.isHTTP10) }
@@ -263,7 +263,7 @@ package final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandle
     if let text = warnings.header { headers += "\r\nX-Rialto-Warning: \(text)" }
     write(ByteBuffer(string: "HTTP/1.1 101 Switching Protocols\r\n\(headers)\r\n\r\n"))
     let (channel, pipeline) = (context.channel, context.pipeline.syncOperations)
-    let socket = WebSocket(router, session, timeUnit)
+    let socket = WebSocket(listener, session, timeUnit)
     do {
       let frames = ByteToMessageHandler(WebSocketFrameDecoder(maxFrameSize: WebSocket.messageBytesMax))
       try pipeline.addHandlers([frames, socket], position: .after(self))
@@ -275,13 +275,14 @@ package final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandle
     }
   }
 
-  package func end() {
+  func end() {
     isLast = true
     waiting = []
     state = .draining
     // Closing drops what the channel still holds.
     context?.writeAndFlush(Self.wrapOutboundOut(ByteBuffer())).whenComplete { [self] _ in
       state = .ending
+      listener.checkSoon(context?.channel)
       context?.close(mode: isInputClosed ? .all : .output, promise: nil)
     }
     context?.read()
@@ -292,18 +293,21 @@ extension HTTPConnection: ListenerConnection {
   var waitingBytes: Int { 0 }
   var isIdle: Bool { state == .idle }
 
-  func check(_ now: NIODeadline) {
+  func check(_ now: NIODeadline) -> NIODeadline {
     let seconds =
       switch state {
       case .idle, .draining: Self.idleSeconds
       case .receiving: Self.receivingSeconds
-      case .answering, .streaming: Int64.max / 1_000_000_000
+      case .answering, .streaming: Int64(Int32.max)
       case .ending: Self.endingSeconds
       }
-    if now - since > .seconds(seconds) { context?.close(promise: nil) }
+    let left = .seconds(seconds) - (now - since)
+    if left < .zero { context?.close(promise: nil) }
+    // A request may begin at any time, without a call of `checkSoon`.
+    return now + min(left, .seconds(Self.receivingSeconds))
   }
 
-  package func stop() {
+  func stop() {
     isLast = true
     waiting = []
     if state != .answering, state != .draining { context?.close(promise: nil) }

@@ -1,9 +1,8 @@
-import Formats
 import Glibc
 
 /// A time as HTTP writes it: `Sun, 06 Nov 1994 08:49:37 GMT`.
-package enum HTTPDate {
-  package static func text(seconds: Int) -> String { UTCTime.text(seconds: seconds, "%a, %d %b %Y %H:%M:%S GMT") }
+enum HTTPDate {
+  static func text(seconds: Int) -> String { UTCTime.text(seconds: seconds, "%a, %d %b %Y %H:%M:%S GMT") }
 
   /// Formats the present time at most once a second.
   struct Clock {

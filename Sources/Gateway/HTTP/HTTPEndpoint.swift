@@ -3,30 +3,50 @@ import NIOHTTP1
 import RialtoClient
 
 /// The parts of a request that its answer needs. The rest is freed while it is still in the processor's cache.
-package struct Responder {
-  package let connection: HTTPConnection
+struct Responder {
+  let connection: HTTPConnection
   let path: String
-  package let parameters: Parameters
-  package let readers: OriginPolicy.Readers
-  package var unit = TimeUnit.millisecond
+  let parameters: Parameters
+  let readers: OriginPolicy.Readers
+  var unit = TimeUnit.millisecond
   var isSecret = false
 
-  package func send(_ response: consuming HTTPResponse) {
+  func send(_ response: consuming HTTPResponse) {
     readers.allow(&response)
     response.add(warningsOf: parameters)
     if isSecret { response["Cache-Control"] = "no-store" }
-    if response.status == 405 { response["Allow"] = Router.methods(of: path) }
+    if response.status == 405 { response["Allow"] = Self.methods(of: path) }
     connection.finish(response)
+  }
+
+  private static func methods(of path: String) -> String {
+    var methods = ["GET", "POST", "PUT", "DELETE"].filter { Operation.byPath[path]?.operation($0) != nil }
+    if methods.isEmpty { methods = [path.hasPrefix(OwnRoutes.prefix + "demo/") ? "POST" : "GET"] }
+    return (methods + (methods.contains("GET") ? ["HEAD"] : [])).joined(separator: ", ")
   }
 }
 
-/// Routing and authentication of HTTP requests.
-extension Router {
-  package static let ownPrefix = "/rialto/v1/"
+/// Authenticates HTTP requests, and passes them to the routes. Belongs to the gateway's event loop.
+final class HTTPEndpoint: Sendable {
+  private let router: Router
+  private let ownRoutes: OwnRoutes
+  private let statements: StatementDownloads
+  private let upgrader: SocketUpgrader
+  private let origins: OriginPolicy
+  private let verifier: SignatureVerifier
+  private let access: Access
+  private let executor: LoopExecutor
 
-  /// Call it on the event loop. It touches no state of the actor, and `assumeIsolated` would allocate twice.
-  nonisolated func serve(_ request: HTTPRequest, on connection: HTTPConnection) {
-    if request.wantsWebSocket { return assumeIsolated { $0.serveUpgrade(request, on: connection) } }
+  init(
+    _ router: Router, _ ownRoutes: OwnRoutes, _ statements: StatementDownloads, _ upgrader: SocketUpgrader,
+    _ origins: OriginPolicy, _ verifier: SignatureVerifier, _ access: Access, _ executor: LoopExecutor
+  ) {
+    (self.router, self.ownRoutes, self.statements, self.upgrader) = (router, ownRoutes, statements, upgrader)
+    (self.origins, self.verifier, self.access, self.executor) = (origins, verifier, access, executor)
+  }
+
+  func serve(_ request: HTTPRequest, on connection: HTTPConnection) {
+    if request.wantsWebSocket { return upgrader.serve(request, on: connection) }
     guard access.keys.mayHavePublicKeys,
       let (key, account) = access.publicKey(
         request["X-MBX-APIKEY"] ?? request.parameters.peek("apiKey"), signing: request.parameters)
@@ -36,10 +56,11 @@ extension Router {
     }
   }
 
-  private nonisolated func route(_ request: HTTPRequest, on connection: HTTPConnection) {
+  private func route(_ request: HTTPRequest, on connection: HTTPConnection) {
     let operations = Operation.byPath[request.path]
     guard request.method != .OPTIONS, operations != nil || request.path.hasPrefix("/api/v3/") else {
-      return assumeIsolated { $0.serveOutsideAPI(request, on: connection) }
+      Task { await ownRoutes.answer(request, on: connection) }
+      return
     }
     let operation = operations?.operation(request.method.rawValue)
     var responder = origins.responder(
@@ -65,30 +86,22 @@ extension Router {
     }
   }
 
-  private nonisolated func serve(_ call: Call, _ responder: Responder) {
-    let tell: AnswerHandler = { self.finish(with: $0, responder) }
-    if call.operation == .placeOrder, trading.placeOrderOnLoop(call, tell: tell) { return }
-    assumeIsolated { $0.serveLater(call, responder, tell: tell) }
-  }
-
-  private func serveOutsideAPI(_ request: HTTPRequest, on connection: HTTPConnection) {
-    Task { await self.sideRoutes.answerOutsideAPI(request, on: connection) }
-  }
-
-  private func serveLater(_ call: Call, _ responder: Responder, tell: @escaping AnswerHandler) {
+  private func serve(_ call: Call, _ responder: Responder) {
+    let reply: AnswerHandler = { self.finish(with: $0, responder) }
+    if call.operation == .placeOrder, router.orders.placeOrderDirectly(call, reply: reply) { return }
     if call.operation == .statement {
-      return sideRoutes.sendStatement(call, responder) { tell(.failure($0)) }
+      return statements.assumeIsolated { $0.start(call, responder) { reply(.failure($0)) } }
     }
     // The rest asks other nodes and starts processes, which must not hold up the loop.
     let preferred = responder.path.hasPrefix("/api/") ? executor : nil
-    Task(executorPreference: preferred) { await self.answer(call, tell: tell) }
+    Task(executorPreference: preferred) { await self.answer(call, on: self.executor, reply: reply) }
   }
 
-  private func answer(_ call: Call, tell: AnswerHandler) async {
-    do throws(APIError) { tell(.success(try await answer(call))) } catch { tell(.failure(error)) }
+  private func answer(_ call: Call, on executor: isolated LoopExecutor, reply: AnswerHandler) async {
+    do throws(APIError) { reply(.success(try await router.answer(call))) } catch { reply(.failure(error)) }
   }
 
-  private nonisolated func finish(with result: Result<Answer, APIError>, _ responder: Responder) {
+  private func finish(with result: Result<Answer, APIError>, _ responder: Responder) {
     let (connection, unit) = (responder.connection, responder.unit)
     var response: HTTPResponse
     switch result {
@@ -101,67 +114,9 @@ extension Router {
     responder.send(response)
   }
 
-  private func serveUpgrade(_ request: HTTPRequest, on connection: HTTPConnection) {
-    do throws(APIError) {
-      try upgrade(request, on: connection)
-    } catch {
-      var response = access.refusal(error, to: connection.address)
-      response["Sec-WebSocket-Version"] = Self.socketVersion
-      connection.finish(response)
-    }
-  }
-
-  fileprivate static func methods(of path: String) -> String {
-    var methods = ["GET", "POST", "PUT", "DELETE"].filter { Operation.byPath[path]?.operation($0) != nil }
-    if methods.isEmpty { methods = [path.hasPrefix(ownPrefix + "demo/") ? "POST" : "GET"] }
-    return (methods + (methods.contains("GET") ? ["HEAD"] : [])).joined(separator: ", ")
-  }
-
   /// - Throws: if the gateway does not follow a cluster's keys, or if others could read the answer.
-  private nonisolated func checkKeyRoute(_ request: HTTPRequest, isLocal: Bool) throws(APIError) {
+  private func checkKeyRoute(_ request: HTTPRequest, isLocal: Bool) throws(APIError) {
     guard request.isConfidential(hasTLS: access.tls != nil, isLocal: isLocal) else { throw .keysInTheClear }
-    guard trading.configuration.awaitsKeys else { throw .noSharedKeys }
-  }
-}
-
-extension OriginPolicy {
-  /// Authenticates a request and parses its parameters.
-  /// - Returns: no key if anybody may ask.
-  /// - Throws: the first error in key, signature and time, in that order.
-  package func caller(
-    _ request: HTTPRequest, _ permission: Operation.Permission
-  ) throws(APIError) -> (key: AccountKey?, parameters: Parameters) {
-    let parameters = request.parameters
-    var signer: AccountKey?
-    if permission != .anybody {
-      try check(request, status: 401)
-      try access.checkDemoKeys(demoKeyRefusal(of: request))
-      // A browser's `EventSource` sends no headers.
-      let name = request["X-MBX-APIKEY"] ?? (request.path.hasPrefix(Router.ownPrefix) ? parameters["apiKey"] : nil)
-      let key = try access.key(name, for: permission.scopes)
-      if permission != .key {
-        try access.checkSignature(in: parameters, of: parameters.form.signed, by: key)
-        try parameters.checkTime(now: NodeClock.machineMilliseconds)
-      }
-      signer = key
-    }
-    if let name = parameters.form.query.malformed ?? parameters.form.body.malformed { throw .invalid(name) }
-    return (signer, parameters)
-  }
-
-  package func responder(to request: HTTPRequest, isSigned: Bool, on connection: HTTPConnection) -> Responder {
-    Responder(
-      connection: connection, path: request.path, parameters: request.parameters,
-      readers: readers(of: request, isSigned: isSigned))
-  }
-}
-
-extension Access {
-  /// Counts an error, and makes its answer.
-  package func refusal(_ error: APIError, to address: ClientAddress) -> HTTPResponse {
-    note(error, from: address)
-    var response = HTTPResponse(error)
-    response.usedWeight = limits.requests(of: address)
-    return response
+    guard access.sharesKeys else { throw .noSharedKeys }
   }
 }

@@ -1,22 +1,21 @@
-import Formats
 import NIOCore
 import NIOHTTP1
 import RialtoClient
 
 /// A request, whole. Only the connection that receives it changes it.
-package final class HTTPRequest: @unchecked Sendable {
-  package let head: HTTPRequestHead
+final class HTTPRequest: @unchecked Sendable {
+  let head: HTTPRequestHead
   /// Still percent-encoded.
-  package let path: String
+  let path: String
   /// The query, then the body.
   private var text: [UInt8]
   private let queryCount: Int
   /// Read it only once the body is whole.
-  package private(set) lazy var parameters = Parameters(Form(text, queryCount: queryCount))
+  private(set) lazy var parameters = Parameters(Form(text, queryCount: queryCount))
   /// A bit for the length of each header's name, modulo 64. Most headers that the gateway looks for are missing.
   private let nameLengths: UInt64
 
-  package init(_ head: HTTPRequestHead) {
+  init(_ head: HTTPRequestHead) {
     self.head = head
     var target = head.uri
     // Proxies may send a whole address: http://host/path.
@@ -36,8 +35,8 @@ package final class HTTPRequest: @unchecked Sendable {
   func append(body bytes: ByteBuffer) { bytes.withUnsafeReadableBytes { text.append(contentsOf: $0) } }
 
   /// `HEAD` is answered as `GET` is, without the body.
-  package var method: HTTPMethod { head.method == .HEAD ? .GET : head.method }
-  package subscript(_ header: String) -> String? { mayHave(header) ? head.headers.first(name: header) : nil }
+  var method: HTTPMethod { head.method == .HEAD ? .GET : head.method }
+  subscript(_ header: String) -> String? { mayHave(header) ? head.headers.first(name: header) : nil }
 
   /// False only if it has no such header.
   func mayHave(_ header: String) -> Bool { nameLengths & 1 &<< header.utf8.count != 0 }
@@ -70,15 +69,15 @@ package final class HTTPRequest: @unchecked Sendable {
 }
 
 /// An answer, whole.
-package struct HTTPResponse: Sendable {
+struct HTTPResponse: Sendable {
   /// How a request's method and version shape its answer.
-  package struct Framing {
+  struct Framing {
     let hasBody: Bool
     /// Such a client needs to be told of keep-alive, and knows no chunks.
     let isHTTP10: Bool
 
     /// - Parameter request: nil if it could not be read.
-    package init(_ request: HTTPRequestHead?) {
+    init(_ request: HTTPRequestHead?) {
       (hasBody, isHTTP10) = (request?.method != .HEAD, request?.version == .http1_0)
     }
   }
@@ -87,7 +86,7 @@ package struct HTTPResponse: Sendable {
   var body: [UInt8]
   var type = "application/json"
   /// Binance sends this count under two names, and libraries read either.
-  package var usedWeight: Int?
+  var usedWeight: Int?
   var orderCount: Int?
   /// The others, each as a line.
   private var headers: [UInt8] = []
@@ -95,24 +94,24 @@ package struct HTTPResponse: Sendable {
   /// Room for the status line and the headers that `bytes` adds.
   private static let ownHeaderBytes = 336
 
-  package init(_ status: Int, _ json: JSON) {
+  init(_ status: Int, _ json: JSON) {
     self.status = status
     body = json.utf8
   }
 
-  package init(type: String, _ body: [UInt8]) {
+  init(type: String, _ body: [UInt8]) {
     status = 200
     self.body = body
     self.type = type
   }
 
-  package init(_ error: APIError) {
+  init(_ error: APIError) {
     self.init(error.status, error.json)
     if let seconds = error.retryAfter { self["Retry-After"] = "\(seconds)" }
     if status == 401 { self["WWW-Authenticate"] = "X-MBX-APIKEY" }
   }
 
-  package subscript(_ header: StaticString) -> String {
+  subscript(_ header: StaticString) -> String {
     @available(*, unavailable) get { "" }
     set {
       headers.append(atMost: header.utf8CodeUnitCount + newValue.utf8.count + 4) { $0.write(header: header, newValue) }
@@ -120,7 +119,7 @@ package struct HTTPResponse: Sendable {
   }
 
   /// Call it after the route has read the parameters that it uses.
-  package mutating func add(warningsOf parameters: Parameters) {
+  mutating func add(warningsOf parameters: Parameters) {
     if let text = parameters.warnings(isRefused: status >= 400).header { self["X-Rialto-Warning"] = text }
   }
 
@@ -129,7 +128,7 @@ package struct HTTPResponse: Sendable {
   ///   - isLast: whether the connection ends with it.
   ///   - isEndless: whether more of the body follows, until the connection ends.
   ///   - bodyBytesMax: the caller writes the body beyond it.
-  package func bytes(
+  func bytes(
     _ framing: Framing, date: String, isLast: Bool, isEndless: Bool = false, bodyBytesMax: Int = .max,
     in buffers: inout ReusedBuffer
   ) -> ByteBuffer {

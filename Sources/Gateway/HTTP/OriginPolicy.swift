@@ -1,17 +1,16 @@
-import Formats
 import NIOCore
 import NIOHTTP1
 import RialtoClient
 
 /// Which web pages may read and sign.
-package struct OriginPolicy: Sendable {
+struct OriginPolicy: Sendable {
   /// The pages that may read an answer.
-  package enum Readers {
+  enum Readers {
     case noPage
     case anyPage(isAskedByPage: Bool)
     case pages(of: String)
 
-    package func allow(_ response: inout HTTPResponse) {
+    func allow(_ response: inout HTTPResponse) {
       switch self {
       case .noPage: break
       case .anyPage(let isAskedByPage):
@@ -37,19 +36,15 @@ package struct OriginPolicy: Sendable {
   let listenHost: String
   let access: Access
 
-  package init(trusted: [String], listenHost: String, access: Access) {
-    (self.trusted, self.listenHost, self.access) = (trusted, listenHost, access)
-  }
-
   /// Any page may read what is public; only trusted ones may read the answer to what they signed.
-  package func readers(of request: HTTPRequest, isSigned: Bool) -> Readers {
+  func readers(of request: HTTPRequest, isSigned: Bool) -> Readers {
     let origin = request["Origin"]
     guard isSigned else { return request.method == .GET ? .anyPage(isAskedByPage: origin != nil) : .noPage }
     guard let origin, foreignOrigin(of: request) == nil else { return .noPage }
     return .pages(of: origin)
   }
 
-  package func preflight(_ request: HTTPRequest) throws(APIError) -> HTTPResponse {
+  func preflight(_ request: HTTPRequest) throws(APIError) -> HTTPResponse {
     guard let origin = request["Origin"] else { throw .otherMethod }
     var response = HTTPResponse(204, JSON())
     if foreignOrigin(of: request) == nil {
@@ -69,7 +64,7 @@ package struct OriginPolicy: Sendable {
   }
 
   /// - Throws: -2015 with this status, if the request comes from a page that may not sign.
-  package func check(_ request: HTTPRequest, status: Int) throws(APIError) {
+  func check(_ request: HTTPRequest, status: Int) throws(APIError) {
     guard let origin = foreignOrigin(of: request) else { return }
     throw APIError(status, APIError.permission.code, Self.advice(for: origin))
   }
@@ -77,7 +72,7 @@ package struct OriginPolicy: Sendable {
   /// Why a request may not use demo keys; nil if it may.
   ///
   /// A site can point its name at this machine. Its page then sends a `GET` without `Origin`, and only `Host` tells.
-  package func demoKeyRefusal(of request: HTTPRequest) -> APIError? {
+  func demoKeyRefusal(of request: HTTPRequest) -> APIError? {
     func refusal(_ reason: String) -> APIError {
       APIError(401, APIError.permission.code, "Demo keys work on this machine only, and \(reason).")
     }
@@ -127,6 +122,36 @@ package struct OriginPolicy: Sendable {
     let port = origin.hasPrefix("https://") ? ":443" : ":80"
     return origin.hasSuffix(port) ? String(origin.dropLast(port.count)) : origin
   }
+
+  /// Authenticates a request and parses its parameters.
+  /// - Returns: no key if anybody may ask.
+  /// - Throws: the first error in key, signature and time, in that order.
+  func caller(
+    _ request: HTTPRequest, _ permission: Operation.Permission
+  ) throws(APIError) -> (key: AccountKey?, parameters: Parameters) {
+    let parameters = request.parameters
+    var signer: AccountKey?
+    if permission != .anybody {
+      try check(request, status: 401)
+      try access.checkDemoKeys(demoKeyRefusal(of: request))
+      // A browser's `EventSource` sends no headers.
+      let name = request["X-MBX-APIKEY"] ?? (request.path.hasPrefix(OwnRoutes.prefix) ? parameters["apiKey"] : nil)
+      let key = try access.key(name, for: permission.scopes)
+      if permission != .key {
+        try access.checkSignature(in: parameters, of: parameters.form.signed, by: key)
+        try parameters.checkTime(now: NodeClock.machineMilliseconds)
+      }
+      signer = key
+    }
+    if let name = parameters.form.query.malformed ?? parameters.form.body.malformed { throw .invalid(name) }
+    return (signer, parameters)
+  }
+
+  func responder(to request: HTTPRequest, isSigned: Bool, on connection: HTTPConnection) -> Responder {
+    Responder(
+      connection: connection, path: request.path, parameters: request.parameters,
+      readers: readers(of: request, isSigned: isSigned))
+  }
 }
 
 extension HTTPRequest {
@@ -150,5 +175,16 @@ extension HTTPRequest {
       let host = Address(text)?.host ?? text.filter { $0 != "[" && $0 != "]" }
       return (try? SocketAddress(ipAddress: host, port: 0))?.isLoopback != true
     }
+  }
+
+  /// Whether it has crossed the network only encrypted, as far as its connection and its proxies say.
+  func isConfidential(hasTLS: Bool, isLocal: Bool) -> Bool {
+    guard hasTLS || isLocal else { return false }
+    guard isForOtherHost else { return true }
+    let pairs = head.headers["Forwarded"].flatMap { $0.lowercased().filter { $0 != "\"" }.split { ",; ".contains($0) } }
+    let schemes =
+      head.headers[canonicalForm: "X-Forwarded-Proto"].map { $0.lowercased() }
+      + pairs.filter { $0.hasPrefix("proto=") }.map { String($0.dropFirst("proto=".count)) }
+    return schemes.first.map { $0 == "https" } ?? hasTLS
   }
 }

@@ -4,8 +4,8 @@ import NIOHTTP1
 /// SwiftNIO's decoder of requests, able to continue after an offer to upgrade that the gateway declines.
 ///
 /// SwiftNIO's own stops at any such offer. Java's `HttpClient` offers HTTP/2 with every request.
-package final class RequestDecoder: ByteToMessageDecoder {
-  package typealias InboundOut = HTTPServerRequestPart
+final class RequestDecoder: ByteToMessageDecoder {
+  typealias InboundOut = HTTPServerRequestPart
 
   private var inner = RequestDecoder.makeInner()
   private var isUpgradeDeclined = false
@@ -17,16 +17,14 @@ package final class RequestDecoder: ByteToMessageDecoder {
     return HTTPRequestDecoder(leftOverBytesStrategy: .forwardBytes, limitConfiguration: limits)
   }
 
-  package init() {}
-
   /// Reads what follows as HTTP again.
   /// - Precondition: the decoder is passing on the end of a request that offers an upgrade.
   func declineUpgrade() { isUpgradeDeclined = true }
 
-  package func decoderAdded(context: ChannelHandlerContext) { inner.decoderAdded(context: context) }
-  package func decoderRemoved(context: ChannelHandlerContext) { inner.decoderRemoved(context: context) }
+  func decoderAdded(context: ChannelHandlerContext) { inner.decoderAdded(context: context) }
+  func decoderRemoved(context: ChannelHandlerContext) { inner.decoderRemoved(context: context) }
 
-  package func decode(context: ChannelHandlerContext, buffer: inout ByteBuffer) throws -> DecodingState {
+  func decode(context: ChannelHandlerContext, buffer: inout ByteBuffer) throws -> DecodingState {
     let state = try inner.decode(context: context, buffer: &buffer)
     guard isUpgradeDeclined else { return state }
     isUpgradeDeclined = false
@@ -36,7 +34,7 @@ package final class RequestDecoder: ByteToMessageDecoder {
     return .continue
   }
 
-  package func decodeLast(
+  func decodeLast(
     context: ChannelHandlerContext, buffer: inout ByteBuffer, seenEOF: Bool
   ) throws -> DecodingState {
     try inner.decodeLast(context: context, buffer: &buffer, seenEOF: seenEOF)

@@ -1,12 +1,12 @@
 import RialtoClient
 
 /// Consecutive trades of one taker at one price, in one entry. A triggered stop may continue in a later entry.
-package struct AggregateTrade: Hashable, Sendable {
+struct AggregateTrade: Hashable, Sendable {
   private let taker: Dot
   let takerSide: Side
   let priceTicks: Int64
   private let stamp: Stamp
-  package let first: UInt64
+  let first: UInt64
   private(set) var last: UInt64
   private(set) var quantityLots: Int64
 

@@ -4,6 +4,19 @@ extension Candle {
   /// -1 without trades.
   var firstID: Int { count == 0 ? -1 : Int(first) }
   var lastID: Int { count == 0 ? -1 : Int(last) }
+
+  /// Like `add`, but either candle may be without trades.
+  mutating func extend(by later: Candle) {
+    if later.count == 0 { return }
+    if count == 0 { self = later } else { add(later) }
+  }
+
+  /// Adds up consecutive candles. Without trades the sum repeats the close before them.
+  init(sum parts: [Candle]) {
+    self = parts.first ?? Candle(period: 0, after: nil)
+    for part in parts.dropFirst() { extend(by: part) }
+    period = 0
+  }
 }
 
 /// Candles ascending by interval. Those without trades are left out.

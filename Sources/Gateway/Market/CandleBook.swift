@@ -2,11 +2,11 @@ import RialtoClient
 
 /// Candles of one instrument in every interval. It begins with the candles that the node keeps in memory, and adds
 /// new trades as they come. Still older trades are read page by page, newest first, only as far back as somebody asks.
-package struct CandleBook: Sendable {
+struct CandleBook: Sendable {
   /// Memory covers this many intervals back from now. Older candles are read for each call.
   static let reach: UInt64 = 1_500
   /// The last 24 hours begin within a minute. With more trades than this it counts as a whole.
-  static let edgeTradesMax = 50_000
+  private static let edgeTradesMax = 50_000
   private static let minute: UInt64 = 60_000
 
   /// The minute in which the last 24 hours begin, in candles of a millisecond.
@@ -30,12 +30,12 @@ package struct CandleBook: Sendable {
   private var wanted: [CandleInterval: UInt64] = [:]
   private var edge: Edge?
   /// The node's candles are to be asked for.
-  package private(set) var needsSeed = true
+  private(set) var needsSeed = true
   /// While they are: the trades that have come since.
   private var sinceSeed: [StoredFill]?
   /// When the instrument was first traded, in milliseconds: `.max` if it has not been, 0 if the node lacks that trade,
   /// nil if the node has not said.
-  package private(set) var firstTrade: UInt64?
+  private(set) var firstTrade: UInt64?
   /// Why the last read failed, and how many have.
   private(set) var failure: (count: Int, error: APIError) = (0, .timeout)
 
@@ -94,7 +94,7 @@ package struct CandleBook: Sendable {
 
   /// One candle for each of these intervals, from the first trade on.
   /// - Returns: nil if older trades have to be read first: `question` asks for them from now on.
-  package mutating func rows(_ interval: CandleInterval, _ periods: ClosedRange<UInt64>) -> [Candle]? {
+  mutating func rows(_ interval: CandleInterval, _ periods: ClosedRange<UInt64>) -> [Candle]? {
     if let series = series[interval], series.covers(periods.lowerBound) { return series.rows.filled(periods) }
     wanted[interval] = min(wanted[interval] ?? .max, periods.lowerBound)
     return nil
@@ -146,5 +146,23 @@ package struct CandleBook: Sendable {
     where series[interval]?.older.isDone == false && series[interval]?.older.window == window {
       series[interval]?.take(page, interval)
     }
+  }
+
+  /// The candles of a grid, as `rows` of an interval.
+  /// - Precondition: the instrument has no trade in these candles that is older than memory reaches.
+  mutating func rows(_ grid: CandleGrid, _ periods: ClosedRange<UInt64>, now: UInt64) -> [Candle]? {
+    let part = grid.part
+    if part == grid.interval { return rows(part, periods) }
+    let first = part.period(of: grid.opening(of: periods.lowerBound))
+    let last = part.period(of: grid.closing(of: periods.upperBound))
+    let kept = Self.oldestPeriod(of: part, now: now)...(part.period(of: now) + 1)
+    return rows(part, (first...last).clamped(to: kept)).map {
+      grid.join($0, of: part).filter { periods.contains($0.period) }
+    }
+  }
+
+  /// The oldest candle that memory covers.
+  static func oldestPeriod(of interval: CandleInterval, now: UInt64) -> UInt64 {
+    max(interval.period(of: now), reach) - reach
   }
 }

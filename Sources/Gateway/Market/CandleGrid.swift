@@ -1,32 +1,32 @@
 import RialtoClient
 
 /// Where the candles of an interval begin and end in a time zone.
-package struct CandleGrid: Hashable, Sendable {
-  package let interval: CandleInterval
+struct CandleGrid: Hashable, Sendable {
+  let interval: CandleInterval
   /// How far local time is ahead of UTC; 0 if that moves no candle.
   private let shiftMilliseconds: Int64
 
-  package init(_ interval: CandleInterval, zoneMinutes: Int = 0) {
+  init(_ interval: CandleInterval, zoneMinutes: Int = 0) {
     self.interval = interval
     let shift = Int64(zoneMinutes) * 60_000
     shiftMilliseconds = shift.magnitude.isMultiple(of: interval.length) ? 0 : shift
   }
 
   /// The longest interval whose candles in UTC add up to these. Memory keeps only candles in UTC.
-  package var part: CandleInterval {
+  var part: CandleInterval {
     if shiftMilliseconds == 0 { return interval }
     return CandleInterval.allCases.last {
       interval.length.isMultiple(of: $0.length) && shiftMilliseconds.magnitude.isMultiple(of: $0.length)
     } ?? .second
   }
 
-  package func period(of milliseconds: UInt64) -> UInt64 {
+  func period(of milliseconds: UInt64) -> UInt64 {
     interval.period(of: Self.move(milliseconds, shiftMilliseconds))
   }
-  package func firstPeriod(from milliseconds: UInt64) -> UInt64 {
+  func firstPeriod(from milliseconds: UInt64) -> UInt64 {
     interval.firstPeriod(from: Self.move(milliseconds, shiftMilliseconds))
   }
-  package func opening(of period: UInt64) -> UInt64 { Self.move(interval.opening(of: period), -shiftMilliseconds) }
+  func opening(of period: UInt64) -> UInt64 { Self.move(interval.opening(of: period), -shiftMilliseconds) }
   func closing(of period: UInt64) -> UInt64 { Self.move(interval.closing(of: period), -shiftMilliseconds) }
 
   private static func move(_ milliseconds: UInt64, _ shift: Int64) -> UInt64 {
@@ -49,38 +49,10 @@ package struct CandleGrid: Hashable, Sendable {
   }
 }
 
-extension Candle {
-  /// Like `add`, but either candle may be without trades.
-  package mutating func extend(by later: Candle) {
-    if later.count == 0 { return }
-    if count == 0 { self = later } else { add(later) }
-  }
-}
-
-extension CandleBook {
-  /// The candles of a grid, as `rows` of an interval.
-  /// - Precondition: the instrument has no trade in these candles that is older than memory reaches.
-  package mutating func rows(_ grid: CandleGrid, _ periods: ClosedRange<UInt64>, now: UInt64) -> [Candle]? {
-    let part = grid.part
-    if part == grid.interval { return rows(part, periods) }
-    let first = part.period(of: grid.opening(of: periods.lowerBound))
-    let last = part.period(of: grid.closing(of: periods.upperBound))
-    let kept = Self.oldestPeriod(of: part, now: now)...(part.period(of: now) + 1)
-    return rows(part, (first...last).clamped(to: kept)).map {
-      grid.join($0, of: part).filter { periods.contains($0.period) }
-    }
-  }
-
-  /// The oldest candle that memory covers.
-  package static func oldestPeriod(of interval: CandleInterval, now: UInt64) -> UInt64 {
-    max(interval.period(of: now), reach) - reach
-  }
-}
-
 extension Parameters {
   /// `timeZone` as minutes ahead of UTC: `8`, `-1:00` or `05:45`, from -12:00 to +14:00.
   /// - Throws: -1130 for anything else.
-  package func zoneMinutes() throws(APIError) -> Int {
+  func zoneMinutes() throws(APIError) -> Int {
     guard let text = self["timeZone"] else { return 0 }
     // A plus sign that the client did not escape arrives as a space.
     let digits = text.first.map { "+- ".contains($0) } == true ? text.dropFirst() : text[...]

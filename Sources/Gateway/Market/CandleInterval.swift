@@ -1,7 +1,7 @@
 import Primitives
 
 /// How long a candle lasts. Intervals are counted from 1970 in UTC; weeks begin on Monday, months on their first day.
-package enum CandleInterval: String, CaseIterable, Sendable {
+enum CandleInterval: String, CaseIterable, Sendable {
   case second = "1s"
   case minute = "1m"
   case minutes3 = "3m"
@@ -46,7 +46,7 @@ package enum CandleInterval: String, CaseIterable, Sendable {
   private var offset: UInt64 { self == .week ? 3 * Self.dayMilliseconds : 0 }
 
   /// Number of the interval that a time lies in.
-  package func period(of milliseconds: UInt64) -> UInt64 {
+  func period(of milliseconds: UInt64) -> UInt64 {
     let period = (milliseconds + offset) / length
     return self == .month ? Months.month(ofDay: period) : period
   }

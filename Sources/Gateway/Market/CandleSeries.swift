@@ -3,7 +3,7 @@ import RialtoClient
 /// The newest candles of one interval. It grows at both ends: by new trades, and by older ones that are read for it.
 struct CandleSeries: Sendable {
   /// Beyond this the series drops its oldest candles.
-  static let rowsMax = 2_000
+  private static let rowsMax = 2_000
   /// It drops them in batches.
   private static let rowsExtra = 256
 

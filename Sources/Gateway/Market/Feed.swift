@@ -1,4 +1,3 @@
-import Formats
 import RialtoClient
 
 /// The sockets that follow one stream. Belongs to the gateway.
@@ -67,5 +66,34 @@ final class Feed {
       follower.sent = now
       for event in new { follower.sink.send(event) }
     }
+  }
+}
+
+/// Sockets that follow the market, by stream.
+struct MarketFollowers {
+  /// By instrument. A stream has few forms of its name, so these lists are short.
+  private(set) var feeds: [Dot: [Feed]] = [:]
+  /// The start of an aggregate row whose other trades may still come.
+  var unfinished: (instrument: Dot, trades: AggregateTrade)?
+  /// The second that was told last.
+  var second: UInt64 = 0
+
+  func feed(_ instrument: Dot, _ content: Stream.Content) -> [Feed] {
+    feeds[instrument]?.filter { $0.stream.content == content } ?? []
+  }
+
+  mutating func add(_ sink: any EventSink, _ stream: Stream, sent: UInt64) {
+    let known = feeds[stream.instrument]?.first { $0.stream == stream }
+    let feed = known ?? Feed(stream)
+    if known == nil { feeds[stream.instrument, default: []].append(feed) }
+    feed.add(sink, sent: sent)
+  }
+
+  mutating func remove(_ sink: any EventSink, _ stream: Stream) {
+    guard let feed = feeds[stream.instrument]?.first(where: { $0.stream == stream }) else { return }
+    feed.remove(sink)
+    guard feed.isEmpty else { return }
+    feeds[stream.instrument]?.removeAll { $0 === feed }
+    if feeds[stream.instrument]?.isEmpty == true { feeds[stream.instrument] = nil }
   }
 }

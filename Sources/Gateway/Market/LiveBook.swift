@@ -5,7 +5,7 @@ import RialtoClient
 /// Each change of levels is an update with a number. A level keeps the number of the update that changed it last, even
 /// once it is gone. One scan finds what a client must hear that knows the book as of some update. Slow clients, late
 /// ones and merged events need nothing else.
-package struct LiveBook: Sendable {
+struct LiveBook: Sendable {
   /// Levels that are gone, kept for clients that have not heard of it. Beyond this the gateway tells those clients,
   /// whether they read or not.
   static let goneMax = 65_536

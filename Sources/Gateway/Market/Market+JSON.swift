@@ -1,10 +1,9 @@
-import Formats
 import RialtoClient
 
 /// Instruments and books in JSON.
 extension Market {
   /// The instrument as `exchangeInfo` describes it. Libraries fail without some of these members, so leave none out.
-  package func description(showsPermissionSets: Bool) -> JSON {
+  func description(showsPermissionSets: Bool) -> JSON {
     JSON.object { json in
       json["symbol"] = name
       json["status"] = APINames.word(shownStatus)
@@ -48,7 +47,7 @@ extension Market {
     }
   }
 
-  package func filters(_ json: inout JSON) {
+  func filters(_ json: inout JSON) {
     let (ticks, lots) = (terms.priceStepTicks, terms.quantityStepLots)
     json.element {
       $0["filterType"] = "PRICE_FILTER"
@@ -109,6 +108,78 @@ extension Market {
       }
     }
   }
+
+  func write(_ trade: StoredFill, to json: inout JSON) {
+    json["id"] = trade.number
+    json["price"] = price(trade.priceTicks)
+    json["qty"] = quantity(trade.quantityLots)
+    json["quoteQty"] = money(trade.value)
+    json[time: "time"] = trade.stamp.milliseconds
+    json["isBuyerMaker"] = trade.takerSide == .sell
+    json["isBestMatch"] = true
+  }
+
+  /// One of `klines`.
+  func write(_ candle: Candle, _ grid: CandleGrid, to json: inout JSON) {
+    json.element(time: grid.opening(of: candle.period))
+    json.element(price(candle.openTicks))
+    json.element(price(candle.highTicks))
+    json.element(price(candle.lowTicks))
+    json.element(price(candle.closeTicks))
+    json.element(quantity(candle.lots))
+    json.element(time: grid.closing(of: candle.period), isClosing: true)
+    json.element(money(candle.value))
+    json.element(candle.count)
+    json.element(quantity(candle.boughtLots))
+    json.element(money(candle.boughtValue))
+    json.element("0")
+  }
+
+  func event(_ candle: Candle, _ grid: CandleGrid, isOver: Bool, _ now: UInt64) -> JSON {
+    JSON.event("kline", at: now, self) { json in
+      json.object("k") { json in
+        json[time: "t"] = grid.opening(of: candle.period)
+        json[time: "T", isClosing: true] = grid.closing(of: candle.period)
+        json["s"] = name
+        json["i"] = grid.interval.rawValue
+        json["f"] = candle.firstID
+        json["L"] = candle.lastID
+        json["o"] = price(candle.openTicks)
+        json["c"] = price(candle.closeTicks)
+        json["h"] = price(candle.highTicks)
+        json["l"] = price(candle.lowTicks)
+        json["v"] = quantity(candle.lots)
+        json["n"] = candle.count
+        json["x"] = isOver
+        json["q"] = money(candle.value)
+        json["V"] = quantity(candle.boughtLots)
+        json["Q"] = money(candle.boughtValue)
+        json["B"] = "0"
+      }
+    }
+  }
+
+  func writeBest(of book: LiveBook, isEvent: Bool, to json: inout JSON) {
+    let (bid, ask) = (book.bids.best, book.asks.best)
+    json[isEvent ? "b" : "bidPrice"] = price(bid?.priceTicks ?? 0)
+    json[isEvent ? "B" : "bidQty"] = quantity(bid?.quantityLots ?? 0)
+    json[isEvent ? "a" : "askPrice"] = price(ask?.priceTicks ?? 0)
+    json[isEvent ? "A" : "askQty"] = quantity(ask?.quantityLots ?? 0)
+  }
+
+  /// Money by quantity, with eight decimals, rounded.
+  func averagePrice(value: UInt128, lots: UInt128) -> String {
+    guard lots > 0 else { return Increment.decimal(0, times: 1, decimals: 8) }
+    let tick = instrument.tick
+    let shift = (0..<abs(8 - Int(tick.scale))).reduce(UInt128(1)) { power, _ in power * 10 }
+    let isShort = tick.scale <= 8
+    let full = value.multipliedFullWidth(by: UInt128(tick.mantissa) * (isShort ? shift : 1))
+    let (divisor, isTooLarge) = lots.multipliedReportingOverflow(by: isShort ? 1 : shift)
+    // Beyond 10^30 there is no need for decimals.
+    guard !isTooLarge, full.high < divisor else { return price(Int64(clamping: value / lots)) }
+    let (average, rest) = divisor.dividingFullWidth(full)
+    return Increment.decimal(average + (rest >= divisor - rest ? 1 : 0), times: 1, decimals: 8)
+  }
 }
 
 // MARK: - Events of streams
@@ -147,7 +218,7 @@ extension Market {
     JSON.event("aggTrade", at: now, self) { write(row, to: &$0) }
   }
 
-  package func write(_ row: AggregateTrade, to json: inout JSON) {
+  func write(_ row: AggregateTrade, to json: inout JSON) {
     json["a"] = row.first
     json["p"] = price(row.priceTicks)
     json["q"] = quantity(row.quantityLots)

@@ -1,30 +1,27 @@
-import Formats
-import OrderBook
-import Reports
 import RialtoClient
 
 /// An instrument as this interface names and counts it.
-package struct Market: Hashable, Sendable {
-  package let dot: Dot
-  package private(set) var instrument: Instrument
+struct Market: Hashable, Sendable {
+  let dot: Dot
+  private(set) var instrument: Instrument
   /// `BTCUSD` for `BTC-USD`.
-  package let name: String
-  package let base: String
-  package let quote: String
-  package var status = TradingStatus.trading
-  package var terms = TradingTerms()
+  let name: String
+  let base: String
+  let quote: String
+  var status = TradingStatus.trading
+  var terms = TradingTerms()
 
   /// The API has no post-only status, and bots quote only in an instrument that is trading.
-  package var shownStatus: TradingStatus { status == .postOnly ? .trading : status }
+  var shownStatus: TradingStatus { status == .postOnly ? .trading : status }
 
   /// Takes a newer listing of the same instrument.
-  package mutating func update(_ listing: Listing) {
+  mutating func update(_ listing: Listing) {
     (instrument, status, terms) = (listing.instrument, listing.tradingStatus, listing.terms)
   }
 
   /// Changes of prices may be below zero.
-  package func price(_ ticks: Int64) -> String { instrument.tick.decimal(ticks) }
-  package func quantity(_ lots: Int64) -> String { quantity(UInt128(lots.magnitude)) }
+  func price(_ ticks: Int64) -> String { instrument.tick.decimal(ticks) }
+  func quantity(_ lots: Int64) -> String { quantity(UInt128(lots.magnitude)) }
   func quantity(_ lots: UInt128) -> String { instrument.lot.decimal(lots) }
   /// - Parameter value: in ticks × lots.
   func money(_ value: UInt128) -> String { Increment.decimal(value, times: moneyFactor, decimals: moneyDecimals) }
@@ -40,34 +37,34 @@ package struct Market: Hashable, Sendable {
   var quantityDecimals: Int { Int(instrument.lot.scale) }
   var moneyDecimals: Int { Int(instrument.tick.scale) + Int(instrument.lot.scale) }
 
-  package var isFunded: Bool { instrument.funding != nil }
-  package var makerFee: FeeRate { instrument.funding?.makerFee ?? .zero }
-  package var takerFee: FeeRate { instrument.funding?.takerFee ?? .zero }
-  package var minNotional: Amount { instrument.funding?.minNotional ?? .zero }
+  var isFunded: Bool { instrument.funding != nil }
+  var makerFee: FeeRate { instrument.funding?.makerFee ?? .zero }
+  var takerFee: FeeRate { instrument.funding?.takerFee ?? .zero }
+  var minNotional: Amount { instrument.funding?.minNotional ?? .zero }
+
+  func isNamed(_ name: InstrumentName) -> Bool { name == .dot(dot) || name == .symbol(instrument.symbol) }
 }
 
 /// How an order names its instrument. A node of version 0.1.0 tells only the symbol, which is unique there.
-package enum InstrumentName: Hashable, Sendable {
+enum InstrumentName: Hashable, Sendable {
   case dot(Dot)
   case symbol(Symbol)
 }
 
 extension AccountOrder {
-  package var instrumentName: InstrumentName {
+  var instrumentName: InstrumentName {
     detail.instrument.isNone ? .symbol(detail.symbol) : .dot(detail.instrument)
   }
 
-  package func isIn(_ market: Market) -> Bool {
-    detail.instrument.isNone ? detail.symbol == market.instrument.symbol : detail.instrument == market.dot
-  }
+  func isIn(_ market: Market) -> Bool { market.isNamed(instrumentName) }
 }
 
 /// All instruments, by the names that clients may use. A delisted one keeps its names until they are defined again.
-package struct Markets: Sendable {
+struct Markets: Sendable {
   /// Ascending by dot.
-  package private(set) var includingDelisted: [Market] = []
+  private(set) var includingDelisted: [Market] = []
   /// The same without the delisted ones.
-  package private(set) var all: [Market] = []
+  private(set) var all: [Market] = []
   private var byName: [String: Int] = [:]
   private var byDot: [Dot: Int] = [:]
   private var bySymbol: [Symbol: Int] = [:]
@@ -102,9 +99,9 @@ package struct Markets: Sendable {
   }
 
   /// By either form of the name.
-  package subscript(_ name: String) -> Market? { byName[name].map { includingDelisted[$0] } }
-  package subscript(_ dot: Dot) -> Market? { byDot[dot].map { includingDelisted[$0] } }
-  package subscript(_ symbol: Symbol) -> Market? { bySymbol[symbol].map { includingDelisted[$0] } }
+  subscript(_ name: String) -> Market? { byName[name].map { includingDelisted[$0] } }
+  subscript(_ dot: Dot) -> Market? { byDot[dot].map { includingDelisted[$0] } }
+  subscript(_ symbol: Symbol) -> Market? { bySymbol[symbol].map { includingDelisted[$0] } }
   subscript(_ name: InstrumentName) -> Market? {
     switch name {
     case .dot(let dot): self[dot]
@@ -115,7 +112,7 @@ package struct Markets: Sendable {
   func stream(_ name: some StringProtocol) -> Market? { self[name.uppercased()] }
 
   /// The other instruments that have had its symbol.
-  package func namesakes(of market: Market) -> [Market] {
+  func namesakes(of market: Market) -> [Market] {
     places[market.instrument.symbol, default: []].map { includingDelisted[$0] }.filter { $0.dot != market.dot }
   }
 
@@ -126,7 +123,7 @@ package struct Markets: Sendable {
   }
 
   /// Whether another instrument has taken its symbol.
-  package func isReplaced(_ dot: Dot) -> Bool {
+  func isReplaced(_ dot: Dot) -> Bool {
     guard all.count < includingDelisted.count, let place = byDot[dot] else { return false }
     return bySymbol[includingDelisted[place].instrument.symbol] != place
   }

@@ -1,20 +1,21 @@
-import Formats
 import RialtoClient
 
 /// The instruments, the assets and the time, as the node told them last. Reading them never waits.
 ///
 /// Belongs to the gateway's event loop.
-package final class MarketCatalog: @unchecked Sendable {
+final class MarketCatalog: @unchecked Sendable {
   var clock = NodeClock.machine
-  package private(set) var markets = Markets()
+  private(set) var markets = Markets()
+  /// Counts the changes of `markets`.
+  private(set) var revision = 0
   /// Nil until the node has told them; a node of version 0.1.0 never does.
-  package var finalListings: [Listing]?
-  package private(set) var assets = Assets()
+  var finalListings: [Listing]?
+  private(set) var assets = Assets()
   /// Each instrument's entry in `exchangeInfo`, in the order of `markets`.
-  package private(set) var descriptions: [JSON] = []
+  private(set) var descriptions: [JSON] = []
 
   /// By the node's clock, since 1970.
-  package var milliseconds: UInt64 { clock.nowMilliseconds }
+  var milliseconds: UInt64 { clock.nowMilliseconds }
 
   /// Whether `markets` is behind the final listings, or rests on entries that may become void.
   var differsFromFinal: Bool { finalListings.map { !knows($0) } ?? false }
@@ -28,12 +29,12 @@ package final class MarketCatalog: @unchecked Sendable {
 
   func take(_ listings: [Listing]) {
     if knows(listings) { return }
-    markets = Markets(listings)
+    (markets, revision) = (Markets(listings), revision + 1)
     descriptions = markets.all.map { $0.description(showsPermissionSets: true) }
     assets.take(markets)
   }
 
-  package func take(ledgerAssets: [Asset]) { assets.take(ledgerAssets) }
+  func take(ledgerAssets: [Asset]) { assets.take(ledgerAssets) }
 
   /// Nil if only the node can tell what the name stands for.
   func liveMarket(_ name: String) -> Market? { markets[name].flatMap { $0.status == .delisted ? nil : $0 } }

@@ -1,4 +1,3 @@
-import Formats
 import RialtoClient
 
 /// Candles, as streams have them.
@@ -38,46 +37,4 @@ extension MarketData {
 
   /// How many missed candles a slow client is sent.
   private static let candlesSentMax: UInt64 = 100
-}
-
-extension Market {
-  /// One of `klines`.
-  package func write(_ candle: Candle, _ grid: CandleGrid, to json: inout JSON) {
-    json.element(time: grid.opening(of: candle.period))
-    json.element(price(candle.openTicks))
-    json.element(price(candle.highTicks))
-    json.element(price(candle.lowTicks))
-    json.element(price(candle.closeTicks))
-    json.element(quantity(candle.lots))
-    json.element(time: grid.closing(of: candle.period), isClosing: true)
-    json.element(money(candle.value))
-    json.element(candle.count)
-    json.element(quantity(candle.boughtLots))
-    json.element(money(candle.boughtValue))
-    json.element("0")
-  }
-
-  fileprivate func event(_ candle: Candle, _ grid: CandleGrid, isOver: Bool, _ now: UInt64) -> JSON {
-    JSON.event("kline", at: now, self) { json in
-      json.object("k") { json in
-        json[time: "t"] = grid.opening(of: candle.period)
-        json[time: "T", isClosing: true] = grid.closing(of: candle.period)
-        json["s"] = name
-        json["i"] = grid.interval.rawValue
-        json["f"] = candle.firstID
-        json["L"] = candle.lastID
-        json["o"] = price(candle.openTicks)
-        json["c"] = price(candle.closeTicks)
-        json["h"] = price(candle.highTicks)
-        json["l"] = price(candle.lowTicks)
-        json["v"] = quantity(candle.lots)
-        json["n"] = candle.count
-        json["x"] = isOver
-        json["q"] = money(candle.value)
-        json["V"] = quantity(candle.boughtLots)
-        json["Q"] = money(candle.boughtValue)
-        json["B"] = "0"
-      }
-    }
-  }
 }

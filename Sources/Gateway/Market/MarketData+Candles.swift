@@ -7,7 +7,7 @@ extension MarketData {
   /// The gateway continues to read them after this has timed out, so a later call finds more.
   /// - Parameter read: nil while something is missing.
   /// - Throws: -1001 with the reason if the node lacks them; -1007 after `deadline`.
-  package func readCandles<Value>(
+  func readCandles<Value>(
     of asked: Market, until deadline: ContinuousClock.Instant, _ read: (inout CandleBook) -> Value?
   ) async throws(APIError) -> Value {
     let failures = candleBooks[asked.dot]?.failure.count ?? 0
@@ -20,7 +20,7 @@ extension MarketData {
   }
 
   /// The same without waiting.
-  package func knownCandles<Value>(of instrument: Dot, _ read: (inout CandleBook) -> Value?) -> Value? {
+  func knownCandles<Value>(of instrument: Dot, _ read: (inout CandleBook) -> Value?) -> Value? {
     guard let last = tape.last else { return nil }
     let value = read(&candleBooks[instrument, default: CandleBook(after: last)])
     if value == nil, !candlesToFill.contains(instrument) {
@@ -71,7 +71,7 @@ extension MarketData {
   }
 
   /// Makes candles that are too old for memory from their trades.
-  package func oldCandles(
+  func oldCandles(
     of asked: Market, _ grid: CandleGrid, _ periods: ClosedRange<UInt64>
   ) async throws(APIError) -> [Candle] {
     let opening = grid.opening(of: periods.lowerBound)

@@ -1,21 +1,20 @@
-import Formats
 import RialtoClient
 
 /// One instrument and its book.
 extension MarketData {
   /// The market that a call's `symbol` names, once instruments are known.
-  package func market(_ call: Call) async throws(APIError) -> Market {
+  func market(_ call: Call) async throws(APIError) -> Market {
     try await market(try call.parameters.text("symbol"))
   }
 
   /// The market of an instrument, which may have been defined a moment ago.
-  package func market(_ instrument: InstrumentName) async throws(APIError) -> Market {
+  func market(_ instrument: InstrumentName) async throws(APIError) -> Market {
     if catalog.markets[instrument] == nil { try await synchronize(withInstruments: true) }
     guard let known = catalog.markets[instrument] else { throw .symbol }
     return known
   }
 
-  package func market(_ name: String) async throws(APIError) -> Market {
+  func market(_ name: String) async throws(APIError) -> Market {
     if let known = catalog.liveMarket(name) { return known }
     // It may have been defined a moment ago.
     try await synchronize(withInstruments: true)
@@ -30,17 +29,5 @@ extension MarketData {
     return (taker == .buy ? book.asks : book.bids).best?.priceTicks ?? 0
   }
 
-  func depth(_ call: Call) async throws(APIError) -> JSON {
-    let asked = try await market(call)
-    guard try call.parameters.symbolStatus() ?? asked.shownStatus == asked.shownStatus else { throw .otherStatus }
-    let limit = try call.parameters.limit(default: 100, max: ClientLimits.levelsPerSideMax)
-    try await synchronizeBooks()
-    return asked.depth(of: book(of: asked), limit: limit)
-  }
-}
-
-extension Parameters {
-  package func symbolStatus() throws(APIError) -> TradingStatus? {
-    try word("symbolStatus", APINames.symbolStatuses, else: .symbolStatus)
-  }
+  func json(_ list: ListDetail) async throws(APIError) -> JSON { list.json(try await market(.dot(list.instrument))) }
 }

@@ -1,34 +1,5 @@
 import RialtoClient
 
-/// Sockets that follow the market, by stream.
-struct MarketFollowers {
-  /// By instrument. A stream has few forms of its name, so these lists are short.
-  private(set) var feeds: [Dot: [Feed]] = [:]
-  /// The start of an aggregate row whose other trades may still come.
-  var unfinished: (instrument: Dot, trades: AggregateTrade)?
-  /// The second that was told last.
-  var second: UInt64 = 0
-
-  func feed(_ instrument: Dot, _ content: Stream.Content) -> [Feed] {
-    feeds[instrument]?.filter { $0.stream.content == content } ?? []
-  }
-
-  mutating func add(_ sink: any EventSink, _ stream: Stream, sent: UInt64) {
-    let known = feeds[stream.instrument]?.first { $0.stream == stream }
-    let feed = known ?? Feed(stream)
-    if known == nil { feeds[stream.instrument, default: []].append(feed) }
-    feed.add(sink, sent: sent)
-  }
-
-  mutating func remove(_ sink: any EventSink, _ stream: Stream) {
-    guard let feed = feeds[stream.instrument]?.first(where: { $0.stream == stream }) else { return }
-    feed.remove(sink)
-    guard feed.isEmpty else { return }
-    feeds[stream.instrument]?.removeAll { $0 === feed }
-    if feeds[stream.instrument]?.isEmpty == true { feeds[stream.instrument] = nil }
-  }
-}
-
 extension MarketData {
   static let roundMilliseconds: Int64 = 100
   /// Time for the trades of a second to become final.
@@ -137,5 +108,40 @@ extension MarketData {
     for feed in followers.feed(asked.dot, .aggregateTrades) {
       for row in rows { feed.publish(asked.event(row, now)) }
     }
+  }
+
+  // MARK: Reference prices
+
+  private func publishReferencePrice(to feed: Feed, _ asked: Market) {
+    if exchange(&feed.isAsking, with: true) { return }
+    Task {
+      defer { feed.isAsking = false }
+      let price = try await referencePrice(of: asked)
+      let event = JSON.object { json in
+        json["e"] = "referencePrice"
+        json["s"] = asked.name
+        json["r"] = price
+        json[time: "t"] = catalog.milliseconds
+      }
+      feed.publish(followers.second) { _ in [event] }
+    }
+  }
+
+  /// The reference of price bands. It comes from the book, since history may have dropped the last trade.
+  /// Tentative, as the levels are: the next order meets it, and a final read would cost the node a rollback.
+  /// - Returns: nil before the first trade.
+  func referencePrice(of market: Market) async throws(APIError) -> String? {
+    let client = try await connectedClient()
+    let ticks: Int64
+    do throws(ClientError) {
+      ticks = try await client.conditions(of: nil, in: market.dot, level: .tentative).lastTradeTicks
+    } catch {
+      throw APIError(reading: error)
+    }
+    // Checked last, since the client may have moved to an older node meanwhile.
+    guard client.features.contains(.shares) else {
+      throw .refused(RequestRefusal(.unsupported, "this node tells no reference price; upgrade it to version 0.4.0"))
+    }
+    return ticks == 0 ? nil : market.price(ticks)
   }
 }

@@ -1,4 +1,3 @@
-import Formats
 import RialtoClient
 
 /// When the ticker of each instrument last changed, for a stream of all instruments.
@@ -63,5 +62,18 @@ extension MarketData {
     let last = recentTrades[asked.dot]?.answer(HistoryWindow(count: 1))
     if last == nil { Task { try await trades(of: asked, HistoryWindow(count: 1)) } }
     feed.publish(second) { _ in last.map { [averagePrice(of: asked, total, last: $0.last, now).event(now)] } ?? [] }
+  }
+
+  /// - Parameter summary: the trades since a time.
+  func addingPast(of asked: Market, to summary: TickerSpan.Summary, since: UInt64) -> TickerSpan.Summary {
+    guard let past = pasts[asked.dot] else { return summary }
+    let before = past.span.dropFirst().contains(since) ? past.candle(since - 1..<since).closeTicks : nil
+    return (past.added(to: summary.total, during: since..<UInt64.max), before ?? summary.beforeTicks)
+  }
+
+  /// - Parameter total: the trades of the last `AveragePrice.minutes`.
+  func averagePrice(of asked: Market, _ total: Candle, last: StoredFill?, _ now: UInt64) -> AveragePrice {
+    let since = (now / 1_000 - AveragePrice.minutes * 60) * 1_000
+    return AveragePrice(asked, addingPast(of: asked, to: (total, nil), since: since).total, last: last)
   }
 }

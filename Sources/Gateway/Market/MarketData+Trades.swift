@@ -1,12 +1,11 @@
-import Formats
 import RialtoClient
 
 /// Public trades, from memory or from the node's history.
 extension MarketData {
   /// How long a request waits for what is read from history.
-  package static let historyTimeout = Duration.seconds(5)
+  static let historyTimeout = Duration.seconds(5)
 
-  package func newestRows(of asked: Market, _ window: HistoryWindow) async throws(APIError) -> [AggregateTrade] {
+  func newestRows(of asked: Market, _ window: HistoryWindow) async throws(APIError) -> [AggregateTrade] {
     var rows: [AggregateTrade] = []
     var older = OlderTrades(milliseconds: window.until)
     // The oldest row may lack its first trades, so read one more than is wanted.
@@ -19,7 +18,7 @@ extension MarketData {
     return rows.suffix(window.count)
   }
 
-  package func rows(of asked: Market, from window: HistoryWindow) async throws(APIError) -> [AggregateTrade] {
+  func rows(of asked: Market, from window: HistoryWindow) async throws(APIError) -> [AggregateTrade] {
     var rows: [AggregateTrade] = []
     var next = window
     // The previous trade tells whether a row begins here.
@@ -50,7 +49,7 @@ extension MarketData {
 
   /// Trades of a window, from memory if all of them are there.
   /// - Throws: -1001 if no node answers, or it lacks some of them.
-  package func trades(of asked: Market, _ window: HistoryWindow) async throws(APIError) -> [StoredFill] {
+  func trades(of asked: Market, _ window: HistoryWindow) async throws(APIError) -> [StoredFill] {
     if let known = recentTrades[asked.dot]?.answer(window) { return Array(known) }
     guard let client else { throw unreachable }
     do throws(ClientError) {
@@ -78,32 +77,5 @@ extension MarketData {
     }
     recentTrades[instrument, default: RecentTrades()].fill(from: newest, asked: asked)
     return newest.suffix(count)
-  }
-}
-
-extension APIError {
-  /// Reading changes nothing, so any failure allows another try.
-  package init(reading error: ClientError) {
-    switch error {
-    case .requestRefused(let refusal) where refusal.code == .timedOut: self = .timeout
-    // The text says what history the node lacks.
-    case .requestRefused(let refusal):
-      self = APIError(503, -1001, "The node cannot answer: \(refusal.text).")
-      isBeforeHistory = refusal.code == .notFound
-    case .timedOut: self = .timeout
-    default: self = .unavailable("\(error)")
-    }
-  }
-}
-
-extension Market {
-  package func write(_ trade: StoredFill, to json: inout JSON) {
-    json["id"] = trade.number
-    json["price"] = price(trade.priceTicks)
-    json["qty"] = quantity(trade.quantityLots)
-    json["quoteQty"] = money(trade.value)
-    json[time: "time"] = trade.stamp.milliseconds
-    json["isBuyerMaker"] = trade.takerSide == .sell
-    json["isBestMatch"] = true
   }
 }

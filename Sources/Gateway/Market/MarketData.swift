@@ -3,25 +3,25 @@ import NIOCore
 import RialtoClient
 
 /// The gateway's copy of instruments, books, trades and candles, and the connection that supplies it.
-package actor MarketData {
+actor MarketData: LoopActor {
   /// How long a request waits for a node before it is refused.
-  static let nodeTimeoutMilliseconds: Int64 = 2_000
+  private static let nodeTimeoutMilliseconds: Int64 = 2_000
   private static let reconnectMilliseconds: Int64 = 250
 
-  package nonisolated let catalog = MarketCatalog()
-  package nonisolated let pasts: [Dot: any MarketPast]
-  private let executor: LoopExecutor
+  nonisolated let catalog = MarketCatalog()
+  nonisolated let pasts: [Dot: any MarketPast]
+  nonisolated let executor: LoopExecutor
   private let upstream: Upstream
   private let logger: Logger
 
   /// Nil while the gateway looks for a node that answers.
-  package private(set) var client: RialtoClient?
+  private(set) var client: RialtoClient?
   /// Takes the reason when that connection ends.
   private var end: AsyncStream<ClientError>.Continuation?
   /// Where that node is.
-  package private(set) var node: Address
+  private(set) var node: Address
   /// Why there is none.
-  package private(set) var refusal = "No node has answered yet."
+  private(set) var refusal = "No node has answered yet."
   /// A working lane has ended, and the next one has not failed yet.
   private var isMoving = false
   private var connectionTask: Task<Void, Never>?
@@ -49,15 +49,13 @@ package actor MarketData {
   private var wantsInstruments = false
   private var isSynchronizing = false
 
-  package nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
-
-  package init(_ configuration: GatewayConfiguration, _ upstream: Upstream, on executor: LoopExecutor) {
+  init(_ configuration: GatewayConfiguration, _ upstream: Upstream, on executor: LoopExecutor) {
     (self.upstream, self.executor) = (upstream, executor)
     (logger, node, pasts) = (configuration.logger, configuration.nodes[0], configuration.pasts)
   }
 
   /// The book is empty if the node has not told one.
-  package func book(of market: Market) -> LiveBook {
+  func book(of market: Market) -> LiveBook {
     if let book = books[market.instrument.symbol] { return book }
     let book = LiveBook(milliseconds: catalog.milliseconds)
     books[market.instrument.symbol] = book
@@ -70,11 +68,11 @@ package actor MarketData {
   var unreachable: APIError { upstream.unreachable(refusal) }
 
   /// - Parameter address: nil for any node.
-  package func client(at address: Address?) -> RialtoClient? { address ?? node == node ? client : nil }
+  func client(at address: Address?) -> RialtoClient? { address ?? node == node ? client : nil }
 
   /// Opens a lane in the background, and another whenever that ends.
   /// - Parameter onConnect: takes the id of the cluster, whenever a node has answered.
-  package func start(onConnect: @escaping @Sendable (Hash256) async -> Void) {
+  func start(onConnect: @escaping @Sendable (Hash256) async -> Void) {
     connectionTask = Task { await keepMarketConnected(onConnect) }
     scheduleRound()
   }
@@ -87,7 +85,7 @@ package actor MarketData {
   }
 
   /// Returns once nothing of it runs any more, since the event loop ends next.
-  package func stop() async {
+  func stop() async {
     connectionTask?.cancel()
     timer.cancel()
     client = nil
@@ -194,7 +192,7 @@ package actor MarketData {
   }
 
   /// As `synchronize`, and with all books and trades. Call it before reading any of them.
-  package func synchronizeBooks() async throws(APIError) {
+  func synchronizeBooks() async throws(APIError) {
     demand.noteUse(atMilliseconds: Uptime.milliseconds)
     try await synchronize()
     // The node has refused a subscription.
@@ -349,7 +347,7 @@ package actor MarketData {
   // MARK: Up to now
 
   /// - Throws: 503 and why, if there is no connection and the gateway is not just moving to another node.
-  package func connectedClient() async throws(APIError) -> RialtoClient {
+  func connectedClient() async throws(APIError) -> RialtoClient {
     if isMoving, client == nil { try? await synchronize() }
     guard let client else { throw .notReady(refusal) }
     return client
@@ -359,7 +357,7 @@ package actor MarketData {
   ///
   /// One question to the node serves all calls that came before it.
   /// - Throws: -1001 if no node answers.
-  package func synchronize(withInstruments: Bool = false) async throws(APIError) {
+  func synchronize(withInstruments: Bool = false) async throws(APIError) {
     let isReached = await withCheckedContinuation { continuation in
       waiting.append(continuation)
       if withInstruments { wantsInstruments = true }

@@ -28,26 +28,11 @@ extension MarketPast {
 
   /// One candle for each of these intervals, from the first price on.
   /// - Parameter traded: the last of these candles, of trades alone.
-  package func candles(_ grid: CandleGrid, _ periods: ClosedRange<UInt64>, traded: [Candle]) -> [Candle] {
+  func candles(_ grid: CandleGrid, _ periods: ClosedRange<UInt64>, traded: [Candle]) -> [Candle] {
     let end = traded.first?.period ?? periods.upperBound + 1
     let earlier = (min(max(periods.lowerBound, grid.period(of: span.lowerBound)), end)..<end).map {
       Candle(period: $0, after: nil)
     }
     return (earlier + traded).map { added(to: $0, grid) }
-  }
-}
-
-extension MarketData {
-  /// - Parameter summary: the trades since a time.
-  package func addingPast(of asked: Market, to summary: TickerSpan.Summary, since: UInt64) -> TickerSpan.Summary {
-    guard let past = pasts[asked.dot] else { return summary }
-    let before = past.span.dropFirst().contains(since) ? past.candle(since - 1..<since).closeTicks : nil
-    return (past.added(to: summary.total, during: since..<UInt64.max), before ?? summary.beforeTicks)
-  }
-
-  /// - Parameter total: the trades of the last `AveragePrice.minutes`.
-  package func averagePrice(of asked: Market, _ total: Candle, last: StoredFill?, _ now: UInt64) -> AveragePrice {
-    let since = (now / 1_000 - AveragePrice.minutes * 60) * 1_000
-    return AveragePrice(asked, addingPast(of: asked, to: (total, nil), since: since).total, last: last)
   }
 }

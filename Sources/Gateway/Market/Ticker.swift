@@ -1,8 +1,7 @@
-import Formats
 import RialtoClient
 
 /// The trades of an instrument in a span of time, in JSON.
-package struct Ticker {
+struct Ticker {
   private let market: Market
   private let span: TickerSpan
   private let total: Candle
@@ -10,7 +9,7 @@ package struct Ticker {
   private let book: LiveBook
   private let now: UInt64
 
-  package init(_ market: Market, _ span: TickerSpan, _ summary: TickerSpan.Summary, _ book: LiveBook, _ now: UInt64) {
+  init(_ market: Market, _ span: TickerSpan, _ summary: TickerSpan.Summary, _ book: LiveBook, _ now: UInt64) {
     self.market = market
     self.span = span
     total = summary.total
@@ -30,7 +29,7 @@ package struct Ticker {
   }
 
   /// The answer to a request.
-  package func json(isMini: Bool) -> JSON {
+  func json(isMini: Bool) -> JSON {
     JSON.object { json in
       json["symbol"] = market.name
       write(isMini: isMini, isEvent: false, to: &json)
@@ -71,8 +70,8 @@ package struct Ticker {
 }
 
 /// The average price of an instrument's last minutes, weighted by volume, in JSON.
-package struct AveragePrice {
-  package static let minutes: UInt64 = 5
+struct AveragePrice {
+  static let minutes: UInt64 = 5
 
   private let market: Market
   private let price: String
@@ -89,12 +88,12 @@ package struct AveragePrice {
   }
 
   /// - Returns: nil as `CandleBook.rows`.
-  package static func total(in candles: inout CandleBook, now: UInt64) -> Candle? {
+  static func total(in candles: inout CandleBook, now: UInt64) -> Candle? {
     let second = now / 1_000
     return candles.rows(.second, (second - minutes * 60)...(second + 1)).map(Candle.init(sum:))
   }
 
-  package var json: JSON {
+  var json: JSON {
     JSON.object { json in
       json["mins"] = Self.minutes
       json["price"] = price
@@ -108,29 +107,5 @@ package struct AveragePrice {
       json["w"] = price
       json[time: "T"] = lastMilliseconds
     }
-  }
-}
-
-extension Market {
-  package func writeBest(of book: LiveBook, isEvent: Bool, to json: inout JSON) {
-    let (bid, ask) = (book.bids.best, book.asks.best)
-    json[isEvent ? "b" : "bidPrice"] = price(bid?.priceTicks ?? 0)
-    json[isEvent ? "B" : "bidQty"] = quantity(bid?.quantityLots ?? 0)
-    json[isEvent ? "a" : "askPrice"] = price(ask?.priceTicks ?? 0)
-    json[isEvent ? "A" : "askQty"] = quantity(ask?.quantityLots ?? 0)
-  }
-
-  /// Money by quantity, with eight decimals, rounded.
-  func averagePrice(value: UInt128, lots: UInt128) -> String {
-    guard lots > 0 else { return Increment.decimal(0, times: 1, decimals: 8) }
-    let tick = instrument.tick
-    let shift = (0..<abs(8 - Int(tick.scale))).reduce(UInt128(1)) { power, _ in power * 10 }
-    let isShort = tick.scale <= 8
-    let full = value.multipliedFullWidth(by: UInt128(tick.mantissa) * (isShort ? shift : 1))
-    let (divisor, isTooLarge) = lots.multipliedReportingOverflow(by: isShort ? 1 : shift)
-    // Beyond 10^30 there is no need for decimals.
-    guard !isTooLarge, full.high < divisor else { return price(Int64(clamping: value / lots)) }
-    let (average, rest) = divisor.dividingFullWidth(full)
-    return Increment.decimal(average + (rest >= divisor - rest ? 1 : 0), times: 1, decimals: 8)
   }
 }

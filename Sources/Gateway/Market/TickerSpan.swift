@@ -1,7 +1,7 @@
 import RialtoClient
 
 /// The time that a ticker covers.
-package enum TickerSpan: Hashable, Sendable {
+enum TickerSpan: Hashable, Sendable {
   /// The last 24 hours, to the millisecond.
   case day
   /// From the start of the minute that was so many minutes ago.
@@ -10,11 +10,11 @@ package enum TickerSpan: Hashable, Sendable {
   case tradingDay(zoneMinutes: Int)
 
   /// The trades of a span, and the price before them where a ticker shows it.
-  package typealias Summary = (total: Candle, beforeTicks: Int64?)
+  typealias Summary = (total: Candle, beforeTicks: Int64?)
 
   /// - Parameter text: `1m` to `59m`, `1h` to `23h`, or `1d` to `7d`.
   /// - Throws: -1130 for anything else.
-  package init(windowSize text: String) throws(APIError) {
+  init(windowSize text: String) throws(APIError) {
     let units: [Character: (minutes: UInt64, countMax: UInt64)] = ["m": (1, 59), "h": (60, 23), "d": (1_440, 7)]
     guard let unit = text.last.flatMap({ units[$0] }), let count = UInt64(text.dropLast()),
       (1...unit.countMax).contains(count)
@@ -22,7 +22,7 @@ package enum TickerSpan: Hashable, Sendable {
     self = .window(minutes: count * unit.minutes)
   }
 
-  package func opening(now: UInt64) -> UInt64 {
+  func opening(now: UInt64) -> UInt64 {
     switch self {
     case .day: return now - CandleInterval.dayMilliseconds
     case .window(let minutes): return CandleInterval.minute.opening(of: CandleInterval.minute.period(of: now) - minutes)
@@ -39,7 +39,7 @@ package enum TickerSpan: Hashable, Sendable {
 
   /// Memory has about a day in minutes, and more in hours. These minutes of a longer window lie before its first whole
   /// hour, and `CandleBook.summary` leaves them out.
-  package func minutesBeyondMemory(now: UInt64) -> ClosedRange<UInt64>? {
+  func minutesBeyondMemory(now: UInt64) -> ClosedRange<UInt64>? {
     let first = CandleInterval.minute.period(of: opening(now: now))
     guard part(now: now) == .hour, !first.isMultiple(of: 60) else { return nil }
     return first...(first / 60 * 60 + 59)
@@ -54,20 +54,11 @@ package enum TickerSpan: Hashable, Sendable {
 
 extension CandleBook {
   /// - Returns: nil as `rows`.
-  package mutating func summary(_ span: TickerSpan, now: UInt64) -> TickerSpan.Summary? {
+  mutating func summary(_ span: TickerSpan, now: UInt64) -> TickerSpan.Summary? {
     if span == .day { return day(until: now) }
     let part = span.part(now: now)
     // One more, since the clock that stamped a trade may be a little ahead.
     let periods = part.firstPeriod(from: span.opening(now: now))...(part.period(of: now) + 1)
     return rows(part, periods).map { (Candle(sum: $0), nil) }
-  }
-}
-
-extension Candle {
-  /// Adds up consecutive candles. Without trades the sum repeats the close before them.
-  package init(sum parts: [Candle]) {
-    self = parts.first ?? Candle(period: 0, after: nil)
-    for part in parts.dropFirst() { extend(by: part) }
-    period = 0
   }
 }

@@ -7,8 +7,24 @@ typealias Hold = (lots: UInt128, value: UInt128)
 func larger(_ one: Hold, _ other: Hold) -> Hold { one < other ? other : one }
 
 /// `--check-funds`: one gateway refuses orders of unfunded instruments that cost more than their account's credit.
-extension Trading {
-  /// Counts the account's final trades, its open orders, and the orders that are on their way through this gateway. It
+///
+/// Belongs to the gateway's event loop.
+final class CreditCheck: Sendable {
+  private let sessions: AccountSessions
+  private let marketData: MarketData
+  private let catalog: MarketCatalog
+  private let checksFunds: Bool
+  private let initialCredit: UInt64
+
+  init(_ configuration: GatewayConfiguration, _ sessions: AccountSessions, _ marketData: MarketData) {
+    (self.sessions, self.marketData, catalog) = (sessions, marketData, marketData.catalog)
+    (checksFunds, initialCredit) = (configuration.checksFunds, configuration.credit)
+  }
+
+  /// The ledger checks the orders of a funded instrument.
+  func applies(in market: Market) -> Bool { checksFunds && !market.isFunded }
+
+  /// Counts the account's final trades, its open orders, and the orders that are in flight at this gateway. It
   /// cannot count what other gateways have just taken. The caller must send the order before it suspends.
   /// - Parameter ended: an order, or those of one list, that will be cancelled first.
   /// - Returns: what the order holds back until it is final; nil if the account cannot pay for it.
@@ -64,7 +80,7 @@ extension Trading {
     held.hold(hold, of: .dot(market.dot))
     let asset = side == .buy ? market.quote : market.base
     let costs = held.balances([asset], catalog.assets, catalog.markets, credit: 0)
-    guard let balance = credits(in: session, [asset]).first, let cost = costs.first else { return true }
+    guard let balance = balances(in: session, [asset]).first, let cost = costs.first else { return true }
     var rest = balance.free - cost.locked
     if freed != (0, 0) {
       var ended = AccountBook()
@@ -75,14 +91,14 @@ extension Trading {
     return !rest.isNegative && !(hold == (0, 0) && rest == .zero)
   }
 
-  package func credits(in session: AccountSession, _ names: [String]) -> [AssetBalance] {
-    session.book.balances(names, catalog.assets, catalog.markets, credit: configuration.credit)
+  func balances(in session: AccountSession, _ names: [String]) -> [AssetBalance] {
+    session.book.balances(names, catalog.assets, catalog.markets, credit: initialCredit)
   }
 
   /// An account's session, once the totals of its trades are known.
-  package func sessionWithBalances(_ account: AccountID) async throws(APIError) -> AccountSession {
+  nonisolated(nonsending) func sessionWithBalances(_ account: AccountID) async throws(APIError) -> AccountSession {
     while true {
-      let session = try await session(account)
+      let session = try await sessions.session(account)
       if session.book.isCounted { return session }
       let openings = session.openings
       session.beginCounting()
@@ -90,13 +106,22 @@ extension Trading {
       var (sums, last): ([AccountHolding], UInt64) = ([], 0)
       // Only unfunded instruments need the totals, which a node may lack after it has joined.
       if !catalog.markets.includingDelisted.allSatisfy(\.isFunded) {
-        (sums, last) = try await ask(account) { (client) throws(ClientError) in try await client.holdings() }
+        (sums, last) = try await sessions.ask(account) { try await $0.holdings() }
       }
       // After missed entries the counting has to start again.
       guard session.openings == openings, session.phase != .closed else { continue }
       guard session.count(sums, through: last) else { throw .timeout }
       return session
     }
+  }
+
+  /// The account's session, once the gateway knows all that `OrderAdmission` needs.
+  nonisolated(nonsending) func session(
+    _ account: AccountID, forOrder type: OrderType, in market: Market
+  ) async throws(APIError) -> AccountSession {
+    guard applies(in: market) else { return try await sessions.session(account) }
+    if type == .market { try await marketData.synchronizeBooks() }
+    return try await sessionWithBalances(account)
   }
 }
 

@@ -90,6 +90,19 @@ private struct ListReader {
   }
 }
 
+extension OrderList {
+  /// Its orders before they are final.
+  /// - Parameter acceptance: of the list's own entry.
+  func tentativeOrders(_ acceptance: Acceptance, _ symbol: Symbol) -> [AccountOrder] {
+    zip(orders, kind.roles).map { order, role in
+      var order = AccountOrder(
+        tentative: order, Acceptance(dot: role.order(of: acceptance.dot), stamp: acceptance.stamp), symbol)
+      order.detail.listClientID = clientID
+      return order
+    }
+  }
+}
+
 extension APIError {
   fileprivate static let legType = APIError(400, -1158, "Order type not supported in OCO.")
   fileprivate static let twoLimitLegs = APIError(400, -1168, "At least one OCO order must be contingent.")

@@ -1,10 +1,18 @@
 import RialtoClient
 
-/// Finds orders by their names, and calls one unknown only with a majority behind the node.
-extension Trading {
+/// Finds orders and lists by their names, and calls one unknown only with a majority behind the node.
+actor OrderFinder: LoopActor {
   /// How long to keep searching where a majority's word leaves open that another node has just taken the item.
   private static let searchMilliseconds: Int64 = 250
   private static let searchPauseMilliseconds: Int64 = 25
+  /// A second look finds an order that has ended during the first.
+  private static let looksMax = 3
+
+  private let sessions: AccountSessions
+  private let freshness: Freshness
+  nonisolated var executor: LoopExecutor { sessions.executor }
+
+  init(_ sessions: AccountSessions, _ freshness: Freshness) { (self.sessions, self.freshness) = (sessions, freshness) }
 
   /// Finds an order in its final state. An order that is not final yet is shown without its outcome.
   /// - Parameters:
@@ -12,17 +20,15 @@ extension Trading {
   ///   - isOpen: only an open order is of use, so history that is behind or lacking does not matter.
   /// - Returns: nil if a majority has confirmed that there is none.
   /// - Throws: -2013 with the reason, if only history that no node has could have it.
-  package func find(
+  func find(
     _ references: [OrderReference], of account: AccountID, isOpen: Bool = false
   ) async throws(APIError) -> AccountOrder? {
-    let (order, lack) = try await search(references, of: account, findsTentative: true) { session, reference in
-      session[reference]
-    } atNode: { (client, reference) throws(ClientError) in
-      try await client.find(reference, isOpen: isOpen)
+    let (order, lack) = try await search(references, of: account, findsTentative: true, inSession: { $0[$1] }) {
+      try await $0.find($1, isOpen: isOpen)
     }
     if let lack { throw .unknownOrder(because: lack) }
     guard isOpen, references.hasClientID, let open = order, !open.detail.status.isTerminal,
-      let session = accounts.all[account], session[.dot(open.dot)] == nil
+      let session = sessions.all[account], session[.dot(open.dot)] == nil
     else { return order }
     // The node has named a resubmitted order by its copy, but the account's events use its first dot.
     return (try? await session.client?.finalOrder(.dot(open.dot)))?.order ?? open
@@ -33,61 +39,115 @@ extension Trading {
   func findToChange(
     _ references: [OrderReference], of account: AccountID, isOpen: Bool
   ) async throws(APIError) -> AccountOrder? {
-    let found = try await find(references, of: account, isOpen: isOpen)
-    guard found?.detail.status.isTerminal == true, references.hasClientID else { return found }
-    try await requireMajority(for: account)
-    return try await find(references, of: account, isOpen: isOpen)
+    try await confirmed(for: account, if: { $0.detail.status.isTerminal && references.hasClientID }) {
+      () throws(APIError) in
+      try await find(references, of: account, isOpen: isOpen)
+    }
   }
 
-  /// Looks again, with a majority behind the node, if the order has another name than the request gives it. Another
-  /// node may have renamed it.
-  func confirming(
-    _ naming: OrderNaming, of account: AccountID, _ look: () async throws(APIError) -> AccountOrder?
-  ) async throws(APIError) -> AccountOrder? {
-    let found = try await look()
-    guard let found, !naming.names(found) else { return found }
-    try await requireMajority(for: account)
-    return try await look()
-  }
-
-  /// The order that an HTTP request wants to cancel or amend.
+  /// The order that an HTTP request wants to cancel or amend. If it has another name than the request gives it,
+  /// another node may have renamed it.
   func findToChange(_ naming: OrderNaming, of account: AccountID) async throws(APIError) -> AccountOrder? {
-    try await confirming(naming, of: account) { () throws(APIError) in
+    try await confirmed(for: account, if: { !naming.names($0) }) { () throws(APIError) in
       try await findToChange(naming.references, of: account, isOpen: true)
     }
   }
 
-  /// Whether the book may still take an order or list with the id of one that has ended for a repeat.
-  func holdsClientID(placedAt stamp: Stamp) -> Bool {
-    stamp.milliseconds + Limits.clientOrderIDWindowMilliseconds > catalog.milliseconds
+  /// The same for a query.
+  func awaitOrder(_ naming: OrderNaming, of account: AccountID) async throws(APIError) -> AccountOrder? {
+    try await confirmed(for: account, if: { !naming.names($0) }) { () throws(APIError) in
+      try await awaitOrder(naming.references, of: account)
+    }
+  }
+
+  /// As `find`, but waits until the order is final or overdue.
+  func awaitOrder(_ references: [OrderReference], of account: AccountID) async throws(APIError) -> AccountOrder? {
+    var order = try await find(references, of: account)
+    for pause in freshness.pauses(untilOverdue: order?.detail.stamp ?? .zero) {
+      guard order?.detail.isFinal == false else { break }
+      try? await Task.sleep(for: pause)
+      order = try await find(references, of: account)
+    }
+    return order
+  }
+
+  /// An order as the account's reports have left it, so that its status is neither behind them nor ahead.
+  /// The caller must send it before it suspends.
+  func reported(_ found: AccountOrder) async throws(APIError) -> AccountOrder {
+    var order = found
+    let account = found.detail.account
+    for _ in 0..<Self.looksMax {
+      // The node sends the account's waiting entries before the pong.
+      try await sessions.ask(account) { try await $0.ping() }
+      let session = try await sessions.session(account)
+      if let open = session.book[.dot(order.dot)] { return open }
+      if order.detail.isFinal, order.detail.status.isTerminal { return order }
+      order = try await awaitOrder([.dot(order.dot)], of: account) ?? order
+    }
+    throw .notReady("The order is not final yet; ask again.")
+  }
+
+  // MARK: Lists
+
+  /// A list that is open, or that is not final yet. The node's answer may also be a list that is done.
+  /// - Parameter references: its possible names, the likeliest first.
+  func findOpenList(_ references: [OrderReference], of account: AccountID) async throws(APIError) -> ListDetail? {
+    // A newer list may have the id of one that is done.
+    try await confirmed(for: account, if: { $0.isDone && references.hasClientID }) { () throws(APIError) in
+      try await search(references, of: account, findsTentative: false, inSession: { $0.list($1) }) {
+        try await $0.findList($1, isOpen: true)
+      }.found
+    }
+  }
+
+  /// A final list, open or done.
+  /// - Throws: -2018 if there is none; -1007 if it is overdue, so that the book may still refuse it.
+  func finalList(_ references: [OrderReference], of account: AccountID) async throws(APIError) -> ListDetail {
+    try await freshness.awaitOrders(of: account)
+    let (list, lack) = try await search(references, of: account, findsTentative: false) {
+      try await $0.findList($1, isOpen: false)
+    }
+    if let list { return list }
+    if references.contains(where: { sessions.all[account]?.list($0) != nil }) { throw .timeout }
+    throw lack.map { .unknownList(because: $0) } ?? .unknownList
+  }
+
+  // MARK: Searching
+
+  /// Looks again, with a majority behind the node, if the first find is doubtful.
+  private func confirmed<Found>(
+    for account: AccountID, if isDoubtful: (Found) -> Bool, _ look: () async throws(APIError) -> Found?
+  ) async throws(APIError) -> Found? {
+    let found = try await look()
+    guard let found, isDoubtful(found) else { return found }
+    try await freshness.requireMajority(for: account)
+    return try await look()
   }
 
   /// Looks for an order or a list until it is found, or a node with a majority behind it has none.
   /// - Parameter findsTentative: whether `atNode` also finds what is not final yet.
   /// - Returns: without a find, what history the node lacks, if any.
-  func search<Found: Sendable>(
+  private func search<Found: Sendable>(
     _ references: [OrderReference], of account: AccountID, findsTentative: Bool,
-    inSession: (AccountSession, OrderReference) -> Found?,
-    atNode: (RialtoClient, OrderReference) async throws(ClientError) -> (Found?, String?)
+    inSession: (AccountSession, OrderReference) -> Found? = { _, _ in nil },
+    atNode: (RialtoClient, OrderReference) async throws -> (Found?, String?)
   ) async throws(APIError) -> (found: Found?, lack: String?) {
     let end = Uptime.milliseconds + Self.searchMilliseconds
     var isConfirmed = false
     while !references.isEmpty {
-      let session = try await session(account)
+      let session = try await sessions.session(account)
       for reference in references { if let found = inSession(session, reference) { return (found, nil) } }
       var lack: String?
       for reference in references {
-        let (found, missing) = try await ask(account) { (client) throws(ClientError) in
-          try await atNode(client, reference)
-        }
+        let (found, missing) = try await sessions.ask(account) { try await atNode($0, reference) }
         if let found { return (found, nil) }
         lack = lack ?? missing
       }
       guard exchange(&isConfirmed, with: true) else {
-        try await requireMajority(for: account)
+        try await freshness.requireMajority(for: account)
         continue
       }
-      // Every writer has promised since the question came, so this node holds all that they had accepted.
+      // Every writer has promised since the query came, so this node holds all that they had accepted.
       let isCertain = findsTentative && session.client?.features.contains(.freshness) == true
       guard !isCertain, Uptime.milliseconds < end else { return (nil, lack) }
       try? await Task.sleep(for: .milliseconds(Self.searchPauseMilliseconds))
@@ -98,7 +158,7 @@ extension Trading {
 
 extension RialtoClient {
   /// - Returns: without an order, what history the node lacks, if any.
-  package func find(
+  func find(
     _ reference: OrderReference, isOpen: Bool
   ) async throws(ClientError) -> (order: AccountOrder?, lack: String?) {
     do throws(ClientError) {
@@ -113,5 +173,26 @@ extension RialtoClient {
       guard error.refusalCode == .notFound || isOpen && error.refusalCode == .busy else { throw error }
       return (nil, nil)
     }
+  }
+
+  /// As `find`, for a final list.
+  func findList(
+    _ reference: OrderReference, isOpen: Bool
+  ) async throws(ClientError) -> (list: ListDetail?, lack: String?) {
+    do throws(ClientError) {
+      return (try await list(reference), nil)
+    } catch {
+      guard error.refusalCode == .notFound || isOpen && error.refusalCode == .busy else { throw error }
+      return (nil, error.cause)
+    }
+  }
+
+  /// A page of the account's final trades.
+  func ownTrades(in market: Market, order: Dot, _ window: HistoryWindow) async throws(ClientError) -> [AccountTrade] {
+    let page = try await finalTrades(of: market.dot, order: order, window)
+    // A node takes one lower bound. Numbers ascend with time, so the later bound covers both.
+    guard let first = page.first, first.stamp.milliseconds < window.since else { return page }
+    let byTime = HistoryWindow(since: window.since, until: window.until, count: window.count)
+    return try await finalTrades(of: market.dot, order: order, byTime)
   }
 }

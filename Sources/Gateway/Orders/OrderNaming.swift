@@ -1,7 +1,7 @@
 import RialtoClient
 
 /// How a request names an order or a list: by its number, by its client's name for it, or by both.
-package struct OrderNaming: Sendable {
+struct OrderNaming: Sendable {
   private let dot: Dot?
   private let name: String?
 
@@ -10,7 +10,7 @@ package struct OrderNaming: Sendable {
   /// - Parameters:
   ///   - number: name of the parameter for the order's number.
   ///   - name: name of the parameter for its client order id.
-  package init(
+  init(
     _ parameters: Parameters, number: String = "orderId", name: String = "origClientOrderId"
   ) throws(APIError) {
     let order = try parameters.integer(number)
@@ -22,7 +22,7 @@ package struct OrderNaming: Sendable {
 
   /// The orders that it may refer to. A name such as `rialto-2-2140` is a client's own id first, and only then the name
   /// of an order without one.
-  package var references: [OrderReference] {
+  var references: [OrderReference] {
     if let dot { return dot.isNone ? [] : [.dot(dot)] }
     guard let name else { return [] }
     return [ClientOrderID(name).map { .client($0) }, APINames.entry(named: name).map { .dot($0) }].compactMap(\.self)
@@ -36,7 +36,7 @@ package struct OrderNaming: Sendable {
     name == nil || name == order.name || dot == nil && !references.contains(.dot(order.dot))
   }
 
-  package func fits(_ list: ListDetail) -> Bool { name == nil || name == list.name }
+  func fits(_ list: ListDetail) -> Bool { name == nil || name == list.name }
 }
 
 extension [OrderReference] {

@@ -41,7 +41,7 @@ struct OrderRequest: Sendable {
 }
 
 extension Parameters {
-  package static let finalWithinMillisecondsMax: UInt64 = 10_000
+  static let finalWithinMillisecondsMax: UInt64 = 10_000
   static let finalWithinMillisecondsDefault: UInt64 = 5_000
 
   /// For how many milliseconds a request waits for its effect to be final.
@@ -54,7 +54,7 @@ extension Parameters {
   }
 
   /// A name that a client gives to an order; none if it gives none.
-  package func clientOrderID(_ name: String) throws(APIError) -> ClientOrderID {
+  func clientOrderID(_ name: String) throws(APIError) -> ClientOrderID {
     guard let given = read(name, ClientOrderID.init(bytes:)) else { return .none }
     guard let id = given else { throw .invalid(name, above: Limits.clientOrderIDBytesMax, "bytes") }
     return id
@@ -63,7 +63,7 @@ extension Parameters {
   /// How many ticks or lots a parameter is.
   /// - Parameter isNeeded: whether it must be there; else it must not, and is 0.
   /// - Returns: nil if it is 0, off the grid or too large.
-  package func count(_ name: String, of increment: Increment, isNeeded: Bool) throws(APIError) -> Int64? {
+  func count(_ name: String, of increment: Increment, isNeeded: Bool) throws(APIError) -> Int64? {
     guard let text = self[name] else {
       if isNeeded { throw .missing(name) }
       return 0
@@ -90,5 +90,9 @@ extension Parameters {
     guard timeInForce == .goodTillDate else { throw .superfluous(name) }
     guard date > now, date <= HistoryWindow.timeMax else { throw .invalid(name) }
     return Stamp(milliseconds: date)
+  }
+
+  func warn(of stops: [MissingStop], _ market: Market) {
+    for stop in stops { warn(stop.warning(market)) }
   }
 }

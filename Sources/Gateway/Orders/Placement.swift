@@ -1,22 +1,18 @@
 import RialtoClient
 
-/// A new order that has been counted and sent, and what its answer needs.
-final class Placement: Sendable {
-  /// It has a client order id, even if its client gave none.
-  let order: Order
+/// The submission of an admitted order, and the form of its answer.
+struct Placement: Sendable {
+  let submission: Submission
   let market: Market
   /// None if the gateway has made up the id.
   let givenID: ClientOrderID
-  let acceptsTentative: Bool
-  /// The credit that it reserves until it is final.
-  let hold: Hold
-  private let responseType: OrderRequest.ResponseType
-  private let orderCount: Int
+  let responseType: OrderRequest.ResponseType
+  let orderCount: Int
 
-  init(_ order: Order, of request: OrderRequest, in market: Market, hold: Hold, orderCount: Int) {
-    (self.order, self.market, self.hold, self.orderCount) = (order, market, hold, orderCount)
-    (givenID, responseType) = (request.order.clientOrderID, request.responseType)
-    acceptsTentative = request.acceptsTentative
+  /// It has a client order id, even if its client gave none.
+  var order: Order {
+    guard case .order(let order) = submission.command else { preconditionFailure("a placement without an order") }
+    return order
   }
 
   func answer(_ state: AccountOrder, _ trades: some Sequence<AccountTrade>, isRepeat: Bool) -> Answer {

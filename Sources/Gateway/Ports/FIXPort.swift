@@ -12,9 +12,11 @@ final class FIXPort: @unchecked Sendable {
   private static let pause = Duration.seconds(1)
   private static let pauseInTrouble = Duration.milliseconds(200)
 
-  private let place: SocketAddress
+  private let upstream: Upstream
+  private let access: Access
   private let logger: Logger
-  private let bind: @Sendable (SocketAddress) -> EventLoopFuture<any Channel>
+  /// Nil unless the gateway speaks FIX.
+  private var binding: (place: SocketAddress, bind: (SocketAddress) -> EventLoopFuture<any Channel>)?
   /// Nil while it refuses connections.
   private var channel: EventLoopFuture<any Channel>?
   /// Keeps other programs from the port meanwhile.
@@ -22,35 +24,38 @@ final class FIXPort: @unchecked Sendable {
   private var watcher: Task<Void, Never>?
   private var hasLoggedFailure = false
 
-  init(
-    _ channel: any Channel, at place: SocketAddress, _ logger: Logger,
-    bind: @escaping @Sendable (SocketAddress) -> EventLoopFuture<any Channel>
-  ) {
-    (self.place, self.logger, self.bind) = (place, logger, bind)
-    self.channel = channel.eventLoop.makeSucceededFuture(channel)
+  init(_ upstream: Upstream, _ access: Access, _ logger: Logger) {
+    (self.upstream, self.access, self.logger) = (upstream, access, logger)
   }
 
-  func startWatching(_ tasks: TradingTasks) { watcher = tasks.run { await self.watch($0) } }
+  /// - Parameter bind: opens the port again.
+  func adopt(
+    _ channel: any Channel, at place: SocketAddress, bind: @escaping (SocketAddress) -> EventLoopFuture<any Channel>
+  ) {
+    (self.channel, binding) = (channel.eventLoop.makeSucceededFuture(channel), (place, bind))
+  }
 
-  private func watch(_ trading: isolated Trading) async {
+  func startWatching(_ tasks: FIXTasks) { if binding != nil { watcher = tasks.run { _ in await self.watch() } } }
+
+  private nonisolated(nonsending) func watch() async {
     var troubleBegan: Int64?
     while (try? await Task.sleep(for: troubleBegan == nil ? Self.pause : Self.pauseInTrouble)) != nil {
       let began = troubleBegan ?? Uptime.milliseconds
-      if let cause = await obstacle(trading) {
+      if let cause = await obstacle() {
         troubleBegan = began
         if Uptime.milliseconds - began >= Self.graceMilliseconds { refuseConnections(because: cause) }
       } else {
         troubleBegan = nil
-        await listen(trading)
+        await listen()
       }
     }
   }
 
   /// Why every Logon would be refused.
-  private func obstacle(_ trading: isolated Trading) async -> String? {
-    if trading.access.memoryShortage != nil { return "the gateway is near its memory limit" }
-    if await trading.node() == nil { return "no node is reachable" }
-    return await trading.upstream.connection.staleness()
+  private nonisolated(nonsending) func obstacle() async -> String? {
+    if access.memoryShortage != nil { return "the gateway is near its memory limit" }
+    if (try? await upstream.connection.node()) == nil { return "no node is reachable" }
+    return await upstream.connection.staleness()
   }
 
   private func refuseConnections(because cause: String) {
@@ -60,8 +65,8 @@ final class FIXPort: @unchecked Sendable {
   }
 
   /// Does nothing if it listens already, or has closed for good.
-  func listen(_ trading: isolated Trading) async {
-    guard channel == nil, watcher != nil, trading.access.memoryShortage == nil else { return }
+  nonisolated(nonsending) func listen() async {
+    guard channel == nil, watcher != nil, access.memoryShortage == nil, let (place, bind) = binding else { return }
     releasePort()
     let opening = bind(place)
     channel = opening
@@ -77,15 +82,16 @@ final class FIXPort: @unchecked Sendable {
     }
   }
 
-  func close(_ trading: isolated Trading) async {
+  nonisolated(nonsending) func close() async {
     watcher.take()?.cancel()
+    binding = nil
     releasePort()
     try? await channel.take()?.get().close()
   }
 
   /// A socket that is bound and does not listen refuses connections.
   private func holdPort() {
-    guard channel == nil, watcher != nil, placeholder == nil else { return }
+    guard channel == nil, watcher != nil, placeholder == nil, let place = binding?.place else { return }
     let file = socket(place.protocol.rawValue, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
     guard file >= 0 else { return }
     func share(_ isOn: Bool) {

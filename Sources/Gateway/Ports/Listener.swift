@@ -1,11 +1,10 @@
 import Glibc
 import NIOCore
-import NIOHTTP1
 import Resources
 import RialtoClient
 
 /// Whose share a connection uses: that of the account whose key it has shown, or else that of its address.
-package enum ConnectionHolder: Hashable, Sendable {
+enum ConnectionHolder: Hashable, Sendable {
   case account(AccountID)
   case address(ClientAddress)
 
@@ -24,18 +23,19 @@ protocol ListenerConnection: AnyObject {
   var holder: ConnectionHolder { get }
   /// Whether closing it costs the client no answer and no event.
   var isIdle: Bool { get }
-  /// Once a second: ends what has been silent for too long.
-  func check(_ now: NIODeadline)
+  /// Ends what has been silent for too long. It is also called after a change of instruments or listen keys.
+  /// - Returns: when it needs the next check. For an earlier one, it must call `Listener.checkSoon`.
+  func check(_ now: NIODeadline) -> NIODeadline
   /// Bytes queued for a slow client, in addition to those in its channel.
   var waitingBytes: Int { get }
-  /// The gateway stops: says so if the protocol can, finishes what is under way, and closes.
+  /// The gateway stops: says so if the protocol can, finishes what is in flight, and closes.
   func stop()
 }
 
-/// Accepts and supervises the connections of all ports, which share their limits.
+/// Supervises the connections of all ports, which share their limits.
 ///
 /// Belongs to the gateway's event loop.
-package final class Listener: @unchecked Sendable {
+final class Listener: @unchecked Sendable {
   /// A node beside the gateway needs files, too.
   private let connectionsMax = min(
     ControlGroup.own.fit(16_384, unitBytes: 16_384, parts: 2),
@@ -48,33 +48,42 @@ package final class Listener: @unchecked Sendable {
   static let waitingBytesMax = ControlGroup.own.fit(512 * 1024 * 1024, parts: 8)
   /// The same near the memory limit.
   private static let waitingBytesMaxIfShort = 1024 * 1024
-  /// How long answers that are under way may take when the gateway stops.
-  package static let stoppingSeconds: Int64 = 3
+  /// How long answers that are in flight may take when the gateway stops.
+  static let stoppingSeconds: Int64 = 3
 
   private typealias Entry = (channel: any Channel, connection: any ListenerConnection, since: NIODeadline)
 
-  private let router: Router
-  package private(set) lazy var fix = FIXLogons(router.trading) { [weak self] (holder) throws(APIError) in
-    try self?.makeRoomToListen(for: holder)
-  }
+  private let loop: any EventLoop
+  private let access: Access
+  private let catalog: MarketCatalog
   private var connections: [ObjectIdentifier: Entry] = [:]
+  private var checks = Deadlines<ObjectIdentifier, NIODeadline>()
+  /// The changes of instruments and listen keys that all connections have checked.
+  private var checkedChanges = 0
+  /// How often a connection was checked.
+  private(set) var visits = 0
   /// By the count that was asked for: the newcomers for which a search has found no room in this second.
   private var turnedAway: [Int: Set<ConnectionHolder?>] = [:]
   /// The answers of this turn of the event loop; at most one for each connection.
   private var finished: [(connection: HTTPConnection, response: HTTPResponse)] = []
   private var spare = Spare<(connection: HTTPConnection, response: HTTPResponse)>()
-  private var clock: RepeatedTask?
   /// How many HTTP requests were answered, by status code.
-  package private(set) var answers: [Int: UInt64] = [:]
-  package private(set) var isClosing = false
+  private(set) var answers: [Int: UInt64] = [:]
+  var hasStarted = false
+  private(set) var isClosing = false
   var date = HTTPDate.Clock()
   var buffers = ReusedBuffer()
 
-  package var connectionCount: Int { connections.count }
+  init(_ access: Access, _ catalog: MarketCatalog, on loop: any EventLoop) {
+    (self.access, self.catalog, self.loop) = (access, catalog, loop)
+  }
+
+  var connectionCount: Int { connections.count }
+  var isOpen: Bool { hasStarted && !isClosing }
 
   /// The last eighth of the connections is kept for requests, so that a customer can always cancel.
   /// - Parameter newcomer: nil if it is not known yet.
-  package func makeRoomToListen(for newcomer: ConnectionHolder?) throws(APIError) {
+  func makeRoomToListen(for newcomer: ConnectionHolder?) throws(APIError) {
     guard shrink(to: connectionsMax / 8 * 7, for: newcomer) else {
       throw .unavailable("This gateway has too many sockets.")
     }
@@ -110,14 +119,12 @@ package final class Listener: @unchecked Sendable {
   func queue(_ response: HTTPResponse, for connection: HTTPConnection) {
     finished.append((connection, response))
     guard finished.count == 1 else { return }
-    router.executor.loop.execute { [self] in
+    loop.execute { [self] in
       var due = exchange(&finished, with: spare.take())
       for (connection, response) in due { connection.send(response) }
       spare.keep(&due)
     }
   }
-
-  package init(_ router: Router) { self.router = router }
 
   /// How many files this process may have open.
   private static var filesMax: Int {
@@ -126,22 +133,27 @@ package final class Listener: @unchecked Sendable {
     return Int(clamping: limit.rlim_cur)
   }
 
-  package func start(isLoopback: Bool) {
-    router.access.restrictDemoKeys(isLoopback: isLoopback)
-    router.access.checkCertificate()
-    clock = router.executor.loop.scheduleRepeatedTask(initialDelay: .seconds(1), delay: .seconds(1)) { _ in self.check()
-    }
+  /// Checks a connection within a second.
+  func checkSoon(_ channel: (any Channel)?) {
+    if let channel { scheduleCheck(ObjectIdentifier(channel), at: .distantPast) }
   }
 
-  private func check() {
-    let now = NIODeadline.now()
-    router.access.tick(now)
-    fix.tick()
+  private func scheduleCheck(_ id: ObjectIdentifier, at time: NIODeadline) {
+    if connections[id] != nil { checks.add(id, at: time) }
+  }
+
+  /// Called once a second. It visits the connections whose deadline has passed, and those whose client does not read.
+  func check(_ now: NIODeadline) {
     turnedAway = [:]
-    let bytesMax = router.access.memoryShortage == nil ? Self.waitingBytesMax : Self.waitingBytesMaxIfShort
+    let (isShort, changes) = (access.memoryShortage != nil, catalog.revision + access.listenKeys.removals)
+    let checksAll = exchange(&checkedChanges, with: changes) != changes || isShort
+    let bytesMax = isShort ? Self.waitingBytesMaxIfShort : Self.waitingBytesMax
     var slow: [(bytes: Int, channel: any Channel)] = []
-    for (channel, connection, _) in connections.values {
-      connection.check(now)
+    for id in checks.popDue(at: checksAll ? .distantFuture : now) {
+      guard let (channel, connection, _) = connections[id] else { continue }
+      visits += 1
+      let next = connection.check(now)
+      scheduleCheck(id, at: channel.isWritable ? next : now)
       if !channel.isWritable { slow.append((channel.waitingBytes + connection.waitingBytes, channel)) }
     }
     var total = slow.reduce(0) { $0 + $1.bytes }
@@ -152,42 +164,32 @@ package final class Listener: @unchecked Sendable {
     }
   }
 
-  package func take(_ channel: any Channel, speaksFIX: Bool) throws {
+  /// Counts a new channel against the limit, until it closes. Call `watch` next.
+  func admit(_ channel: any Channel) throws {
     guard shrink(to: connectionsMax - 1, for: nil) else { throw GatewayError("too many connections") }
-    let (pipeline, address) = (channel.pipeline.syncOperations, ClientAddress(channel.remoteAddress))
-    if let tls = router.access.tls { try pipeline.addHandler(TLSHandler(tls)) }
-    if speaksFIX {
-      let connection = FIXConnection(fix, address)
-      try pipeline.addHandler(connection)
-      watch(channel, connection)
-    } else {
-      let connection = HTTPConnection(router, self, address)
-      try pipeline.addHandlers([connection.decoder, connection])
-      watch(channel, connection)
-    }
     let id = ObjectIdentifier(channel)
-    channel.closeFuture.whenComplete { _ in self.connections[id] = nil }
+    channel.closeFuture.whenComplete { [self] _ in
+      connections[id] = nil
+      checks.remove(id)
+    }
   }
 
   /// Makes `connection` the owner of the channel.
   func watch(_ channel: any Channel, _ connection: any ListenerConnection) {
     connections[ObjectIdentifier(channel)] = (channel, connection, .now())
+    checkSoon(channel)
   }
 
   /// Ends all connections.
-  package func close() async {
-    try? await router.executor.loop.flatSubmit {
-      self.isClosing = true
-      for (_, connection, _) in self.connections.values { connection.stop() }
-      let channels = self.connections.values.map(\.channel)
-      let rest = self.router.executor.loop.scheduleTask(in: .seconds(Self.stoppingSeconds)) {
-        for channel in channels { channel.close(promise: nil) }
-      }
-      return EventLoopFuture.andAllComplete(channels.map(\.closeFuture), on: self.router.executor.loop).map {
-        rest.cancel()
-        self.clock?.cancel()
-      }
-    }.get()
+  nonisolated(nonsending) func close() async {
+    isClosing = true
+    for (_, connection, _) in connections.values { connection.stop() }
+    let channels = connections.values.map(\.channel)
+    let rest = loop.scheduleTask(in: .seconds(Self.stoppingSeconds)) {
+      for channel in channels { channel.close(promise: nil) }
+    }
+    try? await EventLoopFuture.andAllComplete(channels.map(\.closeFuture), on: loop).get()
+    rest.cancel()
   }
 }
 

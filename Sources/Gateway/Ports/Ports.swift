@@ -6,14 +6,21 @@ import RialtoClient
 ///
 /// Belongs to the gateway's event loop.
 final class Ports: @unchecked Sendable {
-  let listener: Listener
-  private let configuration: GatewayConfiguration
+  private let listener: Listener
+  private let endpoint: HTTPEndpoint
+  private let fixLogons: FIXLogons
+  private let fixPort: FIXPort
+  private let access: Access
   private let loop: any EventLoop
   private var httpChannel: (any Channel)?
-  private(set) var fixPort: FIXPort?
+  private var clock: RepeatedTask?
 
-  init(_ configuration: GatewayConfiguration, _ listener: Listener, on loop: any EventLoop) {
-    (self.configuration, self.listener, self.loop) = (configuration, listener, loop)
+  init(
+    _ listener: Listener, _ endpoint: HTTPEndpoint, _ fixLogons: FIXLogons, _ fixPort: FIXPort, _ access: Access,
+    on loop: any EventLoop
+  ) {
+    (self.listener, self.endpoint, self.fixLogons, self.fixPort) = (listener, endpoint, fixLogons, fixPort)
+    (self.access, self.loop) = (access, loop)
   }
 
   /// The protocol of a port, by the option that opens it.
@@ -28,22 +35,34 @@ final class Ports: @unchecked Sendable {
 
   /// - Returns: where it listens.
   /// - Throws: `GatewayError`.
-  func open(http: Address?, fix: Address?) async throws -> (http: Address?, fix: Address?) {
+  func open(http: Address?, fix: Address?, hasTLS: Bool) async throws -> (http: Address?, fix: Address?) {
     var places: [(Port, Address, SocketAddress)] = []
     // All addresses decide about the demo keys, before any takes a connection.
     for case (let port, let address?) in [(Port.http, http), (.fix, fix)] {
       let place = try Result { try SocketAddress.makeAddressResolvingHost(address.host, port: Int(address.port)) }
         .mapError { port.failure($0, at: address) }.get()
-      guard port == .http || place.isLoopback || configuration.tls != nil else {
+      guard port == .http || place.isLoopback || hasTLS else {
         throw GatewayError("--fix \(address) needs --tls-cert, because a Logon carries its key's secret")
       }
       places.append((port, address, place))
     }
     let isLoopback = places.allSatisfy(\.2.isLoopback)
-    try await loop.submit { self.listener.start(isLoopback: isLoopback) }.get()
+    try await loop.submit { self.start(isLoopback: isLoopback) }.get()
     var bound: [Port: Address] = [:]
     for (port, address, place) in places { bound[port] = try await bind(port, address, place) }
     return (bound[.http], bound[.fix])
+  }
+
+  private func start(isLoopback: Bool) {
+    listener.hasStarted = true
+    access.restrictDemoKeys(isLoopback: isLoopback)
+    access.checkCertificate()
+    clock = loop.scheduleRepeatedTask(initialDelay: .seconds(1), delay: .seconds(1)) { [self] _ in
+      let now = NIODeadline.now()
+      access.tick(now)
+      fixLogons.tick()
+      listener.check(now)
+    }
   }
 
   private func bind(_ port: Port, _ address: Address, _ place: SocketAddress) async throws -> Address {
@@ -51,9 +70,7 @@ final class Ports: @unchecked Sendable {
       let serverChannel = try await bootstrap(port).bind(to: place).get()
       try await loop.submit { [self] in
         guard port == .fix else { return httpChannel = serverChannel }
-        fixPort = FIXPort(serverChannel, at: serverChannel.localAddress ?? place, configuration.logger) {
-          self.bootstrap(.fix).bind(to: $0)
-        }
+        fixPort.adopt(serverChannel, at: serverChannel.localAddress ?? place) { self.bootstrap(.fix).bind(to: $0) }
       }.get()
       return Address(host: address.host, port: UInt16(serverChannel.localAddress?.port ?? Int(address.port)))
     } catch {
@@ -77,15 +94,30 @@ final class Ports: @unchecked Sendable {
       .childChannelOption(.maxMessagesPerRead, value: 1)
       .childChannelOption(.writeBufferWaterMark, value: .init(low: 8 * 1024, high: 32 * 1024))
       .childChannelInitializer { channel in
-        channel.eventLoop.makeCompletedFuture { try self.listener.take(channel, speaksFIX: port == .fix) }
+        channel.eventLoop.makeCompletedFuture { try self.accept(channel, at: port) }
       }
   }
 
-  /// Takes no more connections, and ends all there are.
-  func close(_ trading: isolated Trading) async {
-    try? await httpChannel?.close()
-    await fixPort?.close(trading)
-    fixPort = nil
+  private func accept(_ channel: any Channel, at port: Port) throws {
+    try listener.admit(channel)
+    let (pipeline, address) = (channel.pipeline.syncOperations, ClientAddress(channel.remoteAddress))
+    if let tls = access.tls { try pipeline.addHandler(TLSHandler(tls)) }
+    if port == .fix {
+      let connection = fixLogons.makeConnection(from: address)
+      try pipeline.addHandler(connection)
+      listener.watch(channel, connection)
+    } else {
+      let connection = HTTPConnection(endpoint, listener, access, address)
+      try pipeline.addHandlers([connection.decoder, connection])
+      listener.watch(channel, connection)
+    }
+  }
+
+  /// Accepts no more connections, and ends all there are.
+  nonisolated(nonsending) func close() async {
+    try? await httpChannel.take()?.close()
+    await fixPort.close()
     await listener.close()
+    clock.take()?.cancel()
   }
 }

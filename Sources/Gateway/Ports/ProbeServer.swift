@@ -12,7 +12,7 @@ import Synchronization
 package final class ProbeServer: Sendable {
   /// Beyond this, the oldest connection is closed: idle ones must not lock a probe out.
   static let connectionsMax = 64
-  static let connectionSecondsMax: Int64 = 10
+  private static let connectionSecondsMax: Int64 = 10
   /// How long `pause` waits for the answers that a gateway still owes.
   private static let drainMillisecondsMax = 3_000
 
@@ -20,7 +20,7 @@ package final class ProbeServer: Sendable {
     var gateway: Gateway?
     /// Why there is no gateway.
     var reason: String
-    var answersUnderWay = 0
+    var answersInFlight = 0
     /// Oldest first.
     var connections: [any Channel] = []
   }
@@ -66,7 +66,7 @@ package final class ProbeServer: Sendable {
   package func pause(_ reason: String) async {
     state.withLock { ($0.gateway, $0.reason) = (nil, reason) }
     let deadline = ContinuousClock.now + .milliseconds(Self.drainMillisecondsMax)
-    while state.withLock({ $0.answersUnderWay > 0 }), .now < deadline {
+    while state.withLock({ $0.answersInFlight > 0 }), .now < deadline {
       try? await Task.sleep(for: .milliseconds(2))
     }
   }
@@ -94,7 +94,7 @@ package final class ProbeServer: Sendable {
   /// - Parameter send: takes the answer, on any thread.
   fileprivate func answer(_ request: HTTPRequest, send: @escaping @Sendable (HTTPResponse) -> Void) {
     let isMetrics = request.path == "/metrics"
-    let (isLive, isReady) = (request.path == Router.ownPrefix + "live", request.path == Router.ownPrefix + "ready")
+    let (isLive, isReady) = (request.path == OwnRoutes.prefix + "live", request.path == OwnRoutes.prefix + "ready")
     guard isMetrics || isLive || isReady else {
       return send(HTTPResponse(standsIn ? .unavailable(state.withLock { $0.reason }) : .unknownPath))
     }
@@ -104,18 +104,18 @@ package final class ProbeServer: Sendable {
       return send(response)
     }
     if isLive {
-      if let error = state.withLock({ $0.gateway })?.upstream.livenessError { return send(HTTPResponse(error)) }
-      return send(HTTPResponse(200, Gateway.liveness))
+      let error = state.withLock { $0.gateway }?.health.livenessError
+      return send(error.map(HTTPResponse.init) ?? HTTPResponse(200, HealthRoutes.liveness))
     }
     let (gateway, reason) = state.withLock { state in
-      if state.gateway != nil { state.answersUnderWay += 1 }
+      if state.gateway != nil { state.answersInFlight += 1 }
       return (state.gateway, state.reason)
     }
     guard let gateway else { return send(isMetrics ? MetricsText.withoutNode : HTTPResponse(.notReady(reason))) }
     let purpose = isReady ? ReadinessPurpose(request.parameters) : .orders
     Task {
-      send(isMetrics ? await gateway.metrics() : await gateway.probeReadiness(for: purpose))
-      state.withLock { $0.answersUnderWay -= 1 }
+      send(isMetrics ? await gateway.health.metrics() : await gateway.health.probeReadiness(for: purpose))
+      state.withLock { $0.answersInFlight -= 1 }
     }
   }
 }
@@ -151,24 +151,4 @@ private final class ProbeConnection: ChannelInboundHandler {
   }
 
   func errorCaught(context: ChannelHandlerContext, error: any Error) { context.close(promise: nil) }
-}
-
-extension Gateway {
-  static var liveness: JSON { JSON.object { $0["live"] = true } }
-
-  /// In a node, the node itself must take the commands: its native clients cannot trade through another writer.
-  fileprivate func probeReadiness(for purpose: ReadinessPurpose) async -> HTTPResponse {
-    do throws(APIError) {
-      if configuration.isInNode {
-        let status = try await cluster.askNode { try await $0.briefStatus() }
-        if let reason = status.notReadyReason, !purpose.tolerates(status) {
-          throw .notReady("\(status.name): \(reason)")
-        }
-      }
-      if listener != nil { _ = try await readiness(for: purpose) }
-      return HTTPResponse(200, JSON.object { $0["ready"] = true })
-    } catch {
-      return HTTPResponse(error)
-    }
-  }
 }

@@ -1,20 +1,90 @@
 import NIOHTTP1
 import RialtoClient
 
-/// `/rialto/v1`: Rialto's own routes, which the trading API lacks.
-extension Gateway {
+/// Answers preflights, and the paths that have no `Operation`: most of `/rialto/v1`, the page and the metrics.
+///
+/// Its caller has checked nothing.
+actor OwnRoutes: LoopActor {
+  static let prefix = "/rialto/v1/"
+  private static let eventsPath = prefix + "events"
+
+  /// Libraries ask for other markets, too, unless they are configured not to.
+  private static let otherMarkets: [String: JSON] = [
+    "/fapi/v1/exchangeInfo": .raw(#"{"symbols":[]}"#),
+    "/dapi/v1/exchangeInfo": .raw(#"{"symbols":[]}"#),
+    "/sapi/v1/capital/config/getall": .raw("[]"),
+    "/sapi/v1/margin/allPairs": .raw("[]"),
+    "/sapi/v1/margin/isolated/allPairs": .raw("[]"),
+  ]
+
+  private let sessions: AccountSessions
+  private let freshness: Freshness
+  private let queries: OrderQueryRoutes
+  private let health: HealthRoutes
+  private let cluster: ClusterReporter
+  private let listener: Listener
+  private let origins: OriginPolicy
+  private let access: Access
+  nonisolated var executor: LoopExecutor { sessions.executor }
+
+  init(
+    _ sessions: AccountSessions, _ freshness: Freshness, _ queries: OrderQueryRoutes, _ health: HealthRoutes,
+    _ cluster: ClusterReporter, _ listener: Listener, _ origins: OriginPolicy, _ access: Access
+  ) {
+    (self.sessions, self.freshness, self.queries, self.health) = (sessions, freshness, queries, health)
+    (self.cluster, self.listener, self.origins, self.access) = (cluster, listener, origins, access)
+  }
+
+  func answer(_ request: HTTPRequest, on connection: HTTPConnection) async {
+    if request[TimeUnit.header] != nil {
+      request.parameters.warn(ignoring: TimeUnit.header, because: "this route has only milliseconds")
+    }
+    if request.method == .GET, request.path == Self.eventsPath { return await openEvents(request, on: connection) }
+    var response: HTTPResponse
+    do throws(APIError) {
+      if request.method == .OPTIONS { return connection.finish(try origins.preflight(request)) }
+      response = try await respond(request, from: connection.address)
+      response.usedWeight = access.limits.requests(of: connection.address)
+    } catch {
+      response = access.refusal(error, to: connection.address)
+    }
+    origins.responder(to: request, isSigned: request.path.hasPrefix(Self.prefix + "orders/"), on: connection).send(
+      response)
+  }
+
+  private func respond(
+    _ request: HTTPRequest, from address: ClientAddress
+  ) async throws(APIError) -> HTTPResponse {
+    if request.path.hasPrefix(Self.prefix) {
+      let path = request.path.dropFirst(Self.prefix.count)
+      // A load balancer's probe is no client's request, and must not be refused for its rate.
+      if path != "ready", path != "live" { try access.countRequest(of: address) }
+      return HTTPResponse(200, try await answerOwn(path, request))
+    }
+    if SocketUpgrader.isSocketPath(request.path) { throw .noUpgrade }
+    let constant = Self.otherMarkets[request.path]
+    guard constant != nil || request.path == "/" || request.path == "/metrics" else {
+      throw MissingFeature.refusal(of: request.path)
+    }
+    guard request.method == .GET else { throw .otherMethod }
+    if let constant { return HTTPResponse(200, constant) }
+    return request.path == "/" ? Page.response : await health.metrics()
+  }
+
+  // MARK: /rialto/v1
+
   /// - Parameter path: what follows the prefix.
-  func answerOwn(_ path: Substring, _ request: HTTPRequest) async throws(APIError) -> JSON {
+  private func answerOwn(_ path: Substring, _ request: HTTPRequest) async throws(APIError) -> JSON {
     let parts = path.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
     func expect(_ method: HTTPMethod) throws(APIError) { if request.method != method { throw .otherMethod } }
     switch (parts[0], parts.count) {
     case ("ready", 1):
       try expect(.GET)
-      return try await readiness(for: ReadinessPurpose(request.parameters))
+      return try await health.readiness(for: ReadinessPurpose(request.parameters))
     case ("live", 1):
       try expect(.GET)
-      if let error = upstream.livenessError { throw error }
-      return Self.liveness
+      if let error = health.livenessError { throw error }
+      return HealthRoutes.liveness
     case ("status", 1):
       try expect(.GET)
       var status = try await cluster.nodeStatus().json(at: cluster.reportedAddress)
@@ -36,7 +106,7 @@ extension Gateway {
       let (key, parameters) = try origins.caller(request, .read)
       guard let key else { throw .noKey }
       let tracer = parameters.isOn("trace") ? cluster : nil
-      return try await trading.bothStates(of: parts[1], key.account, parameters, tracedBy: tracer)
+      return try await queries.bothStates(of: parts[1], key.account, parameters, tracedBy: tracer)
     case ("demo", 2):
       try expect(.POST)
       return try await perform(parts[1], request)
@@ -46,16 +116,16 @@ extension Gateway {
   }
 
   /// Answers with a stream, or with why there is none.
-  func openEvents(_ request: HTTPRequest, on connection: HTTPConnection) async {
+  private func openEvents(_ request: HTTPRequest, on connection: HTTPConnection) async {
     let (wantsOrders, wantsCluster) = (request.parameters.isOn("orders"), request.parameters.isOn("cluster"))
     do throws(APIError) {
       try access.countRequest(of: connection.address)
       let key = try origins.caller(request, wantsOrders ? .read : .anybody).key
-      if key != nil { try await trading.requireCurrent() }
-      let session = if let key { try await trading.session(key.account) } else { nil as AccountSession? }
+      if key != nil { try await freshness.requireCurrent() }
+      let session = if let key { try await sessions.session(key.account) } else { nil as AccountSession? }
       if let key { connection.holder = .account(key.account) }
-      try listener?.makeRoomToListen(for: connection.holder)
-      if let session { try trading.accounts.checkRoom(toFollow: session) }
+      try listener.makeRoomToListen(for: connection.holder)
+      if let session { try sessions.checkRoom(toFollow: session) }
       var response = HTTPResponse(type: "text/event-stream", [])
       response["Cache-Control"] = "no-store"
       // nginx would hold events back until its buffer is full.
@@ -85,7 +155,7 @@ extension Gateway {
   // MARK: Demo
 
   private func perform(_ name: Substring, _ request: HTTPRequest) async throws(APIError) -> JSON {
-    guard let demo = configuration.demo, access.keys.takesDemoKeys else { throw .unknownPath }
+    guard let demo = cluster.demo, access.keys.takesDemoKeys else { throw .unknownPath }
     try origins.check(request, status: 403)
     try access.checkDemoKeys(origins.demoKeyRefusal(of: request))
     let parameters = try origins.caller(request, .anybody).parameters

@@ -5,14 +5,16 @@ import OrderBook
 final class AccountSink: SocketFollower, @unchecked Sendable {
   let account: AccountID
   private let socket: WebSocket
+  private let subscriptions: AccountSubscriptions
   private let frame: (SocketEvent) -> ByteBuffer
   /// Whether the subscription has ended.
   private var isEnded = false
 
-  init(_ account: AccountID, _ socket: WebSocket, frame: @escaping (SocketEvent) -> ByteBuffer) {
-    self.account = account
-    self.socket = socket
-    self.frame = frame
+  init(
+    _ account: AccountID, _ socket: WebSocket, _ subscriptions: AccountSubscriptions,
+    frame: @escaping (SocketEvent) -> ByteBuffer
+  ) {
+    (self.account, self.socket, self.subscriptions, self.frame) = (account, socket, subscriptions, frame)
   }
 
   var unsentBytes: Int { socket.waitingBytes }
@@ -27,15 +29,15 @@ final class AccountSink: SocketFollower, @unchecked Sendable {
   }
 
   /// Delivers the events of orders and balances from the moment this returns.
-  func begin(_ trading: isolated Trading) async throws(APIError) {
-    let session = try await trading.sessionForFollower(account)
+  nonisolated(nonsending) func begin() async throws(APIError) {
+    let session = try await subscriptions.sessionForFollower(account)
     // It may have ended while the node was asked.
     if !isEnded { session.follow(self) }
   }
 
-  func end(_ router: isolated Router) {
+  func end() {
     if isEnded { return }
     isEnded = true
-    router.trading.assumeIsolated { $0.unfollow(account, self) }
+    subscriptions.unfollow(account, self)
   }
 }

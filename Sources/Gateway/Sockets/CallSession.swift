@@ -1,4 +1,3 @@
-import Formats
 import NIOCore
 import RialtoClient
 
@@ -9,6 +8,11 @@ final class CallSession: SocketSession, @unchecked Sendable {
   static let inFlightMax = 256
   static let subscriptionsMax = 100
 
+  private let router: Router
+  private let verifier: SignatureVerifier
+  private let accounts: AccountSubscriptions
+  private let access: Access
+  private let catalog: MarketCatalog
   private let address: ClientAddress
   private let returnsLimits: Bool
   private let demoKeyRefusal: APIError?
@@ -30,48 +34,50 @@ final class CallSession: SocketSession, @unchecked Sendable {
     var ended: [Int] = []
   }
 
-  init(_ address: ClientAddress, returnsLimits: Bool, demoKeyRefusal: APIError?) {
-    self.address = address
-    self.demoKeyRefusal = demoKeyRefusal
-    holder = .address(address)
-    self.returnsLimits = returnsLimits
+  init(
+    _ address: ClientAddress, returnsLimits: Bool, demoKeyRefusal: APIError?, _ router: Router,
+    _ verifier: SignatureVerifier, _ accounts: AccountSubscriptions, _ access: Access, _ catalog: MarketCatalog
+  ) {
+    (self.address, self.returnsLimits, self.demoKeyRefusal) = (address, returnsLimits, demoKeyRefusal)
+    (self.router, self.verifier, self.accounts) = (router, verifier, accounts)
+    (self.access, self.catalog, holder) = (access, catalog, .address(address))
   }
 
-  func open(_ socket: WebSocket, _ router: isolated Router) {
+  func open(_ socket: WebSocket) {
     self.socket = socket
     connectedSince = NodeClock.machineMilliseconds
   }
 
-  func close(_ router: isolated Router) {
+  func close() {
     socket = nil
-    router.access.detach(self)
-    _ = end(router) { _ in true }
+    access.detach(self)
+    _ = end { _ in true }
   }
 
-  func check(_ router: isolated Router) {}
-  func stop(_ notice: JSON) { socket?.send(JSON.object { $0.member("event", notice) }) }
+  func check() -> NIODeadline { .distantFuture }
+  func stop() { socket?.send(JSON.object { $0.member("event", .shutdown(at: catalog.milliseconds)) }) }
 
   // MARK: Requests
 
-  func take(_ text: [UInt8], _ router: isolated Router) {
+  func receive(_ text: [UInt8]) {
     guard let request = JSONValue(text), case .object = request.content else {
       return answer(JSON.raw("null"), 400, APIError.noRequest.json, limits: nil)
     }
     inFlight += 1
     if inFlight == Self.inFlightMax { socket?.isBusy = true }
-    Task(executorPreference: router.executor) { await self.answer(request, router) }
+    accounts.executor.spawn { _ in await self.answer(request) }
   }
 
-  private func answer(_ request: JSONValue, _ router: isolated Router) async {
+  private nonisolated(nonsending) func answer(_ request: JSONValue) async {
     var (status, result) = (200, JSON())
     var (showsLimits, outcome) = (returnsLimits, Outcome())
     let signed = SignedParameters(request["params"])
-    if held != nil || router.access.keys.mayHavePublicKeys { await verifyInOrder(signed, router) }
+    if held != nil || access.keys.mayHavePublicKeys { await verifyInOrder(signed) }
     do throws(APIError) {
       showsLimits = (try? signed.parameters.flag("returnRateLimits")) ?? returnsLimits
       let method = (request["method"]?.text).map { $0.hasPrefix("v3/") ? String($0.dropFirst(3)) : $0 }
-      try router.access.countRequest(of: address, method.flatMap { Operation.byName[$0] }) {
-        try? key(signed, for: $0.permission.scopes, router)
+      try access.countRequest(of: address, method.flatMap { Operation.byName[$0] }) {
+        try? key(signed, for: $0.permission.scopes)
       }
       _ = try signed.parameters.flag("returnRateLimits")
       switch request["params"]?.content {
@@ -80,31 +86,31 @@ final class CallSession: SocketSession, @unchecked Sendable {
       case .array, .string, .number, .boolean: throw .invalid("params")
       }
       guard let method else { throw .missing("method") }
-      result = try await answer(method, signed, &outcome, router)
+      result = try await answer(method, signed, &outcome)
     } catch {
-      router.access.note(error, from: address)
-      (status, result) = (error.status, error.withRetryTime(now: router.catalog.milliseconds).json)
+      access.note(error, from: address)
+      (status, result) = (error.status, error.withRetryTime(now: catalog.milliseconds).json)
     }
     var warnings = signed.parameters.warnings(isRefused: status >= 400)
     warnings.add(strayMembersOf: request)
     answer(
       request["id"].map { JSON(Array($0.source)) } ?? .raw("null"), status, result,
-      limits: showsLimits ? router.access.limits.json(of: outcome.trader, address) : nil, warnings)
+      limits: showsLimits ? access.limits.json(of: outcome.trader, address) : nil, warnings)
     for id in outcome.ended {
-      socket?.send(Self.wrap(.event("eventStreamTerminated", at: router.catalog.milliseconds), of: id))
+      socket?.send(Self.wrap(.event("eventStreamTerminated", at: catalog.milliseconds), of: id))
     }
     inFlight -= 1
     if inFlight == Self.inFlightMax - 1 { socket?.isBusy = false }
   }
 
   /// Waits for the verdict on a public key's signature. Later requests wait too: no order overtakes its logon.
-  private func verifyInOrder(_ signed: SignedParameters, _ router: isolated Router) async {
+  private nonisolated(nonsending) func verifyInOrder(_ signed: SignedParameters) async {
     if held != nil { await withCheckedContinuation { held?.append($0) } }
     let name = signed.parameters.peek("apiKey") ?? logon?.key.key
-    if let (key, account) = router.access.publicKey(name, signing: signed.parameters) {
+    if let (key, account) = access.publicKey(name, signing: signed.parameters) {
       if held == nil { held = [] }
       await withCheckedContinuation { (turn: CheckedContinuation<Void, Never>) in
-        router.verifier.verify(signed.parameters, [signed.payload[...]], by: key, of: account) { turn.resume() }
+        verifier.verify(signed.parameters, [signed.payload[...]], by: key, of: account) { turn.resume() }
       }
     }
     if let next = held?.popFirst() { next.resume() } else { held = nil }
@@ -121,8 +127,8 @@ final class CallSession: SocketSession, @unchecked Sendable {
       })
   }
 
-  private func answer(
-    _ method: String, _ signed: SignedParameters, _ outcome: inout Outcome, _ router: isolated Router
+  private nonisolated(nonsending) func answer(
+    _ method: String, _ signed: SignedParameters, _ outcome: inout Outcome
   ) async throws(APIError) -> JSON {
     if method.hasPrefix("session.") || method.hasPrefix("userDataStream."), Operation.byName[method] == nil {
       let own = method == "userDataStream.unsubscribe" ? ["subscriptionId"] : []
@@ -130,49 +136,47 @@ final class CallSession: SocketSession, @unchecked Sendable {
     }
     switch method {
     case "session.logon":
-      let key = try key(signed, for: [], router)
-      try router.access.refuseReplay(signed.parameters, of: key.account)
+      let key = try key(signed, for: [])
+      try access.refuseReplay(signed.parameters, of: key.account)
       logon = (key, NodeClock.machineMilliseconds)
       return status
     case "session.status": return status
     case "session.logout":
       logon = nil
-      outcome.ended = end(router) { $0.belongsToLogon }
+      outcome.ended = end { $0.belongsToLogon }
       return status
     case "userDataStream.subscribe.signature":
-      return try await subscribe(try key(signed, for: .read, router), belongsToLogon: false, router)
+      return try await subscribe(try key(signed, for: .read), belongsToLogon: false)
     case "userDataStream.subscribe":
-      return try await subscribe(try router.access.keys.key(logon?.key.key, for: .read), belongsToLogon: true, router)
+      return try await subscribe(try access.keys.key(logon?.key.key, for: .read), belongsToLogon: true)
     case "userDataStream.unsubscribe":
       let id = try signed.parameters.integer("subscriptionId").map { Int($0) }
       if let id, subscriptions[id] == nil { throw .notSubscribed }
-      outcome.ended = end(router, only: id) { _ in true }
+      outcome.ended = end(only: id) { _ in true }
       return .raw("{}")
     case "session.subscriptions":
       return JSON.array { for id in subscriptions.keys.sorted() { $0.element { $0["subscriptionId"] = id } } }
     default:
       guard let operation = Operation.byName[method] else { throw MissingFeature.refusal(of: method) }
       var call = Call(operation: operation, parameters: signed.parameters)
-      if operation.permission != .anybody { call.account = try key(signed, for: operation.permission.scopes, router) }
-      if let key = call.account { router.access.noteRequest(of: key.account) }
+      if operation.permission != .anybody { call.account = try key(signed, for: operation.permission.scopes) }
+      if let key = call.account { access.noteRequest(of: key.account) }
       if operation.placesOrder { outcome.trader = call.account?.account }
       return try await router.answer(call).json
     }
   }
 
   /// The key that has signed the request, or else the one that is logged on.
-  private func key(
-    _ signed: SignedParameters, for scopes: AccountKey.Scopes, _ router: isolated Router
-  ) throws(APIError) -> AccountKey {
+  private func key(_ signed: SignedParameters, for scopes: AccountKey.Scopes) throws(APIError) -> AccountKey {
     let (name, signature) = (signed.parameters["apiKey"], signed.parameters.signature)
-    try router.access.checkDemoKeys(demoKeyRefusal)
-    if let logon, !router.access.keys.isValid(logon.key) { throw .permission }
-    let key = try router.access.key(name ?? logon?.key.key, for: scopes)
+    try access.checkDemoKeys(demoKeyRefusal)
+    if let logon, !access.keys.isValid(logon.key) { throw .permission }
+    let key = try access.key(name ?? logon?.key.key, for: scopes)
     if signature != nil || key.key != logon?.key.key {
-      try router.access.checkSignature(in: signed.parameters, of: [signed.payload[...]], by: key)
+      try access.checkSignature(in: signed.parameters, of: [signed.payload[...]], by: key)
     }
     try signed.parameters.checkTime(now: NodeClock.machineMilliseconds)
-    if socket != nil { try router.access.attach(key, to: self) { self.revoke() } }
+    if socket != nil { try access.attach(key, to: self) { self.revoke() } }
     holder = .account(key.account)
     return key
   }
@@ -202,17 +206,17 @@ final class CallSession: SocketSession, @unchecked Sendable {
     }
   }
 
-  private func subscribe(
-    _ key: AccountKey, belongsToLogon: Bool, _ router: isolated Router
+  private nonisolated(nonsending) func subscribe(
+    _ key: AccountKey, belongsToLogon: Bool
   ) async throws(APIError) -> JSON {
     guard !subscriptions.values.contains(where: { $0.sink.account == key.account }) else { throw .subscribed }
     guard subscriptions.count < Self.subscriptionsMax, let socket else { throw .unavailable("Too many subscriptions.") }
     let id = subscribed
     subscribed += 1
-    let sink = AccountSink(key.account, socket) { ByteBuffer(frame: .text, Self.wrap($0.json, of: id)) }
+    let sink = AccountSink(key.account, socket, accounts) { ByteBuffer(frame: .text, Self.wrap($0.json, of: id)) }
     subscriptions[id] = (sink, belongsToLogon)
     do throws(APIError) {
-      try await sink.begin(router.trading)
+      try await sink.begin()
     } catch {
       subscriptions[id] = nil
       throw error
@@ -222,10 +226,10 @@ final class CallSession: SocketSession, @unchecked Sendable {
 
   /// - Returns: the ids of the subscriptions that it has ended, ascending.
   private func end(
-    _ router: isolated Router, only id: Int? = nil, where isMeant: ((sink: AccountSink, belongsToLogon: Bool)) -> Bool
+    only id: Int? = nil, where isMeant: ((sink: AccountSink, belongsToLogon: Bool)) -> Bool
   ) -> [Int] {
     let ended = subscriptions.filter { (id ?? $0.key) == $0.key && isMeant($0.value) }.keys.sorted()
-    for id in ended { subscriptions.removeValue(forKey: id)?.sink.end(router) }
+    for id in ended { subscriptions.removeValue(forKey: id)?.sink.end() }
     return ended
   }
 }

@@ -1,4 +1,3 @@
-import Formats
 import NIOCore
 import NIOWebSocket
 import RialtoClient
@@ -34,20 +33,6 @@ final class SocketEvent: @unchecked Sendable {
         $0["stream"] = stream
         $0.member("data", json)
       })
-  }
-}
-
-extension JSON {
-  /// An event of a stream: its type, when it is sent, its instrument if it has one, and then the members of `body`.
-  static func event(
-    _ type: String, at now: UInt64, _ market: Market? = nil, _ body: (inout JSON) -> Void = { _ in }
-  ) -> JSON {
-    object { json in
-      json["e"] = type
-      json[time: "E"] = now
-      if let market { json["s"] = market.name }
-      body(&json)
-    }
   }
 }
 

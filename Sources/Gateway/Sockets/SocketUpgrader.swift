@@ -2,16 +2,42 @@ import COpenSSL
 import NIOHTTP1
 import RialtoClient
 
-/// Upgrades of connections to WebSockets.
-extension Router {
-  static let socketVersion = "13"
+/// Upgrades connections to WebSockets. Belongs to the gateway's event loop.
+final class SocketUpgrader: Sendable {
+  private static let socketVersion = "13"
 
-  package static func isSocketPath(_ path: String) -> Bool {
+  private let router: Router
+  private let subscriptions: AccountSubscriptions
+  private let marketData: MarketData
+  private let listener: Listener
+  private let origins: OriginPolicy
+  private let verifier: SignatureVerifier
+  private let access: Access
+
+  init(
+    _ router: Router, _ subscriptions: AccountSubscriptions, _ marketData: MarketData, _ listener: Listener,
+    _ origins: OriginPolicy, _ verifier: SignatureVerifier, _ access: Access
+  ) {
+    (self.router, self.subscriptions, self.marketData, self.listener) = (router, subscriptions, marketData, listener)
+    (self.origins, self.verifier, self.access) = (origins, verifier, access)
+  }
+
+  static func isSocketPath(_ path: String) -> Bool {
     ["ws", "stream"].contains(path.split(separator: "/").first) || path == "/ws-api/v3"
   }
 
-  /// - Throws: what the client is told before the connection closes.
-  func upgrade(_ request: HTTPRequest, on connection: HTTPConnection) throws(APIError) {
+  func serve(_ request: HTTPRequest, on connection: HTTPConnection) {
+    do throws(APIError) {
+      try upgrade(request, on: connection)
+    } catch {
+      var response = access.refusal(error, to: connection.address)
+      response["Sec-WebSocket-Version"] = Self.socketVersion
+      connection.finish(response)
+    }
+  }
+
+  /// - Throws: the error that the client gets before the connection closes.
+  private func upgrade(_ request: HTTPRequest, on connection: HTTPConnection) throws(APIError) {
     let parts = request.path.split(separator: "/").map(String.init)
     let query = request.parameters
     let session: any SocketSession
@@ -31,14 +57,16 @@ extension Router {
       guard names.count <= StreamSession.streamsMax else {
         throw .invalid("streams", above: StreamSession.streamsMax, "streams")
       }
-      if let text = StreamSession.warning(of: names, catalog) { query.warn(text) }
+      if let text = StreamSession.warning(of: names, marketData.catalog) { query.warn(text) }
       accounts = names.compactMap { access.listenKeys.owner(of: $0)?.account }
-      session = StreamSession(connection.address, names, isCombined: parts[0] == "stream")
+      session = StreamSession(
+        connection.address, names, isCombined: parts[0] == "stream", access, marketData, subscriptions)
     case "ws-api" where parts == ["ws-api", "v3"]:
       try origins.check(request, status: 403)
       session = CallSession(
         connection.address, returnsLimits: try query.flag("returnRateLimits") ?? true,
-        demoKeyRefusal: origins.demoKeyRefusal(of: request))
+        demoKeyRefusal: origins.demoKeyRefusal(of: request), router, verifier, subscriptions, access, marketData.catalog
+      )
     default: throw .unknownPath
     }
     let answer = Self.answer(to: try Self.handshakeKey(of: request))
@@ -46,17 +74,17 @@ extension Router {
     let warnings = query.warnings()
     if let account = accounts.first { connection.holder = .account(account) }
     // A socket of the API names its account only later.
-    try connection.listener.makeRoomToListen(for: session is StreamSession ? connection.holder : nil)
+    try listener.makeRoomToListen(for: session is StreamSession ? connection.holder : nil)
     let wakesMarket = session is StreamSession && marketData.assumeIsolated { $0.isResting }
     guard wakesMarket || !accounts.isEmpty else {
       return connection.upgrade(to: session, unit, answer: answer, warnings)
     }
     // The client expects every event from the answer on, so the gateway must follow market and accounts first.
     connection.holdForUpgrade()
-    Task { [accounts] in
+    marketData.executor.spawn { [self, accounts] _ in
       if wakesMarket { try? await marketData.synchronizeBooks() }
       // After a failure the socket tries again, and closes with the reason.
-      for account in accounts { if (try? await trading.sessionForFollower(account)) == nil { break } }
+      for account in accounts { if (try? await subscriptions.sessionForFollower(account)) == nil { break } }
       connection.upgrade(to: session, unit, answer: answer, warnings)
     }
   }
@@ -82,9 +110,4 @@ extension Router {
     precondition(done == 1, "libcrypto offers no SHA-1")
     return digest.base64
   }
-}
-
-extension APIError {
-  package static let noUpgrade = APIError(
-    400, unknownPath.code, "This path is a WebSocket. A proxy must forward the Upgrade and Connection headers.")
 }

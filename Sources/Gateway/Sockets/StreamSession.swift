@@ -1,4 +1,3 @@
-import Formats
 import NIOCore
 import RialtoClient
 
@@ -11,6 +10,10 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
   /// After so long without a control message, a shorter word that is no number is taken for a listen key, too.
   private static let labelSeconds: Int64 = 2
 
+  private let access: Access
+  private let marketData: MarketData
+  private let subscriptions: AccountSubscriptions
+  private var catalog: MarketCatalog { marketData.catalog }
   private let address: ClientAddress
   private var socket: WebSocket?
   private var isCombined: Bool
@@ -26,10 +29,12 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
   /// Ends once all of them deliver events.
   private var beginning: Task<Void, Never>?
 
-  init(_ address: ClientAddress, _ names: [String], isCombined: Bool) {
-    self.address = address
-    unknown = Set(names)
-    self.isCombined = isCombined
+  init(
+    _ address: ClientAddress, _ names: [String], isCombined: Bool, _ access: Access, _ marketData: MarketData,
+    _ subscriptions: AccountSubscriptions
+  ) {
+    (self.address, unknown, self.isCombined) = (address, Set(names), isCombined)
+    (self.access, self.marketData, self.subscriptions) = (access, marketData, subscriptions)
   }
 
   var holder: ConnectionHolder { accounts.values.first.map { .account($0.account) } ?? .address(address) }
@@ -43,100 +48,101 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
     socket.send(isCombined ? event.combinedFrame : event.frame)
   }
 
-  func open(_ socket: WebSocket, _ router: isolated Router) {
+  func open(_ socket: WebSocket) {
     self.socket = socket
-    router.marketData.assumeIsolated { $0.addSocket() }
-    follow(exchange(&unknown, with: []), router)
+    marketData.assumeIsolated { $0.addSocket() }
+    follow(exchange(&unknown, with: []))
   }
 
-  func check(_ router: isolated Router) {
-    var expired = accounts.keys.filter { router.access.listenKeys.owner(of: $0) == nil }
+  func check() -> NIODeadline {
+    var expired = accounts.keys.filter { access.listenKeys.owner(of: $0) == nil }
     if let labelsUntil, labelsUntil < .now() {
       self.labelsUntil = nil
       if unknown.allSatisfy(Self.isWord), streams.isEmpty, accounts.isEmpty {
         expired += unknown.filter { Int($0) == nil }
       }
     }
-    expire(expired, router)
-    if streams.contains(where: { router.catalog.markets.isReplaced($0.key.instrument) }) {
+    expire(expired)
+    if streams.contains(where: { catalog.markets.isReplaced($0.key.instrument) }) {
       socket?.close(.goingAway, "an instrument was defined again; reload exchangeInfo")
-      return
+    } else if !unknown.isEmpty, marketsSeen != catalog.markets.includingDelisted.count {
+      follow(exchange(&unknown, with: []))
     }
-    guard !unknown.isEmpty, marketsSeen != router.catalog.markets.includingDelisted.count else { return }
-    follow(exchange(&unknown, with: []), router)
+    return accounts.keys.compactMap(access.listenKeys.expiry).reduce(labelsUntil ?? .distantFuture, min)
   }
 
-  func stop(_ notice: JSON) { send(SocketEvent(notice, stream: "!serverShutdown")) }
+  func stop() { send(SocketEvent(.shutdown(at: catalog.milliseconds), stream: "!serverShutdown")) }
 
-  func close(_ router: isolated Router) {
-    router.marketData.assumeIsolated {
+  func close() {
+    marketData.assumeIsolated {
       for stream in streams.keys { $0.unfollow(stream, self) }
       $0.removeSocket()
     }
-    router.access.detach(self)
-    for sink in accounts.values { sink.end(router) }
+    access.detach(self)
+    for sink in accounts.values { sink.end() }
     accounts = [:]
     socket = nil
   }
 
-  private func follow(_ names: some Sequence<String>, _ router: isolated Router) {
-    marketsSeen = router.catalog.markets.includingDelisted.count
+  private func follow(_ names: some Sequence<String>) {
+    marketsSeen = catalog.markets.includingDelisted.count
+    socket?.checkSoon()
     var expired: [String] = []
     for name in names {
-      if let stream = Stream(name, router.catalog.markets) {
+      if let stream = Stream(name, catalog.markets) {
         if streams[stream] != nil { continue }
         places += 1
         streams[stream] = (name, places)
-        router.marketData.assumeIsolated { $0.follow(stream, self) }
-      } else if let owner = router.access.listenKeys.owner(of: name) {
-        follow(owner, name, router)
+        marketData.assumeIsolated { $0.follow(stream, self) }
+      } else if let owner = access.listenKeys.owner(of: name) {
+        follow(owner, name)
       } else if Self.isWord(name), name.utf8.count > Self.labelBytesMax {
         expired.append(name)
       } else {
         unknown.insert(name)
       }
     }
-    expire(expired, router)
+    expire(expired)
   }
 
   /// Whether a name can be no stream of the market.
   private static func isWord(_ name: String) -> Bool { !name.contains { $0 == "@" || $0 == "!" } }
 
-  /// Tells the client that this gateway does not know these listen keys, and closes a socket that carries nothing else.
-  private func expire(_ names: [String], _ router: isolated Router) {
+  /// Reports listen keys that this gateway does not know, and closes a socket that carries nothing else.
+  private func expire(_ names: [String]) {
     if names.isEmpty { return }
     for name in names {
-      let event = JSON.event("listenKeyExpired", at: router.catalog.milliseconds) { $0["listenKey"] = name }
+      let event = JSON.event("listenKeyExpired", at: catalog.milliseconds) { $0["listenKey"] = name }
       send(SocketEvent(event, stream: name))
     }
-    unfollow(names, router)
+    unfollow(names)
     if streams.isEmpty, accounts.isEmpty, unknown.allSatisfy(Self.isWord) {
       socket?.close(.policyViolation, "no such listen key here; get one with POST /api/v3/userDataStream")
     }
   }
 
-  private func follow(_ owner: AccountKey, _ name: String, _ router: isolated Router) {
+  private func follow(_ owner: AccountKey, _ name: String) {
     guard let socket, accounts[name] == nil else { return }
     do throws(APIError) {
-      try router.access.attach(owner, to: self) { socket.close(.policyViolation, "its key has changed") }
+      try access.attach(owner, to: self) { socket.close(.policyViolation, "its key has changed") }
     } catch {
-      router.access.note(error, from: address)
+      access.note(error, from: address)
       return socket.close(.unknown(1013), "the account has reached its socket limit")
     }
-    let sink = AccountSink(owner.account, socket) { [weak self] event in
+    let sink = AccountSink(owner.account, socket, subscriptions) { [weak self] event in
       self?.isCombined == true ? event.wrapped(in: name) : event.frame
     }
     accounts[name] = sink
-    beginning = Task { [earlier = beginning] in
+    beginning = marketData.executor.spawn { [earlier = beginning] _ in
       // Without the account's events the client has to reconnect.
-      do { try await sink.begin(router.trading) } catch { socket.close(.unknown(1013), "try again later") }
+      do { try await sink.begin() } catch { socket.close(.unknown(1013), "try again later") }
       await earlier?.value
     }
   }
 
   // MARK: Control
 
-  func take(_ text: [UInt8], _ router: isolated Router) {
+  func receive(_ text: [UInt8]) {
     labelsUntil = nil
     let request = JSONValue(text)
     var id = JSON.raw("null")
@@ -150,15 +156,15 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
       warnings.add(strayMembersOf: request)
       switch request["method"]?.text {
       case "SUBSCRIBE":
-        names = try Self.names(in: request, router.catalog, &warnings)
+        names = try Self.names(in: request, catalog, &warnings)
         if let name = names.first(where: Stream.isImpossible) { throw ControlError("no such stream: \(name)") }
-        if let name = names.first(where: { Self.isWord($0) && router.access.listenKeys.owner(of: $0) == nil }) {
+        if let name = names.first(where: { Self.isWord($0) && access.listenKeys.owner(of: $0) == nil }) {
           throw ControlError("no such stream or listen key: \(name)")
         }
         guard streams.count + accounts.count + unknown.count + names.count <= Self.streamsMax else {
           throw ControlError("more than \(Self.streamsMax) streams")
         }
-      case "UNSUBSCRIBE": unfollow(try Self.names(in: request, router.catalog, &warnings), router)
+      case "UNSUBSCRIBE": unfollow(try Self.names(in: request, catalog, &warnings))
       case "LIST_SUBSCRIPTIONS":
         if let given = request["params"]?.content, given != .null, given != .array([]) {
           warnings.add(ignoring: "params", because: "this request does not use it")
@@ -179,17 +185,16 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
       }
       guard !names.contains(where: Self.isWord) else {
         // The client expects every report from the reply on.
-        follow(names, router)
-        Task { [beginning, id, warnings] in
+        follow(names)
+        marketData.executor.spawn { [self, beginning, id, warnings] _ in
           await beginning?.value
-          router.assertIsolated()
           reply("result", .raw("null"), id: id, warnings)
         }
         return
       }
       reply("result", result, id: id, warnings)
       // Clients discard events that arrive before this reply.
-      follow(names, router)
+      follow(names)
     } catch {
       reply("error", APIError(400, 2, "Invalid request: \(error.reason)").json, id: id)
     }
@@ -204,12 +209,12 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
       })
   }
 
-  private func unfollow(_ names: [String], _ router: isolated Router) {
+  private func unfollow(_ names: [String]) {
     for name in names {
       unknown.remove(name)
-      accounts.removeValue(forKey: name)?.end(router)
-      if let stream = Stream(name, router.catalog.markets), streams.removeValue(forKey: stream) != nil {
-        router.marketData.assumeIsolated { $0.unfollow(stream, self) }
+      accounts.removeValue(forKey: name)?.end()
+      if let stream = Stream(name, catalog.markets), streams.removeValue(forKey: stream) != nil {
+        marketData.assumeIsolated { $0.unfollow(stream, self) }
       }
     }
   }
@@ -225,7 +230,7 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
     }
   }
 
-  /// Names the streams of the market that do not exist now; nil if there is none, or the gateway cannot tell yet.
+  /// Names the streams of the market that do not exist now; nil if there is none, or the gateway does not know yet.
   static func warning(of names: [String], _ catalog: MarketCatalog) -> String? {
     let absent = names.filter { !isWord($0) && Stream($0, catalog.markets) == nil }
     if absent.isEmpty || catalog.markets.includingDelisted.isEmpty { return nil }

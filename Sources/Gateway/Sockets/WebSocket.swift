@@ -1,4 +1,3 @@
-import Formats
 import NIOCore
 import NIOWebSocket
 import RialtoClient
@@ -6,13 +5,13 @@ import RialtoClient
 /// The protocol that runs over a socket. Belongs to the gateway's event loop.
 protocol SocketSession: AnyObject, Sendable {
   var holder: ConnectionHolder { get }
-  func open(_ socket: WebSocket, _ router: isolated Router)
-  func take(_ text: [UInt8], _ router: isolated Router)
-  /// Once a second.
-  func check(_ router: isolated Router)
-  /// Tells the client that the gateway stops. Nothing follows.
-  func stop(_ notice: JSON)
-  func close(_ router: isolated Router)
+  func open(_ socket: WebSocket)
+  func receive(_ text: [UInt8])
+  /// As `ListenerConnection.check`.
+  func check() -> NIODeadline
+  /// Notifies the client that the gateway stops. Nothing follows.
+  func stop()
+  func close()
 }
 
 /// One WebSocket: frames, pings, and what waits for a slow client. Belongs to the gateway's event loop.
@@ -25,10 +24,10 @@ final class WebSocket: ChannelDuplexHandler, @unchecked Sendable {
   /// The limit on bytes queued for a slow client. Beyond it the socket closes.
   static let waitingBytesMax = 16 * 1024 * 1024
   static let pingSeconds: Int64 = 20
-  static let silenceSeconds: Int64 = 60
+  private static let silenceSeconds: Int64 = 60
   static let closingSeconds: Int64 = 5
 
-  private let router: Router
+  private let listener: Listener
   private let session: any SocketSession
   let timeUnit: TimeUnit
   private var context: ChannelHandlerContext?
@@ -49,22 +48,22 @@ final class WebSocket: ChannelDuplexHandler, @unchecked Sendable {
     didSet { readHeld() }
   }
 
-  init(_ router: Router, _ session: any SocketSession, _ timeUnit: TimeUnit) {
-    self.router = router
-    self.session = session
-    self.timeUnit = timeUnit
+  init(_ listener: Listener, _ session: any SocketSession, _ timeUnit: TimeUnit) {
+    (self.listener, self.session, self.timeUnit) = (listener, session, timeUnit)
   }
 
   func handlerAdded(context: ChannelHandlerContext) {
     self.context = context
-    router.assumeIsolated { session.open(self, $0) }
+    session.open(self)
     context.read()
   }
 
   func handlerRemoved(context: ChannelHandlerContext) {
     self.context = nil
-    router.assumeIsolated { session.close($0) }
+    session.close()
   }
+
+  func checkSoon() { listener.checkSoon(context?.channel) }
 
   // MARK: Sending
 
@@ -112,7 +111,7 @@ final class WebSocket: ChannelDuplexHandler, @unchecked Sendable {
       write(frame)
     }
     if hadWaiting, isClosing { endOutput() }
-    if isWritable { readHeld() }
+    if isWritable { readHeld() } else { checkSoon() }
     context.fireChannelWritabilityChanged()
   }
 
@@ -128,6 +127,7 @@ final class WebSocket: ChannelDuplexHandler, @unchecked Sendable {
     guard context != nil, !isClosing else { return }
     isClosing = true
     heardAt = .now()
+    checkSoon()
     put(ByteBuffer(frame: .connectionClose, payload))
     endOutput()
     readHeld()
@@ -162,12 +162,12 @@ final class WebSocket: ChannelDuplexHandler, @unchecked Sendable {
     case .pong: heardAt = .now()
     case .connectionClose: answerClose(frame.unmaskedData)
     case .binary: close(.unacceptableData, "text only")
-    case .text where message == nil, .continuation where message != nil: take(frame)
+    case .text where message == nil, .continuation where message != nil: receive(frame)
     default: close(.protocolError)
     }
   }
 
-  private func take(_ frame: WebSocketFrame) {
+  private func receive(_ frame: WebSocketFrame) {
     var text = frame.unmaskedData
     message = message ?? ByteBuffer()
     message!.writeBuffer(&text)
@@ -176,7 +176,7 @@ final class WebSocket: ChannelDuplexHandler, @unchecked Sendable {
     let whole = Array(message!.readableBytesView)
     message = nil
     guard Self.isUTF8(whole) else { return close(.dataInconsistentWithMessage) }
-    router.assumeIsolated { session.take(whole, $0) }
+    session.receive(whole)
   }
 
   /// Repeats the client's reason, unless no endpoint may send it (RFC 6455, sections 5.5.1 and 7.4).
@@ -215,20 +215,21 @@ extension WebSocket: ListenerConnection {
   var holder: ConnectionHolder { session.holder }
   var isIdle: Bool { false }
 
-  func check(_ now: NIODeadline) {
-    if now - heardAt > .seconds(isClosing ? Self.closingSeconds : Self.silenceSeconds) {
+  func check(_ now: NIODeadline) -> NIODeadline {
+    let end = heardAt + .seconds(isClosing ? Self.closingSeconds : Self.silenceSeconds)
+    if now > end {
       context?.close(promise: nil)
-      return
+      return now
     }
     if now - pingedAt >= .seconds(Self.pingSeconds) {
       pingedAt = now
       send(ByteBuffer(frame: .ping, ByteBuffer()))
     }
-    router.assumeIsolated { session.check($0) }
+    return min(end, pingedAt + .seconds(Self.pingSeconds), session.check())
   }
 
   func stop() {
-    session.stop(.event("serverShutdown", at: router.assumeIsolated { $0.catalog.milliseconds }))
+    session.stop()
     close(.goingAway)
   }
 }

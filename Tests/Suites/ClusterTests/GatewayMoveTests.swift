@@ -63,7 +63,7 @@ import Testing
       #expect(try await http.get("openOrders", as: Self.account).rows.count == 2)
       let target = "symbol=\(TestCluster.symbol)&orderId=\(order["orderId"])"
       #expect(try await http.ask("DELETE", "order", target, as: Self.account)["status"] == "CANCELED")
-      _ = try await gateway.readiness(for: .orders)
+      _ = try await gateway.health.readiness(for: .orders)
       #expect(try await [cluster.address("n1"), cluster.address("n2")].contains(gateway.usedNode))
       let own = try await gateway.cluster.nodeStatus()
       #expect(own.name == "n3" && own.isWriter == false, "the status is still that of its own node")
@@ -128,7 +128,7 @@ import Testing
       try await cutThird(true, cluster)
       let order = "11=ID|55=\(TestCluster.symbol)|54=1|38=1|40=2|44=6|60=\(FIXTrader.now)"
       async let answers = fix.ask("D", order)
-      try await eventually("n3 has taken the order") { await gateway.trading.reportTentativeOrderAsSealed(of: 1) }
+      try await eventually("n3 has taken the order") { await gateway.reportTentativeOrderAsSealed(of: 1) }
       try await cutThird(false, cluster)
       let first = try #require(try await answers.first)
       #expect(first[39] == "0", "\(first)")
@@ -140,6 +140,7 @@ import Testing
   @Test func aVoidOrderIsPlacedOnceAndNoEntryIsMissed() async throws {
     try await withGatewayOfThird { cluster, gateway, http, instrument in
       #expect(try await http.place("BUY", 1, at: 5, as: Self.account)["status"] == "NEW")
+      let session = try await gateway.session(of: Self.account)
       try await cutThird(true, cluster)
       let direct = try await cluster.connect("n1", account: UInt64(Self.account))
       for price: Int64 in 1...3 {
@@ -151,7 +152,8 @@ import Testing
       try await cutThird(false, cluster)
       #expect(try await order["status"] == "NEW")
       #expect(try await http.place("BUY", 1, at: 7, as: Self.account)["status"] == "NEW")
-      #expect(try await gateway.entries(of: Self.account) >= 5, "the session has followed the account all along")
+      let after = try await gateway.session(of: Self.account)
+      #expect(after === session && after.openings == 1, "the session has followed the account all along")
 
       try await cluster.stop("n2")
       try await eventually("n3 has resubmitted its void tail") { try await third.status().ready }
@@ -164,21 +166,19 @@ import Testing
   }
 }
 
-extension Trading {
+extension Gateway {
   /// - Returns: false if the account has no such order.
   fileprivate func reportTentativeOrderAsSealed(of account: UInt64) -> Bool {
-    guard let session = accounts.all[AccountID(account)], var copy = session.tentativeOrders.first else { return false }
+    guard let session = sessions.all[AccountID(account)], var copy = session.tentativeOrders.first else { return false }
     (copy.detail.status, copy.detail.reason) = (.rejected, RejectCause.sealed.rawValue)
     let entry = AccountEntry(entry: copy.dot, stamp: copy.detail.stamp, events: [AccountEvent(.rejected, copy)])
-    publish(.entry(EntryNews(entry: entry)), in: session)
+    AccountReporter(marketData, credit: 0).publish(.entry(EntryNews(entry: entry)), in: session)
     return true
   }
-}
 
-extension Gateway {
   fileprivate var usedNode: Address? { marketData.assumeIsolated { $0.client == nil ? nil : $0.node } }
 
-  fileprivate func entries(of account: Int) async throws -> UInt64 {
-    try await trading.session(AccountID(UInt64(account))).counts.entries
+  fileprivate func session(of account: Int) async throws -> AccountSession {
+    try await sessions.session(AccountID(UInt64(account)))
   }
 }

@@ -15,10 +15,10 @@ import Testing
 
     init(_ sessions: AccountSessions) { self.sessions = sessions }
 
-    func take(_ news: EntryNews, _ markets: Markets) {
+    func receive(_ news: EntryNews, _ markets: Markets) {
       let more = news.entry.events.count
       counts.withLock { $0 = ($0.all + more, $0.inTask + more, max($0.most, $0.inTask + more)) }
-      sessions.loop.execute { self.counts.withLock { $0.inTask = 0 } }
+      sessions.executor.loop.execute { self.counts.withLock { $0.inTask = 0 } }
     }
 
     func lose() {}
@@ -41,8 +41,8 @@ import Testing
       try await cluster.withOwnGateway(at: "n1") { gateway, http in
         let open = try await http.get("openOrders", as: 7)
         #expect(open.column("orderId") == ids && open.description.utf8.count > HTTPConnection.pieceBytes)
-        let counter = Counter(gateway.trading.accounts)
-        try await gateway.trading.follow(AccountID(7), entries: counter)
+        let counter = Counter(gateway.sessions)
+        try await gateway.follow(AccountID(7), entries: counter)
 
         let sweep = try await http.place("BUY", swept, at: 5, as: 7, "&selfTradePreventionMode=NONE")
         #expect(sweep["status"] == "FILLED" && sweep.column("tradeId", in: "fills").count == swept)
@@ -62,23 +62,23 @@ import Testing
       try await cluster.startAll()
       _ = try await cluster.defineInstrument()
       try await cluster.withOwnGateway(at: "n1") { gateway, _ in
-        try await gateway.trading.removeKeyWhileARequestWaits(of: AccountID(7))
+        try await gateway.removeKeyWhileARequestWaits(of: AccountID(7))
       }
     }
   }
 }
 
-extension Trading {
+extension Gateway {
   fileprivate func removeKeyWhileARequestWaits(of account: AccountID) async throws {
-    try await session(account).backlog.append { @Sendable in
-      self.assumeIsolated { if $0.readySession(account) == nil { $0.withdrawCommands(of: [account]) } }
+    try await sessions.session(account).backlog.append { @Sendable in
+      if self.sessions.readySession(account) == nil { self.sessions.withdrawCommands(of: [account]) }
     }
-    #expect(readySession(account) != nil)
-    let waited = try? await session(account)
-    #expect(waited == nil && readySession(account) != nil)
+    #expect(sessions.readySession(account) != nil)
+    let waited = try? await sessions.session(account)
+    #expect(waited == nil && sessions.readySession(account) != nil)
   }
 
   fileprivate func follow(_ account: AccountID, entries follower: any EntryFollower) async throws {
-    try await sessionForEntries(account).follow(entries: follower)
+    try await subscriptions.sessionForEntries(account).follow(entries: follower)
   }
 }

@@ -44,7 +44,7 @@ import Testing
         #expect(try await http.place("BUY", 1, at: 5, as: 7).status == 200)
         let ids = (0..<2 * AccountSessions.outgoingMax + 5).map { "id-\($0)" }
         var answered: [String] = []
-        for await text in try await gateway.trading.placeInOneTurn(ids).prefix(ids.count) {
+        for await text in try await gateway.placeInOneTurn(ids).prefix(ids.count) {
           answered.append(text.firstMatch(of: /"clientOrderId":"(.*?)".*"final":true/).map { String($0.1) } ?? text)
         }
         #expect(answered == ids)
@@ -53,7 +53,7 @@ import Testing
   }
 }
 
-extension Trading {
+extension Gateway {
   /// - Returns: the answers.
   fileprivate func placeInOneTurn(_ ids: [String]) throws -> AsyncStream<String> {
     let (answers, writer) = AsyncStream.makeStream(of: String.self)
@@ -61,7 +61,7 @@ extension Trading {
       let terms = "symbol=\(TestCluster.symbol)&side=BUY&type=LIMIT_MAKER&price=5&quantity=1&finalWithin=10000"
       let parameters = Parameters(Form(Array("\(terms)&newClientOrderId=\(id)".utf8)))
       let call = Call(operation: .placeOrder, parameters: parameters, account: access.keys["demo-7"])
-      let isDirect = placeOrderDirectly(call) { result in
+      let isDirect = router.orders.placeOrderDirectly(call) { result in
         writer.yield((try? result.get().json.text) ?? "\(result)")
       }
       try #require(isDirect)

@@ -30,7 +30,7 @@ import Testing
           listen: Address(host: "127.0.0.1", port: 0), nodes: [third.address, silent.address],
           logger: Logger(label: "gateway") { _ in SwiftLogNoOpLogHandler() }))
       async let asked = HTTPTrader(address: address).ask("GET", "/rialto/v1/transfers", as: 7)
-      _ = await gateway.trading.node()
+      _ = await gateway.router.freshness.node()
       try await cluster.partition([])
       let reply = try? await asked
       await gateway.stop()
@@ -48,7 +48,7 @@ import Testing
       try await cluster.withOwnGateway(at: "n3") { gateway, http in
         let order = "symbol=\(TestCluster.symbol)&orderId=\(try await http.place("BUY", 1, at: 5, as: 7)["orderId"])"
         let follower = Follower()
-        try await gateway.trading.follow(AccountID(7), follower)
+        try await gateway.subscriptions.follow(AccountID(7), follower)
         #expect(try await third.staleness() == nil)
         #expect(try await third.transfer(id: unknown, owner: nil) == nil)
         #expect(try await http.get("order", "origClientOrderId=unknown", as: 7)["code"] == "-2013")
@@ -108,7 +108,7 @@ import Testing
   }
 }
 
-extension Trading {
+extension AccountSubscriptions {
   fileprivate func follow(_ account: AccountID, _ follower: any SocketFollower) async throws {
     try await sessionForFollower(account).follow(follower)
   }

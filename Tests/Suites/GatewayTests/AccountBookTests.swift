@@ -27,9 +27,9 @@ import Testing
     renamed.detail.clientOrderID = ClientOrderID("new")!
     #expect(book.names(replacedBy: [AccountEvent(.amended, renamed)]) == [order.dot: "old"])
     var ended = book
-    book.take([AccountEvent(.amended, renamed)])
+    book.apply([AccountEvent(.amended, renamed)])
     #expect(book[.client(ClientOrderID("new")!)] == renamed && !book.has(ClientOrderID("old")!))
-    ended.take([AccountEvent(.amended, renamed), AccountEvent(.cancelled, renamed.cancelled())])
+    ended.apply([AccountEvent(.amended, renamed), AccountEvent(.cancelled, renamed.cancelled())])
     #expect(!ended.has(ClientOrderID("old")!) && !ended.has(ClientOrderID("new")!))
   }
 
@@ -38,7 +38,7 @@ import Testing
     let before = order.instrumentName
     var book = AccountBook([order])
     order.detail.instrument = Dot("3-3")!
-    book.take([AccountEvent(.amended, order)])
+    book.apply([AccountEvent(.amended, order)])
     #expect(book.orders.rows { $0 == before }.isEmpty)
     #expect(book.orders.rows { $0 == order.instrumentName }.map(\.order) == [order])
   }
@@ -48,7 +48,7 @@ import Testing
     var book = AccountBook([order])
     #expect(book[.dot(order.dot)] == order)
     #expect(book[.client(ClientOrderID("mine")!)] == order)
-    book.take([AccountEvent(.cancelled, order.cancelled())])
+    book.apply([AccountEvent(.cancelled, order.cancelled())])
     #expect(book.orders.count == 0)
     #expect(book[.client(ClientOrderID("mine")!)] == nil)
   }
@@ -57,7 +57,7 @@ import Testing
     let ended = AccountOrder.limit("0-7", .buy, priceTicks: 100, lots: 5, name: "ended")
     let open = AccountOrder.limit("0-8", .buy, priceTicks: 100, lots: 3, name: "open")
     var book = AccountBook()
-    book.take([AccountEvent(.placed, open), AccountEvent(.placed, ended), AccountEvent(.cancelled, ended.cancelled())])
+    book.apply([AccountEvent(.placed, open), AccountEvent(.placed, ended), AccountEvent(.cancelled, ended.cancelled())])
     #expect(book.orders.rows { _ in true }.map(\.order) == [open] && book.orders.count == 1)
     #expect(Self.balances(book) == Self.balances(AccountBook([open])))
   }
@@ -72,8 +72,8 @@ import Testing
       Self.balances(book) == [
         "BTC 999999.25000000 0.75000000", "ETH 1000000 0", "USD 999998.0000000000 2.0000000000",
       ])
-    book.take([AccountEvent(.cancelled, stop.cancelled())])
-    book.take([AccountEvent(.cancelled, sell.cancelled())])
+    book.apply([AccountEvent(.cancelled, stop.cancelled())])
+    book.apply([AccountEvent(.cancelled, sell.cancelled())])
     #expect(
       Self.balances(book) == [
         "BTC 1000000.00000000 0.00000000", "ETH 1000000 0", "USD 1000000.0000000000 0.0000000000",
@@ -86,9 +86,9 @@ import Testing
     byDot.detail.instrument = Market.bitcoin.dot
     let (before, after) = isUpgrade ? (bySymbol, byDot) : (byDot, bySymbol)
     var book = AccountBook([before])
-    book.take([AccountEvent(.amended, after)])
+    book.apply([AccountEvent(.amended, after)])
     #expect(Self.balances(book).first == "BTC 999999.25000000 0.75000000")
-    book.take([AccountEvent(.cancelled, before.cancelled())])
+    book.apply([AccountEvent(.cancelled, before.cancelled())])
     #expect(Self.balances(book).first == "BTC 1000000.00000000 0.00000000")
   }
 
@@ -99,7 +99,7 @@ import Testing
     let half = order.filled(lots: 50_000_000, priceTicks: 6_425_025)
     for number in [UInt64(4), 5] {
       let trade = half.trade(number, lots: 50_000_000, priceTicks: 6_425_025)
-      book.take([
+      book.apply([
         AccountEvent(.traded, number == 4 ? half : half.filled(lots: 50_000_000, priceTicks: 6_425_025), trade: trade)
       ])
     }
@@ -122,15 +122,14 @@ import Testing
     order.detail.timeInForce = .goodTillDate
     order.detail.expiry = Stamp(milliseconds: 1_000)
     var book = AccountBook([order, .limit("0-8", .buy, priceTicks: 100, lots: 5)])
-    #expect(!book.isDue(atMilliseconds: 999))
-    #expect(book.isDue(atMilliseconds: 1_000))
-    let early = book.expire(book.dueOrders(through: Stamp(order.detail.expiry.value - 1)))
+    #expect(book.orders.nextExpiry?.milliseconds == 1_000)
+    let early = book.expire(book.orders.expiring(through: Stamp(order.detail.expiry.value - 1)))
     #expect(early.isEmpty)
-    let events = book.expire(book.dueOrders(through: order.detail.expiry))
+    let events = book.expire(book.orders.expiring(through: order.detail.expiry))
     #expect(events.map(\.kind) == [.expired])
     #expect(events.first?.order.ending.expiryReason == "GOOD_TILL_DATE")
     #expect(book.orders.rows { _ in true }.map(\.order.dot) == [Dot("0-8")!])
-    #expect(!book.isDue(atMilliseconds: 2_000))
+    #expect(book.orders.nextExpiry == nil)
   }
 
   @Test func amountsHave256Bits() {

@@ -90,18 +90,19 @@ import Testing
   }
 
   @Test func aClosingSocketLeavesAllItsStreams() async throws {
-    func subscribeAndClose(_ router: isolated Router) {
-      router.catalog.take(Self.markets.all.map { Listing(dot: $0.dot, instrument: $0.instrument) })
-      let session = StreamSession(ClientAddress(nil), [], isCombined: false)
+    func subscribeAndClose(_ gateway: isolated Gateway) {
+      gateway.marketData.catalog.take(Self.markets.all.map { Listing(dot: $0.dot, instrument: $0.instrument) })
+      let session = StreamSession(
+        ClientAddress(nil), [], isCombined: false, gateway.access, gateway.marketData, gateway.subscriptions)
       let request = #"{"method":"SUBSCRIBE","params":["btcusd@trade","btcusd@depth","gold@trade"],"id":1}"#
-      session.take(Array(request.utf8), router)
-      let followed = router.marketData.assumeIsolated { $0.followers.feeds.values.joined().count }
-      session.close(router)
-      let left = router.marketData.assumeIsolated { $0.followers.feeds.count }
+      session.receive(Array(request.utf8))
+      let followed = gateway.marketData.assumeIsolated { $0.followers.feeds.values.joined().count }
+      session.close()
+      let left = gateway.marketData.assumeIsolated { $0.followers.feeds.count }
       #expect(followed == 3 && left == 0)
     }
     try await withLonelyGateway { gateway, _ in
-      await subscribeAndClose(Router(gateway.trading, gateway.verifier, gateway.origins, sideRoutes: gateway))
+      await subscribeAndClose(gateway)
     }
   }
 

@@ -33,22 +33,22 @@ import Testing
     var book = AccountBook([working, stop, target])
     #expect(locked(book) == [5, 0])
     let (stop, target) = (Self.released(stop), Self.released(target))
-    book.take([
+    book.apply([
       AccountEvent(.traded, working.filled(lots: 5, priceTicks: 100)), AccountEvent(later: .released, stop),
       AccountEvent(later: .released, target),
     ])
     #expect(locked(book) == [0, 550])
     #expect(locked(AccountBook([target, stop])) == [0, 550])
-    book.take([AccountEvent(.cancelled, stop.cancelled(.otherLeg))])
+    book.apply([AccountEvent(.cancelled, stop.cancelled(.otherLeg))])
     #expect(locked(book) == [0, 450])
-    book.take([AccountEvent(.cancelled, target.cancelled())])
+    book.apply([AccountEvent(.cancelled, target.cancelled())])
     #expect(locked(book) == [0, 0])
   }
 
   @Test func aListStartsWithItsLastOrderAndEndsWithItsLast() throws {
     var book = AccountBook()
-    let early = book.take([AccountEvent(.placed, working), AccountEvent(.placed, stop)])
-    let started = book.take([AccountEvent(.placed, target)])
+    let early = book.apply([AccountEvent(.placed, working), AccountEvent(.placed, stop)])
+    let started = book.apply([AccountEvent(.placed, target)])
     #expect(early.isEmpty && book.lists.isComplete && book.has(ClientOrderID("list")!))
     #expect(
       started.map { $0.event(.bitcoin, sentMilliseconds: 4).text } == [
@@ -58,7 +58,7 @@ import Testing
         {"s":"BTCUSD","i":589824,"c":"t"}]}
         """
       ])
-    let ends = [working, stop, target].map { book.take([AccountEvent(.cancelled, $0.cancelled())]) }
+    let ends = [working, stop, target].map { book.apply([AccountEvent(.cancelled, $0.cancelled())]) }
     #expect(ends.map(\.count) == [0, 0, 1] && !book.has(ClientOrderID("list")!))
     #expect(ends[2].first?.isDone == true && ends[2].first?.changedStamp == Stamp(milliseconds: 3))
   }

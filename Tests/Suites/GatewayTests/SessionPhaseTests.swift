@@ -10,24 +10,24 @@ import Testing
 
   @Test func followersStayWhenTheFeedResumes() {
     var phase = SessionPhase.opening
-    #expect(phase.take(opened) == [replace, .admitRequests])
-    #expect(phase.take(.interrupted) == [])
-    #expect(phase.take(.entries([])) == [.apply([])])
+    #expect(phase.handle(opened) == [replace, .admitRequests])
+    #expect(phase.handle(.interrupted) == [])
+    #expect(phase.handle(.entries([])) == [.apply([])])
     #expect(phase == .moving)
-    #expect(phase.take(.resumed) == [.dropTentative(areVoid: true), .admitRequests])
+    #expect(phase.handle(.resumed) == [.dropTentative(areVoid: true), .admitRequests])
     #expect(phase == .ready)
   }
 
   @Test func followersAreClosedWhenEntriesWereMissed() {
     var phase = SessionPhase.moving
-    #expect(phase.take(opened) == [.loseFollowers, .dropTentative(areVoid: false), replace, .admitRequests])
+    #expect(phase.handle(opened) == [.loseFollowers, .dropTentative(areVoid: false), replace, .admitRequests])
     #expect(phase == .ready)
   }
 
   @Test func nothingFollowsTheEnd() {
     for var phase in [SessionPhase.opening, .ready, .moving] {
-      #expect(phase.take(.ended(.closed)) == [.loseFollowers, .close(.closed)])
-      for event in [opened, .interrupted, .resumed, .ended(.closed)] { #expect(phase.take(event) == []) }
+      #expect(phase.handle(.ended(.closed)) == [.loseFollowers, .close(.closed)])
+      for event in [opened, .interrupted, .resumed, .ended(.closed)] { #expect(phase.handle(event) == []) }
       #expect(phase == .closed)
     }
   }

@@ -1,3 +1,4 @@
+import NIOCore
 import RialtoClient
 import TestSupport
 import Testing
@@ -19,6 +20,26 @@ import Testing
         #expect(answer.headers["sec-websocket-accept"] == "s3pPLMBiTxaQ9kYGzzhZRbK+xOo=")
         try await client.say(#"{"method":"LIST_SUBSCRIPTIONS","id":3}"#)
         #expect(try await client.frame() == #"{"result":[],"id":3}"#)
+      }
+    }
+  }
+
+  @Test func anIdleSocketIsCheckedOnlyWhenItsPingIsDue() async throws {
+    func visits(_ gateway: isolated Gateway, afterSeconds seconds: Int64) -> Int {
+      // This one finds out when the socket needs the next.
+      gateway.listener.check(.now())
+      let before = gateway.listener.visits
+      gateway.listener.check(.now() + .seconds(seconds))
+      return gateway.listener.visits - before
+    }
+    try await withLonelyGateway { gateway, address in
+      try await HTTPTestClient.connect(to: address) { client in
+        #expect(try await client.upgrade("/ws-api/v3").status == 101)
+        // The answer shows that the socket has taken over from HTTP.
+        try await client.say(#"{"method":"ping","id":3}"#)
+        _ = try await client.frame()
+        #expect(await visits(gateway, afterSeconds: 0) == 0)
+        #expect(await visits(gateway, afterSeconds: WebSocket.pingSeconds) == 1)
       }
     }
   }

@@ -1,4 +1,3 @@
-import Formats
 import RialtoClient
 
 /// Something final that the followers of an account must learn.
@@ -18,35 +17,24 @@ struct EntryNews {
   var name: String?
 }
 
-/// Events about an account's orders and balances, sent as they become final.
-extension Trading {
-  /// An account's session, once it receives every change of the account's credit and money.
-  func sessionForFollower(_ account: AccountID) async throws(APIError) -> AccountSession {
-    try await requireCurrent()
-    while true {
-      _ = try await sessionWithLists(account)
-      let session = try await sessionWithBalances(account)
-      try accounts.checkRoom(toFollow: session)
-      guard let client = session.client, client.keepsMoney else { return session }
-      let funds = session.funds ?? FundsFollower(client, for: session, self)
-      session.funds = funds
-      if let error = await funds.waitForStart() { throw APIError(reading: error) }
-      if session.funds === funds { return session }
-    }
-  }
+/// Sends an account's followers the events of its orders and balances as they become final, and its watchers the
+/// tentative states too. Belongs to the gateway's event loop.
+final class AccountReporter: @unchecked Sendable {
+  private let marketData: MarketData
+  private let catalog: MarketCatalog
+  /// As `GatewayConfiguration.credit`.
+  private let credit: UInt64
+  /// The number of the last execution report.
+  private var reports: UInt64 = 0
 
-  /// An account's session, for an `EntryFollower`.
-  func sessionForEntries(_ account: AccountID) async throws(APIError) -> AccountSession {
-    try await requireCurrent()
-    let session = try await session(account)
-    try accounts.checkRoom(toFollow: session)
-    return session
+  init(_ marketData: MarketData, credit: UInt64) {
+    (self.marketData, catalog, self.credit) = (marketData, marketData.catalog, credit)
   }
 
   func publish(_ news: AccountNews, in session: AccountSession) {
     if session.unreported.isEmpty, knowsMarkets(of: news) { return report(news, in: session) }
     session.unreported.append(news)
-    if session.unreported.count == 1 { Task { await reportBacklog(in: session) } }
+    if session.unreported.count == 1 { marketData.executor.spawn { _ in await self.reportBacklog(in: session) } }
   }
 
   private func knowsMarkets(of news: AccountNews) -> Bool {
@@ -55,7 +43,7 @@ extension Trading {
   }
 
   /// An instrument was defined a moment ago. News queues until it is known here, so that it stays in order.
-  private func reportBacklog(in session: AccountSession) async {
+  private nonisolated(nonsending) func reportBacklog(in session: AccountSession) async {
     try? await marketData.synchronize(withInstruments: true)
     for news in exchange(&session.unreported, with: []) {
       guard knowsMarkets(of: news) else { return session.loseFollowers() }
@@ -86,7 +74,7 @@ extension Trading {
   private func report(_ news: EntryNews, in session: AccountSession) {
     let (entry, lists) = (news.entry, news.lists)
     notifyWatchers(of: session, entry)
-    for follower in session.entryFollowers { follower.take(news, catalog.markets) }
+    for follower in session.entryFollowers { follower.receive(news, catalog.markets) }
     guard !session.followers.isEmpty else { return }
     let cancel = news.name ?? APINames.name(of: entry.entry)
     var assets: [String] = []
@@ -99,8 +87,9 @@ extension Trading {
     publishLists(done: false)
     for event in entry.events where event.order.detail.rejectCause != .repeated {
       guard let market = catalog.markets[event.order.instrumentName] else { continue }
+      reports += 1
       let report = ExecutionReport(
-        event: event, stamp: entry.stamp, cancel: cancel, number: accounts.nextReport(), sentMilliseconds: now)
+        event: event, stamp: entry.stamp, cancel: cancel, number: reports, sentMilliseconds: now)
       session.publish(report.json(market))
       if event.kind == .rejected || market.isFunded { continue }
       for asset in [market.base, market.quote] where !assets.contains(asset) { assets.append(asset) }
@@ -108,7 +97,29 @@ extension Trading {
     publishLists(done: true)
     assets.removeAll(where: catalog.assets.inLedger.contains)
     if assets.isEmpty { return }
-    session.publish(.position(credits(in: session, assets), changed: entry.stamp, sentMilliseconds: now))
+    let balances = session.book.balances(assets, catalog.assets, catalog.markets, credit: credit)
+    session.publish(.position(balances, changed: entry.stamp, sentMilliseconds: now))
+  }
+
+  /// Sends watchers each order's state after an entry. It skips the steps in between, since watchers may already have
+  /// seen the last state as tentative.
+  private func notifyWatchers(of session: AccountSession, _ entry: AccountEntry) {
+    guard !session.watchers.isEmpty else { return }
+    var seen: Set<Dot> = []
+    let last = entry.events.reversed().map(\.order).filter { seen.insert($0.dot).inserted }
+    for order in last.reversed() where order.detail.rejectCause != .repeated { notifyWatchers(of: session, order) }
+  }
+
+  /// Sends watchers an order's current state.
+  func notifyWatchers(of session: AccountSession, _ order: AccountOrder, isCorrection: Bool = false) {
+    guard !session.watchers.isEmpty, let market = catalog.markets[order.instrumentName] else { return }
+    let event = ServerEvent(
+      "order", at: catalog.milliseconds,
+      JSON.object { json in
+        order.writeState(market, to: &json)
+        json["correction"] = isCorrection
+      })
+    for stream in session.watchers { stream.send(event) }
   }
 }
 

@@ -1,4 +1,3 @@
-import Formats
 import RialtoClient
 
 /// `executionReport`: one thing that happened to an order.
@@ -74,26 +73,5 @@ struct ExecutionReport: Sendable {
       if let reason = order.ending.expiryReason { json["eR"] = reason }
       event.trade?.writeRebate(market, to: &json)
     }
-  }
-}
-
-extension AccountTrade {
-  /// In ticks × lots.
-  var value: UInt128 { UInt128(priceTicks.magnitude) * UInt128(quantityLots.magnitude) }
-}
-
-extension RejectCause {
-  /// The reason in capitals: `INVALID_PRICE`.
-  package var word: String {
-    if self == .wouldTrade { return "WOULD_MATCH_IMMEDIATELY" }
-    if self == .insufficientFunds { return "INSUFFICIENT_BALANCES" }
-    var word = ""
-    var wasLower = false
-    for character in "\(self)" {
-      if wasLower, character.isUppercase { word += "_" }
-      word += character.uppercased()
-      wasLower = character.isLowercase
-    }
-    return word
   }
 }

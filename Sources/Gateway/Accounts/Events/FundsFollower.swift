@@ -7,24 +7,18 @@ final class FundsFollower: Sendable {
   private let start: Task<Updates, any Error>
   private let reader: Task<Void, Never>
 
-  init(_ client: RialtoClient, for session: AccountSession, _ trading: Trading) {
-    let start = Task(executorPreference: trading.executor) {
+  init(_ client: RialtoClient, for session: AccountSession, on executor: LoopExecutor) {
+    let start = Task(executorPreference: executor) {
       let updates = try await client.fundsUpdates()
       // The first update has all balances and no change.
       _ = try await Self.nextWhole(of: updates)
       return updates
     }
     self.start = start
-    reader = Task(executorPreference: trading.executor) { await Self.read(start, for: session, trading) }
-  }
-
-  private static func read(
-    _ start: Task<Updates, any Error>, for session: AccountSession, _ trading: isolated Trading
-  ) async {
-    while let update = try? await nextWhole(of: start.value), !Task.isCancelled {
-      session.take(update)
+    reader = executor.spawn { _ in
+      while let update = try? await Self.nextWhole(of: start.value), !Task.isCancelled { session.apply(update) }
+      if !Task.isCancelled { session.loseFollowers() }
     }
-    if !Task.isCancelled { session.loseFollowers() }
   }
 
   private static func nextWhole(of updates: Updates) async throws -> FundsUpdate? {
@@ -38,9 +32,9 @@ final class FundsFollower: Sendable {
     return nil
   }
 
-  /// Returns once every later change will be told, or with the reason why not.
+  /// Returns once every later change will be reported, or with the reason why not.
   func waitForStart() async -> ClientError? {
-    if case .failure(let error) = await start.result { error as? ClientError ?? .cancelled } else { nil }
+    if case .failure(let error) = await start.result { ClientError(error) } else { nil }
   }
 
   func cancel() {

@@ -1,18 +1,86 @@
 import RialtoClient
 
-/// An account's terms in the shapes of the trading API. The gateway keeps no copy of them.
-extension Trading {
+/// An account's balances and terms in the shapes of the trading API. The gateway keeps no copy of the terms.
+actor AccountRoutes: LoopActor {
+  private let sessions: AccountSessions
+  private let freshness: Freshness
+  private let credit: CreditCheck
+  private let marketData: MarketData
+  nonisolated var executor: LoopExecutor { sessions.executor }
+
+  init(_ sessions: AccountSessions, _ freshness: Freshness, _ credit: CreditCheck, _ marketData: MarketData) {
+    (self.sessions, self.freshness, self.credit, self.marketData) = (sessions, freshness, credit, marketData)
+  }
+
+  func account(_ call: Call) async throws(APIError) -> JSON {
+    let account = try call.signer()
+    let omitsZero = try call.parameters.flag("omitZeroBalances") ?? false
+    // Assets of new instruments are listed as well.
+    try await marketData.synchronize(withInstruments: true)
+    let funds = try await sessions.ask(account) { client in
+      client.keepsMoney ? try await client.funds() : nil
+    }
+    let terms = try await sessions.conditions(of: account).usage.terms
+    marketData.catalog.take(ledgerAssets: funds?.balances.map(\.asset) ?? [])
+    let session =
+      marketData.catalog.assets.onCredit.isEmpty
+      ? try await sessions.session(account) : try await credit.sessionWithBalances(account)
+    let balances = balances(funds?.balances ?? [], session).filter {
+      !omitsZero || $0.total != .zero || $0.locked != .zero
+    }
+    // The ledger does not know when a balance changed last.
+    let changed = funds.flatMap { $0.balances.isEmpty ? nil : $0.stamp } ?? session.changed
+    let scopes = call.account?.scopes ?? []
+    return JSON.object { json in
+      marketData.catalog.markets.writeHighestCommissions(under: terms, to: &json)
+      json["canTrade"] = !terms.isFrozen && scopes.allows(.orders)
+      json["canWithdraw"] = !terms.isFrozen && scopes.contains(.admin)
+      json["canDeposit"] = scopes.contains(.admin)
+      json["brokered"] = false
+      json["requireSelfTradePrevention"] = false
+      json["preventSor"] = true
+      json[time: "updateTime"] = changed.milliseconds
+      json["accountType"] = "SPOT"
+      json.array("balances") {
+        for balance in balances { $0.element { balance.write("asset", "free", "locked", to: &$0) } }
+      }
+      json.array("permissions") { $0.element("SPOT") }
+      json["uid"] = account.value
+      json.object("rialto") { json in
+        json.array("ledgerAssets") { for name in marketData.catalog.assets.inLedger.sorted() { $0.element(name) } }
+        json.write(cancelTime: funds?.deadline?.milliseconds)
+        terms.writeControls(to: &json)
+        json["accountText"] = account.description
+      }
+    }
+  }
+
+  /// One for every asset, ascending.
+  /// - Parameter held: the account's money in the ledger.
+  private func balances(_ held: [Balance], _ session: AccountSession) -> [AssetBalance] {
+    let assets = marketData.catalog.assets
+    let money = held.map(assets.balance)
+    let known = Dictionary((money + credit.balances(in: session, assets.onCredit)).map { ($0.asset, $0) }) { first, _ in
+      first
+    }
+    return assets.names.map { known[$0] ?? AssetBalance(asset: $0, decimals: assets.decimals(of: $0), total: .zero) }
+  }
+
+  // MARK: Terms
+
   /// The signer's terms, once the node has every change that is final anywhere. Bots ask once, and keep the answer.
   private func confirmedTerms(_ call: Call) async throws(APIError) -> AccountTerms {
     let account = try call.signer()
-    if try await client(of: account).features.contains(.shares) { try await requireMajority(for: account) }
-    return try await conditions(of: account).usage.terms
+    if try await sessions.client(of: account).features.contains(.shares) {
+      try await freshness.requireMajority(for: account)
+    }
+    return try await sessions.conditions(of: account).usage.terms
   }
 
   /// The market of `symbol`, with the terms that the signer's node has now.
   private func currentMarket(_ call: Call) async throws(APIError) -> Market {
     let known = try await marketData.market(call)
-    let listing = try await conditions(of: try call.signer(), in: known.dot).listing
+    let listing = try await sessions.conditions(of: try call.signer(), in: known.dot).listing
     return try await marketData.market(known, under: listing)
   }
 

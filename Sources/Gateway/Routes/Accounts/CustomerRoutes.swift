@@ -1,32 +1,47 @@
 import RialtoClient
 
-/// `/rialto/v1/account`: an account as its operator sees it.
-extension Trading {
+/// `/rialto/v1/account` and `/rialto/v1/changes`: accounts as their operator sees them, and the admins' changes.
+actor CustomerRoutes: LoopActor {
+  private let sessions: AccountSessions
+  private let freshness: Freshness
+  private let queries: OrderQueryRoutes
+  private let access: Access
+  private let catalog: MarketCatalog
+  nonisolated var executor: LoopExecutor { sessions.executor }
+
+  init(
+    _ sessions: AccountSessions, _ freshness: Freshness, _ queries: OrderQueryRoutes, _ access: Access,
+    _ catalog: MarketCatalog
+  ) {
+    (self.sessions, self.freshness, self.queries) = (sessions, freshness, queries)
+    (self.access, self.catalog) = (access, catalog)
+  }
+
   func customer(_ call: Call) async throws(APIError) -> JSON {
     let (signer, account) = (try call.signer(), try call.subject())
     call.warnOfDefaultAccount()
-    try await requireMajority(for: signer)
+    try await freshness.requireMajority(for: signer)
     return try await describe(account, to: signer)
   }
 
   func customerOrders(_ call: Call) async throws(APIError) -> JSON {
     let account = try call.subject()
     call.warnOfDefaultAccount()
-    return try await openOrders(call, of: account)
+    return try await queries.openOrders(call, of: account)
   }
 
   func changeCustomer(_ call: Call) async throws(APIError) -> JSON {
     let (signer, change) = (try call.signer(), try AccountChange(call.parameters))
     try access.refuseReplay(call.parameters, of: signer)
-    guard try await client(of: signer).features.contains(.shares) else { throw .refused(.hasNoTerms) }
-    if let rejection = try await execute(.account(change), for: call).rejectCause { throw rejection.apiError }
+    guard try await sessions.client(of: signer).features.contains(.shares) else { throw .refused(.hasNoTerms) }
+    if let rejection = try await sessions.execute(.account(change), for: call).rejectCause { throw rejection.apiError }
     // The change has happened, so no error may say that nothing has.
     do { return try await describe(change.account, to: signer) } catch { throw .timeout }
   }
 
   private func describe(_ account: AccountID, to signer: AccountID) async throws(APIError) -> JSON {
-    let usage = try await ask(signer) { (client) throws(ClientError) in try await client.usage(of: account) }
-    let funds = try await ask(signer) { (client) throws(ClientError) in try await client.funds(of: account) }
+    let usage = try await sessions.ask(signer) { try await $0.usage(of: account) }
+    let funds = try await sessions.ask(signer) { try await $0.funds(of: account) }
     let balances = funds.balances.map(catalog.assets.balance)
     return JSON.object { json in
       json.write(account, as: "account", text: "accountText")
@@ -42,6 +57,17 @@ extension Trading {
         for balance in balances { $0.element { balance.write("asset", "free", "locked", to: &$0) } }
       }
       json.write(cancelTime: funds.deadline?.milliseconds)
+    }
+  }
+
+  /// `GET /rialto/v1/changes`: admin entries, newest first.
+  func changes(_ call: Call) async throws(APIError) -> JSON {
+    let before = try call.parameters.integer("before")
+    let count = try call.parameters.limit(default: 100, max: AdminPage.countMax)
+    let page = try await sessions.ask(try call.signer()) { try await $0.adminEntries(before: before, count: count) }
+    return JSON.object { json in
+      json.array("changes") { for entry in page.entries { $0.element { entry.write(to: &$0) } } }
+      json[orNull: "next"] = page.next
     }
   }
 }
@@ -72,5 +98,27 @@ extension AccountChange {
     guard self != AccountChange(account: account) else {
       throw APIError(400, -1102, "Send at least one of '\(Self.parameters.joined(separator: "', '"))'.")
     }
+  }
+}
+
+extension AdminEntry {
+  fileprivate func write(to json: inout JSON) {
+    json["number"] = number
+    json[time: "time"] = stamp.milliseconds
+    json["entry"] = entry.description
+    json["author"] = author?.label
+    json["authorFingerprint"] = author?.fingerprint
+    json["via"] = via?.label
+    json["viaFingerprint"] = via?.fingerprint
+    json["action"] = action
+    json.write(account, as: "account", text: "accountText")
+    json.write(toAccount, as: "toAccount", text: "toAccountText")
+    json["symbol"] = symbol?.description
+    json["asset"] = asset?.description
+    json["amount"] = amount?.description
+    json["id"] = id?.description
+    json["terms"] = terms
+    json["status"] = rejectCause == nil ? "DONE" : "REJECTED"
+    json["reason"] = rejectCause?.word
   }
 }

@@ -1,15 +1,62 @@
 import RialtoClient
 
-/// `/rialto/v1/keys`: an admin lists, adds and removes the keys of a secure cluster.
+/// Listen keys, a key's rights, and `/rialto/v1/keys`, where an admin manages the keys of a secure cluster.
 ///
-/// These requests take the market's lane, which ends with its node. An account's lane moves, and so refuses them.
-extension Gateway {
+/// An admin's requests take the market's lane, which ends with its node. An account's lane moves, and so refuses them.
+actor KeyRoutes: LoopActor {
   /// How long an answer waits until its change has reached this gateway.
   private static let arrivalMilliseconds: Int64 = 2_000
 
+  private let freshness: Freshness
+  private let listener: Listener
+  private let marketData: MarketData
+  private let access: Access
+  nonisolated var executor: LoopExecutor { marketData.executor }
+
+  init(_ freshness: Freshness, _ listener: Listener, _ marketData: MarketData, _ access: Access) {
+    (self.freshness, self.listener, self.marketData, self.access) = (freshness, listener, marketData, access)
+  }
+
+  func keyRestrictions(_ call: Call) -> JSON {
+    let lacking: [StaticString] = [
+      "ipRestrict", "permitsUniversalTransfer", "enableMargin", "enableFutures", "enableVanillaOptions",
+      "enablePortfolioMarginTrading",
+    ]
+    let scopes = call.account?.scopes ?? []
+    let hasFIX = access.speaksFIX && call.account?.hasSecret == true
+    return JSON.object { json in
+      // A gateway does not learn when a key was added.
+      json["createTime"] = 0
+      json["enableReading"] = true
+      json["enableSpotAndMarginTrading"] = scopes.allows(.orders)
+      json["enableInternalTransfer"] = scopes.contains(.trade)
+      json["enableWithdrawals"] = scopes.contains(.admin)
+      for name in lacking { json[name] = false }
+      json["enableFixApiTrade"] = hasFIX && scopes.allows(.orders)
+      json["enableFixReadOnly"] = hasFIX
+    }
+  }
+
+  /// Creates, renews or ends the caller's listen key.
+  func listenKey(_ call: Call) throws(APIError) -> JSON {
+    guard let owner = call.account else { throw .noKey }
+    if call.operation == .createListenKey {
+      let name = try access.listenKeys.create(for: owner)
+      return JSON.object { $0["listenKey"] = name }
+    }
+    let name = try call.parameters.text("listenKey")
+    guard access.listenKeys.owner(of: name)?.key == owner.key else { throw .listenKey }
+    if call.operation == .renewListenKey {
+      access.listenKeys.renew(name, of: owner)
+    } else {
+      access.listenKeys.remove(name, of: owner)
+    }
+    return .raw("{}")
+  }
+
   func listKeys(_ call: Call) async throws(APIError) -> JSON {
     let account = try call.parameters.account("account")
-    try await trading.requireCurrent()
+    try await freshness.requireCurrent()
     let client = try await marketData.connectedClient()
     do { return try await Self.list(of: account, from: client) } catch { throw APIError(aboutKeys: error) }
   }
@@ -52,11 +99,11 @@ extension Gateway {
     do { return try await client.changeKeys(request) } catch { throw APIError(aboutKeys: error) }
   }
 
-  /// A node tells its gateways before it stores a change, so this seldom waits.
+  /// A node notifies its gateways before it stores a change, so this seldom waits.
   private func waitUntil(_ name: String, isValid: Bool, _ call: Call) async {
     let end = Uptime.milliseconds + Self.arrivalMilliseconds
     while (access.keys[name] != nil) != isValid {
-      guard Uptime.milliseconds < end, listener?.isClosing == false else {
+      guard Uptime.milliseconds < end, listener.isOpen else {
         return call.parameters.warn("The change has not reached this gateway yet.")
       }
       try? await Task.sleep(for: .milliseconds(1))

@@ -1,4 +1,3 @@
-import Formats
 import RialtoClient
 
 /// Fee rates as the API shows them. Rialto has only standard commissions.
@@ -9,13 +8,13 @@ extension Market {
   }
 
   /// Nil if it is not funded.
-  package var feeRounding: String? { instrument.funding.map { $0.hasExactFees ? "EXACT" : "ROUNDED" } }
+  var feeRounding: String? { instrument.funding.map { $0.hasExactFees ? "EXACT" : "ROUNDED" } }
 
   /// The rates of an account's next fill here. Past fills carry their own.
-  package func fees(under terms: AccountTerms) -> FillFees { instrument.funding?.fees(under: terms) ?? .none }
+  func fees(under terms: AccountTerms) -> FillFees { instrument.funding?.fees(under: terms) ?? .none }
 
   /// The answer of `account/commission`.
-  package func commissions(under terms: AccountTerms) -> JSON {
+  func commissions(under terms: AccountTerms) -> JSON {
     JSON.object { json in
       json["symbol"] = name
       json.member("standardCommission", .rates(fees(under: terms)))
@@ -38,7 +37,7 @@ extension Market {
 
 extension Markets {
   /// The API gives an account one pair of rates. With the highest of all instruments, no client expects too low a fee.
-  package func writeHighestCommissions(under terms: AccountTerms, to json: inout JSON) {
+  func writeHighestCommissions(under terms: AccountTerms, to json: inout JSON) {
     let maker = terms.makerFee ?? all.map(\.makerFee).max() ?? .zero
     let taker = terms.takerFee ?? all.map(\.takerFee).max() ?? .zero
     // In basis points, rounded up.
@@ -48,27 +47,6 @@ extension Markets {
     json["sellerCommission"] = 0
     json.member("commissionRates", .rates(FillFees(maker: maker, taker: taker)))
   }
-}
-
-extension AccountTrade {
-  /// The fee that the ledger took from what the account received.
-  func commission(_ market: Market) -> String {
-    let fee = feeRate.commission(for: side, priceTicks: priceTicks, quantityLots: quantityLots, in: market.instrument)
-    guard let amount = fee?.amount else { return market.money(0) }
-    return Decimal.padded(amount.description, to: paysInBase(market) ? market.quantityDecimals : market.moneyDecimals)
-  }
-
-  func commissionAsset(_ market: Market) -> String { paysInBase(market) ? market.base : market.quote }
-
-  /// Only a maker with a negative rate gets these members.
-  func writeRebate(_ market: Market, to json: inout JSON) {
-    guard let (asset, amount) = rebate(in: market.instrument) else { return }
-    let decimals = side == .sell ? market.quantityDecimals : market.moneyDecimals
-    json["rebate"] = Decimal.padded(amount.description, to: decimals)
-    json["rebateAsset"] = asset.description
-  }
-
-  private func paysInBase(_ market: Market) -> Bool { side == .buy && market.isFunded }
 }
 
 extension JSON {

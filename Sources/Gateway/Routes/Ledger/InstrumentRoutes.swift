@@ -1,21 +1,30 @@
 import RialtoClient
 
 /// `/rialto/v1/instruments`.
-extension Trading {
+actor InstrumentRoutes: LoopActor {
+  private let sessions: AccountSessions
+  private let marketData: MarketData
+  private let access: Access
+  nonisolated var executor: LoopExecutor { sessions.executor }
+
+  init(_ sessions: AccountSessions, _ marketData: MarketData, _ access: Access) {
+    (self.sessions, self.marketData, self.access) = (sessions, marketData, access)
+  }
+
   func instruments() async throws(APIError) -> JSON {
     try await marketData.synchronize(withInstruments: true)
-    return .array(catalog.markets.includingDelisted.map(\.listing))
+    return .array(marketData.catalog.markets.includingDelisted.map(\.listing))
   }
 
   /// A definition that repeats the instrument's present terms is answered like the first.
   func defineInstrument(_ call: Call) async throws(APIError) -> JSON {
     let instrument = try Instrument(call.parameters)
     try access.refuseReplay(call.parameters, of: try call.signer())
-    let outcome = try await execute(.instrument(instrument), for: call)
+    let outcome = try await sessions.execute(.instrument(instrument), for: call)
     if let rejection = outcome.rejectCause, rejection != .instrumentExists { throw rejection.apiError }
     try? await marketData.synchronize(withInstruments: true)
     guard outcome.rejectCause != nil else { return try listing(of: outcome.acceptance.dot) }
-    guard let known = catalog.markets[instrument.symbol], known.instrument == instrument else {
+    guard let known = marketData.catalog.markets[instrument.symbol], known.instrument == instrument else {
       throw RejectCause.instrumentExists.apiError
     }
     return known.listing
@@ -24,12 +33,14 @@ extension Trading {
   func changeInstrument(_ call: Call) async throws(APIError) -> JSON {
     let change = try InstrumentChange(call.parameters, of: try await marketData.market(call))
     try access.refuseReplay(call.parameters, of: try call.signer())
-    if let rejection = try await execute(.change(change), for: call).rejectCause {
+    if let rejection = try await sessions.execute(.change(change), for: call).rejectCause {
       throw rejection.apiError
     }
     // The change has happened, so no error may say that nothing has.
     do { try await marketData.synchronize(withInstruments: true) } catch { throw .timeout }
-    guard let market = catalog.markets[change.instrument], let client = try? await client(of: call.signer()) else {
+    guard let market = marketData.catalog.markets[change.instrument],
+      let client = try? await sessions.client(of: call.signer())
+    else {
       throw .timeout
     }
     var changed = Listing(dot: market.dot, instrument: market.instrument, status: market.status)
@@ -40,7 +51,7 @@ extension Trading {
   }
 
   private func listing(of dot: Dot) throws(APIError) -> JSON {
-    guard let known = catalog.markets[dot] else { throw .timeout }
+    guard let known = marketData.catalog.markets[dot] else { throw .timeout }
     return known.listing
   }
 }

@@ -1,8 +1,13 @@
 import RialtoClient
 
-/// The history of deposits and withdrawals in Binance's shapes, and the reads of statements.
-extension Trading {
+/// The history of deposits and withdrawals in Binance's shapes.
+actor MovementRoutes: LoopActor {
   private static let fiatRows = (usual: UInt64(100), max: UInt64(500))
+
+  private let sessions: AccountSessions
+  nonisolated var executor: LoopExecutor { sessions.executor }
+
+  init(_ sessions: AccountSessions) { self.sessions = sessions }
 
   /// `capital/deposit/hisrec` and `capital/withdraw/history`.
   func capitalHistory(_ call: Call) async throws(APIError) -> JSON {
@@ -68,26 +73,16 @@ extension Trading {
     _ search: ExternalTransferSearch, ofStateCurrencies: Bool
   ) async throws(APIError) -> TransferSelection {
     var selection = TransferSelection(search, ofStateCurrencies: ofStateCurrencies)
-    while let next = try selection.next() { selection.take(try await find(next)) }
+    while let next = try selection.next() { selection.add(try await find(next)) }
     return selection
   }
 
   private func find(_ search: ExternalTransferSearch) async throws(APIError) -> TransferSelection.Page {
-    let answer = try await ask(search.account) { (client) throws(ClientError) in
-      try await client.askAboutMovements(.externalTransfers(search))
-    }
+    let answer = try await sessions.ask(search.account) { try await $0.askAboutMovements(.externalTransfers(search)) }
     guard case .externalTransfers(let records, let total) = answer else {
       throw .unavailable("The node's answer does not match the question.")
     }
     return (records, total)
-  }
-
-  /// Takes the account's session for each question, since a statement may outlast an idle session.
-  func askForStatement(_ question: MoneyQuestion, as account: AccountID) async throws(ClientError) -> MoneyAnswer {
-    guard !Task.isCancelled else { throw .cancelled }
-    let client: RialtoClient
-    do { client = try await self.client(of: account) } catch { throw .connectionLost(reason: error.message) }
-    return try await client.askAboutMovements(question)
   }
 }
 

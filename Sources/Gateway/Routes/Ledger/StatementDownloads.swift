@@ -2,23 +2,19 @@ import NIOCore
 import RialtoClient
 
 /// Serves `/rialto/v1/statement`. A download holds one page at a time, and sums and formats it off the event loop.
-actor StatementDownloads {
+actor StatementDownloads: LoopActor {
   private static let downloadsMax = 256
   /// Of one account.
   private static let share = 4
 
-  private let trading: Trading
-  private let executor: LoopExecutor
+  private let sessions: AccountSessions
   private var places = SharedLimit<AccountID>(0, share: share, reserve: downloadsMax)
   private var tasks: [UInt64: Task<Void, Never>] = [:]
   private var lastNumber: UInt64 = 0
 
-  nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
+  nonisolated var executor: LoopExecutor { sessions.executor }
 
-  init(_ trading: Trading, on executor: LoopExecutor) {
-    self.trading = trading
-    self.executor = executor
-  }
+  init(_ sessions: AccountSessions) { self.sessions = sessions }
 
   /// - Parameter refuse: gets an error that comes before the first byte. A later one cuts the connection.
   func start(_ call: Call, _ responder: Responder, refuse: @escaping @Sendable (APIError) -> Void) {
@@ -44,7 +40,7 @@ actor StatementDownloads {
 
   private func send(_ request: StatementRequest, _ responder: Responder) async throws(ClientError) {
     let statement = try await AccountStatement(of: request.account, since: request.since, until: request.until) {
-      [trading] (question) async throws(ClientError) in try await trading.askForStatement(question, as: request.signer)
+      (query) async throws(ClientError) in try await self.ask(query, as: request.signer)
     }
     // People ask with curl, which shows no headers. The body has the caveats in fields of their own.
     let warnings = responder.parameters.warnings().texts
@@ -67,6 +63,14 @@ actor StatementDownloads {
     } catch {
       body.channel.close(promise: nil)
     }
+  }
+
+  /// Takes the account's session for each query, since a statement may outlast an idle session.
+  private func ask(_ query: MoneyQuestion, as account: AccountID) async throws(ClientError) -> MoneyAnswer {
+    guard !Task.isCancelled else { throw .cancelled }
+    let client: RialtoClient
+    do { client = try await sessions.client(of: account) } catch { throw .connectionLost(reason: error.message) }
+    return try await client.askAboutMovements(query)
   }
 }
 

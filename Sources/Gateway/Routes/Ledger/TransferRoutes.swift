@@ -3,12 +3,20 @@ import RialtoClient
 /// `/rialto/v1/transfers` and `/rialto/v1/audit`.
 ///
 /// The gateway may do everything at its node, so it has to check the rights of its own clients.
-extension Trading {
+actor TransferRoutes: LoopActor {
+  private let sessions: AccountSessions
+  private let marketData: MarketData
+  nonisolated var executor: LoopExecutor { sessions.executor }
+
+  init(_ sessions: AccountSessions, _ marketData: MarketData) {
+    (self.sessions, self.marketData) = (sessions, marketData)
+  }
+
   func transfer(_ call: Call) async throws(APIError) -> JSON {
     let transfer = try Transfer(call)
     call.warnOfDefaultAccount()
-    let outcome = try await execute(as: try call.signer()) { (client) throws(ClientError) in
-      try await client.transfer(transfer, for: call.caller)
+    let outcome = try await sessions.execute(as: try call.signer()) {
+      try await $0.transfer(transfer, for: call.caller)
     }
     if transfer.kind == .deposit, outcome.rejectCause == nil, let text = await warning(depositing: transfer.asset) {
       call.parameters.warn(text)
@@ -28,9 +36,9 @@ extension Trading {
   }
 
   private func warning(depositing asset: Asset) async -> String? {
-    if let known = catalog.finalListings, known.warning(depositing: asset) == nil { return nil }
+    if let known = marketData.catalog.finalListings, known.warning(depositing: asset) == nil { return nil }
     // Its instrument may have been defined a moment ago.
-    let listings = (try? await marketData.client?.listings(level: .tentative)) ?? catalog.finalListings
+    let listings = (try? await marketData.client?.listings(level: .tentative)) ?? marketData.catalog.finalListings
     return listings?.warning(depositing: asset).map { "The deposit is booked, but \($0)." }
   }
 
@@ -42,9 +50,7 @@ extension Trading {
     call.warnOfDefaultAccount()
     let before = try parameters.integer("before")
     let count = try parameters.limit(default: 100, max: TransferPage.countMax)
-    let page = try await ask(signer) { (client) throws(ClientError) in
-      try await client.transfers(of: account, before: before, count: count)
-    }
+    let page = try await sessions.ask(signer) { try await $0.transfers(of: account, before: before, count: count) }
     return JSON.object { json in
       json.array("transfers") { for record in page.records { $0.element { record.write(to: &$0) } } }
       json[orNull: "next"] = page.next
@@ -55,8 +61,8 @@ extension Trading {
     try call.parameters.refuse { $0 == "before" || $0 == "limit" }
     let (type, id) = (try call.parameters.transferType(), try call.parameters.clientOrderID("id"))
     if type == .payment { call.warnOfDefaultAccount() }
-    let record = try await ask(try call.signer()) { (client) throws(ClientError) in
-      try await client.transfer(id: id, owner: type == .payment ? account : nil)
+    let record = try await sessions.ask(try call.signer()) {
+      try await $0.transfer(id: id, owner: type == .payment ? account : nil)
     }
     guard let record, call.isAdmin || record.transfer.account == account else { throw .unknownTransfer }
     // Deposits and withdrawals of all accounts share their ids.
@@ -69,7 +75,7 @@ extension Trading {
   }
 
   func audit(_ call: Call) async throws(APIError) -> JSON {
-    let audit = try await ask(try call.signer()) { (client) throws(ClientError) in try await client.auditFunds() }
+    let audit = try await sessions.ask(try call.signer()) { try await $0.auditFunds() }
     return JSON.object { json in
       json[time: "time"] = audit.stamp.milliseconds
       json["conserved"] = audit.isConserved

@@ -1,11 +1,11 @@
 import RialtoClient
 
 /// Gathers a page of the transfers of state currencies, or of coins. A node lists one asset or all, so this reads all.
-package struct TransferSelection {
-  package typealias Page = (records: [TransferRecord], total: UInt64)
+struct TransferSelection {
+  typealias Page = (records: [TransferRecord], total: UInt64)
 
   /// The most transfers that one request reads.
-  package static let readMax: UInt64 = 50_000
+  static let readMax: UInt64 = 50_000
 
   private let wanted: ExternalTransferSearch
   private let isOfStateCurrencies: Bool
@@ -14,19 +14,19 @@ package struct TransferSelection {
   private var seen = Set<TransferID>()
 
   /// Its total counts only among the transfers that were read.
-  package private(set) var page: Page = ([], 0)
-  package private(set) var hasReadAll = false
+  private(set) var page: Page = ([], 0)
+  private(set) var hasReadAll = false
 
-  package init(_ wanted: ExternalTransferSearch, ofStateCurrencies: Bool) {
+  init(_ wanted: ExternalTransferSearch, ofStateCurrencies: Bool) {
     (self.wanted, search, isOfStateCurrencies) = (wanted, wanted, ofStateCurrencies)
     (search.offset, search.count) = (0, TransferPage.countMax)
   }
 
-  package var hasSkippedAny: Bool { seen.count > page.total }
+  var hasSkippedAny: Bool { seen.count > page.total }
 
-  /// The next question for the node; nil at the end.
+  /// The next query for the node; nil at the end.
   /// - Throws: -1127 if the page lies beyond `readMax`.
-  package func next() throws(APIError) -> ExternalTransferSearch? {
+  func next() throws(APIError) -> ExternalTransferSearch? {
     // Only the answer about state currencies has a total.
     if hasReadAll || !isOfStateCurrencies && page.total > wanted.offset + UInt64(wanted.count) { return nil }
     if search.offset < Self.readMax { return search }
@@ -34,7 +34,7 @@ package struct TransferSelection {
     throw APIError(400, -1127, "The period has more than \(Self.readMax) transfers. Ask for a shorter one.")
   }
 
-  package mutating func take(_ answer: Page) {
+  mutating func add(_ answer: Page) {
     if search.offset == 0, let newest = answer.records.first { search.until = newest.stamp.milliseconds }
     for record in answer.records where seen.insert(record.transfer.id).inserted {
       guard record.transfer.asset.isStateCurrency == isOfStateCurrencies else { continue }

@@ -28,7 +28,7 @@ extension MarketData {
     }
   }
 
-  /// Sorts listings by their first trades. Their dots do not tell which came first.
+  /// Sorts listings by their first trades. Their dots do not show which came first.
   private func oldestFirst(
     _ pages: [(market: Market, page: [Candle])]
   ) async throws(APIError) -> [(market: Market, page: [Candle])] {

@@ -1,6 +1,6 @@
 import RialtoClient
 
-/// Instruments and their terms.
+/// Instruments, their terms and their books.
 extension MarketData {
   /// How long a call waits for an instrument's current terms, before it takes the last known ones.
   private static let termsTimeoutMilliseconds = 500
@@ -48,13 +48,13 @@ extension MarketData {
 
   private func listingIfPrompt(of instrument: Dot) async -> Listing? {
     guard let client else { return nil }
-    let question = Task { try await client.conditions(of: nil, in: instrument, level: .tentative) }
+    let query = Task { try await client.conditions(of: nil, in: instrument, level: .tentative) }
     let timeout = Task {
       try await Task.sleep(for: .milliseconds(Self.termsTimeoutMilliseconds))
-      question.cancel()
+      query.cancel()
     }
     defer { timeout.cancel() }
-    return try? await question.value.listing
+    return try? await query.value.listing
   }
 
   /// - Parameter text: a list of names in JSON; nil for all instruments.
@@ -92,6 +92,14 @@ extension MarketData {
     }
   }
 
+  func depth(_ call: Call) async throws(APIError) -> JSON {
+    let asked = try await market(call)
+    guard try call.parameters.symbolStatus() ?? asked.shownStatus == asked.shownStatus else { throw .otherStatus }
+    let limit = try call.parameters.limit(default: 100, max: ClientLimits.levelsPerSideMax)
+    try await synchronizeBooks()
+    return asked.depth(of: book(of: asked), limit: limit)
+  }
+
   func executionRules(_ call: Call) async throws(APIError) -> JSON {
     let asked = try await currentMarkets(call)
     return JSON.object { json in
@@ -127,5 +135,9 @@ extension Parameters {
       throw .invalid("permissions")
     }
     return names.contains("SPOT")
+  }
+
+  func symbolStatus() throws(APIError) -> TradingStatus? {
+    try word("symbolStatus", APINames.symbolStatuses, else: .symbolStatus)
   }
 }

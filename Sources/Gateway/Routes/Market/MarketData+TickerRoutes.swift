@@ -85,4 +85,16 @@ extension MarketData {
     }
     return isOne ? tickers[0] : .array(tickers)
   }
+
+  /// Warns if an earlier listing has traded since a time. Sums over trades cover one tick and one lot.
+  private func warnOfEarlierTrades(of market: Market, since milliseconds: UInt64, _ call: Call) async {
+    for earlier in catalog.markets.namesakes(of: market) {
+      if let last = try? await trades(of: earlier, HistoryWindow(count: 1)),
+        last.allSatisfy({ $0.stamp.milliseconds < milliseconds })
+      {
+        continue
+      }
+      return call.parameters.warn("\(market.name) was defined again; the answer lacks the earlier listing's trades.")
+    }
+  }
 }

@@ -1,4 +1,3 @@
-import Formats
 import RialtoClient
 
 extension AccountOrder {
@@ -43,7 +42,7 @@ extension AccountOrder {
   func originalMoney(_ market: Market) -> String { market.money(UInt128(detail.quoteValue.magnitude)) }
 
   /// Orders are sorted by time, then by number.
-  package var age: (milliseconds: UInt64, number: UInt64) { (detail.stamp.milliseconds, dot.orderNumber) }
+  var age: (milliseconds: UInt64, number: UInt64) { (detail.stamp.milliseconds, dot.orderNumber) }
 
   /// Whether it has the terms of a new order, apart from what the book may have adjusted since.
   func hasTerms(of other: AccountOrder) -> Bool {
@@ -123,7 +122,7 @@ extension AccountOrder {
     json[time: timeName] = detail.trackingStamp == .zero ? -1 : Int(detail.trackingStamp.milliseconds)
   }
 
-  /// Writes what the API's own members do not tell about an order's list.
+  /// Writes what the API's own members do not say about an order's list.
   func writeListTerms(to json: inout JSON) {
     guard let kind = detail.protection.listKind else { return }
     json["listKind"] = APINames.word(kind)
@@ -135,7 +134,7 @@ extension AccountOrder {
 
   /// The answer to a query for the order.
   /// - Parameter due: an order up to this stamp is overdue unless it is final. Clients would take `NEW` for resting.
-  package func json(_ market: Market, due: Stamp = .zero) -> JSON {
+  func json(_ market: Market, due: Stamp = .zero) -> JSON {
     JSON.object { json in
       writeNames(market, to: &json)
       writeTerms(market, isOverdue: !detail.isFinal && detail.stamp <= due, to: &json)
@@ -207,7 +206,7 @@ extension AccountOrder {
   }
 
   /// Writes the members from `status` to `side`.
-  func writeKind(isOverdue: Bool = false, to json: inout JSON) {
+  private func writeKind(isOverdue: Bool = false, to json: inout JSON) {
     json["status"] = isOverdue && status == "NEW" ? "PENDING_NEW" : status
     json["timeInForce"] = APINames.word(detail.timeInForce)
     json["type"] = APINames.type(of: detail)
@@ -234,6 +233,45 @@ extension AccountOrder {
       writeListTerms(to: &json)
     }
   }
+
+  /// Why its quantity cannot be lowered to this many lots; nil if it can.
+  func refusal(ofAmendTo lots: Int64) -> APIError? {
+    if detail.status.isTerminal { return .notAmended("Unknown order sent.") }
+    // This excludes the lots that self-trade prevention removed: they stop counting with an amend.
+    if lots == detail.quantityLots { return .notAmended("The requested action would change no state; rejecting") }
+    if lots > detail.quantityLots { return .notAmended("Order amend (quantity increase) is not supported.") }
+    if lots <= detail.filledLots { return .notAmended("Unsupported order combination") }
+    return nil
+  }
+
+  /// The answer to the request that amended it.
+  func amended(_ market: Market, by entry: Dot, in list: ListDetail? = nil) -> JSON {
+    JSON.object { json in
+      json[time: "transactTime"] = changed.milliseconds
+      json["executionId"] = entry.orderNumber
+      json.object("amendedOrder") { json in
+        json["symbol"] = market.name
+        json["orderId"] = dot.orderNumber
+        json.write(list: detail.list)
+        json["origClientOrderId"] = name
+        json["clientOrderId"] = name
+        json["price"] = market.price(detail.priceTicks)
+        json["qty"] = market.quantity(originalLots)
+        json["executedQty"] = market.quantity(detail.filledLots)
+        json["preventedQty"] = market.quantity(preventedLotsInAll)
+        json["quoteOrderQty"] = originalMoney(market)
+        writeFilledMoney(as: "cumulativeQuoteQty", market, to: &json)
+        writeKind(to: &json)
+        json[time: "workingTime"] = workingTime
+        writeTrail(to: &json)
+        json["selfTradePreventionMode"] = APINames.word(detail.selfTradePrevention)
+      }
+      if let list { json.object("listStatus") { list.writeStatus(market, to: &$0) } }
+    }
+  }
+
+  /// Whether its cancel may leave the account without a stop.
+  var mayEndStop: Bool { detail.isStopLoss || !detail.list.isNone }
 }
 
 extension OrderDetail {
@@ -243,18 +281,6 @@ extension OrderDetail {
     isWaiting = isHeld || stopPriceTicks != 0 || protection.isTrailing
     trackingStamp = .zero
   }
-}
 
-extension AccountTrade {
-  fileprivate func writeFill(_ market: Market, to json: inout JSON) {
-    json["price"] = market.price(priceTicks)
-    json["qty"] = market.quantity(quantityLots)
-    json["commission"] = commission(market)
-    json["commissionAsset"] = commissionAsset(market)
-    json["tradeId"] = number
-  }
-}
-
-extension OrderDetail {
   var isTriggeredStop: Bool { isStop && !isWaiting }
 }

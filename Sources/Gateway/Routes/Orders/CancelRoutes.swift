@@ -1,4 +1,3 @@
-import Formats
 import NIOCore
 import RialtoClient
 
@@ -22,8 +21,18 @@ extension Cancel {
   }
 }
 
-/// Cancelling orders and lists.
-extension Trading {
+/// Cancels orders and lists, now or after a timeout, and reduces orders.
+actor CancelRoutes: LoopActor {
+  private let sessions: AccountSessions
+  private let finder: OrderFinder
+  private let marketData: MarketData
+  private let access: Access
+  nonisolated var executor: LoopExecutor { sessions.executor }
+
+  init(_ sessions: AccountSessions, _ finder: OrderFinder, _ marketData: MarketData, _ access: Access) {
+    (self.sessions, self.finder, self.marketData, self.access) = (sessions, finder, marketData, access)
+  }
+
   func cancelOrder(_ call: Call) async throws(APIError) -> JSON {
     let market = try await marketData.market(call)
     let request = try CancelRequest(call.parameters)
@@ -41,7 +50,7 @@ extension Trading {
   /// The open order that a request may cancel.
   func target(of request: CancelRequest, _ market: Market, _ account: AccountID) async throws(APIError) -> AccountOrder
   {
-    guard let order = try await findToChange(request.order, of: account),
+    guard let order = try await finder.findToChange(request.order, of: account),
       request.order.fits(order, market), !order.detail.status.isTerminal
     else { throw .unknownToCancel }
     guard request.allows(order) else { throw .cancelRestricted }
@@ -56,14 +65,14 @@ extension Trading {
     return try await send(Cancel(of: order), ending: orders, of: list, request, market)
   }
 
-  func cancelList(
-    _ request: CancelRequest, _ market: Market, _ account: AccountID
-  ) async throws(APIError) -> Cancellation {
-    guard let list = try await findOpenList(request.order.references, of: account), request.order.fits(list),
+  func cancelList(_ call: Call) async throws(APIError) -> JSON {
+    let market = try await marketData.market(call)
+    let (request, account) = (try CancelRequest(call.parameters, of: .list), try call.signer())
+    guard let list = try await finder.findOpenList(request.order.references, of: account), request.order.fits(list),
       list.instrument == market.dot, !list.isDone
     else { throw .unknownToCancel }
     let cancel = Cancel(account: account, target: .dot(list.dot), targetStamp: list.stamp)
-    return try await send(cancel, ending: list.orders.map(\.dot), of: list.dot, request, market)
+    return try await send(cancel, ending: list.orders.map(\.dot), of: list.dot, request, market).json(market)
   }
 
   /// - Parameter list: none if the one order is in no list.
@@ -71,9 +80,12 @@ extension Trading {
     _ cancel: Cancel, ending orders: [Dot], of list: Dot, _ request: CancelRequest, _ market: Market
   ) async throws(APIError) -> Cancellation {
     let account = cancel.account
-    let session = list.isNone ? try await connectedSession(account) : try await sessionWithLists(account)
-    let completion = await submit(
-      .cancel(cancel), market, name: request.name, within: request.finalWithinMilliseconds, session)
+    let session =
+      list.isNone ? try await sessions.connectedSession(account) : try await sessions.sessionWithLists(account)
+    let completion = await session.submit(
+      Submission(
+        .cancel(cancel), market.instrument.symbol, name: request.name,
+        withinMilliseconds: request.finalWithinMilliseconds))
     let (entry, wasSentBefore) = try completion.finalEntry()
     let name = request.name ?? APINames.name(of: entry.entry)
     var ended = entry.events.filter { $0.kind == .cancelled && orders.contains($0.order.dot) }.map(\.order)
@@ -81,12 +93,12 @@ extension Trading {
     guard wasSentBefore else { throw .unknownToCancel }
     // The cancel that was lost may have done it.
     for dot in orders {
-      guard let end = try? await find([.dot(dot)], of: account) else { throw .timeout }
+      guard let end = try? await finder.find([.dot(dot)], of: account) else { throw .timeout }
       if end.detail.cancelCause == .requested { ended.append(end) }
     }
     if ended.isEmpty { throw .unknownToCancel }
     if list.isNone { return Cancellation(orders: ended, name: name) }
-    guard let done = try? await finalList([.dot(list)], of: account) else { throw .timeout }
+    guard let done = try? await finder.finalList([.dot(list)], of: account) else { throw .timeout }
     return Cancellation(orders: ended, list: done, name: name)
   }
 
@@ -95,9 +107,10 @@ extension Trading {
     of account: AccountID, in market: Market, within milliseconds: UInt64
   ) async throws(APIError) -> JSON {
     let all = CancelAll(account: account, instrument: market.dot)
-    let session = if let ready = readySession(account) { ready } else { try await session(account) }
-    await completeLists(of: session)
-    let completion = await submit(.cancelAll(all), market, within: milliseconds, try await connectedSession(account))
+    let session = if let ready = sessions.readySession(account) { ready } else { try await sessions.session(account) }
+    await session.completeLists()
+    let completion = try await sessions.connectedSession(account)
+      .submit(Submission(.cancelAll(all), market.instrument.symbol, withinMilliseconds: milliseconds))
     let (entry, wasSentBefore) = try completion.finalEntry()
     // A cancel-after that was due ends the orders of other instruments, too.
     let ended = entry.events.indices.filter {
@@ -112,10 +125,10 @@ extension Trading {
     for place in ended where !lists.isEmpty && lists[entry.events[place].order.detail.list] != nil {
       members[entry.events[place].order.detail.list, default: []].append(place)
     }
-    var json = JSON.beginArray(reserving: ended.count * Self.orderBytes)
+    var json = JSON.beginArray(reserving: ended.count * OrderQueryRoutes.orderBytes)
     for (count, place) in zip(1..., ended) {
       // The orders have ended, so this does not wait in the slicer, which may refuse it.
-      if count.isMultiple(of: Self.ordersPerStep) { try? await Task.sleep(for: Duration(TimeSlicer.pause)) }
+      if count.isMultiple(of: OrderQueryRoutes.ordersPerStep) { try? await Task.sleep(for: Duration(TimeSlicer.pause)) }
       let list = entry.events[place].order.detail.list
       let places = members[list] ?? [place]
       guard places[0] == place else { continue }
@@ -124,5 +137,53 @@ extension Trading {
     }
     json.endArray()
     return json
+  }
+
+  /// `POST /rialto/v1/cancelAfter`.
+  func cancelAfter(_ call: Call) async throws(APIError) -> JSON {
+    guard let timeout = try call.parameters.integer("timeout") else { throw .missing("timeout") }
+    guard timeout <= Limits.cancelAfterMillisecondsMax else {
+      throw .invalid("timeout", above: Limits.cancelAfterMillisecondsMax, "ms")
+    }
+    let account = try call.signer()
+    try access.refuseReplay(call.parameters, of: account)
+    let command = EngineCommand.cancelAfter(CancelAfter(account: account, milliseconds: timeout))
+    let start = try await sessions.apply(command, as: account).milliseconds
+    return JSON.object { json in
+      json[time: "time"] = start
+      json.write(cancelTime: timeout == 0 ? nil : start + timeout)
+    }
+  }
+
+  func amendOrder(_ call: Call) async throws(APIError) -> JSON {
+    let market = try await marketData.market(call)
+    let (account, parameters) = (try call.signer(), call.parameters)
+    let naming = try OrderNaming(parameters)
+    let within = try parameters.finalWithin()
+    guard let lots = try parameters.count("newQty", of: market.instrument.lot, isNeeded: true) else { throw .lotSize }
+    guard let order = try await finder.findToChange(naming, of: account), naming.fits(order, market)
+    else { throw .notAmended("Unknown order sent.") }
+    if let name = parameters["newClientOrderId"], name != order.name { throw .invalid("newClientOrderId") }
+    if let refusal = order.refusal(ofAmendTo: lots) { throw refusal }
+    let amend = Amend(
+      account: account, target: .dot(order.dot), targetStamp: order.detail.stamp, priceTicks: nil, quantityLots: lots)
+    let session =
+      order.detail.list.isNone ? try await sessions.session(account) : try await sessions.sessionWithLists(account)
+    let listBefore = session.list(.dot(order.detail.list))
+    let completion = await session.submit(
+      Submission(.amend(amend), market.instrument.symbol, withinMilliseconds: within))
+    let (entry, wasSentBefore) = try completion.finalEntry()
+    // A cancel-after that was due ends the order just before the amend.
+    if entry.rejectCause == nil, let change = entry.events.last(where: { $0.order.dot == order.dot }) {
+      let orders = order.detail.protection.listKind?.orders(of: order.detail.list) ?? [order.dot]
+      parameters.warn(of: MissingStop.all(in: orders.compactMap { entry.state(of: $0)?.detail }), market)
+      let ended = completion.lists.last { $0.dot == order.detail.list }
+      return change.order.amended(
+        market, by: entry.entry, in: ended ?? session.list(.dot(order.detail.list)) ?? listBefore)
+    }
+    if entry.rejectCause == .belowMinimum { throw .notional }
+    if entry.rejectCause == .offQuantityStep { throw wasSentBefore ? .timeout : .lotSize }
+    // The amend that was lost may have had its effect, and the order ended since.
+    throw wasSentBefore ? .timeout : .notAmended("Unknown order sent.")
   }
 }

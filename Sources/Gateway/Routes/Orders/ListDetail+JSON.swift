@@ -1,4 +1,3 @@
-import Formats
 import RialtoClient
 
 extension ListDetail {
@@ -85,12 +84,5 @@ extension ListDetail.Member {
     json[symbolName] = market.name
     json[numberName] = dot.orderNumber
     json[idName] = APINames.name(of: dot, given: clientOrderID)
-  }
-}
-
-extension JSON {
-  /// Writes the id of a list; -1 for none.
-  mutating func write(list: Dot, as name: StaticString = "orderListId") {
-    if list.isNone { self[name] = -1 } else { self[name] = list.orderNumber }
   }
 }

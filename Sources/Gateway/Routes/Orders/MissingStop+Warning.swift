@@ -8,9 +8,3 @@ extension MissingStop {
     return text.prefix(1).uppercased() + text.dropFirst() + "."
   }
 }
-
-extension Parameters {
-  func warn(of stops: [MissingStop], _ market: Market) {
-    for stop in stops { warn(stop.warning(market)) }
-  }
-}

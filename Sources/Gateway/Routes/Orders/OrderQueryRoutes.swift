@@ -1,11 +1,80 @@
-import Formats
 import RialtoClient
 
-/// The list of an account's open orders. It has no limit of rows, so it is written in slices.
-extension Trading {
+/// Answers queries for one order or list, and for an account's open ones.
+actor OrderQueryRoutes: LoopActor {
   static let ordersPerStep = 128
   /// Enough for the text of most orders. A long answer that outgrows its memory is copied in one turn.
   static let orderBytes = 768
+
+  private let sessions: AccountSessions
+  private let freshness: Freshness
+  private let finder: OrderFinder
+  private let marketData: MarketData
+  nonisolated var executor: LoopExecutor { sessions.executor }
+
+  init(_ sessions: AccountSessions, _ freshness: Freshness, _ finder: OrderFinder, _ marketData: MarketData) {
+    (self.sessions, self.freshness, self.finder, self.marketData) = (sessions, freshness, finder, marketData)
+  }
+
+  func order(_ call: Call) async throws(APIError) -> JSON {
+    let market = try await marketData.market(call)
+    let naming = try OrderNaming(call.parameters)
+    guard let order = try await finder.awaitOrder(naming, of: try call.signer()) else { throw .unknownOrder }
+    let own = marketData.catalog.markets.namesake(of: market, with: order)
+    guard naming.fits(order, own) else { throw .unknownOrder }
+    return order.json(own, due: order.detail.stamp)
+  }
+
+  /// `GET /rialto/v1/orders/ID`: the tentative and the final state of one order.
+  func bothStates(
+    of id: Substring, _ account: AccountID, _ parameters: Parameters, tracedBy tracer: ClusterReporter?
+  ) async throws(APIError) -> JSON {
+    let wait = try parameters.integer("wait") ?? 0
+    guard wait <= Parameters.finalWithinMillisecondsMax else {
+      throw .invalid("wait", above: Parameters.finalWithinMillisecondsMax, "ms")
+    }
+    try await freshness.requireCurrent()
+    guard let dot = Dot(id) ?? UInt64(id).flatMap({ Dot(orderNumber: $0) }), dot.sequence > 0,
+      dot.origin.int < Limits.originsMax, let order = try await finder.find([.dot(dot)], of: account)
+    else { throw .unknownOrder }
+    let level: ReadLevel = wait == 0 ? .final : .atLeast(order.detail.stamp, waitMilliseconds: wait)
+    // In this order, the tentative state is never older than the final one.
+    let final = try await detail(dot, level, account)
+    let tentative = try await detail(dot, .tentative, account)
+    let market = try await marketData.market(order.instrumentName)
+    // The node names a resubmitted order by its copy, which is the entry that has spread.
+    let entry = tentative ?? order.detail
+    let trace = try await tracer?.trace(entry.dot, entry.stamp, for: account)
+    return JSON.object { json in
+      json["id"] = dot.description
+      if let trace { json.member("trace", trace) }
+      for (name, detail): (StaticString, OrderDetail?) in [("final", final), ("tentative", tentative)] {
+        guard let detail else {
+          json[name] = nil
+          continue
+        }
+        json.object(name) { json in
+          AccountOrder(detail: detail, changed: detail.stamp).writeState(market, to: &json)
+          json.array("fills") { for fill in detail.fills { $0.element { fill.write(market, to: &$0) } } }
+          json["fillsOmitted"] = detail.fillsOmitted
+        }
+      }
+    }
+  }
+
+  /// - Returns: nil if the order is not there at this level.
+  private func detail(_ dot: Dot, _ level: ReadLevel, _ account: AccountID) async throws(APIError) -> OrderDetail? {
+    try await sessions.ask(account) { client in
+      do throws(ClientError) {
+        return try await client.order(.dot(dot), level: level)
+      } catch {
+        if error.refusalCode == .notFound || error.refusalCode == .timedOut { return nil }
+        throw error
+      }
+    }
+  }
+
+  // MARK: Open orders
 
   private enum Attempt {
     case done(Result<JSON, APIError>)
@@ -15,12 +84,13 @@ extension Trading {
     case early
   }
 
-  package func openOrders(_ call: Call, of account: AccountID) async throws(APIError) -> JSON {
+  /// It has no limit of rows, so it is written in slices.
+  func openOrders(_ call: Call, of account: AccountID) async throws(APIError) -> JSON {
     let only = call.parameters["symbol"] == nil ? nil : try await marketData.market(call)
-    let due = try await awaitOrders(of: account)
+    let due = try await freshness.awaitOrders(of: account)
     var isSynchronized = false
     while true {
-      switch await list(try await session(account), only: only, due: due) {
+      switch await list(try await sessions.session(account), only: only, due: due) {
       case .done(let result): return try result.get()
       case .early: continue
       case .lacksMarket:
@@ -35,7 +105,7 @@ extension Trading {
       // The copy is made in the first step, so lists that wait take no memory.
       var rest: ArraySlice<OpenOrders.Row>?
       var json = JSON()
-      let isTaken = slicer.run(for: session.account) { [catalog] in
+      let isTaken = sessions.slicer.run(for: session.account) { [catalog = marketData.catalog] in
         func end(_ attempt: Attempt) -> Bool {
           waiter.resume(returning: attempt)
           return true
@@ -55,5 +125,27 @@ extension Trading {
       }
       if !isTaken { waiter.resume(returning: .done(.failure(.crowded))) }
     }
+  }
+
+  // MARK: Lists
+
+  func orderList(_ call: Call) async throws(APIError) -> JSON {
+    let naming = try OrderNaming(call.parameters, number: "orderListId")
+    let list = try await finder.finalList(naming.references, of: try call.signer())
+    guard naming.fits(list) else { throw .unknownList }
+    return try await marketData.json(list)
+  }
+
+  /// It has no limit of rows, so it writes one page of the node's answer at a time.
+  func openLists(_ call: Call) async throws(APIError) -> JSON {
+    let account = try call.signer()
+    try await freshness.awaitOrders(of: account)
+    var (rows, last): ([(number: UInt64, json: JSON)], Dot?) = ([], Dot.none)
+    while let start = last {
+      let page = try await sessions.ask(account) { try await $0.lists(.open(after: start)) }
+      for list in page.lists { rows.append((list.dot.orderNumber, try await marketData.json(list))) }
+      last = page.isTruncated ? page.lists.last?.dot : nil
+    }
+    return .array(rows.sorted { $0.number < $1.number }.map(\.json))
   }
 }

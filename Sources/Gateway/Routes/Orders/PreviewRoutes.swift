@@ -1,12 +1,28 @@
-import Formats
 import RialtoClient
 
 /// Asks the book what it would do with an order.
-extension Trading {
+actor PreviewRoutes: LoopActor {
+  private let sessions: AccountSessions
+  private let freshness: Freshness
+  private let admission: OrderAdmission
+  private let credit: CreditCheck
+  private let repeats: RepeatFinder
+  private let marketData: MarketData
+  private let access: Access
+  nonisolated var executor: LoopExecutor { sessions.executor }
+
+  init(
+    _ sessions: AccountSessions, _ freshness: Freshness, _ admission: OrderAdmission, _ credit: CreditCheck,
+    _ repeats: RepeatFinder, _ marketData: MarketData, _ access: Access
+  ) {
+    (self.sessions, self.freshness, self.admission, self.credit) = (sessions, freshness, admission, credit)
+    (self.repeats, self.marketData, self.access) = (repeats, marketData, access)
+  }
+
   /// As in the public API, a test order needs no money.
   func testOrder(_ call: Call) async throws(APIError) -> JSON {
     var market = try await marketData.market(call)
-    let order = try orderRequest(call, market).order
+    let order = try admission.orderRequest(call, market).order
     let verdict = try await verdict(on: PreviewQuestion(order), in: market)
     if verdict.rejectCause == .insufficientFunds {
       call.parameters.warn("The account's free balance does not cover this order now.")
@@ -16,8 +32,8 @@ extension Trading {
       throw refusal
     }
     guard try call.parameters.flag("computeCommissionRates") == true else { return .raw("{}") }
-    let conditions = try await conditions(of: order.account, in: market.dot)
-    try await requireCurrent()
+    let conditions = try await sessions.conditions(of: order.account, in: market.dot)
+    try await freshness.requireCurrent()
     if let listing = conditions.listing { market.update(listing) }
     return market.commissionsOfOrder(under: conditions.usage.terms)
   }
@@ -27,20 +43,20 @@ extension Trading {
   func check(
     _ order: Order, replacing old: AccountOrder?, in market: Market, _ parameters: Parameters
   ) async throws(APIError) {
-    let question = PreviewQuestion(order, replacing: old?.dot ?? .none)
+    let query = PreviewQuestion(order, replacing: old?.dot ?? .none)
     // A node without a majority would log the cancel, which takes effect later, but could not place the new order.
     let risksStop = old?.mayEndStop == true
-    if risksStop { try await requireMajority(for: order.account) }
-    var verdict = try await verdict(on: question, in: market)
+    if risksStop { try await freshness.requireMajority(for: order.account) }
+    var verdict = try await verdict(on: query, in: market)
     if old != nil, !risksStop, verdict.dependsOnOtherOrders || verdict.cancelled.isEmpty {
       // The book may still lack the old order, or a deposit or a cancel that is final at another node.
-      try await requireMajority(for: order.account)
-      verdict = try await self.verdict(on: question, in: market)
+      try await freshness.requireMajority(for: order.account)
+      verdict = try await self.verdict(on: query, in: market)
     }
     if verdict.rejectCause == .repeated || verdict.rejectCause == .duplicateID, !verdict.other.isNone {
       parameters.warn("Order \(verdict.other.orderNumber) has this 'newClientOrderId'. A new order needs a new id.")
     }
-    // Nothing can be lost then. This may be a resend, whose answer must tell that the old order is gone.
+    // Nothing can be lost then. This may be a resend, whose answer must say that the old order is gone.
     if verdict.cancelled.isEmpty, verdict.dependsOnOtherOrders { return }
     if let refusal = verdict.refusal { throw refusal }
     if !verdict.cancelled.isEmpty { try await checkLimits(of: order, in: market, without: verdict.cancelled) }
@@ -48,22 +64,20 @@ extension Trading {
 
   /// The limits that the book does not know: those of the gateway, and of the account's keys.
   private func checkLimits(of order: Order, in market: Market, without cancelled: [Dot]) async throws(APIError) {
-    let session = try await session(order.account, forOrder: order.type, in: market)
+    let session = try await credit.session(order.account, forOrder: order.type, in: market)
     let ended = cancelled.compactMap { session[.dot($0)] }
-    try checkRoom(for: order.clientOrderID, in: session, without: ended.count)
+    try admission.checkRoom(for: order.clientOrderID, in: session, without: ended.count)
     if let limit = access.accountLimits[order.account]?.openOrders, session.book.orders.count - cancelled.count >= limit
     {
       throw .refused(RequestRefusal(.tooMany, limitOf: order.account, limit.counted("open order")))
     }
-    if checksCredit(in: market), hold(for: order, market, in: session, without: ended) == nil { throw .funds }
+    if credit.applies(in: market), credit.hold(for: order, market, in: session, without: ended) == nil { throw .funds }
   }
 
-  private func verdict(on question: PreviewQuestion, in market: Market) async throws(APIError) -> OrderVerdict {
-    let told = try await ask(question.order.account) { (client) throws(ClientError) in
-      try await client.preview(question)
-    }
-    if let told { return told }
-    return try await verdictAtReleasedNode(question, in: market)
+  private func verdict(on query: PreviewQuestion, in market: Market) async throws(APIError) -> OrderVerdict {
+    let verdict = try await sessions.ask(query.order.account) { try await $0.preview(query) }
+    if let verdict { return verdict }
+    return try await ReleasedPreview.verdict(on: query, in: market, sessions, repeats, marketData)
   }
 }
 

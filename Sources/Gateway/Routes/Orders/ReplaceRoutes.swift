@@ -1,4 +1,3 @@
-import Formats
 import RialtoClient
 
 /// The results of a cancel and of the order that replaces it.
@@ -50,14 +49,25 @@ struct CancelReplace {
   }
 }
 
-extension AccountOrder {
-  /// Whether its cancel may leave the account without a stop.
-  var mayEndStop: Bool { detail.isStopLoss || !detail.list.isNone }
-}
-
-extension Trading {
+/// Cancels an order and places another in one request.
+actor ReplaceRoutes: LoopActor {
   /// A key allows at least one order a second, so these pauses outlast the wait for one.
   private static let limitPausesMilliseconds = [10, 20, 40, 80, 160, 320, 640]
+
+  private let orders: OrderRoutes
+  private let cancels: CancelRoutes
+  private let previews: PreviewRoutes
+  private let admission: OrderAdmission
+  private let marketData: MarketData
+  nonisolated var executor: LoopExecutor { marketData.executor }
+
+  init(
+    _ orders: OrderRoutes, _ cancels: CancelRoutes, _ previews: PreviewRoutes, _ admission: OrderAdmission,
+    _ marketData: MarketData
+  ) {
+    (self.orders, self.cancels, self.previews) = (orders, cancels, previews)
+    (self.admission, self.marketData) = (admission, marketData)
+  }
 
   func cancelReplace(_ call: Call) async throws(APIError) -> Answer {
     let market = try await marketData.market(call)
@@ -66,17 +76,17 @@ extension Trading {
     guard let stopsOnFailure else { throw .missing("cancelReplaceMode") }
     var cancel = try CancelRequest(parameters, of: .replacedOrder)
     // Parse the order first, so that a malformed request cancels nothing.
-    let order = try orderRequest(call, market)
+    let order = try admission.orderRequest(call, market)
     let cancelsAtLimit = try parameters.word("orderRateLimitExceededMode", ["DO_NOTHING": false, "CANCEL_ONLY": true])
     let old: Result<AccountOrder, APIError>
     do throws(APIError) {
-      old = .success(try await target(of: cancel, market, account))
+      old = .success(try await cancels.target(of: cancel, market, account))
     } catch {
       old = .failure(error)
     }
-    try await check(order.order, replacing: try? old.get(), in: market, parameters)
+    try await previews.check(order.order, replacing: try? old.get(), in: market, parameters)
     // The new order counts before the cancel is sent, whatever becomes of it.
-    let count = Result { () throws(APIError) in try countReplacement(of: account) }
+    let count = Result { () throws(APIError) in try admission.countReplacement(of: account) }
     if case .failure(let error) = count, cancelsAtLimit != true { throw error }
     if (try? old.get())?.mayEndStop == true {
       cancel.finalWithinMilliseconds = max(cancel.finalWithinMilliseconds, Parameters.finalWithinMillisecondsDefault)
@@ -84,7 +94,7 @@ extension Trading {
     var outcome: CancelReplace
     var lost: [OrderDetail] = []
     do throws(APIError) {
-      let cancellation = try await self.cancel(try old.get(), cancel, market)
+      let cancellation = try await cancels.cancel(try old.get(), cancel, market)
       outcome = CancelReplace(cancelled: .success(cancellation.json(market)))
       lost = cancellation.orders.map(\.detail).filter(\.isStopLoss)
     } catch {
@@ -109,17 +119,6 @@ extension Trading {
     return try outcome.answer()
   }
 
-  /// - Returns: the account's orders in these ten seconds.
-  private func countReplacement(of account: AccountID) throws(APIError) -> Int {
-    let count = try access.countOrders(1, of: account)
-    guard let session = accounts.all[account], let limit = access.accountLimits[account]?.ordersPerSecond else {
-      return count
-    }
-    if let refusal = session.pace.refusal(of: account, perSecond: limit, now: .now()) { throw .refused(refusal) }
-    countPace(in: session)
-    return count
-  }
-
   /// - Parameter insists: retries at a limit of the account's keys. The node counts later than the gateway, and also
   ///   counts the orders of other connections.
   private func placeReplacement(
@@ -127,12 +126,12 @@ extension Trading {
   ) async throws(APIError) -> Answer {
     for pause in insists ? Self.limitPausesMilliseconds : [] {
       do throws(APIError) {
-        return try await place(order, market, counted: counted)
+        return try await orders.place(order, market, counted: counted)
       } catch {
         guard error.status == 429 else { throw error }
       }
       try? await Task.sleep(for: .milliseconds(pause))
     }
-    return try await place(order, market, counted: counted)
+    return try await orders.place(order, market, counted: counted)
   }
 }

@@ -1,29 +1,4 @@
-import Formats
 import RialtoClient
-
-/// Tentative states of orders, for clients that can handle a rollback.
-extension Trading {
-  /// Sends watchers each order's state after an entry. It skips the steps in between, since watchers may already have
-  /// seen the last state as tentative.
-  func notifyWatchers(of session: AccountSession, _ entry: AccountEntry) {
-    guard !session.watchers.isEmpty else { return }
-    var seen: Set<Dot> = []
-    let last = entry.events.reversed().map(\.order).filter { seen.insert($0.dot).inserted }
-    for order in last.reversed() where order.detail.rejectCause != .repeated { notifyWatchers(of: session, order) }
-  }
-
-  /// Sends watchers an order's current state.
-  func notifyWatchers(of session: AccountSession, _ order: AccountOrder, isCorrection: Bool = false) {
-    guard !session.watchers.isEmpty, let market = catalog.markets[order.instrumentName] else { return }
-    let event = ServerEvent(
-      "order", at: catalog.milliseconds,
-      JSON.object { json in
-        order.writeState(market, to: &json)
-        json["correction"] = isCorrection
-      })
-    for stream in session.watchers { stream.send(event) }
-  }
-}
 
 extension AccountOrder {
   /// The order after an update of its node; nil if that says nothing of an order.
@@ -34,13 +9,13 @@ extension AccountOrder {
     order.detail.reason = update.reason
     order.detail.openLots = update.openLots
     order.detail.filledLots = update.filledLots
-    // An update does not tell of a trigger or a release, but only an order in the book trades.
+    // An update does not report a trigger or a release, but only an order in the book trades.
     if update.filledLots > 0 { (order.detail.isHeld, order.detail.isWaiting) = (false, false) }
     order.detail.isFinal = update.flags.contains(.final)
     return order
   }
 
-  package func writeState(_ market: Market, to json: inout JSON) {
+  func writeState(_ market: Market, to json: inout JSON) {
     json["id"] = dot.description
     json["orderId"] = dot.orderNumber
     json.write(list: detail.list)
@@ -77,7 +52,7 @@ extension AccountOrder {
 }
 
 extension OrderFill {
-  package func write(_ market: Market, to json: inout JSON) {
+  func write(_ market: Market, to json: inout JSON) {
     json["price"] = market.price(priceTicks)
     json["qty"] = market.quantity(quantityLots)
     json["counterparty"] = counterparty.description
