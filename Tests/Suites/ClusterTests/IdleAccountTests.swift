@@ -15,7 +15,8 @@ import Testing
         let tomorrow = NodeClock.machineMilliseconds + 86_400_000
         for account in 1...20 {
           let terms = account.isMultiple(of: 2) ? "GTC" : "GTD&goodTillDate=\(tomorrow)"
-          #expect(try await http.ask("POST", "order", order + terms, as: account)["status"] == "NEW")
+          let reply = try await http.ask("POST", "order", order + terms, as: account)
+          #expect(reply["status"] == "NEW")
         }
         let idle = await gateway.tickSessions(after: 0)
         #expect(idle.visits == 0 && idle.sessions == 20)
