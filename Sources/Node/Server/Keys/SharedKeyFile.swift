@@ -117,7 +117,7 @@ final class SharedKeyFile {
 
 extension Backup {
   /// A secure member has the file even if its cluster has never had a key.
-  static func hasAccountKeys(in directory: String) -> Bool {
+  package static func hasAccountKeys(in directory: String) -> Bool {
     let data = FileManager.default.contents(atPath: directory + "/" + SharedKeyFile.name)
     return data.map { Array($0) != SharedKeyFile.encode([]) } ?? false
   }

@@ -10,7 +10,7 @@ struct LedgerReader {
   private let point: LedgerPoint
   /// A majority of the members has attested this node's book up to here.
   private let attestedThrough: Stamp
-  /// `NodeServer.withheldSince`; nil for a session that books the withdrawals which were paid out.
+  /// `PayoutLock.withheldSince`; nil for a session that books the withdrawals which were paid out.
   var withheldSince: Stamp?
 
   init(stamp: Stamp, point: LedgerPoint, attestedThrough: Stamp) {

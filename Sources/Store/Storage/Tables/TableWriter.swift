@@ -2,7 +2,7 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// Writes the tables that follow from the log. `StoreMaintenance` prunes, rewinds and completes them.
+/// Writes the tables that follow from the log. Its extensions prune, rewind and complete them.
 public final class TableWriter {
   package let file: StoreFile
   package let reader: StoreReader
