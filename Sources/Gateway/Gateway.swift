@@ -50,7 +50,7 @@ package actor Gateway {
       listsVoidOrders: configuration.isInNode)
     let (freshness, credit) = (Freshness(sessions, upstream, catalog), CreditCheck(configuration, sessions, marketData))
     let (finder, repeats) = (OrderFinder(sessions, freshness), RepeatFinder(sessions, catalog))
-    let admission = OrderAdmission(sessions, credit, access, catalog)
+    let admission = OrderAdmission(sessions: sessions, credit: credit, access: access, catalog: catalog)
     subscriptions = AccountSubscriptions(sessions, freshness, credit)
 
     let fixRouter = FIXRouter(
@@ -70,7 +70,7 @@ package actor Gateway {
       replacements: ReplaceRoutes(orders, cancels, previews, admission, marketData), previews: previews,
       queries: queries, history: HistoryRoutes(sessions, freshness, marketData),
       accounts: AccountRoutes(sessions, freshness, credit, marketData),
-      customers: CustomerRoutes(sessions, freshness, queries, access, catalog),
+      customers: CustomerRoutes(sessions, freshness, access, catalog),
       keys: KeyRoutes(freshness, listener, marketData, access), transfers: TransferRoutes(sessions, marketData),
       movements: MovementRoutes(sessions), instruments: InstrumentRoutes(sessions, marketData, access),
       health: HealthRoutes(configuration, upstream, marketData, cluster, access, listener, fixLogons, fixPort))
@@ -78,7 +78,9 @@ package actor Gateway {
     (verifier, statements) = (SignatureVerifier(on: loop), StatementDownloads(sessions))
     let origins = OriginPolicy(trusted: configuration.origins, listenHost: configuration.listen.host, access: access)
     let ownRoutes = OwnRoutes(sessions, freshness, queries, router.health, cluster, listener, origins, access)
-    let upgrader = SocketUpgrader(router, subscriptions, marketData, listener, origins, verifier, access)
+    let upgrader = SocketUpgrader(
+      router: router, subscriptions: subscriptions, marketData: marketData, listener: listener, origins: origins,
+      verifier: verifier, access: access)
     let endpoint = HTTPEndpoint(router, ownRoutes, statements, upgrader, origins, verifier, access, executor)
     ports = Ports(listener, endpoint, fixLogons, fixPort, access, on: loop)
   }

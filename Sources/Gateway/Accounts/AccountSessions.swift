@@ -65,6 +65,7 @@ final class AccountSessions: @unchecked Sendable {
 
   /// For a request that has had its turn: it waits only if the session must connect.
   nonisolated(nonsending) func connectedSession(_ account: AccountID) async throws(APIError) -> AccountSession {
+    executor.checkIsolated()
     guard let session = all[account], session.isReady else { return try await session(account) }
     session.lastUsedMilliseconds = Uptime.milliseconds
     return session

@@ -11,9 +11,7 @@ struct AssetBalance: Sendable {
   var free: SignedAmount { total - locked }
 
   /// Writes the members under the given names: requests and events use different ones.
-  func write(
-    _ assetName: StaticString, _ freeName: StaticString, _ lockedName: StaticString, to json: inout JSON
-  ) {
+  func write(_ assetName: StaticString, _ freeName: StaticString, _ lockedName: StaticString, to json: inout JSON) {
     json[assetName] = asset
     json[freeName] = free.text(decimals: decimals)
     json[lockedName] = locked.text(decimals: decimals)

@@ -12,9 +12,7 @@ enum Decimal {
   }
 
   /// - Throws: -1100 if it is no plain decimal; -1111 if it has more decimals than these, or than an amount has.
-  static func amount(
-    _ text: String, decimalsMax: Int = Amount.decimals, _ name: String
-  ) throws(APIError) -> Amount {
+  static func amount(_ text: String, decimalsMax: Int = Amount.decimals, _ name: String) throws(APIError) -> Amount {
     guard try number(text, name).decimals <= min(decimalsMax, Amount.decimals) else { throw .tooPrecise(name) }
     do { return try Amount(decimal: text) } catch { throw .invalid(name, because: "It \(error).") }
   }

@@ -59,8 +59,7 @@ final class HTTPEndpoint: Sendable {
   private func route(_ request: HTTPRequest, on connection: HTTPConnection) {
     let operations = Operation.byPath[request.path]
     guard request.method != .OPTIONS, operations != nil || request.path.hasPrefix("/api/v3/") else {
-      Task { await ownRoutes.answer(request, on: connection) }
-      return
+      return ownRoutes.assumeIsolated { $0.serve(request, on: connection) }
     }
     let operation = operations?.operation(request.method.rawValue)
     var responder = origins.responder(

@@ -34,9 +34,7 @@ final class RequestDecoder: ByteToMessageDecoder {
     return .continue
   }
 
-  func decodeLast(
-    context: ChannelHandlerContext, buffer: inout ByteBuffer, seenEOF: Bool
-  ) throws -> DecodingState {
+  func decodeLast(context: ChannelHandlerContext, buffer: inout ByteBuffer, seenEOF: Bool) throws -> DecodingState {
     try inner.decodeLast(context: context, buffer: &buffer, seenEOF: seenEOF)
   }
 }

@@ -33,9 +33,7 @@ extension MarketData {
 
   /// Reads a window to its end, page by page, or until `take` says that it is enough.
   /// - Throws: -1007 if that takes longer than a request should.
-  func readTrades(
-    of asked: Market, _ window: HistoryWindow, _ take: ([StoredFill]) -> Bool
-  ) async throws(APIError) {
+  func readTrades(of asked: Market, _ window: HistoryWindow, _ take: ([StoredFill]) -> Bool) async throws(APIError) {
     let deadline = ContinuousClock.now + Self.historyTimeout
     var next = window
     next.count = HistoryWindow.countMax

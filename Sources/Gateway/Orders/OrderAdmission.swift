@@ -3,15 +3,11 @@ import RialtoClient
 /// Checks new orders against the gateway's limits, and counts them.
 ///
 /// Belongs to the gateway's event loop, and never waits.
-final class OrderAdmission: Sendable {
-  private let sessions: AccountSessions
-  private let credit: CreditCheck
-  private let access: Access
-  private let catalog: MarketCatalog
-
-  init(_ sessions: AccountSessions, _ credit: CreditCheck, _ access: Access, _ catalog: MarketCatalog) {
-    (self.sessions, self.credit, self.access, self.catalog) = (sessions, credit, access, catalog)
-  }
+struct OrderAdmission: Sendable {
+  let sessions: AccountSessions
+  let credit: CreditCheck
+  let access: Access
+  let catalog: MarketCatalog
 
   func orderRequest(_ call: Call, _ market: Market) throws(APIError) -> OrderRequest {
     var request = try OrderRequest(

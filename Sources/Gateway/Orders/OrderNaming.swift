@@ -10,9 +10,7 @@ struct OrderNaming: Sendable {
   /// - Parameters:
   ///   - number: name of the parameter for the order's number.
   ///   - name: name of the parameter for its client order id.
-  init(
-    _ parameters: Parameters, number: String = "orderId", name: String = "origClientOrderId"
-  ) throws(APIError) {
+  init(_ parameters: Parameters, number: String = "orderId", name: String = "origClientOrderId") throws(APIError) {
     let order = try parameters.integer(number)
     self.name = parameters[name]
     guard order != nil || self.name != nil else { throw .neither(name, number) }

@@ -21,9 +21,7 @@ struct OrderRequest: Sendable {
 
   /// - Parameter now: the node's time, in milliseconds since 1970.
   /// - Throws: the first error that needs no book to find: parameter errors first, then tick and lot errors.
-  init(
-    _ parameters: Parameters, _ market: Market, account: AccountID, nowMilliseconds now: UInt64
-  ) throws(APIError) {
+  init(_ parameters: Parameters, _ market: Market, account: AccountID, nowMilliseconds now: UInt64) throws(APIError) {
     let (side, kind) = (try parameters.side("side"), try parameters.orderKind("type"))
     let quoteAmount = try parameters.quoteAmount(of: kind, market)
     let instrument = market.instrument

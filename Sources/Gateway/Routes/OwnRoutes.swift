@@ -35,7 +35,9 @@ actor OwnRoutes: LoopActor {
     (self.cluster, self.listener, self.origins, self.access) = (cluster, listener, origins, access)
   }
 
-  func answer(_ request: HTTPRequest, on connection: HTTPConnection) async {
+  func serve(_ request: HTTPRequest, on connection: HTTPConnection) { Task { await answer(request, on: connection) } }
+
+  private func answer(_ request: HTTPRequest, on connection: HTTPConnection) async {
     if request[TimeUnit.header] != nil {
       request.parameters.warn(ignoring: TimeUnit.header, because: "this route has only milliseconds")
     }
@@ -52,9 +54,7 @@ actor OwnRoutes: LoopActor {
       response)
   }
 
-  private func respond(
-    _ request: HTTPRequest, from address: ClientAddress
-  ) async throws(APIError) -> HTTPResponse {
+  private func respond(_ request: HTTPRequest, from address: ClientAddress) async throws(APIError) -> HTTPResponse {
     if request.path.hasPrefix(Self.prefix) {
       let path = request.path.dropFirst(Self.prefix.count)
       // A load balancer's probe is no client's request, and must not be refused for its rate.

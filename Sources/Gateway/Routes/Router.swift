@@ -74,6 +74,7 @@ struct Router: Sendable {
     case .amendOrder: Answer(try await cancels.amendOrder(call))
     case .order: Answer(try await queries.order(call))
     case .openOrders: Answer(try await queries.openOrders(call, of: try call.signer()))
+    case .customerOrders: Answer(try await queries.customerOrders(call))
     case .orderList: Answer(try await queries.orderList(call))
     case .openLists: Answer(try await queries.openLists(call))
 
@@ -88,7 +89,6 @@ struct Router: Sendable {
     case .orderLimit: Answer(access.limits.json(of: try call.signer()))
     case .customer: Answer(try await customers.customer(call))
     case .changeCustomer: Answer(try await customers.changeCustomer(call))
-    case .customerOrders: Answer(try await customers.customerOrders(call))
     case .changes: Answer(try await customers.changes(call))
     case .keyRestrictions: Answer(await keys.keyRestrictions(call))
     case .createListenKey, .renewListenKey, .endListenKey: Answer(try await keys.listenKey(call))

@@ -225,9 +225,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
   }
 
   /// - Returns: the ids of the subscriptions that it has ended, ascending.
-  private func end(
-    only id: Int? = nil, where isMeant: ((sink: AccountSink, belongsToLogon: Bool)) -> Bool
-  ) -> [Int] {
+  private func end(only id: Int? = nil, where isMeant: ((sink: AccountSink, belongsToLogon: Bool)) -> Bool) -> [Int] {
     let ended = subscriptions.filter { (id ?? $0.key) == $0.key && isMeant($0.value) }.keys.sorted()
     for id in ended { subscriptions.removeValue(forKey: id)?.sink.end() }
     return ended

@@ -3,24 +3,16 @@ import NIOHTTP1
 import RialtoClient
 
 /// Upgrades connections to WebSockets. Belongs to the gateway's event loop.
-final class SocketUpgrader: Sendable {
+struct SocketUpgrader: Sendable {
   private static let socketVersion = "13"
 
-  private let router: Router
-  private let subscriptions: AccountSubscriptions
-  private let marketData: MarketData
-  private let listener: Listener
-  private let origins: OriginPolicy
-  private let verifier: SignatureVerifier
-  private let access: Access
-
-  init(
-    _ router: Router, _ subscriptions: AccountSubscriptions, _ marketData: MarketData, _ listener: Listener,
-    _ origins: OriginPolicy, _ verifier: SignatureVerifier, _ access: Access
-  ) {
-    (self.router, self.subscriptions, self.marketData, self.listener) = (router, subscriptions, marketData, listener)
-    (self.origins, self.verifier, self.access) = (origins, verifier, access)
-  }
+  let router: Router
+  let subscriptions: AccountSubscriptions
+  let marketData: MarketData
+  let listener: Listener
+  let origins: OriginPolicy
+  let verifier: SignatureVerifier
+  let access: Access
 
   static func isSocketPath(_ path: String) -> Bool {
     ["ws", "stream"].contains(path.split(separator: "/").first) || path == "/ws-api/v3"
@@ -81,7 +73,7 @@ final class SocketUpgrader: Sendable {
     }
     // The client expects every event from the answer on, so the gateway must follow market and accounts first.
     connection.holdForUpgrade()
-    marketData.executor.spawn { [self, accounts] _ in
+    marketData.executor.spawn { [accounts] _ in
       if wakesMarket { try? await marketData.synchronizeBooks() }
       // After a failure the socket tries again, and closes with the reason.
       for account in accounts { if (try? await subscriptions.sessionForFollower(account)) == nil { break } }

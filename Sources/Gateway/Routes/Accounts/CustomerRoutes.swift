@@ -4,17 +4,12 @@ import RialtoClient
 actor CustomerRoutes: LoopActor {
   private let sessions: AccountSessions
   private let freshness: Freshness
-  private let queries: OrderQueryRoutes
   private let access: Access
   private let catalog: MarketCatalog
   nonisolated var executor: LoopExecutor { sessions.executor }
 
-  init(
-    _ sessions: AccountSessions, _ freshness: Freshness, _ queries: OrderQueryRoutes, _ access: Access,
-    _ catalog: MarketCatalog
-  ) {
-    (self.sessions, self.freshness, self.queries) = (sessions, freshness, queries)
-    (self.access, self.catalog) = (access, catalog)
+  init(_ sessions: AccountSessions, _ freshness: Freshness, _ access: Access, _ catalog: MarketCatalog) {
+    (self.sessions, self.freshness, self.access, self.catalog) = (sessions, freshness, access, catalog)
   }
 
   func customer(_ call: Call) async throws(APIError) -> JSON {
@@ -22,12 +17,6 @@ actor CustomerRoutes: LoopActor {
     call.warnOfDefaultAccount()
     try await freshness.requireMajority(for: signer)
     return try await describe(account, to: signer)
-  }
-
-  func customerOrders(_ call: Call) async throws(APIError) -> JSON {
-    let account = try call.subject()
-    call.warnOfDefaultAccount()
-    return try await queries.openOrders(call, of: account)
   }
 
   func changeCustomer(_ call: Call) async throws(APIError) -> JSON {

@@ -70,9 +70,7 @@ actor HistoryRoutes: LoopActor {
     for step: UInt64 in [0, 1] {
       guard let dot = Dot(orderNumber: window.first - step) else { continue }
       var stamp = session[.dot(dot)]?.detail.stamp
-      if stamp == nil {
-        stamp = try await sessions.ask(account) { try await stampAtNode($0, dot) }
-      }
+      if stamp == nil { stamp = try await sessions.ask(account) { try await stampAtNode($0, dot) } }
       guard let start = stamp.map({ Stamp($0.value + step) }) else { continue }
       starts = dot == session[keyPath: last] ? [start] : starts + [start]
       if dot == session[keyPath: last] { break }

@@ -1,7 +1,7 @@
 import RialtoClient
 
 /// A list and its orders, as the request that placed it finds them.
-struct PlacedList: Sendable {
+private struct PlacedList: Sendable {
   var list: ListDetail
   var reports: [OrderReport]
   /// As `Answer.orderCount`.
@@ -11,8 +11,7 @@ struct PlacedList: Sendable {
 
   var isFinal: Bool { reports.allSatisfy(\.order.detail.isFinal) }
 
-  fileprivate init(_ reports: [OrderReport], clientID: ClientOrderID, orderCount: Int?, isRepeat: Bool) throws(APIError)
-  {
+  init(_ reports: [OrderReport], clientID: ClientOrderID, orderCount: Int?, isRepeat: Bool) throws(APIError) {
     // The id belongs to an order that is in no list.
     guard let list = ListDetail(orders: reports.map(\.order), clientID: clientID) else { throw .duplicate }
     (self.list, self.reports, self.orderCount, self.isRepeat) = (list, reports, orderCount, isRepeat)
@@ -51,9 +50,7 @@ actor ListRoutes: LoopActor {
 
   /// Places a list, or finds the first one with its client id.
   private func place(_ request: ListRequest, _ market: Market) async throws(APIError) -> PlacedList {
-    let account = request.list.orders[0].account
-    let session =
-      credit.applies(in: market) ? try await credit.sessionWithBalances(account) : try await sessions.session(account)
+    let session = try await credit.session(request.list.orders[0].account, forOrder: .limit, in: market)
     guard let (submission, list, count) = try admission.admit(request, market, session) else {
       // A list that the account cannot pay for is never sent, but it may repeat one that has ended.
       guard let first = try await repeats.first(repeatedBy: request.list, market) else { throw .funds }

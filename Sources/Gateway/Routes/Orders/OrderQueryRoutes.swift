@@ -100,6 +100,13 @@ actor OrderQueryRoutes: LoopActor {
     }
   }
 
+  /// An admin may name another account.
+  func customerOrders(_ call: Call) async throws(APIError) -> JSON {
+    let account = try call.subject()
+    call.warnOfDefaultAccount()
+    return try await openOrders(call, of: account)
+  }
+
   private func list(_ session: AccountSession, only: Market?, due: Stamp) async -> Attempt {
     await withCheckedContinuation { waiter in
       // The copy is made in the first step, so lists that wait take no memory.
