@@ -45,6 +45,8 @@ package final class Runtime<Machine: Host> {
   /// The host owns this object, and so outlives it.
   package func attach(_ host: Machine) { owner = host }
 
+  package var disk: Machine.File { host.disk }
+
   var host: Machine {
     guard let owner else { preconditionFailure("a runtime has a host before it has inputs") }
     return owner

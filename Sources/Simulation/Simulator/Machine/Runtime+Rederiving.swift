@@ -12,12 +12,12 @@ extension Runtime {
     let run = replica.takeFinalRun()
     guard let rewind = run.rewind else { return run }
     replica.noteTablesDerived()
-    let snapshot = base(of: host.disk.snapshots.filter { $0.number == rewind.snapshot })
+    let snapshot = base(of: disk.snapshots.filter { $0.number == rewind.snapshot })
     let first = snapshot?.info.entries ?? 0
     var recorder = Recorder(count: Int(rewind.entries - first))
     var replay = HistoryReplay(cluster: .zero, finalThrough: .zero, from: snapshot?.take())
     do {
-      var reader = try host.disk.reader(from: replay.bases) { [unowned self] in replica.chainStart(of: $0) }
+      var reader = try disk.reader(from: replay.bases) { [unowned self] in replica.chainStart(of: $0) }
       while let batch = try reader.next() { try replay.add(batch, &recorder) }
       try replay.finish(&recorder)
       // A further fault has hit the disk since the rebuild.
