@@ -1,6 +1,5 @@
 import NIOCore
 import NIOPosix
-import RialtoClient
 
 /// Speaks HTTP, WebSocket and FIX for a node, as a client of it.
 ///

@@ -1,6 +1,5 @@
 import Logging
 import Resources
-import RialtoClient
 
 /// All that a gateway needs to know before it starts.
 package struct GatewayConfiguration: Sendable {

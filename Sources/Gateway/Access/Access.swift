@@ -1,7 +1,6 @@
 import Logging
 import NIOCore
 import Resources
-import RialtoClient
 
 /// Decides who may do what at the gateway, and how often. Belongs to the gateway's event loop, and never waits.
 final class Access: @unchecked Sendable {

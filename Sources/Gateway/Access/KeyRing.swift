@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Keys and limits, ready for lookups. Many keys take long to index, so any thread may do that.
 package struct GatewayKeyTable: Sendable {
   fileprivate let keys: [String: AccountKey]

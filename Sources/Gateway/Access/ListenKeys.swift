@@ -1,5 +1,4 @@
 import NIOCore
-import RialtoClient
 
 /// Names by which older clients follow an account's events: knowing the name is enough.
 struct ListenKeys {

@@ -1,5 +1,4 @@
 import NIOCore
-import RialtoClient
 
 /// Counts requests and orders against their limits.
 struct RateLimits {

@@ -1,5 +1,4 @@
 import NIOCore
-import RialtoClient
 
 /// Verifies Ed25519 and RSA signatures, before their requests are served. Belongs to the gateway's event loop.
 ///

@@ -1,5 +1,4 @@
 import NIOCore
-import RialtoClient
 
 /// The signatures that may not come again, for as long as their requests are fresh.
 ///

@@ -1,6 +1,5 @@
 import NIOCore
 import Resources
-import RialtoClient
 
 /// Spreads one account's burst of news over many turns, and keeps all that comes later behind it.
 ///

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// An account's open orders and what it has traded, as final events make them.
 ///
 /// It holds as many orders as the account has in the books; `AccountSession.openOrdersMax` bounds those that come

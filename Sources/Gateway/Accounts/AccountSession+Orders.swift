@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// The account's open orders and lists, with those that are not final yet.
 extension AccountSession {
   /// Orders that are not final yet, without repeats of other orders.

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// One account: its open orders, and its commands that are not final yet.
 ///
 /// Belongs to the gateway's event loop. Its lane lives there as well, and calls it directly.

@@ -1,5 +1,4 @@
 import NIOCore
-import RialtoClient
 
 /// Opens a session for each account that trades or is followed, and sends queries and commands on the account's lane.
 ///

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// An account's balance in one asset, as clients see it: money in the ledger, or else credit.
 struct AssetBalance: Sendable {
   let asset: String

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Keeps the old state of a node that is cut off or behind from passing for the current state.
 actor Freshness: LoopActor {
   /// An order that is not final at this age is overdue.

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// An account's lists that have an open order, as final events make them.
 ///
 /// No event says that a list has ended, so this derives it. The account's open orders bound its size.

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// An account's open orders. Each is stored once, by its dot; the indexes hold only dots.
 struct OpenOrders: Sendable {
   /// One state of an order. Orders are large, so tables that grow and lists that wait copy only references.

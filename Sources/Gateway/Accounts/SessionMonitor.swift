@@ -1,5 +1,4 @@
 import NIOCore
-import RialtoClient
 
 /// The timers of all account sessions. A tick visits only the sessions that have requests in flight or a deadline that
 /// has passed, so idle accounts cost nothing.

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Whether an `AccountSession` knows its account's current state.
 enum SessionPhase: Equatable {
   /// Can transition to: `ready`, `closed`.

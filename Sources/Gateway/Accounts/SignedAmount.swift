@@ -1,5 +1,3 @@
-import OrderBook
-
 /// How much of an asset: a whole number of its smallest parts, of either sign.
 ///
 /// It has 256 bits, since money has the decimals of prices and quantities together. Beyond them it wraps.

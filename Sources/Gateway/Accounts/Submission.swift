@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// The one record of a request in flight: its command, its progress through the log, and the caller that waits.
 ///
 /// Belongs to the gateway's event loop.

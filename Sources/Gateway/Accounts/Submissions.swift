@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// An account's requests in flight. Each is either unanswered or tentative.
 struct Submissions {
   /// The current node has not answered them yet.

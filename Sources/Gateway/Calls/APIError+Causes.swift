@@ -1,5 +1,3 @@
-import RialtoClient
-
 extension ClientError {
   /// For the error of a closure or task that only calls the client. Its type would need spelling out at each call.
   init(_ error: any Error) { self = error as? ClientError ?? .cancelled }

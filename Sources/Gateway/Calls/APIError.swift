@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// A refusal as clients know it. Libraries tell errors apart by these texts, so they are fixed to the letter.
 struct APIError: Error, Hashable, Sendable {
   var status: Int

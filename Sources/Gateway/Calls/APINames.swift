@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// The API's names for the properties of orders.
 enum APINames {
   struct Kind: Hashable, Sendable {

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// A request whose key and signature have been checked.
 struct Call: Sendable {
   var operation: Operation

@@ -1,5 +1,3 @@
-import OrderBook
-
 /// Exact decimals, in and out. No number here ever passes through floating point.
 enum Decimal {
   static let range = "^([0-9]{1,20})(\\.[0-9]{1,20})?$"

@@ -1,5 +1,3 @@
-import RialtoClient
-
 extension JSON {
   func converted(to unit: TimeUnit) -> JSON { unit == .millisecond ? self : inMicroseconds }
 

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// The operations of the API, over HTTP or a WebSocket.
 enum Operation: Int, CaseIterable, Sendable {
   case ping, time, exchangeInfo, depth, trades, historicalTrades, aggregateTrades, klines, chartKlines

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Names and values as a client gave them, decoded; an empty value counts as missing.
 ///
 /// It notes which of them are read, and the answer warns of all others. So no route can ignore one in silence, as long

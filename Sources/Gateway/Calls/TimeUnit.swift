@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// The unit in which a client wants the times of answers and events.
 enum TimeUnit: Sendable {
   case millisecond, microsecond

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Sentences beside an answer that say what the gateway has ignored, assumed or left out.
 struct Warnings: Sendable {
   /// Proxies have room for 4 KiB of headers.

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Finds the changes at a node between two polls.
 struct NodeChanges {
   private var view: UInt64?

@@ -1,5 +1,4 @@
 import NIOCore
-import RialtoClient
 
 /// One Server-Sent Event, encoded once for all streams.
 struct ServerEvent {

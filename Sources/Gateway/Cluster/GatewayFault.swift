@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Why nodes refuse a separate gateway until its operator acts.
 enum GatewayFault: Sendable {
   /// Its cluster was replaced by a restore. Books, order ids and keys in its memory are those of the old one.

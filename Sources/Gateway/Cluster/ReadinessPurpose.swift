@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// The commands that a readiness probe asks about.
 ///
 /// All members hold the same book, so they run short of memory together. A load balancer that asks about orders then

@@ -1,6 +1,5 @@
 import Logging
 import NIOCore
-import RialtoClient
 import Synchronization
 
 /// The gateway's one connection, for the market and for all accounts. The client library chooses its node and moves

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Stands in for the verdict of a node before 0.5.0, which cannot preview an order. It knows nothing of money.
 struct ReleasedPreview {
   private static let rulesOfProtection: UInt8 = 4

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Keeps the cancel-after of accounts running while a FIX session asks for that, and cancels their orders when such a
 /// session is lost. If this gateway cannot do so, the timer does. Belongs to the gateway's event loop.
 final class CancelOnDisconnect: @unchecked Sendable {

@@ -1,5 +1,4 @@
 import FIX
-import RialtoClient
 
 /// ExecutionReports and TradeCaptureReports. An ExecID is made only of replicated values, so all nodes give the same.
 extension FIXBody {

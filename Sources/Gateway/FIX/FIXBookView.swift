@@ -1,5 +1,4 @@
 import FIX
-import RialtoClient
 
 /// The levels of one book that a FIX client has been told, and the messages that bring it up to date.
 struct FIXBookView {

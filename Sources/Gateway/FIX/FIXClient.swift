@@ -1,5 +1,4 @@
 import FIX
-import RialtoClient
 
 /// A FIX client that has shown its key: admits its requests, keeps them in order, and reports its account's orders.
 ///

@@ -1,5 +1,4 @@
 import FIX
-import RialtoClient
 
 /// A term of an order that has a number in FIX.
 protocol FIXCoded: CaseIterable {

@@ -1,6 +1,5 @@
 import FIX
 import NIOCore
-import RialtoClient
 
 /// Runs a `FIXSession` on a socket, and keeps a slow or greedy client from delaying others.
 ///

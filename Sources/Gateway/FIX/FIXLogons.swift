@@ -1,6 +1,5 @@
 import FIX
 import Logging
-import RialtoClient
 
 /// Admits FIX clients, and knows who is logged on. Belongs to the gateway's event loop.
 final class FIXLogons: @unchecked Sendable {

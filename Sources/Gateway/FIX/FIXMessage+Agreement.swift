@@ -1,5 +1,4 @@
 import FIX
-import RialtoClient
 
 /// Tags that Rialto does not act on. They pass if they ask for nothing but what happens anyway.
 extension FIXMessage {

@@ -1,5 +1,4 @@
 import FIX
-import RialtoClient
 
 /// Reads the terms of an order. The session has checked the formats.
 extension FIXMessage {

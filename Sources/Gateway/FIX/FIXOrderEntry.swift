@@ -1,5 +1,4 @@
 import FIX
-import RialtoClient
 
 /// Orders, cancels and replaces over FIX. A command that takes effect is answered by the reports of its entry.
 ///

@@ -1,6 +1,5 @@
 import NIOCore
 import Resources
-import RialtoClient
 
 /// The ClOrdIDs that this gateway's reports have used, and that the book never learns or soon forgets: those of
 /// cancels and refused requests, and those that a replace has superseded. Belongs to the gateway's event loop.

@@ -1,5 +1,4 @@
 import FIX
-import RialtoClient
 
 /// The queries with which a FIX client recovers after a reconnect.
 actor FIXQueries: LoopActor {

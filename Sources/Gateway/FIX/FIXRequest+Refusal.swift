@@ -1,5 +1,4 @@
 import FIX
-import RialtoClient
 
 extension APIError {
   static func value(of tag: FIXTag, mustBe rule: String) -> APIError { .rejected("\(tag.label) must be \(rule).") }

@@ -1,5 +1,4 @@
 import FIX
-import RialtoClient
 
 /// A request of a FIX client, until it is answered. Belongs to the gateway's event loop.
 final class FIXRequest: @unchecked Sendable {

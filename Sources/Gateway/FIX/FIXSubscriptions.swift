@@ -1,6 +1,5 @@
 import FIX
 import NIOCore
-import RialtoClient
 
 /// The market data of one FIX session. Belongs to the gateway's event loop.
 ///

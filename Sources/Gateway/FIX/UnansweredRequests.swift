@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// The requests of a FIX session that are in flight.
 ///
 /// It recognises a request's event by the order, and not by the entry. A command that is sent again after a move, or

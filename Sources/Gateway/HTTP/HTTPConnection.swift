@@ -1,7 +1,6 @@
 import NIOCore
 import NIOHTTP1
 import NIOWebSocket
-import RialtoClient
 
 /// One connection that speaks HTTP: its requests are answered one after the other. Belongs to the gateway's event loop.
 final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unchecked Sendable {

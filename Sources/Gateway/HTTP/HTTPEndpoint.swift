@@ -1,6 +1,5 @@
 import NIOCore
 import NIOHTTP1
-import RialtoClient
 
 /// The parts of a request that its answer needs. The rest is freed while it is still in the processor's cache.
 struct Responder {

@@ -1,6 +1,5 @@
 import NIOCore
 import NIOHTTP1
-import RialtoClient
 
 /// A request, whole. Only the connection that receives it changes it.
 final class HTTPRequest: @unchecked Sendable {

@@ -1,6 +1,5 @@
 import NIOCore
 import NIOHTTP1
-import RialtoClient
 
 /// Which web pages may read and sign.
 struct OriginPolicy: Sendable {

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Consecutive trades of one taker at one price, in one entry. A triggered stop may continue in a later entry.
 struct AggregateTrade: Hashable, Sendable {
   private let taker: Dot

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// The levels of one side of a book, best last, since most changes happen there.
 struct BookSide: Sendable {
   struct Level: Hashable, Sendable {

@@ -1,5 +1,3 @@
-import RialtoClient
-
 extension Candle {
   /// -1 without trades.
   var firstID: Int { count == 0 ? -1 : Int(first) }

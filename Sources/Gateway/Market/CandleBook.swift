@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Candles of one instrument in every interval. It begins with the candles that the node keeps in memory, and adds
 /// new trades as they come. Still older trades are read page by page, newest first, only as far back as somebody asks.
 struct CandleBook: Sendable {

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Where the candles of an interval begin and end in a time zone.
 struct CandleGrid: Hashable, Sendable {
   let interval: CandleInterval

@@ -1,5 +1,3 @@
-import Primitives
-
 /// How long a candle lasts. Intervals are counted from 1970 in UTC; weeks begin on Monday, months on their first day.
 enum CandleInterval: String, CaseIterable, Sendable {
   case second = "1s"

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// The newest candles of one interval. It grows at both ends: by new trades, and by older ones that are read for it.
 struct CandleSeries: Sendable {
   /// Beyond this the series drops its oldest candles.

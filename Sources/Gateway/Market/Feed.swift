@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// The sockets that follow one stream. Belongs to the gateway.
 final class Feed {
   private final class Follower {

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// The book of one instrument as its node tells it, and what has changed since any update.
 ///
 /// Each change of levels is an update with a number. A level keeps the number of the update that changed it last, even

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Instruments and books in JSON.
 extension Market {
   /// The instrument as `exchangeInfo` describes it. Libraries fail without some of these members, so leave none out.

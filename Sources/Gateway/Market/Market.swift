@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// An instrument as this interface names and counts it.
 struct Market: Hashable, Sendable {
   let dot: Dot

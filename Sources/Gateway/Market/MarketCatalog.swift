@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// The instruments, the assets and the time, as the node told them last. Reading them never waits.
 ///
 /// Belongs to the gateway's event loop.

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Candles, as streams have them.
 extension MarketData {
   /// Asks the node up to when all trades are final, then tells followers of candles what is new. A candle that is over

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Candles from memory. They begin with the node's candles, and older trades come from its history.
 extension MarketData {
   /// Waits until the older trades that `read` needs have been read.

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// One instrument and its book.
 extension MarketData {
   /// The market that a call's `symbol` names, once instruments are known.

@@ -1,5 +1,3 @@
-import RialtoClient
-
 extension MarketData {
   static let roundMilliseconds: Int64 = 100
   /// Time for the trades of a second to become final.

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// When the ticker of each instrument last changed, for a stream of all instruments.
 struct TickerChanges {
   /// Everything that a ticker shows, apart from times.

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Public trades, from memory or from the node's history.
 extension MarketData {
   /// How long a request waits for what is read from history.

@@ -1,6 +1,5 @@
 import Logging
 import NIOCore
-import RialtoClient
 
 /// The gateway's copy of instruments, books, trades and candles, and the connection that supplies it.
 actor MarketData: LoopActor {

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// The prices and volumes of a listing before it opened. They count in candles and tickers, but they are no trades.
 package protocol MarketPast: Sendable {
   /// From its first price until the listing opened, in milliseconds. No trade is earlier than its end.

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Follows one instrument, and writes its own messages. It is called on the gateway's event loop.
 protocol MarketWatcher: AnyObject, Sendable {
   /// It reads the book when it has time.

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Reads the trades of an instrument page by page, newest first, without a gap or a repetition.
 struct OlderTrades: Sendable {
   private static let pageMax = HistoryWindow.countMax

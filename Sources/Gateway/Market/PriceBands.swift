@@ -1,5 +1,3 @@
-import RialtoClient
-
 extension PriceBands {
   /// `PERCENT_PRICE_BY_SIDE`, if any bound of limit prices is set. Libraries need all four multipliers, so a missing
   /// one gets a value that hinders no order.

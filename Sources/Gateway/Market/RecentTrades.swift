@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// The newest trades of one instrument, oldest first, without a gap.
 struct RecentTrades: Sendable {
   /// Memory keeps at least this many trades, and at most twice as many.

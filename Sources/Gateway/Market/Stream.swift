@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Something that clients follow: `btcusd@depth@100ms`.
 struct Stream: Hashable, Sendable {
   enum Content: Hashable, Sendable {

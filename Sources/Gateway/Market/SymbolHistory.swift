@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Reads the history of a symbol across its listings. An operator changes a tick or lot by delisting the instrument
 /// and defining it again, and clients know only the symbol.
 struct SymbolHistory: Sendable {

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// The trades of an instrument in a span of time, in JSON.
 struct Ticker {
   private let market: Market

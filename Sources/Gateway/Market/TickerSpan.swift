@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// The time that a ticker covers.
 enum TickerSpan: Hashable, Sendable {
   /// The last 24 hours, to the millisecond.

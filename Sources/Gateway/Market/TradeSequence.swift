@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Joins the trades that successive connections tell into one sequence, without a gap or a repetition.
 struct TradeSequence: Sendable {
   /// The gateway gives up missed trades if there are more than this.

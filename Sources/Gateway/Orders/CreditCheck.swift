@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// The funds that an open order reserves: lots for a sell order, price × lots for a buy order.
 typealias Hold = (lots: UInt128, value: UInt128)
 

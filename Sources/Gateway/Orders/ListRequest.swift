@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// A new list as a client asks for it.
 struct ListRequest: Sendable {
   /// Without a client id if the client gave none. Of two legs the stop-loss comes first.

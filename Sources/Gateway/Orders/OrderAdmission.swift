@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Checks new orders against the gateway's limits, and counts them.
 ///
 /// Belongs to the gateway's event loop, and never waits.

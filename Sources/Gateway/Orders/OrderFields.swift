@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// The parameters that describe one order. A request has one set of them, or one for each order of its list.
 struct OrderFields {
   /// What a request calls each parameter. An empty name stands for one that the request does not have.

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Finds orders and lists by their names, and calls one unknown only with a majority behind the node.
 actor OrderFinder: LoopActor {
   /// How long to keep searching where a majority's word leaves open that another node has just taken the item.

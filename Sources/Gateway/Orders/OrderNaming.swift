@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// How a request names an order or a list: by its number, by its client's name for it, or by both.
 struct OrderNaming: Sendable {
   private let dot: Dot?

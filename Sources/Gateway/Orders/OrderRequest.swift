@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// A new order as a client asks for it.
 struct OrderRequest: Sendable {
   enum ResponseType: Sendable {

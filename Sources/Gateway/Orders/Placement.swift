@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// The submission of an admitted order, and the form of its answer.
 struct Placement: Sendable {
   let submission: Submission

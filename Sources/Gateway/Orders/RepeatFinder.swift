@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// An order with the trades that it made on arrival.
 typealias OrderReport = (order: AccountOrder, trades: [AccountTrade])
 

@@ -1,7 +1,6 @@
 import Glibc
 import Logging
 import NIOCore
-import RialtoClient
 
 /// Listens for FIX only while the gateway could accept a Logon. Belongs to the gateway's event loop.
 ///

@@ -1,7 +1,6 @@
 import Glibc
 import NIOCore
 import Resources
-import RialtoClient
 
 /// Whose share a connection uses: that of the account whose key it has shown, or else that of its address.
 enum ConnectionHolder: Hashable, Sendable {

@@ -1,6 +1,5 @@
 import NIOCore
 import NIOPosix
-import RialtoClient
 
 /// Opens and closes the gateway's ports, and hands their connections to the listener.
 ///

@@ -1,7 +1,6 @@
 import NIOCore
 import NIOHTTP1
 import NIOPosix
-import RialtoClient
 import Synchronization
 
 /// Serves liveness, readiness and metrics, and nothing else: on a port of their own, or in place of a gateway that

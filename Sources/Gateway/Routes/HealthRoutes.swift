@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Liveness, readiness and metrics, for the gateway's own port and for a `ProbeServer`.
 actor HealthRoutes: LoopActor {
   static var liveness: JSON { JSON.object { $0["live"] = true } }

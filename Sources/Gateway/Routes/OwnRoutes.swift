@@ -1,5 +1,4 @@
 import NIOHTTP1
-import RialtoClient
 
 /// Answers preflights, and the paths that have no `Operation`: most of `/rialto/v1`, the page and the metrics.
 ///

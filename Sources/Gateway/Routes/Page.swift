@@ -1,5 +1,4 @@
 import CPage
-import Primitives
 
 /// `GET /`: market and cluster, live. `CPage` embeds the files of the folder `Page`; they are joined here.
 enum Page {

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Passes each call to the part that answers it, whether the call came over HTTP or a WebSocket.
 ///
 /// Call it on the gateway's event loop.

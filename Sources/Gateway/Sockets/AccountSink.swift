@@ -1,5 +1,4 @@
 import NIOCore
-import OrderBook
 
 /// An account's events on one socket, in the wrapper that its client expects. Belongs to the gateway's event loop.
 final class AccountSink: SocketFollower, @unchecked Sendable {

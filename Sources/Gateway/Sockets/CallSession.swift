@@ -1,5 +1,4 @@
 import NIOCore
-import RialtoClient
 
 /// The protocol of `/ws-api/v3`: requests and their answers, and events of accounts. Belongs to the gateway's event
 /// loop.

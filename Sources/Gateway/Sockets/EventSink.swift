@@ -1,6 +1,5 @@
 import NIOCore
 import NIOWebSocket
-import RialtoClient
 
 /// A WebSocket, as the market's feeds see it. Belongs to the gateway's event loop.
 protocol EventSink: AnyObject, Sendable {

@@ -1,6 +1,5 @@
 import COpenSSL
 import NIOHTTP1
-import RialtoClient
 
 /// Upgrades connections to WebSockets. Belongs to the gateway's event loop.
 struct SocketUpgrader: Sendable {

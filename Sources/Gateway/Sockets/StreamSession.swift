@@ -1,5 +1,4 @@
 import NIOCore
-import RialtoClient
 
 /// The protocol of `/ws` and `/stream`: events of the streams that the client names. Belongs to the gateway's event
 /// loop.

@@ -1,6 +1,5 @@
 import NIOCore
 import NIOWebSocket
-import RialtoClient
 
 /// The protocol that runs over a socket. Belongs to the gateway's event loop.
 protocol SocketSession: AnyObject, Sendable {

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Receives the final events of an account, on the gateway's event loop.
 protocol AccountFollower: AnyObject, Sendable {
   var unsentBytes: Int { get }

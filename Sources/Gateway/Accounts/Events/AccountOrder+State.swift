@@ -1,5 +1,3 @@
-import RialtoClient
-
 extension AccountOrder {
   /// The order after an update of its node; nil if that says nothing of an order.
   func after(_ update: OrderUpdate) -> AccountOrder? {

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Something final that the followers of an account must learn.
 enum AccountNews {
   case entry(EntryNews)

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Prepares an account's session for a follower, so that the follower misses no event.
 actor AccountSubscriptions: LoopActor {
   private let sessions: AccountSessions

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// `executionReport`: one thing that happened to an order.
 struct ExecutionReport: Sendable {
   var event: AccountEvent

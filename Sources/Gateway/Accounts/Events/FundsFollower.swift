@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Passes the changes of an account's final money on to its session. The library resumes them after a move.
 final class FundsFollower: Sendable {
   private typealias Updates = AsyncThrowingStream<FundsUpdate, any Error>

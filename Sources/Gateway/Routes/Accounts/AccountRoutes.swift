@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// An account's balances and terms in the shapes of the trading API. The gateway keeps no copy of the terms.
 actor AccountRoutes: LoopActor {
   private let sessions: AccountSessions

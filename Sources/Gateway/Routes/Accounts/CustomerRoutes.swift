@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// `/rialto/v1/account` and `/rialto/v1/changes`: accounts as their operator sees them, and the admins' changes.
 actor CustomerRoutes: LoopActor {
   private let sessions: AccountSessions

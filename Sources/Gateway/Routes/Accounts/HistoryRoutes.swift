@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Lists an account's past orders, lists and trades.
 actor HistoryRoutes: LoopActor {
   private static let listWindowHoursMax: UInt64 = 24

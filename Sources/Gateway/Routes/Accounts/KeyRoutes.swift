@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Listen keys, a key's rights, and `/rialto/v1/keys`, where an admin manages the keys of a secure cluster.
 ///
 /// An admin's requests take the market's lane, which ends with its node. An account's lane moves, and so refuses them.

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Fee rates as the API shows them. Rialto has only standard commissions.
 extension Market {
   /// The most decimals of a fee on an amount with so many.

@@ -1,5 +1,3 @@
-import RialtoClient
-
 extension Asset {
   /// Binance lists the transfers of state currencies apart from those of coins.
   var isStateCurrency: Bool { Self.stateCurrencies.contains(self) }

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// `/rialto/v1/instruments`.
 actor InstrumentRoutes: LoopActor {
   private let sessions: AccountSessions

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// The history of deposits and withdrawals in Binance's shapes.
 actor MovementRoutes: LoopActor {
   private static let fiatRows = (usual: UInt64(100), max: UInt64(500))

@@ -1,5 +1,4 @@
 import NIOCore
-import RialtoClient
 
 /// Serves `/rialto/v1/statement`. A download holds one page at a time, and sums and formats it off the event loop.
 actor StatementDownloads: LoopActor {

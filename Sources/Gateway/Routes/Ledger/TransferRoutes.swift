@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// `/rialto/v1/transfers` and `/rialto/v1/audit`.
 ///
 /// The gateway may do everything at its node, so it has to check the rights of its own clients.

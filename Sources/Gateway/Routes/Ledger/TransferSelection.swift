@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Gathers a page of the transfers of state currencies, or of coins. A node lists one asset or all, so this reads all.
 struct TransferSelection {
   typealias Page = (records: [TransferRecord], total: UInt64)

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Candles, as calls have them.
 extension MarketData {
   func klines(_ call: Call) async throws(APIError) -> JSON {

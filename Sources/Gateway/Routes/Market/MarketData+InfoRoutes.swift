@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Instruments, their terms and their books.
 extension MarketData {
   /// How long a call waits for an instrument's current terms, before it takes the last known ones.

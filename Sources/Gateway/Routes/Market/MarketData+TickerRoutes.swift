@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Tickers.
 extension MarketData {
   /// `ticker/24hr`, `ticker` and `ticker/tradingDay`.

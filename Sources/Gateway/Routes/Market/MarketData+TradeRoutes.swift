@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Public trades, as calls have them.
 extension MarketData {
   /// `trades`, and `historicalTrades`, which is the same.

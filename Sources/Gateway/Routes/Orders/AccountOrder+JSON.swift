@@ -1,5 +1,3 @@
-import RialtoClient
-
 extension AccountOrder {
   /// An accepted order that is not final yet. Its outcome may still change, so none is shown.
   init(tentative order: Order, _ acceptance: Acceptance, _ symbol: Symbol) {

@@ -1,5 +1,3 @@
-import RialtoClient
-
 extension AccountTrade {
   /// The fee that the ledger took from what the account received.
   func commission(_ market: Market) -> String {

@@ -1,5 +1,4 @@
 import NIOCore
-import RialtoClient
 
 /// What a cancel has ended: one order, or the open orders of one list.
 struct Cancellation: Sendable {

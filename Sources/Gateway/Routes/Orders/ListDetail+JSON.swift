@@ -1,5 +1,3 @@
-import RialtoClient
-
 extension ListDetail {
   /// `listClientOrderId`.
   var name: String { APINames.name(of: dot, given: clientID) }

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// A list and its orders, as the request that placed it finds them.
 private struct PlacedList: Sendable {
   var list: ListDetail

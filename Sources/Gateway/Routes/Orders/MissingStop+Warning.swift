@@ -1,5 +1,3 @@
-import RialtoClient
-
 extension MissingStop {
   func warning(_ market: Market) -> String {
     let (status, reason) = AccountOrder(detail: order, changed: order.stamp).ending

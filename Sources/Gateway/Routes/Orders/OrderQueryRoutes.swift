@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Answers queries for one order or list, and for an account's open ones.
 actor OrderQueryRoutes: LoopActor {
   static let ordersPerStep = 128

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Places single orders.
 actor OrderRoutes: LoopActor {
   private let sessions: AccountSessions

@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// Asks the book what it would do with an order.
 actor PreviewRoutes: LoopActor {
   private let sessions: AccountSessions

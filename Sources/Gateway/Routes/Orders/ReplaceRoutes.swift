@@ -1,5 +1,3 @@
-import RialtoClient
-
 /// The results of a cancel and of the order that replaces it.
 struct CancelReplace {
   var cancelled: Result<JSON, APIError>
