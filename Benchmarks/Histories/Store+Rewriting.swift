@@ -5,7 +5,7 @@ import Storage
 
 extension StoreReader {
   /// The index entry of every stored batch, by origin and first sequence.
-  package func batchPlaces() throws -> [(origin: OriginIndex, place: LogPlace)] {
+  func batchPlaces() throws -> [(origin: OriginIndex, place: LogPlace)] {
     try origins().flatMap { origin in try places(of: origin, after: 0, max: .max).map { (origin, $0) } }
   }
 
@@ -14,9 +14,9 @@ extension StoreReader {
 
 extension FaultInjector {
   /// Replaces the rows of the same origin and first sequence.
-  package func replaceRows(_ rows: [LogRow]) throws { try edit(rows.map(Self.deletion).joined(), inserting: rows) }
+  func replaceRows(_ rows: [LogRow]) throws { try edit(rows.map(Self.deletion).joined(), inserting: rows) }
 
-  package func removeRow(_ row: LogRow) throws { try edit(Self.deletion(of: row)) }
+  func removeRow(_ row: LogRow) throws { try edit(Self.deletion(of: row)) }
 
   private static func deletion(of row: LogRow) -> String {
     "DELETE FROM log WHERE origin = \(row.origin) AND first_sequence = \(row.firstSequence);"

@@ -1,12 +1,12 @@
 /// When each request of a load was sent, and when its final answer came. Times are `Timing.wallMicroseconds`.
 package struct AnswerTimes: Sendable {
-  package struct Request: Sendable {
-    package var sent: UInt64
+  struct Request: Sendable {
+    var sent: UInt64
     /// Nil if no final answer came.
-    package var answered: UInt64?
+    var answered: UInt64?
   }
 
-  package var requests: [Request] = []
+  var requests: [Request] = []
 
   /// The times between consecutive answers in the window. Its start and its end count as answers.
   package func gaps(in window: Range<UInt64>) -> [UInt64] {

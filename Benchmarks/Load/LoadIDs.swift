@@ -10,7 +10,7 @@ package enum LoadIDs: String, CaseIterable, Sendable {
 
   package static let randomBytes = 32
 
-  package func clientID(_ number: UInt64) -> ClientOrderID {
+  func clientID(_ number: UInt64) -> ClientOrderID {
     guard self == .random else { return ClientOrderID(number) }
     return withUnsafeBytes(of: Self.randomText(number)) { ClientOrderID(bytes: $0) ?? .none }
   }
@@ -33,7 +33,7 @@ package enum LoadIDs: String, CaseIterable, Sendable {
 
 extension EngineCommand {
   /// The same order, cancel or amend with another client order id.
-  package func naming(_ id: ClientOrderID) -> EngineCommand {
+  func naming(_ id: ClientOrderID) -> EngineCommand {
     switch self {
     case .order(var order):
       order.clientOrderID = id

@@ -8,7 +8,7 @@ package struct PeerSteadyRate: Sendable {
   /// How much less than the rate a system may store, in per cent.
   private static let missedPercentMax = 2
 
-  package let rate: Int
+  let rate: Int
   /// Stored during the measurement.
   var writesPerSecond = 0
   package var latency = LatencyHistogram()

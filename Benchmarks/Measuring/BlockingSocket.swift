@@ -49,7 +49,7 @@ package final class BlockingSocket {
   }
 
   /// All that has come, and at least one byte.
-  package func readSome() throws -> ArraySlice<UInt8> {
+  func readSome() throws -> ArraySlice<UInt8> {
     if start == buffer.count { try fill() }
     return try read(buffer.count - start)
   }

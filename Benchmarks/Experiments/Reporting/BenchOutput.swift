@@ -11,7 +11,7 @@ package struct BenchOutput: ParsableArguments {
     help: ArgumentHelp(
       "Write the figures of --json to this file: one row for each measurement, with the same names.",
       valueName: "file"))
-  package var csv: String?
+  var csv: String?
   @Option(help: ArgumentHelp("Draw the result to this file.", valueName: "file")) var svg: String?
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
 

@@ -25,7 +25,7 @@ extension BenchReport {
   package var isGood: Bool { failures.isEmpty }
   package var ownPicture: String? { nil }
   package var ownLines: [String] { [] }
-  package var currentGoals: [Goal.Verdict] { goals.filter { !$0.kind.isWithdrawn } }
+  var currentGoals: [Goal.Verdict] { goals.filter { !$0.kind.isWithdrawn } }
 
   package static var fields: Fields<Self> {
     Fields(Table("", isTransposed: true) { [$0] }) { fields in
@@ -37,7 +37,7 @@ extension BenchReport {
   package var json: JSONLine { Self.fields.json(self) }
 
   /// The report for a terminal.
-  package var lines: [String] {
+  var lines: [String] {
     let result = JSONTree(json.text) ?? .null
     let verdicts = currentGoals.map(\.text)
     let fields = Self.fields

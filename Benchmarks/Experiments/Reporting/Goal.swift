@@ -18,7 +18,7 @@ package enum Goal: CaseIterable, Sendable {
 
   /// These decide nothing. Only the JSON lists them, because programs look them up there.
   private static let withdrawn = allCases.drop { $0 != .natsPeak }
-  package var isWithdrawn: Bool { Self.withdrawn.contains(self) }
+  var isWithdrawn: Bool { Self.withdrawn.contains(self) }
 
   private enum Limit {
     case fixed(UInt64)
@@ -110,7 +110,7 @@ package enum Goal: CaseIterable, Sendable {
   }
 
   /// The first current goal that can have this name. Stored results may name one that no longer exists.
-  package init?(name: String) {
+  init?(name: String) {
     guard let goal = Self.allCases.first(where: { !$0.isWithdrawn && fnmatch($0.row.name, name, 0) == 0 }) else {
       return nil
     }

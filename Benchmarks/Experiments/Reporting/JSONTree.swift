@@ -14,7 +14,7 @@ package struct JSONTree {
     value = object
   }
 
-  package init(number: Double?) { value = number.map { NSNumber(value: $0) } }
+  init(number: Double?) { value = number.map { NSNumber(value: $0) } }
   private init(value: Any?) { self.value = value is NSNull ? nil : value }
 
   package subscript(name: String) -> JSONTree { JSONTree(value: (value as? [String: Any])?[name]) }

@@ -88,7 +88,7 @@ package struct Table {
   }
 
   /// The cells of one or more results, without the rows and columns that are empty; nil if all are.
-  package func grid(_ results: [(name: String, result: JSONTree)]) -> Grid? {
+  func grid(_ results: [(name: String, result: JSONTree)]) -> Grid? {
     let filled = results.flatMap { name, result in
       rows(result).map { row in (name: results.count > 1 ? name : "", cells: columns.map { $0.cell(row) }) }
     }.filter { $0.cells.contains { !$0.isEmpty } }
@@ -105,7 +105,7 @@ package struct Table {
   }
 
   /// The table for a terminal, after an empty line; nothing if it is empty.
-  package func lines(_ result: JSONTree) -> [String] {
+  func lines(_ result: JSONTree) -> [String] {
     guard let grid = grid([("", result)]) else { return [] }
     let below = note.isEmpty ? [] : Drawing.wrapped(note, columns: 120, indent: "")
     return (title.isEmpty ? [""] : ["", title]) + grid.lines + below
@@ -131,7 +131,7 @@ package struct Grid {
     self.rows = rows
   }
 
-  package var lines: [String] {
+  var lines: [String] {
     var table = TextTable(head.indices.map { (head[$0], numbers.contains($0) ? .right : .left) })
     for row in rows { table.add(row) }
     return table.lines.filter { !$0.isEmpty }

@@ -9,17 +9,17 @@ import Storage
 /// The runner of every benchmark with node processes. It starts a cluster, hands it to the benchmark for workloads and
 /// faults, and stops nodes and peers however the benchmark ends.
 package struct Experiment: Sendable {
-  package var nodes: Int
-  package var fanout: Int
-  package let seed: UInt64
+  var nodes: Int
+  var fanout: Int
+  let seed: UInt64
   /// Nil for a temporary one.
-  package var directory: String?
+  var directory: String?
   /// The benchmark harms or stops nodes, so a dropped writer is no reason to keep the logs.
-  package var hasFaults: Bool
-  package var isSecure: Bool
+  var hasFaults: Bool
+  var isSecure: Bool
   /// Every node answers HTTP, as those of `cluster run` do.
-  package var hasGateways: Bool
-  package var program: String?
+  var hasGateways: Bool
+  var program: String?
   /// Other systems that the benchmark starts while the cluster runs.
   package var peers: [PeerServers]
   /// More arguments for the node of each name.

@@ -14,7 +14,7 @@ public enum LedgerPart: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
   ]
 
   /// Whether only a whole image has it.
-  package var mayBeLarge: Bool { [.transfers, .balances, .accounts, .accountCopies, .orders].contains(self) }
+  var mayBeLarge: Bool { [.transfers, .balances, .accounts, .accountCopies, .orders].contains(self) }
   package var group: ItemGroup? { ItemGroup(rawValue: Int(rawValue) - Int(Self.rules.rawValue)) }
 }
 

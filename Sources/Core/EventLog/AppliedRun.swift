@@ -81,7 +81,7 @@ public struct AppliedRun: Sendable {
   public var lastKey: OrderKey? { items.last?.key }
 
   /// The events of all items.
-  package var events: ContiguousArray<EngineEvent> { withEvents(of: items.indices) { ContiguousArray($0) } }
+  var events: ContiguousArray<EngineEvent> { withEvents(of: items.indices) { ContiguousArray($0) } }
 
   package mutating func append(dot: Dot, entry: Entry, events more: some Sequence<EngineEvent>) {
     for event in more { event.append(to: &words) }

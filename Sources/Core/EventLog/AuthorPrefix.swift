@@ -5,9 +5,9 @@ import Primitives
 ///
 /// The prefix is a link of its own in the hash chain. So the signature covers it, and a reader that knows no prefix can
 /// still check the rest.
-package enum AuthorPrefix {
+enum AuthorPrefix {
   /// No batch version and no payload begins with it.
-  package static let mark: UInt8 = 0xF0
+  static let mark: UInt8 = 0xF0
 
   static func bytes(of author: Author) -> [UInt8] {
     var names = ByteWriter()

@@ -32,7 +32,7 @@ public struct CheckpointInterval: ~Copyable {
   public init() {}
 
   /// The bytes of entries that were taken and not hashed yet; all of them while they are few. For tests.
-  package var logBytes: [UInt8] { logBuffer.bytes }
+  var logBytes: [UInt8] { logBuffer.bytes }
 
   /// Takes the next final entry.
   /// - Precondition: it lies in the same second as those before it, after them in key order.

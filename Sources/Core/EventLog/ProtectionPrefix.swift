@@ -8,8 +8,8 @@ import Primitives
 /// itself has each such command in its nearest form, and a record adds the rest: `place varint · protection`,
 /// `place varint · 0 · list entry` for a tick, or `place varint · 16 · id` for an amend. Like an `AuthorPrefix`, it is
 /// a link of its own in the hash chain.
-package struct ProtectionPrefix: Sendable {
-  package static let mark: UInt8 = 0xF1
+struct ProtectionPrefix: Sendable {
+  static let mark: UInt8 = 0xF1
   static let headBytes = 5
 
   /// Begins the record of a new id. No protection has this bit.

@@ -38,7 +38,7 @@ public struct Frontier: Sendable {
 
   /// Early acks kept of one member and one origin; beyond it the middle ones give way to the newest, which only delays
   /// finality.
-  package static let earlyAcksMax = 8
+  static let earlyAcksMax = 8
 
   var earlyAcks: Int { logs.reduce(0) { $0 + $1.early.count } }
 

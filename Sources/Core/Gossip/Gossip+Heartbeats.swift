@@ -13,7 +13,7 @@ package struct OwnProgress: Sendable {
   package var awaited = Stamp.zero
   /// Nothing waits to become final.
   package var isIdle = true
-  package var clock: ClockReading
+  var clock: ClockReading
   /// This node has heard enough clocks to know the cluster's time.
   package var knowsTime = true
 

@@ -54,7 +54,7 @@ package struct JournalCommit: Equatable, Sendable {
     checkpoints?.write(to: &writer)
   }
 
-  package init(from reader: inout ByteReader, _ sha: SHA256) throws(CodecError) {
+  init(from reader: inout ByteReader, _ sha: SHA256) throws(CodecError) {
     self.init(batches: [])
     for _ in 0..<(try reader.readVarint("batches", max: UInt64(reader.remaining))) {
       let origin = try reader.readVarint("origin", max: UInt64(UInt32.max))

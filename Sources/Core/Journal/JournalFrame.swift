@@ -18,7 +18,7 @@ package enum JournalFrame {
   private static let headerBytes = 20
   private static let checkBytes = 8
   /// The bytes of a frame besides its content.
-  package static let overheadBytes = headerBytes + checkBytes
+  static let overheadBytes = headerBytes + checkBytes
 
   /// - Parameter spareBytes: capacity for the caller to append to.
   static func bytes(_ commit: JournalCommit, id: UInt64, number: UInt64, _ sha: SHA256, spareBytes: Int) -> [UInt8] {

@@ -21,7 +21,7 @@ extension PresentState {
   private static let tag = Array("rialto.present.1".utf8)
 
   /// - Complexity: O(open orders + accounts + candles).
-  package var bytes: [UInt8] {
+  var bytes: [UInt8] {
     var out = ByteWriter()
     out.write(Self.tag)
     out.writeVarint(position.stamp.value)

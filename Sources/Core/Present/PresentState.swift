@@ -13,7 +13,7 @@ package final class PresentState {
   package struct Bounds: Sendable {
     /// How many entries and fills the tables have. Memory keeps only the very newest of those.
     package var stored: (entries: UInt64, fills: UInt64) = (0, 0)
-    package var endedOrders = 32_768
+    var endedOrders = 32_768
     var endedOrdersMin: Int { min(endedOrders, 512) }
     /// Ended orders bridge the gap to the tables. While no number of them could, few are kept: they stay in the cache.
     package var areTablesNear = true
@@ -21,10 +21,10 @@ package final class PresentState {
     var fillsNow: Int { areTablesNear ? fills : 0 }
     /// An instrument keeps more than its last `fillsOfInstrument` trades while the tables lack them, and all together
     /// are fewer than `fills`.
-    package var fillsOfInstrument = 1_024
-    package var fills = 32_768
+    var fillsOfInstrument = 1_024
+    var fills = 32_768
     /// More ended orders, and more trades, of each followed account.
-    package var ofFollowed = 500
+    var ofFollowed = 500
     /// Many followed accounts share this number equally.
     var ofAllFollowed = 262_144
     var followed = 0

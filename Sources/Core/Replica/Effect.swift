@@ -29,7 +29,7 @@ public enum Input: Sendable {
   /// The end of a turn: everything that came in at once has been given.
   case flush
   case committed(CommitNumber)
-  /// At least every `Replica.tickMicroseconds`, unless the replica `isAtEase` or `mayDoze`.
+  /// At least every 10 ms, unless the replica `isAtEase` or `mayDoze`.
   case tick
   /// This snapshot is on disk whole, and can be served; so are no others than these, oldest first.
   case snapshotsKept([SnapshotInfo])

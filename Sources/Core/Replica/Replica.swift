@@ -11,7 +11,6 @@ import Primitives
 ///
 /// A turn is any number of inputs followed by `.flush`; the shell then carries out the effects in order.
 public struct Replica: ~Copyable {
-  public static let tickMicroseconds: UInt64 = 10_000
   /// Entries applied in one step, so that no step is long. `TurnBudget` bounds expensive ones.
   static let applicationsPerStepMax = 1_024
   /// Tentative entries that are applied while finality keeps up. A checkpoint rolls them all back in one step.

@@ -59,7 +59,7 @@ public struct ReplicaConfiguration: Sendable {
   /// Authors that were proven to have signed two logs.
   public var equivocations: [Equivocation] = []
   /// How much of the books one step hashes or saves: 32,768 orders at one price, or about 2,500 levels.
-  package var bookUnitsPerSlice = Self.bookUnitsPerSliceDefault
+  var bookUnitsPerSlice = Self.bookUnitsPerSliceDefault
   static let bookUnitsPerSliceDefault = 1 << 16
   package var revocations = Revocations()
   package var seam = Seam()

@@ -11,7 +11,7 @@ package struct DiskWrite: Sendable {
   package var records: [(key: String, value: [UInt8])] = []
   package var checkpoints: CheckpointList?
 
-  package init() {}
+  init() {}
 }
 
 /// How far a write got.

@@ -1,7 +1,7 @@
 /// The rules for connections between nodes, real or simulated.
 package enum LinkRules {
   /// A link on which nothing came for this long is half-open, unless tallies name its peer as heard.
-  package static let silenceMicroseconds: UInt64 = 2_000_000
+  static let silenceMicroseconds: UInt64 = 2_000_000
 
   /// Whether a new connection to a node takes the place of the one that there is.
   ///

@@ -20,9 +20,6 @@ public enum FlowColumn: String, Hashable, Sendable, CaseIterable {
   /// `1` or `true`, `0` or `false`; empty is `0`.
   case postOnly = "post_only"
 
-  /// Their names, as an error lists them.
-  static let list = allCases.map(\.rawValue).joined(separator: ",")
-
   public var isRequired: Bool { index < 5 }
 
   var index: Int {

@@ -21,7 +21,7 @@ package struct LatencyHistogram: Codable, Sendable {
     longest = Swift.max(longest, duration)
   }
 
-  package mutating func merge(_ other: LatencyHistogram) {
+  mutating func merge(_ other: LatencyHistogram) {
     precondition(other.precisionBits == precisionBits, "both must have the same buckets")
     for bucket in counts.indices { counts[bucket] += other.counts[bucket] }
     count += other.count

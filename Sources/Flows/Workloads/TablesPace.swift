@@ -8,7 +8,7 @@ import RialtoClient
 package struct TablesPace: Sendable {
   /// The most that any node's tables were behind.
   package struct Lag: Codable, Hashable, Sendable {
-    package var entries: UInt64 = 0
+    var entries: UInt64 = 0
     /// How long a final entry waited. It counts as waiting until a reading shows it in the tables.
     package var milliseconds: UInt64 = 0
   }

@@ -13,7 +13,7 @@ package final class TablesPacer: Sendable {
 
   private var now: Int64 { start.duration(to: .now).microseconds }
 
-  package var allowance: Int { pace.withLock { $0.allowance(now: now) } }
+  var allowance: Int { pace.withLock { $0.allowance(now: now) } }
   package var waitMicroseconds: UInt64 { pace.withLock { UInt64($0.wait(now: now)) } }
   package var worst: TablesPace.Lag? { pace.withLock { $0.worst } }
 

@@ -24,7 +24,7 @@ package struct Workload: Hashable, Sendable {
 
     package let behindEntries: UInt64
     /// Nil unless the tables paced the load.
-    package let behindMilliseconds: UInt64?
+    let behindMilliseconds: UInt64?
     /// Whether they lacked at most one second of the load.
     package let keptUp: Bool
 
@@ -40,14 +40,14 @@ package struct Workload: Hashable, Sendable {
       keptUp = worst.milliseconds <= Self.millisecondsMax
     }
 
-    package var text: String {
+    var text: String {
       let lag = behindMilliseconds.map { "at most \($0.grouped) ms" } ?? behindEntries.counted("entry")
       return "tables \(keptUp ? "kept up" : "did not keep up") (\(lag) behind)"
     }
   }
 
   /// The flow, in a few words.
-  package var name: String
+  var name: String
   /// 0 if no orders are matched.
   package var accounts: Int
   package var hasClientOrderIDs: Bool
@@ -56,9 +56,9 @@ package struct Workload: Hashable, Sendable {
   /// Shares of all operations, rounded; amends include replaces.
   package var cancelsPercent = 0
   package var amendsPercent = 0
-  package var route: Route
+  var route: Route
   /// Nodes that had a gateway, which follows the market; nil if that is not known.
-  package var gateways: Int?
+  var gateways: Int?
   /// Nil if there are no tables, or no node said.
   package var tables: Tables?
 
@@ -100,7 +100,7 @@ package struct Workload: Hashable, Sendable {
     return (accounts == 0 ? name : "\(name): " + orders.joined(separator: ", "), nodes)
   }
 
-  package var text: String { parts.orders + "; " + parts.nodes }
+  var text: String { parts.orders + "; " + parts.nodes }
   package var lines: [String] { ["workload: " + parts.orders + ";", "          " + parts.nodes] }
 
   package var json: JSONLine {

@@ -12,7 +12,7 @@ package struct ClusterReport: Sendable {
   package struct Node: Sendable {
     package var name: String
     package var address: Address?
-    package var http: String?
+    var http: String?
     package var state: State
     /// Nil unless it is up.
     package var reading: NodeReading?
@@ -32,14 +32,14 @@ package struct ClusterReport: Sendable {
   package let nodes: [Node]
   /// The node whose events are shown; nil if none answers.
   package let home: NodeStatus?
-  package let isDemo: Bool
+  let isDemo: Bool
   /// The newest view that any node is in.
   package let view: UInt64?
   package let writers: WriterSummary?
   package let agreement: Agreement
 
   /// - Parameter home: name of the node whose events are wanted.
-  package init(_ nodes: [Node], home: String?, isDemo: Bool) {
+  init(_ nodes: [Node], home: String?, isDemo: Bool) {
     let statuses = nodes.compactMap(\.reading?.status)
     self.home = statuses.first { $0.name == home } ?? statuses.first
     self.isDemo = isDemo
@@ -96,7 +96,7 @@ package struct ClusterReport: Sendable {
     }
   }
 
-  package var holdsSameEntries: Bool {
+  var holdsSameEntries: Bool {
     home != nil && nodes.allSatisfy { $0.reading.map { home?.holdsSameEntries(as: $0.status) == true } ?? true }
   }
 

@@ -13,7 +13,7 @@ package struct DemoNode: Hashable, Sendable {
   package var name: String
   /// Nil while it does not run.
   package var address: Address?
-  package var http: String?
+  var http: String?
   package var isPaused: Bool
 
   package init(name: String, address: Address?, http: String?, isPaused: Bool) {

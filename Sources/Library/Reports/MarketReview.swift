@@ -7,16 +7,16 @@ package struct MarketReview {
   /// The book rejects an order from this value on, in ticks × lots.
   private static let valueLimit: UInt128 = 1 << 96
 
-  package var listing: Listing
+  var listing: Listing
   /// 0 before the first trade.
-  package var lastTradeTicks: Int64 = 0
-  package var best: (bid: Int64?, ask: Int64?)
+  var lastTradeTicks: Int64 = 0
+  var best: (bid: Int64?, ask: Int64?)
   /// What all accounts hold together; 0 if that is not known.
-  package var supply = (base: Amount.zero, quote: Amount.zero)
+  var supply = (base: Amount.zero, quote: Amount.zero)
   private let name: @Sendable (PriceBound) -> String
 
   /// - Parameter name: gives the option or parameter that sets a bound.
-  package init(_ listing: Listing, naming name: @escaping @Sendable (PriceBound) -> String) {
+  init(_ listing: Listing, naming name: @escaping @Sendable (PriceBound) -> String) {
     (self.listing, self.name) = (listing, name)
   }
 
@@ -52,7 +52,7 @@ package struct MarketReview {
     return review.obstacles + ["\(symbol) has had no trade; its band binds only after the first one."]
   }
 
-  package var obstacles: [String] {
+  var obstacles: [String] {
     [bookObstacle(for: .buy), bookObstacle(for: .sell), stepObstacle, sizeObstacle].compactMap(\.self)
   }
 

@@ -25,7 +25,7 @@ package struct MetricsText {
     for (labels, value) in samples { sample(name, labels, value) }
   }
 
-  package mutating func histogram(_ name: String, _ help: String, _ durations: DurationCounts) {
+  mutating func histogram(_ name: String, _ help: String, _ durations: DurationCounts) {
     family(name, "histogram", help, [])
     var count: UInt64 = 0
     for (bound, more) in zip(durations.boundsMicroseconds.map(Self.seconds) + ["+Inf"], durations.counts) {
@@ -43,7 +43,7 @@ package struct MetricsText {
   }
 
   /// Exact, and without zeros at the end: `0.0025`, `5`.
-  package static func seconds(_ microseconds: UInt64) -> String {
+  static func seconds(_ microseconds: UInt64) -> String {
     var fraction = "\(1_000_000 + microseconds % 1_000_000)".dropFirst()
     while fraction.last == "0" { fraction.removeLast() }
     return "\(microseconds / 1_000_000)" + (fraction.isEmpty ? "" : "." + fraction)

@@ -2,11 +2,11 @@ import Formats
 import RialtoClient
 
 /// One value of a node's status, with its names in JSON and in the metrics.
-package struct StatusField {
+struct StatusField {
   /// Nil for a value that only the metrics show.
   let key: String?
-  package let value: (any JSONMember)?
-  package private(set) var metric: (name: String, type: String, help: String)?
+  let value: (any JSONMember)?
+  private(set) var metric: (name: String, type: String, help: String)?
 
   fileprivate init(_ key: String?, _ value: (any JSONMember)?) { (self.key, self.value) = (key, value) }
 
@@ -34,7 +34,7 @@ extension NodeStatus {
 
   /// The table behind the JSON and the metrics without labels. Scripts and dashboards rely on its names, and on the
   /// order of the JSON: add rows at the end. The wire form needs no row, since `Codable` derives it.
-  package var fields: [StatusField] {
+  var fields: [StatusField] {
     [
       Row("node_id", identity.nodeID), Row("cluster_id", identity.clusterID), Row("origin", identity.origin),
       Row(nil, identity.origin != nil, gauge: "rialto_member", "Whether the node is a member of its view."),
@@ -250,7 +250,7 @@ extension NodeFinding.Difference {
 }
 
 extension NodeTurn {
-  package var json: JSONLine {
+  var json: JSONLine {
     JSONLine(["cpu_us": processorMicroseconds, "wall_us": wallMicroseconds, "work": work, "at_us": at])
   }
 }

@@ -77,7 +77,7 @@ package struct StatementText {
     }
   }
 
-  package static let unverified = """
+  static let unverified = """
     The opening balances are the ledger's less all later movements: no member that answered keeps the earlier \
     history, or it is too long to add up.
     """

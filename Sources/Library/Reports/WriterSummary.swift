@@ -8,8 +8,8 @@ package struct WriterSummary: Sendable {
   package let notWriting: [String]
   /// Members that finality waits for at any node.
   package let holdingUp: [String]
-  package let rules: UInt8
-  package let origins: (used: Int, max: Int)
+  let rules: UInt8
+  let origins: (used: Int, max: Int)
   private let upgradeAwaits: [String]
   /// The nodes that are missing, or give their own reason for taking no orders.
   private let explained: [String]

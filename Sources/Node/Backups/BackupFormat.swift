@@ -7,13 +7,13 @@ package struct BackupError: Error, Equatable, CustomStringConvertible {
   /// Whether the backup's bytes are not what was written.
   package let isDamage: Bool
 
-  package init(_ description: String, isDamage: Bool = false) {
+  init(_ description: String, isDamage: Bool = false) {
     (self.description, self.isDamage) = (description, isDamage)
   }
 }
 
 /// One piece of a backup. The first is `begin`, the last `end`. Source: `docs/internals/backup.md`.
-package enum BackupPiece: Equatable {
+enum BackupPiece: Equatable {
   case begin(cluster: Hash256, node: NodeID, mark: FileMark)
   /// The file `accounts`.
   case accounts([UInt8])
@@ -24,7 +24,7 @@ package enum BackupPiece: Equatable {
 
   static let magic = Array("rialto backup\n".utf8)
   static let version: UInt8 = 1
-  package static let bytesMax = 64 << 20
+  static let bytesMax = 64 << 20
   private static let nameBytesMax = 128
   private static let columnsMax = 256
 
@@ -52,7 +52,7 @@ package enum BackupPiece: Equatable {
     }
   }
 
-  package init(from reader: inout ByteReader) throws(CodecError) {
+  init(from reader: inout ByteReader) throws(CodecError) {
     switch try reader.readByte("kind") {
     case 1:
       self = try .begin(
@@ -88,16 +88,16 @@ private struct PieceChain {
 }
 
 /// Turns pieces into the bytes of a backup.
-package struct BackupEncoder {
+struct BackupEncoder {
   private var chain = PieceChain()
   private var output = ByteWriter()
 
-  package init() { output.write(BackupPiece.magic + [BackupPiece.version]) }
+  init() { output.write(BackupPiece.magic + [BackupPiece.version]) }
 
   /// Bytes that have not been taken.
-  package var count: Int { output.count }
+  var count: Int { output.count }
 
-  package mutating func add(_ piece: BackupPiece) throws {
+  mutating func add(_ piece: BackupPiece) throws {
     var content = ByteWriter()
     try piece.write(to: &content)
     guard content.count <= BackupPiece.bytesMax else {
@@ -108,7 +108,7 @@ package struct BackupEncoder {
     output.write(content.bytes.withUnsafeBytes { chain.add($0) })
   }
 
-  package mutating func take(atMost limit: Int) -> [UInt8] {
+  mutating func take(atMost limit: Int) -> [UInt8] {
     let bytes = Array(output.bytes.prefix(limit))
     output.bytes.removeFirst(bytes.count)
     return bytes
@@ -116,7 +116,7 @@ package struct BackupEncoder {
 }
 
 /// Checks the bytes of a backup as they arrive, in slices of any size. It holds one piece at a time.
-package struct BackupDecoder {
+struct BackupDecoder {
   private static let lengthBytes = 4
 
   private let name: String
@@ -126,16 +126,16 @@ package struct BackupDecoder {
   private var offset: UInt64 = 0
   private var pieces = 0
   /// Set by the last piece.
-  package private(set) var summary: BackupSummary?
+  private(set) var summary: BackupSummary?
 
   /// - Parameter name: names the backup in errors.
-  package init(name: String) { self.name = name }
+  init(name: String) { self.name = name }
 
-  package var byteCount: UInt64 { offset + UInt64(pending.count) }
+  var byteCount: UInt64 { offset + UInt64(pending.count) }
 
   /// - Parameter body: gets each piece that is complete and intact.
   /// - Throws: `BackupError`; the error of `body`.
-  package mutating func feed(_ bytes: [UInt8], _ body: (BackupPiece) throws -> Void = { _ in }) throws {
+  mutating func feed(_ bytes: [UInt8], _ body: (BackupPiece) throws -> Void = { _ in }) throws {
     pending += bytes
     guard try offset > 0 || readHeader() else { return }
     var start = 0
@@ -150,7 +150,7 @@ package struct BackupDecoder {
   }
 
   /// Call after the last bytes.
-  package func finish() throws(BackupError) -> BackupSummary {
+  func finish() throws(BackupError) -> BackupSummary {
     if let summary { return summary }
     throw BackupError(
       "\(name) is cut short: it ends after \(byteCount.counted("byte")), before its last piece; use another backup",

@@ -9,7 +9,7 @@ import Storage
 /// Makes the bytes of a backup from a node's directory, which it sees as it was at one moment.
 /// - Important: used from one thread at a time.
 package final class BackupSource {
-  package static let sliceBytes = 128 << 10
+  static let sliceBytes = 128 << 10
 
   private enum Stage {
     case new

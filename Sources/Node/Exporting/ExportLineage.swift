@@ -4,7 +4,7 @@ import Primitives
 /// Says which cluster has written a row: the first one, or one that a restore has founded.
 package struct ExportLineage: Sendable {
   /// Oldest first. The rows after `after` carry the tag, up to the next restore.
-  package let restores: [(after: Stamp, tag: String)]
+  let restores: [(after: Stamp, tag: String)]
   /// The first cluster's tag. Only rows after the adoption of rules 4 carry it, since an exported row never changes.
   private var first: (after: Stamp?, tag: String) = (nil, "")
 

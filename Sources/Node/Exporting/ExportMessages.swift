@@ -25,7 +25,7 @@ package struct ExportCursor: Hashable, Sendable, ByteRecord, CustomStringConvert
   /// From 1, without gaps; 0 is the start.
   package var number: UInt64
   /// The first digits of the id of the cluster that wrote the row; or empty.
-  package var tag: String
+  var tag: String
 
   package init(number: UInt64, tag: String = "") { (self.number, self.tag) = (number, tag) }
 
@@ -52,10 +52,10 @@ package struct ExportCursor: Hashable, Sendable, ByteRecord, CustomStringConvert
 /// The number of an order or a transfer, with its key in the tables. It spares a node the search, and holds at every
 /// node of the cluster.
 package struct ExportMark: Hashable, Sendable, ByteRecord {
-  package var number: UInt64
-  package var stamp: Int64
-  package var entry: Int64
-  package var dot: Int64
+  var number: UInt64
+  var stamp: Int64
+  var entry: Int64
+  var dot: Int64
 
   init(number: UInt64, stamp: Int64, entry: Int64, dot: Int64) {
     (self.number, self.stamp, self.entry, self.dot) = (number, stamp, entry, dot)
@@ -69,12 +69,12 @@ package struct ExportMark: Hashable, Sendable, ByteRecord {
 /// Asks for the rows after a cursor. A node keeps nothing between two questions.
 package struct ExportQuestion: Hashable, Sendable, ByteRecord, ByteMessage {
   package var table: ExportTable
-  package var format: ExportFormat
+  var format: ExportFormat
   package var after: ExportCursor
   /// From the last answer.
   package var mark: ExportMark?
   /// Whether an order may lack what a snapshot does not hold.
-  package var allowsIncomplete: Bool
+  var allowsIncomplete: Bool
   /// Whether orders get the further columns of take-profits, trailing stops and lists.
   package var addsProtection = false
 

@@ -41,7 +41,7 @@ extension RowWriter {
 
   // MARK: Rows
 
-  package mutating func add(_ owned: OwnedFill, _ cursor: ExportCursor, _ instrument: Instrument) {
+  mutating func add(_ owned: OwnedFill, _ cursor: ExportCursor, _ instrument: Instrument) {
     let (fill, tick, lot) = (owned.fill, instrument.tick, instrument.lot)
     begin(cursor, fill.stamp)
     put(text: instrument.symbol.description)
@@ -75,7 +75,7 @@ extension RowWriter {
   /// - Parameters:
   ///   - instrument: nil if the order named none that existed. Its ticks and lots then have no meaning.
   ///   - list: nil unless the book took the order's list, and the question asks for it.
-  package mutating func add(
+  mutating func add(
     _ state: OrderState, _ cursor: ExportCursor, _ instrument: Instrument?, _ list: ListState?, addsProtection: Bool
   ) {
     let order = state.order
@@ -118,7 +118,7 @@ extension RowWriter {
     put(text: list.flatMap { $0.clientID.isNone ? nil : $0.clientID.description })
   }
 
-  package mutating func add(_ record: TransferRecord, _ cursor: ExportCursor) {
+  mutating func add(_ record: TransferRecord, _ cursor: ExportCursor) {
     let transfer = record.transfer
     begin(cursor, record.stamp)
     put(record.entry.description)
@@ -133,7 +133,7 @@ extension RowWriter {
     endRow()
   }
 
-  package mutating func add(_ row: AdminEntry, _ cursor: ExportCursor) {
+  mutating func add(_ row: AdminEntry, _ cursor: ExportCursor) {
     begin(cursor, row.stamp)
     put(row.entry.description)
     for name in [row.author, row.via] {

@@ -4,7 +4,7 @@ import Primitives
 ///
 /// FIX forbids empty values, so a field whose value is nil or empty is left out.
 package struct FIXBody: Equatable, Sendable {
-  package let type: FIXMessageType
+  let type: FIXMessageType
   package private(set) var bytes: [UInt8] = []
 
   package init(_ type: FIXMessageType, _ fields: (inout FIXBody) -> Void = { _ in }) {

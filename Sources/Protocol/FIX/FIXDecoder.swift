@@ -20,7 +20,7 @@ package struct FIXDecoder: Sendable {
 
   package init() {}
 
-  package var unreadBytes: Int { buffer.count - consumed }
+  var unreadBytes: Int { buffer.count - consumed }
 
   package mutating func append(_ bytes: some Sequence<UInt8>) {
     if consumed >= unreadBytes { buffer.removeFirst(exchange(&consumed, with: 0)) }

@@ -4,7 +4,7 @@
 /// much work a client gets in a row. Sequence numbers start at 1 on every connection.
 /// - Source: FIX 4.4, volume 2; docs/reference/fix.md#session.
 package struct FIXSession: Sendable {
-  package static let compID = "RIALTO"
+  static let compID = "RIALTO"
 
   package struct Moment: Sendable {
     /// For SendingTime.

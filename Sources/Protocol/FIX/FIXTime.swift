@@ -4,7 +4,7 @@ import Primitives
 package struct FIXTime: Equatable, Sendable {
   package static let dayMilliseconds: UInt64 = 86_400_000
   /// The end of the year 9999. Later times have no spelling.
-  package static let millisecondsMax: UInt64 = 253_402_300_799_999
+  static let millisecondsMax: UInt64 = 253_402_300_799_999
 
   static let textBytes = 21
 

@@ -39,7 +39,7 @@ package struct Features: OptionSet, Hashable, Sendable, ByteMessage {
   /// Every client of this program names these.
   package static let client: Features = [.namesFeatures, .money, .shares, .lists, .budgets]
   /// Every node of this program names these.
-  package static let node: Features = [
+  static let node: Features = [
     .namesFeatures, .money, .rejections, .accounts, .briefStatus, .ordersByTime, .candles, .sharedKeys, .lanes, .shares,
     .freshness, .progress, .lists, .budgets, .previews,
   ]

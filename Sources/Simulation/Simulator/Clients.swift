@@ -22,9 +22,9 @@ package struct ClientSubmission {
 
 /// An entry that a node has acknowledged to a client.
 package struct Acknowledged: Hashable, Sendable {
-  package var dot: Dot
+  var dot: Dot
   package var stamp: Stamp
-  package var command: EngineCommand
+  var command: EngineCommand
 }
 
 extension EngineCommand {

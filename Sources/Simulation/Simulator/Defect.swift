@@ -214,7 +214,7 @@ package enum Defect: Sendable {
   case believesNextBatch
 
   /// Plants the defect in a node whose records have been restored.
-  package func plant(in settings: inout ReplicaConfiguration) {
+  func plant(in settings: inout ReplicaConfiguration) {
     settings.seam = seam
     if self == .continuesTerm { settings.ahead = nil }
     if self == .removesAtOnce { (settings.writers.removeAfterMicroseconds, settings.writers.membersMin) = (0, 1) }
@@ -246,7 +246,7 @@ package enum Defect: Sendable {
     return .tally(tally)
   }
 
-  package var seam: Seam {
+  var seam: Seam {
     var hooks = hooks
     if !keepsSelfRepair {
       hooks[.selfRepair] = always(false)

@@ -91,9 +91,9 @@ package struct Fault: Hashable, Sendable, CustomStringConvertible {
   /// How long it lasts; for a crash, how long the node is down.
   package var microseconds: UInt64
   /// The node it hits first.
-  package var node: Int
+  var node: Int
   /// Depends on the kind: the members of one side, the other end of a link, or the milliseconds of a jump.
-  package var detail: UInt64
+  var detail: UInt64
 
   package init(kind: FaultKind, at: UInt64, microseconds: UInt64, node: Int, detail: UInt64) {
     (self.kind, self.at, self.microseconds, self.node, self.detail) = (kind, at, microseconds, node, detail)
@@ -121,7 +121,7 @@ package struct Fault: Hashable, Sendable, CustomStringConvertible {
 
 /// Virtual microseconds, written as seconds.
 package struct VirtualTime: CustomStringConvertible {
-  package var microseconds: UInt64
+  var microseconds: UInt64
   package init(_ microseconds: UInt64) { self.microseconds = microseconds }
   package var description: String {
     let fraction = "\(microseconds % 1_000_000 + 1_000_000)".dropFirst()
@@ -168,7 +168,7 @@ package struct SimulationProfile: Hashable, Sendable {
   package var syncMin: UInt64 = 50
   package var syncMax: UInt64 = 500
   /// Some turns leave their writes to the next one, as those of a server that gathers orders do.
-  package var postponesWrites = false
+  var postponesWrites = false
 
   // Clients
   package var clients = 5
@@ -187,7 +187,7 @@ package struct SimulationProfile: Hashable, Sendable {
   /// Clients also use take-profits, trailing stops and lists. It needs funds.
   package var hasProtection = false
   /// Clients also give their orders new client order ids.
-  package var hasRenames = false
+  var hasRenames = false
 
   // Limits of the nodes, small in some runs so that they are met
   package var retainedBatches = 512
@@ -202,7 +202,7 @@ package struct SimulationProfile: Hashable, Sendable {
   /// Entries of each origin that are kept below the older snapshot; nil for all.
   package var retainedEntries: UInt64?
   /// A non-member that lacks more entries than this starts from a snapshot.
-  package var snapshotBehindEntries: UInt64 = 10_000_000
+  var snapshotBehindEntries: UInt64 = 10_000_000
 
   /// From one whole pass of the scrubber to the next.
   package var scrubMicroseconds: UInt64 = 2_000_000
@@ -216,12 +216,12 @@ package struct SimulationProfile: Hashable, Sendable {
   package var probationMicroseconds: UInt64 = 1_000_000
   package var removeAfterMicroseconds: UInt64 = 3_600_000_000
   /// Nil for the nodes' default.
-  package var membersMin: Int?
+  var membersMin: Int?
 
   /// After the last fault only a majority comes back, and has to agree without the others.
-  package var returnsInPart = false
+  var returnsInPart = false
   /// The nodes that stay away then; nil draws them.
-  package var lastToReturn: [Int]?
+  var lastToReturn: [Int]?
   package var faults: [Fault] = []
   /// Indices of the plan that are left out, for shrinking.
   package var without: Set<Int> = []

@@ -3,7 +3,7 @@ import OrderBook
 
 extension FileMark {
   /// The value of `user_version`; nil if the journal decides it.
-  package var format: Int? {
+  var format: Int? {
     switch self {
     case .plain: nil
     case .money: Store.moneyFormat
@@ -13,7 +13,7 @@ extension FileMark {
     }
   }
 
-  package init(format: Int64?) { self = Self.allCases.first { $0.format.map(Int64.init) == format } ?? .plain }
+  init(format: Int64?) { self = Self.allCases.first { $0.format.map(Int64.init) == format } ?? .plain }
 
   /// The mark that a file needs before it takes these batches.
   package init(_ batches: [Batch]) {
@@ -58,7 +58,7 @@ extension StoreLog {
 extension StoreFile {
   /// Never lowers a mark.
   /// - Precondition: in a transaction.
-  package func setFormat(_ format: Int) throws(StoreError) {
+  func setFormat(_ format: Int) throws(StoreError) {
     if try FileMark(format: database.integer("PRAGMA user_version")).format ?? 0 < format {
       try database.execute("PRAGMA user_version = \(format)")
     }

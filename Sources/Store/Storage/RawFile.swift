@@ -3,12 +3,12 @@ import Foundation
 /// An open file, read and written at offsets. It closes when the last reference goes.
 ///
 /// Closing any descriptor of a file drops this process's SQLite locks on that file.
-package final class RawFile {
+final class RawFile {
   private let path: String
   private let descriptor: Int32
 
   /// - Returns: nil if the file cannot be opened; `errno` says why.
-  package static func open(_ path: String, _ flags: Int32) -> RawFile? {
+  static func open(_ path: String, _ flags: Int32) -> RawFile? {
     let descriptor = Foundation.open(path, flags | O_CLOEXEC, 0o644)
     return descriptor < 0 ? nil : RawFile(path, descriptor)
   }
@@ -20,7 +20,7 @@ package final class RawFile {
   var length: Int { Int(lseek(descriptor, 0, SEEK_END)) }
 
   /// Returns fewer bytes only at the end of the file.
-  package func read(_ count: Int, at offset: Int) throws(StoreError) -> [UInt8] {
+  func read(_ count: Int, at offset: Int) throws(StoreError) -> [UInt8] {
     var failure: StoreError?
     let bytes = [UInt8](unsafeUninitializedCapacity: count) { room, filled in
       while filled < count, failure == nil {
@@ -34,7 +34,7 @@ package final class RawFile {
     return bytes
   }
 
-  package func write(_ bytes: ArraySlice<UInt8>, at offset: Int) throws(StoreError) {
+  func write(_ bytes: ArraySlice<UInt8>, at offset: Int) throws(StoreError) {
     var written = 0
     while written < bytes.count {
       let count = bytes.dropFirst(written).withUnsafeBytes {
@@ -45,7 +45,7 @@ package final class RawFile {
     }
   }
 
-  package func sync() throws(StoreError) {
+  func sync() throws(StoreError) {
     guard fdatasync(descriptor) == 0 else { throw .system(path) }
   }
 }

@@ -26,24 +26,24 @@ public final class Store {
   /// Kept in `user_version`.
   public static let formatVersion = 8
   /// Replaces `formatVersion` while the journal may hold commits that the file lacks.
-  package static let journalFormat = 9
+  static let journalFormat = 9
   /// Replaces both for good once the file holds an entry of money, or old rows were dropped from its tables.
-  package static let moneyFormat = 10
+  static let moneyFormat = 10
   /// Replaces all of them for good once an operator has set the limit of client order ids.
   static let idLimitFormat = 11
   /// Replaces all of them for good once the cluster follows rules 4.
   static let sharesFormat = 12
   /// The same for rules 5.
-  package static let budgetsFormat = 13
+  static let budgetsFormat = 13
   /// The oldest format of a file that can be opened.
-  package static let oldestFormat = 8
+  static let oldestFormat = 8
   /// "Rial", kept in `application_id`.
   public static let applicationID: Int32 = 0x5269_616C
   /// The page size of a new file. A commit writes every page it touches, so large pages cost small commits and audit
   /// runs more than they save on batches of 8 to 35 kB. Measured from 4 to 32 kB, this size is best or nearly best for
   /// all three.
-  package static let pageBytes = 8_192
-  package static let cacheKilobytes = ControlGroup.own.fit(65_536, unitBytes: 1_024, parts: 32)
+  static let pageBytes = 8_192
+  static let cacheKilobytes = ControlGroup.own.fit(65_536, unitBytes: 1_024, parts: 32)
 
   public let file: StoreFile
   /// Shares the writers' connection, so it sees each of their commits at once.
@@ -51,7 +51,7 @@ public final class Store {
   public let log: StoreLog
   public let tables: TableWriter
 
-  package init(_ file: StoreFile, identity: StoreIdentity) {
+  init(_ file: StoreFile, identity: StoreIdentity) {
     self.file = file
     reader = StoreReader(file.database, identity: identity, lender: file)
     let index = IndexWriter(reader)

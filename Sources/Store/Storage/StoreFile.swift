@@ -1,6 +1,6 @@
 /// The connection that writes a node's file. It holds the directory's lock, and runs the transactions of all writers.
 public final class StoreFile {
-  package let database: SQLiteConnection
+  let database: SQLiteConnection
   let checkpointer: WALCheckpointer?
   private let lock: StoreLock?
   /// Set by a failed write, after which the state of the disk is unknown.
@@ -11,14 +11,14 @@ public final class StoreFile {
   }
 
   /// - Parameter lock: nil borrows a reader's connection, and refuses every transaction.
-  package init(_ database: SQLiteConnection, lock: StoreLock?) {
+  init(_ database: SQLiteConnection, lock: StoreLock?) {
     (self.database, self.lock, isStopped) = (database, lock, lock == nil)
     checkpointer = lock == nil ? nil : WALCheckpointer(database)
   }
 
   deinit { close(checkpointingWAL: false) }
 
-  package func close(checkpointingWAL: Bool) {
+  func close(checkpointingWAL: Bool) {
     guard let lock, database.isOpen else { return }
     if checkpointingWAL, checkpointer?.failure == nil { try? database.checkpointWAL() }
     database.close()
@@ -28,7 +28,7 @@ public final class StoreFile {
   // MARK: Transactions
 
   /// Runs `body` in one transaction. A failure within it rolls back and stops all writing.
-  package func write(_ body: () throws -> Void) throws(StoreError) {
+  func write(_ body: () throws -> Void) throws(StoreError) {
     try checkWritable()
     var hasBegun = false
     do throws(StoreError) {
@@ -51,7 +51,7 @@ public final class StoreFile {
   }
 
   /// Turns the sync at commit off for one transaction, and on again whatever happens.
-  package func writeUnsynced(_ body: () throws -> Void) throws(StoreError) {
+  func writeUnsynced(_ body: () throws -> Void) throws(StoreError) {
     if isStopped { throw .stopped }
     try database.execute("PRAGMA synchronous = NORMAL")
     let result = Result { () throws(StoreError) in try write(body) }

@@ -9,7 +9,7 @@ package final class StoreLock {
   private var descriptor: Int32
 
   /// - Throws: `StoreError.inUse` if the lock is held; `notWritable` if there can be no file.
-  package init(path: String, protecting database: String) throws(StoreError) {
+  init(path: String, protecting database: String) throws(StoreError) {
     descriptor = Foundation.open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o644)
     guard descriptor >= 0 else {
       let number = errno
@@ -44,7 +44,7 @@ package final class StoreLock {
 
   deinit { release() }
 
-  package func release() {
+  func release() {
     guard descriptor >= 0 else { return }
     // Unlocked, not only closed: a process that is being started has copies of all descriptors for a moment.
     _ = flock(descriptor, LOCK_UN)

@@ -14,7 +14,7 @@ package struct StoreProgress: Sendable {
   /// Changes whenever fills or their orders are rewritten.
   package internal(set) var tradesEdition: UInt64 = 0
   package internal(set) var pageDamage: StoreError?
-  package var chainStarts: [OriginIndex: Hash256] = [:]
+  var chainStarts: [OriginIndex: Hash256] = [:]
   /// Length of the write-ahead log after the last commit, and how much of it a reader keeps there.
   package internal(set) var walBytes: UInt64 = 0
   package internal(set) var walHeldBytes: UInt64 = 0

@@ -3,18 +3,18 @@ package enum StoreSchema {
   // `DerivedTable` has the tables that follow from the log.
   static let log = TableSQL("log", in: logSQL)
   static let records = TableSQL("records", in: logSQL)
-  package static let voidLog = TableSQL("void_log", in: voidSQL)
+  static let voidLog = TableSQL("void_log", in: voidSQL)
   static let voidOrders = TableSQL("void_orders", in: voidSQL)
-  package static let snapshots = TableSQL("snapshots", in: snapshotSQL)
-  package static let snapshotPieces = TableSQL("snapshot_pieces", in: snapshotSQL)
-  package static let snapshotBases = TableSQL("snapshot_bases", in: snapshotSQL)
-  package static let logBase = TableSQL("log_base", in: snapshotSQL)
+  static let snapshots = TableSQL("snapshots", in: snapshotSQL)
+  static let snapshotPieces = TableSQL("snapshot_pieces", in: snapshotSQL)
+  static let snapshotBases = TableSQL("snapshot_bases", in: snapshotSQL)
+  static let logBase = TableSQL("log_base", in: snapshotSQL)
   static let checkpoints = TableSQL("checkpoints", in: checkpointsSQL)
   static let presentPieces = TableSQL("present_pieces", in: presentSQL)
 
-  package static let preventedSQL = "prevented INTEGER NOT NULL DEFAULT 0"
+  static let preventedSQL = "prevented INTEGER NOT NULL DEFAULT 0"
 
-  package static func hasTable(_ name: String, _ database: SQLiteConnection) throws(StoreError) -> Bool {
+  static func hasTable(_ name: String, _ database: SQLiteConnection) throws(StoreError) -> Bool {
     try database.integer("SELECT count(*) FROM sqlite_master WHERE type = 'table' AND name = ?", [name]) != 0
   }
 
@@ -22,7 +22,7 @@ package enum StoreSchema {
   ///
   /// A rowid table: without one, batches of 20 kB would move around in the key's tree. The index holds all that is
   /// needed to merge the origins in key order; an index on stamps alone would cost another page at each commit.
-  package static let logSQL = """
+  static let logSQL = """
     CREATE TABLE identity (name TEXT PRIMARY KEY, value TEXT NOT NULL) WITHOUT ROWID;
     CREATE TABLE log (
       origin INTEGER NOT NULL,          -- place in the cluster's register of origins
@@ -44,7 +44,7 @@ package enum StoreSchema {
     """
 
   /// Rows that were removed from the log. They are kept as evidence, and for orders that are resubmitted.
-  package static let voidSQL = """
+  static let voidSQL = """
     CREATE TABLE void_log (
       origin INTEGER NOT NULL, first_sequence INTEGER NOT NULL, last_sequence INTEGER NOT NULL,
       first_stamp INTEGER NOT NULL, last_stamp INTEGER NOT NULL, view INTEGER NOT NULL, hash BLOB NOT NULL,
@@ -61,7 +61,7 @@ package enum StoreSchema {
     """
 
   /// Snapshots, and where each compacted log begins.
-  package static let snapshotSQL = """
+  static let snapshotSQL = """
     CREATE TABLE snapshots (
       number INTEGER PRIMARY KEY,       -- of the checkpoint
       checkpoint_hash BLOB NOT NULL,
@@ -83,7 +83,7 @@ package enum StoreSchema {
     """
 
   /// The checkpoints that are kept, the older the fewer; each hash chains all before it.
-  package static let checkpointsSQL = """
+  static let checkpointsSQL = """
     CREATE TABLE checkpoints (
       number INTEGER PRIMARY KEY,       -- boundary in seconds since 1970
       hash BLOB NOT NULL,
@@ -96,13 +96,13 @@ package enum StoreSchema {
     """
 
   /// The node's saved present.
-  package static let presentSQL =
+  static let presentSQL =
     "CREATE TABLE IF NOT EXISTS present_pieces (place INTEGER PRIMARY KEY, bytes BLOB NOT NULL);"
 
   /// It grows at the end of each origin. A condition with `IN` would cost every statement a temporary tree.
   static let openOrdersSQL = "CREATE INDEX IF NOT EXISTS orders_still_open ON orders (dot) WHERE status < 3"
 
-  package static let instrumentsSQL = """
+  static let instrumentsSQL = """
     CREATE TABLE instruments (
       dot INTEGER PRIMARY KEY,
       origin INTEGER GENERATED ALWAYS AS (dot / \(AuditDot.originFactor)) VIRTUAL,
@@ -118,7 +118,7 @@ package enum StoreSchema {
 
   /// The effects of final entries. A dot is one integer, origin × 10^14 + sequence, which is readable and serves as the
   /// rowid.
-  package static let auditSQL = """
+  static let auditSQL = """
     CREATE TABLE audit_state (
       id INTEGER PRIMARY KEY CHECK (id = 1),
       stamp INTEGER NOT NULL,           -- (stamp, origin): newest entry whose consequences are in these tables
@@ -190,7 +190,7 @@ package enum StoreSchema {
     """
 
   /// Without indentation, and without spaces around operators. No quoted text of a view has either.
-  package static func compact(_ sql: String) -> String {
+  static func compact(_ sql: String) -> String {
     let (space, tight) = (UInt8(ascii: " "), Array("\n|*/%=".utf8))
     var bytes: [UInt8] = []
     for byte in sql.utf8 {

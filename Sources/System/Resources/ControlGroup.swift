@@ -26,7 +26,7 @@ package struct ControlGroup: Sendable {
   /// - Parameters:
   ///   - membership: the text of `/proc/self/cgroup`.
   ///   - read: the text of a file; empty if there is none.
-  package init(membership: String, read: (String) -> String) {
+  init(membership: String, read: (String) -> String) {
     for line in membership.split(separator: "\n") {
       let parts = line.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)
       guard parts.count == 3 else { continue }
@@ -45,7 +45,7 @@ package struct ControlGroup: Sendable {
   }
 
   /// The tightest limit; nil without one.
-  package var memoryLimitBytes: Int? { memories.map(\.limitBytes).min() }
+  var memoryLimitBytes: Int? { memories.map(\.limitBytes).min() }
 
   /// How many threads can be busy at once without being throttled, on a machine with `count` processors.
   package func processors(of count: Int) -> Int { min(count, milliprocessors.map { ($0 + 999) / 1_000 } ?? count) }

@@ -25,7 +25,7 @@ package struct MemoryUse: Equatable, Sendable {
   package let pressure: Pressure
 
   /// - Parameter residentBytes: this process's own memory.
-  package init(limitBytes: Int, usedBytes: Int, residentBytes: Int, after last: Pressure = .low) {
+  init(limitBytes: Int, usedBytes: Int, residentBytes: Int, after last: Pressure = .low) {
     (self.limitBytes, self.usedBytes) = (limitBytes, usedBytes)
     let percent = residentBytes < limitBytes / Self.ownPartsMax ? 0 : usedBytes / max(1, limitBytes / 100)
     let reached = [Pressure.critical, .short, .high].first {

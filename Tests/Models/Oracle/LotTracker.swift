@@ -10,13 +10,13 @@ package struct LotTracker: Sendable {
     package let dot: Dot
     package internal(set) var order: Order
     package internal(set) var status = OrderStatus.pending
-    package internal(set) var priceTicks: Int64
+    var priceTicks: Int64
     package internal(set) var lots: OrderLots
     /// What the book shows while it rests.
-    package internal(set) var visible: Int64 = 0
+    var visible: Int64 = 0
     /// Since when it rests where it rests, or waits where it waits.
-    package internal(set) var place: Place?
-    package internal(set) var isWaiting = false
+    var place: Place?
+    var isWaiting = false
     var isHeld = false
     var isTriggered = false
     /// Set while a trailing stop tracks; 0 before the instrument's first trade.
@@ -30,16 +30,16 @@ package struct LotTracker: Sendable {
     /// A band may have stalled it since it last took. If not, it is queued.
     var mayBeStalled = false
 
-    package internal(set) var open: Int64 {
+    var open: Int64 {
       get { Int64(lots.open) }
       set { lots.open = Int128(newValue) }
     }
   }
   /// Time: the entry, and the step within it.
-  package struct Place: Equatable, Sendable {
+  struct Place: Equatable, Sendable {
     var entry: Int
     var step: Int
-    package static func < (left: Place, right: Place) -> Bool {
+    static func < (left: Place, right: Place) -> Bool {
       (left.entry, left.step) < (right.entry, right.step)
     }
   }
@@ -70,12 +70,12 @@ package struct LotTracker: Sendable {
   package init() {}
 
   /// Every order that is open, in the order in which they came.
-  package var open: [Account] { openIndices.map { accounts[$0] }.filter { $0.status != .pending } }
+  var open: [Account] { openIndices.map { accounts[$0] }.filter { $0.status != .pending } }
 
   package subscript(dot: Dot) -> Account? { indices[dot].map { accounts[$0] } }
 
   /// Of all orders.
-  package var total: OrderLots { accounts.reduce(into: OrderLots(placed: 0)) { $0 += $1.lots } }
+  var total: OrderLots { accounts.reduce(into: OrderLots(placed: 0)) { $0 += $1.lots } }
 
   /// Takes the next entry, in the order of keys, with what it is said to have done.
   /// - Parameter judge: sees each event with the state before it.
@@ -332,7 +332,7 @@ package struct LotTracker: Sendable {
   }
 
   /// Compares with all orders that a book holds open, in any order.
-  package func difference(from held: [RestingOrder]) -> String? {
+  func difference(from held: [RestingOrder]) -> String? {
     for found in held {
       guard let order = self[found.dot], !order.status.isTerminal else { return "\(found), but it is not open" }
       if Int128(found.openLots) != order.lots.open || Int128(found.filledLots) != order.lots.filled

@@ -20,7 +20,7 @@ extension Oracle {
     var stamp = Stamp.zero
   }
 
-  package var hasBudgets: Bool { budgets != nil }
+  var hasBudgets: Bool { budgets != nil }
   var stepsMax: Int { budgets?.budget.stepsMax ?? .max }
 
   /// The lots that the next step can take of a resting order.

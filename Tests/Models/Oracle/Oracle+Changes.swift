@@ -182,18 +182,18 @@ extension Oracle {
   // MARK: What it holds
 
   /// Every open order, waiting or not.
-  package var open: [RestingOrder] {
+  var open: [RestingOrder] {
     books.flatMap { book in book.resting.flatMap { $0 } + book.stops.flatMap { $0 }.map(\.order) }
   }
 
   /// Every order that waits.
-  package var waiting: [Waiting] { books.flatMap { $0.stops.flatMap { $0 } } }
+  var waiting: [Waiting] { books.flatMap { $0.stops.flatMap { $0 } } }
 
   package var restingOrders: Int { books.reduce(0) { $0 + $1.resting[0].count + $1.resting[1].count } }
   package var waitingStops: Int { books.reduce(0) { $0 + $1.stops[0].count + $1.stops[1].count } }
 
   /// By dot.
-  package func orders(of account: AccountID) -> [RestingOrder] {
+  func orders(of account: AccountID) -> [RestingOrder] {
     open.filter { $0.account == account }.sorted { $0.dot < $1.dot }
   }
 
@@ -214,7 +214,7 @@ extension Oracle {
     }
   }
 
-  package func lastTradePrice(of instrument: Dot) -> Int64? { book(instrument).flatMap { books[$0].lastTrade } }
+  func lastTradePrice(of instrument: Dot) -> Int64? { book(instrument).flatMap { books[$0].lastTrade } }
 
   /// Best first, with what everybody sees.
   package func levels(of instrument: Dot, _ side: Side) -> [LevelSummary] {

@@ -64,7 +64,7 @@ extension Oracle {
   func book(_ instrument: Dot) -> Int? { books.firstIndex { $0.dot == instrument } }
 
   /// Delisted ones too, in the order of their definitions.
-  package var listings: [Listing] {
+  var listings: [Listing] {
     books.map { book in
       var listing = Listing(dot: book.dot, instrument: book.instrument, status: book.status)
       listing.terms = book.terms

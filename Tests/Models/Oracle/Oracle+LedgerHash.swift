@@ -4,7 +4,7 @@ import Primitives
 /// The ledger's part of the hash.
 extension Oracle {
   /// What `MatchingEngine.ledgerHashes` must give.
-  package func ledgerHashes() -> LedgerHashes? {
+  func ledgerHashes() -> LedgerHashes? {
     if vaults.isEmpty && transfers.isEmpty && deadlines.isEmpty { return nil }
     return LedgerHashes(
       balances: hasShares && budgets == nil ? balanceSumNode : balancesNode, transfers: transfersNode,

@@ -215,13 +215,13 @@ extension Oracle {
   // MARK: What it holds
 
   /// Alphabetical.
-  package var assets: [Asset] { vaults.map(\.asset).sorted { $0.description < $1.description } }
+  var assets: [Asset] { vaults.map(\.asset).sorted { $0.description < $1.description } }
 
   /// All that are not empty, by asset and then account.
   package var allBalances: [Balance] { assets.flatMap(balances(in:)) }
 
   /// Those that are not empty, by asset.
-  package func balances(of account: AccountID) -> [Balance] { allBalances.filter { $0.account == account } }
+  func balances(of account: AccountID) -> [Balance] { allBalances.filter { $0.account == account } }
 
   /// Those that are not empty, by account.
   func balances(in asset: Asset) -> [Balance] {
@@ -231,7 +231,7 @@ extension Oracle {
   }
 
   /// What `MatchingEngine.auditFunds` must give.
-  package func auditFunds() -> [AssetAudit] {
+  func auditFunds() -> [AssetAudit] {
     assets.map { asset in
       var audit = AssetAudit(asset: asset)
       for record in transfers where record.rejectCause == nil && record.transfer.asset == asset {

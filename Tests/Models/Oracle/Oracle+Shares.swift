@@ -3,14 +3,14 @@ import Primitives
 
 /// The adoption of rules 4, and the shares of accounts.
 extension Oracle {
-  package var hasShares: Bool { adoption != nil }
+  var hasShares: Bool { adoption != nil }
 
   mutating func adoptRules(_ stamp: Stamp) {
     if !hasShares { beginOwnLists() }
     adoption = adoption ?? (stamp, transfers.count)
   }
 
-  package func terms(of account: AccountID) -> AccountTerms {
+  func terms(of account: AccountID) -> AccountTerms {
     var usual = AccountTerms()
     (usual.unbackedOrdersMax, usual.paymentsMax, usual.refusedPaymentsMax) = (200, 600_000, 1_000)
     return ownTerms.first { $0.account == account }?.terms ?? usual
@@ -30,7 +30,7 @@ extension Oracle {
   }
 
   /// What `MatchingEngine.usage` must give.
-  package func usage(of account: AccountID) -> AccountUsage {
+  func usage(of account: AccountID) -> AccountUsage {
     let payments = transfers.dropFirst(adoption?.transfers ?? transfers.count).filter {
       if case .payment = $0.transfer.kind { $0.transfer.account == account } else { false }
     }

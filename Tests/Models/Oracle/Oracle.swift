@@ -7,26 +7,26 @@ import Primitives
 /// either: an order leaves half a kilobyte. Dictionaries answer questions here; nothing goes through one.
 package struct Oracle: Sendable {
   /// A stop that has not been triggered, a held order, or a queued or stalled one.
-  package struct Waiting: Equatable, Sendable {
-    package var order: RestingOrder
+  struct Waiting: Equatable, Sendable {
+    var order: RestingOrder
     /// Key of the entry by which it began to wait where it waits now.
-    package var key: OrderKey
+    var key: OrderKey
     /// Rises with each order that begins to wait or to track.
     var arrival: Int
     /// Set while it waits for a budget. A stalled stop has none.
     var ticket: Int64?
   }
   /// One instrument.
-  package struct Book: Sendable {
-    package var dot: Dot
-    package var instrument: Instrument
-    package var status = TradingStatus.trading
-    package var terms = TradingTerms()
-    package var lastTrade: Int64?
+  struct Book: Sendable {
+    var dot: Dot
+    var instrument: Instrument
+    var status = TradingStatus.trading
+    var terms = TradingTerms()
+    var lastTrade: Int64?
     /// By side. The order in which they trade: best price first, then the one that came first.
-    package var resting: [[RestingOrder]] = [[], []]
+    var resting: [[RestingOrder]] = [[], []]
     /// By side, in the order in which they came here.
-    package var stops: [[Waiting]] = [[], []]
+    var stops: [[Waiting]] = [[], []]
     var rota = Rota()
   }
   /// What an order is known by: its client order id, or a dot that is not its own.
@@ -56,21 +56,21 @@ package struct Oracle: Sendable {
     }
   }
   /// A name that an order or a list has taken.
-  package struct Taken: Sendable {
-    package var dot: Dot
+  struct Taken: Sendable {
+    var dot: Dot
     var name: OrderReference
     var content: Content
-    package var second: UInt64
+    var second: UInt64
     /// Set if this is no order's name but a cancel-all; `content` then has only its account.
     var cancelAll: CancelAll?
     /// Its number among the own names.
     var number: UInt64 = 0
   }
   /// A cancel that came before its order.
-  package struct Stone: Sendable {
-    package var account: AccountID
-    package var target: OrderReference
-    package var second: UInt64
+  struct Stone: Sendable {
+    var account: AccountID
+    var target: OrderReference
+    var second: UInt64
     var number: UInt64
   }
 
@@ -78,15 +78,15 @@ package struct Oracle: Sendable {
   var idsMax: Int
   /// When an entry set that last, and how many of `taken` had no room then.
   var idsSet: (second: UInt64, forgotten: Int)?
-  package internal(set) var books: [Book] = []
+  var books: [Book] = []
   /// In the order in which they were taken.
   var taken: [Taken] = []
   /// Where in `taken` a name was taken last.
   var lastTaken: [Name: Int] = [:]
   /// Where in `taken` the names of each order are.
   var takenByOrder: [Dot: [Int]] = [:]
-  package internal(set) var stones: [Stone] = []
-  package var ownLimits = OwnListLimits()
+  var stones: [Stone] = []
+  var ownLimits = OwnListLimits()
   /// Places in `taken`. These lists have the oldest first.
   var ownNames: [Int] = []
   /// The clock when expired ones last left.
@@ -97,11 +97,11 @@ package struct Oracle: Sendable {
   /// In the order in which they were first named.
   var vaults: [Vault] = []
   /// The first transfer of every id, in the order of entries.
-  package internal(set) var transfers: [TransferRecord] = []
+  var transfers: [TransferRecord] = []
   /// Where in `transfers` an id is.
   var transferNumbers: [TransferName: Int] = [:]
   /// Earliest first.
-  package internal(set) var deadlines: [Deadline] = []
+  var deadlines: [Deadline] = []
   /// When rules 4 were adopted, and how many of `transfers` there were then.
   var adoption: (stamp: Stamp, transfers: Int)?
   /// When rules 5 were adopted, and with what.
@@ -121,11 +121,11 @@ package struct Oracle: Sendable {
   /// First in, first out; each with its depth in the cascade.
   var steps: [(step: Step, depth: Int)] = []
   /// Of the last entry.
-  package internal(set) var events: [EngineEvent] = []
+  var events: [EngineEvent] = []
   /// What became of every order there ever was; no rule reads it.
   var lots: [Dot: OrderLots] = [:]
   /// What has happened so far; no rule reads it.
-  package var tally = Tally()
+  var tally = Tally()
 
   package init(idsMax: Int = Limits.clientOrderIDsMax) { self.idsMax = idsMax }
 
@@ -181,10 +181,10 @@ package struct Oracle: Sendable {
   // MARK: Client order ids
 
   /// The order that an id stands for, if it is remembered.
-  package func taken(_ account: AccountID, _ id: ClientOrderID) -> Taken? { taken(account, .client(id)) }
+  func taken(_ account: AccountID, _ id: ClientOrderID) -> Taken? { taken(account, .client(id)) }
 
   /// The order that has a name, its own dot apart, if that is remembered.
-  package func taken(_ account: AccountID, _ name: OrderReference) -> Taken? {
+  func taken(_ account: AccountID, _ name: OrderReference) -> Taken? {
     guard let index = lastTaken[Name(account: account, name: name)] else { return nil }
     let found = taken[index]
     if isRecent(index) || liveOwnNames.contains(index) { return found }
@@ -292,31 +292,31 @@ package struct Oracle: Sendable {
 
 extension Oracle {
   /// How often what is rare has happened.
-  package struct Tally: Sendable {
+  struct Tally: Sendable {
     /// By the incoming order's mode.
-    package var selfTrades: [SelfTradePrevention: Int] = [:]
+    var selfTrades: [SelfTradePrevention: Int] = [:]
     /// Fill-or-kill orders that would have traded whole but for self-trade prevention.
-    package var killedBySelfTrade = 0
+    var killedBySelfTrade = 0
     /// Of them, those that would have traded whole if icebergs ahead of their own orders had hidden nothing.
-    package var killedByTurn = 0
+    var killedByTurn = 0
     /// Stops triggered by a stop triggered by … an entry.
-    package var deepestCascade = 0
+    var deepestCascade = 0
     /// How often one incoming order made one iceberg show more.
-    package var mostRefreshes = 0
+    var mostRefreshes = 0
     /// Market buys that ran out of money while a triggered stop of their account held some.
-    package var starvedByTriggered = 0
+    var starvedByTriggered = 0
     /// Void orders that came again after their account's cancel-after had fired.
-    package var voidsAfterDeadline = 0
+    var voidsAfterDeadline = 0
     /// Legs that were triggered and never entered, because the other leg traded or triggered first.
-    package var triggeredLegsEnded = 0
+    var triggeredLegsEnded = 0
     /// Orders that joined a queue for lack of a budget, and those that ran out of steps and kept their rest.
-    package var queued = 0
-    package var interrupted = 0
+    var queued = 0
+    var interrupted = 0
     /// Fills and decrements that took more than an iceberg showed.
-    package var unsliced = 0
-    package var branches: [StopBranch: Int] = [:]
+    var unsliced = 0
+    var branches: [StopBranch: Int] = [:]
 
-    package init() {}
+    init() {}
   }
 }
 

@@ -4,16 +4,16 @@ import Primitives
 /// Where an order's lots went.
 package struct OrderLots: Equatable, Sendable {
   /// All that was ever asked for: amends that ask for more add to it.
-  package var placed: Int128
-  package var open: Int128 = 0
+  var placed: Int128
+  var open: Int128 = 0
   package var filled: Int128 = 0
-  package var cancelled: Int128 = 0
-  package var expired: Int128 = 0
-  package var rejected: Int128 = 0
+  var cancelled: Int128 = 0
+  var expired: Int128 = 0
+  var rejected: Int128 = 0
   /// By self-trade prevention, by amends, or by the book itself.
-  package var reduced: Int128 = 0
+  var reduced: Int128 = 0
 
-  package init(placed: Int128) { self.placed = placed }
+  init(placed: Int128) { self.placed = placed }
 
   /// No lot is lost, and none made.
   package var isBalanced: Bool {
@@ -22,7 +22,7 @@ package struct OrderLots: Equatable, Sendable {
       && [open, filled, cancelled, expired, reduced].allSatisfy { $0 >= 0 }
   }
 
-  package static func += (sum: inout OrderLots, other: OrderLots) {
+  static func += (sum: inout OrderLots, other: OrderLots) {
     sum.placed += other.placed
     sum.open += other.open
     sum.filled += other.filled
@@ -35,7 +35,7 @@ package struct OrderLots: Equatable, Sendable {
 
 extension Oracle {
   /// What became of an order, if one was placed by that entry.
-  package func lots(of dot: Dot) -> OrderLots? { lots[dot] }
+  func lots(of dot: Dot) -> OrderLots? { lots[dot] }
 
   /// Books what the entry's events did to each order.
   mutating func bookLots(of command: EngineCommand?, _ entry: Dot) {

@@ -1,5 +1,5 @@
 /// The branches by which rules 5 keep a stop alive. The oracle counts them, so a test can demand that it meets each.
-package enum StopBranch: CaseIterable, Sendable {
+enum StopBranch: CaseIterable, Sendable {
   // Reductions that a release takes into account
   case workingAmended, heldAmended, workingMakerDecremented, workingTakerDecremented
 

@@ -7,6 +7,7 @@ import TestSupport
 import Testing
 
 @testable import CommandSupport
+@testable import Experiments
 @testable import Laboratory
 
 @Suite("rialto bench engine", .takesTurns)

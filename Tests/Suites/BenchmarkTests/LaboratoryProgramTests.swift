@@ -1,11 +1,11 @@
 import Foundation
 import Histories
-import Laboratory
 import TestSupport
 import Testing
 
 @testable import CommandSupport
 @testable import Commands
+@testable import Laboratory
 
 /// `rialto` hands the laboratory's commands over to `rialto-lab`.
 @Suite(.takesTurns) struct LaboratoryProgramTests {

@@ -2,6 +2,7 @@ import RialtoClient
 import TestSupport
 import Testing
 
+@testable import Experiments
 @testable import Laboratory
 
 @Suite("rialto bench stops", .takesTurns)

@@ -2,6 +2,7 @@ import TestSupport
 import Testing
 
 @testable import RialtoClient
+@testable import Wire
 
 /// How a client and a node of different versions get along.
 @Suite(.takesTurns) struct FeaturesTests {

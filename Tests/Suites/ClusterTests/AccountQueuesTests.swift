@@ -1,10 +1,10 @@
 import NIOCore
 import OrderBook
 import Primitives
-import Replica
 import TestSupport
 import Testing
 
+@testable import Replica
 @testable import Server
 
 /// A writer of a small cluster, in virtual time.

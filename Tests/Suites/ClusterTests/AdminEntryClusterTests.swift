@@ -1,9 +1,9 @@
 import EventLog
 import Inspect
-import RialtoClient
 import TestSupport
 import Testing
 
+@testable import RialtoClient
 @testable import Server
 
 /// Real nodes that say who changed what.

@@ -1,9 +1,9 @@
 import NIOCore
 import Primitives
-import Replica
 import TestSupport
 import Testing
 
+@testable import Replica
 @testable import Server
 
 /// A writer whose turns with a commit take about a millisecond.

@@ -1,11 +1,11 @@
 import EventLog
 import Foundation
-import OrderBook
 import Primitives
 import TestSupport
 import Testing
 
 @testable import Exporting
+@testable import OrderBook
 @testable import Server
 @testable import Storage
 

@@ -1,11 +1,11 @@
 import Foundation
 import OrderBook
-import Present
 import Primitives
 import RialtoClient
 import TestSupport
 import Testing
 
+@testable import Present
 @testable import Server
 @testable import Storage
 

@@ -5,7 +5,8 @@ import Primitives
 import RialtoClient
 import TestSupport
 import Testing
-import Wire
+
+@testable import Wire
 
 /// What comes after the handshake, from members and clients, and should not.
 @Suite(.takesTurns, .endsIfItHangs) struct HostilePeerTests {

@@ -100,7 +100,7 @@ import Testing
       }
       let server = try cluster.server("n2")
       try await server.loop.submit {
-        server.collectFinal()
+        server.finalFeed.collectFinal()
         if !remembers { server.followers.removeAll() }
       }.get()
       follower.addresses.withLock { $0 = [server.address] }

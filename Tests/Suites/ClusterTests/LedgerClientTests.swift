@@ -1,7 +1,7 @@
-import RialtoClient
 import TestSupport
 import Testing
 
+@testable import RialtoClient
 @testable import Server
 
 /// What one node tells its clients about money, and lets them do with it.

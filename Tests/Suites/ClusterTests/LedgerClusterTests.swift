@@ -1,6 +1,7 @@
-import RialtoClient
 import TestSupport
 import Testing
+
+@testable import RialtoClient
 
 /// Money cannot be spent twice, whatever nodes a client uses.
 @Suite(.takesTurns, .endsIfItHangs) struct LedgerClusterTests {

@@ -1,11 +1,11 @@
 import OrderBook
 import Primitives
 import RialtoClient
-import Runtime
 import TestSupport
 import Testing
 import Wire
 
+@testable import Runtime
 @testable import Server
 
 /// Links between members that go silent, break or come twice.
@@ -26,7 +26,7 @@ import Wire
     try await withCluster(1) { cluster in
       try await cluster.startAll()
       let (server, closed) = (try cluster.server("n1"), try ReservedPort())
-      try await server.loop.submit { for _ in 0..<10 { server.dial("\(closed.address)") } }.get()
+      try await server.loop.submit { for _ in 0..<10 { server.connector.dial("\(closed.address)") } }.get()
       try await eventually("a dial fails") { cluster.log.contains("cannot reach a peer") }
       try await eventually("none of them counts") {
         try await server.loop.submit { server.connections.all.allSatisfy { $0.dialedAddress == nil } }.get()

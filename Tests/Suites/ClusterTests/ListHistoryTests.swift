@@ -1,6 +1,5 @@
 import EventLog
 import OrderBook
-import Present
 import Primitives
 import RialtoClient
 import TestSupport
@@ -8,6 +7,7 @@ import Testing
 
 @testable import Captures
 @testable import Inspect
+@testable import Present
 @testable import Server
 @testable import Storage
 

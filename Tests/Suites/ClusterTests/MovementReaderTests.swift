@@ -1,13 +1,13 @@
 import EventLog
 import Formats
 import Foundation
-import OrderBook
 import Primitives
 import Reports
-import RialtoClient
 import TestSupport
 import Testing
 
+@testable import OrderBook
+@testable import RialtoClient
 @testable import Server
 @testable import Storage
 

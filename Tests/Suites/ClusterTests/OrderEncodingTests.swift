@@ -1,5 +1,4 @@
 import EventLog
-import Present
 import Primitives
 import RialtoClient
 import Storage
@@ -7,6 +6,7 @@ import TestSupport
 import Testing
 
 @testable import OrderBook
+@testable import Present
 @testable import Server
 
 /// Every field of an order survives each of its seven encodings. The compiler cannot find one that lacks a new field.

@@ -1,10 +1,10 @@
 import EventLog
 import OrderBook
 import Primitives
-import RialtoClient
 import TestSupport
 import Testing
 
+@testable import RialtoClient
 @testable import Server
 
 /// Lists and trailing stops at real nodes.

@@ -1,9 +1,9 @@
 import NIOCore
 import Primitives
-import Replica
 import TestSupport
 import Testing
 
+@testable import Replica
 @testable import Server
 
 /// One of 48 writers, whose smallest window is 128 commands.

@@ -1,13 +1,13 @@
 import EventLog
 import Foundation
 import OrderBook
-import Present
 import Primitives
 import RialtoClient
 import Storage
 import TestSupport
 import Testing
 
+@testable import Present
 @testable import Server
 
 /// Memory, alone or joined with tables that are behind, says what complete tables say.

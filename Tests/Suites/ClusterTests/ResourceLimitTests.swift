@@ -2,12 +2,12 @@ import Gateway
 import NIOCore
 import OrderBook
 import Primitives
-import Resources
 import RialtoClient
 import Synchronization
 import TestSupport
 import Testing
 
+@testable import Resources
 @testable import Server
 
 /// The limits of CPU and memory that a cgroup sets.

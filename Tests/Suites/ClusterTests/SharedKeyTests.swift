@@ -1,12 +1,12 @@
 import Foundation
 import FoundationNetworking
 import Primitives
-import RialtoClient
 import TestSupport
 import Testing
 import Wire
 
 @testable import Provisioning
+@testable import RialtoClient
 @testable import Server
 
 /// Account keys that are changed at one member, and reach the other members and the gateways.

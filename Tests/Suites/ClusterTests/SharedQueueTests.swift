@@ -1,10 +1,10 @@
 import NIOCore
 import NIOPosix
-import Replica
 import RialtoClient
 import TestSupport
 import Testing
 
+@testable import Replica
 @testable import Server
 
 /// The account that fills a queue is the one that feels it. `Scripts/hostile` shows the same on real nodes.

@@ -45,7 +45,7 @@ import Testing
           try await server.loop.submit { server.orders.waitingCommands }.get() > before
         }
         server.stop()
-        #expect(try await server.loop.submit { server.isAboutToStop }.get())
+        #expect(try await server.loop.submit { server.life.isAboutToStop }.get())
       }
       for order in sent { _ = try await order.value }
       _ = try await cluster.waitUntilStopped("n1")

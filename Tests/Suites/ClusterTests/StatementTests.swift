@@ -2,11 +2,12 @@ import Formats
 import Foundation
 import OrderBook
 import Primitives
-import Reports
 import RialtoClient
-import Server
 import TestSupport
 import Testing
+
+@testable import Reports
+@testable import Server
 
 /// Statements, and lists of deposits, from real nodes.
 @Suite(.takesTurns, .endsIfItHangs) struct StatementTests {

@@ -1,9 +1,9 @@
 import Flow
-import Resources
 import TestSupport
 import Testing
 
 @testable import CommandSupport
+@testable import Resources
 @testable import TraderCommands
 @testable import Workloads
 

@@ -1,6 +1,7 @@
-import EventLog
 import OrderBook
 import Primitives
+
+@testable import EventLog
 
 /// Checkpoints as a golden file: what was final in some seconds, the bytes that their log hash covers, and all hashes.
 enum GoldenCheckpoints {

@@ -1,6 +1,7 @@
 import EventLog
-import OrderBook
 import Primitives
+
+@testable import OrderBook
 
 /// The logs that the golden files hold. Changing one changes the format's reference: say why in the commit.
 enum GoldenVectors {

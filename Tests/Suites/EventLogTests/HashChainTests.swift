@@ -1,8 +1,9 @@
-import EventLog
 import OrderBook
 import Primitives
 import TestSupport
 import Testing
+
+@testable import EventLog
 
 @Suite(.takesTurns) struct HashChainTests {
   private let sha = SHA256()

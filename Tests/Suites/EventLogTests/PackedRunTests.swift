@@ -1,8 +1,9 @@
-import EventLog
-import OrderBook
 import Primitives
 import TestSupport
 import Testing
+
+@testable import EventLog
+@testable import OrderBook
 
 /// A run keeps entries and events packed. It must give back what plain arrays would.
 @Suite(.takesTurns) struct PackedRunTests {

@@ -1,8 +1,9 @@
-import EventLog
 import OrderBook
 import Primitives
 import TestSupport
 import Testing
+
+@testable import EventLog
 
 /// Released programs read a batch without its prefix.
 @Suite(.takesTurns) struct ProtectionPrefixTests {

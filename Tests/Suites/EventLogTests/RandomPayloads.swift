@@ -1,6 +1,7 @@
 import EventLog
-import OrderBook
 import Primitives
+
+@testable import OrderBook
 
 /// Seeded commands, payloads and batches of every kind, with values from the ordinary to the largest there are.
 ///

@@ -1,8 +1,9 @@
-import EventLog
-import OrderBook
 import Primitives
 import TestSupport
 import Testing
+
+@testable import EventLog
+@testable import OrderBook
 
 /// Bytes that a careless decoder would take, one by one. `RefusedVectors` holds the same for other languages.
 @Suite(.takesTurns) struct RefusalTests {

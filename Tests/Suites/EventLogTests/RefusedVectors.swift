@@ -1,7 +1,8 @@
-import EventLog
 import OrderBook
 import Primitives
 import Testing
+
+@testable import EventLog
 
 /// Bytes that no decoder may accept.
 struct RefusedVector: Sendable, CustomTestStringConvertible {

@@ -1,8 +1,9 @@
 import EventLog
-import OrderBook
 import Primitives
 import TestSupport
 import Testing
+
+@testable import OrderBook
 
 /// What is written is what is read.
 @Suite(.takesTurns) struct RoundTripTests {

@@ -1,8 +1,9 @@
-import FIX
 import Glibc
 import Primitives
 import TestSupport
 import Testing
+
+@testable import FIX
 
 @Suite(.takesTurns) struct CodecTests {
   private func decode(_ pieces: [[UInt8]]) -> [FIXMessage] {

@@ -1,6 +1,7 @@
-import FIX
 import TestSupport
 import Testing
+
+@testable import FIX
 
 @Suite(.takesTurns) struct MalformedMessageTests {
   private static let order = "11=a|\(Initiator.terms)"

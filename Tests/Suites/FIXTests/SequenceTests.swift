@@ -1,7 +1,8 @@
-import FIX
 import Primitives
 import TestSupport
 import Testing
+
+@testable import FIX
 
 /// Gaps, duplicates and resends.
 @Suite(.takesTurns) struct SequenceTests {

@@ -1,9 +1,9 @@
-import OrderBook
 import Primitives
 import TestSupport
 import Testing
 
 @testable import Flow
+@testable import OrderBook
 
 /// A random flow follows its orders by dot; an engine that gets them by client order id must see the same market.
 @Suite("Random flow and engine", .takesTurns)

@@ -1,8 +1,8 @@
-import FIX
 import RialtoClient
 import TestSupport
 import Testing
 
+@testable import FIX
 @testable import Gateway
 
 @Suite(.takesTurns) struct FIXMarketDataTests {

@@ -3,6 +3,7 @@ import TestSupport
 import Testing
 
 @testable import Gateway
+@testable import Reports
 
 /// An operator hears of terms that keep a market from trading, and of no others.
 @Suite(.takesTurns) struct MarketReviewTests {

@@ -1,8 +1,8 @@
-import RialtoClient
 import TestSupport
 import Testing
 
 @testable import Gateway
+@testable import RialtoClient
 
 /// The terms of accounts and instruments in requests and answers.
 @Suite(.takesTurns) struct TermsTests {

@@ -3,10 +3,11 @@ import Histories
 import Inspect
 import OrderBook
 import Primitives
-import Replica
 import Storage
 import TestSupport
 import Testing
+
+@testable import Replica
 
 /// What a replay derives, against what a replica has derived of the same log.
 @Suite(.takesTurns) struct HistoryReplayTests {

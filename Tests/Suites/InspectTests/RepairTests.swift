@@ -1,6 +1,5 @@
 import EventLog
 import Foundation
-import Histories
 import Inspect
 import OrderBook
 import Primitives
@@ -8,6 +7,8 @@ import Replica
 import Storage
 import TestSupport
 import Testing
+
+@testable import Histories
 
 /// Damage is repaired from the others' copies, if they can prove it.
 @Suite(.takesTurns) struct RepairTests {

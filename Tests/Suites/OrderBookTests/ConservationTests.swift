@@ -1,8 +1,8 @@
-import Oracle
 import Primitives
 import TestSupport
 import Testing
 
+@testable import Oracle
 @testable import OrderBook
 
 /// No lot is lost or made, no order is overfilled, nobody trades before his turn: checked after every entry from events

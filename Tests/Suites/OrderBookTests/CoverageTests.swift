@@ -1,8 +1,9 @@
-import Oracle
 import OrderBook
 import Primitives
 import TestSupport
 import Testing
+
+@testable import Oracle
 
 /// The random flows reach every rule, often enough to mean something; else other tests prove less than they seem to.
 @Suite(.takesTurns) struct CoverageTests {

@@ -1,7 +1,8 @@
-import Oracle
 import Primitives
 import TestSupport
 import Testing
+
+@testable import Oracle
 
 /// Stops and exits under rules 5 against the oracle, with rollbacks, scrubbing and restarts from snapshots.
 ///

@@ -1,8 +1,9 @@
 import Foundation
 import Oracle
-import OrderBook
 import Primitives
 import Testing
+
+@testable import OrderBook
 
 /// Runs a transcript: lines that start at the margin are commands, indented ones what they did.
 ///

@@ -1,8 +1,8 @@
-import Oracle
 import Primitives
 import TestSupport
 import Testing
 
+@testable import Oracle
 @testable import OrderBook
 
 /// Void orders that come again with their age: the book decides whether they take effect.

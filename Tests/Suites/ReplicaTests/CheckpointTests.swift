@@ -1,11 +1,11 @@
 import EventLog
 import Gossip
 import Membership
-import OrderBook
 import Primitives
 import TestSupport
 import Testing
 
+@testable import OrderBook
 @testable import Replica
 
 /// Checkpoints and what nodes write of their own accord, in whole clusters.

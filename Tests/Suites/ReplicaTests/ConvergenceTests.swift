@@ -1,10 +1,10 @@
-import EventLog
 import Gossip
-import OrderBook
 import Primitives
 import TestSupport
 import Testing
 
+@testable import EventLog
+@testable import OrderBook
 @testable import Replica
 
 @Suite(.takesTurns) struct ConvergenceTests {

@@ -1,10 +1,10 @@
 import EventLog
 import Gossip
-import OrderBook
 import Primitives
 import TestSupport
 import Testing
 
+@testable import OrderBook
 @testable import Replica
 
 /// Orders whose date passes while nothing else happens.

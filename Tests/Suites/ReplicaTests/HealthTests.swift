@@ -1,9 +1,9 @@
-import EventLog
 import OrderBook
 import Primitives
 import TestSupport
 import Testing
 
+@testable import EventLog
 @testable import Replica
 
 /// A replica whose book is wrong finds it, serves nothing, and is back with a right one; one that lies stops nobody.

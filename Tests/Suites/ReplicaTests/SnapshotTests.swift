@@ -1,4 +1,3 @@
-import EventLog
 import Gossip
 import Membership
 import OrderBook
@@ -6,6 +5,7 @@ import Primitives
 import TestSupport
 import Testing
 
+@testable import EventLog
 @testable import Replica
 
 /// Snapshots in whole clusters: all make the same, one can start from them, and nobody believes a single word of them.

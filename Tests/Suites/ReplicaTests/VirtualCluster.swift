@@ -9,6 +9,7 @@ import Testing
 import enum Simulator.Defect
 
 @testable import Replica
+@testable import Simulator
 
 /// Whole replicas in virtual time, in one thread: a seeded network that delays, and disks that sync when told.
 ///

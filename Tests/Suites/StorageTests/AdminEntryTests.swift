@@ -1,9 +1,9 @@
 import EventLog
-import OrderBook
 import Primitives
 import TestSupport
 import Testing
 
+@testable import OrderBook
 @testable import Storage
 
 /// The rows of admin entries, from a real engine.

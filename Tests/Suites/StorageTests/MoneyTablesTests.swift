@@ -1,9 +1,9 @@
 import EventLog
-import OrderBook
 import Primitives
 import TestSupport
 import Testing
 
+@testable import OrderBook
 @testable import Storage
 
 /// A small market on a real engine, and what SQL says about it.

@@ -1,9 +1,9 @@
 import EventLog
-import OrderBook
 import Primitives
 import TestSupport
 import Testing
 
+@testable import OrderBook
 @testable import Storage
 
 /// A bracket, a refused OCO and a take-profit on a real engine, and what SQL says about them.

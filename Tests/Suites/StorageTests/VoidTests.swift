@@ -1,9 +1,9 @@
 import EventLog
-import OrderBook
 import Primitives
 import TestSupport
 import Testing
 
+@testable import OrderBook
 @testable import Storage
 
 /// What was cut off with the end of a sealed log: read back to be sent again, and asked for.

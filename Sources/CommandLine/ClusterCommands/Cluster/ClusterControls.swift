@@ -7,7 +7,7 @@ import RialtoClient
 ///
 /// Each command is a process of its own, so it finishes even if it kills or pauses the node that started it.
 package struct ClusterControls: DemoCluster {
-  package let path: String
+  let path: String
 
   package init(path: String) { self.path = path }
 

@@ -45,7 +45,7 @@ package final class LocalCluster: Sendable {
 
   package func signal(_ name: String, _ signal: Int32) { process(name)?.kill(signal) }
 
-  package func kill(_ name: String) {
+  func kill(_ name: String) {
     let process = process(name)
     process?.kill(SIGKILL)
     process?.wait()
@@ -102,13 +102,13 @@ package final class LocalCluster: Sendable {
   }
 }
 
-package final class Acknowledged: Sendable {
-  package typealias Order = (dot: Dot, account: AccountID, id: UInt64)
+final class Acknowledged: Sendable {
+  typealias Order = (dot: Dot, account: AccountID, id: UInt64)
   private let orders = Mutex<[Order]>([])
 
-  package var all: [Order] { orders.withLock { $0 } }
+  var all: [Order] { orders.withLock { $0 } }
 
-  package func add(_ operation: FlowOperation, _ acceptance: Acceptance) {
+  func add(_ operation: FlowOperation, _ acceptance: Acceptance) {
     let account = operation.account ?? ClusterRun.account
     orders.withLock { $0 += operation.placedOrders(at: acceptance.dot).map { ($0.dot, account, $0.id) } }
   }

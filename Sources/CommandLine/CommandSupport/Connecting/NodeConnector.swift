@@ -29,7 +29,7 @@ package struct NodeOptions<Scope: AccountScope>: ParsableArguments {
       host's node)
       """,
       valueName: "host:port"))
-  package var to: AddressList?
+  var to: AddressList?
   @OptionGroup var secret: ClusterSecretOption
   @Option(name: .customLong("account"), help: Scope.help) package var givenAccount: UInt64?
 

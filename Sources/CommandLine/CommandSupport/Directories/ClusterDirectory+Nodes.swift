@@ -167,7 +167,7 @@ package final class StartedNode: @unchecked Sendable {
     try? log.close()
   }
 
-  package func listening(_ running: RunningNode) -> StartedNode {
+  func listening(_ running: RunningNode) -> StartedNode {
     address = running.address
     http = running.http
     fix = running.fix

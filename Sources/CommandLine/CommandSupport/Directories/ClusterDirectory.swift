@@ -17,7 +17,7 @@ package struct ClusterDirectory {
     /// The number of founding members.
     package var nodes: Int
     package var fanout: Int
-    package var seed: UInt64
+    var seed: UInt64
     package var logLevel: String
     /// Nodes that it has now: added ones are in it, removed ones not.
     package var names: [String]
@@ -50,7 +50,7 @@ package struct ClusterDirectory {
 
   package var genesisPath: String { path + "/genesis.json" }
   package var settingsPath: String { path + "/settings.json" }
-  package var lockPath: String { path + "/settings.lock" }
+  var lockPath: String { path + "/settings.lock" }
 
   package func node(_ name: String) -> NodeDirectory { NodeDirectory(path: path + "/" + name) }
 
@@ -79,7 +79,7 @@ package struct ClusterDirectory {
   package func release() { Self.claims.withLock { $0.removeValue(forKey: path) }?.release() }
 
   /// As `claim`, for what is soon done; threads of this process wait for each other as well.
-  package func exclusively<Value>(making: Bool = false, _ body: () throws -> Value) throws -> Value {
+  func exclusively<Value>(making: Bool = false, _ body: () throws -> Value) throws -> Value {
     try Self.claims.withLock { claims in
       let lock = claims[path] == nil ? try lock(making: making) : nil
       defer { lock?.release() }
@@ -101,7 +101,7 @@ package struct ClusterDirectory {
 
   package func exists(_ path: String) -> Bool { FileManager.default.fileExists(atPath: path) }
 
-  package func make(_ directory: String) throws {
+  func make(_ directory: String) throws {
     guard SecretFile.makeDirectory(directory) else {
       throw Files.failure("cannot create \(directory)", advice: "Choose another --dir.")
     }
@@ -119,7 +119,7 @@ package struct ClusterDirectory {
     }
   }
 
-  package func write(_ settings: Settings) throws {
+  func write(_ settings: Settings) throws {
     try AtomicFile.write([UInt8](JSONEncoder().encode(settings)), to: settingsPath)
   }
 

@@ -7,11 +7,11 @@ package struct InitiatorSettings {
   private static let dictionaryName = "FIX44.xml"
 
   /// Holds the file, and the initiator's store and log. Absolute, so that the initiator may run anywhere.
-  package let folder: String
+  let folder: String
   /// The initiator tries them in turn.
-  package let addresses: [Address]
+  let addresses: [Address]
   /// The path of QuickFIX's own dictionary; nil if none was found.
-  package let dictionary: String?
+  let dictionary: String?
   let hasDemoKeys: Bool
 
   package init(folder: String, addresses: [Address], dictionary: String?, hasDemoKeys: Bool = true) {

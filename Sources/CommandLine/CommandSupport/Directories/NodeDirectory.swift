@@ -14,9 +14,9 @@ package struct RunningNode: Codable, Hashable {
   /// A partition that began or ended while the process was paused. It is delivered on resume.
   package var missedPartition: PartitionPlan?
   /// Where other hosts reach it; nil if it does not know.
-  package var outsideAddress: String?
+  var outsideAddress: String?
   /// The path of its key, if `--key` has named one.
-  package var key: String?
+  var key: String?
   /// The namespaces in which `pid` and `address` have their meaning; nil in the records of earlier versions.
   var pidNamespace = ProcessTable.namespace("pid")
   var networkNamespace = ProcessTable.namespace("net")
@@ -35,7 +35,7 @@ package struct RunningNode: Codable, Hashable {
 
 package struct NodeDirectory {
   /// How often a node that is being started is asked whether it listens: for some 30 seconds.
-  package static let startAsksMax = 3_000
+  static let startAsksMax = 3_000
 
   package var path: String
 
@@ -43,7 +43,7 @@ package struct NodeDirectory {
 
   package var genesisPath: String { path + "/genesis.json" }
   package var keyPath: String { path + "/key" }
-  package var runningPath: String { path + "/running.json" }
+  var runningPath: String { path + "/running.json" }
   package var logPath: String { path + "/node.log" }
   package var storePath: String { path + "/" + Store.fileName }
   private var lockPath: String { path + "/" + Store.lockFileName }
@@ -96,7 +96,7 @@ package struct NodeDirectory {
   /// The record of the running process, once it listens.
   ///
   /// A command that was killed may have started it a moment ago.
-  package func runningSoon() async throws -> RunningNode? {
+  func runningSoon() async throws -> RunningNode? {
     for _ in 0..<Self.startAsksMax {
       if let running { return running }
       guard isInUse else { return nil }

@@ -1,8 +1,8 @@
 import RialtoClient
 
 package struct PartitionPlan: Codable, Hashable {
-  package let groups: [[String]]
-  package let isOneWay: Bool
+  let groups: [[String]]
+  let isOneWay: Bool
 
   package init(groups: [[String]], isOneWay: Bool) { (self.groups, self.isOneWay) = (groups, isOneWay) }
 

@@ -80,7 +80,7 @@ final class LineQueue: @unchecked Sendable {
 
 /// Writes log messages through `Output`, in the format of swift-log's own handler.
 package struct OutputLogHandler: LogHandler {
-  package let label: String
+  let label: String
   package var logLevel = Logger.Level.info
   package var metadata: Logger.Metadata = [:]
 

@@ -31,7 +31,7 @@ package final class StopSignals: @unchecked Sendable {
     signal(SIGPIPE, SIG_IGN)
   }
 
-  package static func isIgnored(_ number: Int32) -> Bool { handler(of: number) == unsafeBitCast(SIG_IGN, to: Int.self) }
+  static func isIgnored(_ number: Int32) -> Bool { handler(of: number) == unsafeBitCast(SIG_IGN, to: Int.self) }
 
   /// The address of the signal's handler; 0 for the default action.
   private static func handler(of number: Int32) -> Int {
@@ -69,7 +69,7 @@ package final class StopSignals: @unchecked Sendable {
   private static let starting = Mutex(())
 
   /// Starts a child that reacts to stop signals. It would otherwise inherit those that this process ignores.
-  package static func heardByChildren(_ start: () throws -> Void) throws {
+  static func heardByChildren(_ start: () throws -> Void) throws {
     try starting.withLock { _ in
       let ignored = [SIGHUP, SIGINT, SIGTERM].filter(isIgnored)
       for number in ignored { signal(number) { _ in } }

@@ -6,12 +6,12 @@ package struct GossipOptions: ParsableArguments {
   package init() {}
 
   @Option(help: "A node gossips with twice this many random peers; with up to this many, authors push to all.")
-  package var fanout = 3
-  @Option(help: "Milliseconds between digest exchanges with a random peer.") package var roundMilliseconds: UInt64 = 100
+  var fanout = 3
+  @Option(help: "Milliseconds between digest exchanges with a random peer.") var roundMilliseconds: UInt64 = 100
   @Option(help: "Milliseconds to collect payloads for one peer; 0 sends each at once.")
-  package var pushMilliseconds: UInt64 = 0
+  var pushMilliseconds: UInt64 = 0
   @Option(help: "Milliseconds to collect announcements for one peer.")
-  package var announceMilliseconds: UInt64 = 50
+  var announceMilliseconds: UInt64 = 50
 
   package func validate() throws {
     guard fanout >= 1 else { throw ValidationError("--fanout must be at least 1") }

@@ -15,7 +15,7 @@ extension AsyncParsableCommand {
   ///
   /// As ArgumentParser's own `main`, but a mistake in the arguments exits with 2, as everything does that could not be
   /// done, and so does a result, a help text or a version that could not be written.
-  package static func runAndExit() async -> Never {
+  static func runAndExit() async -> Never {
     var arguments = Array(CommandLine.arguments.dropFirst())
     var settings: [VariableSetting] = []
     do {

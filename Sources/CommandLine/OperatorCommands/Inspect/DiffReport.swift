@@ -27,7 +27,7 @@ package struct DiffReport {
   package private(set) var divergence: Divergence
   package let left: String
   package let right: String
-  package let text: EntryText
+  let text: EntryText
   package let milliseconds: Int
   package private(set) var findings: [(node: String, finding: NodeFinding)] = []
   private(set) var damaged: [Damaged] = []

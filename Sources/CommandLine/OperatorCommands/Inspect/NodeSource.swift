@@ -49,7 +49,7 @@ package struct NodeSource: ReplicaSource {
 
   /// The batches of every log after what is held elsewhere, each origin's in order.
   /// - Throws: `CommandError` if that is too much, or is not kept any more.
-  package func log(after held: VersionVector) async throws -> [SealedBatch] {
+  func log(after held: VersionVector) async throws -> [SealedBatch] {
     var batches: [SealedBatch] = []
     var bytes = 0
     for (place, last) in try await client.statusWithAllLogs().vector.enumerated() {
@@ -65,7 +65,7 @@ package struct NodeSource: ReplicaSource {
     return batches
   }
 
-  package func findings() async throws -> [NodeFinding] {
+  func findings() async throws -> [NodeFinding] {
     do {
       return try await client.findings()
     } catch {
@@ -92,7 +92,7 @@ package struct NodeSource: ReplicaSource {
 
 /// Opens a running node or a data directory. An address has a port; everything else is a path.
 /// - Parameter genesis: the member list for a directory of view 0; nil looks for it there and beside it.
-package func openReplica(_ name: String, genesis: String?) async throws -> any ReplicaSource {
+func openReplica(_ name: String, genesis: String?) async throws -> any ReplicaSource {
   if let address = Address(name), address.port > 0, !name.contains("/") {
     return try await NodeSource(connectingTo: address)
   }

@@ -8,7 +8,7 @@ package enum Instruments {
   private static let agreementSecondsMax = 10
 
   /// The instrument called `symbol`, or, without one, the only one there is. Delisted ones do not count.
-  package static func listing(_ symbol: String?, at client: RialtoClient) async throws -> Listing {
+  static func listing(_ symbol: String?, at client: RialtoClient) async throws -> Listing {
     let wanted = try symbol.map(parseSymbol)
     let all = try await client.listings(level: .tentative)
     let listed = all.filter { $0.status != .delisted }

@@ -23,7 +23,7 @@ import Primitives
   static var reconcileHead: UInt8 { 0xD2 }
 
   /// The flags that every head of a kind from 12 on has. A list has one, because `0xF0` begins an author.
-  package var fixedFlags: UInt8 { self == .list ? 1 : 0 }
+  var fixedFlags: UInt8 { self == .list ? 1 : 0 }
 }
 
 /// The state after the last payload of a run; the next payload encodes only the differences.
@@ -148,7 +148,7 @@ extension ByteWriter {
   }
 
   /// Symbol, tick, lot.
-  package mutating func write(_ instrument: Instrument) {
+  mutating func write(_ instrument: Instrument) {
     instrument.symbol.write(to: &self)
     for increment in [instrument.tick, instrument.lot] {
       writeVarint(increment.mantissa)
@@ -269,7 +269,7 @@ extension ByteReader {
     context.account = account
   }
 
-  package mutating func readInstrument() throws(CodecError) -> Instrument {
+  mutating func readInstrument() throws(CodecError) -> Instrument {
     Instrument(symbol: try readSymbol(), tick: try readIncrement(), lot: try readIncrement())
   }
 

@@ -9,9 +9,9 @@ package struct AccountMap<Value: Sendable>: Sendable {
   /// Differs from process to process, since a payer could choose accounts of one shard. Only time depends on it.
   private let seed = UInt64(truncatingIfNeeded: 0.hashValue)
 
-  package init() {}
+  init() {}
 
-  package subscript(account: AccountID) -> Value? {
+  subscript(account: AccountID) -> Value? {
     get { shards.isEmpty ? nil : shards[shard(of: account)][account] }
     _modify {
       if shards.isEmpty { shards = ContiguousArray(repeating: [:], count: Self.shardCount) }

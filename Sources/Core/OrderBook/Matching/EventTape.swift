@@ -33,7 +33,7 @@ public struct EventTape: ~Copyable {
   @inlinable public var isEmpty: Bool { used == 0 }
 
   /// - Complexity: O(1); O(kept events) when the memory doubles.
-  @inline(__always) package mutating func append(_ event: EngineEvent) {
+  @inline(__always) mutating func append(_ event: EngineEvent) {
     if !hasRoom { resize(to: 2 &* capacity) }
     put(event)
   }
@@ -132,7 +132,7 @@ public struct EventTape: ~Copyable {
     return EngineEvents(words + Int(first - start), count: Int(last - first))
   }
 
-  package var all: [EngineEvent] { Array(run(from: start, to: end)) }
+  var all: [EngineEvent] { Array(run(from: start, to: end)) }
 
   public mutating func truncate(to position: UInt64) {
     precondition(position >= start && position <= end, "no such position on the tape")

@@ -24,7 +24,7 @@ extension MatchingEngine {
   public func hasDueOrders(asOf stamp: Stamp) -> Bool { expiries.next <= stamp.value }
 
   /// So many orders may be due before a tick is logged to remove them, since every query walks them.
-  package static var dueOrdersMax: Int { 256 }
+  static var dueOrdersMax: Int { 256 }
 
   /// As `nextDueStamp`, and under rules 4 also for unfunded orders, if too many are due.
   package func nextTickStamp(asOf stamp: Stamp) -> Stamp? {

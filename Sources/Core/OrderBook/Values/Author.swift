@@ -2,7 +2,7 @@ import Primitives
 
 /// Names a credential without giving any of it away.
 public struct KeyName: Hashable, Sendable, ByteRecord, CustomStringConvertible {
-  package static let labelBytesMax = 64
+  static let labelBytesMax = 64
   package static let fingerprintDigits = 8
 
   /// An account key's label, or else one of `(no label)`, `(cluster secret)`, `(node NAME)` and `(no key)`.

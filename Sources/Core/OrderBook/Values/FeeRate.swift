@@ -127,7 +127,7 @@ public struct FeeRate: Hashable, Comparable, Sendable, CustomStringConvertible, 
   // MARK: Rebates
 
   /// This maker rate, with its rebate cut to the rate of the taker who pays for it.
-  @inline(__always) package func covered(by taker: FeeRate) -> FeeRate {
+  @inline(__always) func covered(by taker: FeeRate) -> FeeRate {
     guard isNegative, magnitude > taker.billionths else { return self }
     return FeeRate(unchecked: word & Self.exactBit | (taker.billionths == 0 ? 0 : taker.billionths | Self.negativeBit))
   }

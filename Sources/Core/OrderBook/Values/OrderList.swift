@@ -80,7 +80,7 @@ package enum ListRole: UInt8, Hashable, Sendable, CaseIterable {
   /// As `Order.firstDot`: set when a node resubmits a void list, whose orders then have first dots too.
   package var firstDot: Dot
 
-  package init(
+  init(
     account: AccountID, kind: ListKind, clientID: ClientOrderID = .none, clientTimeMilliseconds: UInt64 = 0,
     firstDot: Dot = .none
   ) {
@@ -139,7 +139,7 @@ public struct OrderList: Hashable, Sendable {
   }
 
   /// The two legs of its OCO; nil if it has none.
-  package var legs: (Order, Order)? { kind == .oto ? nil : (orders[orders.count - 2], orders[orders.count - 1]) }
+  var legs: (Order, Order)? { kind == .oto ? nil : (orders[orders.count - 2], orders[orders.count - 1]) }
 
   /// Why no book would take the list; nil if one might.
   public var flaw: RejectCause? {

@@ -26,7 +26,7 @@ public struct TradingTerms: Hashable, Sendable, ByteRecord {
   }
 
   /// Judges a price and a quantity by the steps. 0 stands for one that the command does not name.
-  @inline(__always) package func stepRefusal(ticks: Int64, lots: Int64) -> RejectCause? {
+  @inline(__always) func stepRefusal(ticks: Int64, lots: Int64) -> RejectCause? {
     if priceStepTicks > 1, ticks % priceStepTicks != 0 { return .offPriceStep }
     return quantityStepLots > 1 && lots % quantityStepLots != 0 ? .offQuantityStep : nil
   }

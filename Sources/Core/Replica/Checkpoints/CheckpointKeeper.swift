@@ -7,7 +7,7 @@ import Primitives
 /// It is given every final entry in key order, and told at each boundary what the book is.
 package struct CheckpointKeeper: ~Copyable {
   /// One member's attestations.
-  package struct Member: Hashable, Sendable {
+  struct Member: Hashable, Sendable {
     /// The newest checkpoint of which it said the same as was derived here. Equal hashes mean equal histories, so it
     /// speaks for all before.
     var equalThrough: UInt64 = 0
@@ -17,33 +17,33 @@ package struct CheckpointKeeper: ~Copyable {
 
   /// An attestation that is not what was derived here.
   package struct Difference: Equatable, Sendable {
-    package var number: UInt64
-    package var origin: OriginIndex
+    var number: UInt64
+    var origin: OriginIndex
     /// The checkpoint hash, or the book hash if only the books differ. Zero if there is no such checkpoint here.
-    package var mine: Hash256
-    package var theirs: Hash256
+    var mine: Hash256
+    var theirs: Hash256
     var notice: Notice { .attestationDiffers(number: number, origin: origin, mine: mine, theirs: theirs) }
   }
 
-  package internal(set) var list = CheckpointList()
-  package private(set) var interval = CheckpointInterval()
+  var list = CheckpointList()
+  private(set) var interval = CheckpointInterval()
   /// The newest one that members attest: it holds more than fills and attestations. 0 if there is none.
-  package internal(set) var newestAttested: UInt64 = 0
+  var newestAttested: UInt64 = 0
   /// Everything up to here is in a checkpoint, or in no second of its own.
-  package internal(set) var closedThrough = Stamp.zero
+  var closedThrough = Stamp.zero
   /// Attestations that were wrong.
-  package private(set) var differences: UInt64 = 0
-  package internal(set) var fills: UInt64 = 0
+  private(set) var differences: UInt64 = 0
+  var fills: UInt64 = 0
   /// By place in the register.
   var members: [Member] = []
   /// Previous of the first checkpoint.
   private let start: Hash256
 
   /// - Parameter cluster: cluster id.
-  package init(cluster: Hash256) { start = cluster }
+  init(cluster: Hash256) { start = cluster }
 
   /// Continues from a snapshot.
-  package mutating func restore(_ state: borrowing SnapshotContents) {
+  mutating func restore(_ state: borrowing SnapshotContents) {
     list = state.checkpoints
     newestAttested = state.newestAttested
     closedThrough = state.info.lastStamp
@@ -54,29 +54,29 @@ package struct CheckpointKeeper: ~Copyable {
   /// Takes the next final entry.
   /// - Precondition: not below what is closed.
   /// - Complexity: O(bytes).
-  package mutating func take(_ dot: Dot, _ entry: Entry) {
+  mutating func take(_ dot: Dot, _ entry: Entry) {
     precondition(entry.stamp > closedThrough, "an entry came after its second was closed")
     interval.take(dot, entry)
   }
 
   /// As above, for an entry that is packed whole.
-  package mutating func take(_ entry: UnsafePointer<PackedEntry>) {
+  mutating func take(_ entry: UnsafePointer<PackedEntry>) {
     precondition(entry.pointee.entryStamp > closedThrough, "an entry came after its second was closed")
     interval.take(entry)
   }
 
   /// Takes the events of the entry that was taken last.
-  package mutating func take(_ events: EngineEvents, budgetsSince: Stamp?) {
+  mutating func take(_ events: EngineEvents, budgetsSince: Stamp?) {
     interval.take(events, budgetsSince: budgetsSince)
   }
 
   /// Takes the next fill of the entry that was taken last.
-  package mutating func take(_ fill: FillAttestation) { interval.take(fill) }
+  mutating func take(_ fill: FillAttestation) { interval.take(fill) }
 
   /// Closes the open interval: everything in it is final, and nothing later was taken.
   /// - Parameter bookHash: of the book at the boundary.
   /// - Returns: the checkpoint, whether members attest it, and attestations that came before it and are wrong.
-  package mutating func close(
+  mutating func close(
     bookHash: Hash256, _ sha: SHA256
   ) -> (checkpoint: Checkpoint, isAttested: Bool, differences: [Difference]) {
     let isAttested = interval.holdsCommands
@@ -100,7 +100,7 @@ package struct CheckpointKeeper: ~Copyable {
   /// compared; one that is still open here is compared when it closes.
   /// - Returns: the difference; nil if there is none, or none yet.
   /// - Complexity: O(log kept).
-  package mutating func compare(_ attestation: CheckpointAttestation, by origin: OriginIndex) -> Difference? {
+  mutating func compare(_ attestation: CheckpointAttestation, by origin: OriginIndex) -> Difference? {
     if origin.int >= members.count {
       members.append(contentsOf: repeatElement(Member(), count: origin.int + 1 - members.count))
     }
@@ -125,7 +125,7 @@ package struct CheckpointKeeper: ~Copyable {
   }
 
   /// The newest checkpoint that a member is known to agree with; with it, it agrees with all before. 0 if none.
-  package func attested(by origin: OriginIndex) -> UInt64 {
+  func attested(by origin: OriginIndex) -> UInt64 {
     origin.int < members.count ? members[origin.int].equalThrough : 0
   }
 }

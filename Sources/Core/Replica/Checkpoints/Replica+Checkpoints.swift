@@ -131,7 +131,7 @@ extension Replica {
   package mutating func requestCommit() { commits.isDue = true }
 
   /// Hash of the book without the orders that are due at a boundary: as if an entry stamped there had come.
-  package static func bookHash(at boundary: Stamp, of engine: inout MatchingEngine) -> Hash256 {
+  static func bookHash(at boundary: Stamp, of engine: inout MatchingEngine) -> Hash256 {
     guard engine.hasDueOrders(asOf: boundary) else { return engine.bookHash() }
     let mark = engine.undoMark
     var tape = EventTape()

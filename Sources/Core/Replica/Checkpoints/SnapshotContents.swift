@@ -35,7 +35,7 @@ public struct SnapshotContents: ~Copyable {
   /// The number of the last `AdminEntry` below the boundary.
   package let adminEntries: UInt64
   let members: [CheckpointKeeper.Member]
-  package let homes: [FillLedger.Home]
+  let homes: [FillLedger.Home]
 
   public var instruments: [(dot: Dot, instrument: Instrument)] { engine.instruments }
   /// Every order that is open, stops that wait included.
@@ -60,7 +60,7 @@ public struct SnapshotContents: ~Copyable {
   }
 
   /// As above, of bytes whose hash nobody looked at.
-  package init(_ info: SnapshotInfo, unverified bytes: [UInt8], cluster: Hash256, origins: Int) throws(CodecError) {
+  init(_ info: SnapshotInfo, unverified bytes: [UInt8], cluster: Hash256, origins: Int) throws(CodecError) {
     var engine = MatchingEngine()
     let rest = try Self.read(bytes, into: &engine, info, cluster: cluster, origins: origins)
     self.info = info
@@ -188,7 +188,7 @@ extension ByteWriter {
 
 extension SnapshotContents {
   /// Starts a snapshot with the book as it is now.
-  package static func writeBook(_ engine: borrowing MatchingEngine, cluster: Hash256) -> PieceWriter {
+  static func writeBook(_ engine: borrowing MatchingEngine, cluster: Hash256) -> PieceWriter {
     var out = writeHead(cluster: cluster)
     engine.write(to: &out)
     return out
@@ -204,7 +204,7 @@ extension SnapshotContents {
 
   /// The rest of a snapshot.
   /// - Precondition: the newest checkpoint has just been closed, and nothing beyond it is final.
-  package static func writeRest(
+  static func writeRest(
     finalOrders: UInt64, adminEntries: UInt64, _ keeper: borrowing CheckpointKeeper, bases: [LogBase],
     _ ledger: FillLedger, to out: inout PieceWriter
   ) {
@@ -253,7 +253,7 @@ extension SnapshotContents {
     }
   }
 
-  package consuming func takeEngine() -> MatchingEngine { engine }
+  consuming func takeEngine() -> MatchingEngine { engine }
 }
 
 extension FillLedger.Home {

@@ -15,9 +15,9 @@ package struct AccountActivity: Sendable {
   /// Stops are queued, so any order may have to spend a budget on them.
   package var hasQueuedOrders = false
 
-  package init() {}
+  init() {}
 
-  @inline(__always) package mutating func note(_ account: AccountID, surplus: Int) {
+  @inline(__always) mutating func note(_ account: AccountID, surplus: Int) {
     if account != newest { (other, newest) = (newest, account) }
     if surplus > 0, charges.count < Self.chargesMax { charges.append((account, surplus)) }
   }

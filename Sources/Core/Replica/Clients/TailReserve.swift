@@ -2,7 +2,7 @@ import OrderBook
 
 /// Shares out the entries that a node takes beyond its limit of tentative ones. It counts nothing below that limit.
 package struct TailReserve: Sendable {
-  package static let entriesMax = 65_536
+  static let entriesMax = 65_536
   package static let share = 256
 
   private var places = SharedLimit<CommandHolder>(0, share: share, reserve: entriesMax)

@@ -7,8 +7,8 @@ import Primitives
 /// A fill's home is the origin of its taker's dot. A home publishes its fills in the order of execution, so its
 /// published fills are a prefix of the derived ones, and lookups are rare. The first member publishes for a sealed
 /// home, and may repeat fills from the sealed log. Equal fills are indistinguishable, which does no harm.
-package struct FillLedger: Sendable {
-  package struct Home: Sendable {
+struct FillLedger: Sendable {
+  struct Home: Sendable {
     /// Final fills whose entries are not final yet, in the order of execution.
     var derived: Deque<FillAttestation> = []
     /// Fills in this node's own log that are not final, in their order there.
@@ -104,7 +104,7 @@ package struct FillLedger: Sendable {
     }
   }
 
-  package enum Finding: Equatable, Sendable {
+  enum Finding: Equatable, Sendable {
     case equal
     /// Published before: that changes nothing.
     case repeated
@@ -133,21 +133,21 @@ package struct FillLedger: Sendable {
   private var derivedHomes = 0
   private(set) var waiting = 0
   /// Entries that were what was derived.
-  package private(set) var compared: UInt64 = 0
+  private(set) var compared: UInt64 = 0
   /// Entries that were not.
   private(set) var differences: UInt64 = 0
   /// Fills that were missing when it was time.
   private(set) var missing: UInt64 = 0
   private var lastLook: (stamp: Stamp, microseconds: UInt64) = (.zero, 0)
 
-  package init() {}
+  init() {}
 
   private mutating func reserve(_ home: OriginIndex) {
     while homes.count <= home.int { homes.append(Home()) }
   }
 
   /// Starts with what a snapshot says of homes.
-  package mutating func restore(_ restored: [Home]) {
+  mutating func restore(_ restored: [Home]) {
     homes = restored
     derivedHomes = restored.count
     waiting = restored.reduce(0) { $0 + $1.derived.count }
@@ -194,7 +194,7 @@ package struct FillLedger: Sendable {
   ///   - stamp: of the entry that has caused it.
   ///   - sharesSince: when the book adopted rules 4. A book that is ahead of the fill may name a later stamp.
   /// - Complexity: O(1), except for a new home.
-  package mutating func derive(_ fill: FillAttestation, at stamp: Stamp, sharesSince: Stamp?) {
+  mutating func derive(_ fill: FillAttestation, at stamp: Stamp, sharesSince: Stamp?) {
     let home = fill.taker.origin
     reserve(home)
     if home.int >= derivedHomes { forgetOldHomes(before: home, hasShares: sharesSince.map { $0 < stamp } ?? false) }
@@ -214,7 +214,7 @@ package struct FillLedger: Sendable {
   /// Compares a published fill, which is final now.
   /// - Parameter isOwn: it stands in this node's own log.
   /// - Complexity: O(1) for one that comes in its turn; else O(`Limits.comparedFillsMax`).
-  package mutating func compare(_ fill: FillAttestation, isOwn: Bool) -> Finding {
+  mutating func compare(_ fill: FillAttestation, isOwn: Bool) -> Finding {
     let home = fill.taker.origin.int
     guard home < homes.count else {
       differences += 1

@@ -19,7 +19,7 @@ package struct FinalExtent: Equatable, Sendable, ByteRecord, ByteMessage {
   /// The last final entry of each log.
   package var logs: ActiveLogs
   /// The numbers of the kept checkpoints, and of the open one; ascending.
-  package var seconds: [UInt64]
+  var seconds: [UInt64]
 
   /// Whether this history has passed the end of another one, and lacks some of its entries.
   package func omits(_ other: FinalExtent) -> Bool {

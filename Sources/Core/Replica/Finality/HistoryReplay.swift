@@ -23,9 +23,9 @@ package struct HistoryReplay: ~Copyable {
   private var tentativeFills: UInt64 = 0
   private let cluster: Hash256
   /// Everything at or before it is final: the seconds that it ends are closed, what lies after it is only applied.
-  package let finalThrough: Stamp
+  let finalThrough: Stamp
   /// The last key that is applied; nil for no end.
-  package let until: OrderKey?
+  let until: OrderKey?
   private var merge = EntryMerge()
   /// End of the last batch of each origin that is applied whole, by place in the register.
   package private(set) var bases: [LogBase]
@@ -73,7 +73,7 @@ package struct HistoryReplay: ~Copyable {
   /// The checkpoints that are kept of those closed so far.
   package var checkpoints: CheckpointList { history.keeper.list }
   /// Number of the second that is open; nil if none is.
-  package var openNumber: UInt64? { history.keeper.interval.number }
+  var openNumber: UInt64? { history.keeper.interval.number }
   /// The sum of the `Effort` so far.
   package var effort: Int { Effort.of(work: engine.work, words: tape.end) }
   package var restingOrders: Int { engine.restingOrders }

@@ -17,7 +17,7 @@ package struct RoundState: Equatable, Sendable {
   /// An own batch waits for this disk, and some writer has answered it neither with a batch nor with a promise.
   package var awaitsWriters = false
 
-  package init() {}
+  init() {}
 }
 
 extension Replica {

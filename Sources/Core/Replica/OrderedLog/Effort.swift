@@ -1,7 +1,7 @@
 /// What entries cost a node, in units of roughly 0.1 µs. It paces the node, and never decides an outcome.
 package enum Effort {
   /// About that of a fill, or of a plain command on its way through a node.
-  package static let ofCommand = 32
+  static let ofCommand = 32
   /// Most entries take less. Their number alone bounds what they cost.
   static let ordinaryMax = 2 * ofCommand
   /// A turn starts no further entry beyond this.

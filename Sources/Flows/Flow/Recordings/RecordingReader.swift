@@ -3,7 +3,7 @@ import Primitives
 
 /// Reads a file of candles or trades, piece by piece: such a file may be larger than memory.
 package struct RecordingReader {
-  package static let lineBytesMax = 1 << 20
+  static let lineBytesMax = 1 << 20
   /// Pieces are collected up to this size, so that the first one holds the header.
   static let pieceBytesMin = 1 << 16
   package static let prices = "a price from 0.00000001 to 10 billion"

@@ -14,7 +14,7 @@ package final class FlowDriver: Sendable {
   package struct Settings: Sendable {
     package var instrument: Dot
     /// The account of operations that name none.
-    package var account: AccountID
+    var account: AccountID
     /// Operations per second to all nodes together; nil sends as fast as answers come.
     package var ratePerSecond: Int?
     /// Sends no faster than the nodes write their tables. For a flow that has no rate and is not causal.
@@ -22,7 +22,7 @@ package final class FlowDriver: Sendable {
     /// Waits for each answer and passes its stamp on, so that the flow's order is the total order.
     package var isCausal = false
     /// When no node has taken anything for this long, the flow ends.
-    package var patience = Duration.seconds(10)
+    var patience = Duration.seconds(10)
     /// Told of each acceptance, on the event loop; must not block.
     package var onAccepted: (@Sendable (FlowOperation, Acceptance) -> Void)?
     /// Gets a line for the user when a node stops taking orders, and when it resumes.

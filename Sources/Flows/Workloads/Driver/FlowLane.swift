@@ -4,11 +4,11 @@ import Synchronization
 
 /// A node that a flow is sent to, in the name of one account: a connection acts for no other.
 package struct FlowNode: Sendable {
-  package var name: String
-  package var account: AccountID
+  var name: String
+  var account: AccountID
   package var client: RialtoClient
   /// Makes a new connection after this one was lost; nil if the node is not to be used again then.
-  package var reconnect: (@Sendable () async throws -> RialtoClient)?
+  var reconnect: (@Sendable () async throws -> RialtoClient)?
 
   package init(
     name: String, account: AccountID, client: RialtoClient,

@@ -18,11 +18,11 @@ package struct FlowRejections: Sendable {
     return parts.joined(separator: "; ")
   }
 
-  package mutating func add(_ reason: RejectCause) {
+  mutating func add(_ reason: RejectCause) {
     if reason == .repeated { repeated += 1 } else { reasons.add(reason) }
   }
 
-  package mutating func merge(_ other: FlowRejections) {
+  mutating func merge(_ other: FlowRejections) {
     reasons.merge(other.reasons)
     repeated += other.repeated
   }
@@ -33,18 +33,18 @@ package struct FlowCounts: Sendable {
   /// Durable on the node's disk, whatever the book makes of it. A list counts with all its rows, as in `rejections`.
   package var accepted = 0
   /// Among those accepted.
-  package var cancels = 0
-  package var amends = 0
+  var cancels = 0
+  var amends = 0
   package var rejections = FlowRejections()
   /// Accepted rows that had been sent before without an answer: the book may have them twice.
-  package var perhapsTwice = 0
+  var perhapsTwice = 0
   /// Had no effect, and were not retried.
   package var refused = 0
   /// Sent again: the connection was lost, or the node could not take it then.
   package var retried = 0
   /// Not answered at the end: whether they have taken effect is not known.
   package var unknown = 0
-  package var outstanding = 0
+  var outstanding = 0
   package var firstRefusal: RequestRefusal?
   package var latency = LatencyHistogram()
   /// From sending until final, for a sample of a paced flow.
@@ -53,12 +53,12 @@ package struct FlowCounts: Sendable {
   package var acknowledged: [Dot] = []
   package var lastAccepted: ContinuousClock.Instant?
 
-  package mutating func refuse(_ refusal: RequestRefusal) {
+  mutating func refuse(_ refusal: RequestRefusal) {
     refused += 1
     if firstRefusal == nil { firstRefusal = refusal }
   }
 
-  package mutating func accept(_ dot: Dot, rows: Int = 1, microseconds: UInt64) {
+  mutating func accept(_ dot: Dot, rows: Int = 1, microseconds: UInt64) {
     accepted += rows
     latency.record(microseconds)
     acknowledge(dot)
@@ -72,7 +72,7 @@ package struct FlowCounts: Sendable {
     }
   }
 
-  package mutating func merge(_ other: FlowCounts) {
+  mutating func merge(_ other: FlowCounts) {
     accepted += other.accepted
     cancels += other.cancels
     amends += other.amends
@@ -107,13 +107,13 @@ package struct FlowReport: Sendable {
   /// All rejections are known.
   package var hasVerdicts = false
   package var isRandom = false
-  package var accounts = 1
+  var accounts = 1
   /// Nodes with a gateway; nil if that is not known.
   package var gateways: Int?
   /// Entries that the tables lacked when the flow ended, at the node where it was most; nil if no node said.
   package var tablesBehind: UInt64?
   /// Over the whole flow; nil unless the tables paced it.
-  package var worstLag: TablesPace.Lag?
+  var worstLag: TablesPace.Lag?
 
   package var workload: Workload {
     var workload = Workload(

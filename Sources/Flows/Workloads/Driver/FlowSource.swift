@@ -17,7 +17,7 @@ package struct FlowSource: @unchecked Sendable, IteratorProtocol {
   /// Rows of a file that cancel an order which no row before them places.
   private var strangers: Set<Int> = []
   /// Whether the operation that `next` gave last cancels such an order: one from before the flow, or none at all.
-  package private(set) var namesStranger = false
+  private(set) var namesStranger = false
 
   /// An endless flow, or its first `count` operations.
   package init(_ flow: RandomFlow, count: Int? = nil) {
@@ -69,16 +69,16 @@ package struct FlowSource: @unchecked Sendable, IteratorProtocol {
     return columns
   }
 
-  package var isRandom: Bool { if case .random = kind { true } else { false } }
+  var isRandom: Bool { if case .random = kind { true } else { false } }
 
   /// How many operations `next` will still give; nil if there is no end.
-  package var remaining: Int? {
+  var remaining: Int? {
     if case .list(let operations, let next) = kind { return min(left, operations.count - next) }
     return left == .max ? nil : left + opening.count
   }
 
   /// Looks through a file for `namesStranger`. A random flow cancels only what it has placed.
-  package mutating func findStrangers(besides account: AccountID) {
+  mutating func findStrangers(besides account: AccountID) {
     guard case .list(let operations, let first) = kind, operations.contains(where: { $0.kind == .cancel }) else {
       return
     }

@@ -8,11 +8,11 @@ package struct ReasonCounts<Reason: OpenEnum>: Equatable {
   /// By raw value: a newer node may give any.
   private var counts = [Int](repeating: 0, count: 256)
 
-  package init() {}
+  init() {}
 
   package subscript(_ reason: Reason) -> Int { counts[Int(reason.rawValue)] }
-  package mutating func add(_ reason: Reason) { counts[Int(reason.rawValue)] += 1 }
-  package mutating func merge(_ other: Self) { for place in counts.indices { counts[place] += other.counts[place] } }
+  mutating func add(_ reason: Reason) { counts[Int(reason.rawValue)] += 1 }
+  mutating func merge(_ other: Self) { for place in counts.indices { counts[place] += other.counts[place] } }
   package var total: Int { counts.reduce(0, +) }
 
   /// The reasons that there were, the most frequent first.
@@ -47,7 +47,7 @@ package struct ReplayCounts: Equatable {
   package var reducedLots: UInt128 = 0
   package var rejected = ReasonCounts<RejectCause>()
 
-  package mutating func add(_ event: EngineEvent) {
+  mutating func add(_ event: EngineEvent) {
     switch event {
     case .accepted: accepted += 1
     case .filled(let fill):

@@ -5,22 +5,22 @@ import Primitives
 /// Why operations of a flow had no effect: the first one for each reason that its row explains.
 package struct ReplayRejections: Sendable {
   /// The instrument when the book judged a row.
-  package struct Market: Sendable {
+  struct Market: Sendable {
     var status = TradingStatus.trading
     var terms = TradingTerms()
     var lastTradeTicks: Int64 = 0
 
-    package init() {}
+    init() {}
   }
 
   /// By twice the raw value of the reason; one more for a transfer.
   private var first: [(operation: FlowOperation, market: Market)?]
 
-  package init() {
+  init() {
     first = Array(repeating: nil, count: 2 + 2 * Int(RejectCause.allCases.map(\.rawValue).max() ?? 0))
   }
 
-  package mutating func add(_ reason: RejectCause, _ operation: FlowOperation, in market: Market = Market()) {
+  mutating func add(_ reason: RejectCause, _ operation: FlowOperation, in market: Market = Market()) {
     let place = 2 * Int(reason.rawValue) + (operation.kind.isTransfer ? 1 : 0)
     if first[place] == nil { first[place] = (operation, market) }
   }

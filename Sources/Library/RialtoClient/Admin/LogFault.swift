@@ -2,7 +2,7 @@
 ///
 /// `0 u8 · what u8 (LogCorruption) · run varint, 1 to LogCorruption.runMax · seed varint`.
 public struct LogFault: Hashable, Sendable, ByteRecord, ByteMessage {
-  package static let mark: UInt8 = 0
+  static let mark: UInt8 = 0
 
   public var kind: LogCorruption
   /// So many batches or pages.

@@ -3,7 +3,7 @@
 /// The list is closed. A new query gets a kind of its own.
 extension Query {
   /// The content of its envelope; nil if it has none.
-  package var enveloped: [UInt8]? {
+  var enveloped: [UInt8]? {
     switch self {
     case .leave: [0]
     case .slowSyncs(let milliseconds): [0, 0] + Self.varint(milliseconds)
@@ -31,7 +31,7 @@ extension Query {
     return writer.bytes
   }
 
-  package init(enveloped bytes: [UInt8]) {
+  init(enveloped bytes: [UInt8]) {
     func number(at offset: Int, max: UInt64) throws(CodecError) -> UInt64 {
       try Array(bytes[offset...]).decode { (reader) throws(CodecError) in try reader.readVarint("number", max: max) }
     }

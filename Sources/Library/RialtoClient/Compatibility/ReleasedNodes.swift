@@ -19,7 +19,7 @@ extension NodeDialler {
 
 extension EngineCommand {
   /// Whether it is part of a list, a take-profit or a trailing stop.
-  package var isProtective: Bool {
+  var isProtective: Bool {
     if case .order(let order) = self { return !order.protection.isNone }
     if case .list = self { return true }
     return false

@@ -38,7 +38,7 @@ public struct Credential: Sendable {
   }
 
   /// The same credential for dialling another node. An account's secret proves any node that knows it.
-  package func expecting(_ peer: PublicKey) -> Credential {
+  func expecting(_ peer: PublicKey) -> Credential {
     if case .node(let key, _) = kind { Credential(node: key, expected: peer) } else { self }
   }
 }

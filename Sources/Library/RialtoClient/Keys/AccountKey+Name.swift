@@ -1,6 +1,6 @@
 extension AccountKey {
   /// A key alone is enough for a listen key, so nobody must be able to guess it.
-  package static let randomByteCount = 12
+  static let randomByteCount = 12
 
   /// Nil if the key was not made from a label.
   package var label: String? {
@@ -9,7 +9,7 @@ extension AccountKey {
   }
 
   /// The first digits of the SHA-256 of `key`. The secret has no part in it.
-  package var fingerprint: String { SHA256().hash(Array(key.utf8)).prefix(KeyName.fingerprintDigits) }
+  var fingerprint: String { SHA256().hash(Array(key.utf8)).prefix(KeyName.fingerprintDigits) }
 
   /// How admin entries and log messages name it.
   package var name: KeyName { KeyName(label: label ?? "", fingerprint: fingerprint) }

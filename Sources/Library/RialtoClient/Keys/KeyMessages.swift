@@ -1,17 +1,13 @@
 /// The records that have changed at one process after a serial number: `through · is last u8 · records`.
 package struct KeyPage: Hashable, Sendable, ByteMessage {
   /// So many of the longest records fit a client's frame.
-  package static let recordsMax = 256
+  static let recordsMax = 256
 
   /// The serial number to continue from. It means nothing to another process.
   package let through: UInt64
   /// With this page, the receiver has everything that the sender had.
   package let isLast: Bool
   package let records: [KeyRecord]
-
-  package init(through: UInt64, isLast: Bool, records: [KeyRecord]) {
-    (self.through, self.isLast, self.records) = (through, isLast, records)
-  }
 
   package func write(to writer: inout ByteWriter) { writer.writeFields(through, isLast, records) }
 }
@@ -123,7 +119,7 @@ package struct KeyOutcome: Equatable, Sendable, ByteMessage {
   }
 
   /// The key that was added.
-  package let record: KeyRecord?
+  let record: KeyRecord?
   /// The account's limits after the change.
   let changes: [LimitChange]
   /// All members of the view.

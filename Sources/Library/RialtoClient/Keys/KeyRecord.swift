@@ -13,7 +13,7 @@ package enum KeyRecord: Hashable, Sendable, ByteMessage {
   case limit(AccountID, LimitChange, version: UInt64)
 
   package static let commentBytesMax = 200
-  package static let secretBytesMax = 64
+  static let secretBytesMax = 64
 
   /// Two records with the same subject compete.
   package enum Subject: Hashable, Sendable {
@@ -32,7 +32,7 @@ package enum KeyRecord: Hashable, Sendable, ByteMessage {
   package var isRemoval: Bool { if case .removal = self { true } else { false } }
 
   /// Milliseconds since 1970, or later if the record replaces one from the future.
-  package var version: UInt64 {
+  var version: UInt64 {
     switch self {
     case .key(_, _, let version), .limit(_, _, let version): version
     case .removal: .max

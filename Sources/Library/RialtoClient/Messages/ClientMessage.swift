@@ -100,7 +100,7 @@ extension RequestRefusal {
 
 /// A message from a node to a client.
 package enum Response: Equatable, Sendable {
-  package enum Kind: UInt8 {
+  enum Kind: UInt8 {
     case accepted = 0x40, refused, updates, answer, marketSnapshot, marketChange, pong, goodbye, lane, position
   }
 
@@ -152,7 +152,7 @@ package enum Response: Equatable, Sendable {
     try frame.decode { (reader) throws(CodecError) in try read(frame.type, &reader) }
   }
 
-  package static func read(_ type: UInt8, _ reader: inout ByteReader) throws(CodecError) -> Response {
+  static func read(_ type: UInt8, _ reader: inout ByteReader) throws(CodecError) -> Response {
     switch Kind(rawValue: type) {
     case .accepted: .accepted(try reader.readList("accepted runs", max: Limits.requestsPerFrameMax, AcceptedRun.init))
     case .refused: .refused(try RefusedRun(from: &reader))

@@ -17,7 +17,7 @@ public enum HistoryQuestion: Hashable, Sendable, ByteMessage {
   case holdings
   case checkpoints(through: UInt64)
 
-  package static let mark: UInt8 = 255
+  static let mark: UInt8 = 255
 
   public func write(to writer: inout ByteWriter) {
     writer.write(Self.mark)

@@ -105,7 +105,7 @@ package indirect enum Query: Equatable, Sendable, ByteMessage {
   /// Of kind 12, with fields that this program cannot read.
   case unreadable([UInt8], CodecError)
 
-  package static let syncDelayMillisecondsMax: UInt64 = 60_000
+  static let syncDelayMillisecondsMax: UInt64 = 60_000
   /// A `log` from this sequence asks only where the log ends, whatever the node's disk has stored so far.
   package static let endOfLog: UInt64 = .max >> 1
 

@@ -44,7 +44,7 @@ public struct FinalOutcome: Hashable, Sendable {
   /// The earlier entry that it repeats; otherwise none.
   var repeated = Dot.none
 
-  package init(acceptance: Acceptance, rejection: RejectCause?) {
+  init(acceptance: Acceptance, rejection: RejectCause?) {
     (self.acceptance, rejectCause) = (acceptance, rejection)
   }
 }
@@ -58,7 +58,7 @@ public struct TransferOutcome: Hashable, Sendable {
   /// Nil if the money has moved, now or the first time. `duplicateID` if the id belongs to another transfer.
   public var rejectCause: RejectCause?
 
-  package init(record: TransferRecord?, isRepeat: Bool, rejection: RejectCause?) {
+  init(record: TransferRecord?, isRepeat: Bool, rejection: RejectCause?) {
     (self.record, self.isRepeat, rejectCause) = (record, isRepeat, rejection)
   }
 }

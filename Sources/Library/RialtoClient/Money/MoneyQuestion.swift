@@ -24,7 +24,7 @@ package enum MoneyQuestion: Equatable, Sendable, ByteMessage {
   case movements(MovementRange)
   case externalTransfers(ExternalTransferSearch)
 
-  package var level: ReadLevel {
+  var level: ReadLevel {
     switch self {
     case .listings(_, let level), .funds(_, _, let level), .conditions(_, _, let level): level
     case .transfer, .transfers, .audit, .usage, .totals, .movements, .externalTransfers: .final

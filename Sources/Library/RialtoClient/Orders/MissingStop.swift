@@ -4,7 +4,7 @@ public struct MissingStop: Hashable, Sendable {
   public let order: OrderDetail
   public let askedLots: Int64
   /// The request repeated an earlier one, so it placed nothing.
-  package let isRepeat: Bool
+  let isRepeat: Bool
 
   /// Compares one order, or those of one list, with their request.
   ///

@@ -7,7 +7,7 @@ package struct OrderConditions: Equatable, Sendable, ByteRecord {
   /// The reference of the price bands; 0 before the first trade.
   package var lastTradeTicks: Int64 = 0
 
-  package init() {}
+  init() {}
 
   package init(of account: AccountID?, in instrument: Dot, _ book: borrowing MatchingEngine) {
     listing = book.listing(instrument)

@@ -7,7 +7,7 @@ public struct AccountStatement: AsyncSequence, Sendable {
   package typealias Source = @Sendable (MoneyQuestion) async throws(ClientError) -> MoneyAnswer
 
   /// The check of the opening balances gives up beyond so many earlier movements.
-  package static let checkedMovementsMax = 2_000_000
+  static let checkedMovementsMax = 2_000_000
 
   public let account: AccountID
   /// The period's first millisecond since 1970.

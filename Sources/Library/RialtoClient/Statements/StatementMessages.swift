@@ -17,10 +17,10 @@ package struct LedgerPoint: Equatable, Sendable, ByteRecord {
 
 /// An account's totals in the book's own ledger, at an exact point.
 package struct LedgerTotals: Equatable, Sendable, ByteRecord {
-  package var point: LedgerPoint
+  var point: LedgerPoint
   /// No entry up to this stamp comes after the point.
-  package var finalThrough: Stamp
-  package var totals: [AccountStatement.Total]
+  var finalThrough: Stamp
+  var totals: [AccountStatement.Total]
 
   package init(point: LedgerPoint, finalThrough: Stamp, totals: [AccountStatement.Total]) {
     (self.point, self.finalThrough, self.totals) = (point, finalThrough, totals)
@@ -67,7 +67,7 @@ package struct MovementRange: Equatable, Sendable, ByteRecord {
   package var before: Stamp
   package var point: LedgerPoint
 
-  package init(account: AccountID, after: MovementPlace, before: Stamp, point: LedgerPoint) {
+  init(account: AccountID, after: MovementPlace, before: Stamp, point: LedgerPoint) {
     (self.account, self.after, self.before, self.point) = (account, after, before, point)
   }
 

@@ -70,7 +70,7 @@ extension NodeStatus {
   }
 
   /// Set once three quarters of all transfer ids are taken.
-  package var transfersWarning: String? {
+  var transfersWarning: String? {
     guard let count = self.transfers, let limit = self.transfersMax, count >= limit - limit / 4 else { return nil }
     let last = self.rules ?? 1 >= 5 ? Limits.transfersForWithdrawalsMax : limit
     return "the ledger holds \(count.grouped) transfers. It refuses payments from "

@@ -19,7 +19,7 @@ public struct NodeStatus: Codable, Equatable, Sendable {
 
   /// Whether it answers reads.
   package var serves: Bool { Self.serves(condition.health) }
-  package static func serves(_ health: String) -> Bool { ["sound", "suspect", diskFull].contains(health) }
+  static func serves(_ health: String) -> Bool { ["sound", "suspect", diskFull].contains(health) }
 
   public init(
     name: String, nodeID: String, clusterID: String, origin: UInt32?, view: UInt64, entries: UInt64, orders: UInt64,

@@ -7,7 +7,7 @@ package enum FreshnessAnswer: Equatable, Sendable, ByteMessage {
   case current(forMilliseconds: UInt64)
   case stale(String)
 
-  package var cause: String? { if case .stale(let cause) = self { cause } else { nil } }
+  var cause: String? { if case .stale(let cause) = self { cause } else { nil } }
 
   package func write(to writer: inout ByteWriter) {
     switch self {

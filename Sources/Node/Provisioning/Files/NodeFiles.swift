@@ -71,7 +71,7 @@ extension StoreToken {
 public enum GenesisFile {
   private struct File: Codable {
     struct Member: Codable {
-      package var name: String
+      var name: String
       var publicKey: String
       var token: String
       enum CodingKeys: String, CodingKey {

@@ -1,6 +1,5 @@
 import Foundation
 import Membership
-import Primitives
 import Storage
 
 /// The token of a store that is not there yet: a file of 16 hexadecimal digits, which the member list names. It is used
@@ -37,7 +36,7 @@ public enum TokenFile {
     return token
   }
 
-  package static func replace(_ directory: String, with token: StoreToken) throws(StartError) {
+  static func replace(_ directory: String, with token: StoreToken) throws(StartError) {
     try SecretFile.replace(path(directory), token.digits + "\n")
   }
 

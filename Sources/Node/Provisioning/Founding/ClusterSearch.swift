@@ -3,7 +3,6 @@ import Logging
 import Membership
 import NIOPosix
 import Primitives
-import RialtoClient
 import Wire
 
 /// Finds the cluster of an empty node that has the cluster secret: it is invited to one, or founds one with its peers.

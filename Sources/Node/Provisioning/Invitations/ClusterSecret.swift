@@ -33,7 +33,7 @@ package struct ClusterSecret: Equatable, Sendable {
   }
 
   /// - Parameter source: where the text comes from, for messages.
-  package init(text: String, source: String) throws(StartError) {
+  init(text: String, source: String) throws(StartError) {
     lines = text.split(whereSeparator: \.isNewline).map { $0.trimmingCharacters(in: .whitespaces) }
       .filter { !$0.isEmpty && !$0.hasPrefix("#") }
     // Random bytes that are not text would shrink to a few replacement characters.
@@ -62,7 +62,7 @@ package struct ClusterSecret: Equatable, Sendable {
   }
 
   /// The seed of the ticket with which this node observes.
-  package func ticketSeed(ofObserver node: PublicKey) -> [UInt8] { Self.ticketSeed(lines[0], node) }
+  func ticketSeed(ofObserver node: PublicKey) -> [UInt8] { Self.ticketSeed(lines[0], node) }
 
   /// Whether the node has made this ticket from one of the lines.
   package func accepts(ticket: PublicKey, ofObserver node: PublicKey) -> Bool {

@@ -1,4 +1,3 @@
-import EventLog
 import Foundation
 import Membership
 import Primitives
@@ -162,7 +161,7 @@ package enum MemberRequest: Hashable, Sendable {
   /// Ten years.
   package static let millisecondsMax: UInt64 = 3_650 * 86_400_000
 
-  package var bytes: [UInt8] {
+  var bytes: [UInt8] {
     var writer = ByteWriter()
     switch self {
     case .invite(let name, let milliseconds, let ticket): writer.writeKind(1, name, milliseconds, ticket)

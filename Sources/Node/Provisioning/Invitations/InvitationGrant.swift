@@ -1,7 +1,4 @@
-import EventLog
-import Membership
 import Primitives
-import RialtoClient
 
 /// A member's signed permission for the holder of a ticket to join, once, under one name.
 ///

@@ -1,5 +1,4 @@
 import Glibc
-import Journal
 import NIOCore
 import Runtime
 import Storage

@@ -1,7 +1,6 @@
 import DequeModule
 import NIOCore
 import OrderBook
-import Primitives
 
 /// How far a node has come. A position may go back, as the tables do in a repair.
 protocol ReadProgress {

@@ -1,7 +1,6 @@
 import Glibc
 import NIOCore
 import NIOPosix
-import RialtoClient
 import Storage
 import Synchronization
 

@@ -43,7 +43,7 @@ public struct NodeConfiguration: Sendable {
   /// While orders keep coming, the least time from one of this node's batches to the next.
   public var gatherMicroseconds: UInt64 = 0
   /// The newest rules that this node follows. Tests lower it to stand in for an earlier version.
-  package var rulesMax = Rules.newest
+  var rulesMax = Rules.newest
   /// Seconds from one snapshot to the next, the same on all nodes; 0 makes none.
   public var snapshotSeconds: UInt64 = 60
   /// Microseconds from one whole pass of the scrubber over the book to the next; 0 for none.
@@ -55,7 +55,7 @@ public struct NodeConfiguration: Sendable {
   /// The age at which batches and rows are dropped; nil keeps all. At least twice `snapshotSeconds`.
   public var keepMilliseconds: UInt64?
   /// Whether the node fetches the history that it lacks. Tests turn it off to see a node that lacks some.
-  package var fetchesHistory = true
+  var fetchesHistory = true
   /// Final entries that may wait in memory for the audit tables; more are derived from the log later.
   public var auditBacklogMax = ControlGroup.own.fit(400_000, unitBytes: 512, parts: 8)
   /// How near the process is to its memory limit; nil without one.
@@ -65,7 +65,7 @@ public struct NodeConfiguration: Sendable {
   /// Whether it keeps its `AddressFile` up to date.
   package var remembersAddresses = false
   /// A reader may keep this much in SQLite's write-ahead log before the node warns of it.
-  package var walHeldBytesMax: UInt64 = 8 << 20
+  var walHeldBytesMax: UInt64 = 8 << 20
   /// Whether the journal gets its length at the first start: commits take half the time.
   public var reservesJournal = true
   /// This node's clock, in milliseconds since 1970. It may jump or go back, so nothing durable may depend on it.
@@ -93,7 +93,7 @@ public struct NodeConfiguration: Sendable {
   var sharesKeys: Bool { isSecure && wantsMembership }
 
   /// The credential for this node's own requests; nil if the cluster needs none.
-  package func credential(expecting peer: PublicKey? = nil) -> Credential? {
+  func credential(expecting peer: PublicKey? = nil) -> Credential? {
     isSecure || keys != nil ? Credential(node: key, expected: peer) : nil
   }
 

@@ -5,7 +5,6 @@ import Membership
 import NIOCore
 import Primitives
 import Replica
-import RialtoClient
 import Runtime
 
 /// Passes each effect of the runtime to the part that carries it out.

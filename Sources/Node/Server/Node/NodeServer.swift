@@ -5,7 +5,6 @@ import Primitives
 import Replica
 import RialtoClient
 import Runtime
-import Storage
 import Wire
 
 /// One running node: a runtime on a file, sockets and the system's clock.

@@ -1,7 +1,6 @@
 import EventLog
 import Formats
 import Gossip
-import NIOCore
 import OrderBook
 import Primitives
 import Replica

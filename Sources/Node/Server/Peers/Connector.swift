@@ -1,4 +1,3 @@
-import Gossip
 import Logging
 import Membership
 import NIOCore

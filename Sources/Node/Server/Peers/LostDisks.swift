@@ -3,7 +3,6 @@ import Membership
 import NIOCore
 import Primitives
 import Replica
-import RialtoClient
 import Wire
 
 /// Tells a lost majority of disks from nodes that are only down: waiting helps in one case, and never in the other.

@@ -15,10 +15,6 @@ final class PartedPeers {
     let boot: UInt64
     let origin: OriginIndex
     let extent: FinalExtent
-
-    init(key: PublicKey, boot: UInt64, origin: OriginIndex, extent: FinalExtent) {
-      (self.key, self.boot, self.origin, self.extent) = (key, boot, origin, extent)
-    }
   }
 
   /// A `FinalExtent`.

@@ -53,8 +53,6 @@ struct HistoryReader {
   /// Nil if nothing that is asked about can be older than the tables.
   let beginning: HistoryBeginning?
 
-  init(store: StoreReader, beginning: HistoryBeginning?) { (self.store, self.beginning) = (store, beginning) }
-
   // MARK: Trades
 
   func trades(of instrument: Dot, _ window: HistoryWindow, _ recent: RecentPart<StoredFill>) throws -> [StoredFill] {

@@ -1,8 +1,6 @@
 import Formats
-import Membership
 import OrderBook
 import Primitives
-import Replica
 import RialtoClient
 import Storage
 

@@ -1,6 +1,5 @@
 import Membership
 import OrderBook
-import Primitives
 import RialtoClient
 
 /// Decides whom an admin entry names.

@@ -1,5 +1,4 @@
 import OrderBook
-import Primitives
 import RialtoClient
 
 extension Request {

@@ -3,7 +3,7 @@
 
 extension Hello {
   /// 0.3.0 sends it, and looks for it.
-  package static let moneyMark = Array("rialto.2".utf8)
+  static let moneyMark = Array("rialto.2".utf8)
   fileprivate static let featuresMark = moneyMark + "features".utf8
   /// A node of 0.3.0 recognises `Features.reroutes` by this client name.
   package static let reroutingName = "rerouting gateway"

@@ -100,24 +100,24 @@ import Simulator
 /// expect rules 2                       likewise
 /// expect a accepted                    or: unanswered; refused: notReady. The immediate answer to its client
 /// ```
-package struct Scenario: Equatable, Sendable {
-  package static let nodesMax = 16
+struct Scenario: Equatable, Sendable {
+  static let nodesMax = 16
   static let linesMax = 2_000
 
   var seed: UInt64 = 1
-  package var settings = SimulationProfile()
+  var settings = SimulationProfile()
   /// In order of time.
-  package var steps: [Step] = []
+  var steps: [Step] = []
   /// The whole text, line by line, as a transcript shows it.
   var lines: [String] = []
 
-  package struct Step: Equatable, Sendable {
+  struct Step: Equatable, Sendable {
     /// Number of its line, from 1.
-    package var line: Int
+    var line: Int
     /// Microseconds.
-    package var at: UInt64
+    var at: UInt64
     /// The text after its time.
-    package var text: String
+    var text: String
     /// The step waits until this holds.
     var condition: Expectation?
     var action: Action
@@ -244,10 +244,10 @@ package struct Scenario: Equatable, Sendable {
 /// Why a text is no scenario.
 package struct ScenarioError: Error, Equatable, Sendable, CustomStringConvertible {
   /// From 1.
-  package var line: Int
-  package var expected: String
+  var line: Int
+  var expected: String
   /// The word that is there instead; nil at the end of the line.
-  package var word: String?
+  var word: String?
 
   package var description: String {
     "line \(line): expected \(expected), found \(word.map { "‘\($0)’" } ?? "the end of the line")"

@@ -6,7 +6,7 @@ import Simulator
 extension Scenario {
   /// Reads a script.
   /// - Throws: what was expected, and on which line.
-  package init(_ text: String) throws(ScenarioError) {
+  init(_ text: String) throws(ScenarioError) {
     settings.nodes = 3
     // Scripts name views and dots, and newer rules begin with a view and an entry of their own.
     settings.rules = .writers

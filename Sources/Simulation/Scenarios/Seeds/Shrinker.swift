@@ -34,10 +34,10 @@ package struct Shrinker {
   }
 
   /// The result of one candidate.
-  package struct Run: Sendable {
-    package var violation: Violation?
-    package var commands: Int
-    package var steps: UInt64
+  struct Run: Sendable {
+    var violation: Violation?
+    var commands: Int
+    var steps: UInt64
   }
 
   /// A run that fails as it should.

@@ -18,7 +18,7 @@ package struct SimulationRecipe: Hashable, Sendable {
   package var seed: UInt64
   package var name: SimulationProfile.Name
   /// Nil lets the seed choose.
-  package var nodes: Int?
+  var nodes: Int?
   package var seconds: UInt64
   package var hasFunds = false
   /// Nil gives every third seed of `swarm` with funds a hostile customer.
@@ -72,7 +72,7 @@ package struct SimulationRecipe: Hashable, Sendable {
   }
 
   /// After `rialto`; in the order in which a person would give them.
-  package var arguments: [String] {
+  var arguments: [String] {
     var words = ["simulate", "--seed", "\(seed)"]
     if let nodes { words += ["--nodes", "\(nodes)"] }
     words += ["--seconds", "\(seconds)", "--profile", name.rawValue]
@@ -95,10 +95,10 @@ package struct SimulationRecipe: Hashable, Sendable {
 /// Indices on a command line: `0-4,7`.
 package enum IndexList {
   /// Above anything that a plan has.
-  package static let indexMax = 999_999
+  static let indexMax = 999_999
 
   /// - Parameter indices: ascending.
-  package static func text(_ indices: [Int]) -> String {
+  static func text(_ indices: [Int]) -> String {
     var parts: [String] = []
     var place = 0
     while place < indices.count {
@@ -174,7 +174,7 @@ package enum ProfileSetting: String, CaseIterable, Sendable {
     }
   }
 
-  package var allowed: ClosedRange<UInt64> { row.allowed }
+  var allowed: ClosedRange<UInt64> { row.allowed }
   package var unit: String { row.unit }
 
   fileprivate func text(_ value: UInt64) -> String {
@@ -216,7 +216,7 @@ package enum ProfileSettingError: Error, Hashable, CustomStringConvertible {
 }
 
 extension SimulationProfile {
-  package subscript(_ setting: ProfileSetting) -> UInt64 {
+  subscript(_ setting: ProfileSetting) -> UInt64 {
     get { self[keyPath: setting.row.field] }
     set {
       precondition(setting.allowed.contains(newValue))

@@ -4,13 +4,13 @@ import Simulator
 /// The report of a failed run.
 extension Simulation {
   /// Steps of all nodes that a report shows.
-  package static let reportedStepsMax = 60
+  static let reportedStepsMax = 60
   private static let earlierStepsMax = 30
   /// Faults that ended so long before a failure are told with those in force.
   private static let aftermathMicroseconds: UInt64 = 1_000_000
 
   /// The last steps of all nodes, for debugging.
-  package var report: String { timeline().joined(separator: "\n") }
+  var report: String { timeline().joined(separator: "\n") }
 
   /// Describes the failure and its circumstances; empty if nothing failed.
   /// - Parameters:
@@ -81,7 +81,7 @@ extension Simulation {
   }
 
   /// Events that the timeline of all does not show any more: of a cluster that stands still, the last that moved it.
-  package func earlierEvents(_ count: Int = reportedStepsMax) -> [String] {
+  func earlierEvents(_ count: Int = reportedStepsMax) -> [String] {
     let first = lastSteps(Self.reportedStepsMax).first?.at ?? 0
     let told = nodes.flatMap { node in
       node.timeline.events.filter { $0.at < first }.map {

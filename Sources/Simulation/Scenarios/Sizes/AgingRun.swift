@@ -26,10 +26,10 @@ package final class AgingRun {
   }
 
   /// Origins that are spent while one of the joiners is down.
-  package static let missedOrigins = 40
+  static let missedOrigins = 40
   package static let originsAllowed = 10...Limits.originsMax - 2 * missedOrigins
   /// Most checkers walk all origins at every step, so a larger run has only those that the simulation itself has.
-  package static let checkedOriginsMax = 500
+  static let checkedOriginsMax = 500
   private static let patienceMicroseconds: UInt64 = 60_000_000
 
   private final class Traffic: Checker {

@@ -12,10 +12,10 @@ package struct ScalePlan: Sendable {
 
   package var members: Int
   /// So many of the members join one after the other, once the founders take orders.
-  package var joiners: Int
+  var joiners: Int
   package var ordersPerSecond = 1_000
   /// Each origin's first batches flood the mesh, until its tree has formed.
-  package var warmUpMicroseconds: UInt64 = 1_000_000
+  var warmUpMicroseconds: UInt64 = 1_000_000
   package var measuredMicroseconds: UInt64 = 1_000_000
   /// One way. A frame takes up to a fifth more or less.
   package var delayMicroseconds: UInt64 = 500

@@ -8,7 +8,7 @@ extension Runtime {
   /// Takes the final entries for a host without tables. After a repair, those since its snapshot come first.
   ///
   /// They are derived from the stored log, as a server derives its tables. The run's rewind says where they begin.
-  package func takeRederivedRun() -> AppliedRun {
+  func takeRederivedRun() -> AppliedRun {
     let run = replica.takeFinalRun()
     guard let rewind = run.rewind else { return run }
     replica.noteTablesDerived()

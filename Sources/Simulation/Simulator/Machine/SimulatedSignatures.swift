@@ -42,7 +42,7 @@ package struct RunHash: Hashable, Sendable, CustomStringConvertible {
     second ^= second >> 32
   }
 
-  package mutating func mix(_ bytes: [UInt8]) {
+  mutating func mix(_ bytes: [UInt8]) {
     bytes.withUnsafeBytes { raw in
       var offset = 0
       while offset + 8 <= raw.count {
@@ -58,7 +58,7 @@ package struct RunHash: Hashable, Sendable, CustomStringConvertible {
     }
   }
 
-  package mutating func mix(_ hash: Hash256) {
+  mutating func mix(_ hash: Hash256) {
     mix(hash.word0)
     mix(hash.word1)
     mix(hash.word2)

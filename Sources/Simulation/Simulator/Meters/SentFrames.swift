@@ -17,7 +17,7 @@ package struct SentFrames: Sendable {
 
   package private(set) var total = Count()
   package private(set) var bySender: [Count]
-  package private(set) var batchesBySender: [Int]
+  private(set) var batchesBySender: [Int]
   private var byKind = PeerMessage.Kind.allCases.map { _ in Count() }
 
   package init(nodes: Int) {

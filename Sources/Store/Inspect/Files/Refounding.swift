@@ -10,7 +10,7 @@ import Storage
 /// - Source: `docs/internals/views.md`, rule 38.
 package struct Refounding {
   /// A restore skips at least this many origins, which the old cluster may have used since the copy was made.
-  package static let skippedOriginsMin = 1_000
+  static let skippedOriginsMin = 1_000
 
   /// The member list of the new cluster.
   package let genesis: Genesis

@@ -3,7 +3,7 @@
 
 extension StoreSchema {
   /// Fits both `orders_open` and its successor: SQLite uses a partial index only if the query repeats its condition.
-  package static let isOpenSQL = "status < 3 AND status IN (0, 1, 2)"
+  static let isOpenSQL = "status < 3 AND status IN (0, 1, 2)"
 
   static let olderIndexesSQL = """
     CREATE INDEX orders_by_client ON orders (account, client_order_id) WHERE client_order_id IS NOT NULL;
@@ -11,7 +11,7 @@ extension StoreSchema {
     """
 
   /// The indexes that 0.3.0 has added.
-  package static let olderAccountsSQL = """
+  static let olderAccountsSQL = """
     CREATE INDEX IF NOT EXISTS orders_by_account ON orders (account, instrument, stamp);
     CREATE TABLE IF NOT EXISTS account_fills (  -- each fill once for each account that is a side of it
       account INTEGER NOT NULL, instrument INTEGER NOT NULL, number INTEGER NOT NULL,
@@ -58,7 +58,7 @@ extension StoreSchema {
   /// Drops one of them.
   /// - Returns: false if none was left.
   /// - Complexity: O(rows): SQLite cannot drop or create an index in parts.
-  package static func dropOlderIndex(_ database: SQLiteConnection) throws(StoreError) -> Bool {
+  static func dropOlderIndex(_ database: SQLiteConnection) throws(StoreError) -> Bool {
     guard let sql = try nextRemoval(database) else { return false }
     try database.execute(sql)
     return true
@@ -69,7 +69,7 @@ extension SQLiteConnection {
   func hasOlderIndexes() throws(StoreError) -> Bool { try StoreSchema.nextRemoval(self) != nil }
 
   /// Nil if the file lacks that table.
-  package var accountFills: AccountFills? {
+  var accountFills: AccountFills? {
     get throws(StoreError) {
       try StoreSchema.hasTable("account_fills", self) ? AccountFills(database: self) : nil
     }
@@ -78,13 +78,13 @@ extension SQLiteConnection {
 
 /// The table `account_fills`, which is 0.3.0's index of fills by account.
 /// - Precondition: in a transaction.
-package struct AccountFills {
-  package static let tables = ["account_fills", "account_fills_state"]
+struct AccountFills {
+  static let tables = ["account_fills", "account_fills_state"]
 
-  package let database: SQLiteConnection
+  let database: SQLiteConnection
 
   /// The fills `f` of account `?1` in instrument `?2`, and the column that sorts them; nil if the table lacks some.
-  package func source() throws(StoreError) -> (tables: String, number: String)? {
+  func source() throws(StoreError) -> (tables: String, number: String)? {
     guard try database.integer("SELECT 1 FROM account_fills_state JOIN audit_state USING (fills)") != nil else {
       return nil
     }
@@ -94,7 +94,7 @@ package struct AccountFills {
   }
 
   /// Adds the fills that it lacks: new ones, or all that 0.1.0 has written.
-  package func catchUp(through last: UInt64) throws(StoreError) {
+  func catchUp(through last: UInt64) throws(StoreError) {
     var indexed = UInt64(clamping: try database.integer("SELECT fills FROM account_fills_state") ?? 0)
     guard indexed != last else { return }
     if indexed > last || indexed == 0 {
@@ -105,11 +105,11 @@ package struct AccountFills {
     try skip(through: last)
   }
 
-  package func skip(through last: UInt64) throws(StoreError) {
+  func skip(through last: UInt64) throws(StoreError) {
     try database.run("INSERT OR REPLACE INTO account_fills_state (id, fills) VALUES (1, ?)", [last])
   }
 
-  package func add(after number: Int64, through last: Int64) throws(StoreError) {
+  func add(after number: Int64, through last: Int64) throws(StoreError) {
     for side in ["maker", "taker"] {
       try database.run(
         """
@@ -121,7 +121,7 @@ package struct AccountFills {
   }
 
   /// If the table was made again during a gap, it lacks the fills of the orders that were set aside.
-  package func addSpanOrders() throws(StoreError) {
+  func addSpanOrders() throws(StoreError) {
     for side in ["maker", "taker"] {
       try database.run(
         """
@@ -132,7 +132,7 @@ package struct AccountFills {
   }
 
   /// - Precondition: the fills and their orders are still there.
-  package func remove(_ numbers: ClosedRange<Int64>) throws(StoreError) {
+  func remove(_ numbers: ClosedRange<Int64>) throws(StoreError) {
     for side in ["maker", "taker"] {
       try database.run(
         """
@@ -143,7 +143,7 @@ package struct AccountFills {
     }
   }
 
-  package func forget() throws(StoreError) {
+  func forget() throws(StoreError) {
     for table in Self.tables { try database.run("DELETE FROM \(table)") }
   }
 }

@@ -1,11 +1,11 @@
 /// Why a page is not stored.
-package enum PageFault: Error {
+enum PageFault: Error {
   case tooEarly
   case wrong(String)
 }
 
 extension TableWriter {
-  package func checkTypes(_ row: [HistoryPage.Value], _ table: DerivedTable) throws {
+  func checkTypes(_ row: [HistoryPage.Value], _ table: DerivedTable) throws {
     guard row.count == table.columns.count + 1 else {
       throw PageFault.wrong("its table \(table.name) has other columns")
     }
@@ -20,7 +20,7 @@ extension TableWriter {
 
 extension SQLiteStatement {
   /// Spares the conversion of each value to `any SQLiteValue`.
-  package func run(row: [HistoryPage.Value]) throws(StoreError) {
+  func run(row: [HistoryPage.Value]) throws(StoreError) {
     for (place, value) in row.enumerated() { _ = value.bind(to: handle, at: CInt(place + 1)) }
     _ = try step()
     reset()

@@ -5,16 +5,16 @@ package struct HistoryMark: Hashable, Sendable {
   package var fills: UInt64 = 0
   package var stamp = Stamp.zero
 
-  package init(fills: UInt64 = 0, stamp: Stamp = .zero) {
+  init(fills: UInt64 = 0, stamp: Stamp = .zero) {
     (self.fills, self.stamp) = (fills, stamp)
   }
 
   /// Before the first entry.
-  package static let start = HistoryMark()
+  static let start = HistoryMark()
 }
 
 /// The steps of a fetch of older history, in their order.
-package enum HistoryPart: UInt8, CaseIterable, Sendable, ByteCodable {
+enum HistoryPart: UInt8, CaseIterable, Sendable, ByteCodable {
   /// The true rows of the orders that a snapshot gave.
   case seededOrders
   case orders, quoteOrders, fills, fillFees, rejections, instrumentChanges, cancelAfters
@@ -23,29 +23,25 @@ package enum HistoryPart: UInt8, CaseIterable, Sendable, ByteCodable {
 }
 
 /// The place of a row within its part. Only ended orders, which come in the order of their ends, use the first two.
-package struct HistoryCursor: Hashable, Comparable, Sendable {
-  package var stamp: Int64 = 0
-  package var entry: Int64 = 0
+struct HistoryCursor: Hashable, Comparable, Sendable {
+  var stamp: Int64 = 0
+  var entry: Int64 = 0
   /// A dot, or the number of a fill or a checkpoint.
-  package var key: Int64 = 0
+  var key: Int64 = 0
 
-  package init(stamp: Int64 = 0, entry: Int64 = 0, key: Int64 = 0) {
-    (self.stamp, self.entry, self.key) = (stamp, entry, key)
-  }
-
-  package static func < (left: Self, right: Self) -> Bool {
+  static func < (left: Self, right: Self) -> Bool {
     (left.stamp, left.entry, left.key) < (right.stamp, right.entry, right.key)
   }
 }
 
 /// How far a fetch has come. It is saved with each page, so a restart continues it.
-package struct HistoryFetch: Hashable, Sendable {
-  package var part: HistoryPart
-  package var after = HistoryCursor()
+struct HistoryFetch: Hashable, Sendable {
+  var part: HistoryPart
+  var after = HistoryCursor()
   /// Where the history will begin: every page so far was whole after this point.
-  package var reaches = HistoryMark.start
+  var reaches = HistoryMark.start
 
-  package init(part: HistoryPart, after: HistoryCursor = HistoryCursor(), reaches: HistoryMark = .start) {
+  init(part: HistoryPart, after: HistoryCursor = HistoryCursor(), reaches: HistoryMark = .start) {
     (self.part, self.after, self.reaches) = (part, after, reaches)
   }
 }
@@ -53,19 +49,15 @@ package struct HistoryFetch: Hashable, Sendable {
 /// Asks another member for a page of its rows.
 package struct HistoryRequest: Hashable, Sendable {
   /// The room for dots, so that a request fits into a client's question. Each takes its distance from the one before.
-  package static let dotBytesMax = 900
+  static let dotBytesMax = 900
 
-  package var part: HistoryPart
-  package var after: HistoryCursor
+  var part: HistoryPart
+  var after: HistoryCursor
   /// Rows after this stamp are wanted, up to where the history of the asking node begins.
-  package var since: Stamp
+  var since: Stamp
   package var through: HistoryMark
   /// For `seededOrders`: the orders, ascending.
-  package var dots: [Int64] = []
-
-  package init(part: HistoryPart, after: HistoryCursor, since: Stamp, through: HistoryMark, dots: [Int64] = []) {
-    (self.part, self.after, self.since, self.through, self.dots) = (part, after, since, through, dots)
-  }
+  var dots: [Int64] = []
 }
 
 /// Rows of one table, as they are stored.
@@ -75,20 +67,20 @@ package struct HistoryPage: Hashable, Sendable {
   static let textBytesMax = 1_024
   private static let columnsMax = 64
 
-  package enum Value: Hashable, Sendable {
+  enum Value: Hashable, Sendable {
     case null
     case integer(Int64)
     case text([UInt8])
   }
 
   /// The page is whole after this point: the later of the request's `since` and the start of the member's history.
-  package var begins: HistoryMark
+  var begins: HistoryMark
   /// How far the member's tables go.
-  package var position: Stamp
+  var position: Stamp
   /// Where the next page continues; nil after the last one.
-  package var next: HistoryCursor?
+  var next: HistoryCursor?
   /// The key, then `DerivedTable.columns`; for an order also its `AttachedRows`.
-  package var rows: [[Value]] = []
+  var rows: [[Value]] = []
 }
 
 // MARK: - Bytes. `docs/internals/history.md` has the layouts.
@@ -107,13 +99,13 @@ extension HistoryMark: ByteRecord {
 }
 
 extension HistoryCursor: ByteRecord {
-  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+  init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(stamp: field(\.stamp), entry: field(\.entry), key: field(\.key))
   }
 }
 
 extension HistoryFetch: ByteRecord, ByteMessage {
-  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+  init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(part: field(\.part), after: field(\.after), reaches: field(\.reaches))
   }
 }
@@ -139,7 +131,7 @@ extension HistoryPage: ByteRecord, ByteMessage {
 }
 
 extension HistoryPage.Value: ByteCodable {
-  package func write(to writer: inout ByteWriter) {
+  func write(to writer: inout ByteWriter) {
     switch self {
     case .null: writer.write(0)
     case .integer(let value): writer.writeKind(1, value)
@@ -147,7 +139,7 @@ extension HistoryPage.Value: ByteCodable {
     }
   }
 
-  package init(from reader: inout ByteReader) throws(CodecError) {
+  init(from reader: inout ByteReader) throws(CodecError) {
     switch try reader.readVarint("type of value", max: 2) {
     case 0: self = .null
     case 1: self = .integer(try reader.readField())

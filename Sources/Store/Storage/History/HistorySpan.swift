@@ -9,21 +9,17 @@ package struct HistorySpan: Hashable, Sendable {
   /// How many orders had ended through `last`, since the first entry.
   package var endedOrders: UInt64
 
-  package init(first: HistoryMark, last: HistoryMark, endedOrders: UInt64) {
-    (self.first, self.last, self.endedOrders) = (first, last, endedOrders)
-  }
-
   /// Pruning has dropped its rows.
   package var isEmpty: Bool { first.stamp >= last.stamp }
 }
 
 extension StoreSchema {
-  package static let spansTable = "history_spans"
-  package static let spanOrdersTable = "span_orders"
+  static let spansTable = "history_spans"
+  static let spanOrdersTable = "span_orders"
 
-  package static let orderColumns = DerivedTable.orders.columns.joined(separator: ", ")
+  static let orderColumns = DerivedTable.orders.columns.joined(separator: ", ")
 
-  package static let spansSQL = """
+  static let spansSQL = """
     CREATE TABLE IF NOT EXISTS \(spansTable) (  -- before history_start, the tables have everything within these
       after_stamp INTEGER NOT NULL, after_fills INTEGER NOT NULL,
       stamp INTEGER PRIMARY KEY, fills INTEGER NOT NULL, ended_orders INTEGER NOT NULL
@@ -51,5 +47,5 @@ extension StoreReader {
 }
 
 extension StoreSchema {
-  package static let historySpans = TableSQL("history_spans", in: spansSQL)
+  static let historySpans = TableSQL("history_spans", in: spansSQL)
 }

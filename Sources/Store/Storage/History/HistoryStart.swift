@@ -8,20 +8,20 @@ import Primitives
 package struct HistoryStart: Equatable, Sendable {
   package var mark = HistoryMark.start
   /// Some orders may be as a snapshot gave them, without a stamp.
-  package var lacksStamps = false
+  var lacksStamps = false
   /// The hash of all trades up to a fill at or after `mark`.
-  package var savedHash: TradesHashState?
+  var savedHash: TradesHashState?
   /// How far the fetch of older rows has come; nil if none is under way.
-  package var fetch: HistoryFetch?
+  var fetch: HistoryFetch?
 
-  package init(
+  init(
     mark: HistoryMark = .start, lacksStamps: Bool = false, savedHash: TradesHashState? = nil, fetch: HistoryFetch? = nil
   ) {
     (self.mark, self.lacksStamps, self.savedHash, self.fetch) = (mark, lacksStamps, savedHash, fetch)
   }
 
   /// Where the hash of all trades continues; nil if only another member can tell.
-  package var hash: TradesHashState? { mark.fills == 0 ? TradesHashState() : savedHash }
+  var hash: TradesHashState? { mark.fills == 0 ? TradesHashState() : savedHash }
   package var lacksTradesHash: Bool { hash == nil }
 
   /// Whether another member may have rows that belong here.
@@ -30,9 +30,9 @@ package struct HistoryStart: Equatable, Sendable {
 }
 
 extension StoreSchema {
-  package static let historyTable = "history_start"
+  static let historyTable = "history_start"
 
-  package static let historySQL = """
+  static let historySQL = """
     CREATE TABLE IF NOT EXISTS \(historyTable) (  -- without a row, and with a whole log, the tables are whole
       id INTEGER PRIMARY KEY CHECK (id = 1),
       stamp INTEGER NOT NULL DEFAULT 0,        -- the tables have everything after this stamp
@@ -64,7 +64,7 @@ extension StoreReader {
     return try inferredStart()
   }
 
-  package func storedStart() throws(StoreError) -> HistoryStart? {
+  func storedStart() throws(StoreError) -> HistoryStart? {
     if isReadOnly, try !StoreSchema.hasTable(StoreSchema.historyTable, database) { return nil }
     return try database.first("SELECT fills, stamp, lacks_stamps, trades_hash, fetch FROM history_start") { row in
       HistoryStart(
@@ -74,7 +74,7 @@ extension StoreReader {
   }
 
   /// For tables without the row: an earlier version has written them, or a salvage has seeded them again.
-  package func inferredStart() throws(StoreError) -> HistoryStart {
+  func inferredStart() throws(StoreError) -> HistoryStart {
     guard !logBases.isEmpty,
       try database.integer("SELECT count(*) FROM orders WHERE stamp <> 0") ?? 0 < audit.counts.orders
     else { return HistoryStart() }
@@ -84,7 +84,7 @@ extension StoreReader {
   }
 
   /// - Precondition: the tables have every fill after the stamp, up to their position.
-  package func mark(at stamp: Stamp) throws(StoreError) -> HistoryMark {
+  func mark(at stamp: Stamp) throws(StoreError) -> HistoryMark {
     // The search may end in a gap.
     let bound = try firstFill(notBefore: Stamp(stamp.value &+ 1))
     let first = try database.integer("SELECT min(number) FROM fills WHERE number >= ?", [bound])

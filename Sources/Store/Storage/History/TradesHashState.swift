@@ -18,7 +18,7 @@ package struct TradesHashState: Equatable, Sendable, ByteMessage {
   mutating func update(_ bytes: [UInt8]) { crypto_hash_sha256_update(&sha, bytes, UInt64(bytes.count)) }
 
   /// The hash of the input so far.
-  package var value: Hash256 {
+  var value: Hash256 {
     var (copy, hash) = (sha, [UInt8](repeating: 0, count: Hash256.byteCount))
     crypto_hash_sha256_final(&copy, &hash)
     return hash.withUnsafeBytes { Hash256(bytes: $0) }

@@ -38,7 +38,7 @@ extension StoreSchema {
   private static let countingIndexTablesSQL =
     "SELECT count(*) FROM sqlite_master WHERE " + indexTables.map { "name = '\($0)'" }.joined(separator: " OR ")
 
-  package static func hasIndexTables(_ database: SQLiteConnection) throws(StoreError) -> Bool {
+  static func hasIndexTables(_ database: SQLiteConnection) throws(StoreError) -> Bool {
     try database.integer(countingIndexTablesSQL) == Int64(indexTables.count)
   }
 

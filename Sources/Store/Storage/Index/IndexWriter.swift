@@ -3,20 +3,20 @@ import Primitives
 
 /// Keeps the index by account: adds the postings of new rows, and builds it in steps for rows that lack them.
 /// - Source: `docs/internals/storage.md#the-index-by-account`.
-package final class IndexWriter {
+final class IndexWriter {
   private let reader: StoreReader
   private var database: SQLiteConnection { reader.database }
   /// Whether `buildStep` has work to do.
   private(set) var isIndexing = false
   var sizes = IndexSizes()
 
-  package init(_ reader: StoreReader) { self.reader = reader }
+  init(_ reader: StoreReader) { self.reader = reader }
 
   func chunks(_ list: PostingList) -> PostingChunks { PostingChunks(list: list, sizes: sizes, database: database) }
 
   // MARK: New rows. Call these in the transaction that writes them.
 
-  package func add(_ tally: AuditTally, afterFill last: UInt64) throws(StoreError) {
+  func add(_ tally: AuditTally, afterFill last: UInt64) throws(StoreError) {
     if !tally.fills.isEmpty { try database.accountFills?.catchUp(through: last + UInt64(tally.fills.count)) }
     guard tally.placed > 0 || !tally.fills.isEmpty || !tally.formerlyPending.isEmpty else { return }
     try post { new in
@@ -31,7 +31,7 @@ package final class IndexWriter {
     }
   }
 
-  package func add(orders: some Sequence<OrderState>) throws(StoreError) {
+  func add(orders: some Sequence<OrderState>) throws(StoreError) {
     try post { new in for order in orders { new.add(order) } }
   }
 
@@ -39,7 +39,7 @@ package final class IndexWriter {
     try post { new in for order in renamed { new.add(idOf: order) } }
   }
 
-  package func addFills(after number: Int64, through last: Int64) throws(StoreError) {
+  func addFills(after number: Int64, through last: Int64) throws(StoreError) {
     try post { new in
       // Orders that are set aside return when a fetch has filled the gap.
       _ = try database.rows(
@@ -94,7 +94,7 @@ package final class IndexWriter {
 
   /// Call once the rows through the stamp are dropped.
   /// - Returns: whether another step may find more.
-  package func prune(before stamp: Stamp, postingsMax: Int) throws(StoreError) -> Bool {
+  func prune(before stamp: Stamp, postingsMax: Int) throws(StoreError) -> Bool {
     var hasMore = false
     try changeIndex { _ in
       hasMore = try PostingList.allCases.contains {
@@ -118,7 +118,7 @@ package final class IndexWriter {
 
   // MARK: Building
 
-  package func noteState() throws(StoreError) {
+  func noteState() throws(StoreError) {
     guard try reader.mark() >= .shares else { return }
     isIndexing = try IndexState.read(from: database)?.isComplete == true ? database.hasOlderIndexes() : true
   }
@@ -131,7 +131,7 @@ package final class IndexWriter {
   }
 
   /// Empties the index, for rows that have come without their postings.
-  package func restart() throws(StoreError) {
+  func restart() throws(StoreError) {
     guard try reader.mark() >= .shares else { return }
     try database.execute(StoreSchema.emptyIndexSQL)
     let last: Int64 = try hasRowsToIndex() ? 0 : .max
@@ -178,5 +178,5 @@ extension TableWriter {
   }
 
   /// For work that reads the whole file anyway.
-  package func completeIndex() throws(StoreError) { while index.isIndexing { try extendIndex() } }
+  func completeIndex() throws(StoreError) { while index.isIndexing { try extendIndex() } }
 }

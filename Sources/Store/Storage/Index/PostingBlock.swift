@@ -115,7 +115,7 @@ enum IndexChecksum {
 }
 
 extension UnsafeRawBufferPointer {
-  @inline(__always) package func word(at offset: Int) -> UInt64 {
+  @inline(__always) func word(at offset: Int) -> UInt64 {
     UInt64(littleEndian: loadUnaligned(fromByteOffset: offset, as: UInt64.self))
   }
 }

@@ -5,19 +5,19 @@ import Primitives
 /// The segments of a node's journal: numbered files in one directory. One thread may write while others read.
 package final class JournalFiles: @unchecked Sendable {
   package static let directoryName = "journal"
-  package static let segmentBytes = 4 << 20
-  package static let pageBytes = 4_096
+  static let segmentBytes = 4 << 20
+  static let pageBytes = 4_096
   /// Segments that are preallocated: one is written while the other is filed.
   private static let segmentsReserved = 2
   /// Free segments that are kept.
   private static let segmentsKept = 8
 
-  package let path: String
+  let path: String
   /// The segment that was written last. Only the writing thread uses it.
   private var open: (segment: Int, file: RawFile)?
 
   /// - Parameter directory: the node's.
-  package init(in directory: String) { path = directory + "/" + Self.directoryName }
+  init(in directory: String) { path = directory + "/" + Self.directoryName }
 
   private func path(of segment: Int) -> String { "\(path)/\(segment)" }
 
@@ -65,7 +65,7 @@ package final class JournalFiles: @unchecked Sendable {
 
   /// With a sync, the bytes are on disk when this returns.
   /// - Throws: `full`; `io`, after which the bytes may or may not be on disk.
-  package func write(_ bytes: [UInt8], to segment: Int, at offset: Int, syncs: Bool = true) throws(StoreError) {
+  func write(_ bytes: [UInt8], to segment: Int, at offset: Int, syncs: Bool = true) throws(StoreError) {
     let file = try file(of: segment)
     try file.write(bytes[...], at: offset)
     if syncs { try file.sync() }
@@ -91,7 +91,7 @@ package final class JournalFiles: @unchecked Sendable {
 
   /// Reads commits that were written whole.
   /// - Throws: `damagedJournal` if one is not what was written.
-  package func read(
+  func read(
     _ places: ArraySlice<JournalPlace>, id: UInt64, _ sha: SHA256 = SHA256()
   ) throws(StoreError) -> [JournalCommit] {
     var commits: [JournalCommit] = []
@@ -115,8 +115,7 @@ package final class JournalFiles: @unchecked Sendable {
   /// Finds the commits after one, as `JournalScan` does.
   /// - Returns: with them, `damagedJournal` or `missingJournal` if there may have been more.
   /// - Complexity: O(bytes of all segments).
-  package func scan(id: UInt64, after filed: UInt64) throws(StoreError) -> (places: [JournalPlace], fault: StoreError?)
-  {
+  func scan(id: UInt64, after filed: UInt64) throws(StoreError) -> (places: [JournalPlace], fault: StoreError?) {
     var scan = JournalScan(id: id, after: filed)
     let segments = try segments()
     for segment in segments { try read(segment, nil).withUnsafeBytes { scan.read(segment: segment, $0) } }

@@ -30,7 +30,7 @@ package final class OpenJournal {
   private let sha = SHA256()
   fileprivate var tails: [OriginIndex: Tail] = [:]
   /// The last known progress of the tables.
-  package private(set) var tables: StoreProgress
+  private(set) var tables: StoreProgress
   /// The commit that was read last: its batches are asked for one after the other.
   private var cached: (number: UInt64, commit: JournalCommit)?
   /// Counts frames without the zeros that fill their last pages.

@@ -2,16 +2,16 @@ import Journal
 import Primitives
 
 /// How far the tables have come in a journal. It is a record of the file, there for as long as the journal counts.
-package struct JournalMark {
-  package static let key = "journal"
+struct JournalMark {
+  static let key = "journal"
 
-  package let id: UInt64
+  let id: UInt64
   /// The newest commit that the tables have.
-  package var filed: UInt64
+  var filed: UInt64
 
-  package init(id: UInt64, filed: UInt64 = 0) { (self.id, self.filed) = (id, filed) }
+  init(id: UInt64, filed: UInt64 = 0) { (self.id, self.filed) = (id, filed) }
 
-  package var bytes: [UInt8] {
+  var bytes: [UInt8] {
     var writer = ByteWriter(reserving: 16)
     writer.writeFixed(id)
     writer.writeFixed(filed)
@@ -51,15 +51,15 @@ extension StoreLog {
   }
 
   /// The active journal, as the store that files it sees it.
-  package struct JournalFiler {
-    package var mark: JournalMark
+  struct JournalFiler {
+    var mark: JournalMark
     let files: JournalFiles
     /// The segment of the newest filed commit.
     var segment = 0
     /// The newest commit that no power cut takes from the tables.
     var synced: UInt64 = 0
 
-    package init(mark: JournalMark, files: JournalFiles) { (self.mark, self.files) = (mark, files) }
+    init(mark: JournalMark, files: JournalFiles) { (self.mark, self.files) = (mark, files) }
   }
 
   /// Files those of these commits that are not filed yet.

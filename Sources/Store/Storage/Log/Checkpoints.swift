@@ -32,16 +32,16 @@ extension StoreReader {
 }
 
 extension StoreLog {
-  package func loadCheckpoints() throws(StoreError) {
+  func loadCheckpoints() throws(StoreError) {
     checkpointRows = try reader.checkpoints().map { ($0.number, $0.isSound ? $0.hash ?? .zero : .zero) }
   }
 
   /// After the transaction.
-  package func noteRows(_ list: CheckpointList) { checkpointRows = list.kept.map { ($0.number, $0.hash) } }
+  func noteRows(_ list: CheckpointList) { checkpointRows = list.kept.map { ($0.number, $0.hash) } }
 
   /// Makes the table what `list` is: mostly one row more, and a few that are thinned out.
   /// - Complexity: O(kept).
-  package func replace(with list: CheckpointList) throws(StoreError) {
+  func replace(with list: CheckpointList) throws(StoreError) {
     let kept = Set(list.kept.map(\.hash))
     for row in checkpointRows where !kept.contains(row.hash) {
       try database.run("DELETE FROM checkpoints WHERE number = ?", [row.number])

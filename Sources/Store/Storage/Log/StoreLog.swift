@@ -4,22 +4,22 @@ import Primitives
 
 /// Writes the part of a node's file that cannot be derived: batches, records, snapshots and checkpoints.
 public final class StoreLog {
-  package let file: StoreFile
-  package let reader: StoreReader
+  let file: StoreFile
+  let reader: StoreReader
   /// A new mark may change the file's kind of index.
-  package let index: IndexWriter
-  package var database: SQLiteConnection { file.database }
+  let index: IndexWriter
+  var database: SQLiteConnection { file.database }
   /// The journal that is being filed.
-  package var journal: JournalFiler?
+  var journal: JournalFiler?
   /// Number and hash of the rows in `checkpoints`, ascending. A damaged row has a hash of zeros.
-  package var checkpointRows: [(number: UInt64, hash: Hash256)] = []
+  var checkpointRows: [(number: UInt64, hash: Hash256)] = []
 
-  package init(_ file: StoreFile, _ reader: StoreReader, _ index: IndexWriter) {
+  init(_ file: StoreFile, _ reader: StoreReader, _ index: IndexWriter) {
     (self.file, self.reader, self.index) = (file, reader, index)
   }
 
   /// Loads the checkpoints, and drops the pieces of unfinished snapshots.
-  package func load() throws(StoreError) {
+  func load() throws(StoreError) {
     try file.write {
       try database.run("DELETE FROM snapshot_pieces WHERE number NOT IN (SELECT number FROM snapshots)")
     }
@@ -51,7 +51,7 @@ public final class StoreLog {
   }
 
   /// Call in a transaction, and call `inserted` after it.
-  package func insert(_ commits: [JournalCommit]) throws(StoreError) {
+  func insert(_ commits: [JournalCommit]) throws(StoreError) {
     var rows: [LogRow] = []
     for commit in commits {
       rows += commit.rows
@@ -63,13 +63,13 @@ public final class StoreLog {
     if let checkpoints = commits.compactMap(\.checkpoints).last { try replace(with: checkpoints) }
   }
 
-  package func inserted(_ commits: [JournalCommit]) throws(StoreError) {
+  func inserted(_ commits: [JournalCommit]) throws(StoreError) {
     for commit in commits { for row in commit.rows { reader.note(head: row.head, of: row.originIndex) } }
     if let checkpoints = commits.compactMap(\.checkpoints).last { noteRows(checkpoints) }
     if commits.contains(where: { !$0.ends.isEmpty }) { try reader.loadHeads() }
   }
 
-  package func put(_ key: String, _ value: [UInt8]) throws(StoreError) {
+  func put(_ key: String, _ value: [UInt8]) throws(StoreError) {
     try database.run(StoreSchema.records.insertOrReplace, [key, value, reader.recordHash(key, value)])
   }
 
@@ -79,7 +79,7 @@ public final class StoreLog {
   }
 
   /// - Precondition: in a transaction.
-  package func insert(_ rows: [LogRow]) throws(StoreError) {
+  func insert(_ rows: [LogRow]) throws(StoreError) {
     try Self.newRows.run(rows.count, in: database) { place, new in
       let (row, none) = (rows[place], UnsafeRawBufferPointer(start: nil, count: 0))
       new.put(row.origin, row.firstSequence.stored, row.lastSequence.stored, row.firstStamp.stored)
@@ -94,7 +94,7 @@ public final class StoreLog {
   private static let newRows = BulkStatement(into: "log", LogRow.columns)
 
   /// Moves an origin's rows from `sequence` on into `void_log`, where they remain as evidence.
-  package func setAside(
+  func setAside(
     _ origin: OriginIndex, from sequence: UInt64, through last: UInt64 = .max, _ reason: VoidReason
   ) throws(StoreError) {
     let rows = "FROM log WHERE origin = ?1 AND first_sequence BETWEEN ?2 AND ?3"
@@ -107,7 +107,7 @@ public final class StoreLog {
 
   /// Writes down the client order ids of orders that were just cut off, in the transaction that does it.
   /// - Complexity: O(bytes of the tail).
-  package func nameVoidOrders(of origin: OriginIndex, from first: UInt64) throws(StoreError) {
+  func nameVoidOrders(of origin: OriginIndex, from first: UInt64) throws(StoreError) {
     for batch in LogRow.voidBatches(try reader.sealedRows(of: origin, from: first), after: nil, reader.sha) {
       for (place, entry) in batch.entries.enumerated() {
         guard case .command(.order(let order)) = entry.payload, !order.clientOrderID.isNone else { continue }
@@ -137,9 +137,9 @@ extension JournalCommit {
 
 extension LogRow {
   /// The columns of `log` and `void_log`, in the order in which rows are read and inserted.
-  package static let columns = StoreSchema.log.columnList
+  static let columns = StoreSchema.log.columnList
 
-  package init(_ row: SQLiteStatement) {
+  init(_ row: SQLiteStatement) {
     self.init(
       origin: row.int(0), firstSequence: row.bits(1), lastSequence: row.bits(2), firstStamp: row.stamp(3),
       lastStamp: row.stamp(4), view: row.bits(5), hash: row.hash(6), signature: Signature(raw: row.raw(7)),
@@ -148,7 +148,7 @@ extension LogRow {
 }
 
 /// Why rows are kept in `void_log`.
-package enum VoidReason: Int64 {
+enum VoidReason: Int64 {
   /// The origin was sealed before them.
   case sealed = 1
   /// They, or an earlier row, are damaged.

@@ -30,7 +30,7 @@ package enum KeyedRows: Sendable {
 
 extension StoreSchema {
   /// Both indexes grow at their end only. Statuses above 2 are those of ended orders.
-  package static let exportSQL = """
+  static let exportSQL = """
     CREATE INDEX IF NOT EXISTS orders_by_end ON orders (changed_stamp, changed_by) WHERE status > 2;
     CREATE INDEX IF NOT EXISTS transfers_by_stamp ON transfers (stamp);
     """
@@ -130,7 +130,7 @@ extension StoreReader {
 }
 
 extension StoreSchema {
-  package static func hasExportIndexes(_ database: SQLiteConnection) throws(StoreError) -> Bool {
+  static func hasExportIndexes(_ database: SQLiteConnection) throws(StoreError) -> Bool {
     try database.integer("SELECT count(*) FROM sqlite_master WHERE name IN ('orders_by_end', 'transfers_by_stamp')")
       == 2
   }

@@ -33,19 +33,19 @@ extension StoreReader {
     while try row.step() { body(try OwnedFill(row)) }
   }
 
-  package static let feeColumns =
+  static let feeColumns =
     DerivedTable.fills.sql.columns.map { "f.\($0), " }.joined() + "r.maker_rate, r.taker_rate"
-  package static let ownedColumns = feeColumns + ", m.account, m.first_dot, t.account, t.first_dot, " + roleColumns
-  package static let roleColumns = ["maker", "taker"].map { "(SELECT role FROM order_protection WHERE dot = f.\($0))" }
+  static let ownedColumns = feeColumns + ", m.account, m.first_dot, t.account, t.first_dot, " + roleColumns
+  static let roleColumns = ["maker", "taker"].map { "(SELECT role FROM order_protection WHERE dot = f.\($0))" }
     .joined(separator: ", ")
-  package static let owners = """
+  static let owners = """
     CROSS JOIN orders m ON m.dot = f.maker CROSS JOIN orders t ON t.dot = f.taker
     LEFT JOIN fill_fees r ON r.number = f.number
     """
 }
 
 extension OwnedFill {
-  package init(_ row: SQLiteStatement) throws(StoreError) {
+  init(_ row: SQLiteStatement) throws(StoreError) {
     let fill = try StoredFill(row)
     func owner(_ column: CInt, _ dot: Dot, role: CInt) throws(StoreError) -> Owner {
       let first = try row.firstDot(column + 1)

@@ -44,7 +44,7 @@ extension StoreReader {
   }
 
   /// As the bytes of a batch have it; nil if they cannot be read.
-  package static func lastSequence(_ bytes: [UInt8]) -> UInt64? {
+  static func lastSequence(_ bytes: [UInt8]) -> UInt64? {
     guard let header = try? BatchHeader(canonicalBytes: bytes), header.count > 0 else { return nil }
     return header.lastSequence
   }

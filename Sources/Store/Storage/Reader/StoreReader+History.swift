@@ -96,14 +96,14 @@ extension StoreReader {
 
 extension DerivedTable {
   /// The place of a column in a row of a page.
-  package func place(of column: String) -> Int { (columns.firstIndex(of: column) ?? -1) + 1 }
+  func place(of column: String) -> Int { (columns.firstIndex(of: column) ?? -1) + 1 }
 
-  package func values(_ row: SQLiteStatement) -> [HistoryPage.Value] {
+  func values(_ row: SQLiteStatement) -> [HistoryPage.Value] {
     (0...columns.count).map { HistoryPage.Value(row, CInt($0)) }
   }
 
   /// - Precondition: the row has every column.
-  package func cursor(of row: [HistoryPage.Value], in part: HistoryPart) -> HistoryCursor {
+  func cursor(of row: [HistoryPage.Value], in part: HistoryPart) -> HistoryCursor {
     var cursor = HistoryCursor(key: row[0].integer ?? 0)
     if part == .orders {
       cursor.stamp = row[place(of: "changed_stamp")].integer ?? 0
@@ -114,7 +114,7 @@ extension DerivedTable {
 }
 
 extension HistoryPart {
-  package var table: DerivedTable? {
+  var table: DerivedTable? {
     switch self {
     case .seededOrders, .orders: .orders
     case .quoteOrders: .quoteOrders
@@ -133,10 +133,10 @@ extension HistoryPage.Value: SQLiteValue {
     self = row.isNull(column) ? .null : row.isInteger(column) ? .integer(row.int(column)) : .text(row.bytes(column))
   }
 
-  package var integer: Int64? { if case .integer(let value) = self { value } else { nil } }
+  var integer: Int64? { if case .integer(let value) = self { value } else { nil } }
 
   /// At least as many as it takes in a page.
-  package var byteCount: Int {
+  var byteCount: Int {
     switch self {
     case .null: 1
     case .integer(let value): 2 + (65 - value.magnitude.leadingZeroBitCount) / 7
@@ -144,7 +144,7 @@ extension HistoryPage.Value: SQLiteValue {
     }
   }
 
-  package func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
+  func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
     switch self {
     case .null: sqlite3_bind_null(statement, place)
     case .integer(let value): value.bind(to: statement, at: place)
@@ -168,7 +168,7 @@ extension StoreReader {
     return order + protection + (try row(protection[DerivedTable.protection.place(of: "list")], of: .lists) ?? [])
   }
 
-  package func row(_ key: HistoryPage.Value, of table: DerivedTable) throws(StoreError) -> [HistoryPage.Value]? {
+  func row(_ key: HistoryPage.Value, of table: DerivedTable) throws(StoreError) -> [HistoryPage.Value]? {
     try database.first("\(table.sql.select) WHERE dot = ?", [key]) { table.values($0) }
   }
 }

@@ -3,7 +3,7 @@ import Primitives
 
 /// Answers from the index by account. Each is nil if the file has no complete and sound index; plain SQL answers then.
 extension StoreReader {
-  package func indexedOrders(
+  func indexedOrders(
     of account: AccountID, in instrument: Dot, _ stamps: ClosedRange<Stamp>, from number: UInt64, byNumber: Bool,
     count: Int, fromEnd: Bool
   ) throws(StoreError) -> [OrderState]? {
@@ -18,7 +18,7 @@ extension StoreReader {
   }
 
   /// - Returns: the order that the id stands for, or no order.
-  package func indexedOrders(of account: AccountID, named id: ClientOrderID) throws(StoreError) -> [OrderState]? {
+  func indexedOrders(of account: AccountID, named id: ClientOrderID) throws(StoreError) -> [OrderState]? {
     try withIndex { state in
       let key = state.keys.key(account, id)
       var search = PostingSearch(key: key)
@@ -35,7 +35,7 @@ extension StoreReader {
     }
   }
 
-  package func indexedFills(
+  func indexedFills(
     of account: AccountID, in instruments: [Dot], _ numbers: ClosedRange<UInt64>, count: Int, fromEnd: Bool
   ) throws(StoreError) -> [OwnedFill]? {
     try withIndex { state in
@@ -51,7 +51,7 @@ extension StoreReader {
 
   /// Whether a block of a complete index is lost, or fails its checksum.
   /// - Complexity: O(postings).
-  package func isIndexDamaged() throws(StoreError) -> Bool {
+  func isIndexDamaged() throws(StoreError) -> Bool {
     guard try IndexState.read(from: database)?.isComplete == true else { return false }
     let isRead = try withIndex { _ in
       var none: [Posting] = []

@@ -33,7 +33,7 @@ extension StoreReader {
   /// - Complexity: O(n log n) for n transfers.
   public func transfers() throws(StoreError) -> [TransferRecord] { try transfers("ORDER BY stamp, dot", []) }
 
-  package func transfers(_ rest: String, _ values: [any SQLiteValue]) throws(StoreError) -> [TransferRecord] {
+  func transfers(_ rest: String, _ values: [any SQLiteValue]) throws(StoreError) -> [TransferRecord] {
     try database.rows("\(DerivedTable.transfers.sql.select) \(rest)", values) { try TransferRecord($0) }
   }
 

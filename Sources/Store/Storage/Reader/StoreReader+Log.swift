@@ -66,7 +66,7 @@ extension StoreReader {
     return sealed
   }
 
-  package func hashBefore(_ origin: OriginIndex, _ first: UInt64) throws(StoreError) -> Hash256? {
+  func hashBefore(_ origin: OriginIndex, _ first: UInt64) throws(StoreError) -> Hash256? {
     if first <= 1 { return chainStarts[origin] }
     let before = try database.first(
       """
@@ -123,7 +123,7 @@ extension StoreReader {
   }
 
   /// Columns: origin, sequence, hash, stamp.
-  package static func base(_ row: SQLiteStatement) -> (origin: Int64, base: LogBase?) {
+  static func base(_ row: SQLiteStatement) -> (origin: Int64, base: LogBase?) {
     (row.int(0), row.hash(2).map { LogBase(head: Head(sequence: row.bits(1), hash: $0), stamp: row.stamp(3)) })
   }
 
@@ -153,7 +153,7 @@ extension StoreReader {
     }
   }
 
-  package func sealedRows(
+  func sealedRows(
     of origin: OriginIndex, from first: UInt64, through last: UInt64 = .max
   ) throws(StoreError) -> [LogRow] {
     try database.rows(

@@ -9,7 +9,7 @@ extension StoreReader {
     try database.first("\(Self.listingsSQL) WHERE dot = ?", [dot]) { try Listing($0) }
   }
 
-  package static let listingsSQL = """
+  static let listingsSQL = """
     SELECT dot, \([DerivedTable.instruments, .listings, .instrumentTerms].flatMap(\.columns).joined(separator: ", "))
     FROM instruments i LEFT JOIN listings USING (dot) LEFT JOIN instrument_terms USING (dot)
     """
@@ -27,7 +27,7 @@ extension Instrument {
 }
 
 extension Listing {
-  package init(_ row: SQLiteStatement) throws(StoreError) {
+  init(_ row: SQLiteStatement) throws(StoreError) {
     try self.init(
       dot: row.dot(0, "instruments.dot"), instrument: Instrument(row), status: row.value(7, "listings.status"))
     terms = try TradingTerms(row, from: 13)
@@ -43,7 +43,7 @@ extension Listing {
 
 extension SQLiteStatement {
   /// Any amount of 128 bits: a refused transfer may name more than `Amount.max`. Nil if the text is none.
-  package func amount(_ column: CInt) -> Amount? {
+  func amount(_ column: CInt) -> Amount? {
     guard let number = DecimalText(utf8: raw(column)), number.fractionDigits <= Amount.decimals else { return nil }
     return number.units(decimals: Amount.decimals).map(Amount.init(units:))
   }

@@ -24,14 +24,14 @@ package enum TransferList: String, CaseIterable, Sendable {
 }
 
 extension StoreSchema {
-  package static let transferListsSQL = TransferList.allCases.map { list in
+  static let transferListsSQL = TransferList.allCases.map { list in
     """
     CREATE INDEX IF NOT EXISTS \(list.index) ON transfers (\(list.owner), stamp)
       WHERE \(list.condition) AND \(list.owner) NOT NULL;
     """
   }.joined()
 
-  package static func hasTransferLists(_ database: SQLiteConnection) throws(StoreError) -> Bool {
+  static func hasTransferLists(_ database: SQLiteConnection) throws(StoreError) -> Bool {
     let names = TransferList.allCases.map { "'\($0.index)'" }
     let sql = "SELECT count(*) FROM sqlite_master WHERE name IN (\(names.joined(separator: ", ")))"
     return try database.integer(sql) == Int64(names.count)

@@ -70,7 +70,7 @@ extension StoreReader {
   private static let fillsSQL =
     "SELECT \(StoredFill.columns), maker_rate, taker_rate FROM fills LEFT JOIN fill_fees USING (number)"
 
-  package func fills(_ rest: String, _ values: [any SQLiteValue]) throws(StoreError) -> [StoredFill] {
+  func fills(_ rest: String, _ values: [any SQLiteValue]) throws(StoreError) -> [StoredFill] {
     try database.rows("\(Self.fillsSQL) \(rest)", values) { try StoredFill($0) }
   }
 
@@ -78,7 +78,7 @@ extension StoreReader {
   private static let firstOrderColumns = DerivedTable.orders.sql.columns.dropLast().joined(separator: ", ")
 
   /// - Parameter values: from `?2` on; `?1` is the count.
-  package func orders(
+  func orders(
     _ rest: String, max count: Int, _ values: [any SQLiteValue] = []
   ) throws(StoreError) -> [OrderState] {
     var found = try database.rows(
@@ -143,7 +143,7 @@ extension StoredFill {
 }
 
 extension SQLiteStatement {
-  package func damaged(_ name: String) -> StoreError {
+  func damaged(_ name: String) -> StoreError {
     let parts = name.split(separator: ".", maxSplits: 1)
     return .damagedAudit(table: String(parts.first ?? ""), column: String(parts.last ?? ""))
   }
@@ -154,25 +154,25 @@ extension SQLiteStatement {
     return dot
   }
 
-  package func dot(_ column: CInt, _ name: String) throws(StoreError) -> Dot {
+  func dot(_ column: CInt, _ name: String) throws(StoreError) -> Dot {
     guard let dot = AuditDot.decode(int(column)) else { throw damaged(name) }
     return dot
   }
 
   /// A value of an enumeration with small raw values.
   @_disfavoredOverload
-  package func value<Value: RawRepresentable<UInt8>>(_ column: CInt, _ name: String) throws(StoreError) -> Value {
+  func value<Value: RawRepresentable<UInt8>>(_ column: CInt, _ name: String) throws(StoreError) -> Value {
     guard let raw = UInt8(exactly: int(column)), let value = Value(rawValue: raw) else { throw damaged(name) }
     return value
   }
 
   /// A node accepts only the values that it knows.
-  package func value<Value: OpenEnum>(_ column: CInt, _ name: String) throws(StoreError) -> Value {
+  func value<Value: OpenEnum>(_ column: CInt, _ name: String) throws(StoreError) -> Value {
     guard let raw = UInt8(exactly: int(column)), let value = Value(known: raw) else { throw damaged(name) }
     return value
   }
 
-  package func clientOrderID(_ column: CInt, _ name: String) throws(StoreError) -> ClientOrderID {
+  func clientOrderID(_ column: CInt, _ name: String) throws(StoreError) -> ClientOrderID {
     if isNull(column) { return .none }
     if isInteger(column) { return ClientOrderID(bits(column)) }
     guard let id = ClientOrderID(bytes: raw(column)) else { throw damaged(name) }

@@ -15,16 +15,16 @@ public final class StoreReader {
   /// The lowest possible head of each log: the end of the snapshot that the replica started from.
   private var covered: [OriginIndex: Head] = [:]
   /// Where each compacted log begins.
-  package private(set) var logBases: [OriginIndex: LogBase] = [:]
+  private(set) var logBases: [OriginIndex: LogBase] = [:]
   /// Chain starts from recovery. They allow checking the first batch of an origin, too.
-  package private(set) var chainStarts: [OriginIndex: Hash256] = [:]
+  private(set) var chainStarts: [OriginIndex: Hash256] = [:]
   /// Complete snapshots, oldest first.
   public private(set) var snapshots: [SnapshotInfo] = []
-  package private(set) var audit = AuditState()
+  private(set) var audit = AuditState()
   /// Newest final key whose orders and fills are in the audit tables.
   public var auditPosition: OrderKey { audit.position }
   /// Whether the file was opened with `holdingStill`.
-  package private(set) var isHeldStill = false
+  private(set) var isHeldStill = false
   /// The tables that were derived again for comparison, if any.
   package var derived: ScratchTables?
   /// The first error that reported damaged pages; nil if there was none.
@@ -32,19 +32,18 @@ public final class StoreReader {
   /// Why commits may be missing that were in the journal when the file was opened.
   public private(set) var journalFault: StoreError?
 
-  package let database: SQLiteConnection
+  let database: SQLiteConnection
   /// Keeps a connection open that belongs to the writers; nil if the reader has its own.
   private let lender: AnyObject?
-  package var isReadOnly: Bool { lender == nil }
+  var isReadOnly: Bool { lender == nil }
   /// False for a read-only file that only earlier versions have written.
-  package let countsPrevented: Bool
+  let countsPrevented: Bool
   /// SQLite's change counter at the last `beginReading`.
   private var dataVersion: Int64?
   var tape = TradesHasher()
-  package let sha = SHA256()
+  let sha = SHA256()
 
-  package init(_ database: SQLiteConnection, identity: StoreIdentity, lender: AnyObject?, countsPrevented: Bool = true)
-  {
+  init(_ database: SQLiteConnection, identity: StoreIdentity, lender: AnyObject?, countsPrevented: Bool = true) {
     (self.database, self.identity, self.lender, self.countsPrevented) = (database, identity, lender, countsPrevented)
   }
 
@@ -69,7 +68,7 @@ public final class StoreReader {
 
   /// Begins a read transaction unless one is under way.
   /// - Returns: whether the caller must call `endReading`.
-  package func beginReadingIfNeeded() throws(StoreError) -> Bool {
+  func beginReadingIfNeeded() throws(StoreError) -> Bool {
     if database.isInTransaction { return false }
     try database.run("BEGIN")
     return true
@@ -96,7 +95,7 @@ public final class StoreReader {
     try load()
   }
 
-  package func holdStill() throws(StoreError) {
+  func holdStill() throws(StoreError) {
     try database.run("BEGIN")
     isHeldStill = true
   }
@@ -106,25 +105,25 @@ public final class StoreReader {
 
   // MARK: Commits on the same connection
 
-  package func note(head: Head, of origin: OriginIndex) { heads[origin] = head }
-  package func note(base: LogBase, of origin: OriginIndex) { logBases[origin] = base }
-  package func note(snapshots kept: [SnapshotInfo]) { snapshots = kept }
-  package func note(journalFault fault: StoreError?) { journalFault = fault }
-  package func noteChainStarts(_ start: (OriginIndex) -> Hash256) {
+  func note(head: Head, of origin: OriginIndex) { heads[origin] = head }
+  func note(base: LogBase, of origin: OriginIndex) { logBases[origin] = base }
+  func note(snapshots kept: [SnapshotInfo]) { snapshots = kept }
+  func note(journalFault fault: StoreError?) { journalFault = fault }
+  func noteChainStarts(_ start: (OriginIndex) -> Hash256) {
     for key in heads.keys { chainStarts[key] = start(key) }
   }
   func advanceAudit(to state: AuditState) { audit = state }
-  package func forgetTradesHash() { tape = TradesHasher() }
+  func forgetTradesHash() { tape = TradesHasher() }
 
   /// Call after a transaction that removed or replaced rows.
-  package func restartAudit(at state: AuditState) {
+  func restartAudit(at state: AuditState) {
     audit = state
     tape = TradesHasher()
   }
 
   // MARK: Loading the summary
 
-  package func load() throws(StoreError) {
+  func load() throws(StoreError) {
     try refresh()
     try loadAuditState()
   }
@@ -146,7 +145,7 @@ public final class StoreReader {
     try loadBases()
   }
 
-  package func loadBases() throws(StoreError) {
+  func loadBases() throws(StoreError) {
     var bases: [OriginIndex: LogBase] = [:]
     for (origin, base) in try database.rows(StoreSchema.logBase.select, [], Self.base) {
       guard let origin = UInt32(exactly: origin), let base else {
@@ -159,7 +158,7 @@ public final class StoreReader {
 
   /// Reads the heads of all origins.
   /// - Complexity: O(origins × log batches).
-  package func loadHeads() throws(StoreError) {
+  func loadHeads() throws(StoreError) {
     // A fully compacted log has only its base.
     var heads = logBases.mapValues(\.head)
     // One search an origin, in one statement: a node may write meanwhile.
@@ -187,7 +186,7 @@ public final class StoreReader {
     self.heads = heads
   }
 
-  package func loadAuditState() throws(StoreError) {
+  func loadAuditState() throws(StoreError) {
     let state = try database.first("SELECT stamp, origin, entries, orders, fills FROM audit_state") { row in
       UInt32(exactly: row.int(1)).map { origin in
         AuditState(

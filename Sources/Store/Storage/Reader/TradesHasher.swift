@@ -54,7 +54,7 @@ extension StoreReader {
   }
 
   /// Continues a hash with the fills that follow it.
-  package func hashTrades(into state: inout TradesHashState, through last: UInt64) throws(StoreError) {
+  func hashTrades(into state: inout TradesHashState, through last: UInt64) throws(StoreError) {
     let row = try database.statement(
       """
       SELECT f.number, f.maker, f.taker, f.price, f.quantity,

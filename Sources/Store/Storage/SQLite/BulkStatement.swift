@@ -3,20 +3,20 @@ import OrderBook
 
 /// Inserts or looks up rows that come by the million, many with one statement: SQLite then opens the table and its
 /// indexes once, and stays at their ends. That takes half the time.
-package struct BulkStatement {
+struct BulkStatement {
   private static let rowsAtOnce = [64, 8, 1]
   /// For the texts and blobs of one statement. SQLite copies those that find no room, at an allocation each.
   private static let roomBytes = 32 * 1024
 
   /// Gives a row's values to the statement, in the order of the columns.
-  package struct Row {
+  struct Row {
     fileprivate let handle: OpaquePointer
     /// The integer that each parameter holds. Most columns repeat, and comparing is cheaper than binding.
     fileprivate let bound: UnsafeMutablePointer<Int64?>
     fileprivate var room: UnsafeMutableRawBufferPointer
     fileprivate var place: CInt = 0
 
-    @inline(__always) package mutating func put(_ value: Int64) {
+    @inline(__always) mutating func put(_ value: Int64) {
       place += 1
       guard bound[Int(place)] != value else { return }
       bound[Int(place)] = value
@@ -66,7 +66,7 @@ package struct BulkStatement {
   ///   - columns: with commas between them.
   ///   - onConflict: as SQL names it. With `ABORT`, SQLite would copy pages to roll back a single statement, although
   ///     a failure rolls back the whole transaction anyway.
-  package init(into table: String, _ columns: String, onConflict: String = "FAIL") {
+  init(into table: String, _ columns: String, onConflict: String = "FAIL") {
     self.init(columns: columns.split(separator: ",").count) {
       "INSERT OR \(onConflict) INTO \(table) (\(columns)) VALUES \($0)"
     }
@@ -81,7 +81,7 @@ package struct BulkStatement {
   /// - Parameters:
   ///   - fill: is called for each place from 0 to `count`, in order. It MUST put one value for each column.
   ///   - take: gets each row of the results.
-  package func run(
+  func run(
     _ count: Int, in database: SQLiteConnection, _ fill: (Int, inout Row) -> Void,
     take: (SQLiteStatement) -> Void = { _ in }
   ) throws(StoreError) {

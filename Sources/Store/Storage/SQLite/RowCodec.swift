@@ -5,7 +5,7 @@ import Primitives
 ///
 /// An integer is written as its difference to the last integer of its column in the run, so a dot, a stamp or a number
 /// mostly takes one byte. Source: `docs/internals/backup.md`.
-package struct RowCodec {
+struct RowCodec {
   private enum Tag {
     static let null: UInt8 = 0
     static let integer: UInt8 = 1
@@ -38,9 +38,9 @@ package struct RowCodec {
 
   private var previous: [Int64]
 
-  package init(columns: Int) { previous = Array(repeating: 0, count: columns) }
+  init(columns: Int) { previous = Array(repeating: 0, count: columns) }
 
-  package mutating func write(_ row: SQLiteStatement, to writer: inout ByteWriter) {
+  mutating func write(_ row: SQLiteStatement, to writer: inout ByteWriter) {
     for column in previous.indices {
       let value = sqlite3_column_value(row.handle, CInt(column))
       switch sqlite3_value_type(value) {
@@ -89,7 +89,7 @@ package struct RowCodec {
 extension RowCodec {
   private static let rowsAtOnce = 64
 
-  package static func load(
+  static func load(
     _ bytes: UnsafeRawBufferPointer, columns: Int, with insert: BulkStatement, into database: SQLiteConnection
   ) throws {
     var (reader, codec) = (ByteReader(bytes), RowCodec(columns: columns))

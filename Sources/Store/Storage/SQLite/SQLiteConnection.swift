@@ -3,15 +3,15 @@ import CSQLite
 /// A connection to an SQLite file. It runs everything on the caller's thread, one call at a time.
 ///
 /// It compiles each statement once and keeps it. SQLite compiles a statement again by itself after the schema changes.
-package final class SQLiteConnection {
+final class SQLiteConnection {
   /// How long a call waits while another program holds a lock.
   static let busyMilliseconds: CInt = 5_000
 
-  package let path: String
+  let path: String
   /// Nil once the connection is closed.
-  package private(set) var handle: OpaquePointer?
+  private(set) var handle: OpaquePointer?
   /// The first damage to the file that a call has met.
-  package private(set) var damage: StoreError?
+  private(set) var damage: StoreError?
   private var statements: [String: SQLiteStatement] = [:]
   private var limitsBursts = false
 
@@ -19,7 +19,7 @@ package final class SQLiteConnection {
   /// - Parameters:
   ///   - uri: names the file to SQLite, with options; nil for the plain path.
   ///   - flags: without `SQLITE_OPEN_CREATE` the file must exist.
-  package init(_ path: String, uri: String? = nil, flags: CInt = SQLITE_OPEN_READWRITE) throws(StoreError) {
+  init(_ path: String, uri: String? = nil, flags: CInt = SQLITE_OPEN_READWRITE) throws(StoreError) {
     self.path = path
     let all = flags | SQLITE_OPEN_NOMUTEX | (uri == nil ? 0 : SQLITE_OPEN_URI)
     guard sqlite3_open_v2(uri ?? path, &handle, all, nil) == SQLITE_OK else { throw failure() }
@@ -28,10 +28,10 @@ package final class SQLiteConnection {
 
   deinit { close() }
 
-  package var isOpen: Bool { handle != nil }
+  var isOpen: Bool { handle != nil }
 
   /// Rolls back a transaction that is under way. Every later call throws `closed`.
-  package func close() {
+  func close() {
     statements = [:]
     // A failure here loses nothing: what was committed is in the write-ahead log.
     sqlite3_close_v2(handle)
@@ -54,7 +54,7 @@ package final class SQLiteConnection {
   func failure() -> StoreError { noting(SQLiteFailure(connection: handle).asStoreError(path: path)) }
 
   /// Records that the file holds something that no version writes.
-  package func corrupt(_ message: String) -> StoreError { noting(.corrupt(path: path, message: message)) }
+  func corrupt(_ message: String) -> StoreError { noting(.corrupt(path: path, message: message)) }
 
   private func noting(_ error: StoreError) -> StoreError {
     if case .corrupt = error { damage = damage ?? error }
@@ -64,13 +64,13 @@ package final class SQLiteConnection {
   // MARK: Statements
 
   /// Runs statements that take no values and are not worth keeping.
-  package func execute(_ sql: String) throws(StoreError) {
+  func execute(_ sql: String) throws(StoreError) {
     guard isOpen else { throw .closed }
     guard sqlite3_exec(handle, sql, nil, nil, nil) == SQLITE_OK else { throw failure() }
   }
 
   /// The compiled statement, bound to `values`. A caller that steps through its rows must reset it.
-  package func statement(_ sql: String, _ values: [any SQLiteValue] = []) throws(StoreError) -> SQLiteStatement {
+  func statement(_ sql: String, _ values: [any SQLiteValue] = []) throws(StoreError) -> SQLiteStatement {
     let statement: SQLiteStatement
     if let known = statements[sql] {
       statement = known
@@ -82,12 +82,12 @@ package final class SQLiteConnection {
     return statement
   }
 
-  package func run(_ sql: String, _ values: [any SQLiteValue] = []) throws(StoreError) {
+  func run(_ sql: String, _ values: [any SQLiteValue] = []) throws(StoreError) {
     try statement(sql).run(values)
   }
 
   /// All rows of the result.
-  package func rows<Value>(
+  func rows<Value>(
     _ sql: String, _ values: [any SQLiteValue] = [], _ read: (SQLiteStatement) throws -> Value
   ) throws(StoreError) -> [Value] {
     let row = try statement(sql, values)
@@ -102,7 +102,7 @@ package final class SQLiteConnection {
   }
 
   /// The first row of the result; nil if there is none, or `read` makes nothing of it.
-  package func first<Value>(
+  func first<Value>(
     _ sql: String, _ values: [any SQLiteValue] = [], _ read: (SQLiteStatement) throws -> Value?
   ) throws(StoreError) -> Value? {
     let row = try statement(sql, values)
@@ -115,23 +115,23 @@ package final class SQLiteConnection {
   }
 
   /// The first column of the first row; nil if there is none, or it is NULL.
-  package func integer(_ sql: String, _ values: [any SQLiteValue] = []) throws(StoreError) -> Int64? {
+  func integer(_ sql: String, _ values: [any SQLiteValue] = []) throws(StoreError) -> Int64? {
     try first(sql, values) { $0.isNull(0) ? nil : $0.int(0) }
   }
 
-  package func string(_ sql: String, _ values: [any SQLiteValue] = []) throws(StoreError) -> String? {
+  func string(_ sql: String, _ values: [any SQLiteValue] = []) throws(StoreError) -> String? {
     try first(sql, values) { $0.isNull(0) ? nil : $0.string(0) }
   }
 
   /// How many rows the last statement has inserted, changed or deleted.
-  package var changes: Int { Int(sqlite3_changes(handle)) }
+  var changes: Int { Int(sqlite3_changes(handle)) }
 
   // MARK: Transactions
 
   var isInTransaction: Bool { handle != nil && sqlite3_get_autocommit(handle) == 0 }
 
   /// Runs `body` in a transaction that holds the write lock from its start.
-  package func transaction(_ body: () throws -> Void) throws(StoreError) {
+  func transaction(_ body: () throws -> Void) throws(StoreError) {
     try run("BEGIN IMMEDIATE")
     try commit(after: body)
   }
@@ -149,7 +149,7 @@ package final class SQLiteConnection {
   }
 
   /// Moves the write-ahead log into the main file, and empties it.
-  package func checkpointWAL() throws(StoreError) {
+  func checkpointWAL() throws(StoreError) {
     guard isOpen else { throw .closed }
     guard sqlite3_wal_checkpoint_v2(handle, "main", SQLITE_CHECKPOINT_TRUNCATE, nil, nil) == SQLITE_OK else {
       throw failure()
@@ -169,7 +169,7 @@ package final class SQLiteConnection {
   }
 
   /// Sets what others rely on and reads it back: SQLite does not say when a setting does not take.
-  package func set(_ name: String, _ value: String, reads expected: String) throws(StoreError) {
+  func set(_ name: String, _ value: String, reads expected: String) throws(StoreError) {
     try execute("PRAGMA \(name) = \(value)")
     let found = try setting(name)
     guard found == expected else { throw .settingRefused(name: name, found: found, expected: expected) }

@@ -2,9 +2,9 @@ import CSQLite
 import Foundation
 
 /// An SQLite error, before it is mapped to a `StoreError`.
-package struct SQLiteFailure: Error {
+struct SQLiteFailure: Error {
   /// Extended result code.
-  package let code: Int32
+  let code: Int32
   let message: String
   /// `errno` of the file operation that failed; 0 if it is not known.
   var systemError: Int32 = 0
@@ -15,7 +15,7 @@ package struct SQLiteFailure: Error {
   private static let indexCannotGrow = SQLITE_IOERR | 19 << 8
 
   /// There is no room for more, whatever ran out: SQLite says so itself only of a write that fails with `ENOSPC`.
-  package var isFull: Bool {
+  var isFull: Bool {
     switch code & 0xff {
     case SQLITE_FULL: true
     // The index of the write-ahead log, which is no data, cannot grow: where the log itself has room, a full disk shows
@@ -26,7 +26,7 @@ package struct SQLiteFailure: Error {
   }
 
   /// A full disk, a quota, or the largest size that a file may have.
-  package static func isFull(systemError: Int32) -> Bool { [ENOSPC, EDQUOT, EFBIG].contains(systemError) }
+  static func isFull(systemError: Int32) -> Bool { [ENOSPC, EDQUOT, EFBIG].contains(systemError) }
 
   /// A sync failed: the kernel may have dropped what was written before.
   var isOfSync: Bool { code == Self.syncFailed || code == Self.directorySyncFailed }
@@ -55,10 +55,10 @@ extension SQLiteFailure {
 
 extension StoreError {
   /// Wraps an error that was thrown inside a query or a transaction.
-  package init(_ error: any Error) { self = error as? StoreError ?? .sqlite(code: SQLITE_ERROR, message: "\(error)") }
+  init(_ error: any Error) { self = error as? StoreError ?? .sqlite(code: SQLITE_ERROR, message: "\(error)") }
 
   /// The error for a system call that failed with `errno`.
-  package static func system(_ path: String, _ number: Int32 = errno) -> StoreError {
+  static func system(_ path: String, _ number: Int32 = errno) -> StoreError {
     SQLiteFailure.isFull(systemError: number)
       ? .full(path: path) : .io(path: path, code: number, message: String(cString: strerror(number)))
   }

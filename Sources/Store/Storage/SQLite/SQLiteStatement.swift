@@ -3,8 +3,8 @@ import OrderBook
 import Primitives
 
 /// A compiled statement, and the row of its result that was stepped to last.
-package final class SQLiteStatement {
-  package let handle: OpaquePointer
+final class SQLiteStatement {
+  let handle: OpaquePointer
   private unowned let connection: SQLiteConnection
 
   init(_ sql: String, _ connection: SQLiteConnection) throws(StoreError) {
@@ -35,7 +35,7 @@ package final class SQLiteStatement {
   }
 
   /// - Returns: whether there is a row.
-  @inline(__always) package func step() throws(StoreError) -> Bool { try hasRow(sqlite3_step(handle)) }
+  @inline(__always) func step() throws(StoreError) -> Bool { try hasRow(sqlite3_step(handle)) }
 
   private func hasRow(_ code: CInt) throws(StoreError) -> Bool {
     if code == SQLITE_ROW { return true }
@@ -46,14 +46,14 @@ package final class SQLiteStatement {
   }
 
   /// Runs a statement that gives no rows.
-  package func run(_ values: [any SQLiteValue]) throws(StoreError) {
+  func run(_ values: [any SQLiteValue]) throws(StoreError) {
     bind(values)
     _ = try step()
     sqlite3_reset(handle)
   }
 
   /// Runs a statement that takes integers and NULL, for rows that are written by the million.
-  package func run(integers: [Int64?]) throws(StoreError) {
+  func run(integers: [Int64?]) throws(StoreError) {
     var place: CInt = 0
     for value in integers {
       place += 1
@@ -64,7 +64,7 @@ package final class SQLiteStatement {
   }
 
   /// Runs a statement whose last value is large: it is the one thing that is worth not copying.
-  package func run(_ values: [any SQLiteValue], blob: [UInt8]) throws(StoreError) {
+  func run(_ values: [any SQLiteValue], blob: [UInt8]) throws(StoreError) {
     bind(values)
     let place = CInt(values.count + 1)
     let code = blob.withUnsafeBytes { raw in
@@ -76,15 +76,15 @@ package final class SQLiteStatement {
     sqlite3_bind_null(handle, place)
   }
 
-  package func reset() { sqlite3_reset(handle) }
+  func reset() { sqlite3_reset(handle) }
 
   // MARK: Columns, from 0
 
-  @inline(__always) package func int(_ column: CInt) -> Int64 { sqlite3_column_int64(handle, column) }
+  @inline(__always) func int(_ column: CInt) -> Int64 { sqlite3_column_int64(handle, column) }
   /// The bit pattern: SQLite has no unsigned integers. Stamps stay positive until the year 6429.
-  @inline(__always) package func bits(_ column: CInt) -> UInt64 { UInt64(bitPattern: int(column)) }
-  @inline(__always) package func isNull(_ column: CInt) -> Bool { sqlite3_column_type(handle, column) == SQLITE_NULL }
-  @inline(__always) package func isInteger(_ column: CInt) -> Bool {
+  @inline(__always) func bits(_ column: CInt) -> UInt64 { UInt64(bitPattern: int(column)) }
+  @inline(__always) func isNull(_ column: CInt) -> Bool { sqlite3_column_type(handle, column) == SQLITE_NULL }
+  @inline(__always) func isInteger(_ column: CInt) -> Bool {
     sqlite3_column_type(handle, column) == SQLITE_INTEGER
   }
 
@@ -95,12 +95,12 @@ package final class SQLiteStatement {
     return UnsafeRawBufferPointer(start: base, count: Int(sqlite3_column_bytes(handle, column)))
   }
 
-  package func bytes(_ column: CInt) -> [UInt8] { [UInt8](raw(column)) }
-  package func string(_ column: CInt) -> String { String(decoding: raw(column), as: UTF8.self) }
-  package func stamp(_ column: CInt) -> Stamp { Stamp(bits(column)) }
+  func bytes(_ column: CInt) -> [UInt8] { [UInt8](raw(column)) }
+  func string(_ column: CInt) -> String { String(decoding: raw(column), as: UTF8.self) }
+  func stamp(_ column: CInt) -> Stamp { Stamp(bits(column)) }
 
   /// Nil unless there are 32 bytes.
-  package func hash(_ column: CInt) -> Hash256? {
+  func hash(_ column: CInt) -> Hash256? {
     let raw = raw(column)
     return raw.count == Hash256.byteCount ? Hash256(bytes: raw) : nil
   }

@@ -2,22 +2,22 @@
 ///
 /// The columns are read from the table's `CREATE TABLE`, which is their only declaration. That text is not generated,
 /// because `DamagedFile` needs the same bytes in old and new files.
-package struct TableSQL {
-  package let columns: [String]
+struct TableSQL {
+  let columns: [String]
   /// The columns whose type is not `INTEGER`.
   let looseColumns: Set<String>
   /// With commas between them.
-  package let columnList: String
-  package let select: String
+  let columnList: String
+  let select: String
   /// Each takes one value for each column.
-  package let insert: String
-  package let insertOrReplace: String
+  let insert: String
+  let insertOrReplace: String
   let insertOrIgnore: String
 
   /// - Parameters:
   ///   - schema: SQL that creates the table.
   ///   - last: these columns move to the end.
-  package init(_ name: String, in schema: String, endingWith last: [String] = []) {
+  init(_ name: String, in schema: String, endingWith last: [String] = []) {
     let stored = Self.definitions(of: name, in: schema).filter { $0[0] != "PRIMARY" && !$0.contains("GENERATED") }
     columns = stored.map { $0[0] }.filter { !last.contains($0) } + last
     looseColumns = Set(stored.filter { !$0.contains("INTEGER") }.map { $0[0] })

@@ -34,7 +34,7 @@ extension TableWriter {
     if count > 0 { try database.run("INSERT OR REPLACE INTO admin_count VALUES ('all', ?)", [count]) }
   }
 
-  package func insert(adminEntries entries: [AdminEntry]) throws(StoreError) {
+  func insert(adminEntries entries: [AdminEntry]) throws(StoreError) {
     try Self.newAdminEntries.run(entries.count, in: database) { place, row in
       let entry = entries[place]
       for value in [entry.entry.stored, entry.number.stored, entry.stamp.stored] { row.put(value) }

@@ -1,8 +1,8 @@
 import Primitives
 
 extension StoreSchema {
-  package static let adoptionsTable = "adoptions"
-  package static let adoptionsSQL = """
+  static let adoptionsTable = "adoptions"
+  static let adoptionsSQL = """
     CREATE TABLE \(adoptionsTable) (            -- when the book adopted a version of the rules
       name TEXT PRIMARY KEY,
       stamp INTEGER NOT NULL
@@ -20,7 +20,7 @@ extension StoreReader {
 extension TableWriter {
   /// Only the earliest entry counts.
   /// - Precondition: in a transaction.
-  package func insert(sharesSince stamp: Stamp) throws(StoreError) {
+  func insert(sharesSince stamp: Stamp) throws(StoreError) {
     try database.run(
       "INSERT INTO adoptions VALUES ('rules 4', ?1) ON CONFLICT (name) DO UPDATE SET stamp = min(stamp, ?1)", [stamp])
   }

@@ -6,21 +6,21 @@ import Primitives
 ///
 /// Most orders are placed, rest, trade and end within one run. Each gets one row to insert or one to update, however
 /// many events concern it.
-package struct AuditTally {
+struct AuditTally {
   /// Reads an older order as the tables have it; nil if they lack it.
   typealias StoredOrder = (Dot) throws(StoreError) -> OrderState?
 
   /// The orders that the run places, and older ones that it changes.
-  package private(set) var orders: ContiguousArray<(state: OrderState, isNew: Bool)> = []
-  package private(set) var fills: ContiguousArray<(fill: Fill, stamp: Stamp)> = []
-  package private(set) var instruments: [(dot: Dot, instrument: Instrument, stamp: Stamp)] = []
-  package private(set) var rejections: [(item: AppliedRun.Item, reason: RejectCause, target: Dot)] = []
+  private(set) var orders: ContiguousArray<(state: OrderState, isNew: Bool)> = []
+  private(set) var fills: ContiguousArray<(fill: Fill, stamp: Stamp)> = []
+  private(set) var instruments: [(dot: Dot, instrument: Instrument, stamp: Stamp)] = []
+  private(set) var rejections: [(item: AppliedRun.Item, reason: RejectCause, target: Dot)] = []
   /// Items whose transfer, change, cancel-after or list took effect.
-  package private(set) var done: [AppliedRun.Item] = []
+  private(set) var done: [AppliedRun.Item] = []
   /// Items that are admin entries if they follow the adoption of rules 4.
   private(set) var adminCandidates: [(item: AppliedRun.Item, rejection: RejectCause?)] = []
   /// Places in `orders` of those that name a quote value.
-  package private(set) var quoteOrders: [Int] = []
+  private(set) var quoteOrders: [Int] = []
   /// Places in `orders` of take-profits, trailing stops and orders of lists.
   private(set) var protectedOrders: [Int] = []
   /// Places in `orders` of older ones that awaited the entry of their list.
@@ -52,7 +52,7 @@ package struct AuditTally {
   func account(of order: Dot) -> AccountID? { places[order].map { orders[$0].state.order.account } }
 
   /// An order that the run has changed.
-  package func state(of order: Dot) -> OrderState? { places[order].map { orders[$0].state } }
+  func state(of order: Dot) -> OrderState? { places[order].map { orders[$0].state } }
 
   private mutating func take(
     _ item: AppliedRun.Item, _ events: EngineEvents, _ stored: StoredOrder

@@ -6,21 +6,21 @@ import Primitives
 ///
 /// Table `orders` needs no second tree to find a row by it, and each index on dots holds one integer.
 package enum AuditDot {
-  package static let originFactor: Int64 = 100_000_000_000_000
-  package static let sequenceMax = UInt64(originFactor - 1)
+  static let originFactor: Int64 = 100_000_000_000_000
+  static let sequenceMax = UInt64(originFactor - 1)
 
   /// Whether a dot can be written; a million entries a second reach the end after three years.
-  package static func canEncode(_ dot: Dot) -> Bool {
+  static func canEncode(_ dot: Dot) -> Bool {
     dot.sequence <= sequenceMax && dot.origin.int < Limits.originsMax
   }
 
   /// - Returns: 0, which names nothing, for a dot that no entry has: clients may name whatever they like.
-  package static func encode(_ dot: Dot) -> Int64 {
+  static func encode(_ dot: Dot) -> Int64 {
     guard canEncode(dot) else { return 0 }
     return Int64(dot.origin.value) * originFactor + Int64(dot.sequence)
   }
 
-  package static func decode(_ value: Int64) -> Dot? {
+  static func decode(_ value: Int64) -> Dot? {
     guard value >= 0, let origin = UInt32(exactly: value / originFactor) else { return nil }
     return Dot(origin: OriginIndex(origin), sequence: UInt64(value % originFactor))
   }
@@ -53,28 +53,28 @@ public struct AuditCounts: Equatable, Sendable {
 /// The parts of a snapshot from which the audit tables start.
 public struct AuditSeed: Sendable {
   /// For each origin, the end of the log that the snapshot covers.
-  package let bases: [LogBase]
-  package let counts: AuditCounts
-  package let instruments: [(dot: Dot, instrument: Instrument)]
-  package let open: [RestingOrder]
+  let bases: [LogBase]
+  let counts: AuditCounts
+  let instruments: [(dot: Dot, instrument: Instrument)]
+  let open: [RestingOrder]
   /// The orders that await the entry of their list.
-  package var pending: [OrderState] = []
+  var pending: [OrderState] = []
   /// The renamed ones of `open`, with the client order ids with which they were placed.
   var placedIDs: [(order: Dot, id: ClientOrderID)] = []
-  package var money = Money()
+  var money = Money()
   var accounts: [(account: AccountID, terms: AccountTerms)] = []
   var sharesSince: Stamp?
-  package var adminEntries: UInt64 = 0
+  var adminEntries: UInt64 = 0
 
   /// A snapshot has all of these, so their tables are whole on a node that joined from it.
-  package struct Money {
+  struct Money {
     /// Those that are funded, have terms or are not trading.
     var listings: [Listing] = []
-    package var transfers: [TransferRecord] = []
-    package var balances: [Balance] = []
+    var transfers: [TransferRecord] = []
+    var balances: [Balance] = []
     var deadlines: [Deadline] = []
 
-    package var isEmpty: Bool { listings.isEmpty && transfers.isEmpty && balances.isEmpty && deadlines.isEmpty }
+    var isEmpty: Bool { listings.isEmpty && transfers.isEmpty && balances.isEmpty && deadlines.isEmpty }
   }
 
   /// - Complexity: O(n log n) for n orders and balances, and O(transfers).
@@ -100,10 +100,10 @@ public struct AuditSeed: Sendable {
   }
 
   /// The dots of the orders that it has.
-  package var orderDots: [Dot] { open.map(\.dot) + pending.map(\.dot) }
+  var orderDots: [Dot] { open.map(\.dot) + pending.map(\.dot) }
 
   /// The state of tables that hold everything that the snapshot covers.
-  package var state: AuditState {
+  var state: AuditState {
     let newest = bases.map(\.stamp).max() ?? .zero
     let position = OrderKey(stamp: newest, origin: OriginIndex(UInt32(Limits.originsMax - 1)))
     return AuditState(position: position, counts: counts)
@@ -111,11 +111,11 @@ public struct AuditSeed: Sendable {
 }
 
 /// The row of `audit_state`.
-package struct AuditState {
-  package var position = OrderKey.zero
-  package var counts = AuditCounts()
+struct AuditState {
+  var position = OrderKey.zero
+  var counts = AuditCounts()
 
-  package init(position: OrderKey = .zero, counts: AuditCounts = AuditCounts()) {
+  init(position: OrderKey = .zero, counts: AuditCounts = AuditCounts()) {
     (self.position, self.counts) = (position, counts)
   }
 }

@@ -18,7 +18,7 @@ extension StoreReader {
   }
 
   /// Whether any order has a row. If none has, a caller spares the searches.
-  package func hasProtection() throws(StoreError) -> Bool {
+  func hasProtection() throws(StoreError) -> Bool {
     try database.integer("SELECT 1 FROM order_protection LIMIT 1") != nil
   }
 }

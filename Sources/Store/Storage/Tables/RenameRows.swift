@@ -2,7 +2,7 @@ import OrderBook
 import Primitives
 
 extension StoreSchema {
-  package static let renamedOrdersSQL = """
+  static let renamedOrdersSQL = """
     CREATE TABLE renamed_orders (       -- each order that an amend gave a new client order id; `orders` has the newest
       \(dotSQL),
       stamp INTEGER NOT NULL,           -- of the first such amend; 0 if a snapshot gave the row
@@ -30,7 +30,7 @@ extension TableWriter {
   }
 
   /// Takes the renamed orders of a snapshot. A row stays as it is if the tables have it.
-  package func insert(placedIDs: [(order: Dot, id: ClientOrderID)]) throws(StoreError) {
+  func insert(placedIDs: [(order: Dot, id: ClientOrderID)]) throws(StoreError) {
     for (order, id) in placedIDs {
       try database.run(DerivedTable.renamedOrders.sql.insertOrIgnore, [order, Stamp.zero, id])
     }

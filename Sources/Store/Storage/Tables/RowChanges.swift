@@ -2,8 +2,8 @@
 ///
 /// Triggers fill it. They run for every program except a `Store`, so they cost a node nothing. The node can restore
 /// every changed row, even where the log has been compacted.
-package enum RowChanges {
-  package static let table = "changed_rows"
+enum RowChanges {
+  static let table = "changed_rows"
 }
 
 extension TableWriter {
@@ -22,7 +22,7 @@ extension TableWriter {
 
   /// In a transaction that writes to the tables: what is written next stands on what they were.
   @discardableResult
-  package func putBackChangedRows() throws(StoreError) -> Int {
+  func putBackChangedRows() throws(StoreError) -> Int {
     guard try reader.hasChangedRows() else { return 0 }
     let changes = try database.rows("SELECT name, key, row FROM \(RowChanges.table) ORDER BY id DESC") {
       // A balance's key is text.

@@ -21,7 +21,7 @@ extension TableWriter {
   package func forgetPresent() throws(StoreError) { try file.write { try dropPresent() } }
 
   /// - Precondition: in a transaction.
-  package func dropPresent() throws(StoreError) { try database.run("DELETE FROM present_pieces") }
+  func dropPresent() throws(StoreError) { try database.run("DELETE FROM present_pieces") }
 }
 
 extension StoreReader {

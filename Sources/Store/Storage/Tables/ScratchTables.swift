@@ -4,11 +4,11 @@ import Foundation
 ///
 /// Verification derives the tables again here, and compares them with the node's.
 public final class ScratchTables {
-  package let store: Store
+  let store: Store
   /// The number of fills before the first derived one.
-  package var firstFill: UInt64 = 0
+  var firstFill: UInt64 = 0
 
-  package init(_ store: Store) { self.store = store }
+  init(_ store: Store) { self.store = store }
 
   deinit {
     store.close()

@@ -1,6 +1,6 @@
 /// The tables of admin entries. Pruning leaves them alone.
 extension StoreSchema {
-  package static let adminEntriesSQL = """
+  static let adminEntriesSQL = """
     CREATE TABLE admin_entries (        -- the commands of admins since rules 4, rejected ones too
       \(dotSQL),
       number INTEGER NOT NULL,          -- from 1, in the order of entries
@@ -15,7 +15,7 @@ extension StoreSchema {
     CREATE INDEX admin_entries_by_number ON admin_entries (number)
     """
 
-  package static let adminCountSQL = """
+  static let adminCountSQL = """
     CREATE TABLE admin_count (          -- how many admin entries there are, whether or not this file has them all
       name TEXT PRIMARY KEY,
       entries INTEGER NOT NULL

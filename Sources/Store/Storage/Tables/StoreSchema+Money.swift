@@ -7,7 +7,7 @@ extension StoreSchema {
       sequence INTEGER GENERATED ALWAYS AS (dot % \(AuditDot.originFactor)) VIRTUAL
     """
 
-  package static let moneySQL = """
+  static let moneySQL = """
     CREATE TABLE listings (             -- each instrument that is funded or not trading, as it is now
       dot INTEGER PRIMARY KEY,
       status INTEGER NOT NULL,          -- 0 trading, 1 cancel-only, 2 delisted, 3 post-only

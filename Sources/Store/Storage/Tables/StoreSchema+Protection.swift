@@ -2,7 +2,7 @@ import OrderBook
 
 /// The tables of take-profits, trailing stops and order lists. Other orders have no row in them.
 extension StoreSchema {
-  package static let protectionSQL = """
+  static let protectionSQL = """
     CREATE TABLE order_protection (     -- each take-profit, trailing stop and order of a list; `orders` has the rest
       \(dotSQL),
       stamp INTEGER NOT NULL,           -- as in orders
@@ -16,7 +16,7 @@ extension StoreSchema {
     )
     """
 
-  package static let listsSQL = """
+  static let listsSQL = """
     CREATE TABLE order_lists (          -- those that the book took; their orders have the dots before theirs
       \(dotSQL),
       stamp INTEGER NOT NULL,           -- 0 if a snapshot gave it
@@ -32,10 +32,10 @@ extension StoreSchema {
     """
 
   /// Follows a dot: it is that of an order of the list `l`.
-  package static let isOfListSQL =
+  static let isOfListSQL =
     "BETWEEN l.dot - CASE l.kind WHEN \(ListKind.otoco.rawValue) THEN 3 ELSE 2 END AND l.dot - 1"
   /// Completes `SELECT …` to read the orders `o` of the list `l`.
-  package static let ordersOfListSQL = "FROM orders o WHERE o.dot \(isOfListSQL)"
+  static let ordersOfListSQL = "FROM orders o WHERE o.dot \(isOfListSQL)"
 }
 
 extension ListRole {

@@ -32,7 +32,7 @@ extension TableWriter {
   }
 
   /// - Precondition: in a transaction; the tables that a snapshot holds whole are empty.
-  package func insert(_ money: AuditSeed.Money) throws(StoreError) {
+  func insert(_ money: AuditSeed.Money) throws(StoreError) {
     if money.isEmpty { return }
     try file.setFormat(Store.moneyFormat)
     for listing in money.listings { try put(listing) }

@@ -4,11 +4,11 @@ import Primitives
 
 /// Writes the tables that follow from the log. Its extensions prune, rewind and complete them.
 public final class TableWriter {
-  package let file: StoreFile
-  package let reader: StoreReader
-  package let index: IndexWriter
-  package let log: StoreLog
-  package var database: SQLiteConnection { file.database }
+  let file: StoreFile
+  let reader: StoreReader
+  let index: IndexWriter
+  let log: StoreLog
+  var database: SQLiteConnection { file.database }
 
   init(_ file: StoreFile, _ reader: StoreReader, _ index: IndexWriter, _ log: StoreLog) {
     (self.file, self.reader, self.index, self.log) = (file, reader, index, log)
@@ -57,7 +57,7 @@ public final class TableWriter {
   /// Writes a snapshot's instruments, open orders and money, and moves the position to its end. A snapshot does not
   /// know when an order arrived or what amends took off, so these orders have no stamp.
   /// - Precondition: in a transaction.
-  package func insert(_ seed: AuditSeed) throws(StoreError) {
+  func insert(_ seed: AuditSeed) throws(StoreError) {
     let stamp = seed.state.position.stamp
     for (dot, instrument) in seed.instruments { try writeInstrument(dot, instrument, stamp) }
     try Self.newOrders.run(seed.open.count, in: database) { $1.put(OrderState(seed.open[$0], at: stamp)) }
@@ -70,7 +70,7 @@ public final class TableWriter {
   }
 
   /// Writes the tables that a snapshot holds whole, and the position.
-  package func insertState(of seed: AuditSeed) throws(StoreError) {
+  func insertState(of seed: AuditSeed) throws(StoreError) {
     try insert(seed.money)
     for (account, terms) in seed.accounts { try put(terms, of: account) }
     if let stamp = seed.sharesSince { try insert(sharesSince: stamp) }
@@ -98,7 +98,7 @@ public final class TableWriter {
     return (parts, key)
   }
 
-  package func writeState(_ state: AuditState) throws(StoreError) {
+  func writeState(_ state: AuditState) throws(StoreError) {
     try database.run(
       "UPDATE audit_state SET stamp = ?, origin = ?, entries = ?, orders = ?, fills = ? WHERE id = 1",
       [state.position.stamp, state.position.origin, state.counts.entries, state.counts.orders, state.counts.fills])
@@ -142,7 +142,7 @@ public final class TableWriter {
   }
 
   /// Nil also for a damaged row: the node keeps running, and `verify` reports the consequences.
-  package func soundOrder(_ dot: Dot) throws(StoreError) -> OrderState? {
+  func soundOrder(_ dot: Dot) throws(StoreError) -> OrderState? {
     do {
       return try reader.order(dot)
     } catch {
@@ -246,12 +246,12 @@ extension BulkStatement.Row {
   }
 
   /// As `StoredFill.columns`.
-  package mutating func put(_ fill: StoredFill) {
+  mutating func put(_ fill: StoredFill) {
     put(fill.number.stored, fill.maker.stored, fill.taker.stored, fill.takerSide.rawValue.stored)
     put(fill.priceTicks, fill.quantityLots, fill.stamp.stored, fill.instrument.stored)
   }
 
-  @inline(__always) package mutating func put(_ first: Int64, _ second: Int64, _ third: Int64, _ fourth: Int64) {
+  @inline(__always) mutating func put(_ first: Int64, _ second: Int64, _ third: Int64, _ fourth: Int64) {
     put(first)
     put(second)
     put(third)

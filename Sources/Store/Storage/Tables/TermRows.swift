@@ -3,7 +3,7 @@ import Primitives
 
 /// The present terms of accounts and instruments. A snapshot has them all, so they are neither fetched nor pruned.
 extension StoreSchema {
-  package static let accountTermsSQL = """
+  static let accountTermsSQL = """
     CREATE TABLE account_terms (        -- each account whose terms an admin has set, as they are now
       account INTEGER PRIMARY KEY,
       frozen INTEGER NOT NULL,
@@ -16,7 +16,7 @@ extension StoreSchema {
     )
     """
 
-  package static let instrumentTermsSQL = """
+  static let instrumentTermsSQL = """
     CREATE TABLE instrument_terms (     -- each instrument that has a step or a band now
       dot INTEGER PRIMARY KEY,
       price_step INTEGER NOT NULL,      -- ticks
@@ -52,7 +52,7 @@ extension TableWriter {
     try put(change.applied(to: before ?? AccountTerms()), of: change.account)
   }
 
-  package func put(_ terms: AccountTerms, of account: AccountID) throws(StoreError) {
+  func put(_ terms: AccountTerms, of account: AccountID) throws(StoreError) {
     try database.run(
       DerivedTable.accountTerms.sql.insertOrReplace,
       [
@@ -61,7 +61,7 @@ extension TableWriter {
       ])
   }
 
-  package func put(_ terms: TradingTerms, of instrument: Dot) throws(StoreError) {
+  func put(_ terms: TradingTerms, of instrument: Dot) throws(StoreError) {
     if terms.isDefault { return try database.run("DELETE FROM instrument_terms WHERE dot = ?", [instrument]) }
     var values: [any SQLiteValue] = [instrument, terms.priceStepTicks, terms.quantityStepLots]
     for bound in PriceBound.allCases { values.append(terms.bands[bound]) }

@@ -1,9 +1,9 @@
 import EventLog
-import RialtoClient
 
 @testable import Captures
 @testable import Exporting
 @testable import Inspect
+@testable import RialtoClient
 @testable import Server
 @testable import Storage
 

@@ -3,6 +3,7 @@ import NIOCore
 import RialtoClient
 import Synchronization
 
+@testable import Present
 @testable import Replica
 @testable import Server
 

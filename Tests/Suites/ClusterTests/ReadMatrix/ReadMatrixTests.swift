@@ -3,11 +3,11 @@ import Commands
 import EventLog
 import Foundation
 import Inspect
-import RialtoClient
 import TestSupport
 import Testing
 
 @testable import Replica
+@testable import RialtoClient
 @testable import Server
 
 /// Every read against every fault: the answer equals a healthy node's, is refused, or says what it lacks.

@@ -1,9 +1,9 @@
 import Inspect
 import Present
-import RialtoClient
 
 @testable import Exporting
 @testable import OperatorCommands
+@testable import RialtoClient
 @testable import Server
 @testable import Storage
 

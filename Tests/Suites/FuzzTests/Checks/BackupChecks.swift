@@ -1,9 +1,9 @@
 import Primitives
-import RialtoClient
 import Storage
 
 @testable import Backups
 @testable import Provisioning
+@testable import RialtoClient
 @testable import Server
 
 /// A backup as a file or a node gives it.

@@ -1,5 +1,6 @@
-import Journal
 import Primitives
+
+@testable import Journal
 
 /// A node's journal is read after a crash, whatever its disk has made of it.
 enum JournalChecks {

@@ -1,6 +1,7 @@
-import Present
 import Primitives
 import RialtoClient
+
+@testable import Present
 
 /// A node's present as another node or a gateway gets it.
 enum PresentChecks {

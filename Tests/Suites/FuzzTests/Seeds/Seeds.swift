@@ -4,9 +4,9 @@ import Gossip
 import Membership
 import OrderBook
 import Primitives
-import RialtoClient
 import Wire
 
+@testable import RialtoClient
 @testable import TestSupport
 
 /// Inputs that lead the fuzzer into a decoder: what our own encoders write, and the bytes of the golden vectors.

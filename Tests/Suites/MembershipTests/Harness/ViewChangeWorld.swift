@@ -4,6 +4,7 @@ import Primitives
 import enum Simulator.Defect
 
 @testable import Membership
+@testable import Simulator
 
 /// Signatures that cost nothing: anybody could make them.
 struct PlainSignatures: Signatures {

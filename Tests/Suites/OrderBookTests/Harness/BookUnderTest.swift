@@ -1,6 +1,6 @@
-import Oracle
 import Primitives
 
+@testable import Oracle
 @testable import OrderBook
 
 /// What the engine and the oracle have in common.

@@ -1,6 +1,7 @@
-import Oracle
 import OrderBook
 import Primitives
+
+@testable import Oracle
 
 extension LotTracker {
   /// Compares with what the book says of each order, of each queue and of its best prices.

@@ -1,6 +1,6 @@
-import Oracle
 import Primitives
 
+@testable import Oracle
 @testable import OrderBook
 
 /// Compares the engine with the oracle.

@@ -1,6 +1,7 @@
-import Oracle
 import OrderBook
 import Primitives
+
+@testable import Oracle
 
 /// Puts the stops of another flow in danger: narrow and uneven bands, reduced entries, and tight balances.
 ///

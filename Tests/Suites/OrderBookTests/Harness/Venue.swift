@@ -1,5 +1,6 @@
-import OrderBook
 import Primitives
+
+@testable import OrderBook
 
 /// An engine with a log of its own, for tests that build one state by hand. Its loops are optimised.
 struct Venue: ~Copyable {
