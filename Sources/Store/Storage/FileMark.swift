@@ -1,3 +1,6 @@
+import EventLog
+import OrderBook
+
 /// Marks a file whose contents earlier programs would take for damage. The mark is the file's format, so they refuse to
 /// open it. It only ever rises. The raw values are part of backups.
 package enum FileMark: UInt8, Comparable, CaseIterable, Sendable {
@@ -12,4 +15,68 @@ package enum FileMark: UInt8, Comparable, CaseIterable, Sendable {
   case budgets
 
   package static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
+}
+
+extension FileMark {
+  /// The value of `user_version`; nil if the journal decides it.
+  var format: Int? {
+    switch self {
+    case .plain: nil
+    case .money: Store.moneyFormat
+    case .idLimit: Store.idLimitFormat
+    case .shares: Store.sharesFormat
+    case .budgets: Store.budgetsFormat
+    }
+  }
+
+  init(format: Int64?) { self = Self.allCases.first { $0.format.map(Int64.init) == format } ?? .plain }
+
+  /// The mark that a file needs before it takes these batches.
+  package init(_ batches: [Batch]) {
+    self = batches.contains { $0.entries.author != nil } ? .shares : .plain
+    for entries in batches.lazy.map(\.entries) where !entries.isOfFirstRules {
+      let mark = entries.withPacked { packed, count in
+        (0..<count).reduce(FileMark.money) { mark, place in
+          guard packed[place].otherPlace != nil, case .command(let command) = entries[place].payload else {
+            return mark
+          }
+          if command.needsBudgets { return .budgets }
+          if command.needsShares { return max(mark, .shares) }
+          return command.setsIDLimit ? max(mark, .idLimit) : mark
+        }
+      }
+      self = max(self, mark)
+    }
+  }
+
+  /// The mark that a file needs before it takes a snapshot of this book.
+  package init(_ engine: borrowing MatchingEngine) {
+    self = engine.hasBudgets ? .budgets : engine.hasShares ? .shares : engine.hasSetIDLimit ? .idLimit : .plain
+  }
+}
+
+extension StoreReader {
+  package func mark() throws(StoreError) -> FileMark { FileMark(format: try database.integer("PRAGMA user_version")) }
+}
+
+extension StoreLog {
+  /// Does nothing if the file has this mark or a higher one.
+  /// - Throws: `locked` if another program is writing; `io` stops all writing.
+  package func raiseMark(to wanted: FileMark) throws(StoreError) {
+    guard let format = wanted.format, case let before = try reader.mark(), before < wanted else { return }
+    try file.write {
+      try file.setFormat(format)
+      if before < .shares, wanted >= .shares { try index.adopt() }
+    }
+  }
+}
+
+extension StoreFile {
+  /// Never lowers a mark.
+  /// - Precondition: in a transaction.
+  func setFormat(_ format: Int) throws(StoreError) {
+    if try FileMark(format: database.integer("PRAGMA user_version")).format ?? 0 < format {
+      try database.execute("PRAGMA user_version = \(format)")
+    }
+  }
 }

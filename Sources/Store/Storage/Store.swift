@@ -1,3 +1,4 @@
+import CSQLite
 import Foundation
 import Primitives
 import Resources
@@ -74,5 +75,141 @@ public final class Store {
     defer { _ = Foundation.close(descriptor) }
     guard fsync(descriptor) != 0, errno != EINVAL else { return }
     throw .system(path)
+  }
+}
+
+/// Opens a node's file, for writing or for reading.
+extension Store {
+  /// Runs once, before the first connection; later it would have no effect.
+  static let settings: Void = {
+    _ = rialto_sqlite_no_memory_statistics()
+    // A file that may not grow is a failed write, not the end of the process.
+    signal(SIGXFSZ, SIG_IGN)
+  }()
+
+  /// Opens a node's file, or creates it and its directory.
+  ///
+  /// It never changes another node's file. Everything read from the store is durable, even if an earlier sync failed.
+  /// Commits that are only in the journal are filed.
+  /// - Parameter withViews: false for a file that no person will open. Views take long to create and to parse.
+  /// - Throws: `StoreError`; its description says what to do.
+  /// - Complexity: O(origins), plus what it takes to read the write-ahead log and the journal, and to write both again.
+  public static func open(
+    directory: String, identity: StoreIdentity, withViews: Bool = true
+  ) throws(StoreError) -> Store {
+    let path = directory + "/" + fileName
+    do {
+      try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+    } catch {
+      let number = ((error as NSError).userInfo[NSUnderlyingErrorKey] as? NSError)?.code ?? 0
+      if SQLiteFailure.isFull(systemError: Int32(clamping: number)) { throw .full(path: directory) }
+      throw .notWritable(path: directory, reason: "it could not be created")
+    }
+    let lock = try StoreLock(path: directory + "/" + lockFileName, protecting: path)
+    guard access(directory, W_OK) == 0, access(path, F_OK) != 0 || access(path, R_OK | W_OK) == 0 else {
+      throw .notWritable(path: path, reason: "permission denied")
+    }
+    Self.settings
+    let database = try SQLiteConnection(path, flags: SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE)
+    try StoreSchema.check(database, identity: identity)
+    // Before the first table, so that a new file is born with its page size, and synced from its first byte.
+    try setDurability(database)
+    // A node that is told to stop must not first copy its write-ahead log; the next start reads it.
+    _ = rialto_sqlite_no_checkpoint_on_close(database.handle)
+    // The triggers record only what other programs change.
+    _ = rialto_sqlite_no_triggers(database.handle)
+    // In a transaction, so that nobody else writes to the log meanwhile.
+    try database.transaction { try WriteAheadLog.settle(path + "-wal") }
+    try StoreSchema.complete(database, identity: identity)
+    if withViews { try StoreSchema.refreshViews(database) }
+    // A new file is durable only once its directories are synced.
+    for place in [directory, directory + "/.."] { try syncDirectory(place) }
+    let store = Store(StoreFile(database, lock: lock), identity: identity)
+    do throws(StoreError) {
+      try store.reader.load()
+      try store.log.load()
+      try store.file.write { try database.accountFills?.catchUp(through: store.reader.counts().fills) }
+      try store.tables.index.noteState()
+      try store.tables.settleHistoryStart()
+      try store.log.settleJournal(in: directory)
+    } catch {
+      store.close()
+      throw database.damage ?? error
+    }
+    return store
+  }
+
+  /// Opens a file read-only, whether or not its node runs. For a running node it sees the commits that were filed; for
+  /// a stopped node it also sees the journal.
+  /// - Parameter holdingStill: sees only what is committed now and ignores later writes. A running node cannot truncate
+  ///   its write-ahead log meanwhile.
+  public static func openReadOnly(directory: String, holdingStill: Bool = false) throws(StoreError) -> StoreReader {
+    let path = directory + "/" + fileName
+    guard access(path, F_OK) == 0 else {
+      throw errno == EACCES ? .notReadable(path: directory) : .missing(path: path)
+    }
+    for part in ["", "-wal", "-shm"].map({ path + $0 }) where access(part, F_OK) == 0 && access(part, R_OK) != 0 {
+      throw .notReadable(path: part)
+    }
+    let database = try openForReading(path)
+    // Must come before `holdStill`: a query for a table's columns also reads attached files, and would freeze them in
+    // their current state.
+    let reader = try StoreReader(
+      database, identity: StoreSchema.readIdentity(database), lender: nil,
+      countsPrevented: StoreSchema.countsPrevented(database))
+    try StoreSchema.shadowMissingTables(database)
+    if holdingStill { try reader.holdStill() }
+    try reader.load()
+    let shadow = StoreLog(StoreFile(database, lock: nil), reader, IndexWriter(reader))
+    try shadow.loadCheckpoints()
+    if !isInUse(directory: directory) { try shadow.shadowJournal() }
+    return reader
+  }
+
+  /// Whether a store has the directory open for writing.
+  package static func isInUse(directory: String) -> Bool { StoreLock.isHeld(directory + "/" + lockFileName) }
+
+  /// Whose file a directory has, if its first pages can be read.
+  public static func identity(of directory: String) throws(StoreError) -> StoreIdentity {
+    try StoreSchema.readIdentity(openForReading(directory + "/" + fileName))
+  }
+
+  /// Runs `body` while SQLite keeps its temporary files in a directory, in the whole process. They grow as large as a
+  /// table, and a container may have no other place for them.
+  package static func withTemporaryFiles<Value>(in directory: String, _ body: () throws -> Value) throws -> Value {
+    settings
+    let database = try SQLiteConnection(":memory:")
+    try? database.execute("PRAGMA temp_store_directory = '\(directory.replacing("'", with: "''"))'")
+    defer { try? database.execute("PRAGMA temp_store_directory = ''") }
+    return try body()
+  }
+
+  static func openForReading(_ path: String) throws(StoreError) -> SQLiteConnection {
+    do throws(StoreError) {
+      let database = try SQLiteConnection(path, flags: SQLITE_OPEN_READONLY)
+      // SQLite opens the file when it first reads from it.
+      _ = try database.integer("SELECT count(*) FROM sqlite_master")
+      return database
+    } catch {
+      // A write-ahead log needs a file for shared memory, which a directory that cannot be written to does not get.
+      // Without anything in that log the main file is all there is, and may be read as it stands.
+      let size = try? FileManager.default.attributesOfItem(atPath: path + "-wal")[.size] as? Int
+      guard case .io(_, let code, _) = error, code & 0xff == SQLITE_CANTOPEN, (size ?? 0) == 0,
+        let escaped = path.addingPercentEncoding(withAllowedCharacters: .urlPathAllowed)
+      else { throw error }
+      return try SQLiteConnection(path, uri: "file:\(escaped)?immutable=1", flags: SQLITE_OPEN_READONLY)
+    }
+  }
+
+  /// Applies the settings that make a commit durable.
+  private static func setDurability(_ database: SQLiteConnection) throws(StoreError) {
+    try database.set("journal_mode", "WAL", reads: "wal")
+    try database.set("synchronous", "FULL", reads: "2")
+    try database.set("foreign_keys", "OFF", reads: "0")
+    try database.set("cache_size", "-\(cacheKilobytes)", reads: "-\(cacheKilobytes)")
+    // Debian compiles SQLite so that it overwrites what it deletes; nothing here is secret enough to pay for that.
+    try database.set("secure_delete", "OFF", reads: "0")
+    try database.set("cell_size_check", "ON", reads: "1")
+    try database.set("journal_size_limit", "67108864", reads: "67108864")
   }
 }

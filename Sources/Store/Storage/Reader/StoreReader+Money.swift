@@ -1,3 +1,4 @@
+import EventLog
 import OrderBook
 import Primitives
 
@@ -52,5 +53,69 @@ extension SQLiteStatement {
   func rate(_ column: CInt, _ name: String) throws(StoreError) -> FeeRate {
     guard let rate = UInt32(exactly: int(column)).flatMap(FeeRate.init(word:)) else { throw damaged(name) }
     return rate
+  }
+}
+
+/// Queries for instruments, balances and transfers, up to `auditPosition`.
+extension StoreReader {
+  /// Every instrument with its present terms, delisted ones too, in the order of definition. Those that a snapshot gave
+  /// come by dot.
+  public func listings() throws(StoreError) -> [Listing] {
+    try database.rows("\(Self.listingsSQL) ORDER BY i.stamp, dot") { try Listing($0) }
+  }
+
+  /// The same by dot, each as the entry that would define it with its present terms.
+  public func instruments() throws(StoreError) -> [(dot: Dot, entry: Entry)] {
+    try database.rows("\(Self.listingsSQL) ORDER BY dot") { row in
+      let listing = try Listing(row)
+      return (listing.dot, Entry(stamp: row.stamp(6), payload: .command(.instrument(listing.instrument))))
+    }
+  }
+
+  /// All balances that are not empty, in no particular order.
+  /// - Complexity: O(balances).
+  public func balances() throws(StoreError) -> [Balance] {
+    try database.rows("SELECT account, asset, free, locked FROM balances") { row in
+      guard let asset = Asset(row.string(1)), let free = row.amount(2), let locked = row.amount(3) else {
+        throw StoreError.damagedAudit(table: "balances", column: "free")
+      }
+      return Balance(account: AccountID(row.bits(0)), asset: asset, free: free, locked: locked)
+    }
+  }
+
+  /// The first transfer of every id, in the order of entries.
+  /// - Complexity: O(n log n) for n transfers.
+  public func transfers() throws(StoreError) -> [TransferRecord] { try transfers("ORDER BY stamp, dot", []) }
+
+  func transfers(_ rest: String, _ values: [any SQLiteValue]) throws(StoreError) -> [TransferRecord] {
+    try database.rows("\(DerivedTable.transfers.sql.select) \(rest)", values) { try TransferRecord($0) }
+  }
+
+  /// Whether a definition, transfer, change or cancel-after took effect. False also if the tables do not reach it.
+  public func hasTakenEffect(_ dot: Dot) throws(StoreError) -> Bool {
+    let tables = ["instruments", "instrument_changes", "cancel_afters", "order_lists"]
+    let selects = tables.map { "SELECT 1 FROM \($0) WHERE dot = ?1 UNION ALL " }.joined()
+    let others = """
+      SELECT 1 FROM transfers WHERE dot = ?1 AND reason = 0
+      UNION ALL SELECT 1 FROM admin_entries WHERE dot = ?1 AND reason = 0 AND action = 'set-account'
+      """
+    return try database.integer(selects + others, [dot]) != nil
+  }
+}
+
+extension TransferRecord {
+  fileprivate init(_ row: SQLiteStatement) throws(StoreError) {
+    let from = row.isNull(3) ? nil : AccountID(row.bits(3))
+    let to = row.isNull(4) ? nil : AccountID(row.bits(4))
+    guard let account = from ?? to, let asset = Asset(row.string(5)) else {
+      throw .damagedAudit(table: "transfers", column: "asset")
+    }
+    guard let amount = row.amount(6) else { throw .damagedAudit(table: "transfers", column: "amount") }
+    let kind: Transfer.Kind = from == nil ? .deposit : to.map { .payment(to: $0) } ?? .withdrawal
+    let rejection: RejectCause? = row.int(7) == 0 ? nil : try row.value(7, "transfers.reason") as RejectCause
+    try self.init(
+      Transfer(kind, amount, asset, account: account, id: row.clientOrderID(2, "transfers.id")),
+      entry: row.dot(0, "transfers.dot"),
+      stamp: row.stamp(1), rejection: rejection)
   }
 }
