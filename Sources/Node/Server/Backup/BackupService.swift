@@ -12,7 +12,6 @@ final class BackupService: NodePart {
   /// A shorter write-ahead log never ends a backup.
   private static let walBytesIgnored: UInt64 = 128 << 20
 
-  private let configuration: NodeConfiguration
   let driver: ReplicaDriver
   private let disk: NodeDisk
   private let tables: TableKeeper
@@ -22,12 +21,9 @@ final class BackupService: NodePart {
   /// The content of the node's `LastBackupFile`.
   private(set) var lastBackupMilliseconds: UInt64
 
-  init(
-    _ configuration: NodeConfiguration, _ driver: ReplicaDriver, _ disk: NodeDisk, _ tables: TableKeeper,
-    _ reads: Gatekeeper
-  ) {
-    (self.configuration, self.driver, self.disk, self.tables, self.reads) = (configuration, driver, disk, tables, reads)
-    lastBackupMilliseconds = LastBackupFile(in: configuration.dataDirectory).load()
+  init(_ driver: ReplicaDriver, _ disk: NodeDisk, _ tables: TableKeeper, _ reads: Gatekeeper) {
+    (self.driver, self.disk, self.tables, self.reads) = (driver, disk, tables, reads)
+    lastBackupMilliseconds = LastBackupFile(in: driver.configuration.dataDirectory).load()
   }
 
   var isSending: Bool { backup?.isUnderWay == true }
@@ -77,9 +73,7 @@ final class BackupService: NodePart {
     tables.excuseReader(at: now)
     backup.yieldsToOrders = !tables.isNodeIdle
     if backup.awaitsCheckpoint { driver.runtime.storeCheckpoints() }
-    backup.tend(
-      reads, checkpoint: replica.checkpoints.newest?.number ?? 0, isReadOnly: phase.outage != nil, at: now
-    )
+    backup.tend(reads, checkpoint: replica.checkpoints.newest?.number ?? 0, isReadOnly: phase.outage != nil, at: now)
     // The write-ahead log grows with every order until the backup ends, and must not fill the disk.
     var space = statvfs()
     if disk.tables.walHeldBytes > Self.walBytesIgnored, statvfs(configuration.dataDirectory, &space) == 0,

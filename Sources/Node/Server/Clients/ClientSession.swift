@@ -166,6 +166,10 @@ struct ClientCall {
   func answerIfFits(_ answer: QueryAnswer?) {
     if let answer { self.answer(answer) } else { refuse(.tooMany, "the answer is too long for a frame") }
   }
+
+  func answerIfFits(record: [UInt8]) {
+    answerIfFits(record.count <= ClientLimits.inspectionBytesMax ? .record(record) : nil)
+  }
 }
 
 extension OrderReport {

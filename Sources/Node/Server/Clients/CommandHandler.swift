@@ -8,7 +8,6 @@ import Runtime
 
 /// Checks the commands of clients, decides when they enter the replica, and sends their outcomes.
 final class CommandHandler: NodePart {
-  private let configuration: NodeConfiguration
   let driver: ReplicaDriver
   private let life: Lifecycle
   private let disk: NodeDisk
@@ -22,13 +21,13 @@ final class CommandHandler: NodePart {
   private(set) var memory = MemoryGuard()
 
   init(
-    _ configuration: NodeConfiguration, _ driver: ReplicaDriver, _ life: Lifecycle, _ disk: NodeDisk, _ outbox: Outbox,
-    _ sessions: ClientSessions, _ orders: OrderIntake, _ access: AccessControl, _ payouts: PayoutLock,
-    _ lostDisks: LostDisks, _ readiness: Readiness
+    _ driver: ReplicaDriver, _ life: Lifecycle, _ disk: NodeDisk, _ outbox: Outbox, _ sessions: ClientSessions,
+    _ orders: OrderIntake, _ access: AccessControl, _ payouts: PayoutLock, _ lostDisks: LostDisks,
+    _ readiness: Readiness
   ) {
-    (self.configuration, self.driver, self.life, self.disk, self.outbox) = (configuration, driver, life, disk, outbox)
-    (self.sessions, self.orders, self.access, self.payouts) = (sessions, orders, access, payouts)
-    (self.lostDisks, self.readiness) = (lostDisks, readiness)
+    (self.driver, self.life, self.disk, self.outbox, self.sessions) = (driver, life, disk, outbox, sessions)
+    (self.orders, self.access, self.payouts, self.lostDisks) = (orders, access, payouts, lostDisks)
+    self.readiness = readiness
   }
 
   func receive(_ sent: SubmitRequest, _ session: ClientSession) {
@@ -107,8 +106,7 @@ final class CommandHandler: NodePart {
   /// The submissions that a node which is not ready refuses now. It holds the others while it expects to write soon.
   private func takeRefused(now: NIODeadline) -> [Submission] {
     let staysMember = configuration.wantsMembership && !life.leaving.isUnderWay && !life.leaving.isHandingOver
-    guard staysMember, !phase.isStopping, readiness.bookState == .whole,
-      replica.hearsMajority || orders.isHolding
+    guard staysMember, !phase.isStopping, readiness.bookState == .whole, replica.hearsMajority || orders.isHolding
     else { return orders.takeUnheld(now: now, mayHold: nil) }
     return orders.takeUnheld(now: now) { [sessions] in sessions[$0.session]?.features.contains(.reroutes) != true }
   }
@@ -120,9 +118,7 @@ final class CommandHandler: NodePart {
     guard !accounts.isEmpty else { return }
     driver.input(.keysRemoved(accounts))
     // A held command does not name its key, and its client may have gone.
-    for held in orders.isHolding
-      ? orders.takeUnheld(now: .now(), mayHold: nil) : orders.take(of: accounts)
-    {
+    for held in orders.isHolding ? orders.takeUnheld(now: .now(), mayHold: nil) : orders.take(of: accounts) {
       refused(held.session, firstRequest: held.firstRequest, count: held.commands.count, .notReady)
     }
   }

@@ -39,9 +39,7 @@ final class SubscriptionHandler: NodePart {
     guard market.count(of: session) + followers.count(of: session) < ClientSession.subscriptionsMax else {
       return call.refuse(.tooMany, "at most \(ClientSession.subscriptionsMax) subscriptions per connection")
     }
-    if let account = session.confinement,
-      count(confinedTo: account) >= ClientSession.accountSubscriptionsMax
-    {
+    if let account = session.confinement, count(confinedTo: account) >= ClientSession.accountSubscriptionsMax {
       return call.refuse(.tooMany, "at most \(ClientSession.accountSubscriptionsMax) subscriptions per account")
     }
     if content.isDisjoint(with: [.levels, .trades]) {

@@ -45,6 +45,7 @@ final class Gatekeeper: NodePart {
   private typealias Gate = ReadGate<Read>
 
   let driver: ReplicaDriver
+  private let life: Lifecycle
   private let disk: NodeDisk
   private let health: HealthMonitor
   /// Nil once the node has stopped. Some stages advance by reads of their own, so they cannot exist before the gate.
@@ -52,11 +53,14 @@ final class Gatekeeper: NodePart {
   /// Keeps the reads of one account from taking all of the loop's time.
   private let slicer: TimeSlicer
   private(set) var gate = ReadGate<Read>()
+  /// Rises whenever earlier reads of the tables become void.
+  private(set) var edition = 0
   private let lookups: ReadingThread
   private let bulk: ReadingThread
 
-  init(_ driver: ReplicaDriver, _ disk: NodeDisk, _ health: HealthMonitor, directory: String) {
-    (self.driver, self.disk, self.health, slicer) = (driver, disk, health, TimeSlicer(on: driver.loop))
+  init(_ driver: ReplicaDriver, _ life: Lifecycle, _ disk: NodeDisk, _ health: HealthMonitor) {
+    (self.driver, self.life, self.disk, self.health, slicer) = (driver, life, disk, health, TimeSlicer(on: driver.loop))
+    let directory = driver.configuration.dataDirectory
     lookups = ReadingThread(directory: directory, niceness: 0, loop: driver.loop)
     bulk = ReadingThread(directory: directory, niceness: Self.bulkNiceness, loop: driver.loop)
   }
@@ -94,6 +98,29 @@ final class Gatekeeper: NodePart {
       }
     } orElse: {
       then(.failure($0))
+    }
+  }
+
+  /// The same for a client, whose call is refused if the read fails or a repair has made it void.
+  /// - Parameters:
+  ///   - showsDamage: the client wants to see even the rows of a wrong book.
+  ///   - then: called on the loop, unless the client has gone.
+  func readForClient<Value: Sendable>(
+    _ worker: ReadWorker, _ call: ClientCall, showsDamage: Bool = false,
+    _ body: @escaping @Sendable (StoreReader) throws -> Value, then: @escaping (Value) -> Void
+  ) {
+    if !showsDamage { disk.restoreChangedRows() }
+    read(at: worker, book: showsDamage ? .wrong : .fetching, for: call.session, body) {
+      [self, began = edition] result in
+      driver.meter.begin(.reads)
+      if case .failure(let error as StoreError) = result { _ = life.salvages(after: error) }
+      guard call.isOpen else { return }
+      let isSound = replica.healthState.serves && began == edition
+      switch result {
+      case .success(let value): if showsDamage || isSound { then(value) } else { call.refuse(.rebuilding) }
+      case .failure(let error): call.refuse(RequestRefusal(reading: error))
+      }
+      driver.scheduleTurn()
     }
   }
 
@@ -175,6 +202,8 @@ final class Gatekeeper: NodePart {
   }
 
   func removeClosed() { gate.abandon { !$0.isWanted } }
+
+  func voidEarlierReads() { edition += 1 }
 
   /// The file was replaced: the next read opens the new one.
   func forgetFile() { for thread in [lookups, bulk] { thread.forgetFile() } }

@@ -19,20 +19,12 @@ struct ReadNeeds: Equatable {
 
   /// The worst book that will do.
   var book: BookState
-  var steps: [Step]
+  var steps: [Step] = []
   /// For all steps together; nil for no limit.
-  var patience: TimeAmount?
+  var patience: TimeAmount? = diskPatience
   /// The answer says what it lacks, so the read is admitted even if a step fails.
-  var toleratesLag: Bool
+  var toleratesLag = false
   var worker: ReadWorker?
-
-  init(
-    book: BookState, steps: [Step] = [], patience: TimeAmount? = diskPatience, toleratesLag: Bool = false,
-    worker: ReadWorker? = nil
-  ) {
-    (self.book, self.steps, self.patience) = (book, steps, patience)
-    (self.toleratesLag, self.worker) = (toleratesLag, worker)
-  }
 }
 
 extension ReadNeeds {

@@ -17,15 +17,13 @@ final class ReadStages: NodePart, ReadProgress {
   private let tradesHash: TradesHashReader
   /// Called when the first read begins to wait for the disk.
   var onDiskAwaited: () -> Void = {}
-  private let name: String
 
   init(
     _ driver: ReplicaDriver, _ disk: NodeDisk, _ tables: TableKeeper, _ readiness: Readiness, _ reads: Gatekeeper,
-    _ auditor: FundsAuditor, _ tradesHash: TradesHashReader, name: String
+    _ auditor: FundsAuditor, _ tradesHash: TradesHashReader
   ) {
     (self.driver, self.disk, self.tables, self.readiness, self.reads) = (driver, disk, tables, readiness, reads)
     (self.auditor, self.tradesHash) = (auditor, tradesHash)
-    self.name = name
     reads.stages = self
   }
 
@@ -116,11 +114,12 @@ final class ReadStages: NodePart, ReadProgress {
         "stamp \(Stamp(position)) is not final here yet, only \(replica.viewStamp) is; "
           + "retry, and check with `rialto status` that a majority of the members is connected")
     case .journalled, .transfersStored:
-      return RequestRefusal(.storage, "the disk of \(name) has not stored all final entries: \(advice)")
+      return RequestRefusal(.storage, "the disk of \(configuration.name) has not stored all final entries: \(advice)")
     case .filed:
       let reason = disk.report.lock.map { "\($0.error)" } ?? advice
-      return RequestRefusal(.storage, "the file of \(name) is behind its journal: \(reason)")
-    case .cutsFiled: return RequestRefusal(.busy, "\(name) has not stored which entries are void; \(advice)")
+      return RequestRefusal(.storage, "the file of \(configuration.name) is behind its journal: \(reason)")
+    case .cutsFiled:
+      return RequestRefusal(.busy, "\(configuration.name) has not stored which entries are void; \(advice)")
     case .entriesInTables, .fillsInTables, .tradesHashed: return tables.lagRefusal(replica)
     case .audited: return RequestRefusal(.busy, "the audit has not ended; \(advice)")
     }
@@ -130,6 +129,10 @@ final class ReadStages: NodePart, ReadProgress {
 extension RequestRefusal {
   static let retryAdvice = "retry in a few seconds, or ask another node"
   static let noTurn = crowded("for their turn")
+
+  init(reading error: any Error) {
+    self = error as? RequestRefusal ?? RequestRefusal(.storage, "cannot read the file: \(error)")
+  }
 
   /// A queue of reads has no place for the account.
   static func crowded(_ purpose: String) -> RequestRefusal {

@@ -111,9 +111,7 @@ final class HealthMonitor {
   }
 
   /// Why an order that arrives now could not become final; nil if it could.
-  func obstacle(
-    _ replica: borrowing Replica, _ phase: NodePhase, now: LogicalTime, _ leave: PendingLeave
-  ) -> String? {
+  func obstacle(_ replica: borrowing Replica, _ phase: NodePhase, now: LogicalTime, _ leave: PendingLeave) -> String? {
     if phase.isStopping || leave.isHandingOver { return "this node is stopping" }
     if let outage = phase.outage { return outage.text }
     if replica.healthState == .unreconciled {

@@ -11,7 +11,6 @@ final class StatusReporter: NodePart {
   /// A status names at most this many dropped nodes.
   private static let droppedMax = 64
 
-  private let configuration: NodeConfiguration
   let driver: ReplicaDriver
   private let disk: NodeDisk
   private let tables: TableKeeper
@@ -32,17 +31,15 @@ final class StatusReporter: NodePart {
   private let started = NIODeadline.now()
 
   init(
-    _ configuration: NodeConfiguration, _ driver: ReplicaDriver, _ disk: NodeDisk, _ tables: TableKeeper,
-    _ health: HealthMonitor, _ addresses: NodeAddresses, _ sessions: ClientSessions, _ links: PeerLinks,
-    _ access: AccessControl, _ orders: OrderIntake, _ reads: Gatekeeper, _ payouts: PayoutLock, _ lostDisks: LostDisks,
-    _ readiness: Readiness, _ history: HistoryKeeper, _ backups: BackupService, _ hashReads: BookHashReads,
-    _ commands: CommandHandler
+    _ driver: ReplicaDriver, _ disk: NodeDisk, _ tables: TableKeeper, _ health: HealthMonitor,
+    _ addresses: NodeAddresses, _ sessions: ClientSessions, _ links: PeerLinks, _ access: AccessControl,
+    _ orders: OrderIntake, _ reads: Gatekeeper, _ payouts: PayoutLock, _ lostDisks: LostDisks, _ readiness: Readiness,
+    _ history: HistoryKeeper, _ backups: BackupService, _ hashReads: BookHashReads, _ commands: CommandHandler
   ) {
-    (self.configuration, self.driver, self.disk, self.tables) = (configuration, driver, disk, tables)
-    (self.health, self.addresses, self.sessions, self.links, self.access) = (health, addresses, sessions, links, access)
-    (self.orders, self.reads, self.payouts, self.lostDisks) = (orders, reads, payouts, lostDisks)
-    (self.readiness, self.history, self.backups, self.hashReads) = (readiness, history, backups, hashReads)
-    self.commands = commands
+    (self.driver, self.disk, self.tables, self.health, self.addresses) = (driver, disk, tables, health, addresses)
+    (self.sessions, self.links, self.access, self.orders, self.reads) = (sessions, links, access, orders, reads)
+    (self.payouts, self.lostDisks, self.readiness, self.history) = (payouts, lostDisks, readiness, history)
+    (self.backups, self.hashReads, self.commands) = (backups, hashReads, commands)
   }
 
   /// - Parameter trades: nil for a brief status.

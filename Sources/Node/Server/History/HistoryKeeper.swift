@@ -7,7 +7,6 @@ import Storage
 
 /// Keeps the node's history between its bounds: fetches the rows that it lacks, and drops those that are too old.
 final class HistoryKeeper: NodePart {
-  private let configuration: NodeConfiguration
   let driver: ReplicaDriver
   private let tables: TableKeeper
   private let links: PeerLinks
@@ -15,14 +14,12 @@ final class HistoryKeeper: NodePart {
   private let fetcher: HistoryFetcher
   private let adminFetcher: AdminFetcher
 
-  init(
-    _ configuration: NodeConfiguration, _ driver: ReplicaDriver, _ tables: TableKeeper, _ links: PeerLinks,
-    _ disk: NodeDisk, _ peerQueries: PeerQueries
-  ) {
-    (self.configuration, self.driver, self.tables, self.links) = (configuration, driver, tables, links)
-    pruner = HistoryPruner(disk, configuration)
-    fetcher = HistoryFetcher(disk, peerQueries, logger: driver.logger)
-    adminFetcher = AdminFetcher(disk, peerQueries, logger: driver.logger)
+  init(_ driver: ReplicaDriver, _ tables: TableKeeper, _ links: PeerLinks, _ disk: NodeDisk, _ peerQueries: PeerQueries)
+  {
+    (self.driver, self.tables, self.links) = (driver, tables, links)
+    pruner = HistoryPruner(disk, driver.configuration)
+    fetcher = HistoryFetcher(disk, peerQueries, logger: driver.configuration.logger)
+    adminFetcher = AdminFetcher(disk, peerQueries, logger: driver.configuration.logger)
   }
 
   /// The node wants the history after this stamp.

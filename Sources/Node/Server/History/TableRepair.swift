@@ -64,8 +64,6 @@ final class TableRepair {
   /// The final entries since the rewind began, for the new present.
   private var kept = AuditBacklog()
   private var isLogSound = false
-  /// Rises whenever earlier reads of the tables become void.
-  private(set) var edition = 0
 
   init(_ disk: NodeDisk, _ tables: TableKeeper, _ reads: Gatekeeper, _ queries: PeerQueries, logger: Logger) {
     (self.disk, self.tables, self.reads, self.queries, self.logger) = (disk, tables, reads, queries, logger)
@@ -75,7 +73,8 @@ final class TableRepair {
 
   /// Prepares for another book.
   func reset(isRepairing: Bool) {
-    (state, edition) = (isRepairing ? .waiting : .idle, edition + 1)
+    state = isRepairing ? .waiting : .idle
+    reads.voidEarlierReads()
     kept.fallBehind()
     tables.reset()
     if isRepairing { tables.suspend() }
@@ -172,8 +171,8 @@ final class TableRepair {
           try HistoryPage(bytes: try await client.record(.olderHistory(OlderHistoryQuestion.rows(request).bytes))))
       }
       return pages
-    } then: { [self, edition] outcome in
-      guard edition == self.edition else { return }
+    } then: { [self, edition = reads.edition] outcome in
+      guard edition == reads.edition else { return }
       let again = Step.ask(requests, round: round + 1, at: .now() + Self.roundPause)
       state = .due(outcome.value.map(Step.replaceEstimates) ?? again)
     }
@@ -198,8 +197,8 @@ final class TableRepair {
     let before = exchange(&state, with: .waiting)
     reads.read(at: .bulkRows, book: .wrong, for: nil) { store in
       try store.withTables { try body(store) }
-    } then: { [self, edition] result in
-      guard edition == self.edition else { return }
+    } then: { [self, edition = reads.edition] result in
+      guard edition == reads.edition else { return }
       // The thread has no room: the next tick tries again.
       if case .failure(is RequestRefusal) = result { return state = before }
       if case .failure(let error) = result { logger.error("cannot read \(what) from the tables: \(error)") }

@@ -13,26 +13,22 @@ final class Comparisons: NodePart {
   private static let overviewEntriesAwaitedMax: UInt64 = 30_000
   private static let overviewPatience = TimeAmount.milliseconds(2_500)
 
-  private let configuration: NodeConfiguration
   let driver: ReplicaDriver
   private let disk: NodeDisk
   private let tables: TableKeeper
   private let present: NodePresent
   private let finalFeed: FinalFeed
   private let reads: Gatekeeper
-  private let background: BackgroundReads
   private let hashReads: BookHashReads
   private let inspector: NodeInspector
 
   init(
-    _ configuration: NodeConfiguration, _ driver: ReplicaDriver, _ disk: NodeDisk, _ tables: TableKeeper,
-    _ present: NodePresent, _ finalFeed: FinalFeed, _ reads: Gatekeeper, _ background: BackgroundReads,
-    _ hashReads: BookHashReads
+    _ driver: ReplicaDriver, _ disk: NodeDisk, _ tables: TableKeeper, _ present: NodePresent, _ finalFeed: FinalFeed,
+    _ reads: Gatekeeper, _ hashReads: BookHashReads
   ) {
-    (self.configuration, self.driver, self.disk, self.tables) = (configuration, driver, disk, tables)
-    (self.present, self.finalFeed, self.reads, self.background) = (present, finalFeed, reads, background)
-    self.hashReads = hashReads
-    inspector = NodeInspector(name: configuration.name)
+    (self.driver, self.disk, self.tables, self.present, self.finalFeed) = (driver, disk, tables, present, finalFeed)
+    (self.reads, self.hashReads) = (reads, hashReads)
+    inspector = NodeInspector(name: driver.configuration.name)
   }
 
   /// Whether a capture waits for its stamp.
@@ -48,7 +44,8 @@ final class Comparisons: NodePart {
       case .wait: driver.scheduleTurn()
       case .index(let book): index(book, call)
       case .search(let capture):
-        background.read(.bulkRows, call, showsDamage: true, { _ in capture.answer(question) }, then: { call.send($0) })
+        reads.readForClient(
+          .bulkRows, call, showsDamage: true, { _ in capture.answer(question) }, then: { call.send($0) })
       case .sendOverview: sendOverview(call, admission)
       case .lookUpVoid(let dot): sendVoidEntry(dot, call)
       case .readFile: readFile(question, call)
@@ -78,7 +75,7 @@ final class Comparisons: NodePart {
   }
 
   private func index(_ book: Replica.CapturedBook, _ call: ClientCall) {
-    background.read(.bulkRows, call, showsDamage: true) { _ in
+    reads.readForClient(.bulkRows, call, showsDamage: true) { _ in
       BookCapture(book.image, id: book.id, stamp: book.stamp, finalVector: book.finalVector)
     } then: { [inspector] in
       call.send(inspector.hold($0))
@@ -89,8 +86,7 @@ final class Comparisons: NodePart {
   private func sendOverview(_ call: ClientCall, _ admission: Admission) {
     tables.prioritize()
     let isNear =
-      !tables.backlog.isBehind(disk.tables.auditPosition)
-      && tables.lag(replica) <= Self.overviewEntriesAwaitedMax
+      !tables.backlog.isBehind(disk.tables.auditPosition) && tables.lag(replica) <= Self.overviewEntriesAwaitedMax
     let (whole, patience) = (overview(admission.tables), isNear ? Self.overviewPatience : .zero)
     let needs = ReadNeeds(book: .wrong, steps: [.init(.entriesInTables)], patience: patience, toleratesLag: true)
     reads.admit(needs, call) { [self] _ in
@@ -106,8 +102,7 @@ final class Comparisons: NodePart {
     let status = replica.status
     return Overview(
       name: configuration.name, node: configuration.key.publicKey.nodeID, cluster: store.identity.cluster,
-      isRunning: true,
-      view: status.view,
+      isRunning: true, view: status.view,
       members: status.members.count, finalStamp: replica.finalThrough, finalEntries: replica.finalEntries,
       finalVector: replica.finalVectorHash(), checkpoint: replica.checkpoints.newest,
       attestedByMajority: replica.isAttestedByMajority(replica.newestAttestedNumber)
@@ -167,7 +162,7 @@ final class Comparisons: NodePart {
     let wantsOnlyName = question.asksForAuthor { replica.end(ofSealed: $0) }
     let final = replica.finalThrough
     admit(after: steps, call) { [self] _ in
-      background.read(.bulkRows, call, showsDamage: true) { [register = replica.viewValue.register] store in
+      reads.readForClient(.bulkRows, call, showsDamage: true) { [register = replica.viewValue.register] store in
         // Origins may have been added, and logs compacted, since the last read.
         try store.refresh()
         return try StoreInspector(store, register: register, cluster: store.identity.cluster).answer(
@@ -183,7 +178,6 @@ extension ClientCall {
   fileprivate func send(_ answer: Answer, checksBatches: Bool = true) {
     let answer = answer.known(to: session.features)
     if checksBatches, let refusal = answer.refusal(for: session.features) { return refuse(refusal) }
-    let bytes = answer.bytes
-    answerIfFits(bytes.count <= ClientLimits.inspectionBytesMax ? .record(bytes) : nil)
+    answerIfFits(record: answer.bytes)
   }
 }

@@ -9,15 +9,13 @@ final class FaultInjection: NodePart {
   private let disk: NodeDisk
   private let health: HealthMonitor
   private let links: PeerLinks
-  private let isDemo: Bool
 
-  init(_ driver: ReplicaDriver, _ disk: NodeDisk, _ health: HealthMonitor, _ links: PeerLinks, isDemo: Bool) {
+  init(_ driver: ReplicaDriver, _ disk: NodeDisk, _ health: HealthMonitor, _ links: PeerLinks) {
     (self.driver, self.disk, self.health, self.links) = (driver, disk, health, links)
-    self.isDemo = isDemo
   }
 
   private func checkDemo(needsSoundBook: Bool) throws(RequestRefusal) {
-    guard isDemo else { throw RequestRefusal(.notADemo, "fault injection needs `--demo`") }
+    guard configuration.isDemo else { throw RequestRefusal(.notADemo, "fault injection needs `--demo`") }
     guard needsSoundBook, replica.healthState != .sound else { return }
     throw RequestRefusal(.busy, "this node is \(replica.healthState): wait until it is sound")
   }

@@ -8,7 +8,6 @@ import Wire
 
 /// The account keys that secure members share: requests to change or follow them, and their exchange over links.
 final class KeySharing: NodePart, @unchecked Sendable {
-  private let configuration: NodeConfiguration
   let driver: ReplicaDriver
   private let links: PeerLinks
   private let access: AccessControl
@@ -16,13 +15,9 @@ final class KeySharing: NodePart, @unchecked Sendable {
   /// Nil unless this node is a secure member.
   private let keyExchange: SharedKeyExchange?
 
-  init(
-    _ configuration: NodeConfiguration, _ driver: ReplicaDriver, _ links: PeerLinks, _ access: AccessControl,
-    _ commands: CommandHandler
-  ) {
-    (self.configuration, self.driver, self.links, self.access) = (configuration, driver, links, access)
-    self.commands = commands
-    keyExchange = configuration.sharesKeys ? SharedKeyExchange(configuration, access: access) : nil
+  init(_ driver: ReplicaDriver, _ links: PeerLinks, _ access: AccessControl, _ commands: CommandHandler) {
+    (self.driver, self.links, self.access, self.commands) = (driver, links, access, commands)
+    keyExchange = driver.configuration.sharesKeys ? SharedKeyExchange(driver.configuration, access: access) : nil
   }
 
   func start() {
@@ -134,8 +129,7 @@ final class KeySharing: NodePart, @unchecked Sendable {
     switch request {
     case .changes(let serial, let waits):
       if waits, serial == access.policy.shared.serial { return try exchange.calls.follow(call, after: serial) }
-      return call.answer(
-        .record(access.policy.shared.page(after: serial).known(to: call.session.features).bytes))
+      return call.answer(.record(access.policy.shared.page(after: serial).known(to: call.session.features).bytes))
     case .add(let label, let owner, let scopes, let comment, let limits, let publicKey, let caller):
       let new = AccountKey(label: label, account: owner, scopes: scopes, publicKey: publicKey)
       guard new.isKnownToReleased || replica.viewValue.rules >= .shares else { throw .hasOnlyReleasedKeys }
@@ -145,9 +139,7 @@ final class KeySharing: NodePart, @unchecked Sendable {
       (added, account, news) = (key, owner, ("added", new, caller))
       try checkAddition(records, exchange)
     case .limit(let owner, let limits):
-      (records, account) = (
-        access.policy.shared.records(changing: limits, of: owner, now: driver.timeOfDay), owner
-      )
+      (records, account) = (access.policy.shared.records(changing: limits, of: owner, now: driver.timeOfDay), owner)
       try checkAddition(records, exchange)
     // A removal needs no majority to begin: it is better in force at some members than at none.
     case .remove(let key, let caller):
@@ -172,8 +164,7 @@ final class KeySharing: NodePart, @unchecked Sendable {
     }
     if access.merge(records) { access.reviewConnections() }
     let limits = account.map { LimitChange.setting(access.policy.shared.limits(of: $0)) } ?? []
-    exchange.calls.add(
-      KeyCalls.Change(call: call, serial: access.policy.shared.serial, added: added, limits: limits))
+    exchange.calls.add(KeyCalls.Change(call: call, serial: access.policy.shared.serial, added: added, limits: limits))
     share()
   }
 

@@ -12,7 +12,6 @@ final class NodeHost: NodePart, Host {
   /// The pause between two pieces of the log, which lets other work run.
   private static let readPauseMicroseconds: Int64 = 1_000
 
-  private let diesAt: DeathPoint?
   let driver: ReplicaDriver
   private let life: Lifecycle
   let disk: NodeDisk
@@ -28,14 +27,13 @@ final class NodeHost: NodePart, Host {
   private let connector: Connector
 
   init(
-    _ configuration: NodeConfiguration, _ driver: ReplicaDriver, _ life: Lifecycle, _ disk: NodeDisk,
-    _ health: HealthMonitor, _ addresses: NodeAddresses, _ outbox: Outbox, _ links: PeerLinks, _ reads: Gatekeeper,
-    _ members: MemberChanges, _ finalFeed: FinalFeed, _ history: HistoryKeeper, _ commands: CommandHandler,
-    _ connector: Connector
+    _ driver: ReplicaDriver, _ life: Lifecycle, _ disk: NodeDisk, _ health: HealthMonitor, _ addresses: NodeAddresses,
+    _ outbox: Outbox, _ links: PeerLinks, _ reads: Gatekeeper, _ members: MemberChanges, _ finalFeed: FinalFeed,
+    _ history: HistoryKeeper, _ commands: CommandHandler, _ connector: Connector
   ) {
-    (diesAt, self.driver, self.life, self.disk, self.health) = (configuration.diesAt, driver, life, disk, health)
-    (self.addresses, self.outbox, self.links, self.reads, self.members) = (addresses, outbox, links, reads, members)
-    (self.finalFeed, self.history, self.commands, self.connector) = (finalFeed, history, commands, connector)
+    (self.driver, self.life, self.disk, self.health, self.addresses) = (driver, life, disk, health, addresses)
+    (self.outbox, self.links, self.reads, self.members, self.finalFeed) = (outbox, links, reads, members, finalFeed)
+    (self.history, self.commands, self.connector) = (history, commands, connector)
   }
 
   func now() -> LogicalTime { driver.now() }
@@ -56,7 +54,7 @@ final class NodeHost: NodePart, Host {
   func send(_ message: PeerMessage, to peer: PeerIndex) {
     guard let link = links[peer] else { return }
     // A join request to a sponsor shows that this node has just taken the join mutex.
-    if diesAt == .lease, case .view(let signed) = message, case .join = signed.message { die() }
+    if configuration.diesAt == .lease, case .view(let signed) = message, case .join = signed.message { die() }
     links.send(message, over: link)
   }
 
@@ -102,7 +100,7 @@ final class NodeHost: NodePart, Host {
   }
 
   func noticed(_ notice: Notice) {
-    if diesAt == .decided, health.history.isAdmitted(by: notice), replica.leases.used > 0 { die() }
+    if configuration.diesAt == .decided, health.history.isAdmitted(by: notice), replica.leases.used > 0 { die() }
     health.note(notice)
     if case .entered = notice { members.reportDepartures() }
     if case .finding(let finding) = notice {

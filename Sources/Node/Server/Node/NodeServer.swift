@@ -15,7 +15,6 @@ public final class NodeServer: NodePart, @unchecked Sendable {
   // First, so that its offset does not change when other parts change size.
   /// Where a command on this host reaches this node.
   public let address: Address
-  let configuration: NodeConfiguration
   let group: MultiThreadedEventLoopGroup
   let stopped: EventLoopPromise<String?>
   let life: Lifecycle
@@ -61,7 +60,7 @@ public final class NodeServer: NodePart, @unchecked Sendable {
     configuration: NodeConfiguration, group: MultiThreadedEventLoopGroup, meter: TurnMeter, disk: NodeDisk,
     settings: ReplicaConfiguration, addresses: NodeAddresses, expelled: [PublicKey], incidents: KnownIncidents
   ) {
-    (self.configuration, self.group, self.disk, self.addresses) = (configuration, group, disk, addresses)
+    (self.group, self.disk, self.addresses) = (group, disk, addresses)
     let (loop, logger) = (group.next(), configuration.logger)
     address = addresses.local
     stopped = loop.makePromise(of: String?.self)
@@ -73,46 +72,42 @@ public final class NodeServer: NodePart, @unchecked Sendable {
     sessions = ClientSessions(outbox: outbox, logger: logger)
     orders = OrderIntake(gatherMicroseconds: configuration.gatherMicroseconds) { [sessions] in sessions[$0]?.holder }
     connections = ConnectionTable(sessions: sessions, logger: logger)
-    links = PeerLinks(driver, outbox, own: configuration.key.publicKey)
-    access = AccessControl(configuration, driver, disk, sessions, connections, links, expelled: expelled)
-    reads = Gatekeeper(driver, disk, health, directory: configuration.dataDirectory)
+    links = PeerLinks(driver, outbox)
+    access = AccessControl(driver, disk, sessions, connections, links, expelled: expelled)
+    reads = Gatekeeper(driver, life, disk, health)
     tables = TableKeeper(disk, configuration)
     followers = FinalSubscriptions(present: present)
     let dials = DialHistory(logger: logger)
     let peerQueries = PeerQueries(configuration, group: group)
     let tableRepair = TableRepair(disk, tables, reads, peerQueries, logger: logger)
 
-    payouts = PayoutLock(configuration, driver, links, incidents)
-    lostDisks = LostDisks(configuration, driver, links, access)
+    payouts = PayoutLock(driver, links, incidents)
+    lostDisks = LostDisks(driver, links, access)
     extents = ExtentExchange(driver, disk, links, payouts, lostDisks)
     let readiness = Readiness(driver, disk, health, lostDisks, life.leaving)
-    members = MemberChanges(configuration, driver, life, disk, addresses, links, access)
+    members = MemberChanges(driver, life, disk, addresses, links, access)
     finalFeed = FinalFeed(driver, disk, tables, present, links, market, followers, reads, peerQueries, tableRepair)
-    history = HistoryKeeper(configuration, driver, tables, links, disk, peerQueries)
-    backups = BackupService(configuration, driver, disk, tables, reads)
+    history = HistoryKeeper(driver, tables, links, disk, peerQueries)
+    backups = BackupService(driver, disk, tables, reads)
 
-    let background = BackgroundReads(driver, life, disk, reads, tableRepair)
     let quorum = QuorumReads(readiness, reads, finalFeed, followers)
     hashReads = BookHashReads(driver, reads)
     let auditor = FundsAuditor(driver, reads)
     let tradesHash = TradesHashReader(driver, life, disk, reads)
-    stages = ReadStages(driver, disk, tables, readiness, reads, auditor, tradesHash, name: configuration.name)
+    stages = ReadStages(driver, disk, tables, readiness, reads, auditor, tradesHash)
     ledgerReads = LedgerReads(driver, payouts, followers, finalFeed, reads, quorum, hashReads, auditor)
-    let orderReads = OrderReads(
-      configuration, driver, disk, tables, present, links, peerQueries, finalFeed, reads, background, quorum)
-    let statementReads = StatementReads(configuration, driver, payouts, finalFeed, history, quorum, orderReads)
-    let exportReads = ExportReads(
-      configuration, driver, tables, health, payouts, readiness, finalFeed, history, reads, background)
-    comparisons = Comparisons(configuration, driver, disk, tables, present, finalFeed, reads, background, hashReads)
-    let faults = FaultInjection(driver, disk, health, links, isDemo: configuration.isDemo)
+    let orderReads = OrderReads(driver, disk, tables, present, links, peerQueries, finalFeed, reads, quorum)
+    let statementReads = StatementReads(driver, payouts, finalFeed, history, quorum, orderReads)
+    let exportReads = ExportReads(driver, tables, health, payouts, readiness, finalFeed, history, reads)
+    comparisons = Comparisons(driver, disk, tables, present, finalFeed, reads, hashReads)
+    let faults = FaultInjection(driver, disk, health, links)
 
-    commands = CommandHandler(
-      configuration, driver, life, disk, outbox, sessions, orders, access, payouts, lostDisks, readiness)
-    keys = KeySharing(configuration, driver, links, access, commands)
+    commands = CommandHandler(driver, life, disk, outbox, sessions, orders, access, payouts, lostDisks, readiness)
+    keys = KeySharing(driver, links, access, commands)
     let statusReporter = StatusReporter(
-      configuration, driver, disk, tables, health, addresses, sessions, links, access, orders, reads, payouts,
-      lostDisks, readiness, history, backups, hashReads, commands)
-    let presentReads = PresentReads(driver, present, readiness, finalFeed, background, statusReporter)
+      driver, disk, tables, health, addresses, sessions, links, access, orders, reads, payouts, lostDisks, readiness,
+      history, backups, hashReads, commands)
+    let presentReads = PresentReads(driver, present, readiness, finalFeed, reads, statusReporter)
     let queries = QueryRouter(
       driver, disk, reads, members, keys, backups, quorum, hashReads, tradesHash, ledgerReads, orderReads,
       statementReads, exportReads, presentReads, comparisons, faults, statusReporter)
@@ -121,13 +116,12 @@ public final class NodeServer: NodePart, @unchecked Sendable {
       driver, sessions, access, orders, followers, reads, hashReads, commands, queries, subscriptions)
 
     let linkHandler = LinkHandler(driver, addresses, links, dials, access, payouts, lostDisks, extents, members, keys)
-    let renewal = InvitationRenewal(configuration, driver, life, group, disk, dials, access)
+    let renewal = InvitationRenewal(driver, life, group, disk, dials, access)
     connector = Connector(
-      configuration, driver, life, group, health, addresses, sessions, connections, links, dials, access, lostDisks,
-      renewal, linkHandler, requests)
+      driver, life, group, health, addresses, sessions, connections, links, dials, access, lostDisks, renewal,
+      linkHandler, requests)
     host = NodeHost(
-      configuration, driver, life, disk, health, addresses, outbox, links, reads, members, finalFeed, history, commands,
-      connector)
+      driver, life, disk, health, addresses, outbox, links, reads, members, finalFeed, history, commands, connector)
     runtime.attach(host)
     followLifecycle()
     takeTurns()

@@ -5,7 +5,7 @@ import Replica
 import RialtoClient
 import Runtime
 
-/// Gives a node's parts its replica and clock, and schedules its turns and ticks. It knows none of those parts.
+/// Gives a node's parts its replica, settings and clock, and schedules its turns and ticks. It knows none of those parts.
 final class ReplicaDriver: @unchecked Sendable {
   static let tickMilliseconds: Int64 = 5
   /// An idle cluster should leave the machine alone.
@@ -18,14 +18,13 @@ final class ReplicaDriver: @unchecked Sendable {
     var tickPauseMilliseconds: () -> Int64 = { .max }
   }
 
+  let configuration: NodeConfiguration
   let runtime: Runtime<NodeHost>
   let loop: any EventLoop
   let meter: TurnMeter
-  let logger: Logger
   var callbacks = Callbacks()
   private(set) var isTurnScheduled = false
   private let life: Lifecycle
-  private let wallClock: () -> UInt64
   private let laterTurn: Alarm
   private let nextTick: Alarm
   private var scheduledPauseMilliseconds: Int64 = 0
@@ -34,15 +33,15 @@ final class ReplicaDriver: @unchecked Sendable {
     _ runtime: Runtime<NodeHost>, _ life: Lifecycle, _ meter: TurnMeter, on loop: any EventLoop,
     _ configuration: NodeConfiguration
   ) {
-    (self.runtime, self.life, self.meter, self.loop) = (runtime, life, meter, loop)
-    (logger, wallClock) = (configuration.logger, configuration.wallClock)
+    (self.runtime, self.life, self.meter, self.loop, self.configuration) = (runtime, life, meter, loop, configuration)
     (laterTurn, nextTick) = (Alarm(on: loop), Alarm(on: loop))
   }
 
   var phase: NodePhase { life.phase }
 
   func now() -> LogicalTime {
-    LogicalTime(wallMilliseconds: wallClock(), monotonicMicroseconds: NIODeadline.now().uptimeNanoseconds / 1000)
+    LogicalTime(
+      wallMilliseconds: configuration.wallClock(), monotonicMicroseconds: NIODeadline.now().uptimeNanoseconds / 1000)
   }
 
   /// Milliseconds since 1970 in the cluster's time, on which most members agree.
@@ -112,7 +111,8 @@ protocol NodePart: AnyObject {
 
 extension NodePart {
   var phase: NodePhase { driver.phase }
-  var logger: Logger { driver.logger }
+  var logger: Logger { driver.configuration.logger }
+  var configuration: NodeConfiguration { _read { yield driver.configuration } }
 
   var replica: Replica {
     _read { yield driver.runtime.replica }

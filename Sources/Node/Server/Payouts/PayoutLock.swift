@@ -14,16 +14,15 @@ import Wire
 final class PayoutLock: NodePart {
   private static let incidentsInStatusMax = 64
 
-  private let configuration: NodeConfiguration
   let driver: ReplicaDriver
   private let links: PeerLinks
-  let cluster: Hash256
   private let incidents: KnownIncidents
 
-  init(_ configuration: NodeConfiguration, _ driver: ReplicaDriver, _ links: PeerLinks, _ incidents: KnownIncidents) {
-    (self.configuration, self.driver, self.links) = (configuration, driver, links)
-    (self.incidents, cluster) = (incidents, configuration.genesis.clusterID)
+  init(_ driver: ReplicaDriver, _ links: PeerLinks, _ incidents: KnownIncidents) {
+    (self.driver, self.links, self.incidents) = (driver, links, incidents)
   }
+
+  var cluster: Hash256 { configuration.genesis.clusterID }
 
   /// Empty while the book is wrong: the node then takes no commands, and answers no lookups.
   var openIncidents: [Incident] {

@@ -12,7 +12,6 @@ import Wire
 final class Connector: NodePart, ConnectionOwner, @unchecked Sendable {
   private static let dialMilliseconds: Int64 = 2_000
 
-  private let configuration: NodeConfiguration
   let driver: ReplicaDriver
   private let life: Lifecycle
   private let group: MultiThreadedEventLoopGroup
@@ -33,16 +32,15 @@ final class Connector: NodePart, ConnectionOwner, @unchecked Sendable {
   private var lastSweep = NIODeadline.now()
 
   init(
-    _ configuration: NodeConfiguration, _ driver: ReplicaDriver, _ life: Lifecycle,
-    _ group: MultiThreadedEventLoopGroup, _ health: HealthMonitor, _ addresses: NodeAddresses,
-    _ sessions: ClientSessions, _ connections: ConnectionTable, _ links: PeerLinks, _ dials: DialHistory,
-    _ access: AccessControl, _ lostDisks: LostDisks, _ renewal: InvitationRenewal, _ linkHandler: LinkHandler,
-    _ requests: RequestRouter
+    _ driver: ReplicaDriver, _ life: Lifecycle, _ group: MultiThreadedEventLoopGroup, _ health: HealthMonitor,
+    _ addresses: NodeAddresses, _ sessions: ClientSessions, _ connections: ConnectionTable, _ links: PeerLinks,
+    _ dials: DialHistory, _ access: AccessControl, _ lostDisks: LostDisks, _ renewal: InvitationRenewal,
+    _ linkHandler: LinkHandler, _ requests: RequestRouter
   ) {
-    (self.configuration, self.driver, self.life, self.group, self.health) = (configuration, driver, life, group, health)
-    (self.addresses, self.sessions, self.connections, self.links) = (addresses, sessions, connections, links)
-    (self.dials, self.access, self.lostDisks, self.renewal) = (dials, access, lostDisks, renewal)
-    (self.linkHandler, self.requests) = (linkHandler, requests)
+    (self.driver, self.life, self.group, self.health, self.addresses) = (driver, life, group, health, addresses)
+    (self.sessions, self.connections, self.links, self.dials) = (sessions, connections, links, dials)
+    (self.access, self.lostDisks, self.renewal, self.linkHandler) = (access, lostDisks, renewal, linkHandler)
+    self.requests = requests
   }
 
   /// Tries an address once. A name is looked up each time, and its addresses take turns.

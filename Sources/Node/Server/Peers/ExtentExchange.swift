@@ -86,8 +86,7 @@ final class ExtentExchange: NodePart {
     let isFirst = parted.add(testimony.key, boot: testimony.boot, wasSetBack: wasSetBack, at: .now())
     let other = replica.registered(testimony.origin)?.name ?? "a member"
     if wasSetBack {
-      logger.error(
-        "\(other) has continued from an older copy, without entries that are final here; it is ignored")
+      logger.error("\(other) has continued from an older copy, without entries that are final here; it is ignored")
     }
     if isLacking {
       logger.error(

@@ -9,7 +9,6 @@ import Transport
 final class InvitationRenewal: NodePart, @unchecked Sendable {
   private static let renewalPauseSeconds: Int64 = 1
 
-  private let configuration: NodeConfiguration
   let driver: ReplicaDriver
   private let life: Lifecycle
   private let group: MultiThreadedEventLoopGroup
@@ -20,11 +19,11 @@ final class InvitationRenewal: NodePart, @unchecked Sendable {
   private(set) var isRenewing = false
 
   init(
-    _ configuration: NodeConfiguration, _ driver: ReplicaDriver, _ life: Lifecycle,
-    _ group: MultiThreadedEventLoopGroup, _ disk: NodeDisk, _ dials: DialHistory, _ access: AccessControl
+    _ driver: ReplicaDriver, _ life: Lifecycle, _ group: MultiThreadedEventLoopGroup, _ disk: NodeDisk,
+    _ dials: DialHistory, _ access: AccessControl
   ) {
-    (self.configuration, self.driver, self.life, self.group, self.disk) = (configuration, driver, life, group, disk)
-    (self.dials, self.access) = (dials, access)
+    (self.driver, self.life, self.group, self.disk, self.dials) = (driver, life, group, disk, dials)
+    self.access = access
   }
 
   /// Asks the node at the other end of a failed handshake, if one of the two did not know the other.

@@ -16,7 +16,6 @@ final class LostDisks: NodePart {
   /// Two members replace a lost disk by themselves, within this time.
   private static let patienceSeconds: Int64 = 3
 
-  private let configuration: NodeConfiguration
   let driver: ReplicaDriver
   private let links: PeerLinks
   private let access: AccessControl
@@ -27,8 +26,8 @@ final class LostDisks: NodePart {
   /// The members whose disks are gone or were set back; empty unless the others are too few for a majority.
   private(set) var names: [String] = []
 
-  init(_ configuration: NodeConfiguration, _ driver: ReplicaDriver, _ links: PeerLinks, _ access: AccessControl) {
-    (self.configuration, self.driver, self.links, self.access) = (configuration, driver, links, access)
+  init(_ driver: ReplicaDriver, _ links: PeerLinks, _ access: AccessControl) {
+    (self.driver, self.links, self.access) = (driver, links, access)
   }
 
   /// Called every second.

@@ -6,7 +6,6 @@ import RialtoClient
 
 /// Invites and expels nodes, lets this one leave, and keeps the file of the members' addresses.
 final class MemberChanges: NodePart {
-  private let configuration: NodeConfiguration
   let driver: ReplicaDriver
   private let life: Lifecycle
   private let disk: NodeDisk
@@ -17,13 +16,13 @@ final class MemberChanges: NodePart {
   private var savedAddresses: AddressFile?
 
   init(
-    _ configuration: NodeConfiguration, _ driver: ReplicaDriver, _ life: Lifecycle, _ disk: NodeDisk,
-    _ addresses: NodeAddresses, _ links: PeerLinks, _ access: AccessControl
+    _ driver: ReplicaDriver, _ life: Lifecycle, _ disk: NodeDisk, _ addresses: NodeAddresses, _ links: PeerLinks,
+    _ access: AccessControl
   ) {
-    (self.configuration, self.driver, self.life, self.disk) = (configuration, driver, life, disk)
-    (self.addresses, self.links, self.access) = (addresses, links, access)
-    guard configuration.remembersAddresses else { return }
-    savedAddresses = AddressFile.load(from: configuration.dataDirectory) ?? AddressFile(port: 0)
+    (self.driver, self.life, self.disk, self.addresses, self.links) = (driver, life, disk, addresses, links)
+    self.access = access
+    guard driver.configuration.remembersAddresses else { return }
+    savedAddresses = AddressFile.load(from: driver.configuration.dataDirectory) ?? AddressFile(port: 0)
   }
 
   /// - Returns: the bytes of the answer.
@@ -90,8 +89,7 @@ final class MemberChanges: NodePart {
     let isLocal = HostReach(host: own.host) == .sameHost
     let grant = InvitationGrant(
       name: name, view: replica.viewValue.number, expiry: expiry, ticket: ticket,
-      cluster: configuration.genesis.clusterID,
-      by: configuration.key)
+      cluster: configuration.genesis.clusterID, by: configuration.key)
     logger.notice("node invited", metadata: ["name": "\(name.debugDescription)"])
     return Introduction(
       grant: grant, isSecure: configuration.isSecure, genesis: configuration.genesis,

@@ -34,7 +34,6 @@ final class PeerLinks: NodePart {
 
   let driver: ReplicaDriver
   private let outbox: Outbox
-  private let own: PublicKey
   /// By peer index.
   private var links: [Connection?] = []
   /// By `PeerMessage.Kind`.
@@ -47,9 +46,7 @@ final class PeerLinks: NodePart {
   private var outdated: [PublicKey: (boot: UInt64, until: NIODeadline)] = [:]
   private var timeout = LinkTimeout()
 
-  init(_ driver: ReplicaDriver, _ outbox: Outbox, own: PublicKey) {
-    (self.driver, self.outbox, self.own) = (driver, outbox, own)
-  }
+  init(_ driver: ReplicaDriver, _ outbox: Outbox) { (self.driver, self.outbox) = (driver, outbox) }
 
   subscript(peer: PeerIndex) -> Connection? { peer.int < links.count ? links[peer.int] : nil }
 
@@ -70,7 +67,7 @@ final class PeerLinks: NodePart {
 
   /// The keys of this node and of its linked peers.
   var connectedKeys: [PublicKey] {
-    all.compactMap { $0.link.established?.publicKey } + [own]
+    all.compactMap { $0.link.established?.publicKey } + [configuration.key.publicKey]
   }
 
   /// The other members that may answer a query.
@@ -142,7 +139,7 @@ final class PeerLinks: NodePart {
     let known = links.firstIndex { $0?.established?.publicKey == key }
     if let known, let old = links[known] {
       let isReplaced = LinkRules.replaces(
-        isDialledHere: connection.dialedAddress != nil, isLesser: own.nodeID < key.nodeID,
+        isDialledHere: connection.dialedAddress != nil, isLesser: configuration.key.publicKey.nodeID < key.nodeID,
         isSameProcess: old.tag == boot)
       guard isReplaced else { return .refused(reason: "a second connection to the same member") }
     }

@@ -11,7 +11,6 @@ final class ExportReads: NodePart {
   /// A row waits at most this long for a majority's attestations. Members that joined an idle cluster attest nothing.
   private static let attestationWaitMilliseconds: Int64 = 3_000
 
-  private let configuration: NodeConfiguration
   let driver: ReplicaDriver
   private let tables: TableKeeper
   private let health: HealthMonitor
@@ -20,16 +19,13 @@ final class ExportReads: NodePart {
   private let finalFeed: FinalFeed
   private let history: HistoryKeeper
   private let reads: Gatekeeper
-  private let background: BackgroundReads
 
   init(
-    _ configuration: NodeConfiguration, _ driver: ReplicaDriver, _ tables: TableKeeper, _ health: HealthMonitor,
-    _ payouts: PayoutLock, _ readiness: Readiness, _ finalFeed: FinalFeed, _ history: HistoryKeeper,
-    _ reads: Gatekeeper, _ background: BackgroundReads
+    _ driver: ReplicaDriver, _ tables: TableKeeper, _ health: HealthMonitor, _ payouts: PayoutLock,
+    _ readiness: Readiness, _ finalFeed: FinalFeed, _ history: HistoryKeeper, _ reads: Gatekeeper
   ) {
-    (self.configuration, self.driver, self.tables, self.health) = (configuration, driver, tables, health)
-    (self.payouts, self.readiness, self.finalFeed, self.history) = (payouts, readiness, finalFeed, history)
-    (self.reads, self.background) = (reads, background)
+    (self.driver, self.tables, self.health, self.payouts, self.readiness) = (driver, tables, health, payouts, readiness)
+    (self.finalFeed, self.history, self.reads) = (finalFeed, history, reads)
   }
 
   func answer(_ question: ExportQuestion, _ call: ClientCall) {
@@ -39,7 +35,7 @@ final class ExportReads: NodePart {
       final: (replica.finalEntries, replica.finalKey.stamp))
     // An export promises all rows that were final at its start, so it gets no two seconds of grace without a majority.
     let stall = readiness.doubt ?? (health.reachesMajority(replica) ? "" : readiness.causeOfDoubt)
-    background.read(.bulkRows, call) { store in
+    reads.readForClient(.bulkRows, call) { store in
       try store.withTables { try reader.answer(question, from: store) }
     } then: { [self] found in
       // The command would advise skipping those rows.
@@ -84,7 +80,7 @@ final class ExportReads: NodePart {
   }
 
   private func sendAdminEntries(downFrom last: UInt64, _ count: Int, _ call: ClientCall) {
-    background.read(.bulkRows, call) { store in
+    reads.readForClient(.bulkRows, call) { store in
       try store.withTables { try (total: store.adminCount(), rows: store.adminEntries(downFrom: last, count: count)) }
     } then: { found in
       if found.total < last {
@@ -98,7 +94,7 @@ final class ExportReads: NodePart {
   }
 
   func answer(_ question: OlderHistoryQuestion, _ call: ClientCall) {
-    background.read(.bulkRows, call) { store -> [UInt8]? in
+    reads.readForClient(.bulkRows, call) { store -> [UInt8]? in
       try store.withTables {
         switch question {
         case .rows(let request): try store.historyPage(request)?.bytes
@@ -107,7 +103,7 @@ final class ExportReads: NodePart {
       }
     } then: { bytes in
       guard let bytes else { return call.refuse(.notFound, "this node does not have that history") }
-      call.answerIfFits(bytes.count <= ClientLimits.inspectionBytesMax ? .record(bytes) : nil)
+      call.answerIfFits(record: bytes)
     }
   }
 }

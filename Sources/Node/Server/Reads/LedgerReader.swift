@@ -5,17 +5,13 @@ import RialtoClient
 /// Answers `MoneyQuestion`s from one book.
 struct LedgerReader {
   /// The stamp that answers carry.
-  private let stamp: Stamp
+  let stamp: Stamp
   /// Later entries are not final.
-  private let point: LedgerPoint
+  let point: LedgerPoint
   /// A majority of the members has attested this node's book up to here.
-  private let attestedThrough: Stamp
+  let attestedThrough: Stamp
   /// `PayoutLock.withheldSince`; nil for a session that books the withdrawals which were paid out.
   var withheldSince: Stamp?
-
-  init(stamp: Stamp, point: LedgerPoint, attestedThrough: Stamp) {
-    (self.stamp, self.point, self.attestedThrough) = (stamp, point, attestedThrough)
-  }
 
   /// - Parameter account: the only account whose transfers may be found by their id; nil for all.
   func answer(

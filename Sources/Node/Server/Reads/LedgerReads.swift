@@ -67,10 +67,9 @@ final class LedgerReads: NodePart {
   private func ledgerReader(at stamp: Stamp, for session: ClientSession? = nil) -> LedgerReader {
     let attested = replica.newestAttestedByMajority
     let point = LedgerPoint(key: replica.finalKey, entries: replica.finalEntries, fills: replica.finalFills)
-    var reader = LedgerReader(
-      stamp: stamp, point: point, attestedThrough: attested == 0 ? .zero : Checkpoint.lastStamp(attested))
-    reader.withheldSince = session?.booksPaidOut == true ? nil : payouts.withheldSince
-    return reader
+    return LedgerReader(
+      stamp: stamp, point: point, attestedThrough: attested == 0 ? .zero : Checkpoint.lastStamp(attested),
+      withheldSince: session?.booksPaidOut == true ? nil : payouts.withheldSince)
   }
 
   /// Answers a question that shares no look at the final book.
@@ -119,8 +118,7 @@ extension ClientCall {
   fileprivate func send(_ result: Result<MoneyAnswer, RequestRefusal>) {
     switch result {
     case .success(let found):
-      let bytes = found.known(to: session.features).bytes
-      answerIfFits(bytes.count <= ClientLimits.inspectionBytesMax ? .record(bytes) : nil)
+      answerIfFits(record: found.known(to: session.features).bytes)
     case .failure(let refusal): refuse(refusal)
     }
   }

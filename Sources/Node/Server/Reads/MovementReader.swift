@@ -21,11 +21,7 @@ struct MovementReader {
   let store: StoreReader
   let range: MovementRange
   /// The rows of one list that a page reads.
-  var rowsMax: Int
-
-  init(store: StoreReader, range: MovementRange, rowsMax: Int = 600) {
-    (self.store, self.range, self.rowsMax) = (store, range, rowsMax)
-  }
+  var rowsMax = 600
 
   /// - Returns: `movements`, or `historyBegins` if the range starts too early for these tables.
   /// - Throws: `HistoryGap.behind`.

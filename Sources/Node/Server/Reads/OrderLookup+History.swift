@@ -121,9 +121,7 @@ extension OrderLookup {
   }
 
   /// The newest trades, newest first. Those of the tentative tail come before the final ones, unless `isFinal`.
-  func newestTrades(
-    _ symbol: Symbol?, _ count: Int, isFinal: Bool, _ replica: borrowing Replica
-  ) throws -> ReadPlan {
+  func newestTrades(_ symbol: Symbol?, _ count: Int, isFinal: Bool, _ replica: borrowing Replica) throws -> ReadPlan {
     let dot = symbol.flatMap { replica.instrument($0) }
     if let symbol, dot == nil { throw RequestRefusal(.unknownSymbol, "no instrument \(symbol)") }
     let tentative = (isFinal ? [] : replica.tentativeTrades(of: dot, newest: count)).map { fill, stamp in

@@ -53,8 +53,6 @@ struct SearchedRows: Sendable {
   var fills: [Dot: Fills] = [:]
   /// An order may trade faster than its fills can be searched, so the searches are limited.
   var fillSearchesLeft = 3
-
-  init() {}
 }
 
 /// Looks up the orders and trades of one account. Memory has every open order; the tables have older ones.
@@ -65,11 +63,7 @@ struct OrderLookup {
   let account: AccountID
   let present: NodePresent
   let admission: Admission
-  let searched: SearchedRows
-
-  init(account: AccountID, present: NodePresent, admission: Admission, searched: SearchedRows = SearchedRows()) {
-    (self.account, self.present, self.admission, self.searched) = (account, present, admission, searched)
-  }
+  var searched = SearchedRows()
 
   func symbol(of instrument: Dot, _ replica: borrowing Replica) -> Symbol? {
     present.state.symbol(of: instrument) ?? replica.withBook { $0.listing(instrument) }?.instrument.symbol

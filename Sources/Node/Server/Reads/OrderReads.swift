@@ -24,7 +24,6 @@ struct HistoryRead {
 /// Serves orders, lists and trades. A read that memory and tables cannot answer completely waits for the tables, goes
 /// to another member, or is refused. It never gets a partial answer.
 final class OrderReads: NodePart {
-  private let configuration: NodeConfiguration
   let driver: ReplicaDriver
   private let disk: NodeDisk
   private let tables: TableKeeper
@@ -33,17 +32,14 @@ final class OrderReads: NodePart {
   private let peerQueries: PeerQueries
   private let finalFeed: FinalFeed
   private let reads: Gatekeeper
-  private let background: BackgroundReads
   private let quorum: QuorumReads
 
   init(
-    _ configuration: NodeConfiguration, _ driver: ReplicaDriver, _ disk: NodeDisk, _ tables: TableKeeper,
-    _ present: NodePresent, _ links: PeerLinks, _ peerQueries: PeerQueries, _ finalFeed: FinalFeed, _ reads: Gatekeeper,
-    _ background: BackgroundReads, _ quorum: QuorumReads
+    _ driver: ReplicaDriver, _ disk: NodeDisk, _ tables: TableKeeper, _ present: NodePresent, _ links: PeerLinks,
+    _ peerQueries: PeerQueries, _ finalFeed: FinalFeed, _ reads: Gatekeeper, _ quorum: QuorumReads
   ) {
-    (self.configuration, self.driver, self.disk, self.tables) = (configuration, driver, disk, tables)
-    (self.present, self.links, self.peerQueries, self.finalFeed) = (present, links, peerQueries, finalFeed)
-    (self.reads, self.background, self.quorum) = (reads, background, quorum)
+    (self.driver, self.disk, self.tables, self.present, self.links) = (driver, disk, tables, present, links)
+    (self.peerQueries, self.finalFeed, self.reads, self.quorum) = (peerQueries, finalFeed, reads, quorum)
   }
 
   func sendOrder(_ reference: OrderReference, isFinal: Bool, _ asked: ClientRead, _ admission: Admission) {
@@ -126,7 +122,7 @@ final class OrderReads: NodePart {
     _ worker: ReadWorker, _ read: HistoryRead, mayWait: Bool = true,
     _ body: @escaping @Sendable (StoreReader) throws -> Value, then: @escaping (Value) -> Void
   ) {
-    background.read(worker, read.call) { store -> Result<Value, HistoryGap> in
+    reads.readForClient(worker, read.call) { store -> Result<Value, HistoryGap> in
       do {
         return .success(try store.withTables { try body(store) })
       } catch let gap as HistoryGap {

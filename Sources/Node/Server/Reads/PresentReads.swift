@@ -8,15 +8,15 @@ final class PresentReads: NodePart {
   private let present: NodePresent
   private let readiness: Readiness
   private let finalFeed: FinalFeed
-  private let background: BackgroundReads
+  private let reads: Gatekeeper
   private let statusReporter: StatusReporter
 
   init(
     _ driver: ReplicaDriver, _ present: NodePresent, _ readiness: Readiness, _ finalFeed: FinalFeed,
-    _ background: BackgroundReads, _ statusReporter: StatusReporter
+    _ reads: Gatekeeper, _ statusReporter: StatusReporter
   ) {
     (self.driver, self.present, self.readiness, self.finalFeed) = (driver, present, readiness, finalFeed)
-    (self.background, self.statusReporter) = (background, statusReporter)
+    (self.reads, self.statusReporter) = (reads, statusReporter)
   }
 
   func answer(_ question: PresentQuestion, _ call: ClientCall, _ admission: Admission) {
@@ -41,7 +41,7 @@ final class PresentReads: NodePart {
   private func send(_ image: PresentImage, to call: ClientCall) {
     guard call.isOpen else { return }
     if let refusal = readiness.presentRefusal ?? imageRefusal { return call.refuse(refusal) }
-    background.read(.bulkRows, call, { _ in image.bytes }) { bytes in
+    reads.readForClient(.bulkRows, call, { _ in image.bytes }) { bytes in
       call.session.hold(present: bytes)
       call.answer(.record(call.session.presentPiece(at: 0)))
     }

@@ -11,7 +11,6 @@ final class StatementReads: NodePart {
   /// `--keep` moves the start of history. A refusal names a time that lasts this long, or half the age that is kept.
   private static let adviceMillisecondsMax: UInt64 = 600_000
 
-  private let configuration: NodeConfiguration
   let driver: ReplicaDriver
   private let payouts: PayoutLock
   private let finalFeed: FinalFeed
@@ -20,11 +19,11 @@ final class StatementReads: NodePart {
   private let orderReads: OrderReads
 
   init(
-    _ configuration: NodeConfiguration, _ driver: ReplicaDriver, _ payouts: PayoutLock, _ finalFeed: FinalFeed,
-    _ history: HistoryKeeper, _ quorum: QuorumReads, _ orderReads: OrderReads
+    _ driver: ReplicaDriver, _ payouts: PayoutLock, _ finalFeed: FinalFeed, _ history: HistoryKeeper,
+    _ quorum: QuorumReads, _ orderReads: OrderReads
   ) {
-    (self.configuration, self.driver, self.payouts, self.finalFeed) = (configuration, driver, payouts, finalFeed)
-    (self.history, self.quorum, self.orderReads) = (history, quorum, orderReads)
+    (self.driver, self.payouts, self.finalFeed, self.history) = (driver, payouts, finalFeed, history)
+    (self.quorum, self.orderReads) = (quorum, orderReads)
   }
 
   func answer(_ range: MovementRange, _ read: ClientRead) {

@@ -20,8 +20,6 @@ final class AccessControl: NodePart {
   private let sessions: ClientSessions
   private let connections: ConnectionTable
   private let links: PeerLinks
-  private let ownKey: PublicKey
-  private let firstOrigin: OriginIndex
   private let secureFile: SecureFile
   private(set) var policy: AccessPolicy
   /// For accounts that have limits. Looked up only.
@@ -35,19 +33,20 @@ final class AccessControl: NodePart {
   private(set) var refusals = RefusalTally(reasons: Denial.Reason.allCases.map(\.rawValue))
 
   init(
-    _ configuration: NodeConfiguration, _ driver: ReplicaDriver, _ disk: NodeDisk, _ sessions: ClientSessions,
-    _ connections: ConnectionTable, _ links: PeerLinks, expelled: [PublicKey]
+    _ driver: ReplicaDriver, _ disk: NodeDisk, _ sessions: ClientSessions, _ connections: ConnectionTable,
+    _ links: PeerLinks, expelled: [PublicKey]
   ) {
     (self.driver, self.disk, self.sessions, self.connections, self.links) = (driver, disk, sessions, connections, links)
-    (ownKey, firstOrigin) = (configuration.key.publicKey, configuration.genesis.firstOrigin)
-    secureFile = SecureFile(in: configuration.dataDirectory)
-    let isInTransition = configuration.isSecure && secureFile.isInTransition
-    policy = AccessPolicy(configuration, expelled: expelled, isInTransition: isInTransition)
-    fileLimits = AccountLimits.of(configuration.keys ?? [])
+    secureFile = SecureFile(in: driver.configuration.dataDirectory)
+    let isInTransition = driver.configuration.isSecure && secureFile.isInTransition
+    policy = AccessPolicy(driver.configuration, expelled: expelled, isInTransition: isInTransition)
+    fileLimits = AccountLimits.of(driver.configuration.keys ?? [])
     allowances = fileLimits.mapValues(AccountAllowance.init)
   }
 
-  var roster: Roster { Roster(view: replica.viewValue, expelled: policy.expelled, firstOrigin: firstOrigin) }
+  var roster: Roster {
+    Roster(view: replica.viewValue, expelled: policy.expelled, firstOrigin: configuration.genesis.firstOrigin)
+  }
 
   /// Replaces the keys of the key file.
   func setKeys(_ keys: [AccountKey]) {
@@ -123,7 +122,7 @@ final class AccessControl: NodePart {
   func endTransitionIfDone() {
     guard policy.isInTransition else { return }
     let principals = links.all.map { $0.link.authenticator?.principal }
-    let others = roster.members.map(\.node.publicKey).filter { $0 != ownKey }
+    let others = roster.members.map(\.node.publicKey).filter { $0 != configuration.key.publicKey }
     guard others.allSatisfy({ principals.contains(.node($0)) }) else { return }
     policy.endTransition()
     logger.notice("all members are secure; nodes without --secure are refused from now on")
