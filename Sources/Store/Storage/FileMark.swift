@@ -15,9 +15,7 @@ package enum FileMark: UInt8, Comparable, CaseIterable, Sendable {
   case budgets
 
   package static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
-}
 
-extension FileMark {
   /// The value of `user_version`; nil if the journal decides it.
   var format: Int? {
     switch self {

@@ -52,7 +52,7 @@ public final class Store {
   public let log: StoreLog
   public let tables: TableWriter
 
-  init(_ file: StoreFile, identity: StoreIdentity) {
+  private init(_ file: StoreFile, identity: StoreIdentity) {
     self.file = file
     reader = StoreReader(file.database, identity: identity, lender: file)
     let index = IndexWriter(reader)
@@ -68,20 +68,8 @@ public final class Store {
 
   // MARK: Opening
 
-  package static func syncDirectory(_ path: String) throws(StoreError) {
-    let descriptor = Foundation.open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-    // A directory that we may not read, such as another user's parent directory, cannot be synced.
-    guard descriptor >= 0 else { return }
-    defer { _ = Foundation.close(descriptor) }
-    guard fsync(descriptor) != 0, errno != EINVAL else { return }
-    throw .system(path)
-  }
-}
-
-/// Opens a node's file, for writing or for reading.
-extension Store {
   /// Runs once, before the first connection; later it would have no effect.
-  static let settings: Void = {
+  private static let settings: Void = {
     _ = rialto_sqlite_no_memory_statistics()
     // A file that may not grow is a failed write, not the end of the process.
     signal(SIGXFSZ, SIG_IGN)
@@ -211,5 +199,14 @@ extension Store {
     try database.set("secure_delete", "OFF", reads: "0")
     try database.set("cell_size_check", "ON", reads: "1")
     try database.set("journal_size_limit", "67108864", reads: "67108864")
+  }
+
+  package static func syncDirectory(_ path: String) throws(StoreError) {
+    let descriptor = Foundation.open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+    // A directory that we may not read, such as another user's parent directory, cannot be synced.
+    guard descriptor >= 0 else { return }
+    defer { _ = Foundation.close(descriptor) }
+    guard fsync(descriptor) != 0, errno != EINVAL else { return }
+    throw .system(path)
   }
 }

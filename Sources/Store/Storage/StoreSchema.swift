@@ -1,5 +1,5 @@
 /// The tables of a node's file.
-package enum StoreSchema {
+enum StoreSchema {
   // `DerivedTable` has the tables that follow from the log.
   static let log = TableSQL("log", in: logSQL)
   static let records = TableSQL("records", in: logSQL)
@@ -188,16 +188,4 @@ package enum StoreSchema {
       target_client_order_id
     );
     """
-
-  /// Without indentation, and without spaces around operators. No quoted text of a view has either.
-  static func compact(_ sql: String) -> String {
-    let (space, tight) = (UInt8(ascii: " "), Array("\n|*/%=".utf8))
-    var bytes: [UInt8] = []
-    for byte in sql.utf8 {
-      if byte == space, let last = bytes.last, tight.contains(last) { continue }
-      if bytes.last == space, tight.contains(byte) { bytes.removeLast() }
-      bytes.append(byte)
-    }
-    return String(decoding: bytes, as: UTF8.self)
-  }
 }

@@ -18,10 +18,6 @@ extension StoreSchema {
       UPDATE \(RowChanges.table) SET row = json_insert(row, '$[#]', 0) WHERE name = 'orders' AND row IS NOT NULL;
       """
 
-  static func hasMoneyTables(_ database: SQLiteConnection) throws(StoreError) -> Bool {
-    try hasTable("balances", database)
-  }
-
   static func missingLaterTables(_ database: SQLiteConnection) throws(StoreError) -> [(name: String, sql: String)] {
     var missing: [(name: String, sql: String)] = []
     for table in laterTables where try !hasTable(table.name, database) { missing.append(table) }

@@ -12,7 +12,7 @@ package final class TableLoader {
 
   private let directory: String
   private let identity: StoreIdentity
-  let database: SQLiteConnection
+  private let database: SQLiteConnection
   private let known: [TableShape]
   private let indexes: [(name: String, sql: String)]
   private var current: (insert: BulkStatement, columns: Int)?

@@ -5,10 +5,6 @@ package struct HistoryMark: Hashable, Sendable {
   package var fills: UInt64 = 0
   package var stamp = Stamp.zero
 
-  init(fills: UInt64 = 0, stamp: Stamp = .zero) {
-    (self.fills, self.stamp) = (fills, stamp)
-  }
-
   /// Before the first entry.
   static let start = HistoryMark()
 }
@@ -40,10 +36,6 @@ struct HistoryFetch: Hashable, Sendable {
   var after = HistoryCursor()
   /// Where the history will begin: every page so far was whole after this point.
   var reaches = HistoryMark.start
-
-  init(part: HistoryPart, after: HistoryCursor = HistoryCursor(), reaches: HistoryMark = .start) {
-    (self.part, self.after, self.reaches) = (part, after, reaches)
-  }
 }
 
 /// Asks another member for a page of its rows.

@@ -16,6 +16,7 @@ package struct HistorySpan: Hashable, Sendable {
 extension StoreSchema {
   static let spansTable = "history_spans"
   static let spanOrdersTable = "span_orders"
+  static let historySpans = TableSQL(spansTable, in: spansSQL)
 
   static let orderColumns = DerivedTable.orders.columns.joined(separator: ", ")
 
@@ -44,8 +45,4 @@ extension StoreReader {
         last: HistoryMark(fills: row.bits(3), stamp: row.stamp(2)), endedOrders: row.bits(4))
     }
   }
-}
-
-extension StoreSchema {
-  static let historySpans = TableSQL("history_spans", in: spansSQL)
 }

@@ -14,12 +14,6 @@ package struct HistoryStart: Equatable, Sendable {
   /// How far the fetch of older rows has come; nil if none is under way.
   var fetch: HistoryFetch?
 
-  init(
-    mark: HistoryMark = .start, lacksStamps: Bool = false, savedHash: TradesHashState? = nil, fetch: HistoryFetch? = nil
-  ) {
-    (self.mark, self.lacksStamps, self.savedHash, self.fetch) = (mark, lacksStamps, savedHash, fetch)
-  }
-
   /// Where the hash of all trades continues; nil if only another member can tell.
   var hash: TradesHashState? { mark.fills == 0 ? TradesHashState() : savedHash }
   package var lacksTradesHash: Bool { hash == nil }

@@ -3,6 +3,12 @@ import EventLog
 import OrderBook
 import Primitives
 
+/// Why a page is not stored.
+private enum PageFault: Error {
+  case tooEarly
+  case wrong(String)
+}
+
 /// Stores the rows of another member, and checks them as far as a node without their log can.
 extension TableWriter {
   /// The count of all orders is one long read, so it is left out for more.
@@ -60,6 +66,18 @@ extension TableWriter {
     case .checks: break
     }
     return true
+  }
+
+  private func checkTypes(_ row: [HistoryPage.Value], _ table: DerivedTable) throws {
+    guard row.count == table.columns.count + 1 else {
+      throw PageFault.wrong("its table \(table.name) has other columns")
+    }
+    for (place, value) in row.enumerated() where value.integer == nil {
+      // A change leaves out the terms that it keeps.
+      let isLoose =
+        place > 0 && (table.sql.looseColumns.contains(table.columns[place - 1]) || table.name == "instrument_changes")
+      guard isLoose else { throw PageFault.wrong("a row of \(table.name) lacks a number") }
+    }
   }
 
   /// - Returns: by the key of their order.
@@ -220,29 +238,9 @@ extension TableWriter {
   }
 }
 
-/// Why a page is not stored.
-enum PageFault: Error {
-  case tooEarly
-  case wrong(String)
-}
-
-extension TableWriter {
-  func checkTypes(_ row: [HistoryPage.Value], _ table: DerivedTable) throws {
-    guard row.count == table.columns.count + 1 else {
-      throw PageFault.wrong("its table \(table.name) has other columns")
-    }
-    for (place, value) in row.enumerated() where value.integer == nil {
-      // A change leaves out the terms that it keeps.
-      let isLoose =
-        place > 0 && (table.sql.looseColumns.contains(table.columns[place - 1]) || table.name == "instrument_changes")
-      guard isLoose else { throw PageFault.wrong("a row of \(table.name) lacks a number") }
-    }
-  }
-}
-
 extension SQLiteStatement {
   /// Spares the conversion of each value to `any SQLiteValue`.
-  func run(row: [HistoryPage.Value]) throws(StoreError) {
+  fileprivate func run(row: [HistoryPage.Value]) throws(StoreError) {
     for (place, value) in row.enumerated() { _ = value.bind(to: handle, at: CInt(place + 1)) }
     _ = try step()
     reset()

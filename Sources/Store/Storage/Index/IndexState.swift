@@ -8,9 +8,7 @@ struct IndexState {
   var lastFill: Int64
 
   var isComplete: Bool { lastOrder == .max && lastFill == .max }
-}
 
-extension IndexState {
   static func read(from database: SQLiteConnection) throws(StoreError) -> IndexState? {
     guard try StoreSchema.hasIndexTables(database) else { return nil }
     return try database.first("SELECT state FROM index_state") { row in

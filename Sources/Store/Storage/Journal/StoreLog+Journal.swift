@@ -7,9 +7,7 @@ struct JournalMark {
 
   let id: UInt64
   /// The newest commit that the tables have.
-  var filed: UInt64
-
-  init(id: UInt64, filed: UInt64 = 0) { (self.id, self.filed) = (id, filed) }
+  var filed: UInt64 = 0
 
   var bytes: [UInt8] {
     var writer = ByteWriter(reserving: 16)
@@ -30,8 +28,7 @@ extension StoreLog {
   package func beginJournal(reserves: Bool) throws(StoreError) -> OpenJournal {
     let files = JournalFiles(in: reader.directory)
     try files.prepare(reserves: reserves)
-    var generator = SystemRandomNumberGenerator()
-    let mark = JournalMark(id: .random(in: 1 ... .max, using: &generator))
+    let mark = JournalMark(id: .random(in: 1 ... .max))
     try file.write {
       try put(JournalMark.key, mark.bytes)
       try file.setFormat(Store.journalFormat)
@@ -58,8 +55,6 @@ extension StoreLog {
     var segment = 0
     /// The newest commit that no power cut takes from the tables.
     var synced: UInt64 = 0
-
-    init(mark: JournalMark, files: JournalFiles) { (self.mark, self.files) = (mark, files) }
   }
 
   /// Files those of these commits that are not filed yet.
@@ -85,21 +80,9 @@ extension StoreLog {
       try inserted(commits)
     }
   }
-}
 
-extension ArraySlice<JournalPlace> {
-  /// The first commits, up to the one that makes them so long.
-  package func prefix(bytes most: Int) -> Self {
-    var bytes = 0
-    return prefix { place in
-      defer { bytes += place.byteCount }
-      return bytes < most
-    }
-  }
-}
+  // MARK: Commits that a stopped node has left
 
-/// Reads the commits that a stopped node has left in its journal.
-extension StoreLog {
   private func journalMark() throws(StoreError) -> JournalMark? {
     guard let bytes = try reader.record(JournalMark.key) else { return nil }
     let mark = try? bytes.withReader { (reader) throws(CodecError) in
@@ -162,5 +145,16 @@ extension StoreLog {
     // In the order of the rows: some questions go by it.
     let order = ["log", "void_log"].contains(table) ? " ORDER BY rowid" : ""
     try database.execute("INSERT INTO temp.\(table) SELECT * FROM main.\(table)\(order)")
+  }
+}
+
+extension ArraySlice<JournalPlace> {
+  /// The first commits, up to the one that makes them so long.
+  package func prefix(bytes most: Int) -> Self {
+    var bytes = 0
+    return prefix { place in
+      defer { bytes += place.byteCount }
+      return bytes < most
+    }
   }
 }

@@ -65,18 +65,12 @@ extension StoreLog {
   /// - Parameters:
   ///   - entries: how many of each origin's newest entries stay.
   ///   - unneeded: for each origin, the last entry that may be dropped; nil for no limit.
+  ///   - stamp: batches with later entries stay.
   ///   - batchesMax: the most that one call drops.
   /// - Returns: how many were dropped.
   /// - Throws: `io` stops all writing.
   public func compact(
-    retaining entries: UInt64, of unneeded: [UInt64]? = nil, batchesMax: Int
-  ) throws(StoreError) -> Int {
-    try compact(retaining: entries, of: unneeded, through: Stamp(.max), batchesMax: batchesMax)
-  }
-
-  /// - Parameter stamp: batches with later entries stay.
-  func compact(
-    retaining entries: UInt64, of unneeded: [UInt64]?, through stamp: Stamp, batchesMax: Int
+    retaining entries: UInt64, of unneeded: [UInt64]? = nil, through stamp: Stamp = Stamp(.max), batchesMax: Int
   ) throws(StoreError) -> Int {
     guard reader.snapshots.count >= Limits.snapshotGenerations, let oldest = reader.snapshots.first,
       reader.audit.counts.entries >= oldest.entries

@@ -28,7 +28,7 @@ extension StoreSchema {
     let notesChanges = try hasTable(RowChanges.table, database)
     let countsPrevented = try countsPrevented(database)
     let keepsPresent = try hasTable("present_pieces", database)
-    let keepsMoney = try hasMoneyTables(database)
+    let keepsMoney = try hasTable("balances", database)
     let hasIndexes = try hasExportIndexes(database) ? hasTransferLists(database) : false
     let marksHistory = try hasTable(spansTable, database)
     let missing = try missingLaterTables(database)

@@ -5,6 +5,11 @@ import Primitives
 extension StoreReader {
   private static let adminRowsSQL = DerivedTable.adminEntries.sql.select
 
+  /// The number of the last admin entry up to `auditPosition`, whether or not this file has its row.
+  package func adminCount() throws(StoreError) -> UInt64 {
+    UInt64(clamping: try database.integer("SELECT entries FROM admin_count") ?? 0)
+  }
+
   /// The first rows from a number on, ascending. They may have gaps.
   package func adminEntries(from first: UInt64, count: Int) throws(StoreError) -> [AdminEntry] {
     try database.rows(

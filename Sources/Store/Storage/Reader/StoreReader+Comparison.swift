@@ -80,47 +80,8 @@ extension StoreReader {
     return places
   }
 
-  /// The batch that holds a sequence, as it is stored, and the hash of the chain before it; nil if there is none.
-  ///
-  /// Nothing of it is checked.
-  public func storedBatch(
-    of origin: OriginIndex, at sequence: UInt64
-  ) throws(StoreError) -> (row: LogRow, previous: Hash256)? {
-    let row = try database.first(
-      "SELECT \(LogRow.columns) FROM log WHERE origin = ? AND first_sequence <= ? ORDER BY first_sequence DESC LIMIT 1",
-      [origin, Int64(clamping: sequence)]
-    ) { LogRow($0) }
-    // The row's columns and its bytes may disagree.
-    guard let row, max(row.lastSequence, Self.lastSequence(row.bytes) ?? 0) >= sequence else { return nil }
-    return (row, try hashBefore(origin, row.firstSequence) ?? .zero)
-  }
-
-  /// Where the kept part of the log begins: the largest last stamp of what a snapshot stands for; zero if all is kept.
-  public var logBegins: Stamp { logBases.values.map(\.stamp).max() ?? .zero }
-
-  // MARK: Tables
-
-  /// The largest number that a fill has, whatever the tables count; 0 if there is none.
-  public func newestFill() throws(StoreError) -> UInt64 {
-    UInt64(clamping: try database.integer("SELECT max(number) FROM fills") ?? 0)
-  }
-
-  /// Fills from a number on, oldest first.
-  public func fills(from number: UInt64, count: Int) throws(StoreError) -> [StoredFill] {
-    try fills("WHERE number >= ? ORDER BY number LIMIT ?", [Int64(clamping: number), count])
-  }
-
-  /// Every order that is open or pending, oldest first.
-  /// - Complexity: O(open orders).
-  package func openOrders() throws(StoreError) -> [OrderState] {
-    try orders("WHERE \(StoreSchema.isOpenSQL) ORDER BY stamp, dot LIMIT ?1", max: .max)
-  }
-}
-
-/// Hashes runs of batches and of fills, to compare this file with another.
-extension StoreReader {
-  /// The same with hashes that are worked out from the stored rows: their bytes and what stands beside them. Sequences
-  /// are those that the bytes name.
+  /// Like `places`, but computes the hashes from each row's bytes and its other columns. The sequences come from the
+  /// bytes.
   /// - Parameter hash: of the chain at `after`; nil for the stored one.
   /// - Complexity: O(bytes between).
   public func derivedPlaces(
@@ -159,9 +120,39 @@ extension StoreReader {
   }
 
   /// As the bytes of a batch have it; nil if they cannot be read.
-  static func lastSequence(_ bytes: [UInt8]) -> UInt64? {
+  private static func lastSequence(_ bytes: [UInt8]) -> UInt64? {
     guard let header = try? BatchHeader(canonicalBytes: bytes), header.count > 0 else { return nil }
     return header.lastSequence
+  }
+
+  /// The batch that holds a sequence, as it is stored, and the hash of the chain before it; nil if there is none.
+  ///
+  /// Nothing of it is checked.
+  public func storedBatch(
+    of origin: OriginIndex, at sequence: UInt64
+  ) throws(StoreError) -> (row: LogRow, previous: Hash256)? {
+    let row = try database.first(
+      "SELECT \(LogRow.columns) FROM log WHERE origin = ? AND first_sequence <= ? ORDER BY first_sequence DESC LIMIT 1",
+      [origin, Int64(clamping: sequence)]
+    ) { LogRow($0) }
+    // The row's columns and its bytes may disagree.
+    guard let row, max(row.lastSequence, Self.lastSequence(row.bytes) ?? 0) >= sequence else { return nil }
+    return (row, try hashBefore(origin, row.firstSequence) ?? .zero)
+  }
+
+  /// Where the kept part of the log begins: the largest last stamp of what a snapshot stands for; zero if all is kept.
+  public var logBegins: Stamp { logBases.values.map(\.stamp).max() ?? .zero }
+
+  // MARK: Tables
+
+  /// The largest number that a fill has, whatever the tables count; 0 if there is none.
+  public func newestFill() throws(StoreError) -> UInt64 {
+    UInt64(clamping: try database.integer("SELECT max(number) FROM fills") ?? 0)
+  }
+
+  /// Fills from a number on, oldest first.
+  public func fills(from number: UInt64, count: Int) throws(StoreError) -> [StoredFill] {
+    try fills("WHERE number >= ? ORDER BY number LIMIT ?", [Int64(clamping: number), count])
   }
 
   /// Hashes over the content of the fills after `after`, up to each of certain numbers; nil beyond the last fill.
@@ -189,5 +180,11 @@ extension StoreReader {
       }
     }
     return hashes
+  }
+
+  /// Every order that is open or pending, oldest first.
+  /// - Complexity: O(open orders).
+  package func openOrders() throws(StoreError) -> [OrderState] {
+    try orders("WHERE \(StoreSchema.isOpenSQL) ORDER BY stamp, dot LIMIT ?1", max: .max)
   }
 }

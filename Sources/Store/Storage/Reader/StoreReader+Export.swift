@@ -34,6 +34,11 @@ extension StoreSchema {
     CREATE INDEX IF NOT EXISTS orders_by_end ON orders (changed_stamp, changed_by) WHERE status > 2;
     CREATE INDEX IF NOT EXISTS transfers_by_stamp ON transfers (stamp);
     """
+
+  static func hasExportIndexes(_ database: SQLiteConnection) throws(StoreError) -> Bool {
+    try database.integer("SELECT count(*) FROM sqlite_master WHERE name IN ('orders_by_end', 'transfers_by_stamp')")
+      == 2
+  }
 }
 
 /// Reads fills, ended orders and transfers in the order of entries. Call these within `withTables`.
@@ -126,12 +131,5 @@ extension StoreReader {
       try database.execute("CREATE TEMP TABLE \(name) AS \(select); CREATE INDEX \(name)_sorted ON \(name) (s, e, d)")
     }
     return name
-  }
-}
-
-extension StoreSchema {
-  static func hasExportIndexes(_ database: SQLiteConnection) throws(StoreError) -> Bool {
-    try database.integer("SELECT count(*) FROM sqlite_master WHERE name IN ('orders_by_end', 'transfers_by_stamp')")
-      == 2
   }
 }

@@ -75,6 +75,24 @@ extension StoreReader {
     }
   }
 
+  /// An order's row for a page.
+  private func attachingRows(to order: [HistoryPage.Value]) throws(StoreError) -> [HistoryPage.Value] {
+    let rename = try row(order[0], of: .renamedOrders) ?? []
+    return try attachingProtection(to: order) + rename
+  }
+
+  private func attachingProtection(to order: [HistoryPage.Value]) throws(StoreError) -> [HistoryPage.Value] {
+    guard let protection = try row(order[0], of: .protection) else { return order }
+    // As `OrderState.takenList`.
+    let status = order[DerivedTable.orders.place(of: "status")].integer
+    if [OrderStatus.pending, .rejected].contains(where: { $0.rawValue.stored == status }) { return order + protection }
+    return order + protection + (try row(protection[DerivedTable.protection.place(of: "list")], of: .lists) ?? [])
+  }
+
+  func row(_ key: HistoryPage.Value, of table: DerivedTable) throws(StoreError) -> [HistoryPage.Value]? {
+    try database.first("\(table.sql.select) WHERE dot = ?", [key]) { table.values($0) }
+  }
+
   private static func byteCount(_ row: [HistoryPage.Value]) -> Int { row.reduce(1) { $0 + $1.byteCount } }
 
   /// Continues the hash of all trades for a member that lacks the first ones.
@@ -150,25 +168,5 @@ extension HistoryPage.Value: SQLiteValue {
     case .integer(let value): value.bind(to: statement, at: place)
     case .text(let text): bindText(text, to: statement, at: place)
     }
-  }
-}
-
-extension StoreReader {
-  /// An order's row for a page.
-  func attachingRows(to order: [HistoryPage.Value]) throws(StoreError) -> [HistoryPage.Value] {
-    let rename = try row(order[0], of: .renamedOrders) ?? []
-    return try attachingProtection(to: order) + rename
-  }
-
-  private func attachingProtection(to order: [HistoryPage.Value]) throws(StoreError) -> [HistoryPage.Value] {
-    guard let protection = try row(order[0], of: .protection) else { return order }
-    // As `OrderState.takenList`.
-    let status = order[DerivedTable.orders.place(of: "status")].integer
-    if [OrderStatus.pending, .rejected].contains(where: { $0.rawValue.stored == status }) { return order + protection }
-    return order + protection + (try row(protection[DerivedTable.protection.place(of: "list")], of: .lists) ?? [])
-  }
-
-  func row(_ key: HistoryPage.Value, of table: DerivedTable) throws(StoreError) -> [HistoryPage.Value]? {
-    try database.first("\(table.sql.select) WHERE dot = ?", [key]) { table.values($0) }
   }
 }

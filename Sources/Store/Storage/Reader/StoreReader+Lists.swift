@@ -39,7 +39,7 @@ extension StoreReader {
     FROM order_lists l
     """
 
-  func lists(_ rest: String, _ values: [any SQLiteValue]) throws(StoreError) -> [ListState] {
+  private func lists(_ rest: String, _ values: [any SQLiteValue]) throws(StoreError) -> [ListState] {
     try database.rows("\(Self.listsSQL) \(rest)", values) { $0.isNull(9) ? nil : try ListState($0) }.compactMap(\.self)
   }
 }

@@ -153,17 +153,6 @@ extension StoreReader {
     }
   }
 
-  func sealedRows(
-    of origin: OriginIndex, from first: UInt64, through last: UInt64 = .max
-  ) throws(StoreError) -> [LogRow] {
-    try database.rows(
-      """
-      SELECT \(LogRow.columns) FROM void_log
-      WHERE origin = ? AND first_sequence BETWEEN ? AND ? AND reason = ? ORDER BY first_sequence
-      """, [origin, Int64(clamping: first), Int64(clamping: last), VoidReason.sealed.rawValue]
-    ) { LogRow($0) }
-  }
-
   /// The first and the last sequence of an origin's last batch that begins at or before a stamp. Without such a batch,
   /// both are where the stored log begins.
   /// - Complexity: O(later batches).

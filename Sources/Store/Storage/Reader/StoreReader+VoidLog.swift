@@ -13,6 +13,17 @@ extension StoreReader {
     return LogRow.voidBatches(rows, after: try hashBefore(origin, first), sha)
   }
 
+  func sealedRows(
+    of origin: OriginIndex, from first: UInt64, through last: UInt64 = .max
+  ) throws(StoreError) -> [LogRow] {
+    try database.rows(
+      """
+      SELECT \(LogRow.columns) FROM void_log
+      WHERE origin = ? AND first_sequence BETWEEN ? AND ? AND reason = ? ORDER BY first_sequence
+      """, [origin, Int64(clamping: first), Int64(clamping: last), VoidReason.sealed.rawValue]
+    ) { LogRow($0) }
+  }
+
   /// The entry that a dot named before its origin was sealed before it; nil if there is none here.
   /// - Complexity: O(log rows + bytes of its batch).
   public func voidEntry(_ dot: Dot) throws(StoreError) -> Entry? {

@@ -136,7 +136,7 @@ public final class StoreReader {
   }
 
   /// Loads the list of snapshots and the bases of the logs.
-  func loadSnapshots() throws(StoreError) {
+  private func loadSnapshots() throws(StoreError) {
     snapshots = try database.rows("\(StoreSchema.snapshots.select) ORDER BY number") { row in
       guard let checkpoint = row.hash(1), let hash = row.hash(4) else { return nil }
       return SnapshotInfo(

@@ -68,7 +68,7 @@ struct RowCodec {
   }
 
   /// Appends the values of the next row.
-  mutating func read(from reader: inout ByteReader, into values: inout [Value]) throws(CodecError) {
+  private mutating func read(from reader: inout ByteReader, into values: inout [Value]) throws(CodecError) {
     for column in previous.indices {
       let tag = try reader.readByte("tag")
       switch tag {
@@ -84,9 +84,7 @@ struct RowCodec {
       }
     }
   }
-}
 
-extension RowCodec {
   private static let rowsAtOnce = 64
 
   static func load(

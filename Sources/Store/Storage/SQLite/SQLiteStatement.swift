@@ -109,7 +109,7 @@ final class SQLiteStatement {
 // MARK: Values
 
 /// A value that can be bound to a statement.
-package protocol SQLiteValue {
+protocol SQLiteValue {
   func bind(to statement: OpaquePointer, at place: CInt) -> CInt
 }
 
@@ -119,53 +119,51 @@ protocol SQLiteInteger: SQLiteValue {
 }
 
 extension SQLiteInteger {
-  package func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
-    sqlite3_bind_int64(statement, place, stored)
-  }
+  func bind(to statement: OpaquePointer, at place: CInt) -> CInt { sqlite3_bind_int64(statement, place, stored) }
 }
 
-extension Int64: SQLiteInteger { package var stored: Int64 { self } }
-extension Int: SQLiteInteger { package var stored: Int64 { Int64(self) } }
-extension UInt8: SQLiteInteger { package var stored: Int64 { Int64(self) } }
+extension Int64: SQLiteInteger { var stored: Int64 { self } }
+extension Int: SQLiteInteger { var stored: Int64 { Int64(self) } }
+extension UInt8: SQLiteInteger { var stored: Int64 { Int64(self) } }
 /// The bit pattern, as `SQLiteStatement.bits` reads it. A bound of a range must be clamped instead.
-extension UInt64: SQLiteInteger { package var stored: Int64 { Int64(bitPattern: self) } }
-extension Stamp: SQLiteInteger { package var stored: Int64 { Int64(bitPattern: value) } }
-extension AccountID: SQLiteInteger { package var stored: Int64 { Int64(bitPattern: value) } }
-extension OriginIndex: SQLiteInteger { package var stored: Int64 { Int64(value) } }
-extension Dot: SQLiteInteger { package var stored: Int64 { AuditDot.encode(self) } }
+extension UInt64: SQLiteInteger { var stored: Int64 { Int64(bitPattern: self) } }
+extension Stamp: SQLiteInteger { var stored: Int64 { Int64(bitPattern: value) } }
+extension AccountID: SQLiteInteger { var stored: Int64 { Int64(bitPattern: value) } }
+extension OriginIndex: SQLiteInteger { var stored: Int64 { Int64(value) } }
+extension Dot: SQLiteInteger { var stored: Int64 { AuditDot.encode(self) } }
 
 extension Optional: SQLiteValue where Wrapped: SQLiteValue {
-  package func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
+  func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
     self?.bind(to: statement, at: place) ?? sqlite3_bind_null(statement, place)
   }
 }
 
 extension String: SQLiteValue {
-  package func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
+  func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
     var text = self
     return text.withUTF8 { bindText(UnsafeRawBufferPointer($0), to: statement, at: place) }
   }
 }
 
 extension [UInt8]: SQLiteValue {
-  package func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
+  func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
     withUnsafeBytes { $0.bind(to: statement, at: place, copying: true) }
   }
 }
 
 extension Hash256: SQLiteValue {
-  package func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
+  func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
     withBytes { $0.bind(to: statement, at: place, copying: true) }
   }
 }
 
 extension Signature: SQLiteValue {
-  package func bind(to statement: OpaquePointer, at place: CInt) -> CInt { bytes.bind(to: statement, at: place) }
+  func bind(to statement: OpaquePointer, at place: CInt) -> CInt { bytes.bind(to: statement, at: place) }
 }
 
 /// An integer where one fits, else text; NULL for no id.
 extension ClientOrderID: SQLiteValue {
-  package func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
+  func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
     if isNone { return sqlite3_bind_null(statement, place) }
     if let fitting = integer.flatMap({ Int64(exactly: $0) }) { return fitting.bind(to: statement, at: place) }
     return withText { bindText($0, to: statement, at: place) }

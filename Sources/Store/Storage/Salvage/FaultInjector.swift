@@ -4,10 +4,10 @@ import Primitives
 
 /// Injects damage into the log of a running node, for demonstrations.
 public struct FaultInjector {
-  let file: StoreFile
-  let reader: StoreReader
-  let log: StoreLog
-  var database: SQLiteConnection { file.database }
+  fileprivate let file: StoreFile
+  fileprivate let reader: StoreReader
+  fileprivate let log: StoreLog
+  private var database: SQLiteConnection { file.database }
 
   public enum LogDamageKind: Sendable {
     /// A bit of a stored batch's bytes flips.
@@ -19,7 +19,7 @@ public struct FaultInjector {
   }
 
   /// A row that is to be damaged.
-  fileprivate struct Victim {
+  private struct Victim {
     var row: Int64
     var stored: LogRow
     var origin: OriginIndex { stored.originIndex }

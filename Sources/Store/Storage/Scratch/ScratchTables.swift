@@ -9,28 +9,23 @@ import Primitives
 public final class ScratchTables {
   let store: Store
   /// The number of fills before the first derived one.
-  var firstFill: UInt64 = 0
-
-  init(_ store: Store) { self.store = store }
-
-  deinit {
-    store.close()
-    try? FileManager.default.removeItem(atPath: store.reader.directory)
-  }
-}
-
-extension ScratchTables {
+  private(set) var firstFill: UInt64 = 0
   /// Smaller than a node's, so that the memory of a check soon stops growing with the history.
   private static let cacheKilobytes = min(16_384, Store.cacheKilobytes)
 
   /// - Throws: `notWritable` if there is no room for temporary files; they grow as large as a node's tables.
-  convenience init() throws(StoreError) {
+  init() throws(StoreError) {
     let identity = StoreIdentity(cluster: .zero, node: NodeID(.zero))
-    self.init(try Store.open(directory: ScratchPlace.path("rialto-derived"), identity: identity, withViews: false))
+    store = try Store.open(directory: ScratchPlace.path("rialto-derived"), identity: identity, withViews: false)
     try store.file.database.execute("PRAGMA cache_size = -\(Self.cacheKilobytes)")
     // Nobody asks these tables about an account.
     try store.file.writeUnsynced { [store] in while try StoreSchema.dropOlderIndex(store.file.database) {} }
     try store.file.database.execute("CREATE TABLE derived_from (origin INTEGER PRIMARY KEY, sequence INTEGER NOT NULL)")
+  }
+
+  deinit {
+    store.close()
+    try? FileManager.default.removeItem(atPath: store.reader.directory)
   }
 
   public var counts: AuditCounts { store.reader.counts() }

@@ -25,14 +25,7 @@ extension StoreSchema {
     """
 }
 
-/// Writes and reads admin entries. A snapshot has only their count, so other members supply the rows before it.
-extension StoreReader {
-  /// The number of the last admin entry up to `auditPosition`, whether or not this file has its row.
-  package func adminCount() throws(StoreError) -> UInt64 {
-    UInt64(clamping: try database.integer("SELECT entries FROM admin_count") ?? 0)
-  }
-}
-
+/// Writes admin entries. A snapshot has only their count, so other members supply the rows before it.
 extension TableWriter {
   private static let newAdminEntries = DerivedTable.adminEntries.bulkInsert(onConflict: "REPLACE")
 

@@ -5,7 +5,7 @@ import Primitives
 /// A dot as one integer: origin × 10^14 + sequence, so that a person can read it off.
 ///
 /// Table `orders` needs no second tree to find a row by it, and each index on dots holds one integer.
-package enum AuditDot {
+enum AuditDot {
   static let originFactor: Int64 = 100_000_000_000_000
   static let sequenceMax = UInt64(originFactor - 1)
 
@@ -114,8 +114,4 @@ public struct AuditSeed: Sendable {
 struct AuditState {
   var position = OrderKey.zero
   var counts = AuditCounts()
-
-  init(position: OrderKey = .zero, counts: AuditCounts = AuditCounts()) {
-    (self.position, self.counts) = (position, counts)
-  }
 }

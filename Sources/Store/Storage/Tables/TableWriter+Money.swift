@@ -316,14 +316,14 @@ extension Transfer {
   }
 }
 
-extension FeeRate: SQLiteInteger { package var stored: Int64 { Int64(word) } }
+extension FeeRate: SQLiteInteger { var stored: Int64 { Int64(word) } }
 
 extension Amount: SQLiteValue {
   private static let unitsInOne: UInt128 = 1_000_000_000_000_000_000
   /// 20 digits, the point and the decimals.
   private static let textBytesMax = 21 + decimals
 
-  package func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
+  func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
     withText { bindText($0, to: statement, at: place) }
   }
 
@@ -361,5 +361,5 @@ extension BulkStatement.Row {
 }
 
 extension Asset: SQLiteValue {
-  package func bind(to statement: OpaquePointer, at place: CInt) -> CInt { description.bind(to: statement, at: place) }
+  func bind(to statement: OpaquePointer, at place: CInt) -> CInt { description.bind(to: statement, at: place) }
 }

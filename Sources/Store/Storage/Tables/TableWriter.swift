@@ -246,7 +246,7 @@ extension BulkStatement.Row {
   }
 
   /// As `StoredFill.columns`.
-  mutating func put(_ fill: StoredFill) {
+  fileprivate mutating func put(_ fill: StoredFill) {
     put(fill.number.stored, fill.maker.stored, fill.taker.stored, fill.takerSide.rawValue.stored)
     put(fill.priceTicks, fill.quantityLots, fill.stamp.stored, fill.instrument.stored)
   }

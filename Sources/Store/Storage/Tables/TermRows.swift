@@ -69,7 +69,7 @@ extension TableWriter {
   }
 }
 
-extension Multiplier: SQLiteInteger { package var stored: Int64 { Int64(millionths) } }
+extension Multiplier: SQLiteInteger { var stored: Int64 { Int64(millionths) } }
 
 extension AccountTerms {
   fileprivate init(_ row: SQLiteStatement) throws(StoreError) {

@@ -15,6 +15,18 @@ extension StoreSchema {
     if !changes.isEmpty { try database.transaction { try database.execute(changes.joined(separator: ";")) } }
   }
 
+  /// Without indentation, and without spaces around operators. No quoted text of a view has either.
+  private static func compact(_ sql: String) -> String {
+    let (space, tight) = (UInt8(ascii: " "), Array("\n|*/%=".utf8))
+    var bytes: [UInt8] = []
+    for byte in sql.utf8 {
+      if byte == space, let last = bytes.last, tight.contains(last) { continue }
+      if bytes.last == space, tight.contains(byte) { bytes.removeLast() }
+      bytes.append(byte)
+    }
+    return String(decoding: bytes, as: UTF8.self)
+  }
+
   private static let views = [
     ("orders_readable", ordersSQL), ("fills_readable", fillsSQL), ("rejections_readable", rejectionsSQL),
     ("log_readable", batchesSQL), ("checkpoints_readable", keptCheckpointsSQL), ("admin_readable", readableAdminSQL),
@@ -170,7 +182,7 @@ extension StoreSchema {
     "CASE \(column) " + Reason.allCases.map { "WHEN \($0.rawValue) THEN '\($0)' " }.joined() + "END"
   }
 
-  static let readableAdminSQL = """
+  private static let readableAdminSQL = """
     SELECT
       number, \(time("stamp")) AS time, \(dot("dot")) AS entry, author, author_fingerprint, via, via_fingerprint,
       action, \(unsigned("account")) AS account, \(unsigned("to_account")) AS to_account, symbol, asset, amount,
