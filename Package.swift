@@ -4,7 +4,8 @@ import PackageDescription
 // The modules, from the top down, as docs/internals/architecture.md draws them. Each lies in a folder of its name. It
 // may import the modules that it is `on`, and all that those are on.
 //
-// Orders pass through the `hot` modules. A build by Scripts/build does not optimise the `cold` ones.
+// Orders pass through the `hot` modules. A build by Scripts/build does not optimise the `cold` ones. A module is a
+// whole concept: no type is cut in two to make a part of it cold.
 
 // Only `Commands` needs a node or a gateway, so the others compile beside those.
 let commandLine = modules(
@@ -16,6 +17,13 @@ let commandLine = modules(
   cold("TraderCommands", on: "CommandSupport"),
   cold("CommandSupport", on: "Workloads", "Reports", "Provisioning", "Inspect", "CZlib", "ArgumentParser"))
 
+let node = modules(
+  in: "Sources/Node",
+  hot("Server", on: "Backups", "Exporting", "Runtime", "Present"),
+  cold("Backups", on: "Provisioning", "Inspect"),
+  cold("Exporting", on: "RialtoClient", "Formats", "Storage", "Membership"),
+  cold("Provisioning", on: "RialtoClient", "Formats", "Storage", "Membership", "Transport", "Logging"))
+
 let gateway = modules(
   in: "Sources", hot("Gateway", on: "Reports", "FIX", "CPage", "NIOHTTP1", "NIOWebSocket", "Logging", except: "Page"))
 
@@ -23,13 +31,6 @@ let flows = modules(
   in: "Sources/Flows",
   hot("Workloads", on: "RialtoClient", "Formats", "Flow"),
   hot("Flow", on: "OrderBook"))
-
-let node = modules(
-  in: "Sources/Node",
-  hot("Server", on: "Backups", "Exporting", "Runtime", "Present"),
-  cold("Backups", on: "Provisioning", "Inspect"),
-  cold("Exporting", on: "RialtoClient", "Formats", "Storage", "Membership"),
-  cold("Provisioning", on: "RialtoClient", "Formats", "Storage", "Membership", "Transport", "Logging"))
 
 let store = modules(
   in: "Sources/Store",
@@ -75,7 +76,7 @@ let system = modules(
   installed("CSQLite", pkgConfig: "sqlite3", apt: "libsqlite3-dev"),
   installed("CZlib", pkgConfig: "zlib", apt: "zlib1g-dev"))
 
-let product = Array([commandLine, gateway, flows, node, store, library, protocols, core, system].joined())
+let product = Array([commandLine, node, gateway, flows, store, library, protocols, core, system].joined())
 
 // Nothing from here on is compiled for `rialto`.
 let laboratory = modules(
