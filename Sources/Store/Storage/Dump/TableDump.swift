@@ -34,7 +34,7 @@ package final class TableDump {
       if table.columns.isEmpty { continue }
       // 0.3.0 refuses a table that it does not know, and can restore a cluster that still follows its rules.
       let isLater = StoreSchema.laterTables.contains { $0.name == table.name }
-      if isLater, try store.database.integer("SELECT 1 FROM \(table.name) LIMIT 1") == nil { continue }
+      if isLater, try !store.database.hasRows(in: table.name) { continue }
       if AccountFills.tables.contains(table.name), try store.mark() >= .shares { continue }
       let sql = "SELECT \(table.columnList) FROM \(table.name) NOT INDEXED WHERE \(condition(table.name))"
       current = (try store.database.statement(sql), table.columns.count)

@@ -7,8 +7,7 @@ extension TableWriter {
   package func adopt(_ fetched: [AdminEntry]) throws(StoreError) -> Bool {
     guard let newest = fetched.first, let oldest = fetched.last else { return false }
     var isStored = false
-    try file.writeUnsynced {
-      if try putBackChangedRows() > 0 { reader.forgetTradesHash() }
+    try writeOnRestoredRows {
       guard oldest.number > 0, try newest.number <= reader.adminCount(), newest.stamp <= reader.audit.position.stamp,
         zip(fetched, fetched.dropFirst()).allSatisfy({ $0.number == $1.number &+ 1 })
       else { return }

@@ -32,8 +32,7 @@ extension TableWriter {
     _ answer: (request: HistoryRequest, page: HistoryPage)?, since: Stamp
   ) throws(StoreError) -> HistoryFetchStep {
     var step = HistoryFetchStep.done
-    try file.writeUnsynced {
-      if try putBackChangedRows() > 0 { reader.forgetTradesHash() }
+    try writeOnRestoredRows {
       let before = try reader.historyStart()
       guard before.lacksRows(since: since) else { return }
       var start = before

@@ -20,8 +20,7 @@ extension TableWriter {
     let cutoff = min(stamp, reader.logBegins, reader.audit.position.stamp)
     let (start, hasSpans) = (try reader.historyStart().mark, try !reader.historySpans().isEmpty)
     guard cutoff > .zero, cutoff >= start.stamp || hasSpans else { return hasMore }
-    try file.writeUnsynced {
-      if try putBackChangedRows() > 0 { reader.forgetTradesHash() }
+    try writeOnRestoredRows {
       if hasSpans, cutoff >= start.stamp { try save(spans: []) }
       let reached =
         try cutoff < start.stamp ? shortenSpans(through: cutoff) : moveHistoryStart(to: cutoff, fillsMax: 4 * rowsMax)

@@ -171,10 +171,7 @@ extension TableWriter {
   /// - Throws: `locked` if another program is writing; `io` stops all writing.
   package func extendIndex() throws(StoreError) {
     guard index.isIndexing else { return }
-    try file.writeUnsynced {
-      if try putBackChangedRows() > 0 { reader.forgetTradesHash() }
-      try index.buildStep()
-    }
+    try writeOnRestoredRows { try index.buildStep() }
   }
 
   /// For work that reads the whole file anyway.

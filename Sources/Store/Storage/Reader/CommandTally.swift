@@ -16,7 +16,7 @@ package struct CommandTally {
   package init(_ store: StoreReader, logThrough logEnd: Stamp) throws(StoreError) {
     (self.store, self.logEnd) = (store, logEnd)
     orders = store.counts().orders
-    transfers = UInt64(try store.database.integer("SELECT count(*) FROM transfers") ?? 0)
+    transfers = try store.total(of: .transfers)
     for origin in store.origins() {
       places.append((origin, max(try store.lastBatch(of: origin, through: store.auditPosition.stamp).first, 1) - 1))
     }

@@ -1,7 +1,7 @@
 import OrderBook
 import Primitives
 
-/// Reads fills together with the accounts of their orders.
+/// Queries for fills, alone or with the accounts of their orders.
 extension StoreReader {
   /// The number of the first fill that is not older than a stamp; one more than there are if all are.
   /// - Complexity: O(log² fills): numbers and stamps ascend together.
@@ -18,34 +18,96 @@ extension StoreReader {
     return low
   }
 
+  /// Fills of an instrument, or of all if it is none, ascending.
+  /// - Parameter count: so many, the first or the last ones.
+  package func fills(
+    of instrument: Dot, _ numbers: ClosedRange<UInt64>, count: Int, fromEnd: Bool
+  ) throws(StoreError) -> [StoredFill] {
+    let found = try fills(
+      """
+      WHERE \(instrument.isNone ? "?1 = 0" : "instrument = ?1") AND number BETWEEN ?2 AND ?3
+      ORDER BY number \(fromEnd ? "DESC" : "") LIMIT ?4
+      """, [instrument, Int64(clamping: numbers.lowerBound), Int64(clamping: numbers.upperBound), count])
+    return fromEnd ? found.reversed() : found
+  }
+
+  /// Fills of an account in one instrument, ascending.
+  /// - Parameter count: so many, the first or the last ones.
+  package func fills(
+    of account: AccountID, in instrument: Dot, _ numbers: ClosedRange<UInt64>, count: Int, fromEnd: Bool
+  ) throws(StoreError) -> [OwnedFill] {
+    let hasBegun = try beginReadingIfNeeded()
+    defer { if hasBegun { endReading() } }
+    let indexed = try indexedFills(of: account, in: [instrument], numbers, count: count, fromEnd: fromEnd)
+    if let indexed { return indexed }
+    let (tables, number) = try database.accountFills?.source() ?? ("fills f", "f.number")
+    let found = try database.rows(
+      """
+      SELECT \(Self.ownedColumns) FROM \(tables) \(Self.owners)
+      WHERE ?1 IN (m.account, t.account) AND f.instrument = ?2 AND \(number) BETWEEN ?3 AND ?4
+      ORDER BY \(number) \(fromEnd ? "DESC" : "") LIMIT ?5
+      """, [account, instrument, Int64(clamping: numbers.lowerBound), Int64(clamping: numbers.upperBound), count]
+    ) { try OwnedFill($0) }
+    return fromEnd ? found.reversed() : found
+  }
+
+  /// Every fill of an order, ascending.
+  package func ownedFills(of order: Dot) throws(StoreError) -> [OwnedFill] {
+    try ownedFills("WHERE f.maker = ?1 UNION ALL \(Self.ownedFillsSQL) WHERE f.taker = ?1 ORDER BY 1", [order])
+  }
+
+  /// The next fills after a number, ascending. A fill is left out if the tables lack one of its orders.
+  package func ownedFills(after number: UInt64, count: Int) throws(StoreError) -> [OwnedFill] {
+    try ownedFills("WHERE f.number > ? ORDER BY f.number LIMIT ?", [Int64(clamping: number), count])
+  }
+
+  /// The same within a span, where the orders that were open at its end have been set aside.
+  package func ownedFills(after number: UInt64, count: Int, in span: HistorySpan) throws(StoreError) -> [OwnedFill] {
+    try database.rows(
+      """
+      SELECT \(Self.feeColumns), coalesce(sm.account, m.account), coalesce(sm.first_dot, m.first_dot),
+        coalesce(st.account, t.account), coalesce(st.first_dot, t.first_dot), \(Self.roleColumns)
+      FROM fills f LEFT JOIN fill_fees r ON r.number = f.number
+      LEFT JOIN orders m ON m.dot = f.maker LEFT JOIN span_orders sm ON sm.dot = f.maker
+      LEFT JOIN orders t ON t.dot = f.taker LEFT JOIN span_orders st ON st.dot = f.taker
+      WHERE f.number > ? AND f.number <= ? AND coalesce(sm.dot, m.dot) NOT NULL AND coalesce(st.dot, t.dot) NOT NULL
+      ORDER BY f.number LIMIT ?
+      """, [Int64(clamping: number), span.last.fills, count]
+    ) { try OwnedFill($0) }
+  }
+
   /// Nil if the tables lack it, or one of its orders.
   func ownedFill(_ number: Int64) throws(StoreError) -> OwnedFill? {
     try database.first(Self.ownedFillSQL, [number]) { try OwnedFill($0) }
   }
 
-  private static let ownedFillSQL = "SELECT \(ownedColumns) FROM fills f \(owners) WHERE f.number = ?"
+  private static let ownedFillSQL = "\(ownedFillsSQL) WHERE f.number = ?"
 
   /// Every fill after a number, ascending.
   package func forEachFill(after number: UInt64, _ body: (OwnedFill) -> Void) throws(StoreError) {
-    let row = try database.statement(
-      "SELECT \(Self.ownedColumns) FROM fills f \(Self.owners) WHERE f.number > ? ORDER BY f.number", [number])
+    let row = try database.statement("\(Self.ownedFillsSQL) WHERE f.number > ? ORDER BY f.number", [number])
     defer { row.reset() }
     while try row.step() { body(try OwnedFill(row)) }
   }
 
-  static let feeColumns =
+  func ownedFills(_ rest: String, _ values: [any SQLiteValue]) throws(StoreError) -> [OwnedFill] {
+    try database.rows("\(Self.ownedFillsSQL) \(rest)", values) { try OwnedFill($0) }
+  }
+
+  private static let ownedFillsSQL = "SELECT \(ownedColumns) FROM fills f \(owners)"
+  private static let feeColumns =
     DerivedTable.fills.sql.columns.map { "f.\($0), " }.joined() + "r.maker_rate, r.taker_rate"
-  static let ownedColumns = feeColumns + ", m.account, m.first_dot, t.account, t.first_dot, " + roleColumns
-  static let roleColumns = ["maker", "taker"].map { "(SELECT role FROM order_protection WHERE dot = f.\($0))" }
+  private static let ownedColumns = feeColumns + ", m.account, m.first_dot, t.account, t.first_dot, " + roleColumns
+  private static let roleColumns = ["maker", "taker"].map { "(SELECT role FROM order_protection WHERE dot = f.\($0))" }
     .joined(separator: ", ")
-  static let owners = """
+  private static let owners = """
     CROSS JOIN orders m ON m.dot = f.maker CROSS JOIN orders t ON t.dot = f.taker
     LEFT JOIN fill_fees r ON r.number = f.number
     """
 }
 
 extension OwnedFill {
-  init(_ row: SQLiteStatement) throws(StoreError) {
+  fileprivate init(_ row: SQLiteStatement) throws(StoreError) {
     let fill = try StoredFill(row)
     func owner(_ column: CInt, _ dot: Dot, role: CInt) throws(StoreError) -> Owner {
       let first = try row.firstDot(column + 1)

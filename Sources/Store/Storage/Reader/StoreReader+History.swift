@@ -61,7 +61,8 @@ extension StoreReader {
     let select = try database.statement(sql, values)
     defer { select.reset() }
     var (count, bytes) = (0, 0)
-    let attaches = try part == .orders ? [hasProtection(), hasRenamedOrders()].contains(true) : false
+    let attaches =
+      try part == .orders ? [hasProtection(), database.hasRows(in: "renamed_orders")].contains(true) : false
     while try select.step() {
       let row = attaches ? try attachingRows(to: table.values(select)) : table.values(select)
       count += 1

@@ -83,13 +83,11 @@ extension StoreReader {
       found = indexed
     } else {
       window = first...min(numbers.upperBound, first + Self.searchedFillsMax.scanned)
-      found = try database.rows(
+      found = try ownedFills(
         """
-        SELECT \(Self.ownedColumns) FROM fills f \(Self.owners)
         WHERE f.number BETWEEN ?2 AND ?3 AND r.number NOT NULL AND ?1 IN (m.account, t.account, \(AccountID.fees))
         ORDER BY f.number LIMIT ?4
-        """, [account, window.lowerBound, window.upperBound, count]
-      ) { try OwnedFill($0) }
+        """, [account, window.lowerBound, window.upperBound, count])
     }
     if found.count == count { return (found, found.last?.fill) }
     if window.upperBound == numbers.upperBound { return (found, nil) }

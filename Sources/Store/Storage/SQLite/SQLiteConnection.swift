@@ -123,6 +123,8 @@ final class SQLiteConnection {
     try first(sql, values) { $0.isNull(0) ? nil : $0.string(0) }
   }
 
+  func hasRows(in table: String) throws(StoreError) -> Bool { try integer("SELECT 1 FROM \(table) LIMIT 1") != nil }
+
   /// How many rows the last statement has inserted, changed or deleted.
   var changes: Int { Int(sqlite3_changes(handle)) }
 

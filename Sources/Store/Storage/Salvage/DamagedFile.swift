@@ -64,8 +64,8 @@ enum DamagedFile {
     let file = try FileHandle(forUpdating: URL(fileURLWithPath: copy))
     defer { try? file.close() }
     let first = try [UInt8](file.read(upToCount: Store.pageBytes) ?? Data())
-    let pages = children(first[...], isFirst: true)
-    guard !pages.isEmpty, pages == children(model.prefix(Store.pageBytes), isFirst: true) else { return }
+    let pages = children(first[...])
+    guard !pages.isEmpty, pages == children(model.prefix(Store.pageBytes)) else { return }
     for number in pages where number > 1 && number * Store.pageBytes <= model.count {
       let place = (number - 1) * Store.pageBytes
       let page = model[place..<place + Store.pageBytes]
@@ -82,16 +82,15 @@ enum DamagedFile {
   private static let fileHeaderBytes = 100
   private static let innerHeaderBytes = 12
 
-  /// Numbers of the pages below an inner page of a table, as SQLite's file format has them.
-  private static func children(_ page: ArraySlice<UInt8>, isFirst: Bool) -> [Int] {
+  /// Numbers of the pages below the first one, as SQLite's file format has them; none if it is a leaf.
+  private static func children(_ page: ArraySlice<UInt8>) -> [Int] {
     let start = page.startIndex
     func number(_ offset: Int, _ count: Int) -> Int {
       guard offset + count <= page.count else { return 0 }
       return page[start + offset..<start + offset + count].reduce(0) { $0 << 8 | Int($1) }
     }
-    let header = isFirst ? fileHeaderBytes : 0
-    guard number(header, 1) == Int(innerType) else { return [] }
-    let cells = (0..<number(header + 3, 2)).map { number(header + innerHeaderBytes + 2 * $0, 2) }
-    return cells.map { number($0, 4) } + [number(header + 8, 4)]
+    guard number(fileHeaderBytes, 1) == Int(innerType) else { return [] }
+    let cells = (0..<number(fileHeaderBytes + 3, 2)).map { number(fileHeaderBytes + innerHeaderBytes + 2 * $0, 2) }
+    return cells.map { number($0, 4) } + [number(fileHeaderBytes + 8, 4)]
   }
 }

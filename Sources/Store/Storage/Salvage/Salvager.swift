@@ -25,12 +25,9 @@ public struct Salvage: Sendable {
 /// can be read is copied into a new file, which takes the place of the old one. Missing parts of the log are detected
 /// there like any other damage, and fetched again from peers.
 public struct Salvager {
-  // The parts of the new file.
-  let file: StoreFile
-  let reader: StoreReader
-  let log: StoreLog
-  let tables: TableWriter
-  var database: SQLiteConnection { file.database }
+  /// The new file.
+  private let store: Store
+  var database: SQLiteConnection { store.file.database }
 
   private static let salvageDirectory = "salvage"
   /// The damaged file is kept under this name, as evidence.
@@ -54,8 +51,7 @@ public struct Salvager {
     defer { new.close() }
     var salvage: Salvage
     do throws(StoreError) {
-      salvage = try Salvager(file: new.file, reader: new.reader, log: new.log, tables: new.tables).takeOver(
-        from: damaged)
+      salvage = try Salvager(store: new).takeOver(from: damaged)
       try new.log.settleJournal(in: directory, acceptsLoss: true)
       salvage.isJournalDamaged = new.reader.journalFault?.needsSalvage == true
     } catch {
@@ -99,18 +95,18 @@ public struct Salvager {
     try checkOwner()
     // A power cut before the end leaves the old file in its place.
     try database.execute("PRAGMA synchronous = OFF")
-    try log.raiseMark(to: FileMark(format: try? database.integer("PRAGMA damaged.user_version")))
+    try store.log.raiseMark(to: FileMark(format: try? database.integer("PRAGMA damaged.user_version")))
     salvage.areRecordsDamaged = try !copyRecords()
     try copyLog(&salvage)
     try copySnapshots(&salvage)
     try copyDerived(&salvage)
-    try file.write { try tables.index.restart() }
+    try store.file.write { try store.tables.index.restart() }
     for sql in Self.tidyingSQL { try database.execute(sql) }
     // If it stays attached, closing the new file lets it go.
     try? database.run("DETACH DATABASE damaged")
     try database.set("synchronous", "FULL", reads: "2")
-    try reader.load()
-    try log.load()
+    try store.reader.load()
+    try store.log.load()
     return salvage
   }
 
@@ -127,7 +123,9 @@ public struct Salvager {
 
   /// Where the list of tables was lost, nobody has looked yet whose file it is.
   private func checkOwner() throws(StoreError) {
-    let expected = [("cluster", reader.identity.cluster.description), ("node", reader.identity.node.description)]
+    let expected = [
+      ("cluster", store.reader.identity.cluster.description), ("node", store.reader.identity.node.description),
+    ]
     for (name, value) in expected {
       let found = try? database.string("SELECT value FROM damaged.identity WHERE name = ?", [name])
       guard found == nil || found == value else {
@@ -140,7 +138,7 @@ public struct Salvager {
   private func copyRecords() throws(StoreError) -> Bool {
     var isWhole = try copyFromBothEnds("records", by: "key")
     for key in try database.rows("SELECT key FROM main.records", [], { $0.string(0) })
-    where (try? reader.record(key)) == nil {
+    where (try? store.reader.record(key)) == nil {
       try database.run("DELETE FROM main.records WHERE key = ?", [key])
       isWhole = false
     }
@@ -163,7 +161,7 @@ public struct Salvager {
     let origins = try database.rows("SELECT DISTINCT origin FROM main.void_log") {
       OriginIndex(UInt32(clamping: $0.int(0)))
     }
-    for origin in origins { try log.nameVoidOrders(of: origin, from: 0) }
+    for origin in origins { try store.log.nameVoidOrders(of: origin, from: 0) }
   }
 
   private static let isBaseNeededSQL = """
@@ -185,16 +183,18 @@ public struct Salvager {
 
   /// For a table that files of earlier versions lack, and that may be lost.
   private func copyIfThere(_ table: String) throws(StoreError) {
-    let columns = try? database.integer("SELECT count(*) FROM pragma_table_info('\(table)', 'damaged')")
-    if columns ?? 0 > 0 { _ = try copy(table) }
+    if columnCount(ofDamaged: table) ?? 0 > 0 { _ = try copy(table) }
+  }
+
+  /// Zero if the damaged file has no such table; nil if its columns cannot be read.
+  private func columnCount(ofDamaged table: String) -> Int64? {
+    try? database.integer("SELECT count(*) FROM pragma_table_info('\(table)', 'damaged')")
   }
 
   private func copyDerived(_ salvage: inout Salvage) throws(StoreError) {
     var unreadable: [String] = []
     // Files of earlier versions lack some tables.
-    func lacks(_ table: String) -> Bool {
-      (try? database.integer("SELECT count(*) FROM pragma_table_info('\(table)', 'damaged')")) == 0
-    }
+    func lacks(_ table: String) -> Bool { columnCount(ofDamaged: table) == 0 }
     var absent = StoreSchema.laterTables.map(\.name).filter(lacks)
     if lacks("balances") { absent += DerivedTable.ofMoney.map(\.name) }
     for table in Self.derivedTables where !absent.contains(table) {
@@ -209,8 +209,8 @@ public struct Salvager {
       return
     }
     salvage.emptied += unreadable
-    salvage.needsSnapshot = try database.integer("SELECT 1 FROM main.log_base LIMIT 1") != nil
-    guard salvage.needsSnapshot else { return try tables.deleteAuditRows() }
+    salvage.needsSnapshot = try database.hasRows(in: "main.log_base")
+    guard salvage.needsSnapshot else { return try store.tables.deleteAuditRows() }
     for table in DerivedTable.all where unreadable.contains(table.name) {
       _ = try copyFromBothEnds(table.name, by: table.key)
     }

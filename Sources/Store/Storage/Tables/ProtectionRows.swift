@@ -61,9 +61,7 @@ extension StoreReader {
   }
 
   /// Whether any order has a row. If none has, a caller spares the searches.
-  func hasProtection() throws(StoreError) -> Bool {
-    try database.integer("SELECT 1 FROM order_protection LIMIT 1") != nil
-  }
+  func hasProtection() throws(StoreError) -> Bool { try database.hasRows(in: "order_protection") }
 }
 
 /// Writes these rows. Call each function in a transaction.

@@ -36,10 +36,3 @@ extension TableWriter {
     }
   }
 }
-
-extension StoreReader {
-  /// Whether any order has a row. If none has, a caller spares the searches.
-  func hasRenamedOrders() throws(StoreError) -> Bool {
-    try database.integer("SELECT 1 FROM renamed_orders LIMIT 1") != nil
-  }
-}

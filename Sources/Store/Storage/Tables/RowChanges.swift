@@ -60,6 +60,14 @@ extension TableWriter {
     return rows
   }
 
+  /// Runs `body` in an unsynced transaction, after putting back what other programs have changed.
+  func writeOnRestoredRows(_ body: () throws -> Void) throws(StoreError) {
+    try file.writeUnsynced {
+      if try putBackChangedRows() > 0 { reader.forgetTradesHash() }
+      try body()
+    }
+  }
+
   /// In a transaction that writes to the tables: what is written next stands on what they were.
   @discardableResult
   func putBackChangedRows() throws(StoreError) -> Int {
@@ -84,7 +92,5 @@ extension TableWriter {
 }
 
 extension StoreReader {
-  package func hasChangedRows() throws(StoreError) -> Bool {
-    try database.integer("SELECT 1 FROM \(RowChanges.table) LIMIT 1") != nil
-  }
+  package func hasChangedRows() throws(StoreError) -> Bool { try database.hasRows(in: RowChanges.table) }
 }
