@@ -1,6 +1,5 @@
 import ArgumentParser
 import ClusterCommands
-import Formats
 import OperatorCommands
 import Server
 import TraderCommands

@@ -7,9 +7,7 @@ package struct BackupError: Error, Equatable, CustomStringConvertible {
   /// Whether the backup's bytes are not what was written.
   package let isDamage: Bool
 
-  init(_ description: String, isDamage: Bool = false) {
-    (self.description, self.isDamage) = (description, isDamage)
-  }
+  init(_ description: String, isDamage: Bool = false) { (self.description, self.isDamage) = (description, isDamage) }
 }
 
 /// One piece of a backup. The first is `begin`, the last `end`. Source: `docs/internals/backup.md`.

@@ -1,7 +1,6 @@
 import CommandSupport
 import Reports
 import RialtoClient
-import Workloads
 
 /// One picture of `rialto top`.
 struct TopScreen {

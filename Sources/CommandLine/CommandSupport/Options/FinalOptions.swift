@@ -1,6 +1,5 @@
 import ArgumentParser
 import RialtoClient
-import Workloads
 
 /// Options of the commands that answer only when their outcome is final.
 package struct FinalOptions<Scope: AccountScope>: ParsableArguments {

@@ -4,7 +4,6 @@ import Formats
 import Glibc
 import Provisioning
 import RialtoClient
-import Server
 
 extension AccountCommand {
   struct Add: AsyncParsableCommand, ReviewsOptions {

@@ -3,7 +3,6 @@ import CommandSupport
 import Formats
 import OperatorCommands
 import RialtoClient
-import Server
 
 struct AccountCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
@@ -49,9 +48,7 @@ struct AccountCommand: ParsableCommand {
       }
     }
 
-    func review(_ options: inout OptionReview) {
-      options.ignores("cluster-secret", if: keys != nil, "with --keys")
-    }
+    func review(_ options: inout OptionReview) { options.ignores("cluster-secret", if: keys != nil, "with --keys") }
   }
 
   struct List: AsyncParsableCommand {

@@ -1,7 +1,6 @@
 import CommandSupport
 import Formats
 import Foundation
-import Reports
 import RialtoClient
 
 /// What the users' accounts have gained and lost since a demo funded them.

@@ -2,7 +2,6 @@ import CommandSupport
 import Foundation
 import Provisioning
 import RialtoClient
-import Server
 
 /// Reads and stores the invitation of `rialto node --join` before the node starts.
 enum InvitationSetup {

@@ -271,9 +271,7 @@ struct SelfTradingOptions: ParsableArguments, ReviewsOptions {
     guard flow == nil || flow == "random" else { throw ValidationError("--flow must be 'random'") }
   }
 
-  func review(_ options: inout OptionReview) {
-    options.ignores("every", "symbol", if: flow == nil, "without --flow")
-  }
+  func review(_ options: inout OptionReview) { options.ignores("every", "symbol", if: flow == nil, "without --flow") }
 }
 
 extension DeathPoint: ExpressibleByArgument {}

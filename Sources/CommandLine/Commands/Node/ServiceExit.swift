@@ -2,7 +2,6 @@ import ArgumentParser
 import CommandSupport
 import Glibc
 import Provisioning
-import Server
 import Storage
 
 /// A node has stopped for a cause that a restart may remove.

@@ -8,7 +8,6 @@ import Membership
 import OperatorCommands
 import Provisioning
 import RialtoClient
-import Server
 
 struct RestoreCommand: ParsableCommand, ReviewsOptions {
   static let configuration = CommandConfiguration(

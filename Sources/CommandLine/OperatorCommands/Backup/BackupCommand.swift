@@ -4,7 +4,6 @@ import CommandSupport
 import Glibc
 import Inspect
 import Primitives
-import Provisioning
 import Resources
 import RialtoClient
 

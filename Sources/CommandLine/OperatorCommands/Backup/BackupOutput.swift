@@ -5,8 +5,6 @@ import Foundation
 import Inspect
 import Membership
 import Primitives
-import Provisioning
-import RialtoClient
 import Storage
 
 extension Backup {

@@ -1,8 +1,6 @@
 import ArgumentParser
 import CommandSupport
 import Exporting
-import Formats
-import RialtoClient
 
 package struct ExportCommand: AsyncParsableCommand, ReviewsOptions {
   package static let configuration = CommandConfiguration(

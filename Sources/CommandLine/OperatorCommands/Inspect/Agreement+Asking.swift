@@ -3,7 +3,6 @@ import EventLog
 import Inspect
 import Reports
 import RialtoClient
-import Workloads
 
 extension Agreement {
   /// Asks nodes for their checkpoints, all at the same time, and judges them.

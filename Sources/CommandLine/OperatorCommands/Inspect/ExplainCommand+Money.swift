@@ -4,7 +4,6 @@ import Formats
 import Inspect
 import OrderBook
 import Primitives
-import RialtoClient
 
 /// An order's locks, fees and rebates, the reason for its end, and the outcome of a command that is no order.
 extension ExplainCommand.Lifecycle {

@@ -4,7 +4,6 @@ import Formats
 import Membership
 import OrderBook
 import Primitives
-import RialtoClient
 import Workloads
 
 package struct ReplayCommand: ParsableCommand, ReviewsOptions {

@@ -7,7 +7,6 @@ import OrderBook
 import Primitives
 import Provisioning
 import Replica
-import RialtoClient
 import Workloads
 
 /// `rialto replay DIR`: a node's history again, up to some point.

@@ -1,6 +1,5 @@
 import CommandSupport
 import RialtoClient
-import Workloads
 
 package enum Instruments {
   /// `BTC-USD` to the cent and the satoshi.

@@ -1,7 +1,6 @@
 import ArgumentParser
 import CommandSupport
 import Formats
-import Inspect
 import RialtoClient
 
 /// A list with its orders, as the commands print it.

@@ -3,7 +3,6 @@ import EventLog
 import Foundation
 import NIOCore
 import NIOPosix
-import Primitives
 import RialtoClient
 import Runtime
 

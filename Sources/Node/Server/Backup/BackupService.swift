@@ -2,7 +2,6 @@ import Backups
 import EventLog
 import Glibc
 import NIOCore
-import Primitives
 import Replica
 import RialtoClient
 import Runtime

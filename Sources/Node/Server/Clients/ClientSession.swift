@@ -1,11 +1,8 @@
 import Logging
 import NIOCore
-import OrderBook
-import Primitives
 import Replica
 import RialtoClient
 import Transport
-import Wire
 
 /// One account on a client connection, as the node sees it.
 final class ClientSession {

@@ -1,11 +1,8 @@
 import Logging
 import NIOCore
-import OrderBook
-import Primitives
 import Replica
 import RialtoClient
 import Transport
-import Wire
 
 /// A client's connection, which the sessions of its lanes share. Lane 0 is the session of the handshake.
 final class ClientLink {

@@ -1,7 +1,5 @@
 import Logging
 import NIOCore
-import OrderBook
-import Primitives
 import Replica
 import RialtoClient
 import Runtime

@@ -1,5 +1,4 @@
 import NIOCore
-import Primitives
 import RialtoClient
 
 /// When a client's commands arrived that are not answered yet.

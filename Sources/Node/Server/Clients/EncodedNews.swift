@@ -1,7 +1,5 @@
 import EventLog
-import OrderBook
 import Present
-import Primitives
 import RialtoClient
 
 /// An `AccountEntry` whose events are bytes already, which take a fifth of their memory.

@@ -1,4 +1,3 @@
-import Primitives
 import RialtoClient
 
 /// The bytes of an `AccountUpdate`, as a current client reads them.

@@ -1,7 +1,5 @@
 import NIOCore
-import OrderBook
 import Present
-import Primitives
 import Replica
 import RialtoClient
 

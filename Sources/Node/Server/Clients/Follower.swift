@@ -1,5 +1,4 @@
 import DequeModule
-import Primitives
 import Resources
 import RialtoClient
 

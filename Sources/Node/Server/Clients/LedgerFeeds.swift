@@ -1,5 +1,3 @@
-import OrderBook
-import Primitives
 import RialtoClient
 
 /// Turns looks at the final book into the updates for one follower of an account's funds.

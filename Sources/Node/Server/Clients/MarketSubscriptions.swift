@@ -1,7 +1,5 @@
 import EventLog
 import NIOCore
-import OrderBook
-import Primitives
 import Replica
 import RialtoClient
 

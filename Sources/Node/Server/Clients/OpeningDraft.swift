@@ -1,6 +1,4 @@
-import OrderBook
 import Present
-import Primitives
 import RialtoClient
 
 /// Encodes the open orders with which an account's subscription begins.

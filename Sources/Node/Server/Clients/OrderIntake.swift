@@ -1,6 +1,4 @@
 import NIOCore
-import OrderBook
-import Primitives
 import Replica
 import RialtoClient
 

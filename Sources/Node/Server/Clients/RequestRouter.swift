@@ -2,7 +2,6 @@ import NIOCore
 import Replica
 import RialtoClient
 import Transport
-import Wire
 
 /// Checks the right of each request of a client, and passes it to its handler.
 final class RequestRouter: NodePart {

@@ -1,4 +1,3 @@
-import OrderBook
 import Replica
 import RialtoClient
 

@@ -1,4 +1,3 @@
-import OrderBook
 import RialtoClient
 
 // Serves clients of 0.1.0 and 0.3.0, which end their connection at a reason, rate or field that they cannot decode.

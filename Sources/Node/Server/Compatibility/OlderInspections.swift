@@ -1,6 +1,5 @@
 import Captures
 import Inspect
-import OrderBook
 import RialtoClient
 
 // Serves `diff` and `explain` of earlier versions, by the rules in OlderClients.swift.

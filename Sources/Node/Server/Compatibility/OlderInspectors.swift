@@ -1,6 +1,5 @@
 import EventLog
 import Inspect
-import Primitives
 import RialtoClient
 
 // Serves `diff`, `explain` and `log` of clients before 0.5.0.

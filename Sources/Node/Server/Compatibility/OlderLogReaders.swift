@@ -1,6 +1,4 @@
 import EventLog
-import OrderBook
-import Primitives
 import RialtoClient
 
 // Serves clients before 0.5.0, which take a batch with a newer entry for damage. A batch is signed, and `explain`

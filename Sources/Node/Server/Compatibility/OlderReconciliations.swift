@@ -1,5 +1,3 @@
-import OrderBook
-import Primitives
 import RialtoClient
 
 // Serves clusters before rules 5 and `funds reconcile` before 0.5.0. For both, a reconciliation is a transfer.

@@ -189,9 +189,7 @@ final class NodeDisk {
   }
 
   /// Damages the file, for a demonstration.
-  func inject<Value>(_ fault: (FaultInjector) throws -> Value) throws -> Value {
-    try withFile { try fault($0.faults) }
-  }
+  func inject<Value>(_ fault: (FaultInjector) throws -> Value) throws -> Value { try withFile { try fault($0.faults) } }
 
   /// The file, for reading. It shows one consistent state until the loop's current task ends.
   fileprivate var store: StoreReader {

@@ -1,6 +1,4 @@
 import NIOCore
-import OrderBook
-import Primitives
 import RialtoClient
 
 /// What a read needs before it may be answered. `ReadGate` checks the fields in this order.

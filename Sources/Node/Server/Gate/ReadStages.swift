@@ -1,5 +1,4 @@
 import NIOCore
-import Primitives
 import Replica
 import RialtoClient
 

@@ -1,6 +1,4 @@
 import Membership
-import OrderBook
-import Primitives
 import Replica
 import RialtoClient
 

@@ -1,6 +1,5 @@
 import Membership
 import NIOCore
-import Primitives
 import Replica
 import RialtoClient
 
@@ -82,9 +81,7 @@ struct NodeHistory {
   }
 
   /// For how long nothing has become final although something waits.
-  var waitingMilliseconds: UInt64 {
-    waitingSince.map { UInt64((NIODeadline.now() - $0).nanoseconds / 1_000_000) } ?? 0
-  }
+  var waitingMilliseconds: UInt64 { waitingSince.map { UInt64((NIODeadline.now() - $0).nanoseconds / 1_000_000) } ?? 0 }
 
   /// A turn has ended.
   /// - Parameters:

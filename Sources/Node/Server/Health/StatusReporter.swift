@@ -1,8 +1,6 @@
 import EventLog
 import Membership
 import NIOCore
-import OrderBook
-import Primitives
 import Replica
 import RialtoClient
 

@@ -1,8 +1,6 @@
 import Formats
 import Logging
 import NIOCore
-import OrderBook
-import Primitives
 import RialtoClient
 import Storage
 

@@ -1,6 +1,5 @@
 import Exporting
 import NIOCore
-import Primitives
 import Replica
 import RialtoClient
 import Storage

@@ -2,7 +2,6 @@ import EventLog
 import Logging
 import NIOCore
 import Present
-import Primitives
 import RialtoClient
 import Storage
 import StoredReplica

@@ -1,8 +1,6 @@
 import Captures
 import Inspect
 import NIOCore
-import OrderBook
-import Primitives
 import Replica
 import RialtoClient
 import Storage

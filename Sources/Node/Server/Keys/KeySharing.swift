@@ -1,10 +1,7 @@
 import NIOCore
-import OrderBook
-import Primitives
 import Replica
 import RialtoClient
 import Transport
-import Wire
 
 /// The account keys that secure members share: requests to change or follow them, and their exchange over links.
 final class KeySharing: NodePart, @unchecked Sendable {

@@ -1,10 +1,8 @@
 import Logging
 import Membership
 import NIOCore
-import Primitives
 import RialtoClient
 import Transport
-import Wire
 
 /// Keeps the shared account keys of a secure member equal to those of its peers, and on disk.
 ///

@@ -2,7 +2,6 @@ import Backups
 import Foundation
 import Logging
 import NIOCore
-import Primitives
 import Provisioning
 import RialtoClient
 import Synchronization

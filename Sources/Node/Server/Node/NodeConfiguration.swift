@@ -2,11 +2,9 @@ import Glibc
 import Gossip
 import Logging
 import Membership
-import Primitives
 import Replica
 import Resources
 import RialtoClient
-import Wire
 
 /// All that a node needs to know before it starts.
 public struct NodeConfiguration: Sendable {

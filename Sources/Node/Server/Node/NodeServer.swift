@@ -1,11 +1,9 @@
 import Logging
 import NIOCore
 import NIOPosix
-import Primitives
 import Replica
 import RialtoClient
 import Runtime
-import Wire
 
 /// One running node: a runtime on a file, sockets and the system's clock.
 ///

@@ -1,11 +1,8 @@
 import EventLog
 import Formats
 import Gossip
-import OrderBook
-import Primitives
 import Replica
 import RialtoClient
-import Wire
 
 /// Holds all payouts back while an incident is open: a ledger that lacks withdrawals could pay the same money twice.
 ///

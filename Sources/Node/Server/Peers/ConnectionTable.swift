@@ -4,7 +4,6 @@ import NIOCore
 import Replica
 import RialtoClient
 import Transport
-import Wire
 
 /// All connections of a node, and their limit. Members have reserved slots, and idle connections are closed first.
 final class ConnectionTable {

@@ -1,6 +1,5 @@
 import Logging
 import NIOCore
-import Primitives
 import Replica
 import RialtoClient
 

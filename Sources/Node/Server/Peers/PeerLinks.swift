@@ -1,12 +1,10 @@
 import Gossip
 import Membership
 import NIOCore
-import Primitives
 import Replica
 import RialtoClient
 import Runtime
 import Transport
-import Wire
 
 /// The links to other nodes, at most one for each, and the cuts that were injected into them.
 ///

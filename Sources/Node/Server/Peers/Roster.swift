@@ -1,5 +1,4 @@
 import Membership
-import Primitives
 import Replica
 import RialtoClient
 
@@ -38,9 +37,7 @@ struct Roster {
   }
 
   /// The origins that have left, and the last ones of expelled nodes.
-  var departed: [OriginIndex] {
-    expelled.compactMap { Departure.origin(of: $0) ?? view.register.index(of: $0) }
-  }
+  var departed: [OriginIndex] { expelled.compactMap { Departure.origin(of: $0) ?? view.register.index(of: $0) } }
 
   /// The last origin of each node, oldest first.
   private var nodes: [Node] { view.register.newest.filter { $0 >= firstOrigin }.map { ($0, view.origins[$0.int]) } }
@@ -68,9 +65,7 @@ struct Roster {
   }
 
   /// The mark by which the node with this key records its own departure.
-  func departureMark(of key: PublicKey) -> PublicKey? {
-    view.register.index(of: key).flatMap(Departure.mark(of:))
-  }
+  func departureMark(of key: PublicKey) -> PublicKey? { view.register.index(of: key).flatMap(Departure.mark(of:)) }
 
   /// The marks that record the departure of a node that is down.
   /// - Parameter connected: the keys of this node and of its linked peers.

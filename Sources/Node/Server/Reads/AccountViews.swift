@@ -1,6 +1,4 @@
-import OrderBook
 import Present
-import Primitives
 import RialtoClient
 
 // The node's own types as clients get them.

@@ -1,7 +1,6 @@
 import EventLog
 import Exporting
 import Formats
-import Primitives
 import Replica
 import RialtoClient
 import Storage

@@ -1,6 +1,4 @@
-import OrderBook
 import Present
-import Primitives
 import RialtoClient
 import Storage
 

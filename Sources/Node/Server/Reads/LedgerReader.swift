@@ -1,5 +1,3 @@
-import OrderBook
-import Primitives
 import RialtoClient
 
 /// Answers `MoneyQuestion`s from one book.

@@ -1,5 +1,3 @@
-import OrderBook
-import Primitives
 import RialtoClient
 import Storage
 

@@ -1,9 +1,7 @@
 import EventLog
 import Logging
 import NIOCore
-import OrderBook
 import Present
-import Primitives
 import Replica
 import RialtoClient
 import Storage

@@ -1,7 +1,5 @@
 import Formats
-import OrderBook
 import Present
-import Primitives
 import Replica
 import RialtoClient
 

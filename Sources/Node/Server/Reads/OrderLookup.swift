@@ -1,6 +1,4 @@
-import OrderBook
 import Present
-import Primitives
 import Replica
 import RialtoClient
 import Storage
@@ -72,9 +70,7 @@ struct OrderLookup {
   /// The account has no older order.
   var earliest: Stamp { present.state.earliestOrder(of: account) }
 
-  func missingText(isFinal: Bool) -> String {
-    "no such order of account \(account)\(isFinal ? " is final" : "")"
-  }
+  func missingText(isFinal: Bool) -> String { "no such order of account \(account)\(isFinal ? " is final" : "")" }
 
   func order(_ reference: OrderReference, isFinal: Bool, _ replica: borrowing Replica) throws -> ReadPlan {
     if case .dot(let named) = reference, let end = replica.end(ofSealed: named.origin), named.sequence > end,

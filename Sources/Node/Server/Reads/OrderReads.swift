@@ -1,6 +1,4 @@
 import Formats
-import OrderBook
-import Primitives
 import RialtoClient
 import Storage
 

@@ -1,9 +1,6 @@
 import NIOPosix
-import OrderBook
 import Present
-import Primitives
 import RialtoClient
-import Wire
 
 /// Asks other members for the history that this node lacks.
 final class PeerQueries {

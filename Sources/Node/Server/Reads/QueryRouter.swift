@@ -1,12 +1,9 @@
 import Exporting
 import Inspect
 import NIOCore
-import OrderBook
-import Primitives
 import Replica
 import RialtoClient
 import Storage
-import Wire
 
 /// A query that has not been answered yet.
 struct ClientRead {

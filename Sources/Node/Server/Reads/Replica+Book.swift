@@ -1,5 +1,3 @@
-import OrderBook
-import Primitives
 import Replica
 import RialtoClient
 

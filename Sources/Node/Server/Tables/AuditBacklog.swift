@@ -24,8 +24,6 @@ struct AuditBacklog: Sendable {
   /// Whether new final entries are kept.
   private(set) var isKeeping = true
 
-  init() {}
-
   /// Whether tables that end there need the log.
   func isBehind(_ position: OrderKey) -> Bool { !isKeeping || position < gap ?? .zero }
 

@@ -1,7 +1,6 @@
 import EventLog
 import Logging
 import NIOCore
-import Primitives
 import Replica
 import RialtoClient
 import Storage

@@ -1,5 +1,4 @@
 import Membership
-import OrderBook
 import RialtoClient
 
 /// Decides whom an admin entry names.

@@ -2,12 +2,9 @@ import Formats
 import Logging
 import Membership
 import NIOCore
-import OrderBook
-import Primitives
 import Replica
 import RialtoClient
 import Transport
-import Wire
 
 /// Enforces the `AccessPolicy` and the limits of accounts, and counts refusals.
 final class AccessControl: NodePart {

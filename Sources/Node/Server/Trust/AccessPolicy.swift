@@ -1,7 +1,5 @@
 import Membership
-import Primitives
 import RialtoClient
-import Wire
 
 /// The identity under which a connection was admitted.
 enum Principal: Hashable {

@@ -1,5 +1,4 @@
 import NIOCore
-import Primitives
 import RialtoClient
 
 /// Counts an account's orders against its limits at one node.

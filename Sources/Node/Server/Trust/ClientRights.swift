@@ -1,4 +1,3 @@
-import OrderBook
 import RialtoClient
 
 extension Request {

@@ -1,5 +1,4 @@
 import Captures
-import OrderBook
 
 /// The first item in which each part of two states differs. A million balances take five pairs of questions.
 extension DivergenceSearch {

@@ -1,6 +1,5 @@
 import Captures
 import OrderBook
-import Primitives
 
 /// The first level and order in which two books differ.
 extension DivergenceSearch {

@@ -78,9 +78,7 @@ extension StoreReader {
   private static let firstOrderColumns = DerivedTable.orders.sql.columns.dropLast().joined(separator: ", ")
 
   /// - Parameter values: from `?2` on; `?1` is the count.
-  func orders(
-    _ rest: String, max count: Int, _ values: [any SQLiteValue] = []
-  ) throws(StoreError) -> [OrderState] {
+  func orders(_ rest: String, max count: Int, _ values: [any SQLiteValue] = []) throws(StoreError) -> [OrderState] {
     var found = try database.rows(
       """
       SELECT \(Self.firstOrderColumns), \(countsPrevented ? "prevented" : "0"),

@@ -109,9 +109,7 @@ public final class StoreReader {
   func note(base: LogBase, of origin: OriginIndex) { logBases[origin] = base }
   func note(snapshots kept: [SnapshotInfo]) { snapshots = kept }
   func note(journalFault fault: StoreError?) { journalFault = fault }
-  func noteChainStarts(_ start: (OriginIndex) -> Hash256) {
-    for key in heads.keys { chainStarts[key] = start(key) }
-  }
+  func noteChainStarts(_ start: (OriginIndex) -> Hash256) { for key in heads.keys { chainStarts[key] = start(key) } }
   func advanceAudit(to state: AuditState) { audit = state }
   func forgetTradesHash() { tape = TradesHasher() }
 

@@ -82,9 +82,7 @@ final class SQLiteConnection {
     return statement
   }
 
-  func run(_ sql: String, _ values: [any SQLiteValue] = []) throws(StoreError) {
-    try statement(sql).run(values)
-  }
+  func run(_ sql: String, _ values: [any SQLiteValue] = []) throws(StoreError) { try statement(sql).run(values) }
 
   /// All rows of the result.
   func rows<Value>(

@@ -10,9 +10,7 @@ enum AuditDot {
   static let sequenceMax = UInt64(originFactor - 1)
 
   /// Whether a dot can be written; a million entries a second reach the end after three years.
-  static func canEncode(_ dot: Dot) -> Bool {
-    dot.sequence <= sequenceMax && dot.origin.int < Limits.originsMax
-  }
+  static func canEncode(_ dot: Dot) -> Bool { dot.sequence <= sequenceMax && dot.origin.int < Limits.originsMax }
 
   /// - Returns: 0, which names nothing, for a dot that no entry has: clients may name whatever they like.
   static func encode(_ dot: Dot) -> Int64 {

@@ -323,9 +323,7 @@ extension Amount: SQLiteValue {
   /// 20 digits, the point and the decimals.
   private static let textBytesMax = 21 + decimals
 
-  func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
-    withText { bindText($0, to: statement, at: place) }
-  }
+  func bind(to statement: OpaquePointer, at place: CInt) -> CInt { withText { bindText($0, to: statement, at: place) } }
 
   /// As `description`, without a `String` between: this runs twice a fill and three times a balance.
   fileprivate func withText<Value>(_ body: (UnsafeRawBufferPointer) -> Value) -> Value {
