@@ -16,7 +16,7 @@ extension MatchingEngine {
 
 extension PayoutLock {
   private func isOlderReconciliation(_ sent: Transfer) -> Bool {
-    sent.isReconciliation && sent == Transfer(reconciling: cluster)
+    sent.isReconciliation && sent == Transfer(reconciling: driver.cluster)
   }
 
   /// An older command would end one lock, and say that withdrawals are allowed again.
@@ -39,7 +39,7 @@ extension PayoutLock {
     guard let incident else { return submit }
     var loggable = submit
     loggable.engineCommands = [
-      logsIncidents ? .reconcile(incident) : .transfer(incident.reconcilingTransfer(in: cluster))
+      logsIncidents ? .reconcile(incident) : .transfer(incident.reconcilingTransfer(in: driver.cluster))
     ]
     return loggable
   }

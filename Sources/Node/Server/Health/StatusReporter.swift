@@ -4,7 +4,7 @@ import NIOCore
 import Replica
 import RialtoClient
 
-/// Collects a node's status from its parts. It changes none of them.
+/// Collects a node's status from its parts.
 final class StatusReporter: NodePart {
   /// A status names at most this many dropped nodes.
   private static let droppedMax = 64
@@ -76,7 +76,7 @@ final class StatusReporter: NodePart {
     let logs = logExtents(from: OriginIndex(0), inner.vector, admission)
     var status = NodeStatus(
       name: inner.me.flatMap { replica.registered($0)?.name } ?? configuration.name,
-      nodeID: configuration.key.publicKey.nodeID.description, clusterID: configuration.genesis.clusterID.description,
+      nodeID: configuration.key.publicKey.nodeID.description, clusterID: driver.cluster.description,
       origin: inner.me?.value, view: inner.view, entries: inner.entries, orders: inner.finalOrders,
       fills: inner.finalFills, applied: inner.applied, tentative: inner.tentative,
       finalStamp: inner.finalStamp.value, lagMilliseconds: Int64(clamping: lag),

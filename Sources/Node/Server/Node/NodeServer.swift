@@ -130,7 +130,7 @@ public final class NodeServer: NodePart, @unchecked Sendable {
   var meter: TurnMeter { driver.meter }
 
   public var name: String { configuration.name }
-  public var clusterID: Hash256 { configuration.genesis.clusterID }
+  public var clusterID: Hash256 { driver.cluster }
   /// Where this node listens, as text for people.
   public var listening: String { addresses.listening }
   /// Where other hosts reach this node, as far as it knows without asking them.

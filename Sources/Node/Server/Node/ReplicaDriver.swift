@@ -4,7 +4,7 @@ import Replica
 import RialtoClient
 import Runtime
 
-/// Gives a node's parts its replica, settings and clock, and schedules its turns and ticks. It knows none of those parts.
+/// Gives a node's parts its replica, settings and clock, and schedules its turns and ticks.
 final class ReplicaDriver: @unchecked Sendable {
   static let tickMilliseconds: Int64 = 5
   /// An idle cluster should leave the machine alone.
@@ -18,6 +18,7 @@ final class ReplicaDriver: @unchecked Sendable {
   }
 
   let configuration: NodeConfiguration
+  let cluster: Hash256
   let runtime: Runtime<NodeHost>
   let loop: any EventLoop
   let meter: TurnMeter
@@ -33,7 +34,7 @@ final class ReplicaDriver: @unchecked Sendable {
     _ configuration: NodeConfiguration
   ) {
     (self.runtime, self.life, self.meter, self.loop, self.configuration) = (runtime, life, meter, loop, configuration)
-    (laterTurn, nextTick) = (Alarm(on: loop), Alarm(on: loop))
+    (cluster, laterTurn, nextTick) = (configuration.genesis.clusterID, Alarm(on: loop), Alarm(on: loop))
   }
 
   var phase: NodePhase { life.phase }

@@ -19,13 +19,11 @@ final class PayoutLock: NodePart {
     (self.driver, self.links, self.incidents) = (driver, links, incidents)
   }
 
-  var cluster: Hash256 { configuration.genesis.clusterID }
-
   /// Empty while the book is wrong: the node then takes no commands, and answers no lookups.
   var openIncidents: [Incident] {
     guard replica.healthState.serves else { return [] }
     let final = replica.finalKey.stamp
-    return replica.withBook { incidents.open(in: $0, finalThrough: final, of: cluster) }
+    return replica.withBook { incidents.open(in: $0, finalThrough: final, of: driver.cluster) }
   }
 
   var openSetBacks: [Incident] { wasEverSetBack ? openIncidents.filter { !$0.isRestore } : [] }

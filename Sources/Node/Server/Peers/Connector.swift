@@ -72,7 +72,7 @@ final class Connector: NodePart, ConnectionOwner, @unchecked Sendable {
     Sockets.dial(place, group: group, timeoutMilliseconds: Self.dialMilliseconds) { [self] channel in
       let connection = Connection(dialedAddress: text, owner: self) { [self] connection in
         Handshake.member(
-          clusterID: configuration.genesis.clusterID, boot: boot, listenAddress: addresses.advertised(over: connection),
+          clusterID: driver.cluster, boot: boot, listenAddress: addresses.advertised(over: connection),
           nonce: Hello.newNonce(), signatures: configuration.key, admits: { [self] in !links.isCut(from: $0) })
       }
       connection.isOneOfSeveral = places.count > 1
@@ -93,7 +93,7 @@ final class Connector: NodePart, ConnectionOwner, @unchecked Sendable {
     let connection = Connection(dialedAddress: nil, owner: self) { [self] connection in
       let gate = connection.authenticator
       var handshake = Handshake.responder(
-        clusterID: configuration.genesis.clusterID, boot: boot, listenAddress: addresses.advertised(over: connection),
+        clusterID: driver.cluster, boot: boot, listenAddress: addresses.advertised(over: connection),
         welcome: Welcome(nodeName: configuration.name, origin: replica.member, stamp: replica.clockStamp),
         nonce: Hello.newNonce(), signatures: configuration.key, admits: { _ in true },
         admission: { [self] in refusal(of: $0, gate?.principal) }
@@ -160,7 +160,7 @@ final class Connector: NodePart, ConnectionOwner, @unchecked Sendable {
   func connectionEstablished(_ connection: Connection, _ established: Handshake.Established) {
     switch established.peer {
     case .client(let account, let name): sessions.open(connection, account: AccountID(account), name: name)
-    case .member(let key, let boot, _): linkHandler.add(connection, to: key, boot: boot)
+    case .member(let key, let boot, _): if phase != .stopped { linkHandler.add(connection, to: key, boot: boot) }
     }
   }
 
@@ -203,7 +203,7 @@ final class Connector: NodePart, ConnectionOwner, @unchecked Sendable {
     case .member:
       guard let peer = links.peer(of: connection) else { return }
       linkHandler.closed(connection, peer, reason: reason)
-    case nil: handshakeFailed(connection, reason: reason)
+    case nil: if phase != .stopped { handshakeFailed(connection, reason: reason) }
     }
     if let dialed = connection.dialedAddress, !phase.isStopping { driver.input(.dialFailed(dialed, isRefused: false)) }
   }

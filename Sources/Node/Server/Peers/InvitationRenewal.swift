@@ -37,7 +37,7 @@ final class InvitationRenewal: NodePart, @unchecked Sendable {
     let survey = PeerSurvey(secret: secret, key: configuration.key, group: group)
     let isObserver = !configuration.wantsMembership
     let asking = driver.loop.makeFutureWithTask {
-      [cluster = configuration.genesis.clusterID, name = configuration.name] in
+      [cluster = driver.cluster, name = configuration.name] in
       try await survey.invitation(from: address, cluster: cluster, name: name, isObserver: isObserver)
     }
     asking.whenComplete { [self] result in

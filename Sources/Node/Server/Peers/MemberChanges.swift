@@ -88,7 +88,7 @@ final class MemberChanges: NodePart {
     let isLocal = HostReach(host: own.host) == .sameHost
     let grant = InvitationGrant(
       name: name, view: replica.viewValue.number, expiry: expiry, ticket: ticket,
-      cluster: configuration.genesis.clusterID, by: configuration.key)
+      cluster: driver.cluster, by: configuration.key)
     logger.notice("node invited", metadata: ["name": "\(name.debugDescription)"])
     return Introduction(
       grant: grant, isSecure: configuration.isSecure, genesis: configuration.genesis,
