@@ -35,7 +35,7 @@ extension NodeServer {
   /// Stretches the two seconds after a cut in which the node believes that it is current.
   func withBeliefHeld(_ body: () async throws -> Void) async throws {
     let task = loop.scheduleRepeatedTask(initialDelay: .zero, delay: .milliseconds(50)) { [self] _ in
-      let (stamp, time) = (replica.viewStamp, now().monotonicMilliseconds)
+      let (stamp, time) = (replica.viewStamp, driver.now().monotonicMilliseconds)
       health.freshness.observe(final: stamp, time: stamp, writes: false, inStepAt: time, now: time)
     }
     defer { task.cancel() }
@@ -48,7 +48,7 @@ extension NodeServer {
       replica.inject(.pause(milliseconds: 600_000))
       replica.inject(.flipBookBit(seed: 1))
       replica.becomeUnsound(.bookDamage) { _ in }
-      scheduleTurn()
+      driver.scheduleTurn()
     }.get()
   }
 
