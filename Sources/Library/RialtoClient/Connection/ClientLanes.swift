@@ -9,6 +9,7 @@ final class ClientLanes {
     let outbox: Outbox
     fileprivate let onEnd: () -> Void
     fileprivate var isActive = false
+    fileprivate var isTimed = false
 
     init(id: UInt64, account: AccountID, _ session: ClientSession, _ outbox: Outbox, onEnd: @escaping () -> Void) {
       (self.id, self.account, self.session, self.outbox, self.onEnd) = (id, account, session, outbox, onEnd)
@@ -18,6 +19,8 @@ final class ClientLanes {
   private var lanes: [UInt64: Lane]
   /// Those that may have something to write.
   private var active: [Lane] = []
+  /// Those that may have a call that can time out. A tick skips the others, of which there may be thousands.
+  private var timed: [Lane] = []
   private var spareLanes = Spare<Lane>()
   /// Nil if that lane has ended.
   private var reading: Lane?
@@ -51,10 +54,15 @@ final class ClientLanes {
 
   /// - Throws: what ends the connection.
   func tick(nowMilliseconds now: UInt64) throws(ClientError) {
-    for lane in lanes.values where lane.id == 0 || !lane.session.isIdle {
+    for lane in timed { lane.isTimed = !lane.session.isIdle }
+    timed.removeAll { !$0.isTimed }
+    for lane in timed {
       activate(lane)
-      if lane.id == 0 { try lane.session.tick(nowMilliseconds: now) } else { lane.session.expire(nowMilliseconds: now) }
+      lane.session.expire(nowMilliseconds: now)
     }
+    guard let first = lanes[0] else { return }
+    activate(first)
+    try first.session.tick(nowMilliseconds: now)
   }
 
   /// Takes the calls of all lanes, and collects their frames.
@@ -69,6 +77,7 @@ final class ClientLanes {
       var calls = lane.outbox.take()
       session.take(calls, nowMilliseconds: now)
       lane.outbox.reuse(&calls)
+      if lane.id != 0, !exchange(&lane.isTimed, with: true) { timed.append(lane) }
       if hasRoom { session.pump() } else if !session.isIdle { activate(lane) }
       lane.outbox.release(exchange(&session.released, with: 0))
       guard session.output.count > 0 else { continue }
@@ -98,6 +107,6 @@ final class ClientLanes {
 
   func endAll(_ error: ClientError) {
     for id in lanes.keys.sorted() { end(id, error) }
-    active = []
+    (active, timed) = ([], [])
   }
 }

@@ -29,6 +29,8 @@ final class CallRouter: @unchecked Sendable {
   var toldStamp = Stamp.zero
   /// By id, the market subscriptions that every connection must have.
   var markets: [UInt64: RoutedMarket] = [:]
+  /// Belongs to the `MovingConnection`.
+  var isListedAsBusy = false
 
   private let account: AccountID
   private let connection: MovingConnection
@@ -41,7 +43,9 @@ final class CallRouter: @unchecked Sendable {
   /// Those that a `FinalityWaiter` may still wait for.
   private var awaited: Deque<AwaitedCommand> = []
   /// New commands join the queue, so that they overtake none that waits there.
-  private var holdsCommands = false
+  private var holdsCommands = false {
+    didSet { if holdsCommands { connection.noteBusy(self) } }
+  }
   private var wantsUpdates: Bool
   private var wantsRejections: Bool
   private(set) var endReason: ClientError?
@@ -132,6 +136,7 @@ final class CallRouter: @unchecked Sendable {
 
   func route(_ call: any RoutedCall) {
     if let endReason { return call.giveUp(endReason) }
+    connection.noteBusy(self)
     guard let link, !(call.isCommand && holdsCommands) else { return queue.append(call) }
     call.send(on: link)
   }
@@ -179,12 +184,15 @@ final class CallRouter: @unchecked Sendable {
   /// Keeps a call whose attempt has failed, and alerts the supervisor.
   func requeue(_ call: any RoutedCall, after error: ClientError) {
     queue.append(call)
+    connection.noteBusy(self)
     if call.isCommand { holdsCommands = true }
     connection.noteFailure(error)
   }
 
   /// Whether it needs a `retry`.
   var isWaiting: Bool { holdsCommands || !queue.isEmpty || lane == nil }
+  /// Whether a tick or a review has anything to do. Whatever makes it true must call `noteBusy`.
+  var isBusy: Bool { endReason == nil && (isWaiting || !awaited.isEmpty) }
 
   /// Sends the queue again, in the order of the calls. Commands wait until the earlier ones are answered.
   func retry() {
@@ -274,6 +282,7 @@ final class CallRouter: @unchecked Sendable {
   /// Ends the lane, and queues what must be sent again on the next one.
   func detach(_ error: ClientError) {
     guard let link = lane.take()?.link else { return }
+    connection.noteBusy(self)
     link.end(error)
     for command in awaited { command.doubtAccepted(error) }
     updates.renew()

@@ -46,6 +46,8 @@ final class MovingConnection: @unchecked Sendable {
   private let reviewRequests: AsyncStream<Void>.Continuation
   private let latest: Mutex<NodeLink?>
   private var routers: [ObjectIdentifier: CallRouter] = [:]
+  /// The routers that may have work for a timer. Ticks and reviews skip the others, of which there may be thousands.
+  private var busy: [CallRouter] = []
   private var waitingOpenings: [() -> Void] = []
   private var lostAt = NIODeadline.now()
   private var wasRefused = false
@@ -81,7 +83,12 @@ final class MovingConnection: @unchecked Sendable {
 
   func add(_ router: CallRouter) {
     routers[ObjectIdentifier(router)] = router
+    noteBusy(router)
     if let endReason { router.end(endReason) } else { router.retry() }
+  }
+
+  func noteBusy(_ router: CallRouter) {
+    if endReason == nil, !exchange(&router.isListedAsBusy, with: true) { busy.append(router) }
   }
 
   func remove(_ router: CallRouter, _ error: ClientError) {
@@ -124,8 +131,8 @@ final class MovingConnection: @unchecked Sendable {
     noticeLoss()
     guard endReason == nil else { return nil }
     return Situation(
-      node: node, wasRefused: exchange(&wasRefused, with: false), isWaiting: routers.values.contains { $0.isWaiting },
-      ticket: nextTicket)
+      node: node, wasRefused: exchange(&wasRefused, with: false),
+      isWaiting: busy.contains { $0.isWaiting && $0.endReason == nil }, ticket: nextTicket)
   }
 
   /// Sends the calls that wait again.
@@ -180,7 +187,9 @@ final class MovingConnection: @unchecked Sendable {
   private func tick() {
     defer { scheduleTick() }
     let now = NIODeadline.now()
-    for router in routers.values { router.tick(now) }
+    for router in busy { router.tick(now) }
+    for router in busy { router.isListedAsBusy = router.isBusy }
+    busy.removeAll { !$0.isListedAsBusy }
     ticks += 1
     if isPolled, ticks % Self.ticksPerReview == 0 { requestReview() }
     guard node == nil, let limit = policy.giveUpAfterMilliseconds, now - lostAt >= .milliseconds(limit) else { return }
@@ -195,6 +204,7 @@ final class MovingConnection: @unchecked Sendable {
     guard endReason == nil else { return }
     endReason = error
     timer.cancel()
+    busy = []
     let link = node.take()?.link
     for router in Array(routers.values) { router.end(error) }
     link?.end(error)
