@@ -33,7 +33,7 @@ actor LoopExecutor: SerialExecutor, TaskExecutor {
 /// An actor that runs on the gateway's event loop.
 ///
 /// Parts that channel handlers call are classes instead, because `assumeIsolated` allocates twice. Their async methods
-/// are `nonisolated(nonsending)`, so they stay on their caller's executor, which MUST be the loop.
+/// take `#isolation`, so they stay on their caller's executor, which MUST be the loop.
 protocol LoopActor: Actor {
   nonisolated var executor: LoopExecutor { get }
 }

@@ -171,7 +171,7 @@ final class AccountSession: @unchecked Sendable {
   }
 
   /// Sends a command before it suspends, and waits for the result.
-  nonisolated(nonsending) func submit(_ submission: Submission) async -> Submission.Completion {
+  func submit(_ submission: Submission, isolation: isolated (any Actor)? = #isolation) async -> Submission.Completion {
     await withCheckedContinuation { waiter in send(submission) { waiter.resume(returning: $0) } }
   }
 
@@ -330,7 +330,7 @@ final class AccountSession: @unchecked Sendable {
 
   /// Asks the node for the names of ended orders in open lists. Without an answer, such an order goes by its dot,
   /// which is better than a cancel that fails.
-  nonisolated(nonsending) func completeLists() async {
+  func completeLists(isolation: isolated (any Actor)? = #isolation) async {
     if !book.lists.isComplete, let lists = try? await client?.openLists() { book.lists.complete(with: lists) }
   }
 

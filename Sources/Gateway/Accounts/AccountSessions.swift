@@ -27,7 +27,7 @@ final class AccountSessions: @unchecked Sendable {
   }
 
   /// Returns once nothing of it runs any more, since the event loop ends next.
-  nonisolated(nonsending) func stop() async {
+  func stop(isolation: isolated (any Actor)? = #isolation) async {
     let readers = all.values.compactMap(\.funds)
     for session in all.values { session.close() }
     slicer.stop()
@@ -38,7 +38,9 @@ final class AccountSessions: @unchecked Sendable {
   // MARK: Opening
 
   /// An account's session, once it is connected and has applied the entries that have arrived.
-  nonisolated(nonsending) func session(_ account: AccountID) async throws(APIError) -> AccountSession {
+  func session(
+    _ account: AccountID, isolation: isolated (any Actor)? = #isolation
+  ) async throws(APIError) -> AccountSession {
     executor.checkIsolated()
     if all[account] == nil {
       do { try await upstream.connection.node() } catch { throw upstream.unreachable(error.cause) }
@@ -63,7 +65,9 @@ final class AccountSessions: @unchecked Sendable {
   }
 
   /// For a request that has had its turn: it waits only if the session must connect.
-  nonisolated(nonsending) func connectedSession(_ account: AccountID) async throws(APIError) -> AccountSession {
+  func connectedSession(
+    _ account: AccountID, isolation: isolated (any Actor)? = #isolation
+  ) async throws(APIError) -> AccountSession {
     executor.checkIsolated()
     guard let session = all[account], session.isReady else { return try await session(account) }
     session.lastUsedMilliseconds = Uptime.milliseconds
@@ -71,7 +75,9 @@ final class AccountSessions: @unchecked Sendable {
   }
 
   /// An account's session, once it has asked for the names of ended orders in open lists.
-  nonisolated(nonsending) func sessionWithLists(_ account: AccountID) async throws(APIError) -> AccountSession {
+  func sessionWithLists(
+    _ account: AccountID, isolation: isolated (any Actor)? = #isolation
+  ) async throws(APIError) -> AccountSession {
     let session = try await session(account)
     if session.book.lists.isComplete { return session }
     await session.completeLists()
@@ -102,21 +108,23 @@ final class AccountSessions: @unchecked Sendable {
 
   // MARK: Queries
 
-  nonisolated(nonsending) func client(of account: AccountID) async throws(APIError) -> RialtoClient {
+  func client(
+    of account: AccountID, isolation: isolated (any Actor)? = #isolation
+  ) async throws(APIError) -> RialtoClient {
     guard let client = try await connectedSession(account).client else { throw .unavailable("No node is reachable.") }
     return client
   }
 
-  nonisolated(nonsending) func ask<Value: Sendable>(
-    _ account: AccountID, _ query: (RialtoClient) async throws -> Value
+  func ask<Value: Sendable>(
+    _ account: AccountID, _ query: (RialtoClient) async throws -> Value, isolation: isolated (any Actor)? = #isolation
   ) async throws(APIError) -> Value {
     let client = try await client(of: account)
     do { return try await query(client) } catch { throw APIError(reading: ClientError(error)) }
   }
 
   /// Tentative, as listings are: a change may be final at another node already, and the next order will meet it.
-  nonisolated(nonsending) func conditions(
-    of account: AccountID, in instrument: Dot = .none
+  func conditions(
+    of account: AccountID, in instrument: Dot = .none, isolation: isolated (any Actor)? = #isolation
   ) async throws(APIError) -> OrderConditions {
     try await ask(account) { try await $0.conditions(of: account, in: instrument, level: .tentative) }
   }
@@ -139,7 +147,9 @@ final class AccountSessions: @unchecked Sendable {
   /// Executes an account's own command, and returns its stamp.
   /// - Throws: also if the book rejects it.
   @discardableResult
-  nonisolated(nonsending) func apply(_ command: EngineCommand, as account: AccountID) async throws(APIError) -> Stamp {
+  func apply(
+    _ command: EngineCommand, as account: AccountID, isolation: isolated (any Actor)? = #isolation
+  ) async throws(APIError) -> Stamp {
     let outcome = try await execute(as: account) { try await $0.execute(command) }
     if let rejection = outcome.rejectCause { throw rejection.apiError }
     return outcome.acceptance.stamp
@@ -147,16 +157,16 @@ final class AccountSessions: @unchecked Sendable {
 
   /// Sends a command on an account's lane.
   /// - Throws: -1007 if its outcome is unknown.
-  nonisolated(nonsending) func execute<Value: Sendable>(
-    as account: AccountID, _ send: (RialtoClient) async throws -> Value
+  func execute<Value: Sendable>(
+    as account: AccountID, _ send: (RialtoClient) async throws -> Value, isolation: isolated (any Actor)? = #isolation
   ) async throws(APIError) -> Value {
     let client = try await client(of: account)
     do { return try await send(client) } catch { throw APIError(executing: ClientError(error)) }
   }
 
   /// Executes an admin's command. The node logs the key's name with it.
-  nonisolated(nonsending) func execute(
-    _ command: EngineCommand, for call: Call
+  func execute(
+    _ command: EngineCommand, for call: Call, isolation: isolated (any Actor)? = #isolation
   ) async throws(APIError) -> FinalOutcome {
     try await execute(as: try call.signer()) { try await $0.execute(command, for: call.caller) }
   }

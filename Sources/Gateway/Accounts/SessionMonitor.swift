@@ -56,7 +56,7 @@ final class SessionMonitor: @unchecked Sendable {
     if sessionCount == 0 { timer.take()?.cancel() }
   }
 
-  nonisolated(nonsending) func waitForEnd() async {
+  func waitForEnd(isolation: isolated (any Actor)? = #isolation) async {
     await examination?.value
     freshnessCheck?.cancel()
     await freshnessCheck?.value

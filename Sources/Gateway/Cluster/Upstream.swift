@@ -60,7 +60,9 @@ final class Upstream: Sendable {
 
   /// Why such commands could not become final at the node in use; nil if they could.
   /// - Parameter moves: see `SharedConnection.examine`.
-  nonisolated(nonsending) func obstacle(to purpose: ReadinessPurpose, moves: Bool) async -> String? {
+  func obstacle(
+    to purpose: ReadinessPurpose, moves: Bool, isolation: isolated (any Actor)? = #isolation
+  ) async -> String? {
     let (status, obstacle) = await connection.examine(moves: moves)
     if let obstacle, !purpose.tolerates(status) { return fault?.text ?? obstacle }
     observer.fault.withLock { $0 = nil }

@@ -9,9 +9,9 @@ struct ReleasedPreview {
   var bestTicks: Int64 = 0
 
   /// Gathers the facts, and judges by them. Call it on the gateway's event loop.
-  nonisolated(nonsending) static func verdict(
+  static func verdict(
     on query: PreviewQuestion, in known: Market, _ sessions: AccountSessions, _ repeats: RepeatFinder,
-    _ marketData: MarketData
+    _ marketData: MarketData, isolation: isolated (any Actor)? = #isolation
   ) async throws(APIError) -> OrderVerdict {
     let (order, isReplacing) = (query.order, !query.replaced.isNone)
     var verdict = OrderVerdict()

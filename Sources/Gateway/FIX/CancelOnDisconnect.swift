@@ -28,7 +28,9 @@ final class CancelOnDisconnect: @unchecked Sendable {
 
   /// Returns when the end of an earlier session here can no longer cancel the client's orders, and the timer runs if
   /// the client wants it.
-  nonisolated(nonsending) func prepare(_ client: FIXClient, isWanted: Bool) async throws(APIError) {
+  func prepare(
+    _ client: FIXClient, isWanted: Bool, isolation: isolated (any Actor)? = #isolation
+  ) async throws(APIError) {
     _ = await watches[client.account]?.lastCommand?.value
     guard isWanted, !client.connection.hasEnded else { return }
     watches[client.account, default: Watch()].clients.append(client)
@@ -53,7 +55,9 @@ final class CancelOnDisconnect: @unchecked Sendable {
   }
 
   /// False if a session at another gateway has renewed it last.
-  private nonisolated(nonsending) func ownsTimer(of account: AccountID) async throws(APIError) -> Bool {
+  private func ownsTimer(
+    of account: AccountID, isolation: isolated (any Actor)? = #isolation
+  ) async throws(APIError) -> Bool {
     try await freshness.requireMajority(for: account)
     let funds = try await sessions.ask(account) { try await $0.funds() }
     return funds.deadline == nil || funds.deadline?.milliseconds == watches[account]?.deadlineMilliseconds

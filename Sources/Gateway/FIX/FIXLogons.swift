@@ -82,8 +82,8 @@ final class FIXLogons: @unchecked Sendable {
     return client
   }
 
-  private nonisolated(nonsending) func welcome(
-    _ client: FIXClient, _ logon: FIXMessage, cancelsOnDisconnect: Bool
+  private func welcome(
+    _ client: FIXClient, _ logon: FIXMessage, cancelsOnDisconnect: Bool, isolation: isolated (any Actor)? = #isolation
   ) async {
     do throws(APIError) {
       _ = try await subscriptions.sessionForEntries(client.account)

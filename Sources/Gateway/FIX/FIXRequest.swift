@@ -76,8 +76,8 @@ final class FIXRequest: @unchecked Sendable {
   }
 
   /// The order that it names, also by a ClOrdID that only this gateway knows.
-  nonisolated(nonsending) func findOrder(
-    _ look: ([OrderReference]) async throws(APIError) -> AccountOrder?
+  func findOrder(
+    _ look: ([OrderReference]) async throws(APIError) -> AccountOrder?, isolation: isolated (any Actor)? = #isolation
   ) async throws(APIError) -> AccountOrder? {
     guard let use = earlierUse else { return try await look(references) }
     do throws(APIError) {
@@ -93,7 +93,9 @@ final class FIXRequest: @unchecked Sendable {
   }
 
   /// Nil if it names none.
-  nonisolated(nonsending) func market(in marketData: MarketData) async throws(APIError) -> Market? {
+  func market(
+    in marketData: MarketData, isolation: isolated (any Actor)? = #isolation
+  ) async throws(APIError) -> Market? {
     if let name = message.symbol { try await marketData.market(name) } else { nil }
   }
 }

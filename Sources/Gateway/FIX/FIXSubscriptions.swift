@@ -56,7 +56,7 @@ final class FIXSubscriptions: @unchecked Sendable {
 
   // MARK: Requests
 
-  nonisolated(nonsending) func serve(_ request: FIXMessage) async throws(APIError) {
+  func serve(_ request: FIXMessage, isolation: isolated (any Actor)? = #isolation) async throws(APIError) {
     let (id, kind) = (request.text(.mdReqID) ?? "", request.integer(.subscriptionRequestType))
     if kind == 2 {
       guard requests[id] != nil else { throw .value(of: .mdReqID, mustBe: "that of a subscription") }
@@ -86,7 +86,9 @@ final class FIXSubscriptions: @unchecked Sendable {
   }
 
   /// Each once.
-  private nonisolated(nonsending) func markets(of request: FIXMessage) async throws(APIError) -> [Market] {
+  private func markets(
+    of request: FIXMessage, isolation: isolated (any Actor)? = #isolation
+  ) async throws(APIError) -> [Market] {
     var (markets, seen): ([Market], Set<Dot>) = ([], [])
     for name in request.texts(.symbol) {
       let market = try await marketData.market(name)

@@ -18,7 +18,7 @@ final class FIXTasks: @unchecked Sendable {
   }
 
   /// Returns when none runs, or the time is up.
-  nonisolated(nonsending) func wait(milliseconds: Int64) async {
+  func wait(milliseconds: Int64, isolation: isolated (any Actor)? = #isolation) async {
     let end = Uptime.milliseconds + milliseconds
     while running > 0, Uptime.milliseconds < end {
       try? await executor.loop.scheduleTask(in: .milliseconds(5)) {}.futureResult.get()

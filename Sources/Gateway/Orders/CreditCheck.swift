@@ -94,7 +94,9 @@ final class CreditCheck: Sendable {
   }
 
   /// An account's session, once the totals of its trades are known.
-  nonisolated(nonsending) func sessionWithBalances(_ account: AccountID) async throws(APIError) -> AccountSession {
+  func sessionWithBalances(
+    _ account: AccountID, isolation: isolated (any Actor)? = #isolation
+  ) async throws(APIError) -> AccountSession {
     while true {
       let session = try await sessions.session(account)
       if session.book.isCounted { return session }
@@ -114,8 +116,8 @@ final class CreditCheck: Sendable {
   }
 
   /// The account's session, once the gateway knows all that `OrderAdmission` needs.
-  nonisolated(nonsending) func session(
-    _ account: AccountID, forOrder type: OrderType, in market: Market
+  func session(
+    _ account: AccountID, forOrder type: OrderType, in market: Market, isolation: isolated (any Actor)? = #isolation
   ) async throws(APIError) -> AccountSession {
     guard applies(in: market) else { return try await sessions.session(account) }
     if type == .market { try await marketData.synchronizeBooks() }

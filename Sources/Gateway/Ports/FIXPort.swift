@@ -36,7 +36,7 @@ final class FIXPort: @unchecked Sendable {
 
   func startWatching(_ tasks: FIXTasks) { if binding != nil { watcher = tasks.run { _ in await self.watch() } } }
 
-  private nonisolated(nonsending) func watch() async {
+  private func watch(isolation: isolated (any Actor)? = #isolation) async {
     var troubleBegan: Int64?
     while (try? await Task.sleep(for: troubleBegan == nil ? Self.pause : Self.pauseInTrouble)) != nil {
       let began = troubleBegan ?? Uptime.milliseconds
@@ -51,7 +51,7 @@ final class FIXPort: @unchecked Sendable {
   }
 
   /// Why every Logon would be refused.
-  private nonisolated(nonsending) func obstacle() async -> String? {
+  private func obstacle(isolation: isolated (any Actor)? = #isolation) async -> String? {
     if access.memoryShortage != nil { return "the gateway is near its memory limit" }
     if (try? await upstream.connection.node()) == nil { return "no node is reachable" }
     return await upstream.connection.staleness()
@@ -64,7 +64,7 @@ final class FIXPort: @unchecked Sendable {
   }
 
   /// Does nothing if it listens already, or has closed for good.
-  nonisolated(nonsending) func listen() async {
+  func listen(isolation: isolated (any Actor)? = #isolation) async {
     guard channel == nil, watcher != nil, access.memoryShortage == nil, let (place, bind) = binding else { return }
     releasePort()
     let opening = bind(place)
@@ -81,7 +81,7 @@ final class FIXPort: @unchecked Sendable {
     }
   }
 
-  nonisolated(nonsending) func close() async {
+  func close(isolation: isolated (any Actor)? = #isolation) async {
     watcher.take()?.cancel()
     binding = nil
     releasePort()

@@ -180,7 +180,7 @@ final class Listener: @unchecked Sendable {
   }
 
   /// Ends all connections.
-  nonisolated(nonsending) func close() async {
+  func close(isolation: isolated (any Actor)? = #isolation) async {
     isClosing = true
     for (_, connection, _) in connections.values { connection.stop() }
     let channels = connections.values.map(\.channel)

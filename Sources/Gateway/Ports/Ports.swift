@@ -113,7 +113,7 @@ final class Ports: @unchecked Sendable {
   }
 
   /// Accepts no more connections, and ends all there are.
-  nonisolated(nonsending) func close() async {
+  func close(isolation: isolated (any Actor)? = #isolation) async {
     try? await httpChannel.take()?.close()
     await fixPort.close()
     await listener.close()

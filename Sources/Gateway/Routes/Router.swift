@@ -23,7 +23,7 @@ struct Router: Sendable {
   let instruments: InstrumentRoutes
   let health: HealthRoutes
 
-  nonisolated(nonsending) func answer(_ call: Call) async throws(APIError) -> Answer {
+  func answer(_ call: Call, isolation: isolated (any Actor)? = #isolation) async throws(APIError) -> Answer {
     try access.check(call)
     let holder = try access.begin(call.operation, of: call.account?.account)
     defer { access.end(holder) }
@@ -38,7 +38,7 @@ struct Router: Sendable {
     throw .notReady("The gateway keeps moving between nodes. Retry later.")
   }
 
-  private nonisolated(nonsending) func dispatch(_ call: Call) async throws(APIError) -> Answer {
+  private func dispatch(_ call: Call, isolation: isolated (any Actor)? = #isolation) async throws(APIError) -> Answer {
     switch call.operation {
     case .ping: Answer(.raw("{}"))
     case .time: Answer(JSON.object { $0[time: "serverTime"] = NodeClock.machineMilliseconds })

@@ -28,7 +28,7 @@ final class AccountSink: SocketFollower, @unchecked Sendable {
   }
 
   /// Delivers the events of orders and balances from the moment this returns.
-  nonisolated(nonsending) func begin() async throws(APIError) {
+  func begin(isolation: isolated (any Actor)? = #isolation) async throws(APIError) {
     let session = try await subscriptions.sessionForFollower(account)
     // It may have ended while the node was asked.
     if !isEnded { session.follow(self) }

@@ -67,7 +67,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
     accounts.executor.spawn { _ in await self.answer(request) }
   }
 
-  private nonisolated(nonsending) func answer(_ request: JSONValue) async {
+  private func answer(_ request: JSONValue, isolation: isolated (any Actor)? = #isolation) async {
     var (status, result) = (200, JSON())
     var (showsLimits, outcome) = (returnsLimits, Outcome())
     let signed = SignedParameters(request["params"])
@@ -103,7 +103,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
   }
 
   /// Waits for the verdict on a public key's signature. Later requests wait too: no order overtakes its logon.
-  private nonisolated(nonsending) func verifyInOrder(_ signed: SignedParameters) async {
+  private func verifyInOrder(_ signed: SignedParameters, isolation: isolated (any Actor)? = #isolation) async {
     if held != nil { await withCheckedContinuation { held?.append($0) } }
     let name = signed.parameters.peek("apiKey") ?? logon?.key.key
     if let (key, account) = access.publicKey(name, signing: signed.parameters) {
@@ -126,8 +126,9 @@ final class CallSession: SocketSession, @unchecked Sendable {
       })
   }
 
-  private nonisolated(nonsending) func answer(
-    _ method: String, _ signed: SignedParameters, _ outcome: inout Outcome
+  private func answer(
+    _ method: String, _ signed: SignedParameters, _ outcome: inout Outcome,
+    isolation: isolated (any Actor)? = #isolation
   ) async throws(APIError) -> JSON {
     if method.hasPrefix("session.") || method.hasPrefix("userDataStream."), Operation.byName[method] == nil {
       let own = method == "userDataStream.unsubscribe" ? ["subscriptionId"] : []
@@ -205,8 +206,8 @@ final class CallSession: SocketSession, @unchecked Sendable {
     }
   }
 
-  private nonisolated(nonsending) func subscribe(
-    _ key: AccountKey, belongsToLogon: Bool
+  private func subscribe(
+    _ key: AccountKey, belongsToLogon: Bool, isolation: isolated (any Actor)? = #isolation
   ) async throws(APIError) -> JSON {
     guard !subscriptions.values.contains(where: { $0.sink.account == key.account }) else { throw .subscribed }
     guard subscriptions.count < Self.subscriptionsMax, let socket else { throw .unavailable("Too many subscriptions.") }

@@ -41,7 +41,7 @@ final class AccountReporter: @unchecked Sendable {
   }
 
   /// An instrument was defined a moment ago. News queues until it is known here, so that it stays in order.
-  private nonisolated(nonsending) func reportBacklog(in session: AccountSession) async {
+  private func reportBacklog(in session: AccountSession, isolation: isolated (any Actor)? = #isolation) async {
     try? await marketData.synchronize(withInstruments: true)
     for news in exchange(&session.unreported, with: []) {
       guard knowsMarkets(of: news) else { return session.loseFollowers() }
