@@ -1,7 +1,7 @@
 import NIOCore
 
 /// The timers of all account sessions. A tick visits only the sessions that have requests in flight or a deadline that
-/// has passed, so idle accounts cost nothing.
+/// has passed, so idle accounts cost next to nothing.
 ///
 /// Belongs to the gateway's event loop.
 final class SessionMonitor: @unchecked Sendable {
@@ -51,6 +51,7 @@ final class SessionMonitor: @unchecked Sendable {
   func remove(_ session: AccountSession) {
     sessionCount -= 1
     busy.remove(session)
+    followed.remove(session)
     idleChecks.remove(session)
     expiries.remove(session)
     if sessionCount == 0 { timer.take()?.cancel() }
@@ -73,7 +74,7 @@ final class SessionMonitor: @unchecked Sendable {
 
   /// The session has got its first follower, or lost its last.
   func noteFollowers(of session: AccountSession) {
-    if session.isFollowed { followed.insert(session) } else { followed.remove(session) }
+    if session.isFollowed, session.phase != .closed { followed.insert(session) } else { followed.remove(session) }
     scheduleIdleCheck(of: session)
   }
 
