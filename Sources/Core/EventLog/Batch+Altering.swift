@@ -1,5 +1,4 @@
 import OrderBook
-import Primitives
 
 /// For demonstrations of what must not be.
 extension Batch {

@@ -1,4 +1,3 @@
-import OrderBook
 import Primitives
 
 /// Consecutive entries of one origin, written, hashed and signed at once.

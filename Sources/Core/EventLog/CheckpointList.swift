@@ -1,4 +1,3 @@
-import OrderBook
 import Primitives
 
 /// The checkpoints that a replica keeps: all recent ones, and older ones at gaps that grow with their age.

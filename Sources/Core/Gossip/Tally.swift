@@ -1,4 +1,3 @@
-import EventLog
 import Primitives
 
 /// Members of one view, by their places in `View.members`.

@@ -42,7 +42,7 @@ package final class Runtime<Machine: Host> {
     replica = Replica(configuration: settings, signatures: signatures)
   }
 
-  /// The host owns this object, and so outlives it.
+  /// The host is not retained. It MUST outlive the last input.
   package func attach(_ host: Machine) { owner = host }
 
   package var disk: Machine.File { host.disk }

@@ -1,5 +1,4 @@
 import OrderBook
-import Primitives
 
 /// Reads single fields.
 extension FlowParser {

@@ -1,6 +1,5 @@
 import Formats
 import Primitives
-import RialtoClient
 
 /// The load under which a figure was measured. Rates differ tenfold between workloads, so every figure is printed
 /// beside one.

@@ -1,5 +1,3 @@
-import Primitives
-
 /// The terms that every order or fill reads, in raw memory: one row for each account that has terms.
 ///
 /// The rows follow from the terms and the open orders, so neither hash nor snapshot has them. All other accounts share

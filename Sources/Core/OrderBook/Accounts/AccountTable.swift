@@ -1,5 +1,3 @@
-import Primitives
-
 /// The terms that admins have given to accounts, and what each account has used of its shares.
 struct AccountTable {
   struct Used: Checksummed {

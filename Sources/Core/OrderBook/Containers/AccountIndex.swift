@@ -1,5 +1,3 @@
-import Primitives
-
 /// The open orders of each account, by book. Every change is O(1), and a search costs only what it finds.
 struct AccountIndex: ~Copyable {
   /// A place in the list of a group's members.

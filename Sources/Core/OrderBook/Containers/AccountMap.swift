@@ -1,5 +1,3 @@
-import Primitives
-
 /// A dictionary by account in many shards, so that one change never rehashes or copies more than one of them.
 package struct AccountMap<Value: Sendable>: Sendable {
   private static var shardCount: Int { 256 }

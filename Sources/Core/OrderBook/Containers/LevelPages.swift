@@ -1,5 +1,3 @@
-import Primitives
-
 /// The queue of orders at one price: 32 bytes, all zero without orders.
 struct Level {
   private var sum: UInt128 = 0

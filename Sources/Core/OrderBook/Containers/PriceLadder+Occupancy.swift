@@ -1,5 +1,3 @@
-import Primitives
-
 /// Which levels have orders, and in what order their prices are.
 extension PriceLadder {
   mutating func occupy(_ level: UInt32, _ side: Side) {

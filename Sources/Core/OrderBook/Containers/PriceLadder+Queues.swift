@@ -1,5 +1,3 @@
-import Primitives
-
 /// Orders join and leave the queues of levels, whose marks say so. Undo log and indices are the engine's.
 extension PriceLadder {
   /// The order, which has no neighbours yet, joins at the tail of its level.

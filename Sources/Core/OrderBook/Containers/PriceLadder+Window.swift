@@ -1,5 +1,3 @@
-import Primitives
-
 /// Where a row's window lies.
 extension PriceLadder {
   /// Far look-ups after which moving the window is considered.

@@ -1,5 +1,3 @@
-import Primitives
-
 /// Finds levels by price, the best one and the next; a row for each book.
 ///
 /// A flat window of 2^16 prices around the market holds a page number for every sixteen prices and, for each side, a

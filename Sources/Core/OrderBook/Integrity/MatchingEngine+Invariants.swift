@@ -1,5 +1,3 @@
-import Primitives
-
 extension MatchingEngine {
   /// Stops the process if the book breaks a rule: queues, sums and counts that agree, no prices that cross, no stop
   /// that sleeps while its price is reached.

@@ -1,5 +1,3 @@
-import Primitives
-
 /// One slice of the self-check.
 struct Scrub {
   /// Damages that one slice reports.

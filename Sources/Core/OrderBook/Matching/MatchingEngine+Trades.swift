@@ -1,5 +1,3 @@
-import Primitives
-
 /// How an incoming order meets those that rest.
 extension MatchingEngine {
   /// Why an incoming order trades no further.

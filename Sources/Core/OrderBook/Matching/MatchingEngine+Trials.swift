@@ -1,5 +1,3 @@
-import Primitives
-
 /// Looks at the resting orders that an incoming order would meet, and changes none. The budget bounds each look.
 extension MatchingEngine {
   /// A match as it would go without bands and with enough money.

@@ -1,5 +1,3 @@
-import Primitives
-
 /// How one side of a funded book pays: buyers in the quote asset, sellers in the base asset.
 struct Tender: Equatable {
   /// Units of the asset in one step: one tick times one lot for buyers, one lot for sellers.

@@ -1,5 +1,3 @@
-import Primitives
-
 /// An audit of the ledger as it was at one moment, made in steps while the book changes.
 ///
 /// It adds up the open orders first, and then the balances. A balance that is about to change is added early. If an

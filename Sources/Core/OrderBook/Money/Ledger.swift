@@ -1,5 +1,3 @@
-import Primitives
-
 /// An account's money in one asset, in units of 10^-18.
 struct BalanceSlot {
   var free: UInt128 = 0

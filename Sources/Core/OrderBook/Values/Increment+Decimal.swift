@@ -1,5 +1,3 @@
-import Primitives
-
 /// Numbers of ticks and lots as people write them; exact.
 extension Increment {
   /// `count` increments as a decimal, with as many decimals as the increment has: `64250.25`.

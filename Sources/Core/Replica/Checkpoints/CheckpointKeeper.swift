@@ -66,9 +66,7 @@ package struct CheckpointKeeper: ~Copyable {
   }
 
   /// Takes the events of the entry that was taken last.
-  mutating func take(_ events: EngineEvents, budgetsSince: Stamp?) {
-    interval.take(events, budgetsSince: budgetsSince)
-  }
+  mutating func take(_ events: EngineEvents, budgetsSince: Stamp?) { interval.take(events, budgetsSince: budgetsSince) }
 
   /// Takes the next fill of the entry that was taken last.
   mutating func take(_ fill: FillAttestation) { interval.take(fill) }
@@ -125,9 +123,7 @@ package struct CheckpointKeeper: ~Copyable {
   }
 
   /// The newest checkpoint that a member is known to agree with; with it, it agrees with all before. 0 if none.
-  func attested(by origin: OriginIndex) -> UInt64 {
-    origin.int < members.count ? members[origin.int].equalThrough : 0
-  }
+  func attested(by origin: OriginIndex) -> UInt64 { origin.int < members.count ? members[origin.int].equalThrough : 0 }
 }
 
 extension FillAttestation {

@@ -1,4 +1,3 @@
-import EventLog
 import Gossip
 import Membership
 import Primitives

@@ -1,6 +1,3 @@
-import OrderBook
-import Primitives
-
 /// Reads a file of candles or trades, piece by piece: such a file may be larger than memory.
 package struct RecordingReader {
   static let lineBytesMax = 1 << 20

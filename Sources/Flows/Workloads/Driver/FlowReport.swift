@@ -18,9 +18,7 @@ package struct FlowRejections: Sendable {
     return parts.joined(separator: "; ")
   }
 
-  mutating func add(_ reason: RejectCause) {
-    if reason == .repeated { repeated += 1 } else { reasons.add(reason) }
-  }
+  mutating func add(_ reason: RejectCause) { if reason == .repeated { repeated += 1 } else { reasons.add(reason) } }
 
   mutating func merge(_ other: FlowRejections) {
     reasons.merge(other.reasons)

@@ -1,8 +1,6 @@
 import Flow
-import Formats
 import OrderBook
 import Primitives
-import RialtoClient
 
 /// A flow, applied to one engine in the file's order.
 package struct Replay: ~Copyable {

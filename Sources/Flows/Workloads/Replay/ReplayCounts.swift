@@ -1,7 +1,6 @@
 import Formats
 import OrderBook
 import Primitives
-import RialtoClient
 
 /// How often something happened, by its reason.
 package struct ReasonCounts<Reason: OpenEnum>: Equatable {

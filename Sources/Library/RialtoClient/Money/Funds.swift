@@ -44,9 +44,7 @@ public struct FinalOutcome: Hashable, Sendable {
   /// The earlier entry that it repeats; otherwise none.
   var repeated = Dot.none
 
-  init(acceptance: Acceptance, rejection: RejectCause?) {
-    (self.acceptance, rejectCause) = (acceptance, rejection)
-  }
+  init(acceptance: Acceptance, rejection: RejectCause?) { (self.acceptance, rejectCause) = (acceptance, rejection) }
 }
 
 /// The final outcome of a transfer.

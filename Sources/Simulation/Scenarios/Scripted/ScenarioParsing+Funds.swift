@@ -1,5 +1,4 @@
 import OrderBook
-import Simulator
 
 /// The words of a script that are about money and accounts.
 extension ScenarioWords {

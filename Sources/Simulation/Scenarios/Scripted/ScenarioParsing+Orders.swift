@@ -1,6 +1,5 @@
 import OrderBook
 import Primitives
-import Simulator
 
 /// The words of a script that make an order.
 extension Scenario.OrderRequest {

@@ -1,5 +1,4 @@
 import OrderBook
-import Primitives
 import Replica
 import Simulator
 

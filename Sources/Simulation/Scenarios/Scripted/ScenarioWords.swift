@@ -1,6 +1,5 @@
 import OrderBook
 import Primitives
-import Simulator
 
 /// One line of a scenario, word by word.
 struct ScenarioWords {

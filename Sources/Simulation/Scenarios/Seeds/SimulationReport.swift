@@ -1,4 +1,3 @@
-import Primitives
 import Simulator
 
 /// The report of a failed run.

@@ -1,5 +1,4 @@
 import EventLog
-import Primitives
 import Replica
 
 /// Checkpoints of one number have one hash, on every node and its disk, at every time, before and after a restart; and

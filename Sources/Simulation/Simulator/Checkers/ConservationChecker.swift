@@ -1,8 +1,5 @@
 import EventLog
 import Oracle
-import OrderBook
-import Primitives
-import Replica
 
 /// Placed is open, filled, cancelled, expired, rejected and reduced, for every order; nothing is overfilled; orders
 /// trade by price, then time. Read from final events alone, by a tracker that does not know how orders are matched.

@@ -1,6 +1,5 @@
 import OrderBook
 import Primitives
-import Replica
 
 /// A client order id takes effect once, wherever and however often its order was sent; so does a list's client id, an
 /// amend's new id, and a void order that its node sends again.

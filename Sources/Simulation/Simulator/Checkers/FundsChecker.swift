@@ -1,6 +1,5 @@
 import OrderBook
 import Primitives
-import Replica
 
 /// Money is conserved: the nodes' final balances are those of `FinalAccounts`, and none is ever below 0.
 /// So every exact fee is its rate times the amount received, rounded up to 10^-18, and no rebate exceeds its fee.

@@ -1,5 +1,4 @@
 import OrderBook
-import Primitives
 
 /// A held order does nothing before the working order of its list is filled. It is released or ended by the entry that
 /// fills or ends the working order.

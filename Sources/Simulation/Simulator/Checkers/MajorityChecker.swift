@@ -1,5 +1,4 @@
 import Membership
-import Primitives
 import Replica
 
 /// Any majority finalises: while more than half of the members run well and are linked to each other, no entry waits

@@ -1,4 +1,3 @@
-import Primitives
 import Replica
 
 /// A log is its author's: nobody has more of it on disk than the author unless the author's disk says so, nobody

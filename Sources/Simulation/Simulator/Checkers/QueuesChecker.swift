@@ -1,5 +1,3 @@
-import Primitives
-
 /// However many stops an account triggers, none of its later orders trades ahead of another account's stop. Accounts
 /// take turns, no entry exceeds its steps, and an idle cluster empties its queues. `QueueTracker` has the rules.
 struct QueuesChecker: Checker {

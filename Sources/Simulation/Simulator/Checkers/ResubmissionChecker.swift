@@ -2,7 +2,6 @@ import EventLog
 import Membership
 import OrderBook
 import Primitives
-import Replica
 
 /// Every acknowledged order, list and cancel that became void comes again, unchanged. No order takes effect after a
 /// cancel of it, however long ago, before its own void cancel, or after its account's later cancel-all.

@@ -1,6 +1,5 @@
 import EventLog
 import Oracle
-import OrderBook
 import Primitives
 import Replica
 

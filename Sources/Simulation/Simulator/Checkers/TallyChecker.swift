@@ -1,6 +1,5 @@
 import Gossip
 import Membership
-import Primitives
 
 /// A tally repeats only beats and acks that their members have sent in its view. `HeartbeatChecker` checks that they
 /// were true then.

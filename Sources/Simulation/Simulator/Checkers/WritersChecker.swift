@@ -2,7 +2,6 @@ import EventLog
 import Gossip
 import Membership
 import Primitives
-import Replica
 
 /// Writers are a majority of the members. A closed log stays as it is, and reopens only above the floor and only if its
 /// origin is not spent. Nobody is dropped without a fault.

@@ -1,5 +1,4 @@
 import OrderBook
-import Primitives
 
 /// What became final in runs with an operator. It shows whether the controls did stop anything.
 package enum ControlCount: String, CaseIterable, Sendable {
