@@ -4,7 +4,7 @@ import Primitives
 
 /// Injects damage into the log of a running node, for demonstrations.
 public struct FaultInjector {
-  fileprivate let file: StoreFile
+  let file: StoreFile
   fileprivate let reader: StoreReader
   fileprivate let log: StoreLog
   private var database: SQLiteConnection { file.database }
