@@ -66,7 +66,7 @@ final class BackupService: NodePart {
     return replica.viewStamp < boundary ? min(boundary, stamp ?? boundary) : stamp
   }
 
-  /// - Returns: how far the tables and the saved present may advance.
+  /// - Returns: how far the history tables and the saved read model may advance.
   func tend(at now: NIODeadline) -> FinalPosition {
     guard let backup, backup.isUnderWay else { return driver.runtime.storedFinal }
     tables.excuseReader(at: now)

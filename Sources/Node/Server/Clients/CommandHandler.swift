@@ -79,7 +79,7 @@ final class CommandHandler: NodePart {
     }
   }
 
-  /// The submissions that a ready node takes now: none while it gathers more, or while a commit is under way. If a
+  /// The submissions that a ready node takes now: none while it gathers more, or while a commit is in flight. If a
   /// commit lasts, it refuses them.
   private func takeOrders() -> [Submission] {
     let isCommitting = driver.runtime.isCommitting && !phase.isStopping

@@ -178,7 +178,7 @@ final class NodeDisk {
   /// The newest rows that a gap separates from the rest of the tables.
   var olderHistory: HistorySpan? { try? store.historySpans().last }
 
-  /// Undoes what other programs have changed in the tables, also while this node was stopped. A read-only node cannot.
+  /// Undoes other programs' changes to the history tables, also those made during a stop. A read-only node cannot.
   func restoreChangedRows() {
     guard !isReadOnly(), (try? store.hasChangedRows()) == true else { return }
     let rows = ifUnlocked("cannot write the audit tables") { (store) throws(StoreError) in

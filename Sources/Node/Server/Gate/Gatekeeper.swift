@@ -15,7 +15,7 @@ struct Admission {
   /// The file, in one consistent state until the loop's current task ends. Read only single rows from it.
   var file: StoreReader { disk.reader(for: self) }
 
-  /// The same, after undoing what other programs have changed in the tables.
+  /// The same, after undoing other programs' changes to the history tables.
   var tables: StoreReader {
     disk.restoreChangedRows()
     return file
@@ -52,7 +52,7 @@ final class Gatekeeper: NodePart {
   /// Keeps the reads of one account from taking all of the loop's time.
   private let slicer: TimeSlicer
   private(set) var gate = ReadGate<Read>()
-  /// Rises whenever earlier reads of the tables become void.
+  /// Rises whenever earlier reads of the history tables become invalid.
   private(set) var edition = 0
   private let lookups: ReadingThread
   private let bulk: ReadingThread
@@ -207,7 +207,7 @@ final class Gatekeeper: NodePart {
   /// The file was replaced: the next read opens the new one.
   func forgetFile() { for thread in [lookups, bulk] { thread.forgetFile() } }
 
-  /// Drops the reads that wait, and closes the threads after those that are under way.
+  /// Drops the reads that wait, and closes the threads after the reads in flight.
   func close() {
     slicer.stop()
     (stages, gate) = (nil, Gate())

@@ -31,7 +31,7 @@ final class TradesHashReader {
   /// The outcome of step `ended`, or for a read that could not wait for it, the hash so far.
   func reading(for admission: Admission) throws -> Reading { admission.isWhole ? try outcome.get() : partial }
 
-  /// Takes steps until the hash has every fill of the tables, and no read waits for it.
+  /// Takes steps until the hash has every fill of the history tables, and no read waits for it.
   func advance() {
     guard !exchange(&isReading, with: true) else { return }
     begun += 1

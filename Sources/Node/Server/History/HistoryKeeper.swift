@@ -30,7 +30,7 @@ final class HistoryKeeper: NodePart {
   /// History up to this stamp is not kept at that time; zero if all is.
   func cutoff(atMilliseconds time: UInt64) -> Stamp { pruner.cutoff(atMilliseconds: time) }
 
-  /// The thread of the tables may have been replaced, together with its waiting work.
+  /// The history thread may have been replaced, together with its waiting work.
   func reset() {
     pruner.reset()
     fetcher.reset()

@@ -150,7 +150,7 @@ extension NodeServer {
     }
   }
 
-  /// The thread of the tables has given up, so a node in a temporary outage would wait forever.
+  /// The history thread has given up, so a node in a temporary outage would wait forever.
   func tableThreadFailed(_ error: StoreError) {
     if phase.outage?.isTemporary == true { life.phase.setOutage(nil) }
     cannotWrite("cannot write the tables", error)
