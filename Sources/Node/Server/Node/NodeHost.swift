@@ -55,6 +55,7 @@ final class NodeHost: NodePart, Host {
     guard let link = links[peer] else { return }
     // A join request to a sponsor shows that this node has just taken the join mutex.
     if configuration.diesAt == .lease, case .view(let signed) = message, case .join = signed.message { die() }
+    links.log(message, peer, isSent: true)
     links.send(message, over: link)
   }
 

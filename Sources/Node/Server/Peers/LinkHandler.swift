@@ -115,6 +115,7 @@ final class LinkHandler: NodePart {
     {
       return access.deny(link, denial)
     }
+    links.log(message, peer, isSent: false)
     driver.input(.message(from: peer, message))
     guard case .version = message else { return }
     extents.send(to: peer)

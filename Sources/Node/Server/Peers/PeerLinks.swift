@@ -43,8 +43,12 @@ final class PeerLinks: NodePart {
   /// The boot number of each peer whose program cannot follow the cluster's rules. Looked up only.
   private var outdated: [PublicKey: (boot: UInt64, until: NIODeadline)] = [:]
   private var timeout = LinkTimeout()
+  private let logsGossip: Bool
 
-  init(_ driver: ReplicaDriver, _ outbox: Outbox) { (self.driver, self.outbox) = (driver, outbox) }
+  init(_ driver: ReplicaDriver, _ outbox: Outbox) {
+    (self.driver, self.outbox) = (driver, outbox)
+    logsGossip = driver.configuration.logger.logLevel <= .debug
+  }
 
   subscript(peer: PeerIndex) -> Connection? { peer.int < links.count ? links[peer.int] : nil }
 
@@ -85,6 +89,12 @@ final class PeerLinks: NodePart {
     let kind = message.kind.rawValue
     sent[kind].frames += 1
     sent[kind].bytes += UInt64(bytes)
+  }
+
+  /// Logs a gossip message that was sent to a peer, or received from it.
+  func log(_ message: PeerMessage, _ peer: PeerIndex, isSent: Bool) {
+    guard logsGossip, let (level, text) = message.logRecord(replica.viewValue.register) else { return }
+    logger.log(level: level, "gossip \(isSent ? "to" : "from") \(name(of: peer)): \(text)")
   }
 
   func addTraffic(to cluster: inout NodeStatus.Cluster) {
