@@ -66,6 +66,7 @@ extension NodeCommand {
       directory: data, key: secret, name: own, listen: address, peers: peers,
       secretPath: secretPath, logger: logger)
     (search.expected, search.isObserver) = (founding.expect, observe)
+    search.onWaitAtStart = { Output.note($0) }
     let (stop, manager) = (EarlyStop(files, watchesStdin: stopWithStdin), ServiceNotifier())
     defer { files.removeRunning() }
     try await search.run { address in

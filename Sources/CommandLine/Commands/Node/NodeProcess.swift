@@ -32,6 +32,7 @@ final class NodeProcess: Sendable {
       options.probing, http: ports.http.map { ($0, tls) }, fix: ports.fix)
     earlyStop = try await options.findCluster { await probes.waiting($0) }
     var configuration = try options.makeConfiguration()
+    configuration.onWaitAtStart = { Output.note($0) }
     let logger = configuration.logger
     let memory = MemoryWatch(logger: logger)
     (configuration.memoryUse, configuration.reserveMemory) = ({ memory.use }, { memory.reserve($0) })

@@ -33,6 +33,8 @@ package struct ClusterSearch {
   /// Nil only joins.
   package var expected: Int?
   package var isObserver = false
+  /// Gets a line for the user if the node waits for the others to start. After a minute that is a warning in the log.
+  package var onWaitAtStart: (String) -> Void = { _ in }
 
   package init(
     directory: String, key: Ed25519, name: String, listen: Address, peers: [Address], secretPath: String, logger: Logger
@@ -74,6 +76,7 @@ package struct ClusterSearch {
     await onWait(state.reason)
     var (changed, logged) = (ContinuousClock.now, ContinuousClock.now)
     var quietUntil = changed
+    let startEnd = changed + Self.reminder
     while true {
       let survey = PeerSurvey(secret: state.secret, key: key, group: group)
       let replies = await survey.replies(of: peers, prefersVersion4: listeners.hosts.allSatisfy(\.isVersion4))
@@ -97,7 +100,12 @@ package struct ClusterSearch {
         }
       }
       if let text = obstacle?.description.printable, text != state.reason || logged + Self.reminder < .now {
-        logger.warning("waiting for a cluster: \(text)")
+        let line = "waiting for a cluster: \(text)"
+        if obstacle?.endsWhenOthersStart == true, .now < startEnd {
+          onWaitAtStart(line)
+        } else {
+          logger.warning("\(line)")
+        }
         if text != state.reason { changed = .now }
         (state.reason, logged) = (text, .now)
         await onWait(text)

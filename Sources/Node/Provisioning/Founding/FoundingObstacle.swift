@@ -18,6 +18,13 @@ enum FoundingObstacle: Equatable, CustomStringConvertible {
 
   private static let itemsMax = 3
 
+  var endsWhenOthersStart: Bool {
+    switch self {
+    case .unanswered, .noCluster, .tooFew: true
+    default: false
+    }
+  }
+
   /// The cause comes first, because a refusal cuts the text.
   var description: String {
     switch self {

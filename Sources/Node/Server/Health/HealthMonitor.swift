@@ -12,6 +12,9 @@ final class HealthMonitor {
 
   private let logger: Logger
   private let wantsMembership: Bool
+  private let key: PublicKey
+  private let onWaitAtStart: (@Sendable (String) -> Void)?
+  private(set) var startPeriod = StartPeriod(at: .now())
   private(set) var history = NodeHistory(view: 0, members: [], me: nil)
   /// Whether the log was empty at the start, and the node has not caught up since.
   private(set) var isNew = false
@@ -33,12 +36,14 @@ final class HealthMonitor {
 
   init(_ configuration: NodeConfiguration) {
     (logger, wantsMembership) = (configuration.logger, configuration.wantsMembership)
+    (key, onWaitAtStart) = (configuration.key.publicKey, configuration.onWaitAtStart)
   }
 
   // MARK: Events
 
-  func start(isNew: Bool) { self.isNew = isNew }
+  func start(isNew: Bool) { (self.isNew, startPeriod) = (isNew, StartPeriod(at: .now())) }
   func noteCaughtUp() { isNew = false }
+  func noteLink(to key: PublicKey) { startPeriod.noteLink(to: key) }
 
   func resetHistory(_ status: ReplicaStatus) {
     freshness = Freshness()
@@ -83,20 +88,34 @@ final class HealthMonitor {
     func earlier(_ one: Stamp?, _ other: Stamp?) -> Stamp? { one.map { min($0, other ?? $0) } ?? other }
     replica.awaitedStamp = earlier(earlier(awaitedByReads, probe), replica.isOnlyMember ? nil : freshness.probe)
     let isStopped = probe.map { time > $0.milliseconds + Self.stoppedMilliseconds } ?? false
-    if isStopped, !isFinalityStopped {
-      let missing = replica.awaitedNodes(now).map { ": waiting for \($0)" } ?? ""
-      let orders =
-        replica.status.isReady && !refusesOrders ? "orders are accepted but stay tentative" : "orders are refused"
-      logger.warning("finality has stopped\(missing); \(orders)")
-    } else if !isStopped, isFinalityStopped {
+    let wasStopped = exchange(&isFinalityStopped, with: isStopped)
+    let awaitedQuorum = startPeriod.awaitsQuorum
+    startPeriod.note(hasQuorum: replica.hearsMajority, takesOrders: replica.isReady)
+    let absent = startPeriod.endIfDue(at: .now(), replica.viewValue, own: key)
+    if isStopped, !wasStopped || awaitedQuorum && !startPeriod.awaitsQuorum {
+      reportStoppedFinality(replica, now: now, refusesOrders: refusesOrders)
+    } else if !isStopped, wasStopped {
       logger.notice("finality has resumed")
+    } else if !absent.isEmpty, replica.member != nil {
+      logger.warning(
+        "no connection to \(absent.joined(separator: ", ")) in the \(StartPeriod.seconds) s since the start")
     }
-    isFinalityStopped = isStopped
     switch clock.observe(lead: replica.clockLeadMilliseconds(now), atMilliseconds: now.monotonicMilliseconds) {
     case .diverged(let warning): logger.warning("\(warning)")
     case .agrees: logger.notice("the cluster's time agrees with this node's clock again")
     case nil: break
     }
+  }
+
+  private func reportStoppedFinality(_ replica: borrowing Replica, now: LogicalTime, refusesOrders: Bool) {
+    let awaited = replica.awaitedNodes(now)
+    if startPeriod.awaitsQuorum, let awaited {
+      let line = "no quorum yet: waiting for \(awaited)"
+      return onWaitAtStart?(line) ?? logger.notice("\(line)")
+    }
+    let orders =
+      replica.status.isReady && !refusesOrders ? "orders are accepted but stay tentative" : "orders are refused"
+    logger.warning("finality has stopped\(awaited.map { ": waiting for \($0)" } ?? ""); \(orders)")
   }
 
   // MARK: Readiness

@@ -60,6 +60,8 @@ public struct NodeConfiguration: Sendable {
   package var memoryUse: @Sendable () -> MemoryUse? = { nil }
   /// Takes the bytes that the node may need at any moment, which `memoryUse` then counts as used.
   package var reserveMemory: @Sendable (Int) -> Void = { _ in }
+  /// Gets a line for the user if the node waits for other members to start. Nil logs it as a notice.
+  package var onWaitAtStart: (@Sendable (String) -> Void)?
   /// Whether it keeps its `AddressFile` up to date.
   package var remembersAddresses = false
   /// A reader may keep this much in SQLite's write-ahead log before the node warns of it.

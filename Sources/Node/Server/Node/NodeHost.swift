@@ -11,6 +11,8 @@ import Runtime
 final class NodeHost: NodePart, Host {
   /// The pause between two pieces of the log, which lets other work run.
   private static let readPauseMicroseconds: Int64 = 1_000
+  /// Timestamps that are further ahead always cause a warning.
+  private static let joinLeadMillisecondsMax: UInt64 = 1_000
 
   let driver: ReplicaDriver
   private let life: Lifecycle
@@ -111,12 +113,20 @@ final class NodeHost: NodePart, Host {
     }
     let peers = Dictionary(uniqueKeysWithValues: links.all.map { ($0.peer, links.name(of: $0.peer)) })
     let text = notice.text(NoticeNames(register: replica.viewValue.register, peers: peers))
-    logger.log(level: notice.level, "\(text)")
-    if case .dropped = notice, !life.leaving.isHandingOver {
+    let isExpected = health.startPeriod.explains(notice, replica.viewValue.register) || followsFromJoins(notice)
+    logger.log(level: isExpected ? .notice : notice.level, "\(text)")
+    if case .dropped = notice, !isExpected, !life.leaving.isHandingOver {
       let sync = max(disk.commits.microseconds(perMille: 1_000) / 1_000, disk.syncer.busyMilliseconds)
       driver.meter.explainDrop(syncMilliseconds: sync)
     }
     if case .olderProgram(let peer) = notice { disconnect(peer, reason: "its program is too old") }
+  }
+
+  /// Each join moves the view's floor, and so the timestamps, up to 200 ms ahead. After several joins in quick
+  /// succession, entries are quarantined for a moment although no clock is wrong.
+  private func followsFromJoins(_ notice: Notice) -> Bool {
+    guard case .quarantined(_, _, let ahead) = notice, ahead < Self.joinLeadMillisecondsMax else { return false }
+    return replica.viewValue.floor.milliseconds > driver.timeOfDay
   }
 
   func noticed(_ event: RuntimeEvent) { event.log(to: logger, address: addresses.local) }

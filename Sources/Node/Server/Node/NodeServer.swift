@@ -113,7 +113,8 @@ public final class NodeServer: NodePart, @unchecked Sendable {
     let requests = RequestRouter(
       driver, sessions, access, orders, followers, reads, hashReads, commands, queries, subscriptions)
 
-    let linkHandler = LinkHandler(driver, addresses, links, dials, access, payouts, lostDisks, extents, members, keys)
+    let linkHandler = LinkHandler(
+      driver, addresses, links, dials, access, payouts, lostDisks, extents, members, keys, health)
     let renewal = InvitationRenewal(driver, life, group, disk, dials, access)
     connector = Connector(
       driver, life, group, health, addresses, sessions, connections, links, dials, access, lostDisks, renewal,

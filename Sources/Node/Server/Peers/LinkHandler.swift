@@ -19,14 +19,16 @@ final class LinkHandler: NodePart {
   private let extents: ExtentExchange
   private let members: MemberChanges
   private let keys: KeySharing
+  private let health: HealthMonitor
 
   init(
     _ driver: ReplicaDriver, _ addresses: NodeAddresses, _ links: PeerLinks, _ dials: DialHistory,
     _ access: AccessControl, _ payouts: PayoutLock, _ lostDisks: LostDisks, _ extents: ExtentExchange,
-    _ members: MemberChanges, _ keys: KeySharing
+    _ members: MemberChanges, _ keys: KeySharing, _ health: HealthMonitor
   ) {
     (self.driver, self.addresses, self.links, self.dials, self.access) = (driver, addresses, links, dials, access)
     (self.payouts, self.lostDisks, self.extents, self.members, self.keys) = (payouts, lostDisks, extents, members, keys)
+    self.health = health
   }
 
   /// Why a node is refused during its handshake; nil if it is not.
@@ -53,6 +55,7 @@ final class LinkHandler: NodePart {
     let ends = addresses.ends(of: link)
     dials.meet(key, at: Address(ends.there))
     if let dialed = link.dialedAddress { dials.succeeded(dialed) }
+    health.noteLink(to: key)
     keys.offer(over: link, to: key)
     driver.input(.linkUp(peer, key: key, address: link.dialedAddress ?? "", ends))
     logger.info("link up", metadata: ["node": "\(links.name(of: peer))", "from": "\(link.remoteAddress)"])
