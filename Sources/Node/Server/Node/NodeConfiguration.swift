@@ -60,6 +60,8 @@ public struct NodeConfiguration: Sendable {
   package var memoryUse: @Sendable () -> MemoryUse? = { nil }
   /// Takes the bytes that the node may need at any moment, which `memoryUse` then counts as used.
   package var reserveMemory: @Sendable (Int) -> Void = { _ in }
+  /// Gets the node's outline when it has changed, on the event loop; must not block.
+  package var onOutline: (@Sendable (NodeOutline) -> Void)?
   /// Gets a line for the user if the node waits for other members to start. Nil logs it as a notice.
   package var onWaitAtStart: (@Sendable (String) -> Void)?
   /// Whether it keeps its `AddressFile` up to date.

@@ -53,6 +53,7 @@ extension NodeServer {
     let ended = NIODeadline.now()
     orders.finalize(through: replica.hasBacklog ? replica.viewStamp : replica.finalStamp, now: ended)
     outbox.flush()
+    outline?.endTurn(at: ended)
     if replica.hasBacklog { _ = driver.waits(until: .now() + Self.backlogPause) }
     driver.hastenTick()
   }

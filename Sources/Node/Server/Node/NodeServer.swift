@@ -18,6 +18,7 @@ public final class NodeServer: NodePart, @unchecked Sendable {
   let life: Lifecycle
   let driver: ReplicaDriver
   let health: HealthMonitor
+  let outline: OutlineReporter?
   private let host: NodeHost
 
   // The disk, and what follows from final entries
@@ -83,6 +84,7 @@ public final class NodeServer: NodePart, @unchecked Sendable {
     lostDisks = LostDisks(driver, links, access)
     extents = ExtentExchange(driver, disk, links, payouts, lostDisks)
     let readiness = Readiness(driver, disk, health, lostDisks, life.leaving)
+    outline = OutlineReporter(driver, links, health, readiness)
     members = MemberChanges(driver, life, disk, addresses, links, access)
     finalFeed = FinalFeed(driver, disk, tables, present, links, market, followers, reads, peerQueries, tableRepair)
     history = HistoryKeeper(driver, tables, links, disk, peerQueries)
