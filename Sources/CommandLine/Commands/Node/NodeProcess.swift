@@ -16,6 +16,7 @@ final class NodeProcess: Sendable {
   private let manager: ServiceNotifier?
   private let probes: Probes
   private let server: NodeServer
+  private let outline = LatestOutline()
   private let front: RunningGateway?
   /// They follow the secret, the certificate and the account keys.
   private let watches: [Task<Void, Never>?]
@@ -33,6 +34,7 @@ final class NodeProcess: Sendable {
     earlyStop = try await options.findCluster { await probes.waiting($0) }
     var configuration = try options.makeConfiguration()
     configuration.onWaitAtStart = { Output.note($0) }
+    if options.trading.flow != nil { configuration.onOutline = { [outline] in outline.value = $0 } }
     let logger = configuration.logger
     let memory = MemoryWatch(logger: logger)
     (configuration.memoryUse, configuration.reserveMemory) = ({ memory.use }, { memory.reserve($0) })
@@ -69,7 +71,7 @@ final class NodeProcess: Sendable {
     let signals = earlyStop?.pass(to: stop) ?? StopSignals { _ in self.stop() }
     if options.stopWithStdin, earlyStop == nil { StdinWatch.onEnd(stop) }
     try announce()
-    let trader = options.trading.flow.map { _ in Task { await trade() } }
+    let trader = startTrader()
     let failure = try await server.waitUntilStopped()
     trader?.cancel()
     let lingers = options.linger && LeftFile(in: options.data).exists
@@ -149,16 +151,16 @@ final class NodeProcess: Sendable {
     manager?.ready("\(server.name) listens on \(server.listening)")
   }
 
-  private func trade() async {
+  private func startTrader() -> Task<Void, Never>? {
+    guard options.trading.flow != nil else { return nil }
     do {
-      try await SelfTrader(
-        address: server.address, credential: server.credential, symbol: options.trading.symbol,
-        every: options.trading.every, seed: options.seed ?? UInt64(getpid())
-      ).run()
-    } catch is CancellationError {
-      return
+      return try SelfTrader(
+        at: server, outline, symbol: options.trading.symbol, every: options.trading.every,
+        seed: options.seed ?? .random(in: 0 ... .max)
+      ) { Output.note($0) }.start()
     } catch {
-      if !Task.isCancelled { Output.errorLine("the flow has ended: \(error)") }
+      Output.errorLine("the flow cannot start: \(error)")
+      return nil
     }
   }
 }

@@ -1,0 +1,156 @@
+import CommandSupport
+import RialtoClient
+import Server
+import Synchronization
+import TraderCommands
+
+/// The newest outline of the node in this process.
+final class LatestOutline: Sendable {
+  private let outline = Mutex(NodeOutline())
+
+  var value: NodeOutline {
+    get { outline.withLock { $0 } }
+    set { outline.withLock { $0 = newValue } }
+  }
+}
+
+/// Sends random orders at an even pace to the node in this process, and reports their results.
+///
+/// It waits whenever the node takes no orders, and ends only when its task is cancelled.
+struct SelfTrader {
+  private struct Wait {
+    let since = ContinuousClock.now
+    var reportAt = ContinuousClock.now + quietWait
+    var isReported = false
+  }
+
+  /// A node's account is this plus its first origin, so it survives restarts and no other node has it.
+  static let accountBase: UInt64 = 1_000_000
+  private static let retryPause = Duration.milliseconds(10)
+  /// A join or a view change takes less, so a shorter wait is not reported.
+  private static let quietWait = Duration.seconds(3)
+  private static let longRetryPause = Duration.milliseconds(200)
+
+  private let server: NodeServer
+  private let outline: LatestOutline
+  private let instrument: Instrument
+  private let every: Duration
+  private let say: @Sendable (String) -> Void
+  private var generator: SeededGenerator
+  private var hasTraded = false
+  private var wait: Wait?
+
+  /// - Parameter say: prints a line.
+  /// - Throws: `CommandError` if the symbol is not valid.
+  init(
+    at server: NodeServer, _ outline: LatestOutline, symbol: String, every: TimeSpan, seed: UInt64,
+    say: @escaping @Sendable (String) -> Void
+  ) throws {
+    (self.server, self.outline, self.say, generator) = (server, outline, say, SeededGenerator(seed: seed))
+    (instrument, self.every) = (try Instruments.standard(parseSymbol(symbol)), .milliseconds(every.milliseconds))
+  }
+
+  func start() -> Task<Void, Never> {
+    Task {
+      var trader = self
+      while !Task.isCancelled {
+        do { try await trader.connectAndTrade() } catch {
+          await trader.pause(because: (error as? ClientError)?.cause ?? "\(error)")
+        }
+      }
+    }
+  }
+
+  private mutating func connectAndTrade() async throws {
+    let node = outline.value
+    guard node.refusal == nil, let origin = node.firstOrigin else {
+      throw CommandError(node.refusal ?? "this node is not a member")
+    }
+    let client = try await RialtoClient.connect(
+      to: server.address, account: AccountID(Self.accountBase + UInt64(origin.value)), name: "flow",
+      credential: server.credential)
+    client.setUpdates(false)
+    do { try await trade(through: client) } catch {
+      await client.close()
+      throw error
+    }
+  }
+
+  private mutating func trade(through client: RialtoClient) async throws -> Never {
+    let market = try await finalMarket(at: client)
+    var updates = try await client.accountUpdates().makeAsyncIterator()
+    // The subscription holds from its first update on.
+    _ = try await updates.next()
+    let gap = hasTraded ? " again; fills during the break are not shown" : ""
+    say("trading \(instrument.symbol) as account \(client.account)\(gap)")
+    (hasTraded, wait) = (true, nil)
+    let (outline, say) = (outline, say)
+    let reader = Task { [updates] in
+      var updates = updates
+      while let update = try? await updates.next() {
+        guard case .entries(let entries) = update else { continue }
+        let text = TradingText(market: market, names: outline.value.names)
+        entries.flatMap(\.events).compactMap(text.line).forEach(say)
+      }
+      await client.close()
+    }
+    defer { reader.cancel() }
+    var strategy = RandomStrategy(market, account: client.account, seed: generator.next())
+    while true {
+      let next = ContinuousClock.now + every
+      do throws(ClientError) {
+        try await place(&strategy, in: market, through: client)
+      } catch {
+        if error.endsConnection || Task.isCancelled { throw error }
+        await pause(because: error.cause)
+        continue
+      }
+      if wait.take()?.isReported == true { say("trading again") }
+      try await Task.sleep(until: next)
+    }
+  }
+
+  private func place(
+    _ strategy: inout RandomStrategy, in market: InstrumentRecord, through client: RialtoClient
+  ) async throws(ClientError) {
+    let book = try await client.book(symbol: instrument.symbol).sides
+    let open = try await client.openOrders().filter { $0.instrument == market.dot }
+    let commands = strategy.commands(book: book, open: open)
+    switch (try await client.submit(commands).last, commands.last) {
+    case (.accepted(let acceptance)?, .order(let order)?) where !outline.value.hasQuorum:
+      let terms = TradingText(market: market, names: []).terms(
+        order.side, lots: order.quantityLots, priceTicks: order.priceTicks)
+      say("order \(acceptance.dot): \(terms), tentative")
+    case (.refused(let refusal)?, _): throw .requestRefused(refusal)
+    case (.unknown(let error)?, _): throw error
+    default: break
+    }
+  }
+
+  /// Two nodes may define the symbol at once, and only the final definition is sure to stay.
+  private func finalMarket(at client: RialtoClient) async throws -> InstrumentRecord {
+    func listed() async throws -> InstrumentRecord? {
+      try await client.listings().first { $0.instrument.symbol == instrument.symbol && $0.status != .delisted }
+        .map { InstrumentRecord(dot: $0.dot, instrument: $0.instrument) }
+    }
+    if let market = try await listed() { return market }
+    _ = try await Instruments.findOrDefine(instrument, at: [client])
+    guard let market = try await poll(seconds: 2, listed) else {
+      throw CommandError("the definition of \(instrument.symbol) is not final")
+    }
+    if market.dot.origin == client.welcome.origin { say("defined \(instrument.symbol); its orders need no money") }
+    return market
+  }
+
+  private mutating func pause(because cause: String) async {
+    var wait = wait ?? Wait()
+    // The node itself reports a missing quorum.
+    if !outline.value.hasQuorum { wait.reportAt = .now + Self.quietWait }
+    if !wait.isReported, wait.reportAt < .now, !Task.isCancelled {
+      wait.isReported = true
+      say("not trading for now: \(cause)")
+    }
+    self.wait = wait
+    try? await Task.sleep(for: wait.since + Self.quietWait < .now ? Self.longRetryPause : Self.retryPause)
+  }
+}
