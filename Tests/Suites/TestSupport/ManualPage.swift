@@ -37,6 +37,14 @@ public struct ManualPage {
     }
   }
 
+  /// The lines of each code block from a heading to the next one.
+  public func blocks(under heading: String) -> [[String]] {
+    let section = text.components(separatedBy: "\n#").first { $0.drop { $0 == "#" }.hasPrefix(" \(heading)\n") } ?? ""
+    return section.components(separatedBy: "```").enumerated().filter { $0.offset % 2 == 1 }.map {
+      $0.element.components(separatedBy: "\n").dropFirst().filter { !$0.isEmpty }
+    }
+  }
+
   private static func typedLines(in block: String) -> [String] {
     let lines = block.replacing("\\\n", with: " ").components(separatedBy: "\n")
     return lines[0] == "sh" ? lines : lines.filter { $0.hasPrefix("$ ") }

@@ -45,14 +45,16 @@ struct FoundingOptions: ParsableArguments {
 }
 
 extension NodeCommand {
-  /// Gives an empty directory its member list, if the node has a cluster secret and no invitation. That may take long.
+  /// Gives an empty directory its member list, if the node has no invitation. That may take long.
   /// - Parameter onWait: gets the reason for waiting.
   /// - Returns: nil if there was nothing to do.
   func findCluster(onWait: (String) async -> Void) async throws -> EarlyStop? {
     let files = NodeDirectory(path: data)
-    guard let secretPath = founding.clusterSecret, genesis == nil, join.map(InvitationSetup.isAbsent) ?? true,
-      ![files.genesisPath, files.storePath].contains(where: FileManager.default.fileExists)
-    else { return nil }
+    guard genesis == nil, ![files.genesisPath, files.storePath].contains(where: FileManager.default.fileExists) else {
+      return nil
+    }
+    guard let secretPath = founding.clusterSecret else { return try await findOpenCluster(files, onWait: onWait) }
+    guard join.map(InvitationSetup.isAbsent) ?? true else { return nil }
     let (own, peers) = (givenName ?? NodeName.ofHost, try peers.map(Address.peer))
     try check(name: own, peers: peers)
     _ = try (ClusterSecret(file: secretPath), access.keys.map(AccountKeyFile.load))
@@ -86,6 +88,35 @@ extension NodeCommand {
       try SecureFile(in: data).create()
     }
     return stop
+  }
+
+  /// Fetches the member list from a peer, unless this node is to be secure.
+  private func findOpenCluster(_ files: NodeDirectory, onWait: (String) async -> Void) async throws -> EarlyStop? {
+    guard !peers.isEmpty, join == nil, !access.secure, !SecureFile(in: data).isRemembered else { return nil }
+    let fetch = MemberListFetch(peers: try peers.map(Address.peer))
+    _ = try (listen.map { try Address.listening($0, option: "--listen") }, Logger.standardError(logLevel))
+    let lock = try files.lock()
+    defer { lock.release() }
+    let (stop, manager) = (EarlyStop(files, watchesStdin: stopWithStdin), ServiceNotifier())
+    let genesis = try await fetch.run { reason in
+      Output.note("waiting for a cluster: \(reason); without --genesis or --expect this node only joins")
+      manager?.ready("waiting for a cluster: \(reason)")
+      await onWait("this node has no cluster yet: \(reason)")
+    }
+    try AtomicFile.write(GenesisFile.encode(genesis), to: files.genesisPath)
+    return stop
+  }
+
+  func missingMemberList(_ files: NodeDirectory) -> CommandError {
+    let advice =
+      if FileManager.default.fileExists(atPath: files.storePath) {
+        "This directory belongs to a cluster already, so the node fetches no list from --peer."
+      } else if access.secure || SecureFile(in: data).isRemembered {
+        "A secure node joins with --cluster-secret or --join; --peer alone is not enough."
+      } else {
+        "To join a running cluster, give --peer ADDRESS instead. To try Rialto, run `rialto peer`."
+      }
+    return CommandError("the member list \(files.genesisPath) cannot be read; give one with --genesis", advice: advice)
   }
 
   /// The absolute path of `--key`, for commands that are given only the data directory.

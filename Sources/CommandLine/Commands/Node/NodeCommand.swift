@@ -20,13 +20,13 @@ struct NodeCommand: AsyncParsableCommand, ReviewsOptions {
       that its peers run. If there is none, it founds one as --expect says, or waits and logs why. To make a secret: \
       (umask 077; head -c 32 /dev/urandom | base64 > secret)
 
-      Without a secret, a node needs its cluster's member list (`rialto genesis`) and, unless it is alone, the \
-      address of one other member; it discovers the rest. A node that is not in the list joins as a new member, \
-      named by --name. With an invitation from `rialto invite`, a new node needs only --join. A secure cluster admits \
-      new nodes by secret or invitation only.
+      Without a secret, a member list (`rialto genesis`) founds the cluster. An empty node needs only --peer with the \
+      address of one running node: it fetches the list, and discovers the other members. A node that is not in the \
+      list joins as a new member, named by --name. A secure cluster admits new nodes only by secret, or by --join \
+      with an invitation from `rialto invite`.
 
       On SIGTERM, SIGINT (Ctrl-C) or SIGHUP the node hands over and exits: its accepted orders become final, and the \
-      others continue without waiting for it. That takes a second at most; a second signal ends it at once. It stays \
+      others continue without waiting for it. That takes a second at most; a second Ctrl-C ends it at once. It stays \
       a member, and resumes its place when it returns. Under `nohup` it ignores SIGHUP. With systemd's `Type=notify` \
       it reports ready once it listens and has read its log.
 
@@ -38,9 +38,8 @@ struct NodeCommand: AsyncParsableCommand, ReviewsOptions {
         rialto node --data data --peer a --peer b --peer c --expect 3 \\
           --cluster-secret secret
         rialto node --data n1 --genesis genesis.json --listen 127.0.0.1:7001
-        rialto node --data n2 --genesis genesis.json --peer 127.0.0.1:7001
-        rialto node --data n3 --genesis genesis.json --peer 127.0.0.1:7001 \\
-          --flow random --every 5s
+        rialto node --data n2 --peer 127.0.0.1:7001
+        rialto node --data n3 --peer 127.0.0.1:7001 --flow random --every 5s
         rialto node --data n4 --join rialto1:…
         rialto node --data n1 --genesis genesis.json --listen 127.0.0.1:7001 \\
           --http 127.0.0.1:8080 --fix 127.0.0.1:9878
@@ -191,6 +190,9 @@ struct NodeCommand: AsyncParsableCommand, ReviewsOptions {
         "cannot create the data directory \(data): \(error.localizedDescription)", advice: "Choose another --data.")
     }
     let files = NodeDirectory(path: data)
+    if invitation == nil, genesis == nil, !FileManager.default.fileExists(atPath: files.genesisPath) {
+      throw missingMemberList(files)
+    }
     let members = try invitation?.introduction.genesis ?? GenesisFile.load(genesis ?? files.genesisPath)
     let secret = try KeyFile.loadOrCreate(key ?? files.keyPath)
     if invitation != nil, genesis != nil || founding.expect != nil {
