@@ -2,9 +2,10 @@ import ArgumentParser
 import Foundation
 import Synchronization
 
-/// Calls back on the first SIGTERM, SIGINT or SIGHUP; a second one ends the process at once.
+/// Calls back on the first SIGTERM, SIGINT or SIGHUP. After that, SIGTERM and SIGINT end the process at once.
 ///
-/// SIGHUP means nothing to a process that was started to ignore it, as by `nohup`.
+/// A later SIGHUP does not, because a closing terminal sends two. SIGHUP means nothing to a process that was started to
+/// ignore it, as by `nohup`.
 package final class StopSignals: @unchecked Sendable {
   private var sources: [any DispatchSourceSignal] = []
 
@@ -13,14 +14,15 @@ package final class StopSignals: @unchecked Sendable {
     let numbers = isDetached ? [SIGTERM, SIGINT] : [SIGTERM, SIGINT, SIGHUP]
     let queue = DispatchQueue(label: "stop signals")
     let registered = DispatchSemaphore(value: 0)
+    var hasCalled = false
     for number in numbers {
       // Not SIG_IGN: a child would ignore it as well, and to set that again loses one that has just come.
       // A handler that is there stays: Dispatch installs its own once for all sources of a signal.
       if Self.isIgnored(number) || Self.handler(of: number) == 0 { signal(number) { _ in } }
       let source = DispatchSource.makeSignalSource(signal: number, queue: queue)
       source.setEventHandler {
-        for number in numbers { signal(number, SIG_DFL) }
-        stop(number)
+        for number in [SIGTERM, SIGINT] { signal(number, SIG_DFL) }
+        if !exchange(&hasCalled, with: true) { stop(number) }
       }
       // Dispatch registers it on another thread, and a signal that comes before that is lost.
       source.setRegistrationHandler { registered.signal() }

@@ -16,6 +16,7 @@ extension Backup {
     let signals = StopSignals { number in
       try? FileManager.default.removeItem(atPath: scratch)
       ScratchPlace.removeAll()
+      signal(number, SIG_DFL)
       kill(getpid(), number)
     }
     defer { signals.cancel() }
