@@ -10,15 +10,14 @@ package final class FileLock: @unchecked Sendable {
 
   /// Waits until nobody else has it.
   /// - Parameters:
-  ///   - secondsMax: how long; nil for things that are soon done.
+  ///   - secondsMax: how long to wait for one holder; nil for things that are soon done.
   ///   - prepare: called before the file is opened, which may be more than once: somebody may remove it.
   ///   - onWait: called once if somebody else has the lock, with that process in words.
   /// - Throws: `CommandError` if there can be no such file, or the time is over; what `prepare` throws.
   package init(
     _ path: String, secondsMax: Int? = nil, prepare: () throws -> Void = {}, onWait: (String) -> Void = { _ in }
   ) throws {
-    let start = ContinuousClock.now
-    var hasWaited = false
+    var holder: (words: String, since: ContinuousClock.Instant)?
     var opened = 0
     repeat {
       release()
@@ -30,9 +29,11 @@ package final class FileLock: @unchecked Sendable {
       guard descriptor >= 0 else { throw Self.failure(path) }
       while flock(descriptor, LOCK_EX | LOCK_NB) != 0 {
         guard errno == EWOULDBLOCK || errno == EINTR else { throw Self.failure(path) }
-        if !hasWaited { onWait(owner) }
-        hasWaited = true
-        if let secondsMax, start.duration(to: .now) > .seconds(secondsMax) {
+        let owner = owner
+        if holder == nil { onWait(owner) }
+        let since = holder.flatMap { $0.words == owner ? $0.since : nil } ?? .now
+        holder = (owner, since)
+        if let secondsMax, since.duration(to: .now) > .seconds(secondsMax) {
           throw CommandError(
             "\(owner) has kept \(path) locked for \(secondsMax) s", advice: "Retry when that process has finished.")
         }
