@@ -69,14 +69,8 @@ extension ClusterCommand {
         }
         try await ProcessTable.waitForEnd(running.pid, seconds: 10)
       }
-      let departure = RemovalCheck(name: name, directory: directory)
-      if let obstacle = try await departure.obstacle() {
+      if let obstacle = try await RemovalCheck(name: name, directory: directory).obstacle() {
         throw ExitCode.notGood(obstacle.message, advice: obstacle.advice)
-      }
-      guard try await departure.record() else {
-        throw ExitCode.notGood(
-          "\(name) is still a member: no majority has removed it",
-          advice: "`rialto cluster status\(directory.option)` shows the running nodes.")
       }
       try directory.remove(name)
       Output.result("\(name) has left; its files stay in \(directory.node(name).path)")

@@ -87,11 +87,7 @@ extension ClusterCommand {
           Output.warning("\(option) has no effect on the running nodes until they restart")
         }
       }
-      if there.names.isEmpty {
-        throw CommandError(
-          "the cluster in \(directory.path) has no node left",
-          advice: "Remove it with `rialto cluster down --remove\(directory.option)`, and start a new one.")
-      }
+      if there.names.isEmpty { throw directory.noNodeLeft }
       return there.names.sorted(byName: \.self)
     }
 

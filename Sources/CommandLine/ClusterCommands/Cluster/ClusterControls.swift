@@ -28,7 +28,7 @@ package struct ClusterControls: DemoCluster {
     case .pause(let name): try await run(["pause"], known(name))
     case .corrupt(let name): try await run(["corrupt", "--kind", Corruption.bitflipBook.name], known(name))
     case .cut(let names): try await run(["partition"], others(than: names) + "/" + names)
-    case .add: try await run(["add"], freeName())
+    case .add: try await run(["add"], directory.unusedName())
     case .heal: try await heal()
     }
   }
@@ -50,14 +50,6 @@ package struct ClusterControls: DemoCluster {
     let others = try directory.settings().names.filter { !side.contains($0) }
     guard !others.isEmpty else { throw CommandError("there is no other node, so \(names) cannot be cut off") }
     return others.joined(separator: ",")
-  }
-
-  private func freeName() throws -> String {
-    let taken = directory.nodesOnDisk()
-    guard let name = ClusterDirectory.names(ClusterDirectory.nodesMax).first(where: { !taken.contains($0) }) else {
-      throw CommandError("a local cluster has at most \(ClusterDirectory.nodesMax) nodes")
-    }
-    return name
   }
 
   /// - Returns: what the command printed.

@@ -12,17 +12,28 @@ import Storage
 ///
 /// A node that asks to leave is not always let go: it may be cut off, or there may be no majority. Then what it
 /// accepted last is on its disk and nowhere else.
-struct RemovalCheck {
+package struct RemovalCheck {
   /// How long to wait for a view without the node. At the latest, the others drop it after three seconds of silence.
   private static let waitSeconds = 5
   private static let answerMilliseconds: Int64 = 1_000
 
-  let name: String
-  let directory: ClusterDirectory
+  private let name: String
+  private let directory: ClusterDirectory
 
+  package init(name: String, directory: ClusterDirectory) { (self.name, self.directory) = (name, directory) }
+
+  /// Checks the node's orders, and then has the others record that it has left.
   /// - Returns: why the node must not be removed, with advice; nil if it may be.
   /// - Throws: if the files or settings cannot be read.
-  func obstacle() async throws -> CommandError? {
+  package func obstacle() async throws -> CommandError? {
+    if let obstacle = try await obstacleOfOrders() { return obstacle }
+    if try await record() { return nil }
+    return CommandError(
+      "\(name) is still a member: no majority has removed it",
+      advice: "`rialto cluster status\(directory.option)` shows the running nodes.")
+  }
+
+  private func obstacleOfOrders() async throws -> CommandError? {
     let path = directory.node(name).path
     guard FileManager.default.fileExists(atPath: path + "/" + Store.fileName) else { return try await obstacleOfLost() }
     let file = try NodeFile(path, genesis: try GenesisFile.load(directory.genesisPath))
@@ -42,7 +53,7 @@ struct RemovalCheck {
 
   /// Has the others remove the node and stop missing it: a node that had died could not ask for that.
   /// - Returns: whether they have.
-  func record() async throws -> Bool {
+  private func record() async throws -> Bool {
     try await others { node -> Bool? in
       guard let status = await status(of: node), status.origin != nil else { return nil }
       guard status.members.contains(name) || status.dropped?.contains(where: { $0.name == name }) == true else {

@@ -35,7 +35,7 @@ extension ClusterDirectory {
     guard exists(genesisPath) else { return }
     let members = try GenesisFile.load(genesisPath).members.map(\.name)
     guard members.allSatisfy(Self.names(members.count).contains),
-      !members.contains(where: { exists(node($0).storePath) })
+      !(members + nodesOnDisk()).contains(where: { exists(node($0).storePath) })
     else {
       // Was made a moment ago, and says nothing here.
       try? FileManager.default.removeItem(atPath: lockPath)
@@ -53,7 +53,9 @@ extension ClusterDirectory {
       guard exists(settingsPath) else { return nil }
       let members = try GenesisFile.load(genesisPath).members.map(\.name)
       var settings = Settings(nodes: members.count, fanout: 3, seed: 0, logLevel: "info")
-      settings.names = members.filter { exists(node($0).keyPath) }.sorted(byName: \.self)
+      // Nodes that have joined are not in the member list, and all founders may have left.
+      let joined = nodesOnDisk().filter { exists(node($0).storePath) && !LeftFile(in: node($0).path).exists }
+      settings.names = Set(members.filter { exists(node($0).keyPath) } + joined).sorted(byName: \.self)
       Output.note("\(settingsPath) was damaged; it was rebuilt from the member list, with default settings")
       try write(settings)
       return settings

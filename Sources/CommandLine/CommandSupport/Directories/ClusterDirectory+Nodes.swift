@@ -17,6 +17,20 @@ extension ClusterDirectory {
   package func start(
     _ name: String, attached: Bool, further: [String] = [], spawned: (StartedNode) -> Void = { _ in }
   ) async throws -> StartedNode {
+    try await launch(name, isWatched: !attached, further: further) { arguments in
+      let process = try await spawn(name, attached, ["node"] + arguments, spawned)
+      return (process, process.http, process.fix)
+    }
+  }
+
+  /// Prepares a node's directory, and has the node run: in a new process, or in this one.
+  /// - Parameters:
+  ///   - isWatched: people watch the cluster, and want to see damage found at once. False for benchmarks.
+  ///   - run: gets the arguments of `rialto node`, and returns once the node listens.
+  package func launch<Node>(
+    _ name: String, isWatched: Bool = true, further: [String] = [],
+    _ run: ([String]) async throws -> (Node, http: String?, fix: String?)
+  ) async throws -> Node {
     let settings = try settings()
     let (http, fix) = (settings.httpAddresses?[name], settings.fixAddresses?[name])
     // Pages, monitors and trading programs find a restarted node where it was, unless that port is taken by now.
@@ -30,22 +44,20 @@ extension ClusterDirectory {
       }
     }
     let asked = ports()
-    guard !asked.isEmpty else { return try await spawn(name, attached, further, spawned) }
-    // People watch a cluster that stays, and want to see damage found at once. One that runs a flow is for its figures.
-    let own = settings.http == true ? ["--cluster-dir", path] + (attached ? [] : ["--scrub-interval", "400ms"]) : []
-    let process: StartedNode
+    let own = settings.http == true ? ["--cluster-dir", path] + (isWatched ? ["--scrub-interval", "400ms"] : []) : []
+    let started: (node: Node, http: String?, fix: String?)
     do {
-      process = try await spawn(name, attached, asked + own + further, spawned)
+      started = try await run(try prepare(name, settings, asked + own + further))
     } catch {
       // The system may have given a port to another socket, also to one that has ended with this node.
-      let free = ports(after: node(name).logTail(lines: 5).joined())
-      guard error is CommandError, free != asked else { throw error }
-      process = try await spawn(name, attached, free + own + further, spawned)
+      let free = ports(after: "\(error)")
+      guard !(error is CancellationError), free != asked else { throw error }
+      started = try await run(try prepare(name, settings, free + own + further))
     }
-    if process.http ?? http != http || process.fix ?? fix != fix {
-      try set(http: process.http, fix: process.fix, of: name)
+    if started.http ?? http != http || started.fix ?? fix != fix {
+      try set(http: started.http, fix: started.fix, of: name)
     }
-    return process
+    return started.node
   }
 
   /// Whether a node could listen there.
@@ -60,10 +72,8 @@ extension ClusterDirectory {
     return place.withSockAddr { bind(descriptor, $0, socklen_t($1)) == 0 }
   }
 
-  private func spawn(
-    _ name: String, _ attached: Bool, _ further: [String], _ spawned: (StartedNode) -> Void
-  ) async throws -> StartedNode {
-    let settings = try settings()
+  /// - Returns: the node's arguments.
+  private func prepare(_ name: String, _ settings: Settings, _ further: [String]) throws -> [String] {
     let files = node(name)
     // If the directory was lost, create it again: the node then rejoins.
     try make(files.path)
@@ -74,12 +84,18 @@ extension ClusterDirectory {
     // Any one address would do; those of the others that run are all given, since some may be about to stop.
     let peers = try running().filter { $0.name != name }.map(\.address)
     var arguments = [
-      "node", "--data", files.path, "--genesis", genesisPath, "--listen", Self.anyPort, "--fanout",
+      "--data", files.path, "--genesis", genesisPath, "--listen", Self.anyPort, "--fanout",
       "\(settings.fanout)", "--log-level", settings.logLevel, "--name", name, "--demo",
     ]
     for peer in peers where !further.contains("--peer") { arguments += ["--peer", peer] }
     for (option, value) in settings.nodeOptions ?? [:] { arguments += [option, value] }
-    arguments += further
+    return arguments + further
+  }
+
+  private func spawn(
+    _ name: String, _ attached: Bool, _ arguments: [String], _ spawned: (StartedNode) -> Void
+  ) async throws -> StartedNode {
+    let files = node(name)
     let process = try StartedNode(program, arguments: arguments, logPath: files.logPath, attached: attached)
     spawned(process)
     do {
@@ -111,7 +127,8 @@ extension ClusterDirectory {
         Output.note("\(name) is not listening, but another process has its files open")
       }
       guard let process = node.process else { continue }
-      try process.signal(SIGINT)
+      // SIGINT would make a peer leave.
+      try process.signal(SIGTERM)
       ending.append((name, process))
     }
     let deadline = ContinuousClock.now + .seconds(Self.endSeconds)

@@ -32,6 +32,8 @@ package struct ClusterDirectory {
     var fixDictionary: String?
     /// Further options that every node is started with, and their values.
     package var nodeOptions: [String: String]?
+    /// The highest number in a node's name when a peer last left.
+    var highestNumber: Int?
 
     package init(nodes: Int, fanout: Int, seed: UInt64, logLevel: String) {
       self.nodes = nodes
@@ -68,11 +70,13 @@ package struct ClusterDirectory {
   private static let waitSeconds = 120
 
   /// Keeps other commands from changing the cluster until `release`, or until this process ends, however it ends.
-  /// - Parameter making: makes the directory if there is none.
+  /// - Parameters:
+  ///   - making: makes the directory if there is none.
+  ///   - secondsMax: how long to wait for one other command; nil for two minutes.
   /// - Throws: `CommandError` if there is no cluster, or if another command takes too long.
-  package func claim(making: Bool = false) throws {
+  package func claim(making: Bool = false, secondsMax: Int? = nil) throws {
     try Self.claims.withLock { claims in
-      if claims[path] == nil { claims[path] = try lock(making: making) }
+      if claims[path] == nil { claims[path] = try lock(making: making, secondsMax: secondsMax) }
     }
   }
 
@@ -87,8 +91,8 @@ package struct ClusterDirectory {
     }
   }
 
-  private func lock(making: Bool) throws -> FileLock {
-    try FileLock(lockPath, secondsMax: Self.waitSeconds) {
+  private func lock(making: Bool, secondsMax: Int? = nil) throws -> FileLock {
+    try FileLock(lockPath, secondsMax: secondsMax ?? Self.waitSeconds) {
       if making {
         try make(path)
       } else if !exists(settingsPath), !exists(lockPath) {
@@ -110,7 +114,7 @@ package struct ClusterDirectory {
   // MARK: Settings
 
   /// Changes the settings as they are now: others may do the same at this moment.
-  private func change(_ body: (inout Settings) throws -> Void) throws {
+  func change(_ body: (inout Settings) throws -> Void) throws {
     try exclusively {
       var settings = try settings()
       try body(&settings)
@@ -194,6 +198,12 @@ package struct ClusterDirectory {
 
   package var nothingRuns: CommandError {
     CommandError("no node of \(path) is running", advice: "Start them with `rialto cluster up\(option)`.")
+  }
+
+  package var noNodeLeft: CommandError {
+    CommandError(
+      "the cluster in \(path) has no node left",
+      advice: "Remove it with `rialto cluster down --remove\(option)`, and start a new one.")
   }
 
   private var nothingThere: CommandError {
