@@ -14,12 +14,13 @@ package struct Rialto: AsyncParsableCommand {
 
       Exit codes: 0 success; 1 the command ran and found a problem; 2 the command could not run.
 
-      Start here:  rialto demo
+      Start here:  rialto peer (in several terminals), or rialto demo
       """,
     version: NodeConfiguration.version,
     groupedSubcommands: [
       CommandGroup(
-        name: "Demo", subcommands: [DemoCommand.self, ClusterCommand.self, FlowCommand.self, ReplayCommand.self]),
+        name: "Demo",
+        subcommands: [PeerCommand.self, DemoCommand.self, ClusterCommand.self, FlowCommand.self, ReplayCommand.self]),
       CommandGroup(
         name: "Trader",
         subcommands: [

@@ -157,5 +157,5 @@ import Testing
 }
 
 extension BackgroundCluster {
-  fileprivate var directory: ClusterDirectory { ClusterDirectory(path: path) }
+  var directory: ClusterDirectory { ClusterDirectory(path: path) }
 }

@@ -14,7 +14,7 @@ import Testing
   }
 
   @Test func commandsAreGroupedByAudience() {
-    #expect(Rialto.configuration.subcommands.count == 32 && Rialto.configuration.ungroupedSubcommands.isEmpty)
+    #expect(Rialto.configuration.subcommands.count == 33 && Rialto.configuration.ungroupedSubcommands.isEmpty)
     let headings = Rialto.helpMessage(columns: 80).split(separator: "\n").filter { $0.hasSuffix(" SUBCOMMANDS:") }
     #expect(headings.map { $0.prefix { $0 != " " } } == ["DEMO", "TRADER", "OPERATOR", "TROUBLESHOOTING", "DEVELOPER"])
   }

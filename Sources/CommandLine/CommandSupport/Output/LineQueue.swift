@@ -81,6 +81,8 @@ final class LineQueue: @unchecked Sendable {
 /// Writes log messages through `Output`, in the format of swift-log's own handler.
 package struct OutputLogHandler: LogHandler {
   let label: String
+  /// Leaves out time, label and source, for a person at a terminal.
+  let isBrief: Bool
   package var logLevel = Logger.Level.info
   package var metadata: Logger.Metadata = [:]
 
@@ -89,10 +91,11 @@ package struct OutputLogHandler: LogHandler {
     set { metadata[key] = newValue }
   }
 
-  package init(label: String) { self.label = label }
+  package init(label: String, isBrief: Bool = false) { (self.label, self.isBrief) = (label, isBrief) }
 
   package func log(event: LogEvent) {
     let details = metadata.merging(event.metadata ?? [:]) { $1 }.sorted { $0.key < $1.key }.map { " \($0)=\($1)" }
+    if isBrief { return Output.note("\(event.level): \(event.message)\(details.joined())") }
     Output.note("\(Self.now) \(event.level) \(label):\(details.joined()) [\(event.source)] \(event.message)")
   }
 

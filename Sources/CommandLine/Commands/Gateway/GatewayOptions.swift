@@ -203,11 +203,11 @@ struct RunningGateway {
 
 extension Logger {
   /// Logs to stderr.
-  static func standardError(_ option: String) throws -> Logger {
+  static func standardError(_ option: String, isBrief: Bool = false) throws -> Logger {
     guard let level = Logger.Level(rawValue: option) else {
       throw CommandError("--log-level \(option) is not one of trace, debug, info, notice, warning, error, critical")
     }
-    var logger = Logger(label: "rialto", factory: { OutputLogHandler(label: $0) })
+    var logger = Logger(label: "rialto", factory: { OutputLogHandler(label: $0, isBrief: isBrief) })
     logger.logLevel = level
     return logger
   }

@@ -6,6 +6,7 @@ import Provisioning
 import Resources
 import RialtoClient
 import Server
+import Synchronization
 
 /// A running node with everything else in its process: gateway, probes, watched files and the service manager.
 ///
@@ -15,9 +16,11 @@ final class NodeProcess: Sendable {
   private let logger: Logger
   private let manager: ServiceNotifier?
   private let probes: Probes
-  private let server: NodeServer
+  let server: NodeServer
   private let outline = LatestOutline()
   private let front: RunningGateway?
+  /// A gateway can stop only once.
+  private let isGatewayClosed = Atomic(false)
   /// They follow the secret, the certificate and the account keys.
   private let watches: [Task<Void, Never>?]
   /// Handles signals if the node had to find its cluster first.
@@ -26,7 +29,8 @@ final class NodeProcess: Sendable {
   private let stopRequest = AsyncStream.makeStream(of: Never.self)
 
   /// Finds the cluster if the node has none, reads the log and listens. That may take long.
-  init(starting options: NodeCommand) async throws {
+  /// - Parameter adjust: changes the configuration that follows from the options.
+  init(starting options: NodeCommand, adjust: (inout NodeConfiguration) -> Void = { _ in }) async throws {
     let ports = try options.gateway.ports(http: options.http, fix: options.fix)
     let tls = try options.gateway.tls()
     let probes = try await Probes(
@@ -35,6 +39,7 @@ final class NodeProcess: Sendable {
     var configuration = try options.makeConfiguration()
     configuration.onWaitAtStart = { Output.note($0) }
     if options.trading.flow != nil { configuration.onOutline = { [outline] in outline.value = $0 } }
+    adjust(&configuration)
     let logger = configuration.logger
     let memory = MemoryWatch(logger: logger)
     (configuration.memoryUse, configuration.reserveMemory) = ({ memory.use }, { memory.reserve($0) })
@@ -77,22 +82,35 @@ final class NodeProcess: Sendable {
     let lingers = options.linger && LeftFile(in: options.data).exists
     let lastSignals = lingers ? StopSignals { _ in self.stopRequest.continuation.finish() } : nil
     signals.cancel()
-    NodeDirectory(path: options.data).removeRunning()
-    AddressFile.flush()
+    unregister()
     if let lastSignals {
       await probes.starting("this node has left its cluster")
-      await front?.gateway.stop()
+      await closeGateway()
       Output.note("this node has left its cluster, and waits to be stopped")
       for await _ in stopRequest.stream {}
       lastSignals.cancel()
     }
-    if let failure {
-      manager?.failed(failure)
-      throw server.needsOperator ? CommandError(failure) as any Error : PassingFailure(description: failure)
-    }
+    if let failure { throw report(failure) }
   }
 
-  private func stop() {
+  /// For a caller that handles signals and output itself, instead of `run`.
+  /// - Throws: the failure that stopped the node.
+  func waitUntilStopped() async throws {
+    let failure = try await server.waitUntilStopped()
+    unregister()
+    if let failure { throw report(failure) }
+  }
+
+  private func report(_ failure: String) -> any Error {
+    manager?.failed(failure)
+    return server.needsOperator ? CommandError(failure) : PassingFailure(description: failure)
+  }
+
+  func closeGateway() async {
+    if !isGatewayClosed.exchange(true, ordering: .relaxed) { await front?.gateway.stop() }
+  }
+
+  func stop() {
     stopRequest.continuation.finish()
     manager?.stopping()
     exitSoon { self.server.isDiskStalled }
@@ -100,7 +118,7 @@ final class NodeProcess: Sendable {
       await probes.stopping()
       await watches.end()
       // The answers that are under way come from the node.
-      await front?.gateway.stop()
+      await closeGateway()
       server.stop()
       exitSoon { true }
     }
@@ -130,12 +148,23 @@ final class NodeProcess: Sendable {
     }
   }
 
+  /// Writes the record by which commands find the node.
+  @discardableResult
+  func register() throws -> RunningNode {
+    let record = RunningNode(
+      name: server.name, address: server.address.description, pid: getpid(), http: front?.http?.description,
+      fix: front?.fix?.description, outsideAddress: server.outsideAddress?.description, key: options.keyPathElsewhere)
+    try NodeDirectory(path: options.data).writeRunning(record)
+    return record
+  }
+
+  private func unregister() {
+    NodeDirectory(path: options.data).removeRunning()
+    AddressFile.flush()
+  }
+
   private func announce() throws {
-    try NodeDirectory(path: options.data).writeRunning(
-      RunningNode(
-        name: server.name, address: server.address.description, pid: getpid(), http: front?.http?.description,
-        fix: front?.fix?.description, outsideAddress: server.outsideAddress?.description, key: options.keyPathElsewhere)
-    )
+    try register()
     if options.json {
       Output.result(json: [
         "name": server.name, "address": server.address.description, "cluster": server.clusterID.description,

@@ -12,7 +12,7 @@ extension MatrixItems {
     "instrument set", "funds deposit", "funds withdraw", "funds transfer", "funds reconcile", "account add",
     "account remove", "account limit", "account set", "invite", "leave", "expel", "flow",
     // They run nodes, or work on files.
-    "demo", "cluster", "node", "gateway", "key", "genesis", "replay", "restore", "verify", "bench", "simulate",
+    "peer", "demo", "cluster", "node", "gateway", "key", "genesis", "replay", "restore", "verify", "bench", "simulate",
     "maelstrom",
     // They show the health of nodes, or keys, which the log does not decide.
     "top", "findings", "account list",

@@ -1,0 +1,37 @@
+import ArgumentParser
+import CMemory
+import CommandSupport
+import Logging
+
+struct PeerCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "peer",
+    abstract: "Run a node of the local cluster that trades; start one in each terminal.",
+    discussion: """
+      The first peer founds a cluster. A later one resumes a member that is not running, or else joins. Each places \
+      random orders for an account of its own, and prints its orders and fills. Peers listen on loopback only, \
+      and `rialto cluster` commands work on them.
+
+      On Ctrl-C, or when its terminal closes, a peer leaves the cluster and deletes its own directory. The last one \
+      keeps the book for the next start. A peer that cannot leave stops and stays a member, as it does on SIGTERM.
+
+      Examples:
+        rialto peer
+        rialto peer --every 200ms --log-level debug
+
+      Exit codes: 0 it has left or stopped; 1 the others may lack its orders, so its files stay; 2 error.
+      """)
+
+  @OptionGroup var place: DirectoryOption
+  @Option(help: "Time between two orders, such as 5s or 200ms. (default: 1s)", transform: TimeSpan.parse)
+  var every = TimeSpan(milliseconds: 1_000)
+  @Option(help: "Lowest level to log on stderr. debug shows gossip, and trace also digests.") var logLevel = "warning"
+
+  func run() async throws {
+    // First: once nine threads have a heap of their own, glibc ignores a limit on the number of heaps.
+    rialto_memory_keep()
+    Output.stopWaitingForReaders()
+    let logger = try Logger.standardError(logLevel, isBrief: true)
+    try await PeerProcess(in: place.directoryWithoutDemo, logger: logger).run(every: every)
+  }
+}

@@ -1,0 +1,64 @@
+import CommandSupport
+import OperatorCommands
+import RialtoClient
+import Server
+
+/// Asks the cluster to let a peer go, when its turn has come and the others keep a quorum without it.
+struct PeerDeparture {
+  enum Obstacle: Equatable {
+    /// The peer is the only member.
+    case last
+    /// Its admission may still be decided, so its directory must stay.
+    case notJoined
+    case other(String)
+  }
+
+  /// How long one other process may hold the cluster's lock. A leave that is refused takes three seconds.
+  private static let turnSeconds = 5
+  /// How long to wait for a join in flight, of this peer or another one.
+  private static let settleTime = Duration.seconds(2)
+  /// The time to learn that the peer before this one has left.
+  private static let viewTime = Duration.milliseconds(200)
+
+  let name: String
+  let directory: ClusterDirectory
+  let server: NodeServer
+  let outline: LatestOutline
+
+  /// Takes the cluster's lock, and keeps it.
+  /// - Returns: nil if the node has left.
+  func leave() async -> Obstacle? {
+    let settled = ContinuousClock.now + Self.settleTime
+    do {
+      try directory.claim(secondsMax: Self.turnSeconds)
+      let deadline = max(settled, .now + Self.viewTime)
+      while let obstacle = Self.obstacle(outline.value) {
+        guard .now < deadline, try mayChange(outline.value) else { return obstacle }
+        try await Task.sleep(for: .milliseconds(10))
+      }
+      // Members that were started by hand are not in the directory, so the next peer could not find them.
+      guard try isAnotherRunning() else { return .other("no other node of \(directory.path) runs") }
+      let client = try await RialtoClient.connect(to: server.address, account: AccountID(0), name: "peer")
+      return try await LeaveRequest.leave(client).map { .other($0.text.replacing("; it stays a member", with: "")) }
+    } catch {
+      return .other((error as? CommandError)?.message ?? (error as? ClientError)?.cause ?? "\(error)")
+    }
+  }
+
+  /// Whether waiting can help: another node runs, or the outline is older than the directory.
+  private func mayChange(_ outline: NodeOutline) throws -> Bool {
+    let names = try directory.settings().names
+    return try outline.names.isEmpty || outline.others.contains { !names.contains($0.name) }
+      || isAnotherRunning()
+  }
+
+  private func isAnotherRunning() throws -> Bool { try directory.running().contains { $0.name != name } }
+
+  static func obstacle(_ outline: NodeOutline) -> Obstacle? {
+    guard outline.isMember else { return .notJoined }
+    guard !outline.others.isEmpty else { return .last }
+    let missing = outline.others.filter { !$0.isConnected }.map(\.name).sorted(byName: \.self)
+    guard 2 * missing.count >= outline.others.count else { return nil }
+    return .other("no quorum would remain with \(missing.joined(separator: ", ")) unreachable")
+  }
+}

@@ -1,0 +1,32 @@
+import Server
+
+/// Says when a peer has no quorum, and what helps.
+struct QuorumWatch {
+  static let interval = Duration.milliseconds(250)
+  /// Running nodes find each other within this many checks.
+  private static let quietChecks = 8
+
+  private let command: String
+  private var checksWithoutQuorum = 0
+  private var shown: String?
+
+  /// - Parameter command: the one that starts a peer of this cluster.
+  init(command: String) { self.command = command }
+
+  /// Called every `interval`.
+  /// - Parameter lacking: how many more nodes must run for a quorum.
+  mutating func line(for outline: NodeOutline, lacking: @autoclosure () -> Int) -> String? {
+    guard !outline.hasQuorum else {
+      checksWithoutQuorum = 0
+      return shown.take().map { _ in "the quorum is back: orders become final" }
+    }
+    let lacking = lacking()
+    checksWithoutQuorum = lacking > 0 ? 0 : checksWithoutQuorum + 1
+    guard lacking > 0 || checksWithoutQuorum > Self.quietChecks else { return nil }
+    let line =
+      lacking > 0
+      ? "no quorum: start \(lacking) more \(lacking == 1 ? "peer" : "peers") with `\(command)`"
+      : "no quorum: enough peers run, but some are partitioned or paused"
+    return exchange(&shown, with: line) == line ? nil : line
+  }
+}
