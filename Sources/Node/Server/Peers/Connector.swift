@@ -131,7 +131,7 @@ final class Connector: NodePart, ConnectionOwner, @unchecked Sendable {
       lostDisks.noteIfReplaced(refusal)
       stopIfShutOut(by: refusal, wasDialled: connection.dialedAddress != nil)
     }
-    guard let dialed = connection.dialedAddress else { return }
+    guard let dialed = connection.dialedAddress, !phase.isStopping else { return }
     if connection.tlsError == .notSpoken, !configuration.isSecure {
       dials.tryPlain(dialed)
     } else if connection.refusal?.code == .yourself {
