@@ -83,6 +83,9 @@ struct SelfTrader {
     _ = try await updates.next()
     let gap = hasTraded ? " again; fills during the break are not shown" : ""
     say("trading \(instrument.symbol) as account \(client.account)\(gap)")
+    if market.instrument.funding != nil, !hasTraded {
+      say("its orders need money: `rialto funds deposit AMOUNT ASSET --account \(client.account) --id ID`")
+    }
     (hasTraded, wait) = (true, nil)
     let (outline, say) = (outline, say)
     let reader = Task { [updates] in
