@@ -66,7 +66,7 @@ import Testing
     let lines = [2, 2, 1].map { watch.line(for: node, lacking: $0) }
     #expect(lines == ["no quorum: start 2 more peers with `go`", nil, "no quorum: start 1 more peer with `go`"])
     node.hasQuorum = true
-    #expect([0, 0].map { watch.line(for: node, lacking: $0) } == ["the quorum is back: orders become final", nil])
+    #expect([0, 0].map { watch.line(for: node, lacking: $0) } == ["the quorum is back", nil])
   }
 
   // MARK: Orders

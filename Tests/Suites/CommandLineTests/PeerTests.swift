@@ -90,6 +90,8 @@ import Testing
       try await second.prints("n2 resumes in ")
       try await second.prints(String(account))
       try await peers[0].prints("the quorum is back")
+      try await second.prints("2 of 3 peers agree, 1 unreachable")
+      #expect(!second.output.contains("3 of 3 peers"), "\(second.output)")
       let third = try cluster.peer()
       try await third.prints("n3 resumes in ")
       for peer in [peers[0], second, third] { try await peer.trades() }

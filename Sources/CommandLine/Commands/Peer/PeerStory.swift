@@ -85,9 +85,11 @@ struct PeerStory {
     let overdue = shownCheckpoint == 0 ? nil : due.dropLast().last
     guard let book = newest.attestations >= expected ? newest : overdue else { return nil }
     shownCheckpoint = book.checkpoint
-    let count = outline.others.count + 1
-    let line =
-      "book \(book.hash.prefix(8)): " + (count == 1 ? "no other peer" : "\(book.attestations) of \(count) peers agree")
+    let missing = outline.others.count { !$0.isConnected }
+    let verdict =
+      "\(book.attestations) of \(outline.others.count + 1) peers agree"
+      + (missing > 0 ? ", \(missing) unreachable" : "")
+    let line = "book \(book.hash.prefix(8)): " + (outline.others.isEmpty ? "no other peer" : verdict)
     return exchange(&shownBook, with: line) == line ? nil : line
   }
 }

@@ -18,7 +18,7 @@ struct QuorumWatch {
   mutating func line(for outline: NodeOutline, lacking: @autoclosure () -> Int) -> String? {
     guard !outline.hasQuorum else {
       checksWithoutQuorum = 0
-      return shown.take().map { _ in "the quorum is back: orders become final" }
+      return shown.take().map { _ in "the quorum is back" }
     }
     let lacking = lacking()
     checksWithoutQuorum = lacking > 0 ? 0 : checksWithoutQuorum + 1

@@ -14,7 +14,7 @@ package struct NodeOutline: Equatable, Sendable {
     /// The number of the checkpoint, which is its time in seconds.
     package var checkpoint: UInt64
     package var hash: Hash256
-    /// The members that have attested it, this node included.
+    /// The connected members that have attested it, this node included.
     package var attestations: Int
   }
 
@@ -90,8 +90,10 @@ final class OutlineReporter: NodePart {
   private var books: [NodeOutline.Book] {
     guard replica.healthState.serves else { return [] }
     let newest = replica.newestAttestedNumber
+    let connected = links.all.compactMap { replica.origin(of: $0.peer) } + [replica.member].compactMap(\.self)
     return replica.checkpoints.kept.suffix(Self.booksMax).filter { $0.number <= newest }.map {
-      NodeOutline.Book(checkpoint: $0.number, hash: $0.bookHash, attestations: replica.attesters(of: $0.number).count)
+      let count = replica.attesters(of: $0.number).count(where: connected.contains)
+      return NodeOutline.Book(checkpoint: $0.number, hash: $0.bookHash, attestations: count)
     }
   }
 }
