@@ -113,6 +113,16 @@ import Testing
     }
   }
 
+  /// A shell that exits sends both signals to a suspended job.
+  @Test func aSuspendedPeerLeavesWhenItsTerminalCloses() async throws {
+    try await BackgroundCluster.with(nodes: 1) { cluster in
+      let peer = try cluster.peer()
+      try await peer.trades()
+      for signal in [SIGSTOP, SIGTERM, SIGHUP, SIGCONT] { peer.signal(signal) }
+      #expect(try await peer.exitCode() == 0 && peer.output.hasSuffix("n2 left the cluster\n"), "\(peer.printed)")
+    }
+  }
+
   @Test func peersTradeOnThroughAPartitionAndARepair() async throws {
     try await BackgroundCluster.with { cluster in
       let peers = try await cluster.peers(3, "--log-level", "debug")

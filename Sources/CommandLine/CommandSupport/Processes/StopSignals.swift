@@ -9,7 +9,8 @@ import Synchronization
 package final class StopSignals: @unchecked Sendable {
   private var sources: [any DispatchSourceSignal] = []
 
-  package init(_ stop: @escaping @Sendable (Int32) -> Void) {
+  /// - Parameter graceSeconds: for this long after the first signal, further ones call back too, and end nothing.
+  package init(graceSeconds: Int = 0, _ stop: @escaping @Sendable (Int32) -> Void) {
     let isDetached = Self.isIgnored(SIGHUP)
     let numbers = isDetached ? [SIGTERM, SIGINT] : [SIGTERM, SIGINT, SIGHUP]
     let queue = DispatchQueue(label: "stop signals")
@@ -21,8 +22,13 @@ package final class StopSignals: @unchecked Sendable {
       if Self.isIgnored(number) || Self.handler(of: number) == 0 { signal(number) { _ in } }
       let source = DispatchSource.makeSignalSource(signal: number, queue: queue)
       source.setEventHandler {
-        for number in [SIGTERM, SIGINT] { signal(number, SIG_DFL) }
-        if !exchange(&hasCalled, with: true) { stop(number) }
+        let isFirst = !exchange(&hasCalled, with: true)
+        if graceSeconds == 0 {
+          Self.restoreDefaults()
+        } else if isFirst {
+          queue.asyncAfter(deadline: .now() + .seconds(graceSeconds)) { Self.restoreDefaults() }
+        }
+        if isFirst || graceSeconds > 0 { stop(number) }
       }
       // Dispatch registers it on another thread, and a signal that comes before that is lost.
       source.setRegistrationHandler { registered.signal() }
@@ -32,6 +38,8 @@ package final class StopSignals: @unchecked Sendable {
     }
     signal(SIGPIPE, SIG_IGN)
   }
+
+  private static func restoreDefaults() { for number in [SIGTERM, SIGINT] { signal(number, SIG_DFL) } }
 
   static func isIgnored(_ number: Int32) -> Bool { handler(of: number) == unsafeBitCast(SIG_IGN, to: Int.self) }
 

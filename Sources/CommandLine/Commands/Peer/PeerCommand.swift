@@ -13,7 +13,8 @@ struct PeerCommand: AsyncParsableCommand {
       and `rialto cluster` commands work on them.
 
       On Ctrl-C, or when its terminal closes, a peer leaves the cluster and deletes its own directory. The last one \
-      keeps the book for the next start. A peer that cannot leave stops and stays a member, as it does on SIGTERM.
+      keeps the book for the next start. A peer that cannot leave stops and stays a member, as it does on SIGTERM. \
+      After three seconds, another Ctrl-C ends it at once.
 
       Examples:
         rialto peer

@@ -12,6 +12,10 @@ import TraderCommands
 final class PeerProcess: Sendable {
   /// Outlines that wait for the story.
   private static let outlinesMax = 256
+  /// People press Ctrl-C twice. The second must not end a leave, or the others may lose their quorum.
+  private static let graceSeconds = 3
+  /// A shell that exits sends a suspended job both SIGTERM and SIGHUP, in either order.
+  private static let hangUpTime = Duration.milliseconds(100)
 
   private let directory: ClusterDirectory
   private let seat: ClusterDirectory.Seat
@@ -19,7 +23,7 @@ final class PeerProcess: Sendable {
   private let found: [String]
   private let node: NodeProcess
   private let signals: StopSignals
-  /// Yields the stop signal, or ends when the node has stopped for another cause.
+  /// Yields the stop signals, and ends when the node has stopped.
   private let end = AsyncStream.makeStream(of: Int32.self)
   private let hasStopped = Atomic(false)
   private let outline = LatestOutline()
@@ -29,7 +33,7 @@ final class PeerProcess: Sendable {
   init(in directory: ClusterDirectory, logger: Logger) async throws {
     try directory.claim(making: true)
     defer { directory.release() }
-    signals = StopSignals { [end = end.continuation] in end.yield($0) }
+    signals = StopSignals(graceSeconds: Self.graceSeconds) { [end = end.continuation] in end.yield($0) }
     let seat = try directory.takeSeat()
     let found = try directory.running().map(\.name)
     (self.directory, self.seat, self.found) = (directory, seat, found)
@@ -72,15 +76,27 @@ final class PeerProcess: Sendable {
       at: node.server, outline, symbol: Instruments.defaultSymbol, every: every, seed: .random(in: 0 ... .max)
     ) { Output.result($0) }
     let tasks: [Task<Void, Never>?] = [Task { await narrate() }, Task { await watchQuorum() }, trader.start()]
-    let signal = await end.stream.first { _ in true }
+    let isToLeave = await waitForEnd()
     await tasks.end()
     defer { signals.cancel() }
-    if signal == SIGINT || signal == SIGHUP { return try await leave(stopped) }
+    if isToLeave { return try await leave(stopped) }
     try await stop(stopped)
     let files = directory.node(seat.name)
     let hasLeft = LeftFile(in: files.path).exists
     Output.result(
       seat.name + (hasLeft ? " left the cluster; its files stay in \(files.path)" : " stopped without leaving"))
+  }
+
+  /// - Returns: whether a signal asks the peer to leave; false after SIGTERM, or if the node has stopped.
+  private func waitForEnd() async -> Bool {
+    for await signal in end.stream {
+      guard signal == SIGTERM else { return true }
+      Task {
+        try await Task.sleep(for: Self.hangUpTime)
+        end.continuation.finish()
+      }
+    }
+    return false
   }
 
   /// Another command may have ended the node already.
@@ -106,6 +122,7 @@ final class PeerProcess: Sendable {
 
   /// The cluster's lock stays taken until the process ends, so that the next peer does not count on this one.
   private func leave(_ stopped: Task<Void, any Error>) async throws {
+    Output.result("leaving")
     await node.closeGateway()
     let departure = PeerDeparture(name: seat.name, directory: directory, server: node.server, outline: outline)
     if let obstacle = await departure.leave() {
