@@ -11,13 +11,17 @@ final class Upstream: Sendable {
     private let complaints = Mutex<[Address: String]>([:])
     private let home: Address?
     private let logger: Logger
+    /// A node takes orders only once it has caught up. Until this time, leaving it is part of a healthy start.
+    private let startEnd = NIODeadline.now() + .seconds(60)
 
     init(home: Address?, _ logger: Logger) { (self.home, self.logger) = (home, logger) }
 
     func take(_ event: SharedConnection.Event) {
       switch event {
       case .moved(let old, home, _): logger.notice("the gateway returns from \(old) to its own node")
-      case .moved(let old, let new, let reason): logger.warning("the gateway moves from \(old) to \(new): \(reason)")
+      case .moved(let old, let new, let reason):
+        let isOfStart = old == home && .now() < startEnd
+        logger.log(level: isOfStart ? .notice : .warning, "the gateway moves from \(old) to \(new): \(reason)")
       case .dialled(let node, nil):
         complaints.withLock { $0[node] = nil }
         fault.withLock { if $0 == .credential { $0 = nil } }
