@@ -133,7 +133,8 @@ import Testing
       try await peers[0].trades()
       #expect(try await cluster.run("heal").code == 0)
       try await peers[2].trades()
-      #expect(try await cluster.run("corrupt", "n2", "--kind", "bitflip-book").code == 0)
+      // A flipped bit in the book could vanish with its order before the node sees it.
+      try await eventually("a page is lost") { try await cluster.run("corrupt", "n2", "--kind", "lost-page").code == 0 }
       try await peers[1].prints("repaired after")
       for peer in peers { try await peer.trades() }
     }
@@ -151,11 +152,11 @@ import Testing
     }
   }
 
-  @Test func aPeerEndsAlthoughItsDirectoryIsGone() async throws {
+  @Test func aPeerEndsAlthoughItsClustersRecordsAreGone() async throws {
     let terminals = try Terminals()
     let peer = try terminals.start("rialto peer")
     try await peer.trades()
-    try await terminals.run("mv rialto-cluster elsewhere")
+    try await terminals.run("rm rialto-cluster/{settings.json,settings.lock,n1/running.json}")
     #expect(try await peer.interrupt().contains("n1 cannot leave: there is no cluster in rialto-cluster"))
   }
 
