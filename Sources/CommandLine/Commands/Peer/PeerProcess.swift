@@ -14,6 +14,8 @@ final class PeerProcess: Sendable {
   private static let outlinesMax = 256
   /// People press Ctrl-C twice. The second must not end a leave, or the others may lose their quorum.
   private static let graceSeconds = 3
+  /// Longer than `RemovalCheck` waits for the others.
+  private static let cleanUpSecondsMax = 8
   /// A shell that exits sends a suspended job both SIGTERM and SIGHUP, in either order.
   private static let hangUpTime = Duration.milliseconds(100)
 
@@ -128,6 +130,11 @@ final class PeerProcess: Sendable {
     if let obstacle = await departure.leave() {
       try await stop(stopped)
       return Output.result(words(for: obstacle))
+    }
+    // A node can leave although its disk is stalled. The rest needs that disk, and must not keep the lock for ever.
+    DispatchQueue.global().asyncAfter(deadline: .now() + .seconds(Self.cleanUpSecondsMax)) { [name = seat.name] in
+      Output.result("\(name) left the cluster; its files stay, because removing them takes too long")
+      Output.end(.good)
     }
     try await stopped.value
     if let obstacle = try await RemovalCheck(name: seat.name, directory: directory).obstacle() {
