@@ -4,13 +4,16 @@ import OperatorCommands
 import Server
 import TraderCommands
 
-/// `rialto`, the command line.
+/// The root command of `rialto`.
 package struct Rialto: AsyncParsableCommand {
   package static let configuration = CommandConfiguration(
     commandName: "rialto",
-    abstract: "A peer-to-peer order book: every node holds the whole book, takes orders and matches them.",
+    abstract: "A peer-to-peer order book: every node holds the whole book, accepts orders and matches them.",
     discussion: """
       Results go to stdout; with --json, the result is one JSON object on the last line. Progress goes to stderr.
+
+      The result of an order is tentative at first: an earlier order from another node may still change it. Once the \
+      result is final, it never changes.
 
       Exit codes: 0 success; 1 the command ran and found a problem; 2 the command could not run.
 

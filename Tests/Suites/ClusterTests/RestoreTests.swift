@@ -111,7 +111,7 @@ import Testing
     #expect(disguised.code == 2 && disguised.errors.contains("different clusters"), "\(disguised)")
     #expect(try await status(new.address)["members"] as? [String] == ["n1", "n2"])
     let compared = try await run("diff @new @n2")
-    #expect(compared.code == 2 && compared.errors.contains("a restore has parted"), "\(compared)")
+    #expect(compared.code == 2 && compared.errors.contains("because of a restore"), "\(compared)")
     for name in ["new", "joiner"] { try await succeed("verify @\(name)") }
   }
 

@@ -27,7 +27,7 @@ import Testing
         let export = try RialtoProcess(["export", "fills", "--to", "\(server.address)"])
         try await eventually("it says something") { export.errors.hasSuffix("\n") }
         export.signal(SIGKILL)
-        return export.errors.contains("waiting for the tables of n3")
+        return export.errors.contains("waiting for the history tables of n3")
       }
 
       try await server.loop.submit { server.becomeReadOnly(.full) }.get()

@@ -43,8 +43,8 @@ import Testing
     ("with ZipFile(f, 'w') as z: z.writestr('a', text); z.writestr('b', text)", "not of exactly one file"),
     ("ZipFile(f, 'w').close()", "not of exactly one file"),
     ("with ZipFile(f, 'w') as z: z.writestr('[Content_Types].xml', text)", "is a spreadsheet"),
-    ("with ZipFile(f, 'w') as z: z.writestr('a', text)\nopen(f, 'ab').truncate(3_000_090)", "damaged or cut off"),
-    ("open(f, 'wb').write(gzip.compress(text)[:-9])", "damaged or cut off"),
+    ("with ZipFile(f, 'w') as z: z.writestr('a', text)\nopen(f, 'ab').truncate(3_000_090)", "damaged or truncated"),
+    ("open(f, 'wb').write(gzip.compress(text)[:-9])", "damaged or truncated"),
   ])
   func areRefusedWithTheCause(script: String, cause: String) async throws {
     let directory = try TemporaryDirectory()

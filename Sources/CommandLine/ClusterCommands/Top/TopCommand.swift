@@ -11,9 +11,10 @@ package struct TopCommand: AsyncParsableCommand, ReviewsOptions {
   package static let configuration = CommandConfiguration(
     commandName: "top", abstract: "Watch a cluster and its market live in the terminal.",
     discussion: """
-      Shows every node with its finality lag and a colour for its book hash, the book and trades of one instrument, \
-      and recent cluster events. Without --to it watches the local cluster of `rialto cluster up`. If a node fails, it \
-      continues with the others.
+      Shows every node with its finality lag (the age of its oldest entry that is not final) and a colour for its book \
+      hash: nodes with equal books have the same colour. It also shows the book and trades of one instrument, and \
+      recent cluster events. Without --to it watches the local cluster of `rialto cluster up`. If a node fails, the \
+      display continues with the other nodes.
 
       Keys: q quits; Tab and the arrow keys change the instrument. NO_COLOR turns colours off. Without a terminal it \
       prints one screen, as with --once.
@@ -23,13 +24,13 @@ package struct TopCommand: AsyncParsableCommand, ReviewsOptions {
         rialto top ETH-USD --to 10.0.0.1:7001
         rialto top --once
 
-      Exit codes: 0 you quit; with --once or --json, 0 if all nodes answer, write and agree, and 1 if not; 2 no node \
-      answered at the start, or they belong to two clusters.
+      Exit codes: 0 you quit; with --once or --json, 0 if all nodes answer, accept orders and agree, and 1 if not; 2 \
+      no node answered at the start, or the nodes belong to two clusters.
       """)
 
   private static let frameMilliseconds = 500
 
-  @Argument(help: "Instrument to begin with. (default: the first)") var symbol: String?
+  @Argument(help: "Instrument to show first. (default: the first)") var symbol: String?
   @Option(help: ArgumentHelp("Node addresses, separated by commas.", valueName: "host:port"))
   var to: AddressList?
   @OptionGroup var secret: ClusterSecretOption
@@ -37,7 +38,7 @@ package struct TopCommand: AsyncParsableCommand, ReviewsOptions {
   @Flag(help: "Print one screen and exit.") var once = false
   @Flag(help: "Print the nodes as one JSON object on one line, and exit.") var json = false
 
-  /// The keys pressed so far.
+  /// The keyboard input so far: the net number of instrument changes, and whether the user has quit.
   private final class UserInput: Sendable {
     let steps = Atomic(0)
     let isOver = Atomic(false)
@@ -149,7 +150,7 @@ package struct TopCommand: AsyncParsableCommand, ReviewsOptions {
   }
 }
 
-/// Final orders and fills of the last seconds.
+/// A sliding window over the cluster's counts of final orders and fills, from which `top` computes throughput.
 private struct TopTotals {
   private var seen: [(at: ContinuousClock.Instant, orders: UInt64, fills: UInt64)] = []
 

@@ -2,7 +2,7 @@ import CommandSupport
 import RialtoClient
 import Synchronization
 
-/// The market as `rialto top` shows it, from one node at a time.
+/// Fetches the book and the trades that `rialto top` shows, from one node at a time.
 final class TopMarket: Sendable {
   struct Picture {
     var instrument: Instrument

@@ -2,7 +2,7 @@ import CommandSupport
 import Reports
 import RialtoClient
 
-/// One picture of `rialto top`.
+/// The layout of one frame of `rialto top`.
 struct TopScreen {
   private static let historyRowsMax = 6
   private static let remarkRowsMax = 5
@@ -143,7 +143,7 @@ struct TopScreen {
     case .removed where isReplaced: nil
     case .added: "\(member) joined, in view \(event.view)"
     case .removed: "\(member) is out of the cluster, in view \(event.view)"
-    case .sealed: "the others continued without \(member)"
+    case .sealed: "the other nodes continued without \(member)"
     case .gaveUp, .wedged, .entered, .joined: nil
     }
   }

@@ -2,7 +2,8 @@ import Glibc
 import Provisioning
 import RialtoClient
 
-/// The keys that may connect and sign requests. A line has a key, its secret, an account, scopes and limits.
+/// Reads and edits a file of account keys, with which clients connect and sign requests. Each line has a key, its
+/// secret, an account, scopes and limits.
 ///
 /// ```
 /// # key        secret            account  scopes
@@ -10,7 +11,8 @@ import RialtoClient
 /// signer       ed25519 MCowBQ…   7        read orders
 /// ```
 ///
-/// A public key takes two words. So earlier versions find no account in the third, and never take it for a secret.
+/// A public key occupies two words. So earlier versions find no account number in the third word and reject the line,
+/// instead of mistaking the public key for a secret.
 package enum AccountKeyFile {
   private static let form =
     "Each line has a key, its secret, an account, `read`, `orders`, `trade` or `admin`, and limits such as orders=100."

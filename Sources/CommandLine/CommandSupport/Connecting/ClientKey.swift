@@ -4,7 +4,7 @@ import Provisioning
 import RialtoClient
 import Synchronization
 
-/// The key with which commands connect. It comes from a file, so that no list of processes shows it.
+/// The credential with which commands connect to a node. It is read from a file, so that `ps` never shows it.
 package struct ClientKey: Sendable {
   package static let variable = "RIALTO_KEY_FILE"
 
@@ -82,7 +82,8 @@ package struct ClientKey: Sendable {
   }
 }
 
-/// `--cluster-secret` of a command that connects to nodes. Parsing it is enough: `ClientKey.given` then finds it.
+/// The `--cluster-secret` option of a command that connects to nodes. Parsing stores the path globally, where
+/// `ClientKey.given` finds it.
 package struct ClusterSecretOption: ParsableArguments {
   static let variable = "RIALTO_CLUSTER_SECRET"
   private static let parsed = Mutex<String?>(nil)

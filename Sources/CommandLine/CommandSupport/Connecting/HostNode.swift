@@ -2,8 +2,8 @@ import Foundation
 import RialtoClient
 import Synchronization
 
-/// The node that runs as a service on this host, or in this container. A command means it when it is given no node
-/// and finds no local cluster.
+/// Finds the node that runs as a service on this host, or in this container. A command uses this node if it is given no
+/// address and finds no local cluster.
 package enum HostNode {
   private static let variable = "RIALTO_DATA"
   private static let directoryDefault = "/var/lib/rialto"

@@ -3,7 +3,7 @@ import Foundation
 import RialtoClient
 import Workloads
 
-/// `host:port`, or several with commas between them.
+/// An argument with one or more node addresses (`host:port`), separated by commas.
 package struct AddressList: ExpressibleByArgument {
   package let addresses: [Address]
 
@@ -18,15 +18,15 @@ package struct AddressList: ExpressibleByArgument {
   }
 }
 
-/// Which nodes a command talks to, and in whose name.
+/// The options that select the nodes that a command connects to, and the account that it acts for.
 package struct NodeOptions<Scope: AccountScope>: ParsableArguments {
   package init() {}
 
   @Option(
     help: ArgumentHelp(
       """
-      Node addresses, separated by commas; the port defaults to 7001. (default: the local cluster or demo, else this \
-      host's node)
+      Node addresses, separated by commas; the port defaults to 7001. (default: the local cluster or demo, else the \
+      node that runs on this host)
       """,
       valueName: "host:port"))
   var to: AddressList?

@@ -3,7 +3,7 @@ import Provisioning
 
 /// The nodes of `rialto peer`, which choose their own names.
 extension ClusterDirectory {
-  /// The node that a starting peer becomes.
+  /// The identity that a starting peer assumes: a node name, and whether it creates, resumes or joins the cluster.
   package struct Seat: Equatable, Sendable {
     package enum Role: Sendable { case founder, resumed, joiner }
 

@@ -3,7 +3,7 @@ import Primitives
 import Provisioning
 import Synchronization
 
-/// A cluster of local processes: its directory, and who may change it.
+/// The directory of a cluster of local processes, with a lock that lets only one command at a time change it.
 ///
 /// ```
 /// genesis.json             member list

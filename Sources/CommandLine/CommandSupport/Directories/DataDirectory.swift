@@ -29,7 +29,7 @@ package enum DataDirectory {
     }
     if warns, let fault = file.store.journalFault { Output.note("\(fault)") }
     for origin in warns ? file.earlyOrigins : [] {
-      Output.note("origin \(origin) is in no view that this file knows, so its entries are skipped")
+      Output.note("origin \(origin) is in no view that this node has stored, so its entries are skipped")
     }
     return file
   }

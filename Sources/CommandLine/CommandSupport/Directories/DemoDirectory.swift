@@ -1,10 +1,11 @@
 import Foundation
 import Storage
 
-/// The directory of one running demo. Neither it nor its nodes outlive the demo, however that ends.
+/// The temporary directory of one running demo. The directory and its nodes are removed when the demo ends, even if the
+/// demo is killed.
 ///
-/// All demos of a user lie in one place, where commands find them. A demo keeps its directory locked, so one without a
-/// lock is a leftover.
+/// All demos of a user share one parent directory, where other commands find them. A demo keeps its directory locked,
+/// so an unlocked directory is left over from a demo that has ended.
 package final class DemoDirectory: @unchecked Sendable {
   package let cluster: ClusterDirectory
   private let lock: Int32

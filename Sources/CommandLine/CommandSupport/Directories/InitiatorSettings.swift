@@ -23,7 +23,7 @@ package struct InitiatorSettings {
   /// The steps that are left to the user before the file works.
   package var remarks: [String] {
     (dictionary == nil ? ["found no \(Self.dictionaryName); copy QuickFIX's to where your initiator runs"] : [])
-      + (hasDemoKeys ? [] : ["secure nodes take no demo key; get a Username and Password from `rialto account add`"])
+      + (hasDemoKeys ? [] : ["secure nodes accept no demo key; get a Username and Password from `rialto account add`"])
   }
 
   /// Looks in the current directory, in the Python environment, beside each folder of PATH, and in the system.

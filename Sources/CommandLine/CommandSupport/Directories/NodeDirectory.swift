@@ -2,7 +2,7 @@ import Foundation
 import Provisioning
 import Storage
 
-/// The record that a running node keeps in its data directory.
+/// The contents of `running.json`, in which a running node publishes its pid and addresses to local commands.
 package struct RunningNode: Codable, Hashable {
   package var name: String
   package var address: String

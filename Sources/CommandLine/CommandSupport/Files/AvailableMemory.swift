@@ -2,9 +2,10 @@ import Glibc
 import Primitives
 import Resources
 
-/// How much more memory this process may take, and which limit decides that.
+/// The amount of memory that this process may still allocate, and the limit that determines it.
 ///
-/// A failed allocation aborts a Swift program, and a cgroup kills it. So commands ask before they load a large file.
+/// A failed allocation aborts a Swift program, and exceeding a cgroup limit kills it. So commands check the available
+/// memory before they load a large file.
 package struct AvailableMemory: Equatable {
   package var bytes: Int
   /// The subject of "… leaves 1 GB".

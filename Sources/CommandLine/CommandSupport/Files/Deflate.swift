@@ -1,6 +1,6 @@
 import CZlib
 
-/// The compression of gzip and zip files.
+/// Decompresses the DEFLATE streams of gzip and zip files.
 enum Deflate {
   private static let chunkBytes = 1 << 20
 
@@ -8,7 +8,7 @@ enum Deflate {
 
   static func damaged(_ name: String, isGzip: Bool) -> CommandError {
     CommandError(
-      "\(name) is packed with \(isGzip ? "gzip" : "zip"), and damaged or cut off",
+      "\(name) is compressed with \(isGzip ? "gzip" : "zip"), and damaged or truncated",
       advice: "check it with `\(isGzip ? "gzip" : "unzip") -t`, and get it again")
   }
 

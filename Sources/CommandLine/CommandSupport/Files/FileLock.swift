@@ -2,7 +2,7 @@ import Foundation
 
 /// An exclusive lock between processes, held on a file.
 ///
-/// The kernel drops the lock when the process ends, however it ends; the file stays, and says whose it was last.
+/// The kernel releases the lock when the process ends, even after a crash. The file remains, and names the last holder.
 package final class FileLock: @unchecked Sendable {
   private static let askAgainMicroseconds: UInt32 = 10_000
   private static let opensMax = 10

@@ -128,8 +128,8 @@ package enum Files {
   }
 }
 
-/// A file that appears whole or not at all: written without a name, then put in its place. A killed process leaves
-/// nothing behind.
+/// A file that is written atomically: the data goes to an unnamed temporary file, which `commit` moves to the target
+/// path. A killed process leaves nothing behind.
 ///
 /// A path that is not a regular file (a pipe), or that names an open file (`/dev/stdout`), is written directly;
 /// `-` is stdout.

@@ -1,7 +1,7 @@
 import CZlib
 import Foundation
 
-/// A file that is read piece by piece, and unpacked if it is a gzip file or a zip of one file.
+/// Reads a file in chunks, and decompresses it if it is a gzip file or a zip archive with one file.
 package struct LargeFile {
   private static let pieceBytes = 1 << 20
   /// A zip's list of files must lie in so many bytes at its end.

@@ -2,7 +2,7 @@ import Glibc
 import Provisioning
 import Storage
 
-/// Keeps the files that a user names as outputs away from the command's input and from the files of nodes.
+/// Checks that the output paths of a command overwrite neither its input nor the files of a node.
 package enum OutputPaths {
   /// Files that make a directory a node's or a cluster's, and the files that such a directory keeps.
   private static let homes: [(marks: [String], files: [String])] = [
@@ -61,7 +61,7 @@ package enum OutputPaths {
     return (slash == path.startIndex ? "/" : String(path[..<slash]), String(path[slash...].dropFirst()))
   }
 
-  /// Where a path leads.
+  /// The file that a path resolves to, used to detect two paths to the same file.
   private struct Place {
     /// Without symbolic links.
     let path: String

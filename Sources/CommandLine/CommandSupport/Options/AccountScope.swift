@@ -1,22 +1,25 @@
 import ArgumentParser
 
-/// Whom a command concerns. Every user of `NodeOptions` must say so.
+/// Declares which accounts a command applies to, and so the help of its `--account`. Every command with `NodeOptions`
+/// must choose a scope.
 package protocol AccountScope: Sendable {
   static var help: ArgumentHelp { get }
 }
 
 package enum OneAccount: AccountScope {
   package static var help: ArgumentHelp {
-    ArgumentHelp("Account to act for. (default: the key's with RIALTO_KEY_FILE, else 1)", valueName: "account")
+    ArgumentHelp(
+      "Account to act for. (default: the account of the key in RIALTO_KEY_FILE, else 1)", valueName: "account")
   }
 }
 
-/// Such a command refuses to run without `--account`.
+/// The scope of a command that requires `--account`.
 package enum NamedAccount: AccountScope {
   package static var help: ArgumentHelp { ArgumentHelp("The account. (required)", valueName: "account") }
 }
 
-/// Such a command still parses `--account`, to say that it has no effect.
+/// The scope of a command that applies to all accounts. It still parses `--account`, to warn that the option has no
+/// effect.
 package enum AllAccounts: AccountScope {
   package static var help: ArgumentHelp { .private }
 }

@@ -32,7 +32,7 @@ package struct DeclaredOption: Equatable {
   }
 }
 
-/// An option that a variable has set.
+/// An option whose value comes from an environment variable.
 package struct VariableSetting: Equatable {
   package let option: String
   package let variable: String

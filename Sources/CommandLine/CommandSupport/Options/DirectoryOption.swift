@@ -3,8 +3,8 @@ import ArgumentParser
 package struct DirectoryOption: ParsableArguments {
   @Option(
     help: """
-      Directory of the cluster. (default: RIALTO_CLUSTER, or rialto-cluster; without both, a running `rialto demo`, \
-      except for `peer`, `up` and `down`)
+      Directory of the cluster. (default: RIALTO_CLUSTER, or rialto-cluster; if neither exists, a running `rialto \
+      demo`, except for `peer`, `up` and `down`)
       """, transform: Self.plain)
   package var dir: String?
   package var directory: ClusterDirectory { dir.map(ClusterDirectory.init) ?? .local }

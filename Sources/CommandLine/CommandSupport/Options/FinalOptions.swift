@@ -1,7 +1,7 @@
 import ArgumentParser
 import RialtoClient
 
-/// Options of the commands that answer only when their outcome is final.
+/// The options of commands that wait until their outcome is final before they print it.
 package struct FinalOptions<Scope: AccountScope>: ParsableArguments {
   @Option(
     help: ArgumentHelp("How long to wait for the outcome to become final. (default: 10s)", valueName: "time"),
@@ -26,7 +26,9 @@ package struct FinalOptions<Scope: AccountScope>: ParsableArguments {
   /// - Parameter retry: advice for a command that may have taken effect.
   package func failure(_ error: ClientError, retry: String) -> ExitCode {
     if error.isRefusal { return .notGood("\(error)", advice: "This attempt had no effect.") }
-    if case .void = error { return .notGood("the node was dropped before the others had the entry", advice: retry) }
+    if case .void = error {
+      return .notGood("the node was dropped before the other nodes had received the entry", advice: retry)
+    }
     return .notGood("the outcome is not known: \(error.cause)", advice: retry)
   }
 }

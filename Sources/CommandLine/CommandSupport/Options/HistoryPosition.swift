@@ -1,7 +1,7 @@
 import Inspect
 import Primitives
 
-/// A position in a log: `final`, a stamp, stamp and origin, an entry, or a time.
+/// A position in a log, as a user gives it: `final`, a timestamp, timestamp@origin, an entry id, or a time.
 package enum HistoryPosition: Hashable {
   case final
   /// A range of keys, because a time has many stamps, and a stamp many origins.
@@ -35,7 +35,7 @@ package enum HistoryPosition: Hashable {
   }
 
   package static let advice =
-    "give 'final', a stamp (1795287243123.4), stamp@origin, an entry (2-1841) or a time "
+    "give 'final', a timestamp (1795287243123.4), timestamp@origin, an entry id (2-1841) or a time "
     + "(2026-11-21T22:19:07Z)"
 
   /// - Parameter isFirst: whether something begins there, else it ends there; it includes the place in both cases.

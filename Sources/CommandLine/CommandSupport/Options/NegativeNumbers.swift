@@ -1,9 +1,9 @@
 import OrderBook
 
-/// Numbers below zero on a command line.
+/// Rewrites negative numbers on a command line so that ArgumentParser reads them as values.
 ///
-/// ArgumentParser takes `-17` for an option of that name, so `--price -17` would be a `--price` without a value. No
-/// option of ours is called by a digit.
+/// ArgumentParser reads `-17` as an option name, so `--price -17` would be a `--price` without a value. None of our
+/// option names begins with a digit.
 package enum NegativeNumbers {
   /// U+2212, which is no start of an option, and which people paste from documents anyway.
   package static let minus: Character = "\u{2212}"

@@ -3,13 +3,14 @@ import Formats
 import Reports
 import RialtoClient
 
-/// A command, or a group of options, in which an option may have no effect or a default may surprise.
+/// A command or option group that warns about options without effect, and about surprising defaults.
 package protocol ReviewsOptions {
   /// Runs after `validate`, before the command. An option that it would be harmful to ignore belongs in `validate`.
   func review(_ options: inout OptionReview)
 }
 
-/// The warnings about one command line. They change no exit code, since scripts rely on those.
+/// Collects the warnings about one command line. Warnings never change the exit code, because scripts rely on exit
+/// codes.
 package struct OptionReview {
   /// People set their variables once, for all commands.
   private static let ambient = ["account", "cluster-secret", "json", "to"]
@@ -53,7 +54,9 @@ package struct OptionReview {
         let stamp = Stamp(argument: String(text.prefix { $0 != "@" }))
       else { continue }
       let time = UTCTime(milliseconds: stamp.milliseconds)
-      if time.isDoubtful { warn("--\(name) \(text) means \(time); a stamp is milliseconds since 1970 and a counter") }
+      if time.isDoubtful {
+        warn("--\(name) \(text) means \(time); a timestamp is milliseconds since 1970 and a counter")
+      }
     }
   }
 
@@ -74,7 +77,7 @@ package struct OptionReview {
   }
 }
 
-/// An option as it stands on a command line.
+/// An option as the user typed it on the command line.
 package struct GivenOption {
   /// Without dashes.
   package let name: String

@@ -16,10 +16,15 @@ package struct ReadOptions: ParsableArguments, ReviewsOptions {
   @Flag(help: "Show the current state, which may still be rolled back.") package var tentative = false
   @Option(
     help: ArgumentHelp(
-      "Wait until this stamp is final, then show final state; 'place --json' prints an order's stamp.",
+      """
+      Wait until everything up to this timestamp is final, then show final state. `rialto order place --json` prints \
+      an order's timestamp as `stamp`.
+      """,
       valueName: "stamp"))
   var atLeast: Stamp?
-  @Option(help: ArgumentHelp("With --at-least: how long to wait for it.", valueName: "time"), transform: TimeSpan.wait)
+  @Option(
+    help: ArgumentHelp("With --at-least: how long to wait for the timestamp to become final.", valueName: "time"),
+    transform: TimeSpan.wait)
   var wait: TimeSpan?
 
   static let waitDefault = TimeSpan(milliseconds: 5_000)

@@ -1,8 +1,8 @@
 import ArgumentParser
 
-/// A time with its unit on the command line: `250ms`, `5s`, `2m`.
+/// A duration with its unit, as given on the command line: `250ms`, `5s`, `2m`.
 ///
-/// An option reads it with `parse` or `wait`, whose refusals list the units.
+/// Options parse it with `parse` or `wait`, whose error messages list the units.
 package struct TimeSpan: Hashable, Sendable, CustomStringConvertible {
   package static let advice =
     "give a whole number above 0 and a unit: ms, s, m (minutes), h or d (days). A year is 365d"

@@ -1,6 +1,6 @@
 import ArgumentParser
 
-/// A choice that the command line names by a word, although its raw value is a number.
+/// An enum whose cases are given as words on the command line, although its raw values are numbers.
 package protocol WordArgument: ExpressibleByArgument, CaseIterable, RawRepresentable<UInt8> {
   var word: String { get }
   /// The help text beside the word.

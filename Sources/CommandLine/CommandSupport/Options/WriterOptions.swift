@@ -2,7 +2,7 @@ import ArgumentParser
 import Primitives
 import Replica
 
-/// When a node drops a writer or removes a member, on the command line of `node` and `cluster`.
+/// The options of `node` and `cluster` that set when a slow writer is dropped and an unreachable member is removed.
 package struct WriterOptions: ParsableArguments, ReviewsOptions {
   private static let dropMilliseconds: ClosedRange<UInt64> = 10...60_000
   private static let removeMilliseconds: ClosedRange<UInt64> = 1_000...1_000 * 86_400_000
@@ -10,17 +10,21 @@ package struct WriterOptions: ParsableArguments, ReviewsOptions {
   @Option(
     help: ArgumentHelp(
       """
-      Drop a writer that holds finality up for this long, and for ten times as long as the others need. It stays a \
-      member, and writes again once it keeps up. (default: 50ms)
+      Drop a writer (a member that accepts orders) once it has delayed finality for this long, and for ten times as \
+      long as the other writers need. Finality then stops waiting for it. It stays a member, and accepts orders again \
+      once it keeps up. (default: 50ms)
       """, valueName: "time"), transform: TimeSpan.parse)
   var dropAfter: TimeSpan?
   @Option(
-    help: ArgumentHelp("Remove a member that has been silent for this long. (default: 1h)", valueName: "time"),
+    help: ArgumentHelp("Remove a member that has been unreachable for this long. (default: 1h)", valueName: "time"),
     transform: TimeSpan.parse)
   var removeAfter: TimeSpan?
   @Option(
     help: ArgumentHelp(
-      "Never remove a silent member if fewer would remain. (default: the number of founders, at least 3)",
+      """
+      Never remove an unreachable member if fewer members than this would remain. (default: the number of founding \
+      members, at least 3)
+      """,
       valueName: "count"))
   var membersMin: Int?
 

@@ -2,9 +2,9 @@ import Foundation
 import Logging
 import Resources
 
-/// Lines on their way to stdout or stderr, for a process that must not wait for its reader.
+/// A bounded queue of lines for stdout or stderr, for a process that must not block on a slow reader.
 ///
-/// A thread of its own writes them. While the reader is `bytesMax` behind, new lines are dropped and counted.
+/// A dedicated thread writes the lines. While the reader is `bytesMax` bytes behind, new lines are dropped and counted.
 final class LineQueue: @unchecked Sendable {
   static let bytesMax = 1 << 20
 

@@ -20,7 +20,7 @@ extension ExitCode {
   }
 }
 
-/// Why a command could not do its work, and what its user can do about it.
+/// The error of a command that could not do its work: the reason, and advice for the user.
 package struct CommandError: Error, Hashable, CustomStringConvertible {
   package var message: String
   /// One sentence; nil if the message says it already.
@@ -42,10 +42,10 @@ package struct CommandError: Error, Hashable, CustomStringConvertible {
   }
 }
 
-/// Where a command's lines go: results to stdout, everything else to stderr.
+/// Writes a command's output: results to stdout, everything else to stderr.
 ///
-/// Every line is made `printable` here, since it may hold text of clients, peers and files. So a line feed within a
-/// text never starts a line: callers pass each line by itself.
+/// Every line is escaped with `printable`, because it may contain text from clients, peers and files. So a line feed
+/// within a text never starts a new line, and callers pass each line separately.
 package enum Output {
   /// Whether a result was lost, and its user was told.
   private static let hasLostResult = Atomic(false)

@@ -1,4 +1,5 @@
-/// Shows the progress of long work on stderr: ten times a second in a terminal, else a line every ten seconds.
+/// Shows the progress of a long task on stderr: ten updates per second on a terminal, otherwise one line every ten
+/// seconds.
 package struct ProgressLine {
   private var shown = ContinuousClock.now
   private let interval: Duration = Output.isTerminal ? .milliseconds(100) : .seconds(10)

@@ -41,7 +41,7 @@ extension RejectCause {
     case .tooManyTransfers:
       CommandError(
         "the ledger has no id left for it: payments stop at \(Limits.transfersForPaymentsMax.grouped) ids, "
-          + "deposits at \(Limits.transfersMax.grouped), and withdrawals under rules 5 at "
+          + "deposits at \(Limits.transfersMax.grouped), and withdrawals under protocol version 5 at "
           + Limits.transfersForWithdrawalsMax.grouped, advice: "Trading continues. Move the balances to a new cluster.")
     case .tooManyOrders:
       CommandError(
@@ -56,7 +56,7 @@ extension RejectCause {
     case .outsidePriceBand: CommandError("the limit price is outside the price band", advice: Self.seeListing)
     case .invalidTerms: CommandError("a step, a band's factor or a fee rate is out of range")
     case .tooManyAccounts:
-      CommandError("no further account can get terms of its own", advice: "The account keeps the usual terms.")
+      CommandError("no further account can get its own fees and caps", advice: "The account keeps the defaults.")
     case .tooManyCancelAfters:
       CommandError(
         "\(Limits.cancelAftersMax.grouped) accounts have a cancel-after, which is the limit",
@@ -101,8 +101,10 @@ extension CancelCause {
     case .workingOrderEnded: "the working order of its list ended before it was completely filled"
     case .releaseUnfunded: "the account's free money did not cover the held orders when they were released"
     case .releaseRefused:
-      "a held post-only order could not rest at its release; before rules 5, the price band or minimum can also "
-        + "refuse held orders"
+      """
+      a held post-only order could not rest at its release; before protocol version 5, the price band or minimum can \
+      also refuse held orders
+      """
     default: nil
     }
   }

@@ -1,6 +1,6 @@
 /// A line for a terminal, with colours. Control characters are replaced, so user text cannot move the cursor.
 package struct StyledText: ExpressibleByStringInterpolation {
-  /// Parameters of the terminal's code for colours.
+  /// A colour or text attribute, as the parameters of an ANSI escape sequence.
   package struct Style: Hashable {
     let code: String
 

@@ -1,7 +1,7 @@
 import Foundation
 import Synchronization
 
-/// The whole terminal, borrowed: a screen of its own, and keys as they are pressed.
+/// Takes over the terminal for a full-screen display: switches to the alternate screen, and reads keys unbuffered.
 package final class Terminal: Sendable {
   private let saved = Mutex<termios?>(nil)
 

@@ -1,6 +1,6 @@
 import Foundation
 
-/// The project's two programs. Each starts the other.
+/// The project's two executables, `rialto` and `rialto-lab`. Each can start the other.
 package enum Program: String {
   case rialto
   /// Simulations, benchmarks and injected faults, which operators do not need.

@@ -2,10 +2,11 @@ import ArgumentParser
 import Foundation
 import Synchronization
 
-/// Calls back on the first SIGTERM, SIGINT or SIGHUP. After that, SIGTERM and SIGINT end the process at once.
+/// A signal handler that runs a callback on the first SIGTERM, SIGINT or SIGHUP. After that, SIGTERM and SIGINT end the
+/// process at once.
 ///
-/// A later SIGHUP does not, because a closing terminal sends two. SIGHUP means nothing to a process that was started to
-/// ignore it, as by `nohup`.
+/// A later SIGHUP does not end the process, because a closing terminal sends two. If the process was started with
+/// SIGHUP ignored, as by `nohup`, that signal stays ignored.
 package final class StopSignals: @unchecked Sendable {
   private var sources: [any DispatchSourceSignal] = []
 

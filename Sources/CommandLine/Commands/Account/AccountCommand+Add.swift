@@ -8,13 +8,14 @@ import RialtoClient
 extension AccountCommand {
   struct Add: AsyncParsableCommand, ReviewsOptions {
     static let configuration = CommandConfiguration(
-      commandName: "add", abstract: "Create a key, with a secret or for a public key.",
+      commandName: "add", abstract: "Create an API key, with a new secret or for a given public key.",
       discussion: """
         Limits apply to the account, and each node enforces them separately. A new key inherits the account's limits \
-        unless you give others. In a cluster, those replace the account's. In a file, the lowest among the account's \
-        keys applies; to lift one, delete it from the file.
+        unless you give others. In a cluster, limits that you give replace the account's limits. In a key file, the \
+        lowest limit among the account's keys applies; to lift a limit, delete it from the file.
 
-        With --public-key, Rialto holds no secret, and the key works only over HTTP and WebSocket. To make a pair:
+        With --public-key, Rialto stores no secret, and the key works only over HTTP and WebSocket. To generate a key \
+        pair:
           openssl genpkey -algorithm ed25519 -out private.pem
           openssl pkey -in private.pem -pubout -out bot.pem
 
@@ -26,16 +27,29 @@ extension AccountCommand {
 
     @Argument(help: "A name for the key's purpose. The key is this label plus random digits.")
     var label: String
-    @Option(help: "The account that the key acts for. A range such as 1-1000 gives a key to each of up to 10,000.")
+    @Option(
+      help: """
+        The account that the key acts for. A range such as 1-1000 creates one key per account, for up to 10,000 \
+        accounts.
+        """
+    )
     var account: AccountRange
-    @Option(help: "Any of read, orders, trade (orders and payments) and admin, separated by commas.")
+    @Option(
+      help: "The key's permissions: any of read, orders, trade (orders and payments) and admin, separated by commas.")
     var scopes = "read,trade"
     @Option(help: ArgumentHelp("A public key in PEM: Ed25519, or RSA with 2048 or 4096 bits.", valueName: "file"))
     var publicKey: String?
-    @Option(help: "New orders per second. (default: the account's limit, if any)") var ordersPerSecond: Int?
-    @Option(help: "Open orders, as each node estimates them. Prefer the exact `account set --max-open-orders`.")
+    @Option(help: "Rate limit, in new orders per second. (default: the account's limit, if any)")
+    var ordersPerSecond: Int?
+    @Option(
+      help: """
+        Maximum number of open orders, as each node estimates it. For an exact limit, prefer `account set \
+        --max-open-orders`.
+        """
+    )
     var openOrders: Int?
-    @Option(help: "Connections and WebSockets. (default: the account's limit, if any)") var sockets: Int?
+    @Option(help: "Maximum number of connections and WebSockets. (default: the account's limit, if any)")
+    var sockets: Int?
     @Option(help: "A comment to keep with the key.") var comment: String?
     @Option(help: ArgumentHelp("Write the key to this new file instead of printing its secret.", valueName: "file"))
     var out: String?
@@ -143,7 +157,7 @@ extension AccountCommand {
     }
   }
 
-  /// One account, or `FIRST-LAST`.
+  /// An argument that is one account number, or a range `FIRST-LAST`.
   struct AccountRange: ExpressibleByArgument {
     static let countMax: UInt64 = 10_000
 

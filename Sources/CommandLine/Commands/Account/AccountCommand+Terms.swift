@@ -14,14 +14,15 @@ extension AccountCommand {
     static let configuration = CommandConfiguration(
       commandName: "set", abstract: "Freeze an account, or set its own fees and caps.",
       discussion: """
-        The change applies to the whole cluster, and the command waits until it is final. Terms that you do not \
-        name stay as they are. A secure cluster asks for an admin key.
+        The change applies to the whole cluster, and the command waits until it is final. Settings that you do not \
+        give stay unchanged. A secure cluster requires an admin key.
 
         Freezing cancels the account's orders. The book then rejects its orders, payments and withdrawals; it can \
         still receive money.
 
-        Own rates replace those of every funded instrument, for open orders too. A negative maker rate is a rebate. \
-        It comes out of the taker's fee, in that asset, and never exceeds it. A lower cap cancels no order.
+        An account's own fee rates replace the rates of every funded instrument, for its open orders too. A negative \
+        maker rate is a rebate. The rebate is paid out of the taker's fee, in the asset of that fee, and never exceeds \
+        that fee. Lowering a cap cancels no order.
 
         Examples:
           rialto account set --account 7 --frozen yes
@@ -32,20 +33,29 @@ extension AccountCommand {
         """)
 
     @Option(help: "Freeze or unfreeze the account.") var frozen: YesOrNo?
-    @Option(help: ArgumentHelp("Its rate as a maker: -1 to 1, or none for each instrument's.", valueName: "rate"))
+    @Option(
+      help: ArgumentHelp(
+        "The account's maker fee rate: -1 to 1, or none to use each instrument's rate.", valueName: "rate"))
     var makerFee: String?
-    @Option(help: ArgumentHelp("Its rate as a taker: 0 to 1, or none.", valueName: "rate")) var takerFee: String?
-    @Option(help: ArgumentHelp("Resting orders and waiting stops in all instruments, or none.", valueName: "count"))
+    @Option(help: ArgumentHelp("The account's taker fee rate: 0 to 1, or none.", valueName: "rate"))
+    var takerFee: String?
+    @Option(
+      help: ArgumentHelp(
+        "Maximum number of resting orders and untriggered stops over all instruments, or none.", valueName: "count"))
     var maxOpenOrders: String?
-    @Option(help: help("Open stop buys without a limit price, which lock no money.", \.unbackedOrdersMax))
+    @Option(
+      help: help(
+        "Maximum number of open stop buys without a limit price; these orders lock no funds.", \.unbackedOrdersMax))
     var maxUnbackedOrders: UInt64?
-    @Option(help: help("Transfer ids for all its payments.", \.paymentsMax)) var maxPayments: UInt64?
-    @Option(help: help("Transfer ids for payments that the book refuses.", \.refusedPaymentsMax))
+    @Option(help: help("Maximum number of transfer ids that the account's payments may use in total.", \.paymentsMax))
+    var maxPayments: UInt64?
+    @Option(
+      help: help("Maximum number of transfer ids that the account's rejected payments may use.", \.refusedPaymentsMax))
     var maxRefusedPayments: UInt64?
     @OptionGroup var final: FinalOptions<NamedAccount>
 
     private static func help(_ text: String, _ cap: KeyPath<AccountTerms, UInt64>) -> ArgumentHelp {
-      ArgumentHelp("\(text) An account begins with \(AccountTerms()[keyPath: cap].grouped).", valueName: "count")
+      ArgumentHelp("\(text) A new account has \(AccountTerms()[keyPath: cap].grouped).", valueName: "count")
     }
 
     func validate() throws {
@@ -96,7 +106,7 @@ extension AccountCommand {
 
   struct Show: AsyncParsableCommand, ReviewsOptions {
     static let configuration = CommandConfiguration(
-      commandName: "show", abstract: "Show an account's terms, and its use of each cap.",
+      commandName: "show", abstract: "Show an account's fees, freeze status and caps, and its usage of each cap.",
       discussion: """
         Example:
           rialto account show --account 7

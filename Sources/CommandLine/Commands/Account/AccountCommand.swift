@@ -8,32 +8,34 @@ struct AccountCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "account", abstract: "Manage accounts: keys, limits, fees and freezes.",
     discussion: """
-      A secure cluster keeps its keys itself. Change them at any member, as an admin; the other members and all \
-      gateways follow within two seconds, and close the connections of removed keys.
+      A secure cluster stores and replicates its account keys. An admin can change them at any member. The other \
+      members and all gateways apply the change within two seconds, and close the connections of removed keys.
 
-      With --keys, these commands edit a file instead. Nodes and gateways load it with --keys, in addition to the \
-      cluster's keys, and reload it within a second of a change. Every host needs a copy. If a key is in both places, \
-      the cluster decides, also after a removal. Of two limits the lower applies.
+      With --keys, these commands edit a file instead. Nodes and gateways load the file with --keys, in addition to \
+      the cluster's keys, and reload it within a second of a change. Every host needs a copy. If a key is both in the \
+      file and in the cluster, the cluster's record wins, even if the key was removed there. If both set a limit, the \
+      lower limit applies.
 
-      Each line of the file has a key, its secret, an account, scopes and limits. `#` begins a comment. In place of \
-      the secret, `ed25519` or `rsa` and the base64 of a public key may stand.
+      Each line of the file has a key, its secret, an account, scopes and limits. `#` begins a comment. Instead of the \
+      secret, a line may have `ed25519` or `rsa`, followed by a public key in base64.
 
         bot-3f9a1c… 5c1e07… 7 read trade orders=100 open=1000 sockets=4
         web-70b2e4… ed25519 MCowBQ… 7 read orders
 
-      `read` shows the account's orders; `orders` places and cancels them; `trade` may also pay other accounts. \
-      `admin` does all this for every account, and may also define instruments, read the log, invite, expel, and read \
-      and change the cluster's keys.
+      Scopes: `read` shows the account's orders; `orders` places and cancels them; `trade` may also pay other \
+      accounts. `admin` does all this for every account, and may also define instruments, read the log, invite, expel, \
+      and read and change the cluster's keys.
 
-      Commands connect with the key in the file that RIALTO_KEY_FILE names. It holds one such line, or a node's own \
-      key.
+      Commands connect with the key in the file that RIALTO_KEY_FILE names. That file holds one such line, or a node's \
+      own key.
 
       Examples:
         rialto account add bot --account 7 --out bot.key --data n1
         rialto account add bot --account 7 --out bot.key --keys keys
         RIALTO_KEY_FILE=bot.key rialto book --to 10.0.0.1:7001
 
-      Exit codes: 0 done, in a cluster on the disks of a majority; 1 done at fewer members; 2 error.
+      Exit codes: 0 done (in a cluster: a majority of the members has the change on disk); 1 done, but at fewer \
+      members than a majority; 2 error.
       """,
     subcommands: [Add.self, List.self, Remove.self, Limit.self, SetTerms.self, Show.self])
 
@@ -55,7 +57,7 @@ struct AccountCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "list", abstract: "List the keys of a cluster or of a file, without their secrets.",
       discussion: """
-        A cluster's list leaves out the keys and limits that its nodes load with --keys.
+        The list of a cluster omits the keys and limits that its nodes load from a file with --keys.
 
         Example:
           rialto account list --data n1
@@ -133,9 +135,11 @@ struct AccountCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "limit", abstract: "Set or lift an account's limits in a secure cluster.",
       discussion: """
-        Limits that you do not name stay as they are. They hold for all keys of the account, also for those in a file.
+        Limits that you do not give stay unchanged. The limits apply to all keys of the account, including keys in a \
+        file.
 
-        Each node enforces them by itself. To cap open orders exactly, use `rialto account set --max-open-orders`.
+        Each node enforces the limits separately. To cap open orders exactly, use `rialto account set \
+        --max-open-orders`.
 
         Example:
           rialto account limit --account 7 --orders-per-second 100 --data n1
@@ -151,9 +155,10 @@ struct AccountCommand: ParsableCommand {
     }
 
     @Option(help: "The account.") var account: UInt64
-    @Option(help: "New orders per second: 1 to 1000000000, or none.") var ordersPerSecond: Value?
-    @Option(help: "Open orders, as each node estimates them: 1 to 1000000000, or none.") var openOrders: Value?
-    @Option(help: "Connections and WebSockets: 1 to 1000000000, or none.") var sockets: Value?
+    @Option(help: "Rate limit, in new orders per second: 1 to 1000000000, or none.") var ordersPerSecond: Value?
+    @Option(help: "Maximum number of open orders, as each node estimates it: 1 to 1000000000, or none.")
+    var openOrders: Value?
+    @Option(help: "Maximum number of connections and WebSockets: 1 to 1000000000, or none.") var sockets: Value?
     @OptionGroup var member: MemberOptions
     @Flag(help: "Print the result as one JSON object on one line.") var json = false
 

@@ -5,7 +5,7 @@ import OperatorCommands
 import RialtoClient
 import Server
 
-/// The account keys of a secure cluster, as an administrator reads and changes them through one member.
+/// An admin's connection to one member of a secure cluster, for reading and changing the cluster's account keys.
 struct ClusterKeys {
   /// Members that have just started need a moment to find each other.
   private static let readySeconds = 5

@@ -9,24 +9,26 @@ struct DemoCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "demo", abstract: "Run an exchange with live markets and funded accounts, until Ctrl-C.",
     discussion: """
-      Starts the nodes, three funded markets, a page with the HTTP and WebSocket API, and FIX on any free port. Then \
-      it prints what to try. The page draws the nodes with their gossip links and books.
+      Starts the nodes, three funded markets, a web page with the HTTP and WebSocket API, and a FIX listener on any \
+      free port. Then it prints commands to try. The page draws the nodes with their gossip links and books.
 
-      Accounts 1 to 9 are yours; key and secret demo-7 trade for account 7. Each node has a market maker (accounts \
-      from 101) and a taker (from 201). A maker's quotes are cancelled \(DemoTraders.cancelAfterSeconds) seconds after \
-      its node fails. Account 0 receives the fees, and its key demo-0 is the admin. An order fills at most \
-      \(DemoMarket.bandPercent) % worse than the last trade.
+      Accounts 1 to 9 are yours; to trade for account 7, use demo-7 as both API key and secret. Each node has a market \
+      maker (accounts from 101) and a taker (from 201). A maker's quotes are cancelled \
+      \(DemoTraders.cancelAfterSeconds) seconds after its node fails. Account 0 receives the fees, and its key demo-0 \
+      is the admin. A price band ensures that an order fills at most \(DemoMarket.bandPercent) % worse than the last \
+      trade.
 
-      With --market it trades your pairs instead: along a file of candles or trades (CSV or JSON, also in a zip or \
-      gzip file), or at random around a price. The time before --from is their past, in candles and tickers. Recorded \
-      markets have one maker (account \(PathTraders.maker)), one taker (\(PathTraders.taker)), and no band. When the \
-      last file ends, or on Ctrl-C, the demo prints the profit of accounts 1 to 9. See docs/bots.md.
+      With --market the demo trades your pairs instead. The price of a pair either replays a file of candles or trades \
+      (CSV or JSON, also in a zip or gzip file), or moves at random around a price that you give. Recorded data from \
+      before --from appears as the market's history, in candles and tickers. Recorded markets have one maker (account \
+      \(PathTraders.maker)), one taker (account \(PathTraders.taker)), and no price band. When the last file ends, or \
+      on Ctrl-C, the demo prints the profit of accounts 1 to 9. See docs/bots.md.
 
-      Commands find the demo without --to or --dir, unless their directory has a rialto-cluster. Of several demos they \
-      take the oldest, or the one whose directory is in RIALTO_CLUSTER.
+      Other commands find the demo without --to or --dir, unless the current directory contains a rialto-cluster. If \
+      several demos are running, commands use the oldest, or the demo whose directory RIALTO_CLUSTER names.
 
-      The nodes' files are in TMPDIR or /var/tmp. A node whose file reaches \(fileMegabytesDefault) MiB restarts \
-      from a snapshot and forgets its old trades. However the demo ends, its nodes stop and their files are deleted.
+      The nodes' files are in TMPDIR or /var/tmp. A node whose database reaches \(fileMegabytesDefault) MiB restarts \
+      from a snapshot and discards its old trades. However the demo ends, its nodes stop and their files are deleted.
 
       Examples:
         rialto demo
@@ -35,27 +37,34 @@ struct DemoCommand: AsyncParsableCommand {
         rialto demo --market BTC-USDT=day.zip --from 2025-01-02T14:00 --speed 60
         rialto demo --market SOL-USDT@150
 
-      Exit codes: 0 it was stopped by a signal, or its recordings have ended; 2 error.
+      Exit codes: 0 the demo was stopped by a signal, or its recordings have ended; 2 error.
       """)
 
   private static let fileMegabytesDefault = 256
   static let nodeCounts = 3...9
 
   @Option(help: "Number of nodes, 3 to 9.") var nodes = 3
-  @Option(help: "Port of the page on 127.0.0.1; if it is taken, the next free one. 0 means any.")
+  @Option(
+    help: "Port of the web page on 127.0.0.1; if it is in use, the next free port is chosen. 0 means any free port.")
   var port: UInt16 = 8080
   @Option(
     help: ArgumentHelp(
-      "A market instead of the usual three: PAIR=FILE or PAIR@PRICE. Up to \(MarketOption.pairsMax) pairs with one "
-        + "quote asset. Repeat a pair to join its files.", valueName: "market"), transform: MarketOption.init)
+      """
+      A market to run instead of the default three: PAIR=FILE or PAIR@PRICE. Up to \(MarketOption.pairsMax) pairs with \
+      one quote asset. Repeat a pair to concatenate its files.
+      """, valueName: "market"), transform: MarketOption.init)
   var market: [MarketOption] = []
   @Option(
     help: ArgumentHelp(
-      "The recorded time to start at: ISO 8601 (UTC by default) or Unix time. By default the middle of the files.",
+      "Where in the recording to start: ISO 8601 (UTC by default) or Unix time. By default the middle of the files.",
       valueName: "time"), transform: Self.time)
   var from: Int64?
-  @Option(help: "How many times faster the files play, 1 to 3600. (default: 1)") var speed: Int64?
-  @Flag(help: "Print one line of JSON on stdout once the markets trade; with --market, another with the results.")
+  @Option(help: "Playback speed of the files, as a multiple of real time: 1 to 3600. (default: 1)") var speed: Int64?
+  @Flag(
+    help: """
+      Print one line of JSON on stdout once the markets trade; with --market, a second line with the results at the end.
+      """
+  )
   var json = false
   @Option(help: .hidden) var fileMegabytes = fileMegabytesDefault
 

@@ -4,7 +4,7 @@ import Reports
 import RialtoClient
 import TraderCommands
 
-/// Tells what happens to the demo's nodes, and keeps a line of prices up to date on a terminal.
+/// Reports state changes of the demo's nodes, and keeps a status line with prices up to date on a terminal.
 struct DemoNarrator {
   private enum Condition { case sound, down, paused, cutOff }
 
@@ -56,8 +56,8 @@ struct DemoNarrator {
     switch condition {
     case .sound: "\(name) \(conditions[name] == nil ? "has joined" : "is back"), with the same book as the others"
     case .down: "\(name) is down; `rialto cluster restart \(name)` brings it back"
-    case .paused: "\(name) is paused; `rialto cluster resume \(name)` wakes it"
-    case .cutOff: "\(name) is cut off, and the others continue; `rialto cluster heal` ends that"
+    case .paused: "\(name) is paused; `rialto cluster resume \(name)` resumes it"
+    case .cutOff: "\(name) is partitioned, and the others continue; `rialto cluster heal` reconnects it"
     }
   }
 
@@ -75,7 +75,7 @@ struct DemoNarrator {
   private static func summary(_ report: ClusterReport) -> String {
     let sound = report.nodes.filter(\.isSound)
     guard let fills = sound.compactMap(\.reading?.status.fills).max() else {
-      return "nothing becomes final; `rialto cluster status` says why"
+      return "no order becomes final; `rialto cluster status` says why"
     }
     return "\(fills.grouped) trades  \(sound.count)/\(report.nodes.count) nodes agree"
   }

@@ -3,7 +3,7 @@ import Formats
 import Foundation
 import RialtoClient
 
-/// What the users' accounts have gained and lost since a demo funded them.
+/// The profit and loss of the user's accounts since the demo funded them.
 struct DemoResults {
   typealias Prices = [(market: DemoMarket, ticks: Int64)]
 

@@ -7,7 +7,7 @@ import Reports
 import RialtoClient
 import Synchronization
 
-/// One demo from its start until its task is cancelled or its recordings end: nodes, money, traders and the page.
+/// Runs one demo (nodes, funding, traders and the web page) until its task is cancelled or its recordings end.
 final class DemoRun: Sendable {
   private static let portsMax = 100
   private static let quotedLinesMax = 60

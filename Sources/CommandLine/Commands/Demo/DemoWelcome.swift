@@ -4,7 +4,7 @@ import Formats
 import Foundation
 import RialtoClient
 
-/// The text that a demo prints once it runs: where it is, and what to try.
+/// The text that a demo prints once it is running: its addresses, and commands to try.
 struct DemoWelcome {
   private static let systemFolders = ["/bin", "/usr/bin", "/usr/local/bin"]
 
@@ -51,7 +51,7 @@ struct DemoWelcome {
     return (setup.map { [("setup", "In a second terminal, first", [$0])] } ?? []) + [
       ("http", "Read the book, and buy \(first.base) for 100 \(first.quote) with a signed order", [depth, order]),
       ("funds", "Follow the money", ["rialto funds show --account 7", "rialto funds audit"]),
-      ("bot", "Run a small bot, and make it yours", ["python3 \(botPath.quotedForShell)"]),
+      ("bot", "Run a small trading bot that you can copy and edit", ["python3 \(botPath.quotedForShell)"]),
       (
         "faults", "Break a node while the markets keep trading",
         [

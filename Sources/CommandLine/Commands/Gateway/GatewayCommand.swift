@@ -11,14 +11,16 @@ struct GatewayCommand: AsyncParsableCommand {
     commandName: "gateway",
     abstract: "Serve HTTP, WebSocket and FIX in front of one or more nodes.",
     discussion: """
-      A gateway is a client of its nodes. It uses one at a time, and switches to another when orders stop becoming \
-      final there. It stays with the cluster of the first node that answers. If the nodes require a key, \
-      RIALTO_KEY_FILE must name a file with an admin key, or give --cluster-secret. The gateway then follows the \
-      account keys of a secure cluster, and needs no --keys. That requires TLS, unless it listens on loopback. After \
-      a restore it needs a restart, and /rialto/v1/live answers 503. To run a gateway inside a node instead, use \
-      `rialto node` with --http or --fix.
+      A gateway is a client of its nodes. It uses one node at a time, and fails over to another when orders stop \
+      becoming final at that node. It only uses nodes of the same cluster as the first node that answers. To run a \
+      gateway inside a node instead, use `rialto node` with --http or --fix.
 
-      SIGTERM, SIGINT (Ctrl-C) and SIGHUP stop the gateway once pending requests are answered. Under `nohup` it \
+      If the nodes require a key, name a file with an admin key in RIALTO_KEY_FILE, or give --cluster-secret. The \
+      gateway then keeps its account keys in sync with those of a secure cluster, and needs no --keys. For that, the \
+      gateway must use TLS, unless it listens on loopback. After the cluster is restored from a backup, the gateway \
+      needs a restart, and /rialto/v1/live answers 503.
+
+      SIGTERM, SIGINT (Ctrl-C) and SIGHUP stop the gateway once the requests in flight are answered. Under `nohup` it \
       ignores SIGHUP.
 
       Examples:
@@ -68,7 +70,7 @@ struct GatewayCommand: AsyncParsableCommand {
     if key?.checksNodes == false {
       Output.note("with a node's key, this gateway does not follow the cluster's account keys; give it an admin key")
     } else if key != nil, configuration.isExposed {
-      Output.note("without --tls-cert, this gateway takes only the keys of --keys, not the cluster's account keys")
+      Output.note("without --tls-cert, this gateway accepts only the keys of --keys, not the cluster's account keys")
     }
     ConnectionLimits.raiseFilesMax()
     let memory = MemoryWatch(logger: configuration.logger)

@@ -2,7 +2,7 @@ import Gateway
 import Logging
 import RialtoClient
 
-/// Gives a gateway its keys: those that the members of a secure cluster share, and those of `--keys`.
+/// Keeps a gateway's account keys up to date, by merging the keys of a secure cluster with the keys of `--keys`.
 actor GatewayKeys {
   private static let retryMilliseconds = 100
   /// How long a move waits for a page of keys.
@@ -93,7 +93,7 @@ actor GatewayKeys {
   /// Takes the changes since `catchUp`. Without them, any command under way may be that of a removed key.
   func finishMove(to client: RialtoClient, after serial: UInt64?) async {
     if let serial, await catchUp(with: client, after: serial) != nil { return }
-    logger.warning("\(client.welcome.nodeName) has not told its account keys, so waiting commands are not sent there")
+    logger.warning("\(client.welcome.nodeName) has not sent its account keys, so pending commands are not sent there")
     await gateway.withdrawAllCommands()
   }
 
@@ -103,7 +103,7 @@ actor GatewayKeys {
     logger.log(
       level: level,
       """
-      \(client.welcome.nodeName) is an observer, not secure or of an earlier version, so it cannot tell this gateway \
+      \(client.welcome.nodeName) is an observer, not secure or of an earlier version, so it cannot send this gateway \
       the cluster's account keys
       """)
     await gateway.noteKeysArrived()

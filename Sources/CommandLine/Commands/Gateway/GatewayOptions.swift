@@ -9,13 +9,19 @@ import Server
 
 /// Access control options, shared by nodes and gateways.
 struct AccessOptions: ParsableArguments {
-  @Flag(help: "Require TLS everywhere, keys from clients and invitations from new nodes. A node remembers this.")
+  @Flag(
+    help: """
+      Require TLS everywhere, keys from clients and invitations from new nodes. A node keeps this setting across \
+      restarts.
+      """
+  )
   var secure = false
   @Option(
     help: ArgumentHelp(
       """
-      Account keys from `rialto account add --keys`, in addition to those of a secure cluster; reloaded when the \
-      file changes. (default if not secure: demo keys over HTTP and FIX, if only this host can connect)
+      A file of account keys from `rialto account add --keys`, accepted in addition to the keys of a secure cluster; \
+      reloaded when the file changes. (default if not secure: HTTP and FIX accept demo keys, if only this host can \
+      connect)
       """, valueName: "file"))
   var keys: String?
 
@@ -24,7 +30,7 @@ struct AccessOptions: ParsableArguments {
   }
 }
 
-/// How a gateway serves: the same options in a node's process and in front of several nodes.
+/// The options of a gateway. They are the same for a gateway inside a node and for `rialto gateway`.
 struct GatewayOptions: ParsableArguments, Sendable {
   @Option(
     help: ArgumentHelp(
@@ -35,17 +41,18 @@ struct GatewayOptions: ParsableArguments, Sendable {
   var tlsKey: String?
   @Option(
     name: .customLong("http-origin"),
-    help: "Let web pages of this origin sign requests, such as https://example.org; may be repeated.",
+    help: "Accept signed requests from web pages of this origin, such as https://example.org; may be repeated.",
     transform: Self.origin)
   var origins: [String] = []
-  @Flag(help: "Refuse orders of unfunded instruments that cost more than --credit allows. Holds for this gateway only.")
+  @Flag(
+    help: "Refuse orders of unfunded instruments that cost more than --credit allows. Applies to this gateway only.")
   var checkFunds = false
   @Option(
     help: "Starting balance of every account for unfunded instruments, at this gateway only. (default: 1000000)")
   var credit: UInt64?
-  @Option(help: "Requests that one client address may send in a minute. (default: 1200000)")
+  @Option(help: "Rate limit, in requests per minute from one client address. (default: 1200000)")
   var requestsPerMinute: Int?
-  @Option(help: "New orders that one account may place in ten seconds. (default: 1000000)")
+  @Option(help: "Rate limit, in new orders per ten seconds for one account. (default: 1000000)")
   var ordersPerTenSeconds: Int?
 
   func validate() throws {
@@ -128,7 +135,7 @@ extension GatewayConfiguration {
   var isExposed: Bool { servesHTTP && tls == nil && HostReach(host: listen.host) != .sameHost }
 }
 
-/// A gateway that listens.
+/// A started gateway, with its listening addresses and its source of account keys.
 struct RunningGateway {
   let gateway: Gateway
   /// As they were asked for, with the ports that they have.

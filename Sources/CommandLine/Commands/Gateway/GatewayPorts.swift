@@ -2,7 +2,7 @@ import ArgumentParser
 import CommandSupport
 import RialtoClient
 
-/// Where a gateway listens: `--http`, `--fix`, or both.
+/// The addresses on which a gateway listens: `--http`, `--fix`, or both.
 struct GatewayPorts {
   let http: Address?
   let fix: Address?
@@ -31,7 +31,8 @@ struct GatewayPorts {
 extension ArgumentHelp {
   static var fixPort: ArgumentHelp {
     ArgumentHelp(
-      "Serve FIX 4.4 here; port 0 means any free port. Beyond loopback it requires --tls-cert.", valueName: "host:port")
+      "Serve FIX 4.4 here; port 0 means any free port. An address other than loopback requires --tls-cert.",
+      valueName: "host:port")
   }
 }
 

@@ -6,19 +6,19 @@ import Resources
 import RialtoClient
 import Server
 
-/// `--metrics`, shared by nodes and gateways.
+/// The `--metrics` option, shared by nodes and gateways.
 struct ProbeOptions: ParsableArguments {
   @Option(
     help: ArgumentHelp(
       """
-      Serve only /metrics, /rialto/v1/live and /rialto/v1/ready here: over plain HTTP, also with --secure, and from \
-      the first moment of a start.
+      Serve only /metrics, /rialto/v1/live and /rialto/v1/ready at this address. It uses plain HTTP, even with \
+      --secure, and answers from the very beginning of startup.
       """, valueName: "host:port"))
   var metrics: String?
 }
 
-/// Answers liveness and readiness through the life of a process: on `--metrics`, and on `--http` while a node waits
-/// for its cluster.
+/// Serves the liveness and readiness probes for the whole life of a process: on `--metrics`, and also on `--http` while
+/// a node waits for its cluster.
 actor Probes {
   /// Where `--metrics` listens.
   nonisolated let address: Address?
@@ -102,7 +102,8 @@ extension MemoryWatch {
       } else if before == .low || before == .high && use.isShort {
         let percent = MemoryUse.Pressure.short.rawValue
         logger.warning(
-          "memory is near its limit: \(use.text) are used or reserved; from \(percent)% orders are refused")
+          "memory is near its limit: \(use.text) are used or reserved; orders are refused from \(percent)% of the limit"
+        )
       }
     }
   }

@@ -1,7 +1,8 @@
 import Glibc
 import Logging
 
-/// Reads files again when they have changed. A signal would not do: SIGHUP stops a node.
+/// Polls files and reloads them when they change. The usual reload signal is not available, because SIGHUP stops a
+/// node.
 enum FileWatch {
   /// - Parameter read: if it throws, that is logged, and what was read before stays in force.
   static func start(

@@ -1,16 +1,22 @@
 import ArgumentParser
 import Gossip
 
-/// How a node gossips, on the command line: the same options wherever nodes are run or simulated.
+/// The gossip options, shared by all commands that run or simulate nodes.
 package struct GossipOptions: ParsableArguments {
   package init() {}
 
-  @Option(help: "A node gossips with twice this many random peers; with up to this many, authors push to all.")
+  @Option(
+    help: """
+      Gossip fanout. A node gossips with twice this many random peers. If it has at most this many peers, it pushes \
+      its own entries to all of them.
+      """
+  )
   var fanout = 3
-  @Option(help: "Milliseconds between digest exchanges with a random peer.") var roundMilliseconds: UInt64 = 100
-  @Option(help: "Milliseconds to collect payloads for one peer; 0 sends each at once.")
+  @Option(help: "Milliseconds between anti-entropy rounds; each exchanges digests with a random peer.")
+  var roundMilliseconds: UInt64 = 100
+  @Option(help: "Milliseconds to buffer entries before pushing them to a peer; 0 sends each at once.")
   var pushMilliseconds: UInt64 = 0
-  @Option(help: "Milliseconds to collect announcements for one peer.")
+  @Option(help: "Milliseconds to buffer announcements of new entries before sending them to a peer.")
   var announceMilliseconds: UInt64 = 50
 
   package func validate() throws {

@@ -3,10 +3,10 @@ import Membership
 import Provisioning
 import RialtoClient
 
-/// Gets the member list of a cluster that is not secure from its nodes.
+/// Fetches the member list of a cluster that is not secure from one of its nodes.
 ///
-/// The list is part of every invitation, and such a node invites anybody. No credential is sent, so a secure node
-/// refuses.
+/// It requests an invitation, because every invitation contains the list, and a node that is not secure invites any
+/// client. The request carries no credential, so a secure node refuses it.
 struct MemberListFetch {
   private static let timeoutMilliseconds: Int64 = 2_000
   private static let pause = Duration.milliseconds(200)

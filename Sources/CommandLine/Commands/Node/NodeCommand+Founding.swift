@@ -10,22 +10,23 @@ import RialtoClient
 import Server
 import Synchronization
 
-/// How nodes that share a secret find each other.
+/// The options with which nodes that share a cluster secret bootstrap or join a cluster.
 struct FoundingOptions: ParsableArguments {
   static let listen = Address(host: "0.0.0.0", port: Address.nodePort)
 
   @Option(
     help: ArgumentHelp(
       """
-      The secret that all machines share: at least 32 bytes of text. Makes the cluster secure, and admits nodes and \
-      admins. Of several lines all are accepted and the first is used; reloaded when the file changes.
+      A file with the secret that all machines share: at least 32 bytes of text. It makes the cluster secure, and \
+      authenticates nodes and admins. If the file has several lines, the node accepts each as a secret and presents \
+      the first. Reloaded when the file changes.
       """, valueName: "file"))
   var clusterSecret: String?
   @Option(
     help: ArgumentHelp(
       """
-      Found a cluster if all peers answer, are empty, and are exactly this many with this node. Has no effect once \
-      the node has a cluster. (default: only join)
+      Bootstrap a new cluster of this many nodes, once all peers answer, all are empty, and they number exactly this \
+      many including this node. Has no effect once the node has a cluster. (default: only join)
       """, valueName: "count"))
   var expect: Int?
 
@@ -148,7 +149,7 @@ extension NodeCommand {
   var givenName: String? { name.map { NodeName.given($0) } }
 }
 
-/// Ends the process with code 0 at a stop signal, while the node has no orders to hand over.
+/// Handles stop signals during startup: exits at once with code 0, because the node has no orders to hand over yet.
 final class EarlyStop: Sendable {
   private final class Action: Sendable {
     let current = Mutex<(@Sendable () -> Void)?>(nil)

@@ -16,19 +16,19 @@ struct NodeCommand: AsyncParsableCommand, ReviewsOptions {
     commandName: "node",
     abstract: "Run one node: listen, join its cluster and accept orders.",
     discussion: """
-      With --cluster-secret, the same command serves every machine at every start. An empty node joins the cluster \
-      that its peers run. If there is none, it founds one as --expect says, or waits and logs why. To make a secret: \
-      (umask 077; head -c 32 /dev/urandom | base64 > secret)
+      With --cluster-secret, the same command works on every machine and at every start. An empty node joins the \
+      cluster that its peers run. If they run no cluster, the node bootstraps one as --expect says, or waits and logs \
+      the reason. To generate a secret: (umask 077; head -c 32 /dev/urandom | base64 > secret)
 
-      Without a secret, a member list (`rialto genesis`) founds the cluster. An empty node needs only --peer with the \
-      address of one running node: it fetches the list, and discovers the other members. A node that is not in the \
-      list joins as a new member, named by --name. A secure cluster admits new nodes only by secret, or by --join \
-      with an invitation from `rialto invite`.
+      Without a secret, the cluster is bootstrapped from a member list (`rialto genesis`). An empty node needs only \
+      --peer with the address of one running node: it fetches the list, and discovers the other members. A node that \
+      is not in the list joins as a new member, named by --name. A secure cluster admits new nodes only with the \
+      cluster secret, or with --join and an invitation from `rialto invite`.
 
-      On SIGTERM, SIGINT (Ctrl-C) or SIGHUP the node hands over and exits: its accepted orders become final, and the \
-      others continue without waiting for it. That takes a second at most; a second Ctrl-C ends it at once. It stays \
-      a member, and resumes its place when it returns. Under `nohup` it ignores SIGHUP. With systemd's `Type=notify` \
-      it reports ready once it listens and has read its log.
+      On SIGTERM, SIGINT (Ctrl-C) or SIGHUP the node shuts down gracefully: its accepted orders become final, and the \
+      other nodes continue without waiting for it. That takes at most one second; another Ctrl-C ends the process at \
+      once. The node stays a member, and resumes when it is started again. Under `nohup` it ignores SIGHUP. With \
+      systemd's `Type=notify` it reports ready once it listens and has read its log.
 
       A node that listens on all addresses (0.0.0.0 or [::]) advertises to each peer the address at which that peer \
       sees it. If peers must dial another address, for example behind a router or a container's port mapping, give \
@@ -45,22 +45,22 @@ struct NodeCommand: AsyncParsableCommand, ReviewsOptions {
           --http 127.0.0.1:8080 --fix 127.0.0.1:9878
       """)
 
-  @Option(help: "Directory of the node's file, key and log.") var data: String
+  @Option(help: "Data directory: holds the node's database, key and log.") var data: String
   @Option(help: "Member list of the cluster. (default: genesis.json in the data directory)") var genesis: String?
   @Option(help: "The node's secret key; created if missing. (default: key in the data directory)") var key: String?
   @Option(
     help: """
-      Name to join under, unless the member list or an invitation names this node. (default: with a cluster secret \
-      the host's name; else the directory's, plus part of the key if that name is taken)
+      Name to join under, unless the member list or an invitation names this node. (default: with a cluster secret, \
+      the host name; else the name of the data directory, plus part of the key if that name is in use)
       """)
   var name: String?
-  @Flag(help: "Run as an observer: replicate everything and serve reads, but never become a member.") var observe =
-    false
+  @Flag(help: "Run as an observer: replicate everything and serve reads, but never become a member.")
+  var observe = false
   @Option(
     help: """
-      Where to listen; a host name means all its addresses, port 0 any free port. (default: 127.0.0.1, or \
-      0.0.0.0 if invited from another host; the port of the last start, else any. With a cluster secret: \
-      0.0.0.0:7001)
+      Address to listen on. A host name means all its addresses, and port 0 any free port. (default: 127.0.0.1, or \
+      0.0.0.0 if invited from another host, with the port of the last start, else any free port. With a cluster \
+      secret: 0.0.0.0:7001)
       """)
   var listen: String?
   @Option(
@@ -68,7 +68,9 @@ struct NodeCommand: AsyncParsableCommand, ReviewsOptions {
       "An invitation from `rialto invite`, a file with one, or - for stdin. Needed only once.", valueName: "line"))
   var join: String?
   @Flag(help: "Join as a new member if this node has left the cluster with `rialto leave`.") var rejoin = false
-  @Flag(help: "After leaving, wait for a signal instead of exiting: for supervisors that restart after every exit.")
+  @Flag(
+    help:
+      "After leaving the cluster, wait for a signal instead of exiting: for supervisors that restart after every exit.")
   var linger = false
   @OptionGroup var founding: FoundingOptions
   @OptionGroup var access: AccessOptions
@@ -84,32 +86,44 @@ struct NodeCommand: AsyncParsableCommand, ReviewsOptions {
   @Option(help: .fixPort) var fix: String?
   @OptionGroup var probing: ProbeOptions
   @OptionGroup(title: "HTTP, WebSocket and FIX") var gateway: GatewayOptions
-  @OptionGroup(title: "Slow and silent nodes") var writers: WriterOptions
+  @OptionGroup(title: "Slow and unreachable nodes") var writers: WriterOptions
   @OptionGroup var gossip: GossipOptions
   @Option(
     help: """
-      While orders keep coming, the least milliseconds from one batch to the next. More saves processor time, and \
-      answers later.
+      Minimum time in milliseconds between two batches while orders keep arriving. A higher value saves CPU time, but \
+      adds latency.
       """)
   var gatherMilliseconds: UInt64 = 0
   @Option(
     name: .customLong("snapshot"),
-    help: "Snapshot interval; must be the same on all nodes. A large book stretches a short one. (default: 60s)",
+    help: """
+      Snapshot interval; must be the same on all nodes. With a large book, the node lengthens a short interval. \
+      (default: 60s)
+      """,
     transform: TimeSpan.parse)
   var snapshotEvery = TimeSpan(milliseconds: 60_000)
   @Option(
-    help: "Time for one full check of the book in memory against its hashes; a large book needs more. (default: 10s)",
+    help: """
+      Time for one full scrub, which checks the book in memory against its hashes; a large book takes longer. \
+      (default: 10s)
+      """,
     transform: TimeSpan.parse)
   var scrubInterval = TimeSpan(milliseconds: 10_000)
-  @Option(help: "Entries per origin to keep from before the older of two snapshots. (default: all)") var retain: UInt64?
+  @Option(
+    help: """
+      Log retention by count: how many entries of each origin's log to keep from before the older of the node's two \
+      snapshots. (default: all)
+      """
+  ) var retain: UInt64?
   @Option(
     help: ArgumentHelp(
       """
-      Drop log entries, ended orders, fills and rejections that are older, such as 30d. Open orders, balances, \
-      instruments and transfers stay. At least twice --snapshot. (default: keep all)
+      Retention by age: delete log entries, closed orders, fills and rejections that are older than this, such as 30d. \
+      Open orders, balances, instruments and transfers are kept. Must be at least twice --snapshot. (default: keep all)
       """, valueName: "age"), transform: TimeSpan.parse)
   var keep: TimeSpan?
-  @Option(help: "Join from a snapshot rather than fetch more entries than this.") var joinEntries: UInt64 = 10_000_000
+  @Option(help: "When joining, start from a snapshot if the node would otherwise fetch more than this many entries.")
+  var joinEntries: UInt64 = 10_000_000
   @Option(help: "Lowest level to log on stderr: trace, debug, info, notice, warning, error or critical.")
   var logLevel = "warning"
   @Option(help: "Seed of the node's random choices. (default: random)") var seed: UInt64?
@@ -261,12 +275,12 @@ struct NodeCommand: AsyncParsableCommand, ReviewsOptions {
 }
 
 struct SelfTradingOptions: ParsableArguments, ReviewsOptions {
-  @Option(help: "Place orders automatically and print each order and fill; 'random' is the only flow.") var flow:
-    String?
+  @Option(help: "Place orders automatically and print each order and fill; 'random' is the only order flow.")
+  var flow: String?
   @Option(help: "With --flow: time between two orders, such as 5s or 200ms. (default: 5s)", transform: TimeSpan.parse)
   var every =
     TimeSpan(milliseconds: 5_000)
-  @Option(help: "With --flow: the instrument to trade; defined if the cluster has none of that name.")
+  @Option(help: "With --flow: the instrument to trade; it is defined if the cluster has no instrument of that name.")
   var symbol = "BTC-USD"
 
   func validate() throws {

@@ -1,7 +1,7 @@
 import Glibc
 import Primitives
 
-/// Fits the name of a host or a directory into that of a node.
+/// Derives a node name from a host or directory name, shortened to the length limit.
 enum NodeName {
   static var ofHost: String { shortened(host) }
 

@@ -10,7 +10,7 @@ import Synchronization
 
 /// A running node with everything else in its process: gateway, probes, watched files and the service manager.
 ///
-/// It starts these parts and stops them, each in its order.
+/// It starts and stops these parts in the required order.
 final class NodeProcess: Sendable {
   private let options: NodeCommand
   private let logger: Logger
@@ -194,7 +194,7 @@ final class NodeProcess: Sendable {
   }
 }
 
-/// Detects that the parent process has exited: its end of stdin closes.
+/// Detects that the parent process has exited, by waiting for the end of stdin.
 enum StdinWatch {
   static func onEnd(_ body: @escaping @Sendable () -> Void) {
     Thread.detachNewThread {

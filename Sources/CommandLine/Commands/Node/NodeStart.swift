@@ -3,7 +3,7 @@ import Provisioning
 import RialtoClient
 import Server
 
-/// Starts a node with what its directory remembers of earlier starts.
+/// Starts a node with the port and the peer addresses that its data directory has saved from earlier runs.
 struct NodeStart {
   /// Under a service manager, where a port that the system picks would help nobody.
   private static let servicePort: UInt16 = 7001

@@ -4,10 +4,10 @@ import Glibc
 import Provisioning
 import Storage
 
-/// A node has stopped for a cause that a restart may remove.
+/// A transient failure that has stopped a node: a restart may fix it.
 struct PassingFailure: Error, CustomStringConvertible { let description: String }
 
-/// Tells a service manager whether starting a node again can help.
+/// Chooses the exit code that shows a service manager whether restarting a node can help.
 enum ServiceExit {
   static let flag = "--service"
   /// `EX_CONFIG` of sysexits(3). The unit's `RestartPreventExitStatus` names it.

@@ -1,6 +1,6 @@
 import Foundation
 
-/// Tells the service manager that started this process how it is doing, as `sd_notify(3)` does.
+/// Reports this process's state to the service manager that started it, as `sd_notify(3)` does.
 struct ServiceNotifier: Sendable {
   /// While a long log is read, the manager is asked for more time this often.
   private static let extensionSeconds = 10

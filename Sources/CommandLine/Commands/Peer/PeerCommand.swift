@@ -8,19 +8,19 @@ struct PeerCommand: AsyncParsableCommand {
     commandName: "peer",
     abstract: "Run a node of the local cluster that trades; start one in each terminal.",
     discussion: """
-      The first peer founds a cluster. A later one resumes a member that is not running, or else joins. Each places \
-      random orders for an account of its own, and prints its orders and fills. Peers listen on loopback only, \
-      and `rialto cluster` commands work on them.
+      The first peer creates a cluster. Each later peer restarts a member that is not running, or else joins as a new \
+      member. Each peer places random orders for its own account, and prints its orders and fills. Peers listen on \
+      loopback only, and `rialto cluster` commands work on them.
 
-      On Ctrl-C, or when its terminal closes, a peer leaves the cluster and deletes its own directory. The last one \
+      On Ctrl-C, or when its terminal closes, a peer leaves the cluster and deletes its own directory. The last peer \
       keeps the book for the next start. A peer that cannot leave stops and stays a member, as it does on SIGTERM. \
-      After three seconds, another Ctrl-C ends it at once.
+      Another Ctrl-C, at least three seconds after the first, ends the process at once.
 
       Examples:
         rialto peer
         rialto peer --every 200ms --log-level debug
 
-      Exit codes: 0 it has left or stopped; 1 the others may lack its orders, so its files stay; 2 error.
+      Exit codes: 0 the peer has left or stopped; 1 the other peers may lack its orders, so its files are kept; 2 error.
       """)
 
   @OptionGroup var place: DirectoryOption

@@ -3,7 +3,7 @@ import OperatorCommands
 import RialtoClient
 import Server
 
-/// Asks the cluster to let a peer go, when its turn has come and the others keep a quorum without it.
+/// Removes a peer from its cluster. Peers leave one at a time, and only if the other members keep a quorum.
 struct PeerDeparture {
   enum Obstacle: Equatable {
     /// The peer is the only member.

@@ -8,7 +8,8 @@ import Server
 import Synchronization
 import TraderCommands
 
-/// A node of a local cluster in the foreground: it starts, trades and narrates until a signal ends it.
+/// The process of `rialto peer`: it runs a node of a local cluster in the foreground, trades, and prints events until a
+/// signal ends it.
 final class PeerProcess: Sendable {
   /// Outlines that wait for the story.
   private static let outlinesMax = 256

@@ -2,7 +2,7 @@ import CommandSupport
 import RialtoClient
 import Server
 
-/// Turns the changes of a peer's outline into short lines.
+/// Compares successive summaries of a peer's state (`NodeOutline`), and formats the changes as short lines.
 struct PeerStory {
   /// Every peer shows the first checkpoint in each span of this length, so that terminals show the same hashes.
   private static let bookSeconds: UInt64 = 5
@@ -22,7 +22,7 @@ struct PeerStory {
   static func opening(_ seat: ClusterDirectory.Seat, found: [String], in path: String) -> String {
     let others = found.isEmpty ? "no other peer" : found.joined(separator: ", ")
     return switch seat.role {
-    case .founder: "\(seat.name) founds a cluster in \(path)"
+    case .founder: "\(seat.name) creates a cluster in \(path)"
     case .joiner: "\(seat.name) found \(others) in \(path)"
     case .resumed: "\(seat.name) resumes in \(path), and found \(others)"
     }

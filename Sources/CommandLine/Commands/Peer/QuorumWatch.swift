@@ -1,6 +1,6 @@
 import Server
 
-/// Says when a peer has no quorum, and what helps.
+/// Reports when a peer loses or regains its quorum, with advice on how to restore the quorum.
 struct QuorumWatch {
   static let interval = Duration.milliseconds(250)
   /// Running nodes find each other within this many checks.

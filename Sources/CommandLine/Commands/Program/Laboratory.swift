@@ -2,7 +2,7 @@ import ArgumentParser
 import CommandSupport
 import Glibc
 
-/// A command of the laboratory. This process becomes `rialto-lab`, which has the same command.
+/// A command that `rialto-lab` implements. Running it replaces this process with `rialto-lab`, with the same arguments.
 protocol LaboratoryCommand: ParsableCommand {}
 
 extension LaboratoryCommand {
@@ -27,7 +27,8 @@ enum LaboratoryCommands {
 
   struct Simulate: LaboratoryCommand {
     static let configuration = CommandConfiguration(
-      commandName: "simulate", abstract: "Run whole clusters in virtual time, with faults (runs rialto-lab).")
+      commandName: "simulate",
+      abstract: "Simulate whole clusters in virtual time, with injected faults (runs rialto-lab).")
     @Argument(parsing: .captureForPassthrough) var arguments: [String] = []
   }
 

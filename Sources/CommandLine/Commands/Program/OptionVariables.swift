@@ -4,8 +4,8 @@ import Foundation
 
 /// The environment variables of one command's options: `--log-level` is `RIALTO_LOG_LEVEL`.
 ///
-/// A variable that is set becomes an argument before the command line is parsed. So no command knows of them, and every
-/// value passes the same checks.
+/// A variable that is set becomes an argument before the command line is parsed. So commands need no code for
+/// variables, and every value passes the same validation.
 struct OptionVariables {
   private static let prefix = "RIALTO_"
   /// Variables of the service's unit, and of the checkout's scripts and tests.

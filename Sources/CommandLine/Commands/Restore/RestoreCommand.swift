@@ -11,14 +11,16 @@ import RialtoClient
 
 struct RestoreCommand: ParsableCommand, ReviewsOptions {
   static let configuration = CommandConfiguration(
-    commandName: "restore", abstract: "Found a new cluster from a backup, or from a surviving node's directory.",
+    commandName: "restore", abstract: "Create a new cluster from a backup, or from a surviving node's directory.",
     discussion: """
-      Use it when a majority of the disks is gone. The new cluster has the same book, balances, history and account \
-      keys, and one member: start it with `rialto node --data NEW`. Other nodes join it with empty directories.
+      Use this command when a majority of the members have lost their disks. The new cluster has the same book, \
+      balances, history and account keys, and one member: start it with `rialto node --data NEW`. Other nodes join it \
+      with empty directories.
 
-      It has a new id, so nodes of the old cluster are refused, and their keys have no rights. Stop them first: a \
-      majority of them would trade on. Withdrawals wait for `rialto funds reconcile`. Whatever came after the copy is \
-      lost, cancels too: so an order that was cancelled later is open again.
+      The new cluster has a new id, so it refuses nodes of the old cluster, and their node keys have no rights. Stop \
+      the old nodes first: a majority of them would continue to trade. Withdrawals are blocked until you run `rialto \
+      funds reconcile`. Everything that happened after the copy was taken is lost, including cancels, so an order that \
+      was cancelled later is open again.
 
       The source stays unchanged. It is verified first, and no node starts in NEW until the restore has finished.
 
@@ -38,11 +40,12 @@ struct RestoreCommand: ParsableCommand, ReviewsOptions {
   @Option(
     help: ArgumentHelp(
       """
-      The first part of the new order ids. It must be above every origin that was used since the copy, also by an \
-      earlier restore. (default: at least 1,000 above those in the copy)
+      The origin number of the new cluster's first node, which is the first part of new order ids. It must be above \
+      every origin that was used since the copy was taken, including origins of an earlier restore. (default: at least \
+      1,000 above the origins in the copy)
       """, valueName: "origin"))
   var firstOrigin: Int?
-  @Flag(help: "Restore a damaged copy without the log before its newest sound snapshot, if the rest is sound.")
+  @Flag(help: "Restore a damaged copy by discarding the log before its newest intact snapshot, if the rest is intact.")
   var unverified = false
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
 

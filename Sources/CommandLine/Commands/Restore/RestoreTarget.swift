@@ -5,9 +5,9 @@ import Provisioning
 import Server
 import Storage
 
-/// The directory that a restore fills. It may be a mount point, so the restore works in a folder inside it.
+/// The data directory that a restore fills. It may be a mount point, so the restore works in a subdirectory.
 ///
-/// That folder exists until every file is in place, and no node starts while it does.
+/// The subdirectory exists until every file is in place, and no node starts while it exists.
 struct RestoreTarget {
   private static let workName = "restoring"
   /// The files that a restore moves into place.

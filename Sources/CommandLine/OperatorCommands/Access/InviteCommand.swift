@@ -4,7 +4,7 @@ import Formats
 import Provisioning
 import RialtoClient
 
-/// Which member an administrator asks; by default a local one.
+/// The options that select the member to which an admin command connects; by default a local member.
 package struct MemberOptions: ParsableArguments, ReviewsOptions {
   @Option(help: ArgumentHelp("Data directory of a member that runs on this host.", valueName: "directory"))
   package var data: String?
@@ -53,7 +53,7 @@ package struct InviteCommand: AsyncParsableCommand {
       The invitation is one line. It holds the cluster id, the members' keys and addresses, and a secret that admits \
       one node under this name. Any member can check it. Treat it like a password.
 
-      If a member that is down has this name, it is removed, as by `rialto leave NAME`.
+      If a member with this name is down, the command removes that member, as `rialto leave NAME` does.
 
       Example:
         rialto invite --name n4 --expires 1h --data n1    # at a member
@@ -95,7 +95,7 @@ package struct ExpelCommand: AsyncParsableCommand {
     commandName: "expel", abstract: "Ban a node from a secure cluster permanently.",
     discussion: """
       The members disconnect the node and continue without it. Its key is never admitted again, and its invitations \
-      become void. Final entries stay. A member that is down learns of the ban when it returns.
+      become invalid. Its final entries stay in effect. A member that is down learns of the ban when it returns.
 
       The node had a copy of the account keys, and of the cluster secret if there is one. Replace those too.
 

@@ -9,9 +9,9 @@ package struct KeyCommand: ParsableCommand {
     commandName: "key",
     abstract: "Create a node's secret key and store token, and print them for `rialto genesis`.",
     discussion: """
-      The key identifies the node; the token identifies its store. Only the public key is printed. A node that starts \
-      with a store that does not match its token has lost its data, so it joins as a new member and is never mistaken \
-      for the old one.
+      The key identifies the node; the token identifies its store (the data on its disk). Only the public key is \
+      printed. A node that starts with a store that does not match its token has lost its data, so it joins as a new \
+      member and is never mistaken for the old member.
 
       Example:
         rialto key n1          # makes n1/key and n1/token, prints public key:token

@@ -15,12 +15,13 @@ package struct BackupCommand: AsyncParsableCommand {
       was final when the command began: book, balances, orders, fills and log. In a secure cluster it also holds the \
       keys of `rialto account`, so keep it secret. It holds neither a node's key nor the cluster secret.
 
-      --data also takes the directory of a stopped node. That backup holds every entry that the node had stored.
+      --data also accepts the directory of a stopped node. That backup holds every entry that the node had stored.
 
       FILE appears only when it is complete, and only its owner can read it. It is not compressed.
 
-      Even --force keeps a backup that has more entries, or that is of another cluster, unless this cluster was \
-      restored from that one. So a new, empty cluster cannot overwrite the backups of a lost one.
+      Even with --force, the command does not overwrite a backup that has more entries. Nor does it overwrite a backup \
+      of another cluster, unless this cluster was restored from that cluster. So a new, empty cluster cannot overwrite \
+      the backups of a lost cluster.
 
       Examples:
         rialto backup monday.rialto --to 10.0.0.1:7001
@@ -36,7 +37,7 @@ package struct BackupCommand: AsyncParsableCommand {
   @Argument(help: "The file to write, or - for stdout.", completion: .file()) var file: String
   @OptionGroup var member: MemberOptions
   @Flag(help: "Replace FILE if it exists.") var force = false
-  @Flag(help: "Check the backup as `rialto verify` does, and write FILE only if it is sound.") var verify = false
+  @Flag(help: "Check the backup as `rialto verify` does, and write FILE only if the check passes.") var verify = false
   @Flag(help: "Print the result as one JSON object on one line; on stderr if FILE is -.") var json = false
 
   package init() {}
@@ -120,7 +121,8 @@ package struct BackupCommand: AsyncParsableCommand {
 
   private func failure(_ error: ClientError, _ node: String) -> CommandError {
     guard case .requestRefused(let refusal) = error else {
-      return CommandError("the backup from \(node) broke off: \(error.cause)", advice: "Retry, or name another node.")
+      return CommandError(
+        "the backup from \(node) was interrupted: \(error.cause)", advice: "Retry, or name another node.")
     }
     guard refusal.code == .unsupported else { return CommandError("the backup from \(node) failed: \(refusal.text)") }
     return CommandError(
@@ -129,7 +131,7 @@ package struct BackupCommand: AsyncParsableCommand {
   }
 }
 
-/// The file that a backup goes to.
+/// The output file of a backup, written atomically and fsynced in small steps.
 private struct BackupOutputFile {
   /// One large sync at the end would stall the commits of a node on the same disk.
   private static let unsyncedBytesMax = 2 << 20

@@ -7,7 +7,7 @@ import Primitives
 import Storage
 import StoredReplica
 
-/// Exports from a node's file, whether the node runs or not.
+/// Exports rows directly from a node's database, whether the node is running or not.
 struct DirectoryExport {
   /// How long the tables of a running node may stand still before they have all its stored commands.
   private static let patienceSeconds = 5
@@ -31,7 +31,8 @@ struct DirectoryExport {
     // The oldest files have no such table.
     guard (try? store.hasChangedRows()) != true else {
       throw CommandError(
-        "another program has changed the tables of \(directory)", advice: "Start its node, which restores them.")
+        "another program has changed the history tables of \(directory)", advice: "Start its node, which restores them."
+      )
     }
     let goal = try store.withTables { try store.newestCommandAfterTables() } ?? .zero
     var progress = (position: store.auditPosition, at: ContinuousClock.now)
@@ -45,7 +46,7 @@ struct DirectoryExport {
     sink.endProgress()
     let ends = [progress.position, goal].map { EntryText.time($0.stamp) }
     throw ExitCode.notGood(
-      "the newest rows may be missing: the tables of \(directory) end at \(ends[0]), and its log at \(ends[1])",
+      "the newest rows may be missing: the history tables of \(directory) end at \(ends[0]), and its log at \(ends[1])",
       advice: "Get the rest from a running node, with --to and --after \(sink.question.after).")
   }
 
@@ -67,7 +68,7 @@ struct DirectoryExport {
       let answer = try transaction {
         guard store.isUnderRepair else { return try reader.answer(sink.question, from: store) }
         throw CommandError(
-          "the tables of \(directory) may hold rows of a wrong book",
+          "the history tables of \(directory) may hold rows of a wrong book",
           advice: "Let its node finish the repair, or export from another node.")
       }
       if let problem = sink.problem(answer, at: directory) { throw problem }

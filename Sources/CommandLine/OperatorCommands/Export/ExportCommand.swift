@@ -5,29 +5,30 @@ import Exporting
 package struct ExportCommand: AsyncParsableCommand, ReviewsOptions {
   package static let configuration = CommandConfiguration(
     commandName: "export",
-    abstract: "Write final fills, ended orders, transfers or admin entries as JSON Lines or CSV.",
+    abstract: "Write final fills, closed orders, transfers or admin entries as JSON Lines or CSV.",
     discussion: """
-      Rows are numbered from 1 in the order in which they happened, and never change. Every node gives the same \
+      Rows are numbered from 1 in the order in which they happened, and never change. Every node returns the same \
       bytes. To resume at any node, give the last row's cursor to --after. A cursor is the row's number and its \
       cluster, as in 1234@9f3c01ab. Rows that an earlier version wrote may have only the number.
 
       Without --follow, the export ends once it has all rows that were final at its start. If a node fails or lacks \
-      rows, the export continues at the next one of --to. A secure cluster asks for an admin key. With --data, it \
-      has only what has reached the node's file: for the newest rows of a running node, use --to.
+      rows, the export continues at the next node in --to. A secure cluster requires an admin key. With --data, the \
+      export has only the rows that the node has written to its database: for the newest rows of a running node, use \
+      --to.
 
       Prices and amounts are exact decimal text. Times are UTC. An order appears once, and its `time` says when it \
-      ended. Each side of a fill pays its fee from what it receives, to account 0. A negative maker_fee is a rebate \
+      closed. Each side of a fill pays its fee from what it receives, to account 0. A negative maker_fee is a rebate \
       from account 0, in the asset of the taker's fee; maker_fee_asset names it. In CSV, an id that looks like a \
-      formula gets an apostrophe in front; JSON keeps it as it is.
+      formula is prefixed with an apostrophe; JSON keeps it as it is.
 
-      `admin` says who changed what: instruments, terms of accounts, and the transfers of admins, rejected ones too. \
-      `author` is the label of the sender's key, and `via` names the gateway that passed the command on. \
-      `rialto account list --long` shows each key's fingerprint.
+      The table `admin` is an audit trail of who changed what: instruments, account settings, and transfers by admins, \
+      including rejected ones. `author` is the label of the sender's key, and `via` names the gateway that forwarded \
+      the command. `rialto account list --long` shows each key's fingerprint.
 
       \(columns)
 
       With --protection, orders also have \(ExportQuestion.protectionColumns.joined(separator: ", ")). Without it, a \
-      take-profit or a trailing stop looks like a stop. The cursors are the same.
+      take-profit or a trailing stop looks like a stop. The cursors are the same with and without the option.
 
       Examples:
         rialto export fills --format csv > fills.csv
@@ -46,7 +47,7 @@ package struct ExportCommand: AsyncParsableCommand, ReviewsOptions {
   var after = ExportCursor(number: 0)
   @Flag(help: "Keep writing new rows, and wait for nodes that are down.") var follow = false
   @Option(help: "JSON Lines, or CSV with a header. (default: jsonl)") var format: ExportFormat?
-  @Flag(help: "Leave out the header of a CSV file, to append to one.") var noHeader = false
+  @Flag(help: "Omit the CSV header, to append to an existing file.") var noHeader = false
   @Flag(
     help: """
       Also export orders that the node knows only from a snapshot. They lack `placed`, and may differ from other \
@@ -56,7 +57,7 @@ package struct ExportCommand: AsyncParsableCommand, ReviewsOptions {
   @Flag(help: "Add the columns of take-profits, trailing stops and order lists to orders.") var protection = false
   @Flag(help: "Repeat each account as a string, as in maker_account_text: jq and JavaScript round numbers above 2^53.")
   var accountText = false
-  @Option(help: ArgumentHelp("Read this data directory instead of asking a node.", valueName: "dir"))
+  @Option(help: ArgumentHelp("Read this data directory instead of querying a node.", valueName: "dir"))
   var data: String?
   @Option(
     help: ArgumentHelp(

@@ -5,7 +5,7 @@ import Glibc
 import Inspect
 import RialtoClient
 
-/// Writes an export's pages to stdout, and keeps its place.
+/// Writes an export's pages to stdout, and tracks the cursor of the last row written.
 final class ExportSink {
   /// A pipe takes so many bytes whole or not at all (`PIPE_BUF`), so a killed export leaves no half line in it.
   private static let pieceBytesMax = 4_096
@@ -86,7 +86,7 @@ final class ExportSink {
       guard code == 0 else {
         throw CommandError(
           "cannot write stdout: \(ErrorText.system(code))",
-          advice: "The last line may be cut. Resume with --after and the cursor of the last whole line.")
+          advice: "The last line may be truncated. Resume with --after and the cursor of the last complete line.")
       }
       rest = rest[end...]
     }
@@ -98,7 +98,8 @@ final class ExportSink {
     switch answer {
     case .page, .searching: return nil
     case .behind:
-      return CommandError("the tables of \(source) have not reached cursor \(after) yet", advice: "Retry later.")
+      return CommandError(
+        "the history tables of \(source) have not reached cursor \(after) yet", advice: "Retry later.")
     case .beyond(let rows):
       return CommandError(
         "cursor \(after) is beyond the end: \(source) has \(rows.counted("row")) of \(table)",
@@ -119,7 +120,7 @@ final class ExportSink {
           + "restored cluster wrote your last row, give its whole cursor, with the @.")
     case .diverged(nil):
       return CommandError(
-        "cursor \(after) is not of the history of \(source)",
+        "cursor \(after) does not belong to the history of \(source)",
         advice: "It comes from another cluster, or from another restore of this one.")
     }
   }

@@ -3,10 +3,11 @@ import CommandSupport
 import Exporting
 import RialtoClient
 
-/// Exports from running nodes: stays with one while it delivers, and then tries the others in turn.
+/// Exports rows from running nodes. It uses one node while that node delivers rows, and then fails over to the others
+/// in round robin.
 ///
-/// A `ReconnectPolicy` chooses the node that takes orders. An export needs the one whose tables have the next rows,
-/// and only a node's answer to the cursor shows that.
+/// It does not use `ReconnectPolicy`, which chooses a node that accepts orders. An export needs a node whose history
+/// tables have the next rows, and only a request with the cursor reveals that.
 final class NodeExport {
   /// The pause after a page that leaves nothing to fetch, and after a round in which every node failed.
   private static let pauseMilliseconds = 200
@@ -141,10 +142,12 @@ final class NodeExport {
       if !keepsUp { throw Self.stall("\(name) may lack the newest rows: \(page.stall)") }
       let waited = ContinuousClock.now - max(arrival, lastProgress)
       guard waited < .seconds(Self.standstillSeconds) else {
-        throw Self.stall("the tables of \(name) do not advance; see `rialto status`")
+        throw Self.stall("the history tables of \(name) do not advance; see `rialto status`")
       }
       if waited > .seconds(Self.patienceSeconds) {
-        show("waiting for the tables of \(name), which lack final rows; see `rialto status`", once: "tables", address)
+        show(
+          "waiting for the history tables of \(name), which lack final rows; see `rialto status`", once: "tables",
+          address)
       }
       try await pause()
     }

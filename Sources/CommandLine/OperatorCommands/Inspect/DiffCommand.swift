@@ -15,9 +15,9 @@ package struct DiffCommand: AsyncParsableCommand, ReviewsOptions {
       Only history that is final on both sides is compared. A replica that lags, or has tentative entries, has not \
       diverged.
 
-      The report names one cause: missing, extra, altered, equivocation, or "same log, different book". For a running \
-      node it also lists the node's own findings and their state. For a log that was signed twice it shows both \
-      versions.
+      The report names one cause: a missing, extra or altered entry, equivocation (a node signed two versions of its \
+      log), or "same log, different book". For a running node the report also lists the node's findings (corruption \
+      that it has detected by itself) and their state. After an equivocation it shows both versions of the log.
 
       Examples:
         rialto diff 127.0.0.1:7001 127.0.0.1:7002
@@ -25,7 +25,7 @@ package struct DiffCommand: AsyncParsableCommand, ReviewsOptions {
         rialto diff data/n1 backup/n1 --json
 
       Exit codes: 0 equal; 1 divergent; 2 undetermined, which includes --cluster if a member was unreachable and no \
-      other differs.
+      other member differs.
       """)
 
   @Argument(help: ArgumentHelp("Addresses of nodes, or data directories.", valueName: "A B")) var replicas: [String]
@@ -37,7 +37,8 @@ package struct DiffCommand: AsyncParsableCommand, ReviewsOptions {
       has not noticed yet; the time grows with the history.
       """)
   var deep = false
-  @Option(help: "Member list of the cluster, if a directory has none and its view never changed.") var genesis: String?
+  @Option(help: "Member list of the cluster, if a directory has none and its membership never changed.")
+  var genesis: String?
   @Flag(help: "Print the result as one JSON object on one line for each pair.") var json = false
 
   package init() {}
@@ -113,7 +114,7 @@ package struct DiffCommand: AsyncParsableCommand, ReviewsOptions {
     let sharesLog = report.divergence.left.cluster == report.divergence.right.cluster
     guard !sharesLog || clusterID(left) == clusterID(right) else {
       throw CommandError(
-        "\(left.label) and \(right.label) are of two clusters, which a restore has parted; neither needs a repair",
+        "\(left.label) and \(right.label) belong to two clusters, because of a restore; neither needs a repair",
         advice: "To see what the restore has lost, compare the last rows of `rialto export` from both.")
     }
     Output.result(asJSON: json, report.json, report.lines)
@@ -125,7 +126,7 @@ package struct DiffCommand: AsyncParsableCommand, ReviewsOptions {
   }
 }
 
-/// Compares two replicas, and asks those that run what they have found by themselves.
+/// Compares two replicas, and adds the findings that running nodes have detected by themselves.
 package struct Comparison {
   private let left: any ReplicaSource
   private let right: any ReplicaSource

@@ -8,7 +8,7 @@ package struct DiffReport {
   /// How many of each node's newest findings are shown.
   static let findingsMax = 3
 
-  /// A batch of a node's log that it has found to be damaged, and fetched again.
+  /// A batch that a node found damaged in its log and fetched again, in its damaged and its repaired version.
   struct Damaged {
     var node: String
     var finding: UInt64
@@ -64,7 +64,8 @@ package struct DiffReport {
     case "equivocation": (divergence.cause, divergence.culprit) = (.equivocation, .author)
     default: divergence.cause = .sameLog
     }
-    divergence.remarks.append("\(open.node) has noticed it and is at it; the difference itself is in what it says")
+    divergence.remarks.append(
+      "\(open.node) has detected the fault and is repairing it; its finding describes the difference")
   }
 
   package var lines: [String] {
@@ -101,7 +102,7 @@ package struct DiffReport {
     }
     lines.append("")
     let cost = divergence.cost
-    lines.append("\(cost.exchanges.counted("question")), \(cost.bytes.byteText), \(milliseconds) ms")
+    lines.append("\(cost.exchanges.counted("request")), \(cost.bytes.byteText), \(milliseconds) ms")
     return lines
   }
 
@@ -161,7 +162,7 @@ package struct DiffReport {
   private var agreedText: String {
     guard let agreed = divergence.agreed else {
       let isBefore = divergence.entry != nil || divergence.fill != nil
-      return "no checkpoint \(isBefore ? "before it " : "")that both keep"
+      return "no checkpoint \(isBefore ? "before it " : "")that both have stored"
     }
     return
       "checkpoint \(agreed.number) (\(EntryText.time(Checkpoint.boundary(agreed.number)))), "
@@ -321,7 +322,7 @@ package struct DiffReport {
     case .undetermined:
       guard divergence.left.cluster == divergence.right.cluster else { return "name two replicas of one cluster" }
       return divergence.left.isRunning && divergence.right.isRunning
-        ? "compare again when rialto status shows both in touch with a majority"
+        ? "compare again when rialto status shows both connected to a majority"
         : "compare again with both running or both stopped; rialto verify DIR checks one directory"
     case .divergent: break
     }

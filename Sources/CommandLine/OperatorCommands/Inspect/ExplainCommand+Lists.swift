@@ -5,7 +5,7 @@ import Inspect
 import RialtoClient
 
 extension ExplainCommand {
-  /// The orders of a list, from their batch, with their outcomes in one node's tables.
+  /// The orders of an order list, read from their batch, with their outcomes from one node's history tables.
   struct ListHistory {
     struct Member {
       var dot: Dot

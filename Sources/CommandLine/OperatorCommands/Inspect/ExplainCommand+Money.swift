@@ -20,18 +20,19 @@ extension ExplainCommand.Lifecycle {
   /// The lines for an entry that the tables have no order for.
   var commandLines: [String] {
     guard case .command(let command) = entry.payload else {
-      return ["not an order, so the tables have no status for it"]
+      return ["not an order, so the history tables have no status for it"]
     }
     if let list, commandStatus == "done" { return ["now            placed; \(list.progress)"] }
     if let commandStatus { return ["now            \(commandStatus)"] + reasonLines }
     switch command {
-    case .order: return ["not final yet: nothing is in the tables"]
-    case .lockPayouts, .reconcile: return ["the tables have no status for it; see `rialto status`"]
+    case .order: return ["not final yet: nothing is in the history tables"]
+    case .lockPayouts, .reconcile: return ["the history tables have no status for it; see `rialto status`"]
     case .rememberIDs:
-      return ["a setting, so the tables have no status for it; see `rialto client-ids`"]
+      return ["a setting, so the history tables have no status for it; see `rialto client-ids`"]
     case .instrument, .transfer, .change, .cancelAfter, .account, .list:
-      return ["not in the tables: it is not final yet, or older than the snapshot that they began with"]
-    case .cancel, .amend, .cancelAll, .tick, .adoptRules: return ["not an order, so the tables have no status for it"]
+      return ["not in the history tables: it is not final yet, or older than the snapshot that they began with"]
+    case .cancel, .amend, .cancelAll, .tick, .adoptRules:
+      return ["not an order, so the history tables have no status for it"]
     }
   }
 
@@ -82,7 +83,7 @@ extension ExplainCommand.Lifecycle {
     case .repeated where list != nil && order == nil: return "entry \(first) is the same list; its outcome stands"
     case .invalidTrail, .invalidList, .legPrices, .onlyReducible:
       return reason.explanation(account: AccountID(0))?.message
-    case .insufficientFunds: return "the account's free balance did not cover it at its place in the log" + needText
+    case .insufficientFunds: return "the account's free balance did not cover it at its position in the log" + needText
     case .belowMinimum: return "it was worth less than the instrument's minimum, or than one lot"
     case .notTrading: return "the instrument was cancel-only or delisted"
     case .invalidAmount: return "the amount is 0, or takes the asset above \(Amount.max)"
@@ -92,7 +93,7 @@ extension ExplainCommand.Lifecycle {
     case .tooManyAssets: return "the ledger holds \(Limits.assetsMax.grouped) assets at most"
     case .tooManyTransfers: return "the ledger had no id left for this kind of transfer"
     case .tooManyOrders: return "the account had as many open orders, or orders that lock nothing, as its terms allow"
-    case .tooManyAccounts: return "no further account can get terms of its own"
+    case .tooManyAccounts: return "no further account can get its own fees and caps"
     case .frozen: return "an admin had frozen the account"
     case .offPriceStep: return "its price or stop price was no multiple of the instrument's price step"
     case .offQuantityStep: return "its quantity or display was no multiple of the instrument's quantity step"

@@ -7,7 +7,8 @@ import RialtoClient
 
 /// Orders that a view change cut off their node's log. They are void there, and were resubmitted or rejected.
 extension ExplainCommand {
-  /// The nodes' combined knowledge of a void entry.
+  /// What the queried nodes report about a void entry: an entry that has no effect, because a view change ended its log
+  /// before it.
   struct VoidHistory {
     var dot: Dot
     var author = ""
@@ -28,14 +29,14 @@ extension ExplainCommand {
     /// Why there is no other entry for it; nil if there is one.
     var reason: String? {
       guard again == nil else { return nil }
-      guard let entry else { return "nobody who was asked keeps what it was: ask the node that took it" }
+      guard let entry else { return "no queried node has stored its content: ask the node that accepted it" }
       guard case .command(let command) = entry.payload else { return "what it says is published again" }
       if isForked { return Self.notAgain }
       switch command {
       case .order(let order):
         if order.protection.listKind != nil { return Self.listNotAgain }
         guard order.isResubmittable else {
-          return "rejected (sealed): only limit orders that may rest are sent again"
+          return "rejected (sealed): only resting limit orders are sent again"
         }
         if order.expiry != .zero, order.expiry <= now { return "expired before it was sent again" }
         return "not sent again yet: its node does that as soon as it reaches a writer"

@@ -11,21 +11,24 @@ package struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
     commandName: "explain",
     abstract: "Trace an order: where it entered, how it spread, when it became final, and its fills.",
     discussion: """
-      ORDER is an order id (2-1234), or a client order id with --account. Every reachable node is asked when it \
-      received the order. Nodes remember this for an hour, and forget it at a restart. In a funded instrument, \
-      the report shows the order's lock, fees and rebates. If a freeze, cap, step or band stopped the order, the \
-      report names the change that set it. The entry of a transfer or another command works as ORDER too.
+      ORDER is an order id (2-1234), or a client order id with --account. The command asks every reachable node for \
+      the time at which it received the order. Nodes remember this for an hour, and forget it at a restart. In a \
+      funded instrument, the report shows the order's locked funds, fees and rebates. If a freeze, cap, step or band \
+      stopped the order, the report names the change that set it. The entry id of a transfer or another command works \
+      as ORDER too.
 
-      For a list, or one of its orders, the report shows all the list's orders, and why a leg has ended.
+      For an order list (such as an OCO), or one of its orders, the report shows all the list's orders, and why a leg \
+      was closed.
 
-      If a view change cut the order off its node's log, the report shows the void entry, followed by the resubmitted \
-      entry or the reason for the rejection.
+      If a view change truncated the log of the order's node before the order, the order's entry is void: it has no \
+      effect. The report then shows the void entry, followed by the resubmitted entry or the reason for the rejection.
 
       Examples:
         rialto explain 2-1234 --to 127.0.0.1:7001
         rialto explain my-order-7 --account 3 --to 127.0.0.1:7001 --json
 
-      Exit codes: 0 shown; 1 no such order; 2 error (no node answered, or it cannot tell).
+      Exit codes: 0 shown; 1 no such order; 2 error (no node answered, or the node cannot determine whether the order \
+      exists).
       """)
 
   @Argument(help: "Order id, or client order id.") var order: String
@@ -89,7 +92,7 @@ package struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
       if now.sequence > dropped { try await client.confirmAbsence(of: now) }
       let cause =
         now.sequence <= dropped
-        ? "its log begins later, because of --keep, --retain or a start from a snapshot" : "it may be on its way"
+        ? "its log begins later, because of --keep, --retain or a start from a snapshot" : "it may still be in flight"
       throw ExitCode.notGood(
         "\(client.welcome.nodeName) has no entry \(dot) in its log",
         advice: "\(cause); ask another node. For an order's status and fills: rialto order show \(dot) --account N, "
@@ -134,7 +137,7 @@ package struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
     }
     guard status.entries < overview.finalEntries + status.tentative + status.auditLag else { return }
     Output.warning(
-      "the tables of \(overview.name) are behind, so the status and the fills may be out of date. "
+      "the history tables of \(overview.name) are behind, so the status and the fills may be out of date. "
         + "`rialto order show` has the current ones")
   }
 

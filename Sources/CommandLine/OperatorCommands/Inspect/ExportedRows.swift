@@ -5,7 +5,7 @@ import Inspect
 import RialtoClient
 import Storage
 
-/// Answers the questions of an export, for one side of a comparison.
+/// One side of a table comparison: answers export requests from a running node or from a data directory.
 struct ExportSource {
   let label: String
   /// Whether its version exports admin entries and the columns of protective orders.
@@ -28,7 +28,7 @@ struct ExportSource {
   }
 }
 
-/// Reads the rows of one table that were final at the first question, and skips gaps in its history.
+/// An iterator over the rows of one history table that were final at the first request. It skips gaps in the history.
 struct ExportedRows {
   struct Row {
     let number: UInt64
@@ -41,7 +41,7 @@ struct ExportedRows {
     }
   }
 
-  /// The rows end early, for a reason that concerns this side.
+  /// An error on one side of the comparison that ends its rows early.
   struct Failure: Error {
     let label: String
     let cause: any Error

@@ -8,7 +8,8 @@ package struct FindingsCommand: AsyncParsableCommand {
   package static let configuration = CommandConfiguration(
     commandName: "findings", abstract: "Show the corruption that nodes have detected, and whether it is repaired.",
     discussion: """
-      With --cluster, all peers of the given nodes are asked too.
+      A finding is a node's record of damage or disagreement that it has detected. With --cluster, all peers of the \
+      given nodes are queried too.
 
       Examples:
         rialto findings --to 127.0.0.1:7001
@@ -17,7 +18,7 @@ package struct FindingsCommand: AsyncParsableCommand {
       Exit codes: 0 no finding is open; 1 a finding is open, or a node was unreachable; 2 error (no node answered).
       """)
 
-  @Flag(help: "Ask every node of the cluster.") var cluster = false
+  @Flag(help: "Query every node of the cluster.") var cluster = false
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
   @OptionGroup var nodes: NodeOptions<AllAccounts>
 

@@ -9,20 +9,21 @@ package struct HashCommand: AsyncParsableCommand {
     commandName: "hash",
     abstract: "Compare the hashes of log, book and fills across nodes.",
     discussion: """
-      The hashes come from the newest checkpoint that all asked nodes have closed, so they are comparable under load. \
-      `chain` covers this checkpoint and all earlier ones, `log` and `fills` cover its one second, and `book` is the \
-      book at its end. ✗ marks a node that differs from the majority, and - a node that lacks the checkpoint. \
-      Before the first checkpoint, the present books are compared. `rialto diff` finds the difference.
+      A checkpoint is a hash over the final history up to a whole second. The hashes shown come from the newest \
+      checkpoint that all queried nodes have closed, so they are comparable under load. `chain` covers this checkpoint \
+      and all earlier ones, `log` and `fills` cover only the checkpoint's second, and `book` is the book at the end of \
+      that second. ✗ marks a node that differs from the majority, and - a node that lacks the checkpoint. Before the \
+      first checkpoint, the current books are compared. `rialto diff` locates a difference.
 
       Examples:
         rialto hash --cluster --to 127.0.0.1:7001
         rialto hash --to 127.0.0.1:7001,127.0.0.1:7002 --json
 
-      Exit codes: 0 all nodes answered and agree; 1 otherwise; 2 error (no node answered, or they belong to two \
+      Exit codes: 0 all nodes answered and agree; 1 otherwise; 2 error (no node answered, or the nodes belong to two \
       clusters).
       """)
 
-  @Flag(help: "Ask every node of the cluster.") var cluster = false
+  @Flag(help: "Query every node of the cluster.") var cluster = false
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
   @OptionGroup var nodes: NodeOptions<AllAccounts>
 
@@ -74,7 +75,7 @@ package struct HashCommand: AsyncParsableCommand {
   private func ask(_ client: RialtoClient, _ address: Address) async throws -> (Row, NodeStatus) {
     let source = NodeSource(client: client, address: address)
     guard case .overview(let overview) = try await source.ask(.overview) else {
-      throw CommandError("\(address) does not answer questions about its history", advice: "upgrade it")
+      throw CommandError("\(address) does not answer queries about its history", advice: "upgrade it")
     }
     let status = try await client.briefStatus()
     return (Row(source: source, overview: overview, status: status), status)

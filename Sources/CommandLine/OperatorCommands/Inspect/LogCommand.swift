@@ -8,11 +8,12 @@ import Storage
 package struct LogCommand: AsyncParsableCommand, ReviewsOptions {
   package static let configuration = CommandConfiguration(
     commandName: "log",
-    abstract: "Print the entries of a node's log in key order.",
+    abstract: "Print the entries of a node's log in their total order.",
     discussion: """
-      PLACE is the data directory of a running or stopped node, or the address of a running one. The columns are key \
-      (stamp@origin), entry, author and content. --from and --to are inclusive, and take 'final', a stamp \
-      (1795287243123.4), stamp@origin, an entry (2-1841) or a time (2026-11-21T22:19:07Z).
+      PLACE is the data directory of a running or stopped node, or the address of a running node. The columns are sort \
+      key (timestamp@origin), entry id, author and content. An origin is the number of the node that wrote the entry. \
+      --from and --to are inclusive, and accept 'final', a timestamp (1795287243123.4), timestamp@origin, an entry id \
+      (2-1841) or a time (2026-11-21T22:19:07Z).
 
       Examples:
         rialto log n1 --limit 20
@@ -173,7 +174,7 @@ package struct LogCommand: AsyncParsableCommand, ReviewsOptions {
   }
 }
 
-/// One origin's log as a running node gives it, some at a time.
+/// Fetches one origin's log from a running node, a few batches at a time.
 private struct RemoteLog {
   /// A node holds entries, final ones too, before its disk has them.
   static let diskPatience = Duration.seconds(2)

@@ -214,7 +214,7 @@ extension JSONLine {
   }
 }
 
-/// Lines on stdout, many at once; ends the command cleanly when the reader closes the pipe.
+/// A buffered writer of lines to stdout. It ends the command without an error when the reader closes the pipe.
 final class LineStream {
   private static let bytesMax = 64 * 1024
   private var buffer: [UInt8] = []

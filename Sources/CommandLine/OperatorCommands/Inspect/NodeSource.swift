@@ -4,7 +4,7 @@ import Foundation
 import Inspect
 import RialtoClient
 
-/// A running node, asked over the client protocol.
+/// A replica to compare or inspect that is a running node, queried over the client protocol.
 package struct NodeSource: ReplicaSource {
   package let client: RialtoClient
   package let address: Address
@@ -98,7 +98,7 @@ func openReplica(_ name: String, genesis: String?) async throws -> any ReplicaSo
   }
   guard access(name, F_OK) == 0 || errno != ENOENT else {
     throw CommandError(
-      "there is not a directory \(name)",
+      "there is no directory \(name)",
       advice: "name a running node by its address (host:port), or a stopped one by its data directory")
   }
   return try DirectorySource(try NodeFile(name, genesis: try DataDirectory.genesis(genesis, near: name)), label: name)

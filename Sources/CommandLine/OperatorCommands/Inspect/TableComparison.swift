@@ -3,9 +3,10 @@ import Formats
 import Inspect
 import RialtoClient
 
-/// Compares the tables of two replicas through their exports.
+/// Compares the history tables of two replicas through their exports.
 ///
-/// An exported row never changes, and has the same number everywhere. So the tables may begin and end anywhere.
+/// An exported row never changes, and has the same number on every node. So the two tables need not cover the same
+/// range of rows.
 struct TableComparison {
   /// The first row of a table that differs.
   struct Difference {

@@ -15,14 +15,14 @@ import Workloads
 package struct VerifyCommand: AsyncParsableCommand, ReviewsOptions {
   package static let configuration = CommandConfiguration(
     commandName: "verify",
-    abstract: "Check a backup or a node's file: log, signatures, checkpoints, snapshots and derived tables.",
+    abstract: "Check a backup or a node's database: log, signatures, checkpoints, snapshots and derived tables.",
     discussion: """
       DIR is a node's data directory. The check changes nothing in it, so the node may be running. It verifies every \
-      batch and its hash chain, replays the log, compares the result with the file, and checks that the ledger adds \
-      up. It rebuilds the derived tables in a temporary directory, which needs as much space as they do.
+      batch and its hash chain, replays the log, compares the result with the stored data, and checks that the ledger \
+      adds up. It rebuilds the derived tables in a temporary directory, which needs as much space as the tables do.
 
       A file from `rialto backup`, or - for stdin, is unpacked into a temporary directory first, and then checked in \
-      the same way. TMPDIR says where.
+      the same way. TMPDIR sets the location.
 
       --repair needs a stopped node. It fetches damaged or missing batches from running nodes, and accepts them only \
       if the hash chain and the author's signature match. Replaced rows are kept in the table void_log. It then \
@@ -34,7 +34,7 @@ package struct VerifyCommand: AsyncParsableCommand, ReviewsOptions {
         rialto verify monday.rialto --json
         rialto verify n1 --repair --from 127.0.0.1:7002,127.0.0.1:7003
 
-      Exit codes: 0 sound (with --repair: sound now); 1 damaged; 2 undetermined.
+      Exit codes: 0 intact, printed as `sound` (with --repair: intact now); 1 damaged; 2 undetermined.
       """)
 
   @Argument(help: "Data directory of a node, or a backup.", completion: .file()) var directory: String
@@ -42,7 +42,7 @@ package struct VerifyCommand: AsyncParsableCommand, ReviewsOptions {
   @Flag(help: "Repair the file where possible; the node must be stopped.") var repair = false
   @Option(
     help: ArgumentHelp(
-      "With --repair: running nodes, separated by commas. (default: those of the background cluster that "
+      "With --repair: running nodes, separated by commas. (default: the nodes of the local cluster that "
         + "DIR is in)", valueName: "host:port"))
   var from: AddressList?
   @OptionGroup var secret: ClusterSecretOption
@@ -234,7 +234,10 @@ package struct VerifyCommand: AsyncParsableCommand, ReviewsOptions {
 
   private func advice(_ report: VerificationReport) -> String {
     if report.count(.ledger) > 0 {
-      return "no repair changes what the log leads to: keep this file, stop withdrawals, and report the fault"
+      return """
+        the log itself produces this ledger, so no repair can help: keep this file, stop withdrawals, and report the \
+        fault
+        """
     }
     if isBackup { return "the node's own file had this damage: verify that node, and take a backup of another one" }
     if report.entriesLost > 0 {

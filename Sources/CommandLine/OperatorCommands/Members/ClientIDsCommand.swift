@@ -13,13 +13,14 @@ package struct ClientIDsCommand: AsyncParsableCommand, ReviewsOptions {
   package static let configuration = CommandConfiguration(
     commandName: "client-ids", abstract: "Show how long client order ids are remembered, or set how many are.",
     discussion: """
-      A cluster remembers an id for ten minutes, unless newer ids need its room. An open order keeps its id anyway, \
-      and each account keeps its newest \(OwnListLimits().perAccount). An order that is sent again after \
-      its id was forgotten is a second order. Ten minutes need 600 times the orders of a second. A million ids take \
-      125 MB of memory on every node, and 25 to 70 MB of every snapshot.
+      A client order id makes an order idempotent: a retry with the same id has no second effect. A cluster remembers \
+      an id for ten minutes, unless newer ids evict it earlier. An open order always keeps its id, and each account \
+      keeps its newest \(OwnListLimits().perAccount) ids. An order that is sent again after its id was forgotten \
+      becomes a second order. To cover ten minutes, remember 600 times as many ids as there are orders per second. A \
+      million ids take 125 MB of memory on every node, and 25 to 70 MB of every snapshot.
 
-      --max applies to the whole cluster, and the command waits until it is final. A lower number forgets the oldest \
-      ids at once; a higher one brings none back.
+      --max applies to the whole cluster, and the command waits until it is final. Lowering the number evicts the \
+      oldest ids at once; raising it does not recover evicted ids.
 
       Examples:
         rialto client-ids
@@ -68,11 +69,11 @@ package struct ClientIDsCommand: AsyncParsableCommand, ReviewsOptions {
     let status = try await client.briefStatus()
     if let ids = ClientIDMemory(status) { return ids }
     guard status.serves else { throw CommandError("\(status.name) is \(status.health); ask another node") }
-    throw CommandError("\(status.name) runs an older program, which always remembers a million ids; upgrade every node")
+    throw CommandError("\(status.name) runs an older version, which always remembers a million ids; upgrade every node")
   }
 }
 
-/// The client order ids in a node's status.
+/// The part of a node's status that says how many client order ids it remembers, and for how long.
 struct ClientIDMemory {
   let count: UInt64
   let countMax: UInt64

@@ -7,23 +7,24 @@ package struct LeaveCommand: AsyncParsableCommand {
   package static let configuration = CommandConfiguration(
     commandName: "leave", abstract: "Remove a node from its cluster and stop it; its files stay.",
     discussion: """
-      A node that is only stopped stays a member, and resumes its place when it returns. This command ends the \
-      membership. The node's orders become final first; then the others continue without it. It refuses to start \
-      again, unless `rialto node --rejoin` lets it join as a new member.
+      A node that is only stopped stays a member, and resumes when it is started again. This command ends the \
+      membership. The node's orders become final first; then the other nodes continue without it. The node refuses to \
+      start again, unless `rialto node --rejoin` lets it join as a new member.
 
-      A node that is down cannot leave by itself. It stays a member and counts for the majority, and `rialto status` \
+      A node that is down cannot leave by itself. It stays a member and counts towards the quorum, and `rialto status` \
       lists it as missing. If it will never return, give its name and the address of any member. A majority of the \
       members must be running.
 
-      Before you scale a StatefulSet down, --from removes the nodes that will go, running or not. Give --to members \
-      that stay, with commas between them. If there are no such nodes, it does nothing and succeeds.
+      Before you scale a StatefulSet down, --from removes the nodes that the scale-down will delete, whether they are \
+      running or not. Give --to the addresses of members that stay, separated by commas. If no node matches --from, \
+      the command does nothing and succeeds.
 
       Examples:
         rialto leave --to 127.0.0.1:7003
         rialto leave n3 --to 127.0.0.1:7001
         rialto leave --from rialto-3 --to rialto-0.rialto-peers:7001
 
-      Exit codes: 0 it has left; 1 the cluster did not release it, so it stays a member; 2 error.
+      Exit codes: 0 the node has left; 1 the cluster did not release it, so it stays a member; 2 error.
       """)
 
   @Argument(help: "Name of a node that is permanently down. (default: the node at --to leaves)") var name: String?
@@ -32,7 +33,10 @@ package struct LeaveCommand: AsyncParsableCommand {
       "Address of the leaving node or, with a name, of any member. (default: this host's node)", valueName: "host:port")
   )
   var to: AddressList?
-  @Option(help: ArgumentHelp("Remove this node and all of its name with a higher number.", valueName: "name"))
+  @Option(
+    help: ArgumentHelp(
+      "Remove this node, such as rialto-3, and all nodes with the same name prefix and a higher number.",
+      valueName: "name"))
   var from: ScaleDown?
   @OptionGroup var secret: ClusterSecretOption
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
@@ -85,7 +89,7 @@ package struct LeaveCommand: AsyncParsableCommand {
   }
 }
 
-/// Leaving, as a command and a measurement ask for it.
+/// Sends the requests that remove a node from its cluster, for `rialto leave`, `rialto peer` and benchmarks.
 package enum LeaveRequest {
   private static let removalSecondsMax = 10
 

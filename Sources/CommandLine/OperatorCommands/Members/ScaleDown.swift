@@ -2,7 +2,8 @@ import ArgumentParser
 import CommandSupport
 import RialtoClient
 
-/// The nodes that leave when numbered nodes, such as the pods of a StatefulSet, become fewer.
+/// The argument of `leave --from`: selects and removes the highest-numbered nodes before a scale-down, such as that of
+/// a StatefulSet.
 struct ScaleDown: ExpressibleByArgument {
   private struct Leaver {
     var name: String

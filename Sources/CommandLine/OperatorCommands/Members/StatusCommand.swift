@@ -9,19 +9,21 @@ package struct StatusCommand: AsyncParsableCommand {
   package static let configuration = CommandConfiguration(
     commandName: "status", abstract: "Show the state of nodes, and whether they agree.",
     discussion: """
-      With --cluster, all peers of the given nodes are asked too. The nodes are compared at a checkpoint, as by \
+      With --cluster, all peers of the given nodes are queried too. The nodes are compared at a checkpoint, as by \
       `rialto hash`. The column `book` shows each book as it is now, so it differs while orders arrive.
 
       Examples:
         rialto status --to 127.0.0.1:7001
         rialto status --cluster --to 127.0.0.1:7001 --json
 
-      Exit codes: 0 all nodes answered, none is missing, orders become final, origins are left, no node differs \
-      from the others, no set-back locks withdrawals, and with --cluster every member writes; 1 otherwise; 2 error \
-      (no node answered, or they belong to two clusters).
+      Exit codes: 0 all checks pass; 1 a check fails; 2 error (no node answered, or the nodes belong to two clusters).
+
+      The checks: all nodes answered, no member is missing, orders become final, and no node differs from the others. \
+      The cluster has origins (the numbers that it gives to joining nodes) left. There is no lock on withdrawals from \
+      disks that were reverted to older copies. With --cluster, every member is also a writer: it accepts orders.
       """)
 
-  @Flag(help: "Ask every node of the cluster.") var cluster = false
+  @Flag(help: "Query every node of the cluster.") var cluster = false
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
   @OptionGroup var nodes: NodeOptions<AllAccounts>
 
@@ -105,7 +107,7 @@ package struct StatusCommand: AsyncParsableCommand {
   }
 }
 
-/// The nodes that were asked, and what they said.
+/// The statuses of the queried nodes, with the warnings and the verdict that `rialto status` derives from them.
 private struct Survey {
   let answers: NodeAnswers<RialtoClient>
   let agreement: Agreement
@@ -198,7 +200,7 @@ private struct Survey {
 
   private var lateTables: [String] {
     found.map(\.status).filter { $0.tablesLock != nil || $0.auditLag > Self.tablesLagMax }.map { status in
-      "the tables of \(status.name) are \(status.auditLag.counted("entry")) behind"
+      "the history tables of \(status.name) are \(status.auditLag.counted("entry")) behind"
         + (status.tablesLock.map { ": \($0)" } ?? "; they will catch up when the load drops")
     }
   }

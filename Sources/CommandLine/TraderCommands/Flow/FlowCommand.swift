@@ -11,31 +11,33 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
     commandName: "flow",
     abstract: "Send an order flow to running nodes, or write a random one to a file.",
     discussion: """
-      FLOW is 'random' or a CSV file as 'rialto replay' reads it. A random flow looks like a market: a random-walk mid \
-      price with bursts, sizes with a heavy tail, about 45 % cancels; the same --seed gives the same flow. With --mix \
-      all it also has stops, icebergs, post-only and good-till-date orders of four accounts with self-trade \
-      prevention. --mix protective adds take-profits, trailing stops and order lists, and starts at a price of 5,000 \
-      ticks. With --funded it trades a funded instrument, and first deposits enough for its accounts.
+      An order flow is a sequence of operations, such as orders and cancels. FLOW is 'random' or a CSV file as 'rialto \
+      replay' reads it. A random flow looks like a market: a random-walk mid price with bursts, sizes with a heavy \
+      tail, about 45 % cancels; the same --seed gives the same flow. With --mix all it also has stops, icebergs, \
+      post-only and good-till-date orders of four accounts with self-trade prevention. --mix protective adds \
+      take-profits, trailing stops and order lists, and starts at a price of 5,000 ticks. With --funded it trades a \
+      funded instrument, and first deposits enough for its accounts.
 
-      A file's numbers are ticks and lots of the instrument; with --tick and --lot, or a first row that says them, \
-      they are decimals. Partial cancels and reused ids are resolved first, as if the flow were applied in order. For \
-      an order that is not in the file, the node is asked for its open quantity.
+      A file's numbers are ticks and lots of the instrument; they are decimals if --tick and --lot, or the file's \
+      first row, give the tick and lot sizes. Partial cancels and reused ids are resolved first, as if the flow were \
+      applied in order. For an order that is not in the file, the node is asked for its open quantity.
 
       The column 'account' names the account of an operation; the default is --account. Each account gets \
       its own connection to each node. An order with an 'expire' expires that many milliseconds after it was sent.
 
-      A transfer or a change of terms waits for the rows above it, and must be final before the flow \
-      continues. Consecutive transfers go out together, in their order. If a node refuses one, or it does not become \
-      final, the flow stops. A secure cluster asks for an admin key.
+      A transfer, or a change to the settings of an instrument or account, waits for the rows above it, and must be \
+      final before the flow continues. Consecutive transfers are sent together, in their order. If a node refuses one, \
+      or it does not become final, the flow stops. A secure cluster requires an admin key.
 
-      Operations go to the given nodes in turn. Without --rate, as fast as answers come, with up to 1,000 unanswered \
-      at each node. An operation that a node could not take is retried; a client order id takes effect once. A failing \
-      node is reported and retried with backoff. The flow ends after ten seconds without any node. With --pace tables \
-      it runs at the highest rate that the history tables of the given nodes can follow. A list goes to one node \
-      with all its orders, and is one operation for --count and --rate.
+      Operations are sent to the given nodes in round robin. Without --rate, they are sent as fast as the nodes \
+      answer, with up to 1,000 in flight per node. An operation that a node could not accept is retried; its client \
+      order id makes the retry idempotent. A failing node is reported and retried with backoff. The flow ends if no \
+      node is available for ten seconds. With --pace tables it runs at the highest throughput at which the given nodes \
+      keep their order history up to date. An order list is sent to one node with all its orders, and counts as one \
+      operation for --count and --rate.
 
       Rejections are counted by reason. A random flow has some, as any market does: a cancel arrives after the trade, \
-      or a short-lived order too late. Those are not failures.
+      or a short-lived order arrives too late. These rejections are not failures.
 
       Examples:
         rialto flow random --to 127.0.0.1:7001,127.0.0.1:7002 --seconds 10
@@ -50,22 +52,32 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
 
   @Argument(help: ArgumentHelp("'random', or a CSV file of operations; - for stdin.", valueName: "flow"))
   var flow: String
-  @Option(help: ArgumentHelp("Nodes to send to, with commas between them.", valueName: "host:port,…"))
+  @Option(help: ArgumentHelp("Nodes to send to, separated by commas.", valueName: "host:port,…"))
   var to: AddressList?
   @OptionGroup var secret: ClusterSecretOption
-  @Option(help: "Operations per second to all nodes together; without it, as fast as answers come.") var rate: Int?
+  @Option(help: "Operations per second, over all nodes together; by default, as fast as the nodes answer.")
+  var rate: Int?
   @Option(help: FlowPace.help) var pace = FlowPace.answers
-  @Option(help: "Stop after this time; random flow: 30 unless --count is given.") var seconds: Int?
-  @Option(help: "Seed of the random flow; without it, a new one that is printed.") var seed: UInt64?
+  @Option(help: "Stop after this many seconds; a random flow stops after 30 unless --count is given.") var seconds: Int?
+  @Option(help: "Seed of the random flow; by default, a new seed is chosen and printed.") var seed: UInt64?
   @Option(help: "Stop after this many operations.") var count: Int?
-  @Flag(help: "Wait for each answer and pass its stamp on, so that the flow's order is the total order.")
+  @Flag(
+    help: """
+      Wait for each answer, and send its timestamp with the next operation, so that the cluster applies the operations \
+      in the flow's order.
+      """
+  )
   var causal = false
-  @Option(help: "Which orders a random flow has: basic, all or protective.") var mix: RandomFlow.Mix = .basic
-  @Flag(help: "Run the random flow with money: deposits first, then fees of 0.1 % and 0.2 %.") var funded = false
+  @Option(help: "Order types in a random flow: basic, all or protective.") var mix: RandomFlow.Mix = .basic
+  @Flag(help: "Run the random flow on a funded instrument: deposits first, then fees of 0.1 % and 0.2 %.")
+  var funded = false
   @Option(
     name: .customLong("account"),
     help: ArgumentHelp(
-      "Account in whose name the orders are placed; the first of four, unless --mix is basic. (default: 1)",
+      """
+      Account that places the orders. Unless --mix is basic, the flow uses four accounts, starting with this one. \
+      (default: 1)
+      """,
       valueName: "account"))
   var givenAccount: UInt64?
   @Option(
@@ -76,7 +88,7 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
   var symbol: String?
   @Option(help: ArgumentHelp("Mid price at which the random flow starts, in ticks.", valueName: "ticks"))
   var mid: Int64?
-  @Option(help: ArgumentHelp("Id of the random flow's first order; without it, an unused one.", valueName: "id"))
+  @Option(help: ArgumentHelp("Id of the random flow's first order; by default, an unused id.", valueName: "id"))
   var firstID: UInt64?
   @Option(help: ArgumentHelp("Write the flow to this CSV file (- for stdout) and do not send it.", valueName: "file"))
   var out: String?

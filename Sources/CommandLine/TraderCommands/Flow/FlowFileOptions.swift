@@ -8,7 +8,7 @@ import Workloads
 extension FlowFormat: ExpressibleByArgument {}
 
 package struct FlowFileOptions: ParsableArguments {
-  @Option(help: "How the file is written: csv, lobster (message files of LOBSTER), or auto.")
+  @Option(help: "Format of the file: csv, lobster (message files of LOBSTER), or auto.")
   var format: FlowFormat = .auto
   @Option(help: ArgumentHelp("Prices in the file are decimals, and this is one tick, such as 0.01.", valueName: "size"))
   var tick: String?
@@ -16,7 +16,7 @@ package struct FlowFileOptions: ParsableArguments {
     help: ArgumentHelp(
       "Quantities in the file are decimals, and this is one lot, such as 0.00000001.", valueName: "size"))
   var lot: String?
-  @Flag(help: "Let an id in the file be used again once its order has ended.") var reuseIds = false
+  @Flag(help: "Let an id in the file be used again once its order is closed.") var reuseIds = false
 
   /// Memory for each row while it is sent: the driver looks up which orders the file has placed.
   private static let sendingBytes = 128

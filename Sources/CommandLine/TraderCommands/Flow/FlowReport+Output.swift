@@ -16,7 +16,7 @@ extension FlowReport {
     }
     if let refusal = total.firstRefusal { Output.note("refused: \(total.refused.grouped); the first: \(refusal)") }
     if total.unknown > 0 { Output.note("not answered, and may have taken effect: \(total.unknown.grouped)") }
-    if unsent > 0 { Output.note("not sent\(isCutShort ? "" : ", since no node took any more"): \(unsent.grouped)") }
+    if unsent > 0 { Output.note("not sent\(isCutShort ? "" : ", since no node accepted any more"): \(unsent.grouped)") }
     if !isRandom, total.rejections.reasons[.duplicateID] > ledgerDuplicates {
       Output.note("duplicateID: another order has the id; \(ReplayRejections.rule)")
     }
@@ -32,7 +32,7 @@ extension FlowReport {
   package var pacedText: String? {
     guard total.finality.count > 0 else { return nil }
     let (p50, p99) = (total.finality.percentile(permille: 500), total.finality.percentile(permille: 990))
-    return "paced by the tables: \(acceptedPerSecond.grouped) operations a second, "
+    return "sustained throughput, order history up to date: \(acceptedPerSecond.grouped) operations per second, "
       + "final after \(p50.short) (p50), \(p99.short) (p99)"
   }
 

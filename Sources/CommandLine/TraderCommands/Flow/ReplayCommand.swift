@@ -12,7 +12,7 @@ package struct ReplayCommand: ParsableCommand, ReviewsOptions {
     abstract: "Run an order flow, or a node's history, through one matching engine.",
     discussion: """
       FILE is CSV with a header and at least the columns op,id,side,price,qty, in any order; - reads stdin. It may \
-      come from a spreadsheet, and be packed with gzip. Operations:
+      come from a spreadsheet, and be compressed with gzip. Operations:
         L  limit order, good till cancelled
         M  market order (price ignored)
         I  limit order, immediate or cancel
@@ -23,37 +23,37 @@ package struct ReplayCommand: ParsableCommand, ReviewsOptions {
         OCO, OTO, OTOCO  a list with this id; its 2 or 3 orders are the next rows
         C  cancel order id; of a list, or an order in one, the whole list
         R  replace order id: this price and open quantity, last in its queue
-        A  amend order id: this price, this total quantity (with what has
+        A  amend order id: this price, this total quantity (including what has
            traded), or both; an empty field stays as it is. With less quantity
-           and nothing else it keeps its place in the queue
-        P  partial cancel: take this quantity off what is open of order id; what
-           is left keeps its place in the queue
+           and nothing else it keeps its queue priority
+        P  partial cancel: reduce the open quantity of order id by this much;
+           the rest keeps its queue priority
         X  cancel all orders of the account
-        K  cancel-after: the same after 'expire' rows, unless it is renewed
+        K  cancel-after: like X, after 'expire' rows, unless it is renewed
         Q  market order for an 'amount' of the quote asset
         D  deposit an 'amount' of an 'asset' to the 'account'; W withdraws it,
            and Y pays it to 'to_account'. The id may be a word
         U  update the instrument: 'status' (trading, post_only, cancel_only,
            delisted), 'maker_fee', 'taker_fee', 'min_notional' or 'fee_rounding'
-        G  the instrument's grid: 'price_step', 'quantity_step', 'price_band', or
+        G  set steps and bands: 'price_step', 'quantity_step', 'price_band', or
            one bound such as 'fill_ask_down'; see `rialto instrument set --help`
-        N  new terms for the 'account': 'frozen' (yes, no), 'maker_fee',
+        N  settings of the 'account': 'frozen' (yes, no), 'maker_fee',
            'taker_fee' or 'max_open_orders'. The word off removes an account's
            fee or cap, a step or a bound
       Side is B or S. Prices and quantities are integers, in ticks and lots, from 1 to 2^62. With --tick and --lot \
-      they are decimals; a first row T says the same in the file: T,,,0.01,0.00000001. Output files always use ticks \
-      and lots. A cancel or replace of an order that is not open is rejected and counted. The whole file is checked \
-      first: a malformed row stops before anything is applied.
+      they are decimals; a first row T sets tick and lot in the file instead: T,,,0.01,0.00000001. Output files always \
+      use ticks and lots. A cancel or replace of an order that is not open is rejected and counted. The whole file is \
+      checked first: a malformed row stops the replay before anything is applied.
 
       A message file of LOBSTER (time, type, order id, size, price, direction) is recognized by its first row: each \
       execution is replayed as an incoming order.
 
       Further columns, where a file needs them; an empty field means the default:
-        account    whose order it is (1); ids of two accounts are two ids, and
+        account    the order's account (1); each account has its own ids, and
                    a cancel, replace or amend must name the order's account
         tif        GTC, IOC, FOK or GTD, for L, M, TP and TS
-        expire     with GTD: the order expires before the row that comes so many
-                   rows later (on a cluster: after so many milliseconds)
+        expire     with GTD: the order expires before the row that comes this many
+                   rows later (on a cluster: after this many milliseconds)
         display    iceberg: how much of the quantity the book shows; at least
                    a thousandth of it
         stop       trigger price: L becomes a stop-limit order, M a stop order,
@@ -88,7 +88,7 @@ package struct ReplayCommand: ParsableCommand, ReviewsOptions {
 
       FILE may be a node's data directory, whether the node runs or not: then its log is replayed up to --until. The \
       output shows the book at that point, its hash, the counts of entries and fills, and the checkpoints around it. \
-      Output files use ticks and lots; orders are named by their entries.
+      Output files use ticks and lots; orders are identified by their entry ids.
 
       Examples:
         rialto replay n1 --until 2026-11-21T22:19:07Z
@@ -109,14 +109,22 @@ package struct ReplayCommand: ParsableCommand, ReviewsOptions {
   @OptionGroup var outputs: ReplayOutputs
   @Option(
     help: ArgumentHelp(
-      "For a directory: the last entry to apply: a stamp, stamp@origin, an entry, a time, or 'final'. (default: final)",
+      """
+      For a directory: the last entry to apply, as a timestamp, timestamp@origin, an entry id, a time, or 'final'. \
+      (default: final)
+      """,
       valueName: "place"))
   var until: String?
   @Option(help: "For a directory: the member list of the cluster. (default: genesis.json in it or above it)")
   var genesis: String?
-  @Option(help: "For a flow: 5, or 4 for the rules of version 0.4.0, which have no budget of steps. (default: 5)")
+  @Option(
+    help: """
+      For a flow: the protocol version, 5 or 4. Protocol version 4 is that of Rialto 0.4.0, and has no limit on the \
+      matching steps of one order. (default: 5)
+      """
+  )
   var rules: UInt8?
-  @Flag(help: "For a flow: follow the rules of version 0.3.0, which also round fees up to a lot or a tick.")
+  @Flag(help: "For a flow: match as Rialto 0.3.0 does, which also rounds fees up to a lot or a tick.")
   var oldRules = false
   @OptionGroup(title: "Flow files") var flowFile: FlowFileOptions
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
@@ -127,7 +135,7 @@ package struct ReplayCommand: ParsableCommand, ReviewsOptions {
     guard let rules else { return }
     guard !oldRules else { throw ValidationError("Give --rules or --old-rules, not both.") }
     guard (Rules.shares...Rules.budgets).contains(Rules(rawValue: rules)) else {
-      throw ValidationError("--rules must be 4 or 5. For the rules of version 0.3.0, give --old-rules.")
+      throw ValidationError("--rules must be 4 or 5. To match as version 0.3.0 does, give --old-rules.")
     }
   }
 
@@ -144,7 +152,8 @@ package struct ReplayCommand: ParsableCommand, ReviewsOptions {
       }
       guard !oldRules, rules == nil else {
         let option = oldRules ? "--old-rules" : "--rules"
-        throw CommandError("\(option) is for files of operations", advice: "leave it out: a log names its rules")
+        throw CommandError(
+          "\(option) is for files of operations", advice: "leave it out: a log states its protocol version")
       }
       return try ReplayDirectory(
         directory: file, until: until ?? "final", genesis: genesis, outputs: outputs, json: json
@@ -232,7 +241,7 @@ package struct ReplayCommand: ParsableCommand, ReviewsOptions {
   }
 }
 
-/// Files that a replay writes besides its summary.
+/// The options for the files that a replay writes in addition to its summary.
 struct ReplayOutputs: ParsableArguments {
   @Option(help: ArgumentHelp("Write the trades (maker,taker,price,qty) to this file.", valueName: "out.csv"))
   var trades: String?
@@ -242,9 +251,10 @@ struct ReplayOutputs: ParsableArguments {
   var book: String?
   @Option(
     help: ArgumentHelp(
-      "Write the stops that wait at the end (side,stop,price,qty,id) to this file.", valueName: "out.csv"))
+      "Write the stops that are still untriggered at the end (side,stop,price,qty,id) to this file.",
+      valueName: "out.csv"))
   var stops: String?
-  @Option(help: ArgumentHelp("Write everything that happened, a line an event, to this file.", valueName: "out.csv"))
+  @Option(help: ArgumentHelp("Write all events, one per line, to this file.", valueName: "out.csv"))
   var events: String?
 
   func validate() throws {

@@ -9,7 +9,7 @@ import Provisioning
 import Replica
 import Workloads
 
-/// `rialto replay DIR`: a node's history again, up to some point.
+/// Implements `rialto replay DIR`: replays a node's log up to a given position.
 struct ReplayDirectory {
   var directory: String
   var until: String
@@ -43,7 +43,7 @@ struct ReplayDirectory {
 
   func run() throws {
     guard let place = HistoryPosition(until) else {
-      throw CommandError("--until \(until) is no place in a history", advice: HistoryPosition.advice)
+      throw CommandError("--until \(until) is not a position in a log", advice: HistoryPosition.advice)
     }
     try outputs.check(inputs: genesis.map { [$0] } ?? GenesisFile.paths(near: directory))
     let file = try DataDirectory.open(directory, genesis: genesis)
@@ -53,8 +53,8 @@ struct ReplayDirectory {
     let start = try file.start()
     if let start, key.stamp < start.info.lastStamp {
       throw CommandError(
-        "the log is kept only from stamp \(Checkpoint.boundary(start.info.number)) on",
-        advice: "give a later place, or a node that keeps more (--retain)")
+        "the log is kept only from timestamp \(Checkpoint.boundary(start.info.number)) on",
+        advice: "give a later position, or a node that keeps more (--retain)")
     }
     let began = ContinuousClock.now
     try files.trades?.write(Array("maker,taker,price,qty\n".utf8))

@@ -5,8 +5,8 @@ import Workloads
 
 /// Keeps a replay within the memory that the process may use.
 ///
-/// The engine remembers the id of every order, so that part is known before the first operation. The size of the book
-/// shows only while the flow runs. The sizes below are the largest that were measured, rounded up.
+/// The engine remembers the id of every order, so the memory for ids is known before the first operation. The size of
+/// the book is known only while the flow runs. The sizes below are the largest measured, rounded up.
 struct ReplayMemory {
   /// An order's id, in the engine and in the book hash.
   static let orderBytes = 176

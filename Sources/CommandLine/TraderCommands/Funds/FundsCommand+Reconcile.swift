@@ -6,15 +6,18 @@ import RialtoClient
 extension FundsCommand {
   struct Reconcile: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      commandName: "reconcile", abstract: "Allow withdrawals again after a restore or a set-back.",
+      commandName: "reconcile",
+      abstract: "Allow withdrawals again after a restore, or after disks were reverted to older copies.",
       discussion: """
-        A cluster that was restored, or whose disks were set back to older copies, may lack withdrawals that were paid \
-        out. So it refuses new ones. First book each of those with its old id and --paid-out; one that the cluster \
-        knows changes nothing. Then run this command at any current member. It ends every lock that `rialto status` \
-        names; a later incident needs it again.
+        If a cluster was restored, or its disks were reverted to older copies, its ledger may lack withdrawals that \
+        were already paid out. So the cluster refuses new withdrawals. First record each lost withdrawal again, with \
+        its old id and --paid-out; a withdrawal that the cluster already has changes nothing. Then run this command at \
+        any current member. It releases every withdrawal lock that `rialto status` reports; after a later incident, \
+        run it again.
 
-        A booking that finds too little free money is refused, and keeps its id. Repeat the lost deposits, and cancel \
-        the orders that are open again. Money from lost trades must be deposited first, too.
+        If the account's free balance is too low, a --paid-out withdrawal is refused, and its id can be used again. \
+        Repeat the lost deposits, and cancel the orders that are open again. The proceeds of lost trades must be \
+        deposited first, too.
 
         Example:
           rialto funds withdraw 250 USD --account 7 --id w9 --paid-out
@@ -37,7 +40,7 @@ extension FundsCommand {
         asJSON: final.json, JSONLine(["withdrawals_allowed": true, "changed": wasHeld]),
         [
           wasHeld
-            ? "withdrawals are allowed again" : "no restore or set-back holds withdrawals back; nothing has changed"
+            ? "withdrawals are allowed again" : "withdrawals were not locked; nothing has changed"
         ])
     }
   }

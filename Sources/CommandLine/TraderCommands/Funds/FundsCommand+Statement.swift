@@ -15,13 +15,13 @@ extension FundsCommand {
         Movements are deposits, withdrawals, payments, both assets of each trade, fees and rebates. A balance is free \
         plus locked. The statement is checked against the ledger, and needs a majority of the members.
 
-        Times are in UTC: 2026-01-31, or 2026-01-31T12:00:00Z. A whole CSV file ends with a row of the type `end`.
+        Times are in UTC: 2026-01-31, or 2026-01-31T12:00:00Z. A complete CSV file ends with a row of the type `end`.
 
         Examples:
           rialto funds statement --account 7 --format csv
           rialto funds statement --account 7 --since 2026-01-01 --until 2026-02-01
 
-        Exit codes: 0 the statement is whole; 2 error.
+        Exit codes: 0 the statement is complete; 2 error.
         """)
     @Option(help: ArgumentHelp("Start at this time. By default, at the account's beginning.", valueName: "time"))
     var since: String?

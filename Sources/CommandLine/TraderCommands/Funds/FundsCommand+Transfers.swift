@@ -6,20 +6,21 @@ import RialtoClient
 
 extension FundsCommand {
   private static let rules = """
-    An --id takes effect once, for ever, and its first outcome stands, a rejection too. So after any doubt, run the \
-    same command again, on any node. The command waits until the outcome is final.
+    Transfers are idempotent: an --id takes effect only once and is remembered for ever. Its first outcome is \
+    permanent, even if that is a rejection. So if you are unsure of the outcome, run the same command again, on any \
+    node. The command waits until the outcome is final.
     """
   private static let exitCodes = """
-    Exit codes: 0 the money has moved, now or the first time; 1 rejected, refused, or the outcome is not known; 2 \
-    error, and nothing was sent.
+    Exit codes: 0 the money has moved, now or in an earlier attempt; 1 rejected, refused, or the outcome is not known; \
+    2 error, and nothing was sent.
     """
 
   struct Deposit: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "deposit", abstract: "Credit money from outside to an account.",
       discussion: """
-        \(rules) All deposits and withdrawals share one set of ids. A secure cluster asks for an admin key. \
-        Here --account is required: it has no default.
+        \(rules) All deposits and withdrawals share one set of ids. A secure cluster requires an admin key. Here \
+        --account is required: it has no default.
 
         Example:
           rialto funds deposit 1000 USD --account 7 --id d1
@@ -35,10 +36,10 @@ extension FundsCommand {
 
   struct Withdraw: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      commandName: "withdraw", abstract: "Take free money out of an account.",
+      commandName: "withdraw", abstract: "Withdraw from an account's free balance.",
       discussion: """
-        \(rules) All deposits and withdrawals share one set of ids. A secure cluster asks for an admin key. \
-        Here --account is required: it has no default.
+        \(rules) All deposits and withdrawals share one set of ids. A secure cluster requires an admin key. Here \
+        --account is required: it has no default.
 
         Example:
           rialto funds withdraw 250 USD --account 7 --id w1
@@ -46,8 +47,8 @@ extension FundsCommand {
         \(exitCodes)
         """)
     @OptionGroup var options: TransferOptions
-    @Flag(help: "Book a lost withdrawal that was paid out; see `rialto funds reconcile`.") var paidOut =
-      false
+    @Flag(help: "Record a withdrawal that was paid out, but that the ledger has lost; see `rialto funds reconcile`.")
+    var paidOut = false
 
     func validate() throws { try options.requireAccount() }
 
@@ -56,7 +57,7 @@ extension FundsCommand {
 
   struct Pay: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      commandName: "transfer", abstract: "Pay free money to another account.",
+      commandName: "transfer", abstract: "Pay from an account's free balance to another account.",
       discussion: """
         \(rules) Each paying account has its own set of ids.
 
@@ -79,8 +80,8 @@ extension FundsCommand {
 }
 
 struct TransferOptions: ParsableArguments, ReviewsOptions {
-  @Argument(help: "How much: a decimal above 0, with at most 18 decimals.") var amount: String
-  @Argument(help: "Of what, such as USD.") var asset: String
+  @Argument(help: "The amount: a decimal above 0, with at most 18 decimals.") var amount: String
+  @Argument(help: "The asset, such as USD.") var asset: String
   @Option(help: "Your own id for the transfer: 1 to \(Limits.clientOrderIDBytesMax) bytes.") var id: String
   @OptionGroup var final: FinalOptions<OneAccount>
 
@@ -104,7 +105,8 @@ struct TransferOptions: ParsableArguments, ReviewsOptions {
     } catch {
       if final.json { Output.result(json(transfer, nil, state: error.isRefusal ? "refused" : "unknown").text) }
       throw final.failure(
-        error, retry: "Run the same command again, with the same --id \(id.quotedForShell): an id counts once.")
+        error,
+        retry: "Run the same command again, with the same --id \(id.quotedForShell): an id takes effect only once.")
     }
     await client.close()
     Output.result(
@@ -112,7 +114,8 @@ struct TransferOptions: ParsableArguments, ReviewsOptions {
       [line(transfer, outcome)])
     guard let reason = outcome.rejectCause else { return }
     guard !outcome.isRepeat else {
-      throw ExitCode.notGood("the first attempt was rejected, and that stands", advice: "Try again with a new --id.")
+      throw ExitCode.notGood(
+        "the first attempt was rejected, and that outcome is permanent", advice: "Try again with a new --id.")
     }
     throw explained(reason, transfer, first: outcome.record)
   }

@@ -16,7 +16,7 @@ package struct FundsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "show", abstract: "Show the balances of an account.",
       discussion: """
-        Locked money is the most that the account's open orders may cost. Balances are final unless you give \
+        The locked balance is the most that the account's open orders may cost. Balances are final unless you give \
         --tentative. Account 0 receives the fees.
 
         Example:
@@ -70,8 +70,9 @@ package struct FundsCommand: AsyncParsableCommand {
         """)
     @Option(help: "Show only the deposit or withdrawal with this id, and the account's payment with it.")
     var id: String?
-    @Option(help: "Transfers to show at most.") var count = 100
-    @Option(help: ArgumentHelp("Continue a list at the number that it printed.", valueName: "number"))
+    @Option(help: "Maximum number of transfers to show.") var count = 100
+    @Option(
+      help: ArgumentHelp("Show the next page: give the number that the previous page printed.", valueName: "number"))
     var before: UInt64?
     @OptionGroup var nodes: NodeOptions<OneAccount>
     @Flag(help: "Print the result as one JSON object on one line.") var json = false
@@ -133,11 +134,11 @@ package struct FundsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "audit", abstract: "Check that no money was created or lost.",
       discussion: """
-        For each asset, the supply (deposits less withdrawals) must equal free plus locked, locked must equal what \
-        the open orders need, and no balance may be below 0. One node adds up its final ledger; `rialto hash \
-        --cluster` shows whether all nodes have the same one. A secure cluster asks for an admin key.
+        For each asset, the supply (deposits less withdrawals) must equal free plus locked, locked must equal what the \
+        open orders need, and no balance may be below 0. One node adds up its final ledger; `rialto hash --cluster` \
+        shows whether all nodes have the same one. A secure cluster requires an admin key.
 
-        Exit codes: 0 every asset is conserved; 1 one is not; 2 error.
+        Exit codes: 0 every asset is conserved; 1 an asset is not conserved; 2 error.
         """)
     @OptionGroup var nodes: NodeOptions<AllAccounts>
     @Flag(help: "Print the result as one JSON object on one line.") var json = false

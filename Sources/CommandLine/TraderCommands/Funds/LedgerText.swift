@@ -3,7 +3,7 @@ import Formats
 import Inspect
 import RialtoClient
 
-/// Balances, transfers and audits as tables.
+/// Formats balances, transfers and audits as text tables.
 package enum LedgerText {
   /// A summary lists this many balances at most.
   private static let balancesShownMax = 20

@@ -13,7 +13,8 @@ package struct BookCommand: AsyncParsableCommand {
         rialto book --final --to 127.0.0.1:7001
         rialto book --at-least 1795287243123.4 --wait 2s --to 127.0.0.1:7001
 
-      Without --final or --at-least, this is the node's current book, whose newest orders are tentative.
+      Without --final or --at-least, the command shows the node's current book. Its newest orders are tentative: their \
+      outcome may still change.
 
       Exit codes: 0 shown; 2 error.
       """)

@@ -2,7 +2,7 @@ import CommandSupport
 import OrderBook
 import Primitives
 
-/// Why a decimal on the command line is not a price or quantity of an instrument.
+/// The error for a decimal on the command line that is not a valid price or quantity of an instrument.
 enum GridError: Error, Hashable, CustomStringConvertible {
   case malformed(String)
   /// Between two multiples of the increment.

@@ -15,24 +15,27 @@ package struct InstrumentCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "define", abstract: "Define an instrument; the first definition of a symbol wins.",
       discussion: """
-        The orders of a --funded instrument must be covered by the account's balance; see `rialto funds`. Its fees \
-        and its minimum are 0 unless you give them. A fee is taken from what an order receives: the rate times that \
-        amount, to 18 decimals. `rialto instrument set` adds price bands, and steps above tick and lot.
+        The orders of a --funded instrument must be covered by the account's balance; see `rialto funds`. Its fees and \
+        its minimum order value are 0 unless you give them. A fee is taken from what an order receives: the rate times \
+        that amount, to 18 decimals. `rialto instrument set` adds price bands, and price and quantity steps that are \
+        coarser than tick and lot.
 
         Examples:
           rialto instrument define ETH-USD --tick 0.01 --lot 0.0001
           rialto instrument define BTC-USD --funded --maker-fee 0.001 \\
             --taker-fee 0.002 --min-notional 5
 
-        Exit codes: 0 it is defined like this, now or before; 1 it is defined differently; 2 error.
+        Exit codes: 0 the instrument has this definition, whether it is new or existed before; 1 it already has a \
+        different definition; 2 error.
         """)
-    @Argument(help: "1 to 16 of A-Z 0-9 - . _ /") var symbol: String
-    @Option(help: "Unit of all prices, in the quote currency.") var tick = "0.01"
-    @Option(help: "Unit of all quantities, in the base currency.") var lot = "0.00000001"
+    @Argument(help: "The symbol: 1 to 16 of the characters A-Z 0-9 - . _ /") var symbol: String
+    @Option(help: "Tick size: the smallest price increment, in the quote currency.") var tick = "0.01"
+    @Option(help: "Lot size: the smallest quantity increment, in the base currency.") var lot = "0.00000001"
     @Flag(help: "Check and settle its orders in the ledger.") var funded = false
-    @Option(help: ArgumentHelp("The asset that is traded. (default: BTC for BTC-USD)", valueName: "asset"))
+    @Option(help: ArgumentHelp("The base asset, which is traded. (default: BTC for BTC-USD)", valueName: "asset"))
     var base: String?
-    @Option(help: ArgumentHelp("The asset that pays for it. (default: USD for BTC-USD)", valueName: "asset"))
+    @Option(
+      help: ArgumentHelp("The quote asset, in which prices are stated. (default: USD for BTC-USD)", valueName: "asset"))
     var quote: String?
     @OptionGroup var terms: TermsOptions
     @OptionGroup(visibility: .private) var trading: TradingTermsOptions
@@ -83,18 +86,19 @@ package struct InstrumentCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "set", abstract: "Change an instrument's status, fees, steps or bands.",
       discussion: """
-        While it is cancel-only, orders can be cancelled or reduced, and nothing trades. While it is post-only, \
-        orders may rest, and one that would trade is rejected. Delisting cannot be undone: it cancels all orders and \
-        frees the symbol. New fees apply to all later fills, of open orders too. The command waits until the change \
-        is final.
+        While an instrument is cancel-only, orders can be cancelled or reduced, and nothing trades. While it is \
+        post-only, orders may rest, and an order that would trade is rejected. Delisting cannot be undone: it cancels \
+        all orders and frees the symbol. New fees apply to all later fills, of open orders too. The command waits \
+        until the change is final.
 
-        A step is a multiple of the tick or lot. A band's bound is a factor of the last trade's price, or none; before \
-        the first trade it binds nothing. The book rejects a limit price outside its band, and cancels an incoming \
-        order before it fills outside. Resting orders stay as they are. The command warns if the new terms keep \
-        the market from trading.
+        A step is a multiple of the tick or lot. Each bound of a price band is a factor that multiplies the last \
+        trade's price, or none; before the first trade, a band has no effect. The book rejects an order whose limit \
+        price is outside the band, and cancels an incoming order before it would fill outside the band. Resting orders \
+        stay as they are. The command warns if the new settings keep the market from trading.
 
-        An instrument that was defined before all nodes had exact fees rounds each fee up: a buyer's to a lot, a \
-        seller's to tick × lot. --fees exact ends that, and cannot be undone.
+        An instrument that was defined before all nodes supported exact fees rounds each fee up: a buyer's fee to a \
+        whole lot, and a seller's fee to a multiple of tick × lot. --fees exact turns this rounding off, and cannot be \
+        undone.
 
         Examples:
           rialto instrument set BTC-USD --status cancel-only
@@ -157,7 +161,7 @@ package struct InstrumentCommand: AsyncParsableCommand {
 
   struct List: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      commandName: "list", abstract: "List the instruments with their status and terms.")
+      commandName: "list", abstract: "List the instruments with their status, fees, steps and bands.")
     @Flag(help: "List delisted instruments, too.") var all = false
     @OptionGroup var nodes: NodeOptions<AllAccounts>
     @Flag(help: "Print the result as one JSON object on one line.") var json = false

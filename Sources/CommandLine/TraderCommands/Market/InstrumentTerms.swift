@@ -6,17 +6,19 @@ import RialtoClient
 
 extension TradingStatus: WordArgument {}
 
-/// The rounding that an admin can choose.
+/// The fee rounding that an admin can choose with `--fees`.
 enum FeeRounding: String, CaseIterable, ExpressibleByArgument {
   case exact
 }
 
-/// The terms of a funded instrument that can change.
+/// The options for the fees and the minimum order value of a funded instrument.
 struct TermsOptions: ParsableArguments {
-  @Option(help: ArgumentHelp("Fee of a resting order: 0.001 is 0.1 % of what it receives.", valueName: "rate"))
+  @Option(help: ArgumentHelp("Fee rate of a resting order: 0.001 is 0.1 % of what it receives.", valueName: "rate"))
   var makerFee: String?
-  @Option(help: ArgumentHelp("Fee of an incoming order.", valueName: "rate")) var takerFee: String?
-  @Option(help: ArgumentHelp("Least price × quantity of an order, in the quote asset.", valueName: "amount"))
+  @Option(help: ArgumentHelp("Fee rate of an incoming order.", valueName: "rate")) var takerFee: String?
+  @Option(
+    help: ArgumentHelp(
+      "Minimum order value: the lowest price × quantity of an order, in the quote asset.", valueName: "amount"))
   var minNotional: String?
 
   var isEmpty: Bool { makerFee == nil && takerFee == nil && minNotional == nil }

@@ -78,7 +78,7 @@ package enum Instruments {
     do { reason = try await client.execute(.instrument(instrument)).rejectCause } catch {
       guard error.isRefusal, case .requestRefused(let refusal) = error else {
         throw CommandError(
-          "the definition of \(instrument.symbol) may or may not stand: \(error.cause)",
+          "the definition of \(instrument.symbol) may or may not have taken effect: \(error.cause)",
           advice: "Running the command again is safe.")
       }
       return refusal

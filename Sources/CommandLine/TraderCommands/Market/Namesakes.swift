@@ -1,6 +1,7 @@
 import RialtoClient
 
-/// Instruments that have had one symbol. A trade names only the symbol, but their times of trading do not overlap.
+/// Finds the instrument of a trade when a symbol was reused after a delisting. A trade names only the symbol, but
+/// instruments with the same symbol never trade at the same time.
 struct Namesakes {
   /// The last final trade of each instrument that has one, the oldest first.
   private var ends: [(stamp: Stamp, instrument: Instrument)] = []

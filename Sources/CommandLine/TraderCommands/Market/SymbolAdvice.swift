@@ -1,7 +1,7 @@
 import CommandSupport
 import RialtoClient
 
-/// Advice for a missing or misspelt symbol: a few names, however many instruments there are.
+/// Builds the advice for a missing or misspelt symbol. It suggests only a few symbols, however many instruments exist.
 enum SymbolAdvice {
   /// So many instruments are all named.
   private static let listedMax = 6

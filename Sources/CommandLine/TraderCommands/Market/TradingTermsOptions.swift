@@ -2,14 +2,17 @@ import ArgumentParser
 import CommandSupport
 import RialtoClient
 
-/// An instrument's status, steps and price bands. A definition has none of them.
+/// The options for an instrument's status, steps and price bands. Only `instrument set` accepts them, not `define`.
 struct TradingTermsOptions: ParsableArguments {
   @Option(help: "The new status.") var status: TradingStatus?
-  @Option(help: ArgumentHelp("New prices must be multiples of this; none is the tick.", valueName: "size"))
+  @Option(help: ArgumentHelp("New prices must be multiples of this; none resets it to the tick.", valueName: "size"))
   var priceStep: String?
-  @Option(help: ArgumentHelp("New quantities must be multiples of this; none is the lot.", valueName: "size"))
+  @Option(help: ArgumentHelp("New quantities must be multiples of this; none resets it to the lot.", valueName: "size"))
   var quantityStep: String?
-  @Option(help: ArgumentHelp("Set all factors below: 0.05 is 5 % around the last trade. Or none.", valueName: "width"))
+  @Option(
+    help: ArgumentHelp(
+      "Set all the factors below at once: 0.05 is a band of 5 % around the last trade, and none removes the band.",
+      valueName: "width"))
   var priceBand: String?
   @Option(help: help(.limitBidDown)) var limitBidDown: String?
   @Option(help: help(.limitBidUp)) var limitBidUp: String?
@@ -21,8 +24,10 @@ struct TradingTermsOptions: ParsableArguments {
   @Option(help: help(.fillAskUp)) var fillAskUp: String?
 
   private static func help(_ bound: PriceBound) -> ArgumentHelp {
-    let price = bound.isOfFills ? "fill of an incoming" : "limit price of a"
-    return ArgumentHelp("\(bound.isUpper ? "Highest" : "Lowest") \(price) \(bound.side.word).", valueName: "factor")
+    let price = bound.isOfFills ? "fill price of an incoming" : "limit price of a"
+    return ArgumentHelp(
+      "\(bound.isUpper ? "Highest" : "Lowest") \(price) \(bound.side.word), as a factor of the last trade.",
+      valueName: "factor")
   }
 
   /// In the order of `PriceBound.allCases`.

@@ -23,7 +23,7 @@ enum ClockDifference {
     switch reason {
     case .stale, .clientTimeAhead:
       let ahead = Int64(clamping: order.clientTimeMilliseconds) - Int64(stamp.milliseconds)
-      return words("the clock that stamped the order's id", aheadMilliseconds: ahead)
+      return words("the clock that set the order's client timestamp", aheadMilliseconds: ahead)
         + ": correct it, then send the order again"
     case .invalidExpiry where order.expiry != .zero:
       return "it expired at \(EntryText.time(order.expiry)); its node received it at \(EntryText.time(stamp))"

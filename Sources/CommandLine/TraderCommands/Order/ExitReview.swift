@@ -2,7 +2,8 @@ import Inspect
 import Membership
 import RialtoClient
 
-/// Finds reasons why the exits of a bracket may fail to protect its position. The book checks neither in advance.
+/// Warns if the exits of a bracket may fail to protect its position, because of their prices or a lack of funds. The
+/// book checks neither in advance.
 struct ExitReview {
   private let entry: Order
   private let exits: [Order]

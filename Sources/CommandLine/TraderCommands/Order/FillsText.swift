@@ -2,7 +2,7 @@ import CommandSupport
 import Formats
 import RialtoClient
 
-/// The fills of an order, with their fees and rebates if the instrument is funded.
+/// Formats the fills of an order, with their fees and rebates if the instrument is funded.
 struct FillsText {
   private struct Charge {
     var fee: Amount

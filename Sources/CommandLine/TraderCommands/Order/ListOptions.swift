@@ -2,10 +2,10 @@ import ArgumentParser
 import CommandSupport
 import RialtoClient
 
-/// The options and the steps that all commands share that place a list.
+/// The options and the submission logic shared by the commands that place an order list.
 struct ListOptions: ParsableArguments {
   @Option(help: "Self-trade prevention mode of all its orders. (default: none)") var stp: SelfTradePrevention?
-  @Option(help: "Your own id for the list. It makes a resend safe, normally for ten minutes.")
+  @Option(help: "Your own id for the list. It makes a retry idempotent, normally for ten minutes.")
   var clientID: String?
   @OptionGroup var submission: SubmissionOptions
 
@@ -29,7 +29,7 @@ struct ListOptions: ParsableArguments {
     // Before the entry changes the balances.
     let warnings = await ExitReview(list, listing)?.warnings(at: client) ?? []
 
-    var told = try await Submission.follow(client.submit(list), at: client, waitingFor: submission.waitFinal)
+    var told = try await SubmissionResult.follow(client.submit(list), at: client, waitingFor: submission.waitFinal)
     var shown = ShownList(dot: told.repeated ?? told.dot, kind: list.kind, clientID: id)
     // The list is placed, so a failed read must not end the command before it has printed the id.
     do {
@@ -59,7 +59,7 @@ struct ListOptions: ParsableArguments {
     if refused != nil { throw ExitCode.notGood }
   }
 
-  private func tell(_ told: Submission, _ shown: ShownList) {
+  private func tell(_ told: SubmissionResult, _ shown: ShownList) {
     var line = told.json
     line.add("list", shown.dot.description)
     line.add("kind", shown.kind.description)

@@ -1,9 +1,9 @@
 import CommandSupport
 import RialtoClient
 
-/// Explains why the book has stopped an order, with the figures that another attempt must meet.
+/// Explains why the book rejected or cancelled an order, with the limits that another attempt must meet.
 ///
-/// The figures are the node's present ones. If it does not give them, the explanation stays general.
+/// The limits are the node's current values. If the node does not return them, the explanation has no figures.
 struct OrderAdvice {
   let listing: Listing
   let side: Side
@@ -97,7 +97,7 @@ extension OrderList {
     case .duplicateID:
       CommandError("a different list or order has the id \(clientID)", advice: "Give this one a new --client-id.")
     case .sealed:
-      CommandError("the others continued without its node, so the list is void", advice: "Place it again.")
+      CommandError("the other nodes continued without its node, so the list is void", advice: "Place it again.")
     default: nil
     }
   }

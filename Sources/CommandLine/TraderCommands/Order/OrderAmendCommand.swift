@@ -6,25 +6,26 @@ struct OrderAmendCommand: AsyncParsableCommand, ReviewsOptions {
   static let configuration = CommandConfiguration(
     commandName: "amend", abstract: "Change the price, quantity or client id of an order.",
     discussion: """
-      The quantity is the new total, including the filled part. An order that only shrinks or gets a new id keeps \
-      its place in the queue. After any other change it moves to the back of a queue, and may trade. If the new total \
-      does not exceed the filled part, the order is cancelled.
+      The quantity is the new total, including the filled part. An order that only shrinks or gets a new id keeps its \
+      queue priority. After any other change it moves to the back of a queue, and may trade. If the new total does not \
+      exceed the filled part, the order is cancelled.
 
-      An order of a list, or a trailing stop that waits, can only shrink. The two legs of an OCO shrink together.
+      An order that belongs to an order list, or an untriggered trailing stop, can only be reduced. The two legs of an \
+      OCO are reduced together.
 
       Examples:
         rialto order amend 2-1841 --quantity 0.4 --to 127.0.0.1:7001
         rialto order amend --client-id my-order-7 --price 64100 \\
           --to 127.0.0.1:7001
 
-      Exit codes: 0 amended; 1 rejected (the order had ended, or is unknown), refused, or not final in time with \
-      --wait-final; 2 error.
+      Exit codes: 0 amended; 1 rejected (the order was already closed, or is unknown), refused, or not final in time \
+      with --wait-final; 2 error.
       """)
 
   @OptionGroup var target: OrderReferenceOptions
   @Option(help: "New limit price, in units of the quote currency.") var price: String?
   @Option(help: "New total quantity, in units of the base currency.") var quantity: String?
-  @Option(help: "New client order id. It makes a resend safe, normally for ten minutes.")
+  @Option(help: "New client order id. It makes a retry idempotent, normally for ten minutes.")
   var newClientID: String?
   @OptionGroup var submission: SubmissionOptions
 
@@ -78,8 +79,8 @@ struct OrderCancelAllCommand: AsyncParsableCommand, ReviewsOptions {
   static let configuration = CommandConfiguration(
     commandName: "cancel-all", abstract: "Cancel all orders of the account.",
     discussion: """
-      Waiting stops and held orders are cancelled too. Orders that other nodes accept at the same moment may rank \
-      later, and then stay.
+      Untriggered stops and the held exits of brackets are cancelled too. An order that another node accepts at the \
+      same moment may sort after this command, and then stays open.
 
       Examples:
         rialto order cancel-all --to 127.0.0.1:7001
@@ -105,7 +106,7 @@ struct OrderCancelAllCommand: AsyncParsableCommand, ReviewsOptions {
   }
 }
 
-extension Submission {
+extension SubmissionResult {
   fileprivate func tell(_ word: String, of subject: String, json: Bool) {
     guard json else { return Output.result("\(subject)  \(word) \(stateWord), \(finalityWord)") }
     var line = self.json

@@ -7,7 +7,7 @@ struct OrderCancelAfterCommand: AsyncParsableCommand, ReviewsOptions {
   static let configuration = CommandConfiguration(
     commandName: "cancel-after", abstract: "Cancel all orders of the account after a time, unless this is renewed.",
     discussion: """
-      A dead man's switch: run it again before the time is up, and the orders stay. The cluster keeps the deadline, \
+      A dead man's switch: run it again before the time is up, and the orders stay. The cluster stores the deadline, \
       so it fires even if your program and its node are gone. It fires once, for all instruments. `rialto funds show` \
       prints the deadline.
 

@@ -39,11 +39,11 @@ extension TimeInForce: WordArgument {
 extension SelfTradePrevention: WordArgument {
   package var meaning: String? {
     switch self {
-    case .none: "they trade"
+    case .none: "the two orders trade with each other"
     case .cancelNewest: "the incoming order is cancelled"
     case .cancelOldest: "the resting order is cancelled"
     case .cancelBoth: "both are cancelled"
-    case .decrement: "both lose the smaller quantity, without a trade"
+    case .decrement: "both are reduced by the smaller quantity, without a trade"
     }
   }
 }
@@ -85,20 +85,21 @@ func parseClientID(_ text: String) throws -> ClientOrderID {
 
 struct OrderCancelCommand: AsyncParsableCommand, ReviewsOptions {
   static let configuration = CommandConfiguration(
-    commandName: "cancel", abstract: "Cancel an order, or a list.",
+    commandName: "cancel", abstract: "Cancel an order, or an order list.",
     discussion: """
       Only the account that placed an order may cancel it. A cancel can reach a node before its order does. So a node \
       accepts a cancel for an unknown order id, and cancels the order when it arrives. For an unknown client order id \
       this needs --in-advance, because a later order may reuse the id.
 
-      A list is named like an order, by its id or its client id. A cancel of one of its orders cancels all of them.
+      Identify an order list like an order, by its id or its client id. A cancel of one of its orders cancels all of \
+      them.
 
       Examples:
         rialto order cancel 2-1841 --to 127.0.0.1:7001
         rialto order cancel --client-id my-order-7 --to 127.0.0.1:7001
 
-      Exit codes: 0 cancelled, or will be cancelled on arrival; 1 rejected (the order had ended), refused, unknown \
-      client order id, or not final in time with --wait-final; 2 error.
+      Exit codes: 0 cancelled, or will be cancelled on arrival; 1 rejected (the order was already closed), refused, \
+      unknown client order id, or not final in time with --wait-final; 2 error.
       """)
 
   @OptionGroup var target: OrderReferenceOptions

@@ -6,23 +6,23 @@ struct OrderOCOCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "oco", abstract: "Place a stop-loss and a profit target, of which only one trades.",
     discussion: """
-      One cancels the other (OCO): the first leg that trades, even in part, or triggers ends the other one. Both legs \
-      use the same money. The target is a post-only limit order (--price) or a take-profit (--take-profit). The \
-      stop-loss needs --stop, --trail or both. A sell has its target above the last trade and its stop below; a buy \
-      has them the other way round.
+      One cancels the other (OCO): the first leg that trades, even in part, or triggers cancels the other leg. Both \
+      legs share the same locked funds. The target is a post-only limit order (--price) or a take-profit \
+      (--take-profit). The stop-loss needs --stop, --trail or both. A sell has its target above the last trade and its \
+      stop below; a buy has them the other way round.
 
       Examples:
         rialto order oco sell 1 BTC-USD --price 70000 --stop 55000
         rialto order oco sell 1 BTC-USD --take-profit 70000 --trail 1.5%
         rialto order oco sell 1 --price 70000 --stop 55000 --stop-limit 54900
 
-      `order show` and `order cancel` take the list's id or its --client-id. A cancel of either leg cancels both.
+      `order show` and `order cancel` accept the list's id or its --client-id. A cancel of either leg cancels both.
 
       Exit codes: 0 accepted; 1 rejected, refused, or not final in time with --wait-final; 2 error.
       """)
 
   @Argument(help: "buy or sell.") var side: Side
-  @Argument(help: "How much, in units of the base currency.") var quantity: String
+  @Argument(help: "Quantity, in units of the base currency.") var quantity: String
   @Argument(help: "Instrument; optional if there is only one.") var symbol: String?
   @Option(help: "Price of a target that rests in the book as a post-only limit order.") var price: String?
   @OptionGroup var exits: ExitOptions
@@ -48,13 +48,14 @@ struct OrderBracketCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "bracket", abstract: "Place a limit order with exits that follow once it is filled.",
     discussion: """
-      The book holds the exits until the entry at --price is completely filled; a partial fill is not protected. \
-      It then places them on the other side. With a target (--take-profit or --exit-price) and a stop-loss (--stop, \
-      --trail or both) they are an OCO, as with `order oco`. One of the two is enough, too.
+      The book holds the exits until the entry at --price is completely filled; a partial fill is not protected. It \
+      then places them on the other side. With a target (--take-profit or --exit-price) and a stop-loss (--stop, \
+      --trail or both) they are an OCO, as with `order oco`. A target alone, or a stop-loss alone, is also allowed.
 
-      The exits lock money only when they are placed, and shrink to what the free balance covers then. A buy pays \
-      its fee from what it receives, so it leaves less to sell than was bought. Until every node runs 0.5.0, such \
-      exits end instead: the command warns of that, and names an --exit-quantity that fits.
+      The exits lock funds only when they are placed, and shrink to what the free balance covers then. A buy pays its \
+      fee from what it receives, so it leaves less to sell than was bought. Until every node runs 0.5.0, exits that \
+      the balance does not cover are cancelled instead: the command warns of that, and names an --exit-quantity that \
+      fits.
 
       Examples:
         rialto order bracket buy 1 BTC-USD --price 60000 --take-profit 70000 \\
@@ -63,14 +64,14 @@ struct OrderBracketCommand: AsyncParsableCommand {
           --exit-quantity 0.5
         rialto order bracket sell 1 --price 60000 --stop 62000 --stop-limit 62100
 
-      `order show` and `order cancel` take the list's id or its --client-id. A cancel of any order cancels all.
+      `order show` and `order cancel` accept the list's id or its --client-id. A cancel of any order cancels all.
 
       Exit codes: 0 accepted; 1 rejected, refused, filled at once with its exits refused, or not final in time with \
       --wait-final; 2 error.
       """)
 
   @Argument(help: "buy or sell: the side of the entry.") var side: Side
-  @Argument(help: "How much, in units of the base currency.") var quantity: String
+  @Argument(help: "Quantity, in units of the base currency.") var quantity: String
   @Argument(help: "Instrument; optional if there is only one.") var symbol: String?
   @Option(help: "Limit price of the entry.") var price: String
   @Flag(help: "Reject the list if the entry would trade at once.") var postOnly = false
@@ -104,11 +105,11 @@ struct OrderBracketCommand: AsyncParsableCommand {
   }
 }
 
-/// The orders that close a position: a target, a stop-loss, or both.
+/// The options for the orders that close a position: a profit target, a stop-loss, or both.
 struct ExitOptions: ParsableArguments {
   @Option(help: ArgumentHelp("Price of a target that waits until a trade reaches it.", valueName: "price"))
   var takeProfit: String?
-  @Option(help: ArgumentHelp("The take-profit enters with this limit. (default: market)", valueName: "price"))
+  @Option(help: ArgumentHelp("Limit price of the take-profit once it triggers. (default: market)", valueName: "price"))
   var takeProfitLimit: String?
   @Option(help: ArgumentHelp("Stop price of the stop-loss; with --trail, where tracking begins.", valueName: "price"))
   var stop: String?
@@ -116,7 +117,7 @@ struct ExitOptions: ParsableArguments {
     help: ArgumentHelp("The stop-loss follows the best trade at this distance, such as 1.5%.", valueName: "percent"),
     transform: Trail.parse)
   var trail: Trail?
-  @Option(help: ArgumentHelp("The stop-loss enters with this limit. (default: market)", valueName: "price"))
+  @Option(help: ArgumentHelp("Limit price of the stop-loss once it triggers. (default: market)", valueName: "price"))
   var stopLimit: String?
 
   var hasStopLoss: Bool { stop != nil || trail != nil }

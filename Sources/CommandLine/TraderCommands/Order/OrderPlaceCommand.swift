@@ -19,11 +19,12 @@ struct OrderPlaceCommand: AsyncParsableCommand, ReviewsOptions {
 
       --take-profit waits in the other direction: a sell for a trade at or above its price, a buy at or below. --trail \
       makes a trailing stop: a sell triggers once the price has fallen that far from its highest trade, a buy once it \
-      has risen that far from its lowest. Tracking begins at once, or at the --stop or --take-profit price. Both enter \
-      as market orders unless you give a --price. For a stop-loss and a take-profit together, see `order oco`.
+      has risen that far from its lowest. Tracking begins at once, or at the --stop or --take-profit price. \
+      Take-profits and trailing stops enter as market orders unless you give a --price. For a stop-loss and a \
+      take-profit together, see `order oco`.
 
       With --market --in-quote the number is an amount of the quote currency: the order spends or receives at most \
-      that much before fees. In a funded instrument the account's free money must cover the order.
+      that much before fees. In a funded instrument the account's free balance must cover the order.
 
       Examples:
         rialto order place buy 0.5 BTC-USD --price 64250.25 --to 127.0.0.1:7001
@@ -40,20 +41,22 @@ struct OrderPlaceCommand: AsyncParsableCommand, ReviewsOptions {
         rialto order place buy 1 --price 64000 --wait-final 2s \\
           --to 127.0.0.1:7001
 
-      The result is tentative unless it says final: an order that ranks earlier in the total order may still arrive \
+      The result is tentative unless it says final: an order that sorts earlier in the total order may still arrive \
       from another node. --wait-final waits until the result can no longer change.
 
       Exit codes: 0 accepted; 1 rejected, refused, or not final in time with --wait-final; 2 error.
       """)
 
   @Argument(help: "buy or sell.") var side: Side
-  @Argument(help: "How much, in units of the base currency.") var quantity: String
+  @Argument(help: "Quantity, in units of the base currency.") var quantity: String
   @Argument(help: "Instrument; optional if there is only one.") var symbol: String?
   @Option(help: "Limit price, in units of the quote currency.") var price: String?
   @Flag(help: "Place a market order; any unfilled part is cancelled.") var market = false
   @Flag(help: "With --market: the quantity is an amount of the quote currency.") var inQuote = false
   @Option(help: "Stop price: wait until a trade reaches it.") var stop: String?
-  @Option(help: ArgumentHelp("Wait until a trade reaches this price, which is better than now.", valueName: "price"))
+  @Option(
+    help: ArgumentHelp(
+      "Wait until a trade reaches this price, which is better than the current price.", valueName: "price"))
   var takeProfit: String?
   @Option(
     help: ArgumentHelp("Trailing stop: follow the best trade at this distance, such as 1.5%.", valueName: "percent"),
@@ -64,7 +67,7 @@ struct OrderPlaceCommand: AsyncParsableCommand, ReviewsOptions {
   @Option(help: "Iceberg order: show at most this quantity at a time.") var display: String?
   @Flag(help: "Reject the order if it would trade at once.") var postOnly = false
   @Option(help: "Self-trade prevention mode. (default: none)") var stp: SelfTradePrevention?
-  @Option(help: "Your own id for the order. It makes a resend safe, normally for ten minutes.")
+  @Option(help: "Your own id for the order. It makes a retry idempotent, normally for ten minutes.")
   var clientID: String?
   @OptionGroup var submission: SubmissionOptions
 
@@ -194,7 +197,7 @@ struct OrderPlaceCommand: AsyncParsableCommand, ReviewsOptions {
     return value
   }
 
-  private func tell(_ told: Submission, _ fills: FillsText, lot: Increment) {
+  private func tell(_ told: SubmissionResult, _ fills: FillsText, lot: Increment) {
     guard submission.json else {
       var line = "\(told.dot)  \(told.stateWord)"
       if let update = told.update {
@@ -220,7 +223,7 @@ struct OrderPlaceCommand: AsyncParsableCommand, ReviewsOptions {
   }
 }
 
-/// When an order expires, as given on the command line.
+/// The expiry of an order as given on the command line: a duration or an absolute time.
 enum Expiry: Hashable {
   case after(milliseconds: UInt64)
   case at(milliseconds: UInt64)

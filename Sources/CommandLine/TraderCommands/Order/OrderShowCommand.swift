@@ -5,10 +5,10 @@ import RialtoClient
 
 struct OrderShowCommand: AsyncParsableCommand, ReviewsOptions {
   static let configuration = CommandConfiguration(
-    commandName: "show", abstract: "Show an order with its fills, a list, or all open orders of the account.",
+    commandName: "show", abstract: "Show an order with its fills, an order list, or all open orders of the account.",
     discussion: """
-      A list is named like an order, by its id or its client id. For a trailing stop it shows the best trade so far, \
-      and the price that would trigger it now.
+      Identify an order list like an order, by its id or its client id. For a trailing stop the command shows the best \
+      trade price so far, and the price that would trigger the stop now.
 
       Examples:
         rialto order show 2-1841 --to 127.0.0.1:7001

@@ -3,7 +3,7 @@ import CommandSupport
 import Formats
 import RialtoClient
 
-/// A list with its orders, as the commands print it.
+/// An order list with its orders, as the commands print it.
 struct ShownList {
   let dot: Dot
   let kind: ListKind
@@ -57,7 +57,7 @@ struct ShownList {
   }
 }
 
-/// A node's answer about an order, or about a list by one of its orders.
+/// The result of looking up an order or an order list at a node. A list is represented by one of its orders.
 package struct OrderAnswer {
   var order: OrderDetail?
   /// The reference names the list of `order`.

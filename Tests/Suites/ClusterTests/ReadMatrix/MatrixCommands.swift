@@ -66,7 +66,7 @@ extension MatrixRead {
       let process = try RialtoProcess(words)
       // An export says what it waits for, and gives up only after half a minute.
       while words[0] == "export", process.isRunning {
-        if process.errors.contains("waiting for the tables") { return .refused(process.errors) }
+        if process.errors.contains("waiting for the history tables") { return .refused(process.errors) }
         try await Task.sleep(for: .milliseconds(100))
       }
       return try await process.outcome().told { only?.contains($0) ?? !without.contains($0) }

@@ -2,7 +2,7 @@ import Flow
 import Gateway
 import RialtoClient
 
-/// A market's path until the demo opened, for the gateway.
+/// The price history of a demo market from before the demo started, which the gateway serves as candles and tickers.
 struct DemoPast: MarketPast {
   let span: Range<UInt64>
   private let path: PricePath

@@ -1,7 +1,8 @@
 import Foundation
 import Synchronization
 
-/// The prices that the traders of random markets believe in: walks with passing trends, pulled back to their start.
+/// The reference prices around which the traders of random markets quote: mean-reverting random walks with temporary
+/// trends.
 final class DemoPrices: Sendable {
   static let stepMilliseconds = 500
 

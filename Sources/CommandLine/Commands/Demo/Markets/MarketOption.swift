@@ -4,7 +4,7 @@ import Foundation
 import Reports
 import RialtoClient
 
-/// One `--market`: `BTC-USDT=FILE` or `SOL-USDT@150`.
+/// The value of one `--market` option: `BTC-USDT=FILE` or `SOL-USDT@150`.
 struct MarketOption: Sendable {
   enum Source: Equatable {
     case file(String)

@@ -3,8 +3,8 @@ import Flow
 import Formats
 import RialtoClient
 
-/// When recorded times appear at the exchange: `from` at `start`, and all others `speed` times closer to it. Times are
-/// milliseconds since 1970.
+/// Maps the times of a recording to the exchange's clock. The recorded time `from` plays at `start`, and recorded time
+/// passes `speed` times faster than real time. Times are milliseconds since 1970.
 struct Playback: Equatable, Sendable {
   static let speeds: ClosedRange<Int64> = 1...3_600
   private static let minute: Int64 = 60_000

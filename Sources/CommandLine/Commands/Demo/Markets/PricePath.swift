@@ -2,7 +2,7 @@ import Flow
 import Foundation
 import RialtoClient
 
-/// The way of a market's price through recordings that follow one another.
+/// A market's price over time, made of consecutive recordings.
 struct PricePath: Sendable {
   let parts: [Recording]
 

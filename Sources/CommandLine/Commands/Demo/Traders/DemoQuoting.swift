@@ -1,6 +1,6 @@
 import RialtoClient
 
-/// Where the demo's traders may order in one round, under a market's steps and bands.
+/// The prices at which the demo's traders may place orders in one round, given a market's steps and price bands.
 struct DemoQuoting {
   let listing: Listing
   /// A multiple of the price step; 0 if the step is far above the price.

@@ -4,8 +4,8 @@ import RialtoClient
 
 /// The market maker and the taker of one node, in the random markets.
 ///
-/// They stay with their node. When it fails, cancel-after removes the maker's quotes, and the other nodes' traders keep
-/// the markets going.
+/// Both traders stay connected to their own node. When that node fails, cancel-after removes the maker's quotes, and
+/// the traders of the other nodes keep the markets trading.
 struct DemoTraders: Sendable {
   static let cancelAfterSeconds: UInt64 = 5
 

@@ -2,10 +2,10 @@ import CommandSupport
 import Flow
 import RialtoClient
 
-/// The market maker and the taker of the recorded markets. They make trades follow each market's path.
+/// The market maker and the taker of the recorded markets. They trade so that each market follows its recorded prices.
 ///
-/// There is one pair for all nodes, and it moves to the next node after any failure. A maker at each node would leave
-/// quotes behind when its node fails, and the path would trade through them at old prices.
+/// One pair of traders serves the whole cluster, and fails over to the next node after any error. A maker at each node
+/// would leave stale quotes behind when its node fails, and those would trade at old prices.
 struct PathTraders: Sendable {
   static let maker = AccountID(100)
   static let taker = AccountID(200)

@@ -1,9 +1,10 @@
 import Foundation
 import RialtoClient
 
-/// One side of a market maker's quotes: an order on each rung, further apart and larger away from the price.
+/// One side of a market maker's quotes: one order per rung (price range). Rungs further from the mid price are wider
+/// and have larger orders.
 ///
-/// It starts from the orders that the book has and remembers nothing, so it needs no recovery after a fault.
+/// The ladder is stateless: it starts from the maker's open orders in the book, so it needs no recovery after a fault.
 struct QuoteLadder {
   static let rungs = 24
   /// The first rung's distance as a share of the price, and its value in the quote asset; and how both grow.

@@ -3,8 +3,9 @@ import RialtoClient
 
 /// Chooses the random orders of a node that trades by itself.
 ///
-/// A `RandomFlow` follows only a book of its own, so at a person's pace it may not trade for minutes. This one reads
-/// the real book: it quotes near the middle, and every third order takes another account's best price.
+/// A `RandomFlow` sees only its own model of the book, so at a rate that a person can follow it may not trade for
+/// minutes. This strategy reads the real book: it quotes near the mid price, and every third order trades against
+/// another account's best price.
 struct RandomStrategy {
   static let openOrdersMax = 10
   private static let quotesPerTake = 2

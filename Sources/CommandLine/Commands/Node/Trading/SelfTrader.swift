@@ -4,7 +4,7 @@ import Server
 import Synchronization
 import TraderCommands
 
-/// The newest outline of the node in this process.
+/// A thread-safe holder of the latest `NodeOutline` (a summary of the node's state) of the node in this process.
 final class LatestOutline: Sendable {
   private let outline = Mutex(NodeOutline())
 
@@ -14,9 +14,9 @@ final class LatestOutline: Sendable {
   }
 }
 
-/// Sends random orders at an even pace to the node in this process, and reports their results.
+/// Sends random orders at a constant rate to the node in this process, and reports their results.
 ///
-/// It waits whenever the node takes no orders, and ends only when its task is cancelled.
+/// It waits while the node accepts no orders, and ends only when its task is cancelled.
 struct SelfTrader {
   private struct Wait {
     let since = ContinuousClock.now
@@ -81,7 +81,7 @@ struct SelfTrader {
     var updates = try await client.accountUpdates().makeAsyncIterator()
     // The subscription holds from its first update on.
     _ = try await updates.next()
-    let gap = hasTraded ? " again; fills during the break are not shown" : ""
+    let gap = hasTraded ? " again; fills during the interruption are not shown" : ""
     say("trading \(instrument.symbol) as account \(client.account)\(gap)")
     if market.instrument.funding != nil, !hasTraded {
       say("its orders need money: `rialto funds deposit AMOUNT ASSET --account \(client.account) --id ID`")

@@ -1,7 +1,7 @@
 import CommandSupport
 import RialtoClient
 
-/// Short lines about the orders of a node that trades by itself.
+/// Formats the orders and fills of a node that trades by itself as short lines.
 struct TradingText {
   let market: InstrumentRecord
   /// The name of each origin, by its index.

@@ -19,9 +19,9 @@ struct SubmissionOptions: ParsableArguments {
   /// - Throws: `ExitCode.notGood` if it was rejected or refused, or is not final in time.
   func submit(
     _ command: EngineCommand, to client: RialtoClient, advice: OrderAdvice? = nil,
-    _ tell: (inout Submission) async throws -> Void
+    _ tell: (inout SubmissionResult) async throws -> Void
   ) async throws {
-    var told = try await Submission.submit(command, to: client, waitingFor: waitFinal)
+    var told = try await SubmissionResult.submit(command, to: client, waitingFor: waitFinal)
     try await tell(&told)
     let order: Order? = if case .order(let order) = command { order } else { nil }
     try await finish(told, order, at: client, advice: advice)
@@ -30,7 +30,7 @@ struct SubmissionOptions: ParsableArguments {
   /// Explains a result that is not good, and closes the connection.
   /// - Parameter order: has the client time of the submitted order or list.
   /// - Throws: as `submit`.
-  func finish(_ told: Submission, _ order: Order?, at client: RialtoClient, advice: OrderAdvice?) async throws {
+  func finish(_ told: SubmissionResult, _ order: Order?, at client: RialtoClient, advice: OrderAdvice?) async throws {
     told.explainIfTentative(waitFinal)
     told.warnings.forEach(Output.warning)
     if let order, let reason = told.update?.rejectCause,
@@ -51,8 +51,8 @@ struct SubmissionOptions: ParsableArguments {
   }
 }
 
-/// A node's answer to one command, with the updates that followed it.
-struct Submission {
+/// The result of one submitted command: the node's acceptance, and the order updates that followed it.
+struct SubmissionResult {
   var dot: Dot
   var stamp: Stamp
   /// The first update beyond pending, or the last one before the wait ended; nil if none came in time.
@@ -70,7 +70,7 @@ struct Submission {
   /// - Parameter wait: how long to wait for a final update; with nil, the first update is enough.
   static func submit(
     _ command: EngineCommand, to client: RialtoClient, waitingFor wait: TimeSpan? = nil
-  ) async throws -> Submission {
+  ) async throws -> SubmissionResult {
     var submission = try await follow(client.submit([command]).first, at: client, waitingFor: wait)
     if let repeated = submission.repeated { submission.first = try? await client.order(.dot(repeated)) }
     return submission
@@ -79,10 +79,10 @@ struct Submission {
   /// Waits for the updates of an entry that has been submitted.
   static func follow(
     _ outcome: Outcome?, at client: RialtoClient, waitingFor wait: TimeSpan?
-  ) async throws -> Submission {
+  ) async throws -> SubmissionResult {
     switch outcome {
     case .accepted(let acceptance)?:
-      var submission = Submission(dot: acceptance.dot, stamp: acceptance.stamp)
+      var submission = SubmissionResult(dot: acceptance.dot, stamp: acceptance.stamp)
       await submission.follow(client, wait)
       return submission
     case .refused(let refusal)?:
