@@ -1,7 +1,7 @@
-/// The terms that every order or fill reads, in raw memory: one row for each account that has terms.
+/// A cache, in raw memory, of the account terms that every order or fill reads. It has one row per account with terms.
 ///
-/// The rows follow from the terms and the open orders, so neither hash nor snapshot has them. All other accounts share
-/// the row in `noSlot`, which limits nothing.
+/// The rows are derived from the terms and the open orders, so they are in neither the book hash nor a snapshot. All
+/// other accounts share the row at `noSlot`, which imposes no limits.
 struct AccountControls: ~Copyable {
   struct Row: Equatable {
     var account: UInt64 = 0

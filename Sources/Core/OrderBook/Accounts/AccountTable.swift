@@ -1,4 +1,4 @@
-/// The terms that admins have given to accounts, and what each account has used of its shares.
+/// The terms that admins have set for accounts, and how much of its quotas each account has used.
 struct AccountTable {
   struct Used: Checksummed {
     var account: AccountID

@@ -1,6 +1,6 @@
 import Primitives
 
-/// The first entry under rules 4.
+/// Records the entry at which the book switched to protocol version 4.
 struct Adoption: Hashable {
   var stamp: Stamp
   /// How many transfers the book had then. They count against no account.

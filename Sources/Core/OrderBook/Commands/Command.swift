@@ -1,8 +1,8 @@
 import Primitives
 
-/// A client's request to the book; each becomes one entry of its node's log.
+/// A client's command to the book. Each command becomes one entry in the log of the node that receives it.
 ///
-/// Plain values without references: a command is copied through log, undo log and book without touching the heap.
+/// Commands hold no references, so they are copied through the log, the undo log and the book without heap allocation.
 @usableFromInline package enum EngineCommand: Hashable, Sendable {
   case instrument(Instrument)
   case order(Order)
@@ -76,7 +76,10 @@ import Primitives
   }
 }
 
-/// Defines a symbol. The first definition in key order wins; orders name an instrument by the dot of its definition.
+/// The definition of a tradable symbol.
+///
+/// If a symbol is defined twice, the first definition in the log's total order wins. Orders refer to an instrument by
+/// the entry id (`Dot`) of its definition.
 public struct Instrument: Hashable, Sendable {
   public var symbol: Symbol
   /// Size of one price tick, in units of the quote currency.
@@ -240,10 +243,10 @@ public struct Cancel: Hashable, Sendable {
   }
 }
 
-/// Changes price, quantity or client order id of a resting order, which keeps its dot.
+/// A command that changes the price, quantity or client order id of a resting order. The order keeps its order id.
 ///
-/// A lower quantity or a new id keeps its place in the queue; anything else, or `forfeitsPriority`, enters it again (it
-/// may trade).
+/// A lower quantity or a new client order id keeps the order's position in the queue. Any other change, or
+/// `forfeitsPriority`, enters the order into the book again, where it may trade.
 public struct Amend: Hashable, Sendable {
   public enum QuantityMeaning: UInt8, Hashable, Sendable {
     /// The new total, filled part included.
@@ -283,7 +286,8 @@ public struct Amend: Hashable, Sendable {
   @inlinable package var renames: Bool { !newClientOrderID.isNone }
 }
 
-/// Cancels every resting order of an account, in one instrument or (`instrument` is none) in all.
+/// A command that cancels every resting order of an account in one instrument, or in all instruments if `instrument` is
+/// none.
 public struct CancelAll: Hashable, Sendable {
   public var account: AccountID
   public var instrument: Dot
@@ -299,7 +303,8 @@ public struct CancelAll: Hashable, Sendable {
   }
 }
 
-/// Cancels all orders of an account after a time, unless another such command comes first.
+/// A dead man's switch: a command that cancels all orders of an account after a timeout, unless another `CancelAfter`
+/// arrives first.
 public struct CancelAfter: Hashable, Sendable, ByteRecord {
   public var account: AccountID
   /// From its entry's stamp; at most `Limits.cancelAfterMillisecondsMax`. 0 turns it off.

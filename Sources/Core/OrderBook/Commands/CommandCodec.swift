@@ -1,6 +1,7 @@
 import Primitives
 
-/// Kind of a payload, in the upper four bits of its first byte. The numbers are part of format 1 for ever.
+/// The type of an entry's payload, stored in the upper four bits of its first byte. Format 1 fixes these numbers for
+/// ever.
 @usableFromInline package enum EntryKind: UInt8, Sendable, CaseIterable {
   case instrument = 1
   case order = 2

@@ -38,7 +38,7 @@ public struct PackedEntry: Sendable {
   /// An order's client order id. A cancel or amend that has one names its order by that, and not by `named`.
   @usableFromInline var name = ClientOrderID.none
 
-  /// An amend's flags, in their order in the log.
+  /// An amend's flags, in the order in which the log encodes them.
   @usableFromInline enum Trait {
     @inlinable @inline(__always) static var shift: UInt32 { 24 }
     @inlinable @inline(__always) static var givesPrice: UInt32 { 1 << shift }

@@ -1,6 +1,8 @@
 import Primitives
 
-/// A request that a program submits to the book. It never gets another case: other requests are methods of the client.
+/// A command that a program submits to the book.
+///
+/// This enum will never get another case. Other requests are methods of the client.
 public enum Command: Hashable, Sendable {
   case instrument(Instrument)
   case order(Order)

@@ -70,7 +70,7 @@ extension EngineEvent {
   }
 }
 
-/// A stretch of an `EventTape`. It must not be used after the tape has changed.
+/// A slice of an `EventTape`. It must not be used after the tape has changed.
 public struct EventRun: Sequence, IteratorProtocol {
   fileprivate var events: EngineEvents
 

@@ -1,13 +1,15 @@
-/// The open orders of each account, by book. Every change is O(1), and a search costs only what it finds.
+/// An index of each account's open orders, by book. Every update is O(1), and a lookup is linear in its results.
 struct AccountIndex: ~Copyable {
-  /// A place in the list of a group's members.
+  /// A node of the doubly linked list of a group's members.
   struct Link {
     var group = noSlot
     var previous = noSlot
     var next = noSlot
   }
 
-  /// An account's orders in one book. The members of its group for `allBooks` are its other groups. None is empty.
+  /// An account's orders in one book. A group is never empty.
+  ///
+  /// Each account also has a group for `allBooks`, whose members are the account's other groups.
   struct Group {
     var account: UInt64 = 0
     /// The level that its orders last had in the book's queue of triggered stops.

@@ -1,4 +1,4 @@
-/// A dictionary by account in many shards, so that one change never rehashes or copies more than one of them.
+/// A sharded dictionary keyed by account. One update never rehashes or copies more than one shard.
 package struct AccountMap<Value: Sendable>: Sendable {
   private static var shardCount: Int { 256 }
 

@@ -1,6 +1,6 @@
 import Primitives
 
-/// An instrument and what its book knows besides its orders.
+/// An instrument, and all state of its order book except the orders.
 struct Book {
   var dot = Dot.none
   var instrument: Instrument
@@ -36,13 +36,15 @@ struct Book {
   static var noTries: InlineArray<9, TrieRoot> { InlineArray(repeating: TrieRoot()) }
 }
 
-/// The root of a price trie, or none, and how many levels are in it.
+/// The root of a price trie (none if the trie is empty), and the number of price levels in the trie.
 struct TrieRoot {
   var node: UInt32 = noSlot
   var levels: UInt64 = 0
 }
 
-/// The books in order of definition, found by defining dot: open addressing over raw memory.
+/// The order books of all instruments, in order of definition.
+///
+/// An open-addressing hash table in raw memory finds a book by the entry id of its definition.
 struct BookTable: ~Copyable {
   private var books: Slab<Book>
   private(set) var count: UInt32 = 0

@@ -1,10 +1,11 @@
 import Primitives
 
-/// Finds the slot of a resting order by its dot, without hashing; and how far each origin's log is applied.
+/// Finds the slot of a resting order by its order id, without hashing. It also records how far each origin's log is
+/// applied.
 ///
-/// One radix tree an origin, 512 children a node, as high as the origin's applied sequence asks for: two or three
-/// dependent loads, of which all but the last stay in the cache. A node without children is given back at once, except
-/// the one that the next entry will use.
+/// Each origin has a radix tree with 512 children per node, just tall enough for the origin's applied sequence number.
+/// A lookup takes two or three dependent loads, of which all but the last stay in the CPU cache. A node without
+/// children is freed at once, unless the next entry will use it.
 struct DotIndex: ~Copyable {
   private static let bits: UInt32 = 9
   static let fanout = 512

@@ -1,8 +1,8 @@
 import Primitives
 
-/// The good-till-date orders by (expiry, dot): a binary heap that knows every order's place in it.
+/// The good-till-date orders, sorted by (expiry, order id): a binary heap that tracks each order's position.
 ///
-/// Where an order lies in the heap depends on its history; what comes out next does not.
+/// An order's position in the heap depends on the heap's history, but the order in which orders are removed does not.
 struct ExpiryQueue: ~Copyable {
   struct Item {
     var expiry: UInt64 = 0

@@ -1,6 +1,7 @@
-/// The values that slots had when a snapshot began, for the slots that have changed since.
+/// The values that slots had when a snapshot began, saved for the slots that have changed since.
 ///
-/// Each slot holds its place here. A place counts only if it points back to the slot, so none is ever cleared.
+/// Each slot stores the index of its saved value. That index is valid only if the saved value points back to the slot,
+/// so indices never need clearing.
 struct FormerValues<Value>: ~Copyable {
   private var kept = SlabList<(slot: UInt32, value: Value)>(capacity: 1)
   private(set) var isKeeping = false

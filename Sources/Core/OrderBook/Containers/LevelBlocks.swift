@@ -1,10 +1,10 @@
 import Primitives
 
-/// The hash of a run of orders that is kept between two book hashes.
+/// The cached hash of consecutive orders in a price level, which is reused from one book hash to the next.
 ///
-/// A level's queue is cut into blocks by content (`HashTag`). After a hash, each block that was met has a place here,
-/// and its orders name it. A change of an order marks its block; orders that joined since have none, and stand at the
-/// end of the queue. So the next hash of a long queue reads the orders of marked blocks only.
+/// A level's queue is split into blocks at content-defined boundaries (`HashTag`). After hashing, each visited block
+/// has a `LevelBlock`, to which its orders refer. Changing an order marks its block as dirty. Orders added since then
+/// have no block, and are at the end of the queue. So rehashing a long queue skips the orders of clean blocks.
 struct LevelBlock {
   var hash = Hash256.zero
   /// Its first order, or none when all have left.

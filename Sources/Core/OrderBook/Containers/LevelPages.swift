@@ -1,4 +1,4 @@
-/// The queue of orders at one price: 32 bytes, all zero without orders.
+/// A price level: the queue of orders at one price. It takes 32 bytes, which are all zero if it has no orders.
 struct Level {
   private var sum: UInt128 = 0
   /// The first order in the low half, the last one in the high half: one word.
@@ -64,7 +64,7 @@ struct Level {
   }
 }
 
-/// A level's flags for each side. These are the bits for its bids; the bits for its asks are one higher.
+/// A price level's flags for each side. These are the bits for bids; each bit for asks is one position higher.
 enum LevelMark {
   /// Its hash is out of date.
   static let dirty: UInt32 = 1
@@ -77,7 +77,7 @@ enum LevelMark {
   @inline(__always) static func ofBoth(_ mark: UInt32) -> UInt32 { mark | mark &<< 1 }
 }
 
-/// Sixteen neighbouring prices of one row of a ladder.
+/// The levels of sixteen adjacent prices in one row of a `PriceLadder`.
 struct LevelPage {
   /// Price in ticks, divided by 16.
   var number: UInt64 = 0
@@ -87,13 +87,14 @@ struct LevelPage {
   var isUsed: Bool { marked != 0 }
 }
 
-/// A page that has lost its last mark, and the end of the undo log at that time.
+/// A page whose last `LevelMark` has been cleared, and the end of the undo log at that time.
 struct IdlePage {
   var page: UInt32
   var since: UInt64
 }
 
-/// Levels of all rows of a ladder, in pages of sixteen. A level's number is `page * 16 + price % 16`.
+/// Stores the price levels of all rows of a `PriceLadder`, in pages of sixteen. A level's index is `page * 16 + price %
+/// 16`.
 struct LevelPages: ~Copyable {
   static let width: UInt32 = 16
   /// The row of a page whose instrument's definition was rolled back.

@@ -1,4 +1,4 @@
-/// Selects the slots with the lowest keys, so that a page of a long list does not sort the whole list.
+/// Selects the slots with the lowest keys, so that returning one page of a long list does not need a full sort.
 package struct LowestSlots {
   private let count: Int
   private var kept: [(key: UInt64, slot: Int)] = []

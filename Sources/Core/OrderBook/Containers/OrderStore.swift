@@ -38,7 +38,7 @@ struct OrderSlot {
   }
 }
 
-/// Side, type, time-in-force and flags of an order in twelve bits, as the book hash has them.
+/// An order's side, type, time in force and flags, packed into the twelve bits that the book hash covers.
 struct OrderFlags {
   static var postOnly: UInt32 { 2 }
   static var immediateOrCancel: UInt32 { 4 }
@@ -76,7 +76,8 @@ struct OrderFlags {
   }
 }
 
-/// The terms that only icebergs, stops, good-till-date orders, renamed orders and orders of lists have.
+/// The extra fields that only icebergs, stops, good-till-date orders, orders in lists, and orders with a changed client
+/// order id need.
 struct OrderTerms {
   /// Largest visible quantity; 0 for an order that shows everything.
   var displayLots: Int64 = 0
@@ -129,7 +130,7 @@ extension OrderTerms {
   }
 }
 
-/// The slots of open orders, and of removed ones whose removal may still be undone; likewise their terms.
+/// Stores the slots and `OrderTerms` of open orders, and of removed orders whose removal may still be rolled back.
 struct OrderStore: ~Copyable {
   private var slots: Slab<OrderSlot>
   /// Slots for the next orders, the newest first, over a `noSlot` at the bottom. Not a chain through the slots: those

@@ -1,11 +1,12 @@
-/// Finds levels by price, the best one and the next; a row for each book.
+/// An index of price levels, which finds a level by price, the best level, and the next level. It has one row per book.
 ///
-/// A flat window of 2^16 prices around the market holds a page number for every sixteen prices and, for each side, a
-/// bit for every price, with two tiers of bits above. Prices outside it are found in sorted lists of pages. Where the
-/// window lies is a matter of speed only: it moves when the market has left it. A row without orders has no window.
+/// Each row has a flat window of 2^16 prices around the market. The window holds a page number for every sixteen prices
+/// and, for each side, a bitmap with one bit per price and two tiers of summary bits. Prices outside the window are
+/// found in sorted lists of pages. The window's position affects only speed; it moves when the market has left it. A
+/// row without orders has no window.
 ///
-/// Each side counts so that better is higher: asks count prices backwards. Then both sides are one code without
-/// branches, which matters, because nobody can predict the side of the next order.
+/// On both sides a higher key is a better price: asks count prices backwards. So both sides share branch-free code.
+/// That matters because the CPU cannot predict the side of the next order.
 struct PriceLadder: ~Copyable {
   static let span: UInt64 = 1 << 16
   static let cellsInWindow = Int(span) / Int(LevelPages.width)
@@ -29,7 +30,7 @@ struct PriceLadder: ~Copyable {
     private var filling: UInt64 = 0
   }
 
-  /// Two cache lines: a row is found by a shift.
+  /// The ladder's state for one book. It takes two cache lines, so a row's address is computed with a shift.
   struct Row {
     var buy = SideRow()
     var sell = SideRow()
@@ -47,7 +48,8 @@ struct PriceLadder: ~Copyable {
     init(spareWindow: UInt32 = 0) { self.spareWindow = spareWindow }
   }
 
-  /// Pages outside the window, by number: all, those with bids, those with asks.
+  /// The pages outside the window, in three lists sorted by page number: all pages, pages with bids, and pages with
+  /// asks.
   struct FarPages {
     var all = SortedSlots<UInt64>()
     var bids = SortedSlots<UInt64>()

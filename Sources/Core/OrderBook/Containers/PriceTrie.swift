@@ -1,10 +1,10 @@
 import Primitives
 
-/// The radix-4 Merkle trie over prices, with every node's hash kept.
+/// A radix-4 Merkle trie over prices, which caches the hash of every node.
 ///
-/// Path-compressed: a node exists only where two prices part, so its shape is a function of the set of prices. A node
-/// at tier `t` tells its children apart by bits `2t` and `2t + 1` of the price. Changing a level marks the nodes on its
-/// path; `hash` visits marked nodes only. The tries of all books share one pool.
+/// The trie is path-compressed: a node exists only where two prices diverge, so its shape depends only on the set of
+/// prices. A node at tier `t` selects its child by bits `2t` and `2t + 1` of the price. Changing a level marks the
+/// nodes on its path as dirty, and `hash` visits only dirty nodes. The tries of all books share one pool of nodes.
 struct PriceTrie: ~Copyable {
   fileprivate static let leaf: UInt8 = 255
 

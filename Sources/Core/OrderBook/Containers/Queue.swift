@@ -1,6 +1,6 @@
-/// One of the nine queues of levels that a book has. The raw value is part of the book hash.
+/// One of a book's nine queues of price levels. The raw value is part of the book hash.
 ///
-/// Bids and asks share a row of the price ladder. Each other queue has a row of the ladder of waiting orders.
+/// Bids and asks share one row of the price ladder. Each other queue has its own row in the ladder of waiting orders.
 enum Queue: UInt8, CaseIterable {
   case bids, asks
   /// By stop price: buy stops and sell take-profits, which a rising price reaches.

@@ -1,7 +1,7 @@
-/// The limit of a table or queue that accounts share.
+/// The capacity limit of a table or queue that all accounts share.
 ///
-/// One holder alone may fill it. Beyond the limit lies a reserve, in which only holders within their share get a place.
-/// So a full table refuses those that have filled it, and nobody else.
+/// A single holder may fill the table up to the limit. A full table still admits holders that are under their quota,
+/// from reserve capacity. So it refuses only the holders that filled it.
 package struct SharedLimit<Holder: Hashable & Sendable>: Sendable {
   private let limit: Int
   private let share: Int
@@ -32,7 +32,9 @@ package struct SharedLimit<Holder: Hashable & Sendable>: Sendable {
   package mutating func releaseAll() { if total > 0 { (held, total) = ([:], 0) } }
 }
 
-/// A holder in a queue of commands. An account's cancels have a share of their own, so its orders cannot block them.
+/// The key under which a command counts against a quota in a shared queue.
+///
+/// An account's cancels have a separate quota, so its orders cannot block them.
 package struct CommandHolder: Hashable, Sendable {
   private let account: AccountID?
   private let cancels: Bool

@@ -1,11 +1,11 @@
 import CMemory
 import Primitives
 
-/// Plain values in raw memory, by index, with every access checked. Unwritten memory is all zero bits.
+/// An array of plain values in raw memory, with bounds checks. Memory that has not been written is all zero bits.
 ///
-/// `ContiguousArray` pays for uniqueness and reference counts at each write; this pays one comparison. It grows without
-/// copying what is large, and memory that is never touched is never resident. Slot 0 is the callers' "none" wherever
-/// indices are links.
+/// `ContiguousArray` checks uniqueness and counts references on each write; a slab makes one comparison. A large slab
+/// grows without copying, and memory that is never touched never becomes resident. Where indices serve as links,
+/// callers use slot 0 to mean "none".
 struct Slab<Element>: ~Copyable {
   private var base: UnsafeMutablePointer<Element>
   private(set) var capacity: Int
@@ -58,7 +58,7 @@ struct Slab<Element>: ~Copyable {
   }
 }
 
-/// A growing list of plain values over a slab.
+/// A growable list of plain values, stored in a `Slab`.
 struct SlabList<Element>: ~Copyable {
   private var slab: Slab<Element>
   private(set) var count = 0
@@ -135,7 +135,7 @@ struct SlabList<Element>: ~Copyable {
   }
 }
 
-/// Plain values that come and go, each in a place that is used again. Place 0 is none.
+/// A pool of plain values, which reuses the slots of removed values. Slot 0 means "none".
 struct Pool<Element>: ~Copyable {
   private var places: Slab<Element>
   private var free = SlabList<UInt32>(capacity: 16)

@@ -1,10 +1,10 @@
 import CMemory
 import Primitives
 
-/// Finds a slot by a 64-bit key that no customer chooses, such as the dot of an entry.
+/// A hash table that finds a slot by a 64-bit key that no customer can choose, such as an entry id.
 ///
 /// A `Dictionary` would spend most of its time hashing, and would move all keys at once when it grows. This index uses
-/// linear probing, and moves a few cells with each new key. It is never iterated.
+/// linear probing, and resizes incrementally: each insertion moves a few cells. It is never iterated.
 @usableFromInline package struct SlotIndex: ~Copyable {
   @usableFromInline struct Cell {
     @usableFromInline var key: UInt64 = 0
@@ -12,7 +12,7 @@ import Primitives
     @usableFromInline var number = 0
   }
 
-  /// One table. The index owns its memory.
+  /// The cells of one hash table. The enclosing `SlotIndex` owns their memory.
   @usableFromInline struct Cells {
     @usableFromInline let base: UnsafeMutablePointer<Cell>
     @usableFromInline let mask: Int

@@ -1,9 +1,9 @@
 import Primitives
 
-/// Slots in the order of their keys, in runs of limited length, so that a change moves only one run's items.
+/// Slots sorted by key and stored in runs of bounded length, so that an update moves the items of only one run.
 ///
-/// Two neighbouring runs together have more than `runMax / 2` items. So a million items need at most 16,000 runs, and
-/// their list moves only when a run is split, merged or emptied.
+/// Two adjacent runs together have more than `runMax / 2` items. So a million items need at most 16,000 runs. The list
+/// of runs changes only when a run is split, merged or emptied.
 struct SortedSlots<Key: Comparable> {
   struct Item {
     var key: Key

@@ -1,6 +1,6 @@
 import Primitives
 
-/// Something in the memory of a book that is not what was hashed, or does not fit what lies beside it.
+/// Corruption in a book's memory: data that differs from what was hashed, or that is inconsistent with related data.
 public struct BookDamage: Hashable, Sendable {
   public enum Kind: UInt8, Hashable, Sendable, CaseIterable {
     /// Orders are not those whose hash is kept.
@@ -57,7 +57,7 @@ public struct BookDamage: Hashable, Sendable {
   }
 }
 
-/// The position and progress of a scrub.
+/// The position and progress of a scrub, the incremental self-check of a book's memory.
 public struct ScrubCursor: Hashable, Sendable {
   /// A place in `StateParts.all`, and a stage of that part's check.
   var part = 0
@@ -98,7 +98,7 @@ public struct ScrubCursor: Hashable, Sendable {
   }
 }
 
-/// How far the orders of a level are checked, and what they add up to.
+/// The progress of checking one price level's orders, with their running totals.
 struct LevelWalk: Hashable, Sendable {
   /// A longer level is checked in slices.
   static var ordersAtOnce: Int { 16_384 }

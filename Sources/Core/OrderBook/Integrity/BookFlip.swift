@@ -31,7 +31,7 @@ public struct BookFlip: Hashable, Sendable, CustomStringConvertible {
   }
 }
 
-/// As `BookFlip`, in the free part of a balance.
+/// A bit that was deliberately flipped in the free amount of a balance. See `BookFlip`.
 public struct BalanceFlip: Hashable, Sendable, CustomStringConvertible {
   public var bit: UInt8
   public var before: Balance

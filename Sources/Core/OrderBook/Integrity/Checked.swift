@@ -1,8 +1,8 @@
 import Primitives
 
-/// A value with a checksum, for the self-check of state that has no kept hash.
+/// A value with a checksum, which lets the self-check verify state that has no cached hash.
 ///
-/// A change moves the checksum by the difference, so earlier damage stays visible.
+/// An update adjusts the checksum by the difference instead of recomputing it, so earlier corruption stays detectable.
 @propertyWrapper struct Checked<Value: Checksummed> {
   /// Only injected faults change it directly.
   var raw: Value

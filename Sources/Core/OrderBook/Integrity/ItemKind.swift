@@ -1,11 +1,11 @@
 import Primitives
 
-/// Items that `diff` searches together. The last two are missing from an image of a large book.
+/// A group of state items that `diff` searches together. The image of a large book omits the last two groups.
 package enum ItemGroup: Int, Sendable, CaseIterable {
   case rules, markets, accounts, orders, clientIDs, nameLists
 }
 
-/// The kinds of `StateItem`. Nodes compare digests of the raw values, so a new case comes last.
+/// The kinds of `StateItem`. Nodes compare digests of the raw values, so add new cases at the end.
 enum ItemKind: UInt8, Sendable {
   case rules, limits, clock, defaultTerms, noBalance, pendingOrder, orderCounts, idWindow, listCounts
   case market, buyers, sellers, turns
@@ -69,7 +69,7 @@ enum ItemKind: UInt8, Sendable {
   }
 }
 
-/// The fields of items. As above, a new case comes last.
+/// The fields of a `StateItem`. As with `ItemKind`, add new cases at the end.
 enum ItemField: UInt8, Sendable {
   case id, account, order, instrument, fingerprint, second, stamp, number, records, units, flags, wrongLookup
   case sharesSince, earlierTransfers, budgetsSince, slicedSteps, stepsMax, idsMax, idsMaxSince, forgotten

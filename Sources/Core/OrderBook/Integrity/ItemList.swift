@@ -1,6 +1,6 @@
 import Primitives
 
-/// An item of the state, as `diff` shows it.
+/// One item of the engine's state, as `diff` shows it.
 package struct StateItem: Hashable, Sendable, ByteCodable {
   package struct Field: Hashable, Sendable {
     package var name: String
@@ -34,7 +34,7 @@ package struct StateItem: Hashable, Sendable, ByteCodable {
   }
 }
 
-/// Items in a few bytes for each field. Only those that differ become text.
+/// A compact list of state items, with a few bytes per field. Only items that differ are formatted as text.
 struct ItemList: Sendable {
   private enum Format: UInt8 { case number, negative, wide, dot, name, rate, flag }
 

@@ -1,6 +1,6 @@
 import Primitives
 
-/// One order that two books do not hold alike; nil on a side that does not have it.
+/// An order that differs between two books. A side is nil if that book does not have the order.
 public struct OrderDifference: Hashable, Sendable {
   public var dot: Dot
   public var here: RestingOrder?
@@ -12,7 +12,7 @@ public struct OrderDifference: Hashable, Sendable {
   }
 }
 
-/// One balance that two books do not hold alike. It is zero on a side that does not have it.
+/// A balance that differs between two books. A side is zero if that book does not have the balance.
 public struct BalanceDifference: Hashable, Sendable, ByteRecord {
   public var here: Balance
   public var other: Balance

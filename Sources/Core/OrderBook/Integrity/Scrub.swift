@@ -1,4 +1,4 @@
-/// One slice of the self-check.
+/// One incremental step of the self-check of a book's memory.
 struct Scrub {
   /// Damages that one slice reports.
   static var damagesMax: Int { 16 }

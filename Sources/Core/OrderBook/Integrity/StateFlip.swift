@@ -1,6 +1,7 @@
 import Primitives
 
-/// What a deliberately flipped bit hits, besides a resting order or a balance. The raw value is part of the wire.
+/// The target of an injected bit flip, other than a resting order or a balance. The raw value is part of the wire
+/// format.
 package enum StateFlip: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
   case instrument, stop, extreme, list, id, cancel, transfer, deadline, terms, rules
 

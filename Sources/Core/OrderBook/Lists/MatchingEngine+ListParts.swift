@@ -1,6 +1,6 @@
 import Primitives
 
-/// An order of a list whose `ListEntry` has not been applied yet. It does nothing until then.
+/// An order that belongs to an order list whose `ListEntry` has not been applied yet. It has no effect until then.
 struct ListPart: Hashable {
   /// How long it waits. A list's entries are logged together, so only a faulty node leaves one without its list.
   static var lifetimeMilliseconds: UInt64 { 1_000 }

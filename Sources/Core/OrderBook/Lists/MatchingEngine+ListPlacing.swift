@@ -1,6 +1,6 @@
 import Primitives
 
-/// An order of a list that is about to be placed.
+/// One order of an order list that is about to be placed.
 struct ListMember {
   var order: Order
   let dot: Dot

@@ -1,6 +1,6 @@
 import Primitives
 
-/// A working order that has just left the book.
+/// The working order of an order list, which has just left the book.
 struct EndedWorkingOrder {
   let list: Dot
   let side: Side

@@ -210,7 +210,7 @@ public enum EntryOutcome: UInt8, Sendable {
   case held = 15
 }
 
-/// A stretch of an `EventTape`, for immediate use.
+/// A slice of an `EventTape`, which must be consumed immediately.
 @usableFromInline package struct EngineEvents: Sequence, IteratorProtocol {
   @usableFromInline var next_: UnsafePointer<UInt64>
   @usableFromInline let end: UnsafePointer<UInt64>

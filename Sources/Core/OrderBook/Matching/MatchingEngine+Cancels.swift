@@ -1,7 +1,7 @@
 import Primitives
 
 extension MatchingEngine {
-  /// The target of a cancel's or amend's reference.
+  /// The result of looking up the order that a cancel or amend refers to.
   enum Target {
     case resting(UInt32)
     case refused(RejectCause, Dot)

@@ -1,6 +1,6 @@
 /// How an incoming order meets those that rest.
 extension MatchingEngine {
-  /// Why an incoming order trades no further.
+  /// Why an incoming order stops matching.
   enum MatchEnd {
     /// It has ended, or no order is left within its limit.
     case done

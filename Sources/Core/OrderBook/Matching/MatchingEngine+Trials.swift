@@ -1,6 +1,6 @@
 /// Looks at the resting orders that an incoming order would meet, and changes none. The budget bounds each look.
 extension MatchingEngine {
-  /// A match as it would go without bands and with enough money.
+  /// A dry run of a match, which ignores price bands and assumes sufficient funds.
   private struct Trial {
     var wantedLots: Int64
     var steps = 0

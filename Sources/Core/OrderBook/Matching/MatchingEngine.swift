@@ -297,7 +297,7 @@ public struct MatchingEngine: ~Copyable {
   }
 }
 
-/// The limits of values, as constants of this module: those of another one cost a call each time.
+/// Local copies of the limits on values. Reading a constant from another module would cost a function call each time.
 struct Bounds: Equatable {
   let priceTicksMax = Limits.priceTicksMax
   let quantityLotsMax = Limits.quantityLotsMax
@@ -306,7 +306,7 @@ struct Bounds: Equatable {
   let aheadMillisecondsMax = Limits.stampAheadMillisecondsMax
 }
 
-/// An order on its way through the book. Not copyable, so that it is passed as it lies in memory.
+/// An incoming order while it is being matched. It is non-copyable, so that it is passed by reference.
 struct Incoming: ~Copyable {
   var dot: Dot
   var account: UInt64

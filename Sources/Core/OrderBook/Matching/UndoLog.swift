@@ -1,4 +1,4 @@
-/// The change that a record of the undo log undoes. The cases are numbered in order, without gaps.
+/// The kind of change that an `UndoRecord` reverts. The cases are numbered consecutively.
 enum UndoKind: UInt8 {
   /// An order left its level, or a stop those that wait. slot: the order, whose links still name its neighbours.
   case removed = 0
@@ -75,7 +75,7 @@ enum UndoKind: UInt8 {
   case incident = 34
 }
 
-/// Sixteen bytes that take one change back.
+/// A 16-byte record that reverts one change to the book.
 struct UndoRecord {
   /// Kind in the low byte, then `extras`, `releases` and `other`, then 21 bits of payload.
   @inline(__always) var tag: UInt32 { UInt32(truncatingIfNeeded: head) }
@@ -121,7 +121,9 @@ struct UndoRecord {
   @inline(__always) var releasedOrders: UInt32 { tag &>> Self.releasesBit & 1 }
 }
 
-/// The undo records that are not settled yet, by absolute position: a ring in raw memory that doubles when full.
+/// The undo records of all changes that may still be rolled back, addressed by absolute position.
+///
+/// It is a ring buffer in raw memory, which doubles when it is full.
 struct UndoLog: ~Copyable {
   /// A larger ring shrinks to this, 16 MiB, once it is nearly empty.
   static var keptMax: UInt64 { 1 << 20 }

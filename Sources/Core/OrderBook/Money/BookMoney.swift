@@ -27,7 +27,9 @@ struct Tender: Equatable {
   @inline(__always) func units(_ ticks: Int64, _ lots: Int64) -> UInt128 { steps(ticks, lots) &* stepUnits }
 }
 
-/// The sizes and places that a funded book needs for every order. They follow from its instrument and the ledger.
+/// Precomputed unit sizes and ledger indices that a funded book needs for every order.
+///
+/// They are derived from the book's instrument and the ledger.
 struct BookMoney {
   /// By side.
   var tenders = InlineArray<2, Tender>(repeating: Tender())

@@ -1,6 +1,6 @@
 import Primitives
 
-/// The time at which an account's cancel-after runs out.
+/// The time at which an account's cancel-after expires.
 public struct Deadline: Hashable, Sendable, ByteRecord {
   public var account: AccountID
   public var stamp: Stamp
@@ -22,7 +22,9 @@ public struct Deadline: Hashable, Sendable, ByteRecord {
 
 extension Deadline: Checksummed {}
 
-/// The deadlines of all accounts, earliest first. One that is taken out keeps its slot until that is settled.
+/// The cancel-after deadlines of all accounts, earliest first.
+///
+/// A removed deadline keeps its slot until the removal can no longer be rolled back.
 struct Deadlines: ~Copyable {
   /// Only injected faults change them from outside.
   var slots = Pool<Checked<Deadline>>(capacity: 1)

@@ -1,7 +1,7 @@
-/// An audit of the ledger as it was at one moment, made in steps while the book changes.
+/// An audit of the ledger as it was at one moment, which runs incrementally while the book changes.
 ///
-/// It adds up the open orders first, and then the balances. A balance that is about to change is added early. If an
-/// order changes before the scan reaches it, the change is subtracted from the sum that the scan will find.
+/// It sums the open orders first, and then the balances. A balance that is about to change is added to the sum early.
+/// If an order changes before the scan reaches it, the change is subtracted from the sum that the scan will find.
 package final class FundsScan {
   private enum Mark: UInt8 { case unseen, added, overdrawn }
 

@@ -1,4 +1,4 @@
-/// An account's money in one asset, in units of 10^-18.
+/// An account's balance in one asset, in units of 10^-18.
 struct BalanceSlot {
   var free: UInt128 = 0
   var locked: UInt128 = 0
@@ -36,7 +36,7 @@ struct BalanceSlot {
   }
 }
 
-/// An asset that an instrument or a deposit has named.
+/// The ledger's record of an asset that an instrument or a deposit has referred to.
 struct AssetSlot {
   var name: Asset
   /// Deposits less withdrawals.
@@ -47,10 +47,11 @@ struct AssetSlot {
 
 /// The balances of all accounts, by account and asset.
 ///
-/// A balance keeps its slot for ever, so orders can link to it. An empty one is in no hash or snapshot: it makes no
-/// difference whether it has a slot. The balance in `noSlot` stays empty.
+/// A balance keeps its slot for ever, so orders can link to it. Hashes and snapshots omit empty balances, so it makes
+/// no difference whether an empty balance has a slot. The balance at `noSlot` always stays empty.
 ///
-/// Sums wrap: damaged memory must not stop the process that is to find it. Sound ones stay below `Amount.max`.
+/// Arithmetic wraps on overflow, so that corrupted memory does not crash the process before the self-check finds it.
+/// Valid sums stay below `Amount.max`.
 struct Ledger: ~Copyable {
   private var slots = Slab<BalanceSlot>(capacity: 2)
   /// Slots from here on have never been used.

@@ -1,6 +1,6 @@
 import Primitives
 
-/// One fact about money that two books may differ in.
+/// One item of a ledger that may differ between two books.
 public enum LedgerItem: Hashable, Sendable {
   case listing(Listing)
   /// The record is nil if its memory is damaged.
@@ -16,7 +16,8 @@ public enum LedgerItem: Hashable, Sendable {
   @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
 #endif
 public struct LedgerImage: Sendable {
-  /// Causes come before their effects. The raw value is part of the wire.
+  /// A section of the ledger. A section is listed before those that it affects. The raw value is part of the wire
+  /// format.
   public enum Part: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
     case listings = 0
     case transfers = 1
@@ -25,7 +26,7 @@ public struct LedgerImage: Sendable {
     case supplies = 4
   }
 
-  /// An item in two words. Neither is cryptographic: they locate damage, and prove nothing.
+  /// An item's key and digest, 64 bits each. Neither is cryptographic: they locate corruption, but prove nothing.
   public struct Mark: Hashable, Sendable {
     /// The same for the same item in any copy. Transfers' keys ascend; the others' are spread evenly.
     public let key: UInt64

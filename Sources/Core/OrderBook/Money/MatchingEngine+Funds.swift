@@ -7,7 +7,7 @@ import Primitives
 /// nothing else can spend within its entry.
 /// - Source: `docs/money.md`.
 extension MatchingEngine {
-  /// Whether a book takes an order.
+  /// The result of checking whether a book accepts an order: the funds to lock, or the reason for rejection.
   enum Admission {
     /// With the balance that backs it, none if it locks nothing; and the units that it needs there.
     case granted(balance: UInt32, units: UInt128 = 0)

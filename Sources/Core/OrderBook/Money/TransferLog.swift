@@ -1,11 +1,12 @@
 import Primitives
 
-/// The first transfer of every id, in the order of entries, for ever.
+/// An append-only record of the first transfer with each transfer id, in entry order. Records are kept for ever.
 ///
-/// It keeps the records as their bytes, which take a third of the memory of their values and are hashed and written to
-/// snapshots as they lie.
+/// The records are stored in encoded form. That takes a third of the memory of decoded values, and the bytes can be
+/// hashed and written to snapshots without conversion.
 struct TransferLog: ~Copyable {
-  // Not private: Swift 6.3 then fails to compile other modules that destroy an engine.
+  // The index entry of one record. It is not private, because Swift 6.3 then fails to compile other modules that
+  // destroy an engine.
   struct Place {
     /// Offset after the record's bytes.
     var end: UInt32
@@ -15,7 +16,7 @@ struct TransferLog: ~Copyable {
     var earlier: (own: Link, payee: Link)
   }
 
-  /// Leads to a record of an account: its number plus one, doubled, and 1 more if the account is its payee. 0 is none.
+  /// A link to one of an account's records: (record number + 1) × 2, plus 1 if the account is the payee. 0 means none.
   typealias Link = UInt32
 
   private var bytes = Slab<UInt8>(capacity: 1)

@@ -1,8 +1,10 @@
 import Primitives
 
-/// One name of an accepted order, and what is needed to answer a repeat: its client order id, or a dot (`namesDot`).
+/// One name of an accepted order, with the data needed to answer a duplicate. The name is a client order id, or an
+/// order id (`namesDot`).
 ///
-/// A cancel-all leaves a record too (`ClientOrderID(cancelAllIn:)`), with its stamp in place of a fingerprint.
+/// A cancel-all also leaves a record (`ClientOrderID(cancelAllIn:)`), which holds its timestamp instead of a
+/// fingerprint.
 struct ClientIDRecord {
   /// None once the record is deleted.
   var id = ClientOrderID.none
@@ -35,12 +37,13 @@ struct ClientIDRecord {
   }
 }
 
-/// The names of orders by (account, name), and in order of acceptance.
+/// The deduplication index of orders. It holds their names (client order ids and earlier order ids) by (account, name),
+/// and in order of acceptance.
 ///
-/// Most orders have one name here or none; further ones hang on the first. A name counts here if and only if its
-/// open order keeps it, or its record is in the window: its second is at most 600 before the clock's, and `limit` has
-/// room for it. The window is computed, never carried out: what has left it is deleted only when that can no longer be
-/// undone.
+/// Most orders have at most one name here; further names are chained to the first. A name is valid if and only if its
+/// open order still holds it, or its record is in the window. A record is in the window if it is at most 600 seconds
+/// older than the book's clock and `limit` has room for it. Expiry is computed at lookup: a record that has left the
+/// window is deleted only once that can no longer be rolled back.
 struct ClientIDIndex: ~Copyable {
   static var windowSeconds: UInt64 { 600 }
   /// A walk along the ring asks for the record that comes this much later.
@@ -48,7 +51,7 @@ struct ClientIDIndex: ~Copyable {
   /// One `trim` deletes at most this many records more than have come since the last, so that no turn takes long.
   private static var trimmedExtraMax: UInt64 { 16_384 }
 
-  /// Where a name is in the table, or belongs. Good until the index changes.
+  /// The position of a name in the table, or the position where it would be inserted. Valid until the index changes.
   struct Place {
     let hash: UInt32
     let cell: Int
@@ -359,7 +362,7 @@ extension Order {
   }
 }
 
-/// An order's fingerprint in the making.
+/// Incrementally computes an order's fingerprint.
 struct Fingerprint {
   private(set) var bits: UInt64 = 0
 

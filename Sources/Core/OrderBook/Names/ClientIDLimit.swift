@@ -1,6 +1,8 @@
 import Primitives
 
-/// How many client order ids the window has room for. As many cancels may wait for their orders.
+/// The number of client order ids that the deduplication window can hold.
+///
+/// The same limit applies to cancels that arrived before their orders and wait for them.
 struct ClientIDLimit: Checksummed {
   var recordsMax: UInt64
   /// Records with a lower ordinal are forgotten for good: a higher limit does not bring them back.
@@ -12,7 +14,8 @@ struct ClientIDLimit: Checksummed {
   @inline(__always) func oldest(of total: UInt64) -> UInt64 { max(floor, total &- min(total, recordsMax)) }
 }
 
-/// The client order ids that a book remembers, apart from older ones of open orders.
+/// Statistics and limits of the client order ids that a book remembers. Older ids that only open orders hold are
+/// excluded.
 package struct RememberedIDs: Hashable, Sendable {
   /// The limits that the book accepts. At the highest one, ids take up to 700 MB of a snapshot.
   package static let limits: ClosedRange<UInt64> = 1...10_000_000

@@ -1,4 +1,5 @@
-/// The records of a list whose numbers differ only in their lowest bits. The book hash has one leaf for them.
+/// A block of a `NameLists` list: the records whose numbers differ only in their lowest bits. It is one leaf of the
+/// book hash.
 struct ListBlock: Equatable {
   static var width: UInt64 { 32 }
 
@@ -8,7 +9,8 @@ struct ListBlock: Equatable {
   fileprivate var key: UInt64 { UInt64(list.rawValue) &<< 60 | number }
 }
 
-/// The blocks that have changed since they were hashed, each with one of its records, or none if it is empty.
+/// The blocks that have changed since they were last hashed. Each is stored with one of its records, or with none if it
+/// is empty.
 struct ChangedBlocks: ~Copyable {
   private var blocks = SlabList<(block: ListBlock, member: UInt32)>(capacity: 1)
   private var places = SlotIndex()

@@ -1,6 +1,6 @@
 import Primitives
 
-/// What a remembered name stands for.
+/// The order to which a remembered name refers: its order id and fingerprint.
 struct NamedOrder {
   let dot: Dot
   let fingerprint: UInt64

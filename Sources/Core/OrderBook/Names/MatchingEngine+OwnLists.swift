@@ -1,6 +1,6 @@
 import Primitives
 
-/// The room in each list of `NameLists` under rules 4. Only tests use other values.
+/// The capacity of the per-account lists of `NameLists` in protocol version 4. Only tests use other values.
 package struct OwnListLimits: Checksummed, Sendable {
   /// So many of an account's newest names last the whole window, and as many of its tombstones.
   package var perAccount = 100

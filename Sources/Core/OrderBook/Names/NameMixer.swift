@@ -1,9 +1,10 @@
 import Primitives
 
-/// Hashes names for the tables that find them.
+/// A keyed hash function for the tables that look up order names.
 ///
-/// Clients choose ids and the dots that they cancel, so with a known hash one of them could crowd a table's cells and
-/// slow down everybody. The keys differ from process to process. Only time depends on them.
+/// Clients choose their client order ids and the order ids that they cancel. With a known hash function, a client could
+/// cause collisions and slow down all other clients. The keys differ from process to process. They affect only speed,
+/// never results.
 struct NameMixer {
   private let left = UInt64(truncatingIfNeeded: 1.hashValue)
   private let right = UInt64(truncatingIfNeeded: 2.hashValue)

@@ -1,16 +1,17 @@
-/// Finds a record by the hash of its name: open addressing with linear probing.
+/// A hash table that finds a record by the hash of its name, using open addressing with linear probing.
 ///
-/// A million records fit no cache. A cell holds the hash beside the record, so a new name costs one cache line, which
-/// can be asked for ahead; growing and removing read no record at all.
+/// A million records do not fit in the CPU cache. So each cell stores the hash next to the record's index: inserting a
+/// name touches one cache line, which can be prefetched, and resizing and removal read no records.
 ///
-/// It doubles in steps: each `put` copies a few cells to a wider table, which takes over once it has them all.
+/// The table doubles incrementally: each `put` copies a few cells to a larger table, which takes over once it has all
+/// cells.
 struct NameTable: ~Copyable {
   struct Cell {
     var hash: UInt32 = 0
     var record = noSlot
   }
 
-  /// A table of a fixed size. A hash's highest bits choose its cell, so doubling writes memory front to back.
+  /// A hash table of fixed size. The highest bits of a hash select its cell, so doubling writes memory sequentially.
   struct Cells: ~Copyable {
     let slab: Slab<Cell>
     let mask: Int

@@ -1,4 +1,4 @@
-/// Counts each account's records in a ring or in lists. An account without records has no row.
+/// Counts how many records each account has in a ring buffer or in lists. An account without records has no row.
 struct RecordOwners: ~Copyable {
   struct Row {
     var account: UInt64 = 0

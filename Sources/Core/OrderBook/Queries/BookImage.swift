@@ -44,9 +44,9 @@ public struct BookImage: Sendable {
     self.ledger = ledger
   }
 
-  /// Copies a book in slices.
+  /// Copies a book incrementally, in slices.
   ///
-  /// The engine MUST be in the same state for every slice. In between it may apply entries, if it rolls them back.
+  /// The engine MUST be in the same state for every slice. Between slices it may apply entries, if it rolls them back.
   package struct Builder: Sendable {
     private let isRaw: Bool
     fileprivate let wanted: [LevelName]?

@@ -1,9 +1,9 @@
 import Primitives
 
-/// One of the four queues in which an instrument's orders are listed.
+/// One of the four queues in which queries list an instrument's orders.
 ///
-/// A take-profit is listed with the stops that wait for the same move of the price, which are of the other side. Held,
-/// tracking and queued orders are listed with the stops of their own side, as one level at price 0.
+/// A take-profit is listed with the stops that trigger on the same price movement, which are the stops of the opposite
+/// side. Held, tracking and queued orders are listed with the stops of their own side, as one level at price 0.
 public enum BookQueue: UInt8, Hashable, Sendable, CaseIterable {
   case bids = 0
   case asks = 1
@@ -14,7 +14,7 @@ public enum BookQueue: UInt8, Hashable, Sendable, CaseIterable {
   public var isOfStops: Bool { self == .buyStops || self == .sellStops }
 }
 
-/// A level: what the book hash has of its orders, and what is kept beside them and follows from them.
+/// A price level for comparison: the hash of its orders, and the cached totals that are derived from those orders.
 public struct HashedLevel: Hashable, Sendable {
   public var priceTicks: Int64
   /// As they are counted there.
@@ -31,7 +31,7 @@ public struct HashedLevel: Hashable, Sendable {
   }
 }
 
-/// A queue of levels, of whichever instrument.
+/// Identifies a queue of price levels in any instrument.
 public struct QueueName: Hashable, Comparable, Sendable {
   public let instrument: Dot
   public let kind: BookQueue

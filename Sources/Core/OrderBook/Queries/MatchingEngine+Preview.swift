@@ -1,6 +1,6 @@
 import Primitives
 
-/// What the book would do with an order now.
+/// The result of a preview: what the book would do with an order if it arrived now.
 package struct OrderVerdict: Hashable, Sendable, ByteRecord, ByteMessage {
   /// Nil if the book would accept it.
   package var rejectCause: RejectCause?

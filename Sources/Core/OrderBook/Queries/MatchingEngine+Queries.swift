@@ -1,6 +1,6 @@
 import Primitives
 
-/// All orders at one price, added up.
+/// The totals of all orders at one price.
 public struct LevelSummary: Hashable, Sendable {
   public var priceTicks: Int64
   /// Open lots that the orders show. More than 64 bits: a level may hold any number of orders of 2^62 lots.
@@ -13,7 +13,7 @@ public struct LevelSummary: Hashable, Sendable {
   }
 }
 
-/// The new state of one level; no orders means that it is gone.
+/// The new state of one price level. An order count of zero means that the level has been removed.
 public struct LevelChange: Hashable, Sendable {
   public var instrument: Dot
   public var side: Side
@@ -29,7 +29,7 @@ public struct LevelChange: Hashable, Sendable {
   }
 }
 
-/// An open order: in a level of the book, a stop that waits, or a held order of a list.
+/// An open order: an order that rests in the book, an untriggered stop, or a held order of an order list.
 public struct RestingOrder: Hashable, Sendable {
   public var dot: Dot
   public var instrument: Dot

@@ -1,6 +1,7 @@
 import Primitives
 
-/// Sorts balances by asset and account in steps: it sorts each run as it comes, and merges the runs as it is read.
+/// An incremental merge sort of balances by asset and account. It sorts each run when it is added, and merges the runs
+/// while the result is read.
 struct BalanceSorter {
   struct Row {
     var units: UInt128

@@ -1,8 +1,8 @@
 import Primitives
 
-/// Encodes the books and their orders for a `StateWriter`, in slices.
+/// Encodes the books and their orders for a `StateWriter`, incrementally, in slices.
 ///
-/// The engine MUST be in the same state for every slice. In between it may apply entries, if it rolls them back.
+/// The engine MUST be in the same state for every slice. Between slices it may apply entries, if it rolls them back.
 package struct BooksWriter {
   private var out = PieceWriter(pieceBytes: 16_384)
   private var book: UInt32 = 0

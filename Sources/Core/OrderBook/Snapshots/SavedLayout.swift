@@ -1,6 +1,6 @@
 import Primitives
 
-/// The optional sections of a saved book. Its first byte is their sum plus 2.
+/// Flags for the optional sections of an encoded book. The book's first byte is the sum of these flags plus 2.
 struct SavedLayout: OptionSet {
   /// A ledger, and each book's status, funding and terms.
   static var money: Self { Self(rawValue: 1) }

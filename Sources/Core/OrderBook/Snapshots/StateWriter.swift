@@ -1,11 +1,12 @@
 import Primitives
 
-/// Writes an engine's state in slices, while the engine applies further entries.
+/// Encodes an engine's state incrementally, while the engine applies further entries.
 ///
-/// It starts with the books and the small fields encoded, and only notes the extent of each large table. Names and
-/// transfers never change, so the engine just keeps them. For lists and balances it keeps `FormerValues`.
+/// At the start it holds the books and the small fields in encoded form, but notes only the extent of each large table.
+/// Order names and transfers never change, so the engine only has to retain them. For lists and balances, the engine
+/// saves the old values in `FormerValues`.
 package struct StateWriter {
-  /// A stretch of the output that is still to be written.
+  /// A section of the output that has not been written yet.
   enum Stretch {
     case bytes([UInt8])
     case terms(ArraySlice<AccountID>, AccountMap<AccountTerms>)

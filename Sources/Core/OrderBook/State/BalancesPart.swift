@@ -1,8 +1,9 @@
 import Primitives
 
-/// The assets, their supplies, and the balances of all accounts.
+/// The part of the engine's state that holds the assets, their supplies, and the balances of all accounts.
 ///
-/// The tries are also kept under rules 4, whose hash does not use them. So adopting rules 5 takes no time.
+/// Its Merkle tries are maintained even in protocol version 4, whose hash does not use them. So the upgrade to version
+/// 5 takes no time.
 enum BalancesPart: StatePart {
   static func hashSome(_ engine: inout MatchingEngine, _ left: inout Int) -> Bool {
     while left > 0, let balance = engine.ledger.takeDirty() {

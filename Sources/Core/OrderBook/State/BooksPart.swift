@@ -1,6 +1,7 @@
 import Primitives
 
-/// The instruments with their open orders, trailing extremes and queues of triggered stops.
+/// The part of the engine's state that holds the instruments, with their open orders, the extremes of their trailing
+/// stops, and their queues of triggered stops.
 enum BooksPart: StatePart {
   static func hashSome(_ engine: inout MatchingEngine, _ left: inout Int) -> Bool {
     engine.hasher.generation += 1

@@ -1,6 +1,8 @@
 import Primitives
 
-/// The remembered names of orders. An open order hashes and saves those of its names that have left the window.
+/// The part of the engine's state that holds the remembered names of orders, such as client order ids.
+///
+/// A name that has left the deduplication window is hashed and saved with its open order instead.
 enum ClientIDsPart: StatePart {
   /// `hashAhead` has done most of it.
   static func hashSome(_ engine: inout MatchingEngine, _ left: inout Int) -> Bool { true }

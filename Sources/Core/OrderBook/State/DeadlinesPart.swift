@@ -1,6 +1,7 @@
 import Primitives
 
-/// The cancel-afters of accounts. They are few enough to be hashed whole.
+/// The part of the engine's state that holds the cancel-after deadlines. There are few enough to hash them all each
+/// time.
 enum DeadlinesPart: StatePart {
   static func hashSome(_ engine: inout MatchingEngine, _ left: inout Int) -> Bool { true }
   static func hash(_ engine: inout MatchingEngine, to root: inout ByteWriter) {

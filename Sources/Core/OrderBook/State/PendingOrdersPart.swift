@@ -1,6 +1,6 @@
 import Primitives
 
-/// The orders that await the entry of their list.
+/// The part of the engine's state that holds the orders of order lists whose `ListEntry` has not been applied yet.
 enum PendingOrdersPart: StatePart {
   static func hashSome(_ engine: inout MatchingEngine, _ left: inout Int) -> Bool { true }
   static func hash(_ engine: inout MatchingEngine, to root: inout ByteWriter) { recomputeHash(engine, to: &root) }

@@ -1,8 +1,9 @@
 import Primitives
 
-/// The rules in force, the locks of payouts, the clock, and the totals by which matching skips work.
+/// The part of the engine's state that holds the protocol version, the payout locks, the clock, and the totals that let
+/// matching skip work.
 ///
-/// The book hash has neither the clock nor the applied sequences: the log's own hashes cover them.
+/// The book hash covers neither the clock nor the applied sequence numbers, because the log's own hashes cover them.
 enum RulesPart: StatePart {
   static func hashSome(_ engine: inout MatchingEngine, _ left: inout Int) -> Bool { true }
   static func hash(_ engine: inout MatchingEngine, to root: inout ByteWriter) { recomputeHash(engine, to: &root) }

@@ -1,9 +1,9 @@
 import Primitives
 
-/// A part of the engine's state: of everything that a later result can depend on.
+/// One part of the engine's state. Together, the parts hold everything that a later result can depend on.
 ///
-/// Each part says how it is hashed, checked, saved and compared. The copies that matching reads belong to it too.
-/// `docs/internals/formats.md` defines the bytes of hash and snapshot.
+/// Each part defines how it is hashed, checked, saved and compared. The caches that matching reads belong to the part
+/// too. `docs/internals/formats.md` specifies the bytes of the hash and the snapshot.
 protocol StatePart: Sendable {
   /// Does a slice of the work that grows with the changes. The state may change between two slices.
   /// - Parameter left: `SliceUnits`.
@@ -41,7 +41,7 @@ extension StatePart {
   ) -> Bool { true }
 }
 
-/// Where `StatePart.listSome` continues.
+/// The position at which `StatePart.listSome` continues.
 struct ListCursor {
   /// The records that are done; for orders, the queues of all books.
   var done = 0

@@ -1,6 +1,7 @@
 import Primitives
 
-/// The terms of accounts, the rows in which matching reads them, and what each account has used of its shares.
+/// The part of the engine's state that holds the accounts' terms, their cache (`AccountControls`), and each account's
+/// quota usage.
 enum TermsPart: StatePart {
   static func hashSome(_ engine: inout MatchingEngine, _ left: inout Int) -> Bool {
     engine.hasher.refresh(engine.hasher.termsRoot, &left)

@@ -1,6 +1,6 @@
 import Primitives
 
-/// The first transfer of every id, and its result.
+/// The part of the engine's state that holds the first transfer with each transfer id, and its result.
 enum TransfersPart: StatePart {
   /// `hashAhead` has done most of it.
   static func hashSome(_ engine: inout MatchingEngine, _ left: inout Int) -> Bool { true }

@@ -1,6 +1,6 @@
 import Primitives
 
-/// How many stops trail at each distance.
+/// The number of trailing stops at each trailing distance.
 struct DistanceCounts {
   /// By rising distance; no count is 0.
   private(set) var items: ContiguousArray<(distance: UInt16, count: Int32)> = []
@@ -15,10 +15,11 @@ struct DistanceCounts {
   }
 }
 
-/// The extremes in the book hash of rules 5: a leaf for each extreme, which counts its stops by distance.
+/// The Merkle leaves for trailing stops in the book hash of protocol version 5. Each extreme (see `Extremes`) has one
+/// leaf, which counts its stops by trailing distance.
 ///
-/// In a level, an older stop never has a nearer extreme. So levels and leaves together fix every stop's extreme, and a
-/// trade that moves a million extremes changes one leaf.
+/// Within a level, an older stop's extreme is never nearer than a newer stop's. So levels and leaves together determine
+/// every stop's extreme, and a trade that moves the extreme of a million stops changes only one leaf.
 struct ExtremeLeaves: ~Copyable {
   struct Leaf {
     var counts = DistanceCounts()

@@ -15,9 +15,9 @@ struct Trail {
   var trie = TrieRoot()
 }
 
-/// As `Trail.triggerKeyMax`, for each band of distances, so that a search passes over most of them.
+/// A bound like `Trail.triggerKeyMax` for each band of trailing distances, which lets a search skip most bands.
 ///
-/// A bound does not include `Trail.movedTicks`.
+/// The bounds do not include `Trail.movedTicks`.
 struct TrailBands: ~Copyable {
   /// Basis points in a band.
   static var width: Int64 { 32 }
@@ -37,13 +37,14 @@ struct TrailBands: ~Copyable {
   }
 }
 
-/// The extremes of all trailing stops that track.
+/// The extremes of all active trailing stops. A stop's extreme is the highest trade price (for a sell) or the lowest
+/// (for a buy) since the stop began to track.
 ///
-/// Once a trade has passed the extremes of two stops, they have the same extreme for ever. So stops form groups that
-/// only merge, and a trade changes one number for a whole group. The groups are disjoint sets with union by size and
-/// without path compression, so that a merge can be undone.
+/// Once a trade has passed the extremes of two stops, both have the same extreme for ever. So stops form groups that
+/// only ever merge, and a trade updates one number for a whole group. The groups are a union-find structure with union
+/// by size. It has no path compression, so that a merge can be rolled back.
 ///
-/// The tree of groups depends on history. Hash and snapshot depend only on each stop's extreme.
+/// The shape of the trees depends on history. The hash and the snapshot depend only on each stop's extreme.
 struct Extremes: ~Copyable {
   struct Group {
     /// 0 before the instrument's first trade.

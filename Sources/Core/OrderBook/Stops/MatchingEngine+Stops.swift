@@ -1,6 +1,6 @@
 import Primitives
 
-/// What a waiting order keeps until it enters.
+/// The trigger price, limit and priority that a waiting order keeps until it enters the book.
 struct Trigger {
   /// 0 if it has no stop price.
   var stopTicks: Int64

@@ -1,10 +1,11 @@
 import Primitives
 
-/// Whose turn it is in a book's queue of triggered stops. It counts only while that queue has orders.
+/// The round-robin state of a book's queue of triggered stops. It is meaningful only while that queue has orders.
 ///
-/// An account draws a ticket with its first order there. The ticket is the level in which its orders wait. A round
-/// takes one order from each level that was there when the round began. But the next level that has had no turn goes
-/// first if its order is older: else a later order could inherit the place of an earlier one.
+/// An account draws a ticket number when its first order joins the queue, and its orders wait in the level with that
+/// number. A round takes one order from each level that existed when the round began. As an exception, the next level
+/// that has never been served goes first if its order is older. Otherwise a later order could inherit the position of
+/// an earlier order.
 struct Turns: Equatable {
   /// The level of an order that has used up its steps. It continues before any other.
   static var interrupted: Int64 { 1 }

@@ -1,6 +1,6 @@
 import Primitives
 
-/// What an account may do, what it pays, and its shares of what all accounts need. Only an admin changes them.
+/// An account's permissions, fee rates, and quotas of shared resources. Only an admin can change them.
 public struct AccountTerms: Hashable, Sendable, ByteRecord {
   /// A frozen account has no orders, and makes no payment or withdrawal.
   public var isFrozen = false
@@ -32,7 +32,7 @@ public struct AccountTerms: Hashable, Sendable, ByteRecord {
   var isValid: Bool { takerFee?.isNegative != true && makerFee?.isExact != true && takerFee?.isExact != true }
 }
 
-/// Changes an account's terms. A field that is nil or `keep` stays as it is.
+/// A command that changes an account's terms. A field that is nil or `keep` leaves that term unchanged.
 public struct AccountChange: Hashable, Sendable, ByteRecord {
   public var account: AccountID
   public var isFrozen: Bool?
@@ -75,7 +75,7 @@ public struct AccountChange: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// An account's terms, and how much of each share it has used.
+/// An account's terms, and how much of each quota it has used.
 public struct AccountUsage: Hashable, Sendable, ByteRecord {
   public var terms = AccountTerms()
   public var openOrders = 0

@@ -1,6 +1,6 @@
 import Primitives
 
-/// A final command of an admin, with its sender and its outcome. Every node has the same ones.
+/// A final admin command, with its sender and its outcome. All nodes have the same admin entries.
 public struct AdminEntry: Hashable, Sendable, ByteRecord {
   private static let actionBytesMax = 32
   private static let termsBytesMax = 640

@@ -1,6 +1,6 @@
 import Primitives
 
-/// The name of a currency or commodity: 1 to 16 of `A-Z 0-9 - . _ /`.
+/// The name of a currency or commodity: 1 to 16 characters from `A-Z 0-9 - . _ /`.
 public struct Asset: Hashable, Comparable, Sendable, CustomStringConvertible, ByteRecord {
   let name: Symbol
 
@@ -20,7 +20,7 @@ public struct Asset: Hashable, Comparable, Sendable, CustomStringConvertible, By
   }
 }
 
-/// Why a text is no amount or fee rate.
+/// Why a string cannot be parsed as an amount or a fee rate.
 public enum DecimalError: Error, Hashable, Sendable, CustomStringConvertible {
   case notANumber
   case negative
@@ -39,7 +39,7 @@ public enum DecimalError: Error, Hashable, Sendable, CustomStringConvertible {
   }
 }
 
-/// A quantity of an asset, exactly: an integer of 128 bits, in units of 10^-18.
+/// An exact quantity of an asset: a 128-bit integer, in units of 10^-18.
 public struct Amount: Hashable, Comparable, Sendable, CustomStringConvertible, ByteRecord {
   public static let decimals = 18
   @inlinable public static var zero: Amount { Amount(units: 0) }

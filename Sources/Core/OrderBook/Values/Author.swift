@@ -1,6 +1,6 @@
 import Primitives
 
-/// Names a credential without giving any of it away.
+/// Identifies a credential without revealing any part of it.
 public struct KeyName: Hashable, Sendable, ByteRecord, CustomStringConvertible {
   static let labelBytesMax = 64
   package static let fingerprintDigits = 8
@@ -29,7 +29,7 @@ public struct KeyName: Hashable, Sendable, ByteRecord, CustomStringConvertible {
   public var description: String { fingerprint.map { "\(label) [\($0)]" } ?? label }
 }
 
-/// The sender of an admin entry. It is a class, so that it takes one word in all other entries.
+/// The sender of an admin entry. It is a class, so that the field takes only one word in all other entries.
 package final class Author: Hashable, Sendable, CustomStringConvertible {
   package let key: KeyName
   /// Set if a connection has named `key`, as a gateway does: the credential that this connection has proved.

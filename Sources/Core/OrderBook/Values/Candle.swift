@@ -1,6 +1,6 @@
 import Primitives
 
-/// The trades of one interval, summed up.
+/// A candlestick: the aggregate of the trades in one time interval.
 package struct Candle: Hashable, Sendable, ByteRecord {
   /// Number of the interval. Its length is up to the owner.
   package var period: UInt64
@@ -83,7 +83,7 @@ package struct Candle: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// The lengths of the candles that a node keeps. Each divides the next one; longer intervals are sums of these.
+/// The candle intervals that a node stores. Each divides the next; longer intervals are aggregated from these.
 package enum CandleLength: UInt8, CaseIterable, Sendable, ByteCodable {
   case second = 0, minute, quarterHour, hour, day
 

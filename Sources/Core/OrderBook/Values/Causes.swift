@@ -1,4 +1,4 @@
-/// Why a command had no effect. The raw value is part of wires and files.
+/// Why a command was rejected and had no effect. The raw value is part of the wire and file formats.
 public struct RejectCause: OpenEnum {
   public let rawValue: UInt8
   @inlinable public init(rawValue: UInt8) { self.rawValue = rawValue }

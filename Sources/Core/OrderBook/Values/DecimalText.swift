@@ -1,4 +1,5 @@
-/// Digits with at most one point among them, read exactly. Each caller decides how many digits it asks for.
+/// A decimal number, parsed exactly from digits with at most one decimal point. Each caller sets its own limits on
+/// digits.
 package struct DecimalText {
   package private(set) var wholeDigits = 0
   package private(set) var fractionDigits = 0

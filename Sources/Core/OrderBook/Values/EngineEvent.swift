@@ -16,7 +16,9 @@ public enum OrderStatus: UInt8, Hashable, Sendable, CaseIterable {
   }
 }
 
-/// Where a client's entry is in its life. The raw value is part of the wire; an order's are those of `OrderStatus`.
+/// The lifecycle state of a client's entry.
+///
+/// The raw value is part of the wire format. The states of an order have the same raw values as in `OrderStatus`.
 public enum EntryState: UInt8, Hashable, Sendable, CaseIterable {
   case pending = 0
   case open = 1
@@ -45,9 +47,10 @@ public enum EntryState: UInt8, Hashable, Sendable, CaseIterable {
   public var isTerminal: Bool { orderStatus?.isTerminal ?? true }
 }
 
-/// One consequence of applying an entry, in the order in which they happen.
+/// One effect of applying an entry. The engine emits events in the order in which they happen.
 ///
-/// Plain values: the tape of events is the source of everything that clients, audit tables and attestations are told.
+/// Events are plain values. Reports to clients, the history tables and attestations are all derived from the
+/// `EventTape`.
 @usableFromInline package enum EngineEvent: Hashable, Sendable {
   /// The order was taken; what it traded at once follows.
   case accepted(order: Dot)

@@ -1,11 +1,12 @@
 import Primitives
 
-/// The share of a fill's proceeds that goes to the venue: 0 to 1, in billionths.
+/// The fraction of a fill's proceeds that goes to the venue: 0 to 1, in billionths.
 ///
-/// An account's own maker rate may be negative, down to -1. Its fee is then 0, and the maker gets a `rebate`.
+/// An account's own maker rate may be negative, down to -1. The fee is then 0, and the maker receives a `rebate`.
 ///
-/// The rate of a listing or a trade also carries its rounding, so that `commission` gives what the ledger takes. Rates
-/// compare by their numbers alone: an instrument equals its definition, which names no rounding.
+/// The rate of a listing or a trade also carries its rounding rule, so that `commission` returns exactly what the
+/// ledger charges. Comparisons ignore the rounding rule, so that an instrument equals its definition, which specifies
+/// no rounding.
 public struct FeeRate: Hashable, Comparable, Sendable, CustomStringConvertible, ByteRecord {
   public static let decimals = 9
   @inlinable public static var billionthsMax: UInt32 { 1_000_000_000 }
@@ -163,8 +164,9 @@ extension Side {
   }
 }
 
-/// The fee rates that held for a fill; zero in an instrument that is not funded. A negative maker rate is already
-/// cut to the taker's.
+/// The fee rates that applied to a fill. They are zero in an unfunded instrument.
+///
+/// A negative maker rate (a rebate) is already capped at the taker's rate.
 public struct FillFees: Hashable, Sendable {
   public var maker: FeeRate
   public var taker: FeeRate

@@ -28,7 +28,7 @@ public struct Fill: Hashable, Sendable {
   }
 }
 
-/// A fill as one of its two orders sees it.
+/// A fill from the perspective of one of its two orders.
 public struct OrderFill: Hashable, Sendable {
   public var priceTicks: Int64
   public var quantityLots: Int64
@@ -51,7 +51,7 @@ public struct OrderFill: Hashable, Sendable {
   }
 }
 
-/// A final fill as the audit tables have it.
+/// A final fill, as the history tables store it.
 public struct StoredFill: Hashable, Sendable {
   /// Its place in the order of execution, from 1.
   public var number: UInt64

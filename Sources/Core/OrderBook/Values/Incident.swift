@@ -1,6 +1,6 @@
 import Primitives
 
-/// A period in which the cluster's history may lack final entries. Nodes pay nothing out until an admin reconciles it.
+/// A period in which the cluster's history may lack final entries. Nodes refuse payouts until an admin reconciles it.
 /// - Source: `docs/internals/views.md`, rule 41.
 @usableFromInline package struct Incident: Hashable, Sendable, ByteRecord, ByteMessage {
   package var since: Stamp
@@ -30,7 +30,7 @@ import Primitives
   }
 }
 
-/// A lock or a reconciliation that has changed the book.
+/// The book's record of a payout lock or a reconciliation for an `Incident`.
 package struct IncidentRecord: Hashable, Sendable, ByteRecord {
   package static let countMax = 1_024
 

@@ -1,8 +1,8 @@
 import Primitives
 
-/// An order list that the book has taken, as a node's memory and its tables know it.
+/// The state of an order list that the book has accepted, as the read model and the history tables store it.
 ///
-/// Only `changedStamp` and `isDone` ever change, and both follow from the list's orders.
+/// Only `changedStamp` and `isDone` ever change, and both are derived from the list's orders.
 package struct ListState: Hashable, Sendable {
   package static let ordersMax = 3
 

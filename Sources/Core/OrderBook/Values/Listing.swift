@@ -1,6 +1,7 @@
 import Primitives
 
-/// The assets, fees and minimum of a funded instrument, whose orders the ledger must cover.
+/// The assets, fees and minimum order value of a funded instrument: an instrument whose orders must be backed by
+/// balances.
 public struct Funding: Hashable, Sendable, ByteRecord {
   /// The asset that is bought and sold.
   public var base: Asset
@@ -33,7 +34,8 @@ public struct Funding: Hashable, Sendable, ByteRecord {
   var hasNegativeRate: Bool { makerFee.isNegative || takerFee.isNegative }
 }
 
-/// Which commands an instrument accepts. The raw value is part of wires and files.
+/// An instrument's trading status, which determines the commands that it accepts. The raw value is part of the wire and
+/// file formats.
 public struct TradingStatus: OpenEnum {
   public let rawValue: UInt8
   @inlinable public init(rawValue: UInt8) { self.rawValue = rawValue }
@@ -57,7 +59,9 @@ public struct TradingStatus: OpenEnum {
   package var word: String { self == .cancelOnly ? "cancel-only" : self == .postOnly ? "post-only" : description }
 }
 
-/// Changes an instrument's status, fees, minimum or terms. Nil keeps a value. Fees and minimum need a funded one.
+/// A command that changes an instrument's status, fees, minimum order value or trading terms.
+///
+/// A nil field leaves that value unchanged. Only a funded instrument has fees and a minimum.
 public struct InstrumentChange: Hashable, Sendable, ByteRecord {
   /// Dot of the entry that defined the instrument.
   public var instrument: Dot
@@ -96,7 +100,7 @@ public struct InstrumentChange: Hashable, Sendable, ByteRecord {
   var hasNegativeRate: Bool { makerFee?.isNegative == true || takerFee?.isNegative == true }
 }
 
-/// An instrument as it is now: with its status and terms, and with the fees and minimum of its last change.
+/// The current state of an instrument: its status, its trading terms, and its latest fees and minimum order value.
 public struct Listing: Hashable, Sendable, ByteRecord {
   public var dot: Dot
   public var instrument: Instrument

@@ -1,6 +1,6 @@
 import Primitives
 
-/// A set of named bytes that later versions may extend. Switch over it with a `default`.
+/// An enumeration of byte values that later versions may extend. Always include a `default` when you switch over it.
 ///
 /// Its decoder accepts every byte, because a client may be older than its node. A node must check `isKnown`.
 public protocol OpenEnum: RawRepresentable<UInt8>, Hashable, Sendable, CaseIterable, CustomStringConvertible,

@@ -28,10 +28,10 @@ public struct ListKind: RawRepresentable, Hashable, Sendable, CustomStringConver
   package func orders(of list: Dot) -> [Dot] { roles.map { $0.order(of: list) } }
 }
 
-/// An order's place in its list. The raw value is part of the log and of the book hash.
+/// An order's role in its order list. The raw value is part of the log format and of the book hash.
 ///
-/// A list's orders are consecutive entries of one origin, and its `ListEntry` follows them. So an order's dot and role
-/// give the dots of the list and of all its orders.
+/// A list's orders are consecutive entries of one origin, followed by the list's `ListEntry`. So one order's id and
+/// role determine the ids of the list and of all its other orders.
 package enum ListRole: UInt8, Hashable, Sendable, CaseIterable {
   case ocoFirst = 1
   case ocoSecond, otoWorking, otoHeld, otocoWorking, otocoFirst, otocoSecond
@@ -69,7 +69,8 @@ package enum ListRole: UInt8, Hashable, Sendable, CaseIterable {
   }
 }
 
-/// Places the orders of the entries before it as a list, all or none. Its dot is the list's id.
+/// A log entry that atomically places the orders in the preceding entries as an order list. Its entry id is the list's
+/// id.
 @usableFromInline package struct ListEntry: Hashable, Sendable, ByteRecord {
   package var account: AccountID
   package var kind: ListKind
@@ -95,7 +96,7 @@ package enum ListRole: UInt8, Hashable, Sendable, CaseIterable {
   }
 }
 
-/// Orders of one account and instrument that the book places together, and that depend on each other.
+/// A group of dependent orders, of one account and one instrument, that the book places together.
 /// - Source: `docs/protection.md`.
 public struct OrderList: Hashable, Sendable {
   public let kind: ListKind

@@ -2,8 +2,8 @@ import Primitives
 
 /// An order's state, derived from the book's events.
 ///
-/// `apply` is the only code that turns events into a state. Reports to clients, the open orders in a node's memory and
-/// the rows of its tables all come from it. Only a new client order id comes from its amend instead: no event has it.
+/// `apply` is the only code that turns events into an order state. Reports to clients, the read model and the history
+/// tables all use it. The one exception is a new client order id: no event carries it, so it is taken from the amend.
 @usableFromInline package struct OrderState: Hashable, Sendable {
   @usableFromInline package var dot: Dot
   /// The stamp of the order's entry. Zero if a snapshot gave the order: snapshots do not say when it came.
@@ -83,7 +83,7 @@ import Primitives
       && !status.isTerminal
   }
 
-  /// The entry whose application gave an event.
+  /// The entry that caused an event.
   @usableFromInline package struct Cause: Sendable {
     @usableFromInline package var entry: Dot
     @usableFromInline package var stamp: Stamp

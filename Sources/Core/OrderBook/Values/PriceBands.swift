@@ -1,6 +1,6 @@
 import Primitives
 
-/// A factor of the last trade's price: 0 to 1,000, in millionths.
+/// A factor by which the last trade price is multiplied: 0 to 1,000, in millionths.
 public struct Multiplier: Hashable, Comparable, Sendable, CustomStringConvertible, ByteRecord {
   public static let decimals = 6
   public static var one: Multiplier { Multiplier(unchecked: 1_000_000) }
@@ -41,7 +41,7 @@ public struct Multiplier: Hashable, Comparable, Sendable, CustomStringConvertibl
   }
 }
 
-/// One end of a price band. The raw value is part of wires and files.
+/// One end of a price band. The raw value is part of the wire and file formats.
 public enum PriceBound: UInt8, Hashable, Sendable, CaseIterable {
   /// These bound the limit price of a buy (bid) or a sell (ask).
   case limitBidDown, limitBidUp, limitAskDown, limitAskUp
@@ -63,7 +63,8 @@ public enum PriceBound: UInt8, Hashable, Sendable, CaseIterable {
   }
 }
 
-/// How far limit prices and fills may lie from an instrument's last trade. A missing multiplier is no bound.
+/// How far limit prices and fills may deviate from an instrument's last trade price. A missing multiplier means no
+/// bound.
 public struct PriceBands: Hashable, Sendable, ByteCodable {
   /// By bound, its millionths plus 1; 0 for none. Optionals would not fit a command.
   private var words = (UInt32(0), UInt32(0), UInt32(0), UInt32(0), UInt32(0), UInt32(0), UInt32(0), UInt32(0))

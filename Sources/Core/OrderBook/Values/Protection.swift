@@ -1,8 +1,8 @@
 import Primitives
 
-/// The fields of an order that make it a take-profit, a trailing stop or a member of a list.
+/// The fields that make an order a take-profit, a trailing stop or a member of an order list.
 ///
-/// They take three bytes, which is all the room that `Order` has left.
+/// They take three bytes, which is all the spare space in `Order`.
 /// - Source: `docs/protection.md`.
 public struct Protection: Hashable, Sendable, ByteCodable {
   /// The distances at which a stop may trail.

@@ -1,6 +1,6 @@
 import Primitives
 
-/// The rules that an entry can adopt. Each includes the earlier ones.
+/// The protocol versions to which a log entry can upgrade the book. Each version includes the earlier ones.
 @usableFromInline package enum BookRules: Hashable, Sendable {
   /// Rules 4.
   case shares
@@ -11,7 +11,9 @@ import Primitives
   package static var newest: Self { .budgets(.standard) }
 }
 
-/// Bounds the matching of one entry. A step is a fill, a self-trade prevention, a stop that enters, or a release.
+/// Limits the matching work that one entry may cause, counted in steps.
+///
+/// A step is a fill, a self-trade prevention, a triggered stop that enters the book, or the release of a held order.
 /// - Source: `docs/reference/matching.md`.
 @usableFromInline package struct StepBudget: Hashable, Sendable {
   /// After so many steps of an entry, an iceberg trades its hidden rest in one fill.

@@ -1,6 +1,6 @@
 import Primitives
 
-/// A change of a term that may be absent.
+/// An update to an optional setting.
 public enum TermChange<Value: Hashable & Sendable>: Hashable, Sendable {
   case keep
   case remove

@@ -1,6 +1,6 @@
 import Primitives
 
-/// An instrument's steps and price bands. They can change while orders rest.
+/// An instrument's price and quantity steps, and its price bands. They can change while orders rest in the book.
 public struct TradingTerms: Hashable, Sendable, ByteRecord {
   /// Every price that a command names is a multiple of this.
   public var priceStepTicks: Int64 = 1
@@ -41,7 +41,7 @@ public struct TradingTerms: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// Changes some of an instrument's `TradingTerms`.
+/// A change to some of an instrument's `TradingTerms`.
 public struct TradingTermsChange: Hashable, Sendable, ByteCodable {
   /// Stands for a step that stays. Optionals would not fit a command.
   private static var kept: Int64 { .min }

@@ -5,13 +5,14 @@ extension AccountID {
   @inlinable public static var fees: AccountID { AccountID(0) }
 }
 
-/// A transfer's name: an integer, or 1 to 36 bytes of UTF-8.
+/// A transfer's id: an integer, or 1 to 36 bytes of UTF-8.
 public typealias TransferID = ClientOrderID
 
-/// Moves free money between two accounts, or between one and the outside.
+/// A command that moves free funds between two accounts, or into or out of the venue.
 ///
-/// Its id takes effect once, for ever: the first outcome stands, a refusal too. Deposits and withdrawals share one set
-/// of ids. Each account has its own set for its payments, so no account can use up another's id.
+/// Transfers are idempotent: an id takes effect once, for ever, and its first outcome stands even if that was a
+/// refusal. Deposits and withdrawals share one namespace of ids. Each account has its own namespace for its payments,
+/// so no account can use up another account's id.
 public struct Transfer: Hashable, Sendable, ByteRecord {
   public enum Kind: Hashable, Sendable {
     case deposit
@@ -54,7 +55,7 @@ public struct Transfer: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// The first transfer of an id, and its outcome.
+/// The first transfer with a given id, and its outcome.
 public struct TransferRecord: Hashable, Sendable, ByteRecord {
   public var transfer: Transfer
   public var entry: Dot
@@ -77,7 +78,7 @@ public struct TransferRecord: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// An account's money in one asset.
+/// An account's balance in one asset.
 public struct Balance: Hashable, Sendable, ByteRecord {
   public var account: AccountID
   public var asset: Asset
@@ -94,7 +95,7 @@ public struct Balance: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// The sums of one asset, each added up from its own source.
+/// The totals of one asset, each computed independently from its own source so that they can be compared.
 public struct AssetAudit: Hashable, Sendable, ByteRecord {
   public var asset: Asset
   /// Deposits less withdrawals, counted as they were applied.

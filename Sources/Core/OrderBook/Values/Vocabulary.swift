@@ -1,6 +1,6 @@
 import Primitives
 
-/// FIX tag 54.
+/// Whether an order buys or sells (FIX tag 54).
 public enum Side: UInt8, Hashable, Sendable, CaseIterable {
   case buy = 0
   case sell = 1
@@ -10,7 +10,7 @@ public enum Side: UInt8, Hashable, Sendable, CaseIterable {
   package var word: String { self == .buy ? "buy" : "sell" }
 }
 
-/// FIX tag 40.
+/// The type of an order, such as limit or market (FIX tag 40).
 public enum OrderType: UInt8, Hashable, Sendable, CaseIterable {
   case limit = 0
   case market = 1
@@ -18,7 +18,7 @@ public enum OrderType: UInt8, Hashable, Sendable, CaseIterable {
   case stopLimit = 3
 }
 
-/// FIX tag 59.
+/// How long an order remains active (FIX tag 59).
 public enum TimeInForce: UInt8, Hashable, Sendable, CaseIterable {
   case goodTillCancel = 0
   case immediateOrCancel = 1
@@ -67,10 +67,10 @@ public struct AccountID: Hashable, Comparable, Sendable, CustomStringConvertible
   @inlinable public static func < (left: AccountID, right: AccountID) -> Bool { left.value < right.value }
 }
 
-/// A client's own name for its order: nothing, an integer, or 1 to 36 bytes of UTF-8.
+/// The id that a client gives to its order: none, an integer, or 1 to 36 bytes of UTF-8.
 ///
-/// Kept inline: orders are copied through the log, the undo log and the book without touching the heap. An integer and
-/// its decimal text are the same id, and always in integer form.
+/// It is stored inline, so orders are copied through the log, the undo log and the book without heap allocation. An
+/// integer and its decimal string are the same id, which is always stored as the integer.
 public struct ClientOrderID: Hashable, Sendable, CustomStringConvertible {
   public enum Kind: UInt8, Sendable { case none = 0, integer = 1, text = 2 }
 
@@ -192,7 +192,7 @@ public struct ClientOrderID: Hashable, Sendable, CustomStringConvertible {
   public var description: String { withText { String(decoding: $0, as: UTF8.self) } }
 }
 
-/// An instrument's name: 1 to 16 of `A-Z 0-9 - . _ /`, kept inline.
+/// An instrument's name: 1 to 16 characters from `A-Z 0-9 - . _ /`, stored inline.
 public struct Symbol: Hashable, Sendable, CustomStringConvertible {
   let low, high: UInt64
 
@@ -240,7 +240,7 @@ public struct Increment: Hashable, Sendable {
   public static let one = Increment(mantissa: 1, scale: 0)!
 }
 
-/// How a cancel or amend names its order. The account is the command's own.
+/// How a cancel or amend identifies its target order. The order must belong to the command's account.
 public enum OrderReference: Hashable, Sendable {
   case dot(Dot)
   case client(ClientOrderID)
